@@ -85,6 +85,8 @@ export interface Connection {
   /** Maximum size of a payload for this broker, bytes. */
   readonly maxPayload: number
   readonly connected: boolean
+  /** Whether `publish` copies the data before it returns. The caller may then reuse its buffer. */
+  readonly copies?: boolean
   /**
    * Publishes a buffer, which the caller must not use afterwards. With `reply`, answers and the
    * broker's "no responders" go to subscribers of that subject.

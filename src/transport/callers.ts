@@ -3,7 +3,6 @@
  * this kilobyte of JSON takes longer than many calls. Clients send long runs of messages with identical
  * headers, so the last few are cached by their bytes.
  */
-import { headerBytes, type Msg } from './nats-client.ts'
 
 interface Known {
   readonly header: Buffer
@@ -14,25 +13,37 @@ const knownMax = 16
 /** Most recently used first. */
 const known: Known[] = []
 
-export function callerOf(message: Msg): string | undefined {
-  const header = headerBytes(message)
-  if (header === undefined) return undefined
+/** The login that a server has put into these headers. */
+export function callerOf(header: Buffer): string | undefined {
   const index = known.findIndex((each) => each.header.equals(header))
   const found = known[index]
   if (index === 0 && found !== undefined) return found.caller
-  const next = found ?? { header: Buffer.from(header), caller: callerIn(message) }
+  const next = found ?? { header: Buffer.from(header), caller: callerIn(header) }
   known.splice(found === undefined ? knownMax - 1 : index, 1)
   known.unshift(next)
   return next.caller
 }
 
-/** The name in the header, if a server wrote it. */
-function callerIn(message: Msg): string | undefined {
-  const info = message.headers?.get('Nats-Request-Info')
-  if (!info) return undefined
+const FIELD = 'Nats-Request-Info:'
+
+/**
+ * A server appends its field to whatever the client has sent, and removes only one of the client's own
+ * fields of that name. So only the last field counts. Its value contains texts that
+ * the client has chosen, but what follows the field's name within these is not valid JSON.
+ */
+function callerIn(header: Buffer): string | undefined {
+  const text = header.toString()
+  for (let at = text.lastIndexOf(FIELD); at >= 0; at = text.lastIndexOf(FIELD, at - 1)) {
+    const info = parsed(text.slice(at + FIELD.length).split('\r\n', 1)[0]!)
+    if (info) return [info.name_tag, info.user].find((name) => typeof name === 'string')
+    if (at === 0) break
+  }
+  return undefined
+}
+
+function parsed(json: string): { name_tag?: unknown; user?: unknown } | undefined {
   try {
-    const { name_tag, user } = JSON.parse(info) as { name_tag?: unknown; user?: unknown }
-    return [name_tag, user].find((name) => typeof name === 'string')
+    return JSON.parse(json)
   } catch {
     return undefined
   }

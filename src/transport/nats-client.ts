@@ -5,6 +5,9 @@
  * On its own, the library gives up after two refused logins, forgets refused subscriptions, waits for a
  * frozen broker to accept unsent data, and checks certificates against `localhost` unless it has resolved
  * the host name itself.
+ *
+ * The library connects, logs in, pings and reconnects. Messages take a shorter way, through nats-writer.ts
+ * and nats-reader.ts.
  */
 import { isIP } from 'node:net'
 import { checkServerIdentity, type PeerCertificate } from 'node:tls'
@@ -12,9 +15,9 @@ import {
   type Authenticator,
   buildAuthenticator,
   type ConnectionOptions,
+  type Deferred,
+  deferred,
   Events,
-  type Msg,
-  type MsgImpl,
   ProtocolHandler,
   type Server,
   type Status,
@@ -23,12 +26,15 @@ import {
   type TlsOptions,
 } from 'nats/lib/nats-base-client/internal_mod.js'
 import { NodeTransport, nodeResolveHost } from 'nats/lib/src/node_transport.js'
+import type { Delivery } from '../runtime/ports.ts'
+import { NatsReader } from './nats-reader.ts'
+import { NatsWriter } from './nats-writer.ts'
 
 export {
   credsAuthenticator,
   nkeyAuthenticator,
 } from 'nats/lib/nats-base-client/internal_mod.js'
-export type { Authenticator, Msg }
+export type { Authenticator }
 
 /** A key pair that identifies a client. The library has no type for it. */
 export interface KeyPair {
@@ -65,12 +71,6 @@ export interface NatsClientOptions {
   readonly pingsOutstandingMax: number
 }
 
-/** The raw headers of a message, as a view; undefined if it has none. */
-export function headerBytes(message: Msg): Buffer | undefined {
-  const { _msg: place, _rdata: bytes } = message as MsgImpl
-  return place.hdr > 0 ? Buffer.from(bytes.buffer, bytes.byteOffset, place.hdr) : undefined
-}
-
 /** An operation that the broker denied. */
 export interface Denial {
   readonly operation: 'publish' | 'subscribe'
@@ -90,6 +90,9 @@ export interface NatsClientListener {
   silent(): void
 }
 
+/** So many bytes are written at once. Fewer wait until the running code has returned. */
+const WRITE_BYTES = 96 * 1024
+
 export class NatsClient extends ProtocolHandler {
   readonly #options: NatsClientOptions
   listener: NatsClientListener | undefined
@@ -97,6 +100,10 @@ export class NatsClient extends ProtocolHandler {
   readonly failures: Error[] = []
   /** Addresses tried before the first success. */
   readonly #tried = new Set<string>()
+  readonly #writer = new NatsWriter()
+  #writeIsDue = false
+  /** By the number of the subscription. */
+  readonly #handlers = new Map<number, (delivery: Delivery) => void>()
 
   constructor(options: NatsClientOptions) {
     super(libraryOptions(options), { publish: () => {} })
@@ -123,13 +130,43 @@ export class NatsClient extends ProtocolHandler {
   subscribeTo(
     subject: string,
     queue: string | undefined,
-    callback: (message: Msg) => void,
+    handler: (delivery: Delivery) => void,
   ): { unsubscribe(): void } {
-    const options = {
-      ...(queue === undefined ? {} : { queue }),
-      callback: (_error: unknown, message: Msg) => callback(message),
+    // Without a callback the library would prepare an iterator.
+    const options = { ...(queue === undefined ? {} : { queue }), callback: () => undefined }
+    const subscription = new SubscriptionImpl(this, subject, options)
+    this.subscribe(subscription)
+    this.#handlers.set(subscription.sid, handler)
+    return {
+      unsubscribe: () => {
+        this.#handlers.delete(subscription.sid)
+        subscription.unsubscribe()
+      },
     }
-    return this.subscribe(new SubscriptionImpl(this, subject, options))
+  }
+
+  publishTo(subject: string, data: Uint8Array, reply: string | undefined): void {
+    this.#writer.publication(subject, data, reply)
+    this.#writeSoon()
+  }
+
+  /** Commands wait until the login has succeeded. */
+  #write(): void {
+    if (!this.infoReceived || !this.connected) return
+    if (this.transport.isClosed) this.#writer.clear()
+    else this.#writer.writeTo((this.transport as NodeTransport).socket)
+  }
+
+  #writeSoon(): void {
+    if (this.#writer.size >= WRITE_BYTES) this.#write()
+    else if (!this.#writeIsDue) {
+      this.#writeIsDue = true
+      // Before promises, which may start slow work that the receivers need not wait for.
+      process.nextTick(() => {
+        this.#writeIsDue = false
+        this.#write()
+      })
+    }
   }
 
   /**
@@ -143,7 +180,7 @@ export class NatsClient extends ProtocolHandler {
 
   /** Number of bytes waiting to be sent. */
   pendingBytes(): number {
-    return this.outbound.size() + (this.#socket?.writableLength ?? 0)
+    return this.#writer.size + (this.#socket?.writableLength ?? 0)
   }
 
   get #socket(): NodeTransport['socket'] | undefined {
@@ -151,6 +188,24 @@ export class NatsClient extends ProtocolHandler {
   }
 
   // ---- called by the library
+
+  /** SUB and UNSUB, which must stay in order with publications. */
+  override sendCommand(command: string): void {
+    this.#writer.text(command)
+    this.#writeSoon()
+  }
+
+  override flush(pong: Deferred<void> = deferred()): Promise<void> {
+    this.pongs.push(pong)
+    this.#writer.text('PING\r\n')
+    this.#write()
+    return pong
+  }
+
+  override resetOutbound(): void {
+    super.resetOutbound()
+    this.#writer.clear()
+  }
 
   override async dial(server: Server): Promise<void> {
     // Servers of a cluster announce each other, so without this check the library would try those
@@ -173,22 +228,27 @@ export class NatsClient extends ProtocolHandler {
       else this.failures.push(error as Error)
       throw error
     }
+    this.#write()
   }
 
   /**
    * The library would pass each chunk through a dozen promises, which for a single message take longer than
-   * its parser. So the parser gets the chunks from the socket, and the library an iterator without values.
+   * parsing it. So the reader gets the chunks from the socket, and the library an iterator without values.
    */
   #readDirectly({ socket, yields }: NodeTransport): AsyncIterableIterator<Uint8Array> {
-    const read = (bytes: Uint8Array) => {
+    const reader = new NatsReader({
+      message: (sid, delivery) => this.#handlers.get(sid)?.(delivery),
+      control: (line) => this.parser.parse(line),
+    })
+    const read = (bytes: Buffer) => {
       try {
-        this.parser.parse(bytes)
+        reader.read(bytes)
       } catch (error) {
         // Nothing after this can be understood.
         socket.destroy(error as Error)
       }
     }
-    for (const early of yields.splice(0)) read(early)
+    for (const early of yields.splice(0)) read(Buffer.from(early))
     socket.removeAllListeners('data').on('data', read)
     const idle: AsyncIterableIterator<Uint8Array> = {
       next: () => new Promise(() => undefined),

@@ -23,11 +23,9 @@ import {
   TransportError,
 } from '../runtime/ports.ts'
 import { addressProblem, demandsTls, hostOf, parseAddress } from './address.ts'
-import { callerOf } from './callers.ts'
 import type {
   Authenticator,
   Denial,
-  Msg,
   NatsClient,
   NatsClientListener,
   NatsClientOptions,
@@ -188,6 +186,7 @@ function authoritiesIn(path: string | undefined): { readonly ca: string } | unde
 }
 
 class NatsTransportConnection implements Connection, NatsClientListener {
+  readonly copies = true
   readonly #client: NatsClient
   readonly #pendingBytesMax: number
   readonly #listeners: Array<(status: ConnectionStatus) => void> = []
@@ -231,7 +230,7 @@ class NatsTransportConnection implements Connection, NatsClientListener {
       )
     }
     if (!this.#connected || !this.#hasRoom(data.length)) return
-    this.#client.publish(subject, data, reply === undefined ? {} : { reply })
+    this.#client.publishTo(subject, data, reply)
   }
 
   subscribe(subject: string, handler: (delivery: Delivery) => void, queue?: string): Subscription {
@@ -240,10 +239,10 @@ class NatsTransportConnection implements Connection, NatsClientListener {
     if (queue !== undefined) checkQueue(queue)
     let open = true
     this.#refused.forget(subject)
-    const subscription = this.#client.subscribeTo(subject, queue, (message) => {
+    const subscription = this.#client.subscribeTo(subject, queue, (delivery) => {
       if (!open || this.#closing) return
       try {
-        handler(new NatsDelivery(message))
+        handler(delivery)
       } catch (thrown) {
         // An exception would end the client's reader, and so the connection.
         this.#emit({ type: 'lost', reason: `handler of ${subject} failed: ${text(thrown)}` })
@@ -384,39 +383,6 @@ class NatsTransportConnection implements Connection, NatsClientListener {
 
   #emit(status: ConnectionStatus): void {
     for (const listener of this.#listeners) listener(status)
-  }
-}
-
-/** Decodes fields on demand: most receivers never read the reply subject. */
-class NatsDelivery implements Delivery {
-  readonly #message: Msg
-
-  constructor(message: Msg) {
-    this.#message = message
-  }
-
-  get subject(): string {
-    return this.#message.subject
-  }
-
-  get data(): Uint8Array {
-    return this.#message.data
-  }
-
-  get reply(): string | undefined {
-    return this.#message.reply || undefined
-  }
-
-  /**
-   * From a header that NATS servers add when a message enters an account. They replace any that the
-   * client has set.
-   */
-  get caller(): string | undefined {
-    return callerOf(this.#message)
-  }
-
-  get noResponders(): boolean {
-    return this.#message.data.length === 0 && this.#message.headers?.code === 503
   }
 }
 

@@ -165,8 +165,11 @@ test('a principal that differs from the login is refused, also in a header', asy
   forged.set('Nats-Request-Info', JSON.stringify({ name_tag: 'boss' }))
   const call = JSON.stringify({ type: 'REMOVE_WEIGHTS', remove_weights: { roles: ['eng'] } })
   await client.request('meseta.master.call', call, { headers: forged, timeout: 5000 })
+  forged.append('Nats-Request-Info', JSON.stringify({ name_tag: 'boss' }))
+  await client.request('meseta.master.call', call, { headers: forged, timeout: 5000 })
   await client.close()
   assert.match(masterLogs(), /"call":"REMOVE_WEIGHTS","by":"ops"/)
+  assert.not.match(masterLogs(), /"by":"boss"/)
 })
 
 test('an agent can neither vote nor speak as another agent', async () => {
