@@ -2,16 +2,17 @@
  * Converts between values and bytes: MessagePack (plain maps, no extension types) or JSON,
  * distinguished by the first byte.
  *
- * Decoding accepts any input from the network. Its structure is checked before a decoder that
- * recurses or trusts lengths sees it. So no input can overflow the stack, allocate far more memory
- * than its own size, or throw.
+ * Decoding accepts any input from the network. Depths and lengths are checked before they are used.
+ * So no input can overflow the stack, allocate far more memory than its own size, or throw.
  *
  * Whole numbers travel as integers of up to 64 bits. They are decoded to the nearest number, like
  * those in JSON. Beyond 2^53 this may be inexact, so all schemas except those of times refuse such
  * numbers.
  */
 import { Packr, Unpackr } from 'msgpackr'
-import { scanJson, scanMessagePack, writeIntegers } from './codec-scan.ts'
+import { writeIntegers } from './codec-integers.ts'
+import { readMessagePack } from './codec-read.ts'
+import { scanJson } from './codec-scan.ts'
 import { toJson } from './json.ts'
 import { err, ok, type Result } from './result.ts'
 
@@ -62,16 +63,16 @@ const packr = new Packr({
   skipValues: [undefined],
   encodeUndefinedAsNil: true,
 } as ConstructorParameters<typeof Packr>[0])
+// Results are views into a buffer, which is replaced when it is full: by default after 6 KiB.
+packr.useBuffer(Buffer.allocUnsafeSlow(64 * 1024))
 
-const reading = {
+const unpackr = new Unpackr({
   useRecords: false,
   mapsAsObjects: true,
-  // Views would keep the whole received frame in memory.
+  // Views would keep the whole record in memory.
   copyBuffers: true,
-}
-type Reading = ConstructorParameters<typeof Unpackr>[0]
-const unpackr = new Unpackr({ ...reading, int64AsType: 'auto' } as unknown as Reading)
-const clientsUnpackr = new Unpackr({ ...reading, int64AsType: 'number' } as unknown as Reading)
+  int64AsType: 'auto',
+} as unknown as ConstructorParameters<typeof Unpackr>[0])
 
 const textEncoder = new TextEncoder()
 const textDecoder = new TextDecoder('utf-8', { fatal: true })
@@ -103,7 +104,8 @@ export function formatOf(bytes: Uint8Array): Decoded['format'] {
  */
 export function answerFormat(bytes: Uint8Array, reply: string | undefined): Format {
   const format = formatOf(bytes)
-  const isOwn = /^_INBOX\.(?:[0-9a-f]{12}|[0-9a-f-]{36})\.\d+$/.test(reply ?? '')
+  if (reply === undefined) return format
+  const isOwn = /^_INBOX\.(?:[0-9a-f]{12}|[0-9a-f-]{36})\.\d+$/.test(reply)
   return format === 'msgpack' && isOwn ? 'msgpack-floats' : format
 }
 
@@ -130,14 +132,21 @@ export function decode(bytes: Uint8Array, limits: DecodeLimits = decodeLimits): 
     return err(`the payload has ${bytes.length} bytes, the limit is ${limits.bytesMax}`)
   }
   const format = formatOf(bytes)
-  const problem = format === 'json' ? scanJson(bytes, limits) : scanMessagePack(bytes, limits)
+  if (format === 'json') return decodeJson(bytes, limits)
+  try {
+    return ok({ format, value: readMessagePack(bytes, limits, 'nearest') })
+  } catch (error) {
+    return err((error as Error).message)
+  }
+}
+
+function decodeJson(bytes: Uint8Array, limits: DecodeLimits): Result<Decoded> {
+  const problem = scanJson(bytes, limits)
   if (problem) return err(problem)
   try {
-    const value =
-      format === 'json' ? JSON.parse(textDecoder.decode(bytes)) : unpackBy(clientsUnpackr, bytes)
-    return ok({ format, value })
+    return ok({ format: 'json', value: JSON.parse(textDecoder.decode(bytes)) })
   } catch (error) {
-    return err(`the payload is not valid ${format}: ${(error as Error).message}`)
+    return err(`the payload is not valid json: ${(error as Error).message}`)
   }
 }
 
@@ -156,14 +165,10 @@ export function pack(value: unknown): Uint8Array {
  * @throws if it is malformed; use `decode` for input from others
  */
 export function unpack(bytes: Uint8Array): unknown {
-  return unpackBy(unpackr, bytes)
-}
-
-function unpackBy(decoder: Unpackr, bytes: Uint8Array): unknown {
   // With a Node Buffer every binary field would be a Buffer too, which prints and compares
   // differently.
   const plain = Buffer.isBuffer(bytes)
     ? new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength)
     : bytes
-  return decoder.unpack(plain)
+  return unpackr.unpack(plain)
 }

@@ -108,13 +108,9 @@ function objectNormaliser(shape: Shape, defs: Readonly<Record<string, Shape>>): 
   for (const [name, field] of Object.entries(shape.properties ?? {})) {
     fields.set(name, fieldNormaliser(field, shape.required?.includes(name) === true, defs))
   }
-  return (value) => {
-    if (!isObject(value)) return value
-    return mapValues(value, (each, name) => {
-      if (each === null) return undefined
-      return (fields.get(name) ?? entry)?.(each)
-    })
-  }
+  const field = (each: unknown, name: string) =>
+    each === null ? undefined : (fields.get(name) ?? entry)?.(each)
+  return (value) => (isObject(value) ? mapValues(value, field) : value)
 }
 
 /** An unknown enum name is an error only where the field is required. */
@@ -150,7 +146,8 @@ function bytesOf(value: unknown): unknown {
 }
 
 function base64(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('base64')
+  // A copy, because asking a small array for its buffer makes V8 allocate one.
+  return Buffer.from(bytes).toString('base64')
 }
 
 function isObject(value: unknown): value is Record<string, unknown> {
@@ -184,15 +181,17 @@ function mapValues(
   object: Readonly<Record<string, unknown>>,
   change: (value: unknown, name: string) => unknown,
 ): Readonly<Record<string, unknown>> {
-  const names = Object.keys(object)
   let changed: Record<string, unknown> | undefined
-  for (let index = 0; index < names.length; index++) {
-    const name = names[index]!
-    const value = change(object[name], name)
+  for (const name in object) {
+    const given = object[name]
+    const value = change(given, name)
     if (!changed) {
-      if (value === object[name] && value !== undefined) continue
+      if (value === given && value !== undefined) continue
       changed = {}
-      for (const earlier of names.slice(0, index)) set(changed, earlier, object[earlier])
+      for (const earlier in object) {
+        if (earlier === name) break
+        set(changed, earlier, object[earlier])
+      }
     }
     if (value !== undefined) set(changed, name, value)
   }

@@ -105,6 +105,21 @@ export class Splicer {
     if (value.length >= 0x100 || !this.#ascii(value)) this.put(encode(value))
   }
 
+  /** Appends a string of less than 256 bytes: a prefix in UTF-8, then the digits of a whole number. */
+  numbered(prefix: Uint8Array, number: number): void {
+    let digits = 1
+    for (let power = 10; power <= number; power *= 10) digits++
+    const length = prefix.length + digits
+    if (length >= 0x100) throw new RangeError(`a numbered string of ${length} bytes is too long`)
+    this.#reserve(length + 2)
+    if (length >= 0x20) this.#memory[this.#length++] = 0xd9
+    this.#memory[this.#length++] = length < 0x20 ? 0xa0 | length : length
+    this.put(prefix)
+    for (let at = digits - 1, rest = number; at >= 0; at--, rest = Math.floor(rest / 10))
+      this.#memory[this.#length + at] = 0x30 + (rest % 10)
+    this.#length += digits
+  }
+
   /** Returns the complete value as a copy. Nothing may be written afterwards. */
   end(): Uint8Array {
     const whole = this.#memory.slice(0, this.#length)

@@ -110,7 +110,9 @@ const unfitForPath = /[/\\\u0000-\u001f\u007f]/
  */
 export function idProblem(id: string): string | undefined {
   if (id === '') return 'must not be empty'
-  if (Buffer.byteLength(id) > idBytesMax) return `must have at most ${idBytesMax} bytes`
+  // A UTF-16 unit takes at most 3 bytes, so short ids need not be measured.
+  if (3 * id.length > idBytesMax && Buffer.byteLength(id) > idBytesMax)
+    return `must have at most ${idBytesMax} bytes`
   if (id === '.' || id === '..') return 'must not be "." or ".."'
   if (unfitForPath.test(id)) return 'must not contain "/", "\\" or control characters'
   return undefined
@@ -130,9 +132,9 @@ export function frameworkIdProblem(id: string): string | undefined {
  * be ...'
  */
 export function idFieldsProblem(payloadName: string, payload: object): string | undefined {
-  for (const [name, value] of Object.entries(payload)) {
+  for (const name in payload) {
     if (name !== 'task_id' && name !== 'executor_id' && name !== 'agent_id') continue
-    const problem = idProblem((value as { value: string }).value)
+    const problem = idProblem((payload as Record<string, { value: string }>)[name]!.value)
     if (problem) return `${payloadName}.${name}.value: ${problem}`
   }
   return undefined

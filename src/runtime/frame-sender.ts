@@ -13,8 +13,11 @@ import {
   KIND_PIECE,
 } from './wire.ts'
 
-/** A batch of this size is sent immediately; smaller ones leave at the end of the slice. */
-const BATCH_BYTES = 48 * 1024
+/**
+ * A batch of this size is sent immediately; smaller ones leave at the end of the slice. Sockets are
+ * read 64 KiB at a time, and the receiver has to copy a frame that spans two reads.
+ */
+const BATCH_BYTES = 16 * 1024
 /** The broker's "no responders" for node `x` come to the id `_absent-x`. */
 const ABSENT = '_absent-'
 
@@ -96,7 +99,11 @@ export class FrameSender {
     const { maxPayload } = connection
     try {
       if (bytes + HEADER_BYTES_MAX <= maxPayload) {
-        connection.publish(subject, encodeFrame(this.#header(to, KIND_ENVELOPES), envelopes), reply)
+        connection.publish(
+          subject,
+          encodeFrame(this.#header(to, KIND_ENVELOPES), envelopes, connection.copies),
+          reply,
+        )
       } else {
         const nextHeader = () => this.#header(to, KIND_PIECE)
         for (const piece of encodePieces(nextHeader, envelopes, maxPayload)) {

@@ -7,6 +7,7 @@ export function deepFreeze<T>(value: T): T {
   // Typed arrays with elements cannot be frozen, so documents that contain some are copied when
   // they are sent.
   if (ArrayBuffer.isView(value)) return value
-  for (const each of Object.values(value)) deepFreeze(each)
+  if (Array.isArray(value)) for (const each of value) deepFreeze(each)
+  else for (const name in value) deepFreeze(value[name])
   return Object.freeze(value)
 }

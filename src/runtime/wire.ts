@@ -12,8 +12,8 @@
  * `stream`, `sequence` and `seen` detect loss: see peers.ts.
  */
 import { crc32 } from 'node:zlib'
-import { type DecodeLimits, decodeLimits, pack, unpack } from '../../protocol/codec.ts'
-import { scanMessagePack } from '../../protocol/codec-scan.ts'
+import { type DecodeLimits, decodeLimits, pack } from '../../protocol/codec.ts'
+import { readMessagePack } from '../../protocol/codec-read.ts'
 import { exactPid, isToken, type Pid, parsePid, pid } from './pid.ts'
 
 export const WIRE_VERSION = 2
@@ -66,7 +66,12 @@ export function encodeEnvelope(
   return pack([type, sender.id, sender.serial, receiver, ask, body])
 }
 
-export function encodeFrame(header: Header, values: readonly Uint8Array[]): Uint8Array {
+/** @param transient the next call may overwrite the result */
+export function encodeFrame(
+  header: Header,
+  values: readonly Uint8Array[],
+  transient = false,
+): Uint8Array {
   const head = pack([
     WIRE_VERSION,
     header.node,
@@ -77,7 +82,7 @@ export function encodeFrame(header: Header, values: readonly Uint8Array[]): Uint
     header.seen,
     header.kind,
   ])
-  const frame = joinArray([head, ...values, noChecksum])
+  const frame = joinArray([head, ...values, noChecksum], transient)
   const end = frame.length - noChecksum.length
   frame.writeUInt32BE(crc32(frame.subarray(0, end)), end + 1)
   return frame
@@ -156,7 +161,8 @@ export class EnvelopeReader {
     if (id !== this.#id || serial !== this.#serial) this.#setSender(id, serial)
     const from = this.#from
     if (receiver === 0) return { type, from, toIncarnation: '', toSerial: 0, ask, body }
-    return { type, from, ...readReceiver(receiver, this.#header), ask, body }
+    const { toIncarnation, toSerial } = readReceiver(receiver, this.#header)
+    return { type, from, toIncarnation, toSerial, ask, body }
   }
 
   #setSender(id: unknown, serial: unknown): void {
@@ -195,9 +201,7 @@ export function readPiece(value: unknown): Piece {
 
 /** The elements of an encoded array. @throws Error if the bytes are not one. */
 export function decodeArray(data: Uint8Array): unknown[] {
-  const problem = scanMessagePack(data, limits)
-  if (problem !== undefined) throw new Error(problem)
-  const value = unpack(data)
+  const value = readMessagePack(data, limits, 'exact')
   if (!Array.isArray(value)) throw new Error('not an array')
   return value
 }
@@ -205,13 +209,15 @@ export function decodeArray(data: Uint8Array): unknown[] {
 /** Number of bytes before the elements of an array: its type (array 32) and their number. */
 const ARRAY_HEAD_BYTES = 5
 
+/** For transient frames, because allocating memory costs more than filling it. */
+const scratch = Buffer.allocUnsafeSlow(64 * 1024)
+
 /** An encoded array of values that are already encoded. */
-function joinArray(values: readonly Uint8Array[]): Buffer {
+function joinArray(values: readonly Uint8Array[], transient = false): Buffer {
   let length = ARRAY_HEAD_BYTES
   for (const value of values) length += value.length
-  // Most are small, and use preallocated memory, because allocating each costs more than filling
-  // it.
-  const joined = Buffer.allocUnsafe(length)
+  const reuses = transient && length <= scratch.length
+  const joined = reuses ? scratch.subarray(0, length) : Buffer.allocUnsafe(length)
   joined[0] = 0xdd
   joined.writeUInt32BE(values.length, 1)
   let at = ARRAY_HEAD_BYTES

@@ -1,5 +1,7 @@
 /** The real clock: Node's timers, and a monotonic time that continues while the machine sleeps. */
 import { uptime } from 'node:os'
+// The global of the same name is a getter, which takes as long as reading the time.
+import { performance } from 'node:perf_hooks'
 import type { Clock } from '../ports.ts'
 
 /** Node turns longer delays into 1 ms. */

@@ -7,9 +7,9 @@ export function uniformInt(next: () => number, bound: number): number {
   if (!Number.isSafeInteger(bound) || bound < 1)
     throw new RangeError(`bound of a random integer is ${bound}, not a positive safe integer`)
   const range = 2 ** 53
-  const limit = range - (range % bound)
   for (;;) {
     const drawn = next() * range
-    if (drawn < limit) return drawn % bound
+    // The first test nearly always saves the slow division of the second.
+    if (drawn < range - bound || drawn < range - (range % bound)) return drawn % bound
   }
 }

@@ -51,4 +51,14 @@ test('a value that was given up leaves nothing in the next one', () => {
   )
 })
 
+test('a numbered string has the bytes of its prefix and its digits as one text', () => {
+  for (const prefix of ['', 'é-O', 'x'.repeat(30), 'x'.repeat(200)])
+    for (const number of [0, 9, 10, 99, 100, 2 ** 32, Number.MAX_SAFE_INTEGER]) {
+      const splicer = new Splicer()
+      splicer.numbered(Buffer.from(prefix), number)
+      assert.is(hex(splicer.end()), hex(encode(`${prefix}${number}`)))
+    }
+  assert.throws(() => new Splicer().numbered(Buffer.alloc(255), 1), /too long/)
+})
+
 test.run()
