@@ -7,7 +7,7 @@ import { type CatchUp, type CaughtUp, Positions } from '../../protocol/log.ts'
 import type { Context, Handlers } from '../../src/runtime/index.ts'
 import { catchUp } from './catch-up.ts'
 import { markSoon, whenDurable } from './journal.ts'
-import { learnedTo, missing } from './replica.ts'
+import { collects, learnedTo, missing } from './replica.ts'
 import { type ReplicaState, replicaOf, timing, WAITERS_MAX } from './state.ts'
 
 export const catchingUp: Handlers<ReplicaState, readonly [typeof CatchUp, typeof CaughtUp]> = {
@@ -32,7 +32,12 @@ export const catchingUp: Handlers<ReplicaState, readonly [typeof CatchUp, typeof
     check(state, cx)
     // Its messages may have been refused in the meantime, or more positions may have been
     // requested.
-    if (state.waiters.length > 0) start(state, cx, 1)
+    const again = () => {
+      if (state.waiters.length > 0) start(state, cx, 1)
+    }
+    if (collects(state.replica)) again()
+    // The replica drops what it is given, so it would fetch the same entries without a pause.
+    else cx.after('catch up again', timing.lagMs, again)
   },
 }
 

@@ -1,6 +1,6 @@
 import { log } from '../../actors/log/index.ts'
 import { recordKey } from '../../actors/log/records.ts'
-import { Initialize, Positions, PromiseRequest, Read } from '../../protocol/log.ts'
+import { CatchUp, Initialize, Positions, PromiseRequest, Read } from '../../protocol/log.ts'
 import { DiskError, type Ports, pid, type StoreOperation } from '../../src/runtime/index.ts'
 import { stream } from '../../src/runtime/ports/index.ts'
 import type { MemoryStorage } from '../../src/storage/memory-store.ts'
@@ -475,6 +475,29 @@ test('a replica with another ensemble size is refused and says so', async () => 
     /is not in the list/,
   )
   await c.w.stop()
+})
+
+test('an empty replica that cannot join yet pauses between attempts to catch up', async () => {
+  const c = await cluster(3)
+  const probe = await c.probe('a')
+  await appendAll(c, probe, 'a', await elect(c, probe, 'a'), numbered(3))
+  await c.crash('b')
+  await c.wipe('c')
+  await c.start('c')
+  let fetches = 0
+  c.nodes
+    .get('a')
+    .intercept(({ type }) => (type === 'FETCH' && ++fetches > 100 ? 'drop' : 'deliver'))
+  const outcomes = []
+  await probe.turn((cx) =>
+    cx.ask(pid('log', 'c'), CatchUp, {}, { timeoutMs: 60_000 }, ({ ok }) => outcomes.push(ok)),
+  )
+  await c.w.advance(5000)
+  assert.ok(fetches > 0 && fetches < 10, `${fetches} fetches`)
+  await c.start('b')
+  await c.w.until(() => outcomes.length > 0)
+  assert.equal(outcomes, [true])
+  assert.equal(await contents(c, 'c'), numbered(3))
 })
 
 test.run()
