@@ -23,7 +23,9 @@ const readsMax = 10
 
 /** The value to store for `content` under `key`. */
 export function seal(key: string, content: Uint8Array): Uint8Array {
-  const value = new Uint8Array(checksumBytes + content.length)
+  // From Node's pool, because allocating a small buffer takes longer than all the rest.
+  const { buffer, byteOffset, length } = Buffer.allocUnsafe(checksumBytes + content.length)
+  const value = new Uint8Array(buffer, byteOffset, length)
   value.set(content, checksumBytes)
   viewOf(value).setInt32(0, checksum(key, content))
   return value
@@ -201,10 +203,9 @@ export class SealedStore implements Store {
   }
 
   #summary(): Uint8Array {
-    const summary = new Uint8Array(8)
-    const view = viewOf(summary)
-    view.setUint32(0, this.#count)
-    view.setInt32(4, this.#sum)
+    const summary = Buffer.allocUnsafe(8)
+    summary.writeUInt32BE(this.#count, 0)
+    summary.writeInt32BE(this.#sum, 4)
     return summary
   }
 
