@@ -3,7 +3,13 @@ import type { AddAgents, Share, UpdateAgent } from '../../protocol/allocator.ts'
 import type { Payload } from '../../protocol/message.ts'
 import type { AgentCapabilityType } from '../../protocol/v1/agent.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
-import { equalAttributes, equals, resources } from '../../src/resources/index.ts'
+import {
+  equalAttributes,
+  equals,
+  merge,
+  type Resources,
+  resources,
+} from '../../src/resources/index.ts'
 import { type Bundle, bundleOf, EMPTY } from './bundle.ts'
 import { type Agent, type Cluster, NEVER, touch } from './cluster.ts'
 import { natureOf } from './eligibility.ts'
@@ -149,14 +155,17 @@ export function recoverShare(
   const agent = cluster.agents.get(share.agent_id)
   const client = cluster.frameworks.get(share.framework_id)?.clients.get(share.role)
   if (agent === undefined || client === undefined) return
-  const freed = release(cluster, agent, client, share.resources)
+  const held = release(cluster, agent, client, share.resources)
   if (!used) removeOffered(cluster, client, agent, share.resources)
   const durationMs = refuseSeconds === undefined ? 0 : refusalMs(refuseSeconds)
-  if (durationMs > 0 && freed !== EMPTY && client.subscribed && client.framework.active) {
+  if (durationMs > 0 && held !== EMPTY && client.subscribed && client.framework.active) {
     const lastsMs = Math.max(durationMs, cluster.settings.allocationIntervalMs)
-    refuse(client.filters, agent, { refused: freed, untilMs: nowMs + lastsMs })
+    const declined: readonly Resource[] = share.resources
+    const isWhole = equals(held.resources, declined as Resources)
+    const refused = isWhole ? held : bundleOf(merge(declined), cluster.names)
+    if (refused !== EMPTY) refuse(client.filters, agent, { refused, untilMs: nowMs + lastsMs })
   }
-  if (client.agents.size === 0) refresh(cluster, client)
+  if (client.agents.isEmpty) refresh(cluster, client)
 }
 
 /** Changes the total of an agent. Its holdings stay. */

@@ -4,6 +4,7 @@
  */
 import type { AgentCapabilityType, DomainInfo } from '../../protocol/v1/agent.ts'
 import type { Attribute, Resource } from '../../protocol/v1/resources.ts'
+import type { Chain, ChainLink } from '../../src/chain.ts'
 import type { Random } from '../../src/runtime/ports.ts'
 import type { Bundle, ResourceNames } from './bundle.ts'
 import type { Admission } from './constraints.ts'
@@ -80,6 +81,8 @@ export const NEVER = -1
 
 export interface Holding {
   readonly client: Client
+  /** Its agent's place in `client.agents`. */
+  readonly link: ChainLink<Agent>
   bundle: Bundle
   /**
    * The bundle that was added last, and the number of the run that added it. 0: no run did, or it
@@ -121,7 +124,7 @@ export interface Client {
   /** At most `FILTERS_MAX` for each agent. */
   readonly filters: Map<Agent, Filter[]>
   /** The agents on which it holds resources. */
-  readonly agents: Set<Agent>
+  readonly agents: Chain<Agent>
 }
 
 export interface Cluster {

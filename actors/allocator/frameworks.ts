@@ -1,6 +1,8 @@
 /** Frameworks in the allocator's model: roles, activity, suppression. */
+
 import type { FrameworkOptions, Share } from '../../protocol/allocator.ts'
 import type { Request } from '../../protocol/v1/framework.ts'
+import { Chain } from '../../src/chain.ts'
 import { resources } from '../../src/resources/index.ts'
 import { bundleOf } from './bundle.ts'
 import { type Client, type Cluster, type Framework, open } from './cluster.ts'
@@ -153,7 +155,7 @@ export function requireClient(cluster: Cluster, framework: Framework, role: stri
     admits: undefined,
     requests: undefined,
     filters: new Map(),
-    agents: new Set(),
+    agents: new Chain(),
   }
   framework.clients.set(role, client)
   return client
@@ -167,7 +169,7 @@ export function requireClient(cluster: Cluster, framework: Framework, role: stri
 export function refresh(cluster: Cluster, client: Client): void {
   const { framework, role } = client
   const { tree, roles, clients } = cluster
-  const needed = client.subscribed || client.agents.size > 0
+  const needed = client.subscribed || !client.agents.isEmpty
   if (client.leaf === NOWHERE && needed && framework.known) {
     client.leaf = roles.join(role, framework.id)
     clients[client.leaf] = client

@@ -41,8 +41,7 @@ export function enter(
   const holding = holdingOf(agent, client)
   touch(agent)
   if (holding === undefined) {
-    agent.holdings.push({ client, bundle, latest: bundle, run })
-    client.agents.add(agent)
+    agent.holdings.push({ client, link: client.agents.add(agent), bundle, latest: bundle, run })
     if (client.leaf !== NOWHERE) cluster.tree.allocated(client.leaf, bundle.millis)
     return
   }
@@ -62,8 +61,8 @@ export function use(agent: Agent, client: Client): void {
 }
 
 /**
- * Removes resources from the client's holding. Returns them as the client held them, or nothing if
- * it did not hold them.
+ * Removes resources from the client's holding. Returns the bundle that it held before, which is
+ * empty if it held nothing.
  */
 export function release(
   cluster: Cluster,
@@ -78,7 +77,7 @@ export function release(
   const whole = resources === before.resources || equals(before.resources, resources as Resources)
   const left = whole ? EMPTY : bundleOf(subtract(before.resources, merge(resources)), cluster.names)
   settle(cluster, agent, holding, left)
-  return whole ? before : bundleOf(merge(resources), cluster.names)
+  return before
 }
 
 /** Replaces a client's holding. */
@@ -131,7 +130,7 @@ function settle(cluster: Cluster, agent: Agent, holding: Holding, left: Bundle):
   if (left === EMPTY) {
     const last = agent.holdings.pop()!
     if (last !== holding) agent.holdings[agent.holdings.indexOf(holding)] = last
-    client.agents.delete(agent)
+    client.agents.remove(holding.link)
   } else holding.bundle = left
   if (client.leaf !== NOWHERE) cluster.tree.released(client.leaf, difference(before, left))
 }

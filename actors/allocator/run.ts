@@ -281,8 +281,8 @@ export class Run implements Visitor {
       agent.emptied = takers.length === 1 ? this.#taken[0] : undefined
       agent.emptiedPassedBy = passedBy
     }
-    takers.length = 0
-    this.#taken.length = 0
+    // Setting the length would free their memory, which the next agent needs again.
+    while (takers.pop() !== undefined) this.#taken.pop()
   }
 
   #addOfferedShared(agent: Agent, { resources }: Bundle): void {

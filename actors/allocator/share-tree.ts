@@ -284,7 +284,8 @@ export class ShareTree {
     if (this.#sortedAt[parent] !== this.#version) return
     const active = this.#activeCount[parent]!
     const children = this.#children[parent]!
-    const from = children.indexOf(node)
+    // Usually the first one was served. Methods of typed arrays are slow to call.
+    const from = children[0] === node ? 0 : children.indexOf(node)
     if (from >= active) return
     this.#evaluate(node)
     // An allocation never moves a node forward.
@@ -295,6 +296,7 @@ export class ShareTree {
       if (this.#compare(children[middle]!, node) < 0) low = middle + 1
       else high = middle
     }
+    if (low === from + 1) return
     children.copyWithin(from, from + 1, low)
     children[low - 1] = node
   }

@@ -11,7 +11,7 @@ import { newFramework as newSubject } from '../../protocol/subjects.ts'
 import { encodeAnswer } from '../../src/paging/index.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { strangerProblem, withPrincipal } from './access/principals.ts'
-import { count } from './books/counters.ts'
+import { count, counterNames } from './books/counters.ts'
 import type { Framework, MasterState } from './books/state.ts'
 import { disconnectFramework, removeFramework } from './frameworks/end.ts'
 import { requestResources } from './frameworks/requests.ts'
@@ -28,6 +28,8 @@ import { kill } from './tasks/kill.ts'
 import { acknowledgeOperation, reconcileOperations } from './tasks/operations.ts'
 import { reconcile } from './tasks/reconcile.ts'
 import { acknowledge } from './tasks/statuses.ts'
+
+const callCounter = counterNames((type) => `master/calls/${type}`)
 
 export function serveCall(state: MasterState, raw: RawCall, cx: Context): void {
   const format = answerFormat(raw.data, raw.reply)
@@ -58,8 +60,8 @@ function serveFramework(
 ): undefined {
   const call = validateCall(value)
   if (!call.ok) return answer(call)
-  count(state, `master/calls/${call.value.type.toLowerCase()}`)
-  const problem = subjectProblem(state.subjects.parseFrameworkCall(subject), call.value)
+  count(state, callCounter(call.value.type))
+  const problem = subjectProblem(state, subject, call.value)
   if (problem !== undefined) return answer(err(failure('INVALID_MESSAGE', { problem })))
   // If the broker knows the caller, it restricts the caller to the subjects of its own framework.
   const speaker = caller === undefined ? speakerOf(value) : undefined
@@ -81,8 +83,12 @@ function serveFramework(
 }
 
 /** The broker allows a client to publish only on the subject of its own framework. */
-function subjectProblem(id: string | undefined, call: Call): string | undefined {
-  if (id === (call.framework_id?.value || newSubject)) return undefined
+function subjectProblem(
+  { subjects }: MasterState,
+  subject: string,
+  call: Call,
+): string | undefined {
+  if (subject === subjects.frameworkCall(call.framework_id?.value || newSubject)) return undefined
   return `${call.type}.framework_id: does not match the framework in the subject`
 }
 

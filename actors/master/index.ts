@@ -80,9 +80,10 @@ function ofAgent<Body>(
   handle: (state: MasterState, agent: Agent, body: Body, cx: Context) => void,
   name?: string,
 ): (state: MasterState, body: Body, cx: Context) => void {
+  const counter = name && `master/messages_${name}`
   return (state, body, cx) => {
     const agent = state.agentsByPid.get(cx.from)
-    if (name !== undefined) count(state, `master/messages_${name}`)
+    if (counter !== undefined) count(state, counter)
     if (agent !== undefined) handle(state, agent, body, cx)
   }
 }

@@ -8,7 +8,13 @@ import { type Resources, sum } from './collection.ts'
 import { type Checked, type Fault, fault, firstFault } from './fault.ts'
 import { upgrade } from './formats.ts'
 import { quantitiesOf } from './quantities.ts'
-import { isDynamicallyReserved, isRevocable, isUnreserved, reservationRole } from './resource.ts'
+import {
+  isDynamicallyReserved,
+  isPersistentVolume,
+  isRevocable,
+  isUnreserved,
+  reservationRole,
+} from './resource.ts'
 import { validateResources } from './validation.ts'
 import { quantityMillis } from './values.ts'
 
@@ -96,6 +102,7 @@ function diskFault(resource: Resource, disk: DiskInfo): Fault | undefined {
  * are allowed, pass the `distinct` elements.
  */
 export function checkPersistenceIds(list: readonly Resource[], place: string): Fault | undefined {
+  if (!list.some(isPersistentVolume)) return undefined
   const seen = new Set<string>()
   for (const resource of list) {
     const id = resource.disk?.persistence?.id
@@ -112,6 +119,7 @@ export function checkPersistenceIds(list: readonly Resource[], place: string): F
 
 /** S2: resources of one name are either all revocable or all non-revocable. */
 export function checkRevocableMix(list: readonly Resource[], place: string): Fault | undefined {
+  if (!list.some(isRevocable)) return undefined
   const kinds = new Map<string, boolean>()
   for (const resource of list) {
     const revocable = isRevocable(resource)
@@ -153,6 +161,7 @@ export function checkProvider(list: readonly Resource[], place: string): Fault |
  * fails, as in Mesos.
  */
 export function checkOverlap(parts: readonly Resources[], place: string): Fault | undefined {
+  if (parts.length < 2) return undefined
   const separate = new Map<string, number>()
   for (const part of parts) {
     for (const [name, millis] of quantitiesOf(part)) {

@@ -6,6 +6,7 @@
  * outgoing ones are written in the format that their reader understands.
  */
 import type { ReservationInfo, Resource } from '../../protocol/v1/resources.ts'
+import { extended } from '../extended.ts'
 
 /**
  * `post` for frameworks with RESERVATION_REFINEMENT, `pre` for those without, `endpoint` for
@@ -15,11 +16,9 @@ export type ResourceFormat = 'pre' | 'post' | 'endpoint'
 
 /** The canonical form of a valid resource in any format; the argument itself if it already is. */
 export function upgrade(resource: Resource): Resource {
-  const { role, reservation, reservations, ...rest } = resource
-  const stack = reservations ?? []
-  if (role === undefined && reservation === undefined) {
-    return reservations === undefined || stack.length > 0 ? resource : rest
-  }
+  const isPost = resource.role === undefined && resource.reservation === undefined
+  if (isPost && resource.reservations?.length !== 0) return resource
+  const { role, reservation, reservations: stack = [], ...rest } = resource
   if (stack.length > 0) return { ...rest, reservations: stack }
   if (role === undefined || role === '*') return rest
   const type = reservation === undefined ? 'STATIC' : 'DYNAMIC'
@@ -31,7 +30,7 @@ export function downgrade(resource: Resource, format: ResourceFormat): Resource 
   if (format === 'post') return resource
   const { reservations, ...rest } = resource
   const [bottom, ...refinements] = reservations ?? []
-  if (reservations === undefined || bottom === undefined) return { ...rest, role: '*' }
+  if (reservations === undefined || bottom === undefined) return extended(rest, { role: '*' })
   const kept = format === 'endpoint' ? { reservations } : {}
   if (refinements.length > 0) return format === 'endpoint' ? resource : undefined
   const role = bottom.role ?? '*'

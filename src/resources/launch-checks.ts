@@ -14,6 +14,7 @@ import {
   distinct,
   filter,
   merge,
+  none,
   type Resources,
   subtract,
   sum,
@@ -64,7 +65,7 @@ export interface Claim {
 export function checkClaim(claim: Claim, available: Resources, place: string): Fault | undefined {
   const { tasks, executor } = claim
   const parts = executor === undefined ? tasks : [...tasks, executor]
-  const total = sum(parts)
+  const total = parts.reduce(add, none)
   const problem =
     checkOverlap(parts, place) ??
     checkPersistenceIds(distinct(total), place) ??

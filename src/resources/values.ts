@@ -111,7 +111,12 @@ export function quantityMillis(resource: Resource): number {
 }
 
 export function withScalar(resource: Resource, value: number): Resource {
-  return { ...resource, scalar: { value } }
+  // Most have no other fields. Copying a frozen object with a spread takes ten times as long.
+  let fields = 0
+  for (const _ in resource) fields++
+  const { name, type, scalar } = resource
+  const isBare = fields === 3 && scalar !== undefined
+  return isBare ? { name, type, scalar: { value } } : { ...resource, scalar: { value } }
 }
 
 function withRanges(resource: Resource, range: RangeList): Resource {

@@ -49,6 +49,7 @@ type Fields = Record<string, unknown>
 function replace<T>(document: T, change: (value: Value) => Value): T {
   if (typeof document !== 'object' || document === null || ArrayBuffer.isView(document))
     return document
+  if (Array.isArray(document)) return replaceItems(document, change) as T
   const fields = document as Fields
   let copy: Fields | undefined
   for (const key in fields) {
@@ -56,10 +57,21 @@ function replace<T>(document: T, change: (value: Value) => Value): T {
     const next =
       key === 'secret' && isByValue(field) ? changed(field, change) : replace(field, change)
     if (next === field) continue
-    copy ??= (Array.isArray(document) ? [...document] : { ...document }) as Fields
+    copy ??= { ...fields }
     copy[key] = next
   }
   return (copy ?? document) as T
+}
+
+function replaceItems(items: readonly unknown[], change: (value: Value) => Value) {
+  let copy: unknown[] | undefined
+  for (let at = 0; at < items.length; at++) {
+    const next = replace(items[at], change)
+    if (next === items[at]) continue
+    copy ??= [...items]
+    copy[at] = next
+  }
+  return copy ?? items
 }
 
 function isByValue(field: unknown): field is Secret & { readonly value: Value } {

@@ -17,6 +17,7 @@ import {
   type Task,
   type TaskStatusReason,
 } from '../../../protocol/v1/index.ts'
+import { Chain } from '../../../src/chain.ts'
 import type { Resources } from '../../../src/resources/index.ts'
 import { type Context, nameOf, type Pid } from '../../../src/runtime/index.ts'
 import { count } from './counters.ts'
@@ -82,7 +83,7 @@ function addAgent(state: MasterState, arrival: Arrival, cx: Context): Agent {
     missedPings: 0,
     tasks: new Set(),
     executors: noEntries,
-    offers: new Set(),
+    offers: new Chain(),
     encoded: encodeAgentPart(info, unavailability),
     unavailability,
     inverseAnswers: noEntries,

@@ -3,14 +3,17 @@
  * enters the books, and resources once for each list of the allocator. The parts are then spliced
  * (protocol/splice.ts).
  */
+import type { Share } from '../../../protocol/allocator.ts'
 import { encode } from '../../../protocol/codec.ts'
 import { encodeFields, type Fields, field, Splicer } from '../../../protocol/splice.ts'
 import type {
   AgentInfo,
+  FrameworkInfo,
   Offer as OfferDocument,
   Resource,
   Unavailability,
 } from '../../../protocol/v1/index.ts'
+import { extended } from '../../../src/extended.ts'
 import { type Resources, toWire } from '../../../src/resources/index.ts'
 import { Slab } from './slab.ts'
 import type { Agent, Framework, MasterState, Offer } from './state.ts'
@@ -21,7 +24,7 @@ export function encodeAgentPart(
   unavailability: Unavailability | undefined,
 ): Fields {
   const { count, bytes } = encodeFields(agentPart(info, unavailability))
-  // Copied, because a view would keep the whole 8 KiB buffer of the encoder as long as the agent.
+  // Copied, because a view would keep the whole buffer of the encoder as long as the agent.
   return { count, bytes: agentParts.keep(bytes) }
 }
 
@@ -59,54 +62,83 @@ export function offerDocument({ id, framework, agent, share }: Offer): OfferDocu
 /** An OFFERS event in MessagePack. All offers must be for the same framework. */
 export function encodeOffers(state: MasterState, offers: readonly Offer[]): Uint8Array {
   const { framework } = offers[0]!
-  const head = encodeFields({ type: 'OFFERS', epoch: state.epoch, stream_id: framework.streamId })
+  const { head, idPrefix, roles } = layoutOf(state, framework)
   const splicer = new Splicer()
-  splicer.map(head.count + 1)
-  splicer.put(head.bytes)
-  splicer.text('offers')
-  splicer.map(1)
-  splicer.text('offers')
+  splicer.put(head)
   splicer.array(offers.length)
-  let role: string | undefined
-  let frameworkPart = noFields
   for (const offer of offers) {
-    if (offer.share.role !== role) {
-      role = offer.share.role
-      frameworkPart = encodeFrameworkPart(framework, role)
+    const { role } = offer.share
+    let rolePart = roles.get(role)
+    if (rolePart === undefined) {
+      rolePart = encodeRolePart(framework, role)
+      roles.set(role, rolePart)
     }
-    spliceOffer(splicer, offer, frameworkPart)
+    spliceOffer(splicer, offer, rolePart, idPrefix)
   }
   return splicer.end()
 }
 
-const noFields = encodeFields({})
+/** The parts of events that stay the same until a framework subscribes again or is updated. */
+interface Layout {
+  readonly streamId: string
+  readonly info: FrameworkInfo
+  /** The event up to its list of offers. */
+  readonly head: Uint8Array
+  readonly idPrefix: Uint8Array
+  readonly roles: Map<string, RolePart>
+}
 
-/** The fields of an offer that depend only on its framework and role. */
-function encodeFrameworkPart({ id, capabilities }: Framework, role: string): Fields {
-  return encodeFields({
-    framework_id: { value: id },
-    ...(capabilities.has('MULTI_ROLE') && { allocation_info: { role } }),
+/** What depends only on the framework and the role. */
+interface RolePart {
+  /** They end with `id: { value:`, so the text of the id must follow. */
+  readonly fields: Fields
+  readonly variant: string
+}
+
+const layouts = new WeakMap<Framework, Layout>()
+
+function layoutOf({ epoch, offers }: MasterState, framework: Framework): Layout {
+  const { streamId, info } = framework
+  const known = layouts.get(framework)
+  if (known?.streamId === streamId && known.info === info) return known
+  const empty = encode({ type: 'OFFERS', epoch, stream_id: streamId, offers: { offers: null } })
+  const idPrefix = new TextEncoder().encode(offers.prefix)
+  const layout = { streamId, info, head: withoutLastValue(empty), idPrefix, roles: new Map() }
+  layouts.set(framework, layout)
+  return layout
+}
+
+function encodeRolePart(framework: Framework, role: string): RolePart {
+  const { count, bytes } = encodeFields({
+    framework_id: { value: framework.id },
+    ...(framework.capabilities.has('MULTI_ROLE') && { allocation_info: { role } }),
+    id: { value: null },
   })
+  return { fields: { count, bytes: withoutLastValue(bytes) }, variant: variantOf(framework, role) }
+}
+
+/** A copy without the `null` at the end, which takes one byte. */
+function withoutLastValue(bytes: Uint8Array): Uint8Array {
+  return new Uint8Array(bytes.subarray(0, -1))
 }
 
 function spliceOffer(
   splicer: Splicer,
-  { id, framework, agent, share }: Offer,
-  frameworkPart: Fields,
+  { serial, framework, agent, share }: Offer,
+  { fields, variant }: RolePart,
+  idPrefix: Uint8Array,
 ): void {
-  const resources = encodedResources(framework, share.role, share.resources)
+  const resources = encodedResources(framework, share, variant)
   const running = executorIds(agent, framework)
-  splicer.map(1 + frameworkPart.count + running.count + agent.encoded.count + resources.count)
-  splicer.put(beforeId)
-  splicer.text(id)
-  splicer.put(frameworkPart.bytes)
-  splicer.put(running.bytes)
+  splicer.map(fields.count + running.count + agent.encoded.count + resources.count)
+  splicer.put(fields.bytes)
+  splicer.numbered(idPrefix, serial)
+  if (running.count > 0) splicer.put(running.bytes)
   splicer.put(agent.encoded.bytes)
   splicer.put(resources.bytes)
 }
 
-/** The encoded field `id` of an offer, up to the text of the id: `{ id: { value:`. */
-const beforeId = encodeFields({ id: { value: '' } }).bytes.slice(0, -1)
+const noFields = encodeFields({})
 
 function executorIds(agent: Agent, { id }: Framework): Fields {
   const executors = agent.executors.get(id)
@@ -122,15 +154,14 @@ const encodings = new WeakMap<readonly Resource[], Map<string, Fields>>()
 
 function encodedResources(
   framework: Framework,
-  role: string,
-  resources: readonly Resource[],
+  { role, resources }: Share,
+  variant: string,
 ): Fields {
   let known = encodings.get(resources)
   if (known === undefined) {
     known = new Map()
     encodings.set(resources, known)
   }
-  const variant = variantOf(framework, role)
   let encoded = known.get(variant)
   if (encoded === undefined) {
     if (known.size >= VARIANTS_MAX) known.clear()
@@ -156,5 +187,5 @@ function offeredResources(
   const written = toWire(resources as Resources, format)
   const documents = written.ok ? written.value : [...resources]
   if (!capabilities.has('MULTI_ROLE')) return documents
-  return documents.map((resource) => ({ ...resource, allocation_info: { role } }))
+  return documents.map((resource) => extended(resource, { allocation_info: { role } }))
 }

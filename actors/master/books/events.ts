@@ -2,14 +2,19 @@
  * Publishes events to frameworks, and cluster events for any subscriber. All of them carry the
  * epoch. They are not validated, because the master created them.
  */
+
 import { encode } from '../../../protocol/codec.ts'
 import type { ClusterEvent } from '../../../protocol/events.ts'
+import { jsonBytes } from '../../../protocol/json-bytes.ts'
 import type { Event } from '../../../protocol/scheduler.ts'
 import type { EventKind } from '../../../protocol/subjects.ts'
 import type { OperationStatus, TaskStatus } from '../../../protocol/v1/index.ts'
+import { extended } from '../../../src/extended.ts'
 import type { Context } from '../../../src/runtime/index.ts'
-import { count } from './counters.ts'
+import { count, counterNames } from './counters.ts'
 import { type Framework, isActive, type MasterState } from './state.ts'
+
+const sentCounter = counterNames((type) => `master/events_sent/${type}`)
 
 /**
  * Sends an event to the current subscription of a framework. Without a subscription it is dropped,
@@ -23,10 +28,10 @@ export function sendEvent(
   reply?: string,
 ): void {
   if (framework.phase !== 'connected' && framework.phase !== 'subscribing') return
-  const whole = { ...event, epoch: state.epoch, stream_id: framework.streamId }
+  const whole = extended(event, { epoch: state.epoch, stream_id: framework.streamId })
   const data = encode(whole, framework.format)
   cx.publish(state.subjects.frameworkEvent(framework.id), data, { reply })
-  count(state, `master/events_sent/${event.type.toLowerCase()}`)
+  count(state, sentCounter(event.type))
 }
 
 /** Sends a status if the framework is connected. Returns whether it is. */
@@ -70,8 +75,8 @@ export function announce(
   cx: Context,
 ): void {
   const { epoch } = state
-  const whole = { ...event, epoch, sequence: ++state.lastEvent, timestamp: cx.now() / 1000 }
-  cx.publish(state.subjects.event(kind, id), encode(whole, 'json'))
+  const whole = extended(event, { epoch, sequence: ++state.lastEvent, timestamp: cx.now() / 1000 })
+  cx.publish(state.subjects.event(kind, id), jsonBytes(whole))
 }
 
 /** Prefix of the subjects on which the broker reports events without a subscriber. */

@@ -12,6 +12,7 @@ import {
 } from '../../../protocol/allocator.ts'
 import type { Format } from '../../../protocol/codec.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
+import { Chain } from '../../../src/chain.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import type { Subscription } from '../frameworks/validation.ts'
 import { count } from './counters.ts'
@@ -49,7 +50,7 @@ function newFramework(state: MasterState, info: FrameworkInfo): Framework {
     unreachable: new LRUCache({ max: state.options.max_unreachable_tasks_per_framework }),
     completed: [],
     operations: new Map(operationsOf(state, id)),
-    offers: new Set(),
+    offers: new Chain(),
     probe: undefined,
     rounds: 0,
     reconciliations: [],

@@ -19,13 +19,59 @@ export class Interned {
     sizeCalculation: (_document, text) => text.length,
   })
 
+  /** Equal documents mostly come in a row, and comparing two is cheaper than making a key. */
+  #last: object | undefined
+
   /** An equal document from the cache, or else this one. Frozen. */
   of<T extends object>(document: T): T {
+    if (!isSame(document, this.#last)) this.#last = this.#lookUp(document)
+    return this.#last as T
+  }
+
+  #lookUp(document: object): object {
     const text = JSON.stringify(document)
     const known = this.#documents.get(text)
-    if (known !== undefined) return known as T
+    if (known !== undefined) return known
     this.#documents.set(text, deepFreeze(document))
     return document
+  }
+}
+
+/** Compares plain data, several times faster than `isDeepStrictEqual`. */
+function isSame(left: unknown, right: unknown): boolean {
+  if (left === right) return true
+  if (typeof left !== 'object' || typeof right !== 'object' || !left || !right) return false
+  if (Array.isArray(left) !== Array.isArray(right)) return false
+  if (Array.isArray(left) && Array.isArray(right))
+    return left.length === right.length && left.every((item, at) => isSame(item, right[at]))
+  let fields = 0
+  for (const name in left) {
+    const field: unknown = left[name as never]
+    if (field === undefined || !isSame(field, right[name as never])) return false
+    fields++
+  }
+  for (const _ in right) fields--
+  return fields === 0
+}
+
+/** Number of results that `oncePerDocument` keeps: more than the kinds of tasks that run at a time. */
+const RESULTS_MAX = 256
+
+/**
+ * Remembers the results of a pure function for interned documents. A `WeakMap` would keep one for each
+ * running task whose resources are unique, such as those with ports. Callers must not change results.
+ */
+export function oncePerDocument<Document extends object, Result extends object>(
+  compute: (document: Document) => Result,
+): (document: Document) => Result {
+  const results = new LRUCache<Document, Result>({ max: RESULTS_MAX })
+  return (document) => {
+    let result = results.get(document)
+    if (result === undefined) {
+      result = compute(document)
+      if (Object.isFrozen(document)) results.set(document, result)
+    }
+    return result
   }
 }
 

@@ -4,13 +4,12 @@ import type { Payload } from '../../../protocol/message.ts'
 import type { InverseOfferStatus } from '../../../protocol/v1/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { sendEvent } from './events.ts'
-import { newOfferId } from './offers.ts'
 import type { Agent, Framework, InverseOffer, MasterState } from './state.ts'
 import { withEntry, withoutEntry } from './tables.ts'
 import { open } from './write.ts'
 
 export function addInverseOffer(state: MasterState, parts: Omit<InverseOffer, 'id'>): InverseOffer {
-  const offer = { id: newOfferId(state), ...parts }
+  const offer = { id: open(state).offers.reserveId(), ...parts }
   open(state).inverseOffers.set(offer.id, offer)
   return offer
 }

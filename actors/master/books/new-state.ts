@@ -11,6 +11,7 @@ import type { Access } from '../access/index.ts'
 import { newAdmissions } from '../agents/admission.ts'
 import { domainOf, type MasterOptions } from '../options.ts'
 import { Interned } from './interning.ts'
+import { OfferTable } from './offer-table.ts'
 import type { MasterState } from './state.ts'
 import type { OpenState } from './write.ts'
 
@@ -38,6 +39,7 @@ export function newState(
   cx: Context,
 ): MasterState {
   const domain = domainOf(options)
+  const id = cx.newId()
   const state: OpenState = {
     options,
     rates,
@@ -48,7 +50,7 @@ export function newState(
     allocator,
     // Clients reach the master only through the broker, so it has no address.
     info: {
-      id: cx.newId(),
+      id,
       ip: 0,
       port: 0,
       hostname: options.hostname || cx.host.hostname,
@@ -69,7 +71,7 @@ export function newState(
     transitions: new Map(),
     frameworks: new Map(),
     completedFrameworks: new LRUCache({ max: options.max_completed_frameworks }),
-    offers: new Map(),
+    offers: new OfferTable(id),
     inverseOffers: new Map(),
     counters: new Map(),
     registryWrites: new Durations(),
@@ -85,7 +87,6 @@ export function newState(
     surveys: { underWay: false, waiting: [] },
     nextAgent: 0,
     nextFramework: 0,
-    nextOffer: 0,
     nextStream: 0,
   }
   return state

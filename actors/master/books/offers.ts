@@ -16,30 +16,15 @@ import {
   type Resources,
   settleAccept,
 } from '../../../src/resources/index.ts'
-import { type Context, deepFreeze } from '../../../src/runtime/index.ts'
+import type { Context } from '../../../src/runtime/index.ts'
 import { count } from './counters.ts'
 import { sendEvent } from './events.ts'
+import type { NewOffer } from './offer-table.ts'
 import type { Agent, Framework, MasterState, Offer } from './state.ts'
 import { open } from './write.ts'
 
-/** An id for an offer or an inverse offer. */
-export function newOfferId(state: MasterState): string {
-  return `${state.info.id}-O${open(state).nextOffer++}`
-}
-
-export function addOffer(
-  state: MasterState,
-  framework: Framework,
-  agent: Agent,
-  share: Share,
-  createdMs: number,
-): Offer {
-  const id = newOfferId(state)
-  const offer: Offer = { id, framework, agent, share: deepFreeze(share), createdMs }
-  open(state).offers.set(id, offer)
-  open(framework).offers.add(offer)
-  open(agent).offers.add(offer)
-  return offer
+export function addOffer(state: MasterState, offer: NewOffer): Offer {
+  return open(state).offers.add(offer)
 }
 
 /**
@@ -47,9 +32,7 @@ export function addOffer(
  * `settleOffers`.
  */
 export function takeOffer(state: MasterState, offer: Offer): void {
-  open(state).offers.delete(offer.id)
-  open(offer.framework).offers.delete(offer)
-  open(offer.agent).offers.delete(offer)
+  open(state).offers.delete(offer)
 }
 
 /** The same for an accepted offer, which is remembered to recognise a repeated call. */
@@ -134,8 +117,9 @@ export function returnShares(
 ): void {
   const filter = refuseSeconds === undefined ? {} : { refuse_seconds: refuseSeconds }
   for (let at = 0; at < shares.length; at += SHARES_MAX) {
-    const portion = shares.slice(at, at + SHARES_MAX)
-    cx.send(state.allocator, RecoverResources, { shares: portion, used: false, ...filter })
+    const body = { shares: shares.slice(at, at + SHARES_MAX), used: false, ...filter }
+    // Frozen, so that it is not copied. Nothing changes a share.
+    cx.send(state.allocator, RecoverResources, Object.freeze(body))
   }
 }
 
@@ -171,7 +155,7 @@ export function settleOffers(
     role: outcome.role,
     agent_id: outcome.agent.id,
   }
-  const share = (resources: readonly Resource[]) => ({ ...owner, resources: [...resources] })
+  const share = (resources: readonly Resource[]) => ({ resources: [...resources], ...owner })
   if (conversions.length > 0 || copies.length > 0) {
     cx.send(state.allocator, UpdateAllocation, {
       ...owner,

@@ -15,6 +15,7 @@ import {
   resources,
   toWire,
 } from '../../../src/resources/index.ts'
+import { oncePerDocument } from './interning.ts'
 import { type Agent, withoutAllocation } from './state.ts'
 
 /** Whether a task still holds its resources. */
@@ -28,21 +29,25 @@ export function sharesOf(
   agentId: string,
   list: readonly Resource[] | undefined,
 ): Share[] {
+  return partsByRole(list ?? none).map(({ role, resources }) => ({
+    framework_id: frameworkId,
+    role,
+    agent_id: agentId,
+    resources,
+  }))
+}
+
+const partsByRole = oncePerDocument((list: readonly Resource[]) => {
   const byRole = new Map<string, Resource[]>()
-  for (const resource of list ?? []) {
+  for (const resource of list) {
     const role = resource.allocation_info?.role ?? '*'
     const rest = withoutAllocation(resource)
     const known = byRole.get(role)
     if (known === undefined) byRole.set(role, [rest])
     else known.push(rest)
   }
-  return [...byRole].map(([role, parts]) => ({
-    framework_id: frameworkId,
-    role,
-    agent_id: agentId,
-    resources: [...resources(parts)],
-  }))
-}
+  return [...byRole].map(([role, parts]) => ({ role, resources: [...resources(parts)] }))
+})
 
 export function taskShares({ framework_id, agent_id, resources }: Task): Share[] {
   return sharesOf(framework_id.value, agent_id.value, resources)

@@ -69,7 +69,7 @@ export interface Agent {
   readonly tasks: ReadonlySet<Task>
   /** Framework id -> executor id -> executor. Excludes executors of command tasks. */
   readonly executors: ReadonlyMap<string, ReadonlyMap<string, ExecutorInfo>>
-  readonly offers: ReadonlySet<Offer>
+  readonly offers: Iterable<Offer>
   /** The encoded part that all offers of this agent have in common. */
   readonly encoded: Fields
   /** The planned maintenance of its machine. */
@@ -82,12 +82,24 @@ export interface Agent {
 
 export interface Offer {
   readonly id: string
+  /** The number at the end of its id. */
+  readonly serial: number
   readonly framework: Framework
   readonly agent: Agent
-  /** The allocator's own document. Frozen, so that it is never copied. */
+  /** The allocator's own document. It never changes, and returns without a copy. */
   readonly share: Share
   /** On the monotonic clock. */
   readonly createdMs: number
+}
+
+/** All outstanding offers. */
+export interface Offers {
+  readonly size: number
+  /** What their ids begin with. */
+  readonly prefix: string
+  get(id: string): Offer | undefined
+  /** Oldest first. */
+  values(): IterableIterator<Offer>
 }
 
 /** A request to a framework to give an agent back. */
@@ -130,7 +142,7 @@ export interface Framework {
   readonly completed: readonly Task[]
   /** Unacknowledged operations with an id, by that id. */
   readonly operations: ReadonlyMap<string, Operation>
-  readonly offers: ReadonlySet<Offer>
+  readonly offers: Iterable<Offer>
   /** The event that checks whether it listens. Owned by frameworks/liveness.ts. */
   probe: Probe | undefined
   /** Rounds of notifications to agents, current and due. Owned by frameworks/subscription.ts. */
@@ -187,8 +199,7 @@ export interface MasterState {
   readonly transitions: ReadonlyMap<string, Transition>
   readonly frameworks: ReadonlyMap<string, Framework>
   readonly completedFrameworks: Recent<CompletedFramework>
-  /** Oldest first. */
-  readonly offers: ReadonlyMap<string, Offer>
+  readonly offers: Offers
   /** Oldest first. */
   readonly inverseOffers: ReadonlyMap<string, InverseOffer>
   readonly counters: ReadonlyMap<string, number>

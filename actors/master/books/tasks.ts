@@ -13,7 +13,7 @@ import {
   type TaskStatusReason,
 } from '../../../protocol/v1/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
-import { count } from './counters.ts'
+import { count, counterNames } from './counters.ts'
 import { announce, sendStatus } from './events.ts'
 import { holdsResources, taskShares } from './shares.ts'
 import { type Agent, type Framework, type MasterState, type Task, toTimeInfo } from './state.ts'
@@ -46,6 +46,8 @@ function shareDocuments(
   if (task.resources !== undefined) task.resources = interned.of(task.resources)
 }
 
+const endCounter = counterNames((state) => `master/${state.replace('task_', 'tasks_')}`)
+
 /** The only place that changes the state of a task. */
 function enterStatus(
   state: MasterState,
@@ -62,13 +64,14 @@ function enterStatus(
   if (isEnd) countReason(state, status)
   const entry = open(task)
   entry.state = next
-  entry.statuses = [...(again ? statuses.slice(0, -1) : statuses), status]
+  entry.statuses = statuses.toSpliced(again ? -1 : statuses.length, 1, status)
   if (!holdsResources(task)) {
     // If the agent has left the books, the allocator has already freed its resources.
     if (held && state.agents.has(task.agent_id.value)) {
-      cx.send(state.allocator, RecoverResources, { shares: taskShares(task), used: true })
+      const freed = Object.freeze({ shares: taskShares(task), used: true })
+      cx.send(state.allocator, RecoverResources, freed)
     }
-    if (!wasOver) count(state, `master/${next.toLowerCase().replace('task_', 'tasks_')}`)
+    if (!wasOver) count(state, endCounter(next))
   }
   const body = { framework_id, status, state: next }
   announce(state, 'task', task.task_id.value, { type: 'TASK_UPDATED', task_updated: body }, cx)
@@ -101,8 +104,9 @@ export function reportTask(
   forwarded: boolean,
   cx: Context,
 ): void {
-  const { data: _, ...rest } = status
-  const kept: TaskStatus = { ...rest, task_id: task.task_id, agent_id: task.agent_id }
+  const { data: _, ...kept } = status
+  kept.task_id = task.task_id
+  kept.agent_id = task.agent_id
   enterStatus(state, task, kept, isTerminal(task.state) ? task.state : latest, cx)
   if (!forwarded) return
   const entry = open(task)

@@ -8,7 +8,9 @@ import type {
   Operation as OperationDocument,
   Task as TaskDocument,
 } from '../../../protocol/v1/index.ts'
+import type { Chain } from '../../../src/chain.ts'
 import type { Pid } from '../../../src/runtime/index.ts'
+import type { OfferTable } from './offer-table.ts'
 import type {
   Agent,
   CompletedFramework,
@@ -26,7 +28,7 @@ type Writable<Entry> = { -readonly [Field in keyof Entry]: Entry[Field] }
 export interface OpenAgent extends Writable<Agent> {
   tasks: Set<Task>
   executors: ReadonlyMap<string, Map<string, ExecutorInfo>>
-  offers: Set<Offer>
+  offers: Chain<Offer>
 }
 
 export interface OpenFramework extends Writable<Framework> {
@@ -34,7 +36,7 @@ export interface OpenFramework extends Writable<Framework> {
   unreachable: LRUCache<string, Task>
   completed: Task[]
   operations: Map<string, Operation>
-  offers: Set<Offer>
+  offers: Chain<Offer>
 }
 
 export interface OpenState extends Writable<MasterState> {
@@ -46,12 +48,11 @@ export interface OpenState extends Writable<MasterState> {
   transitions: Map<string, Transition>
   frameworks: Map<string, Framework>
   completedFrameworks: LRUCache<string, CompletedFramework>
-  offers: Map<string, Offer>
+  offers: OfferTable
   inverseOffers: Map<string, InverseOffer>
   counters: Map<string, number>
   nextAgent: number
   nextFramework: number
-  nextOffer: number
   nextStream: number
 }
 

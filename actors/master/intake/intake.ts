@@ -176,7 +176,8 @@ export function measureCalls(
 
 function receive(state: State, { subject, data, reply, caller }: Delivery, cx: Context): void {
   const call: RawCall = {
-    ...{ subject, data },
+    subject,
+    data,
     ...(reply !== undefined && { reply }),
     ...(caller !== undefined && { caller }),
   }
@@ -256,7 +257,8 @@ function serve(state: State, cx: Context): void {
   if (!state.busy) return
   const calls = arrivals.map(({ call }) => call)
   const options = { timeoutMs: BATCH_TIMEOUT_MS, urgent: state.lane !== undefined }
-  cx.ask(state.master, Calls, { calls }, options, (outcome) => {
+  // Frozen, so that the calls are not copied.
+  cx.ask(state.master, Calls, Object.freeze({ calls }), options, (outcome) => {
     for (const { tally } of arrivals) if (outcome.ok && tally !== undefined) tally.processed++
     serve(state, cx)
   })

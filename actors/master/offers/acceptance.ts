@@ -45,7 +45,6 @@ export function newAcceptance(
   parts: Pick<Acceptance, 'state' | 'framework' | 'agent' | 'role' | 'cx' | 'offered'>,
 ): Acceptance {
   return {
-    ...parts,
     remaining: parts.offered,
     shared: filter(parts.offered, isShared),
     resized: none,
@@ -53,5 +52,6 @@ export function newAcceptance(
     copies: none,
     conversions: [],
     attempts: 0,
+    ...parts,
   }
 }

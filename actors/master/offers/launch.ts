@@ -32,6 +32,8 @@ export function launch(acceptance: Acceptance, { id, launch }: OfferOperation): 
   const batches = new Map<string, { tasks: TaskInfo[]; executor?: ExecutorInfo; start: boolean }>()
   for (const info of launch?.task_infos ?? []) {
     const task = normaliseTask(info, context)
+    // Tasks with equal resources then share one check.
+    task.resources = acceptance.state.interned.of(task.resources ?? [])
     const verdict =
       id === undefined
         ? judgeTask(task, context, availableTo(acceptance))
@@ -121,7 +123,7 @@ function enter(
     const runs = hasExecutor(agent, framework.id, executor.executor_id.value)
     if (!runs) addExecutor(agent, framework.id, seal(executor))
   }
-  for (const task of seal(tasks)) addTask(state, framework, agent, newTask(framework, task), cx)
+  for (const task of tasks) addTask(state, framework, agent, seal(newTask(framework, task)), cx)
 }
 
 function newTask(framework: Framework, info: TaskInfo): Task {

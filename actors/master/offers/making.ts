@@ -73,7 +73,7 @@ function offerTo(
       unwanted.push(share)
       continue
     }
-    offers.push(addOffer(state, framework, agent, share, createdMs))
+    offers.push(addOffer(state, { framework, agent, share, createdMs }))
   }
   returnShares(state, unwanted, undefined, cx)
   if (framework && offers.length > 0) publishOffers(state, framework, offers, cx)

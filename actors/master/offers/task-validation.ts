@@ -9,6 +9,7 @@ import {
   type Resource,
   type TaskInfo,
 } from '../../../protocol/v1/index.ts'
+import { extended } from '../../../src/extended.ts'
 import {
   checkClaim,
   checkExecutorResources,
@@ -21,6 +22,7 @@ import {
   transform,
 } from '../../../src/resources/index.ts'
 import { seal } from '../../../src/secrets/index.ts'
+import { oncePerDocument } from '../books/interning.ts'
 import { withoutAllocation } from '../books/state.ts'
 import {
   checkProblem,
@@ -99,7 +101,7 @@ export function normaliseExecutor(
 
 function allocated(resource: Resource, role: string): Resource {
   if (resource.allocation_info?.role !== undefined) return resource
-  return { ...resource, allocation_info: { role } }
+  return extended(resource, { allocation_info: { role } })
 }
 
 function withType(check: NonNullable<TaskInfo['health_check']>) {
@@ -249,6 +251,12 @@ function sharing({ container }: TaskInfo): boolean {
   return container?.linux_info?.share_cgroups ?? true
 }
 
+/** What follows from a task's resources alone. */
+const examined = oncePerDocument((resources: readonly Resource[]) => {
+  const checked = checkTaskResources(resources)
+  return { checked, claim: checked.ok ? transform(checked.value, withoutAllocation) : none }
+})
+
 /** Checks the resources of tasks and executor, and that the offers contain them. */
 function judgeClaim(
   tasks: readonly TaskInfo[],
@@ -259,11 +267,11 @@ function judgeClaim(
 ): Verdict {
   const claims: Resources[] = []
   for (const { resources = [] } of tasks) {
-    const checked = checkTaskResources(resources)
+    const { checked, claim } = examined(resources)
     if (!checked.ok) return { ok: false, problem: formatFault(checked.error) }
     const stranger = strangerRole(checked.value, context.role)
     if (stranger !== undefined) return { ok: false, problem: stranger }
-    claims.push(transform(checked.value, withoutAllocation))
+    claims.push(claim)
   }
   let executorResources = none
   if (executor !== undefined) {

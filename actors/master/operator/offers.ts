@@ -36,7 +36,7 @@ export function selectOffers(
   }
   if (offer_ids !== undefined) {
     const ids = [...new Set(offer_ids.map(({ value }) => value))]
-    const missing = ids.find((id) => !state.offers.has(id))
+    const missing = ids.find((id) => state.offers.get(id) === undefined)
     if (missing !== undefined) return fail('NOT_FOUND', { kind: 'offer', id: missing })
     return ok(ids.flatMap((id) => state.offers.get(id) ?? []))
   }

@@ -1,9 +1,11 @@
 /** Forwards task statuses from agents to frameworks, and acknowledgements back. */
+
 import { AcknowledgeUpdate, ShutdownFramework, type StatusUpdate } from '../../../protocol/agent.ts'
 import { type Failure, failure } from '../../../protocol/errors.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import type { CallOf } from '../../../protocol/scheduler.ts'
 import { isTerminal } from '../../../protocol/v1/index.ts'
+import { extended } from '../../../src/extended.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { count } from '../books/counters.ts'
 import { sendStatus } from '../books/events.ts'
@@ -25,10 +27,10 @@ export function updateStatus(
     }
     return
   }
-  const status = { ...reported, agent_id: { value: agent.id } }
+  const status = extended(reported, { agent_id: { value: agent.id } })
   const forwarded = sendStatus(state, framework, status, cx)
   const task = framework.tasks.get(status.task_id.value)
-  count(state, `master/${task === undefined ? 'invalid' : 'valid'}_status_updates`)
+  count(state, task === undefined ? 'master/invalid_status_updates' : 'master/valid_status_updates')
   if (task?.agent_id.value !== agent.id) return
   reportTask(state, task, status, latest_state, forwarded, cx)
 }
@@ -41,7 +43,12 @@ export function acknowledge(
   cx: Context,
 ): Failure | undefined {
   const agent = state.agents.get(agent_id.value)
-  count(state, `master/${agent?.connected ? 'valid' : 'invalid'}_status_update_acknowledgements`)
+  count(
+    state,
+    agent?.connected
+      ? 'master/valid_status_update_acknowledgements'
+      : 'master/invalid_status_update_acknowledgements',
+  )
   if (agent === undefined) return failure('UNKNOWN_AGENT', { agent_id: agent_id.value })
   if (!agent.connected) return failure('AGENT_DISCONNECTED', { agent_id: agent_id.value })
   const task = framework.tasks.get(task_id.value)

@@ -1,4 +1,4 @@
-import { Interned, internReport } from '../../../actors/master/books/interning.ts'
+import { Interned, internReport, oncePerDocument } from '../../../actors/master/books/interning.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('interning')
@@ -38,6 +38,42 @@ test('documents are shared up to a total size: later ones are correct but separa
   const again = interned.of(large(0))
   assert.equal(again, first)
   assert.is.not(again, first)
+})
+
+test('a document is not mistaken for a similar one before it', () => {
+  const similar = [
+    [],
+    {},
+    [1],
+    [1, 2],
+    { 0: 1 },
+    { a: 1 },
+    { a: '1' },
+    { b: 1 },
+    { a: 1, b: 1 },
+    { a: null },
+    { a: {} },
+    { a: [] },
+  ]
+  const interned = new Interned()
+  for (const before of similar)
+    for (const document of similar) {
+      interned.of(before)
+      assert.equal(interned.of(structuredClone(document)), document)
+    }
+})
+
+test('results are remembered for frozen documents only, and not for ever', () => {
+  const copyOf = oncePerDocument((list) => [...list])
+  const frozen = Object.freeze([1])
+  const first = copyOf(frozen)
+  assert.is(copyOf(frozen), first)
+  const changing = [1]
+  copyOf(changing)
+  changing.push(2)
+  assert.equal(copyOf(changing), [1, 2])
+  for (let other = 0; other < 1000; other++) copyOf(Object.freeze([other]))
+  assert.is.not(copyOf(frozen), first)
 })
 
 test.run()

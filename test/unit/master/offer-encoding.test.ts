@@ -28,6 +28,7 @@ function offer(resources: Resource[], capabilities: FrameworkCapabilityType[]): 
   const agent = { id: 'S0', info, encoded: encodeAgentPart(info, undefined), executors }
   return {
     id: 'M-O1',
+    serial: 1,
     framework: framework as unknown as Framework,
     agent: agent as unknown as Offer['agent'],
     share: { framework_id: 'F0', role: 'web', agent_id: 'S0', resources },
@@ -47,7 +48,7 @@ for (const capabilities of kinds) {
     const resources = [reserved, scalar('mem', 64)]
     const offers = [offer(resources, capabilities), offer(resources, ['MULTI_ROLE'])]
     for (const one of offers) {
-      const bytes = encodeOffers({ epoch: 3 } as MasterState, [one])
+      const bytes = encodeOffers({ epoch: 3, offers: { prefix: 'M-O' } } as MasterState, [one])
       const decoded = decode(bytes)
       assert.ok(decoded.ok)
       if (!decoded.ok) return
@@ -61,6 +62,17 @@ for (const capabilities of kinds) {
     }
   })
 }
+
+test('events follow a framework that subscribes again or changes its capabilities', () => {
+  const one = offer([reserved], [])
+  const event = () =>
+    decode(encodeOffers({ epoch: 3, offers: { prefix: 'M-O' } }, [one])).value.value
+  assert.is(event().stream_id, '1-1')
+  Object.assign(one.framework, { streamId: '1-2' })
+  assert.is(event().stream_id, '1-2')
+  Object.assign(one.framework, { info: {}, capabilities: new Set(['MULTI_ROLE']) })
+  assert.equal(event().offers.offers[0].allocation_info, { role: 'web' })
+})
 
 test('roles of resources are written as the framework understands them', () => {
   const [plain] = offerDocument(offer([reserved], [])).resources ?? []

@@ -1,0 +1,47 @@
+/**
+ * A doubly linked list, for members that come and go a hundred thousand times a second. A `Set` would
+ * rebuild its table all the time, and its former tables would keep removed members alive until the
+ * next full garbage collection.
+ */
+
+/** The place of a member, which is needed to remove it. */
+export interface ChainLink<T> {
+  readonly member: T
+  previous: ChainLink<T> | undefined
+  next: ChainLink<T> | undefined
+}
+
+export class Chain<T> implements Iterable<T> {
+  #first: ChainLink<T> | undefined
+  #last: ChainLink<T> | undefined
+
+  get isEmpty(): boolean {
+    return this.#first === undefined
+  }
+
+  add(member: T): ChainLink<T> {
+    const link: ChainLink<T> = { member, previous: this.#last, next: undefined }
+    if (this.#last === undefined) this.#first = link
+    else this.#last.next = link
+    this.#last = link
+    return link
+  }
+
+  /** Does nothing if the link was removed before. */
+  remove(link: ChainLink<T>): void {
+    const { previous, next } = link
+    if (previous !== undefined) previous.next = next
+    else if (this.#first === link) this.#first = next
+    else return
+    if (next === undefined) this.#last = previous
+    else next.previous = previous
+    link.previous = link.next = undefined
+  }
+
+  /** The current members, oldest first. Later changes do not affect the iteration. */
+  [Symbol.iterator](): Iterator<T> {
+    const members: T[] = []
+    for (let link = this.#first; link !== undefined; link = link.next) members.push(link.member)
+    return members.values()
+  }
+}
