@@ -3,7 +3,7 @@
  * messages and requests between two nodes in two processes over NATS. Bare NATS clients are
  * measured in the same run.
  *
- * node build/benchmarks/actors.js [--quick] [--json]
+ * node build/benchmarks/actors.js [--quick] [--json] [--part NAME]
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -32,6 +32,8 @@ const { values: flags } = parseArgs({
   options: {
     quick: { type: 'boolean', default: false },
     json: { type: 'boolean', default: false },
+    /** Only one part: local, messages, requests. */
+    part: { type: 'string' },
   },
 })
 const { quick, json } = flags
@@ -58,7 +60,8 @@ interface Line {
 /** An actor that does nothing. */
 const idle = table({ label: 'idle', messages: [], init: () => null, handlers: {} })
 
-const lines = [...(await onOneNode()), ...(await betweenTwoNodes())]
+const runs = (part: string) => (flags.part ?? part) === part
+const lines = [...(runs('local') ? await onOneNode() : []), ...(await betweenTwoNodes())]
 if (json) process.stdout.write(`${JSON.stringify({ benchmark: 'actors', lines }, null, 2)}\n`)
 else print(lines)
 
@@ -194,7 +197,7 @@ async function betweenTwoNodes(): Promise<Line[]> {
     const node = await startNode({ name: 'here', ports, children: [sink(count)] })
     const turn = await startStage(node)
     const measured: Line[] = []
-    for (const bytes of [128, 1024]) {
+    for (const bytes of runs('messages') ? [128, 1024] : []) {
       const ours = async () => {
         turn((cx) => cx.send(pid('source', 'peer'), Flood, { to: pid('sink', 'here'), bytes }))
         const rates = await inWindows(windows, () => count.items)
@@ -202,10 +205,9 @@ async function betweenTwoNodes(): Promise<Line[]> {
         return rates
       }
       const raw = () => rawThroughput(nats, server.url, bytes, windows)
-      const target = bytes === 128 ? '60 %' : undefined
-      measured.push(await besides(`two nodes, one way, ${bytes} B`, ours, raw, target))
+      measured.push(await besides(`two nodes, one way, ${bytes} B`, ours, raw, '80 %'))
     }
-    for (const window of [inFlight, 1]) {
+    for (const window of runs('requests') ? [inFlight, 1] : []) {
       const ours = async () => {
         const stop = host(node, asker({ id: 'sink', node: 'peer' }, window, 128, count))
         const rates = await inWindows(windows, () => count.answers)
@@ -213,8 +215,7 @@ async function betweenTwoNodes(): Promise<Line[]> {
         return rates
       }
       const raw = () => rawRequests(nats, window)
-      const target = window === 1 ? undefined : '20 k/s'
-      measured.push(await besides(`two nodes, requests, ${window} in flight`, ours, raw, target))
+      measured.push(await besides(`two nodes, requests, ${window} in flight`, ours, raw, '80 %'))
     }
     await node.stop()
     await nats.close()

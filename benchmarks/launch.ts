@@ -26,6 +26,7 @@ import {
   agentsAdded,
   type BenchCluster,
   type BenchNode,
+  ownUsage,
   simulatedAgentsModule,
   startBenchCluster,
 } from './support/bench-cluster.ts'
@@ -54,6 +55,8 @@ const warmTasks = quick ? 1 : 2000
 const latencySamples = quick ? 10 : 100
 const simulatedAgents = quick ? 500 : 5000
 const simulatedInFlight = 2000
+/** The same for simulated tasks, where the compiler has to share two busy cores. */
+const warmSimulatedTasks = quick ? simulatedInFlight : 20_000
 /** Approximate size of a message about a task, bytes. */
 const taskMessageBytes = 400
 const messagesPerTask = 9
@@ -71,6 +74,8 @@ interface Line {
   readonly mesos?: number
   /** CPU time of master and broker for each task, ms, where they do the work. */
   readonly cpuMsPerTask?: number
+  /** The same for each process, including those that create the load. */
+  readonly cpuMsByProcess?: Readonly<Record<string, number>>
 }
 
 /** Number of programs per second that Node starts and waits for itself. */
@@ -246,9 +251,15 @@ async function simulatedTasks(): Promise<Line[]> {
   const bench = await startBenchCluster()
   try {
     const master = await startMaster(bench, 100)
-    await agentsAdded(bench, simulatedAgents, () =>
-      bench.start(simulatedAgentsModule, ['--count', String(simulatedAgents)]),
-    )
+    const processes: Record<string, () => { readonly cpuMs: number }> = {
+      master: master.usage,
+      broker: bench.broker.usage,
+      framework: ownUsage,
+    }
+    await agentsAdded(bench, simulatedAgents, async () => {
+      const agents = await bench.start(simulatedAgentsModule, ['--count', String(simulatedAgents)])
+      processes.agents = agents.usage
+    })
     const options = {
       name: 'simulated',
       inFlight: simulatedInFlight,
@@ -257,13 +268,19 @@ async function simulatedTasks(): Promise<Line[]> {
       command: 'true',
       refuseSeconds: 1,
     }
-    const cpuMs = () => master.usage().cpuMs + bench.broker.usage().cpuMs
+    const cpuMs = () => Object.values(processes).map((usage) => usage().cpuMs)
     const seen = await streamed(bench, options, async (stream) => {
-      while (stream.finished < simulatedInFlight) await pause()
+      while (stream.finished < warmSimulatedTasks) await pause()
       const [before, done] = [cpuMs(), stream.finished]
       const rates = await inWindows(windows, () => stream.finished)
-      return { rates, cpuMsPerTask: (cpuMs() - before) / (stream.finished - done) }
+      return {
+        rates,
+        spentMs: cpuMs().map((ms, at) => (ms - before[at]!) / (stream.finished - done)),
+      }
     })
+    const cpuMsByProcess = Object.fromEntries(
+      Object.keys(processes).map((name, at) => [name, seen.spentMs[at]!]),
+    )
     const rawWindows = { count: 5, ms: 200 }
     const raw = median(await rawThroughput(bench.nats, bench.url, taskMessageBytes, rawWindows))
     const limit = raw / messagesPerTask
@@ -275,9 +292,10 @@ async function simulatedTasks(): Promise<Line[]> {
         spread: spread(seen.rates),
         limit,
         ratio: median(seen.rates) / limit,
-        target: '3750/s',
+        target: '10000/s',
         mesos: 990,
-        cpuMsPerTask: seen.cpuMsPerTask,
+        cpuMsPerTask: cpuMsByProcess.master! + cpuMsByProcess.broker!,
+        cpuMsByProcess,
       },
     ]
   } finally {
@@ -317,4 +335,9 @@ else {
     ])
   }
   process.stdout.write(`${table}\n`)
+  for (const { cpuMsByProcess } of lines) {
+    if (cpuMsByProcess === undefined) continue
+    const parts = Object.entries(cpuMsByProcess).map(([name, ms]) => `${name} ${ms.toFixed(3)}`)
+    process.stdout.write(`CPU-ms per simulated task: ${parts.join(', ')}\n`)
+  }
 }

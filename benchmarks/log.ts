@@ -9,7 +9,7 @@
  * Then it measures how long a replica takes to recover a log of a million small entries, from its disk and from
  * the other replicas.
  *
- *     node build/benchmarks/log.js [--quick] [--json] [--entries N]
+ *     node build/benchmarks/log.js [--quick] [--json] [--entries N] [--in-flight N]
  */
 import { fork } from 'node:child_process'
 import { closeSync, fdatasyncSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs'
@@ -34,6 +34,8 @@ const { values: flags } = parseArgs({
     json: { type: 'boolean', default: false },
     /** Length of the recovered log. */
     entries: { type: 'string' },
+    /** Only three replicas, with so many appends in flight. */
+    'in-flight': { type: 'string' },
   },
 })
 const { quick, json } = flags
@@ -41,10 +43,15 @@ const entries = Number(flags.entries ?? (quick ? 5000 : 1_000_000))
 const fillInFlight = 1024
 const turns = quick ? 1 : 5
 const window = { count: 1, ms: quick ? 200 : 1000 }
+const only = flags['in-flight']
 const loads = [
   ...[1, 16, 256].map((inFlight) => ({ inFlight, bytes: 100 })),
   { inFlight: 256, bytes: 10 * 1024 },
-]
+].filter(({ inFlight }) => only === undefined || inFlight === Number(only))
+if (loads.length === 0) {
+  process.stderr.write('--in-flight must be 1, 16 or 256\n')
+  process.exit(2)
+}
 /** Long enough for the compilation of everything that runs often. */
 const warmUpMs = quick ? 0 : 5000
 const electionRetryMs = 200
@@ -237,9 +244,9 @@ async function measureRecovery(): Promise<Recovery> {
     systemPorts({ transport, log: { level: 'warn' } }),
     defaultCluster,
   )
-  const votesTo = async (end: number) => {
+  const votesTo = async (name: string, end: number) => {
     for (;;) {
-      const replica = pid('log', last)
+      const replica = pid('log', name)
       // Nobody writes, so it must ask how long the log is.
       const known = await ask(replica, CatchUp, {}, 60_000).catch(() => undefined)
       const is = known && (await ask(replica, Positions, {}).catch(() => undefined))
@@ -255,7 +262,7 @@ async function measureRecovery(): Promise<Recovery> {
     if (empty) rmSync(join(root, `${names.length}-${last}`), { recursive: true })
     const begin = performance.now()
     replicas.set(last, await start(last))
-    await votesTo(end)
+    await votesTo(last, end)
     return (performance.now() - begin) / 1000
   }
   try {
@@ -276,6 +283,8 @@ async function measureRecovery(): Promise<Recovery> {
       }
     }
     await Promise.all(Array.from({ length: fillInFlight }, one))
+    // A replica with an empty disk needs the votes of both others.
+    for (const name of names) await votesTo(name, end)
     const loadSeconds = await restart(false, end)
     return { entries, loadSeconds, catchUpSeconds: await restart(true, end) }
   } finally {
@@ -323,7 +332,10 @@ async function measureBesideEtcd(): Promise<Line[]> {
 
 async function main(): Promise<{ lines: Line[]; recovery: Recovery }> {
   try {
-    const measured = [...(await measure(1)), ...(await measureBesideEtcd())]
+    const measured = [
+      ...(only === undefined ? await measure(1) : []),
+      ...(await measureBesideEtcd()),
+    ]
     const limits = new Map<Load, number>()
     for (const load of loads) limits.set(load, await rawDisk(load))
     const recovery = await measureRecovery()
@@ -361,7 +373,7 @@ else {
       line.limit.toFixed(0),
       percent(line.ratio),
       line.etcdPerSecond?.toFixed(0) ?? '',
-      line.toEtcd === undefined ? '' : `${line.toEtcd.toFixed(1)} x`,
+      line.toEtcd === undefined ? '' : `${line.toEtcd.toFixed(2)} x`,
     ])
   }
   process.stdout.write(`${report}\n`)

@@ -4,14 +4,14 @@
  * one. They are bare clients (support/light-scheduler.ts), so that the master is the bottleneck.
  *
  * node build/benchmarks/offers.js [--quick] [--json] [--agents N] [--frameworks N] [--profile DIR]
- * [--report DIR] [--draw FILE]
+ * [--interval-ms N] [--report DIR] [--draw FILE]
  *
  * The figures are written to offers.json in the report folder, and some of them drawn in
  * offers.svg: by default `reports`, none with `--quick`.
  *
  * The limit for each figure is the same number of bytes in equal messages between bare clients,
  * counted in offers. Declines have no filter, so each agent is offered once in every allocation
- * run. The maximum is therefore agents / 10 ms.
+ * run. The maximum is therefore agents / interval.
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -22,6 +22,7 @@ import {
   agentsAdded,
   type BenchCluster,
   type BenchNode,
+  ownUsage,
   simulatedAgentsModule,
   startBenchCluster,
 } from './support/bench-cluster.ts'
@@ -39,6 +40,8 @@ const { values: flags } = parseArgs({
     frameworks: { type: 'string' },
     /** Where the master writes a CPU profile at its end. */
     profile: { type: 'string' },
+    /** The allocation interval. Mesos was measured with the default. */
+    'interval-ms': { type: 'string', default: '10' },
     report: { type: 'string' },
     /** An offers.json whose chart to print, instead of measuring. */
     draw: { type: 'string' },
@@ -59,7 +62,7 @@ const frameworkCounts = flags.frameworks
     : [1, 10, 100]
 const windows = quick ? { count: 2, ms: 200 } : { count: 5, ms: 1000 }
 const rawWindows = { count: 5, ms: quick ? 100 : 200 }
-const allocationIntervalMs = 10
+const allocationIntervalMs = Number(flags['interval-ms'])
 /** Time before the first window, in which the compiler optimises a new master. */
 const warmMs = quick ? 0 : 2000
 /** Number of agents simulated by one process. */
@@ -173,11 +176,6 @@ async function measure(
     rawOffersPerSecond,
     ratio: median(rates) / rawOffersPerSecond,
   }
-}
-
-function ownUsage() {
-  const { user, system } = process.cpuUsage()
-  return { cpuMs: (user + system) / 1000 }
 }
 
 /** Starts a master and registers the agents with it. */

@@ -213,6 +213,12 @@ function keepLog({ stdout, stderr }: ChildProcess): () => string {
   return () => text.trim()
 }
 
+/** CPU time of the benchmark's own process. */
+export function ownUsage(): Pick<Usage, 'cpuMs'> {
+  const { user, system } = process.cpuUsage()
+  return { cpuMs: (user + system) / 1000 }
+}
+
 /**
  * Clock ticks of 10 ms and pages of 4 KiB, which Linux reports to programs. NaN on other systems.
  */
