@@ -14,9 +14,10 @@ export interface ChainLink<T> {
 export class Chain<T> implements Iterable<T> {
   #first: ChainLink<T> | undefined
   #last: ChainLink<T> | undefined
+  #size = 0
 
-  get isEmpty(): boolean {
-    return this.#first === undefined
+  get size(): number {
+    return this.#size
   }
 
   add(member: T): ChainLink<T> {
@@ -24,6 +25,7 @@ export class Chain<T> implements Iterable<T> {
     if (this.#last === undefined) this.#first = link
     else this.#last.next = link
     this.#last = link
+    this.#size++
     return link
   }
 
@@ -36,6 +38,7 @@ export class Chain<T> implements Iterable<T> {
     if (next === undefined) this.#last = previous
     else next.previous = previous
     link.previous = link.next = undefined
+    this.#size--
   }
 
   /** The current members, oldest first. Later changes do not affect the iteration. */

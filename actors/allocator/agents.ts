@@ -165,7 +165,7 @@ export function recoverShare(
     const refused = isWhole ? held : bundleOf(merge(declined), cluster.names)
     if (refused !== EMPTY) refuse(client.filters, agent, { refused, untilMs: nowMs + lastsMs })
   }
-  if (client.agents.isEmpty) refresh(cluster, client)
+  if (client.agents.size === 0) refresh(cluster, client)
 }
 
 /** Changes the total of an agent. Its holdings stay. */

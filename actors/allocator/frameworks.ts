@@ -169,7 +169,7 @@ export function requireClient(cluster: Cluster, framework: Framework, role: stri
 export function refresh(cluster: Cluster, client: Client): void {
   const { framework, role } = client
   const { tree, roles, clients } = cluster
-  const needed = client.subscribed || !client.agents.isEmpty
+  const needed = client.subscribed || client.agents.size > 0
   if (client.leaf === NOWHERE && needed && framework.known) {
     client.leaf = roles.join(role, framework.id)
     clients[client.leaf] = client

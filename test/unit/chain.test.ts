@@ -17,7 +17,7 @@ test('a chain holds what a set would hold, in the same order, even if links are 
           chain.remove(links[step % links.length])
         }
         assert.equal([...chain], [...model])
-        assert.is(chain.isEmpty, model.size === 0)
+        assert.is(chain.size, model.size)
       }
     }),
   )
@@ -27,7 +27,7 @@ test('members can be removed during an iteration', () => {
   const chain = new Chain()
   const links = [0, 1, 2].map((member) => chain.add(member))
   for (const member of chain) chain.remove(links[member])
-  assert.ok(chain.isEmpty)
+  assert.is(chain.size, 0)
 })
 
 test.run()
