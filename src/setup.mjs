@@ -92,6 +92,7 @@ function installForTests() {
     etcd: 'etcd-server',
     etcdctl: 'etcd-client',
     'linux.uml': 'user-mode-linux',
+    busybox: 'busybox-static',
     xfs_quota: 'xfsprogs',
     dockerd: 'docker.io',
     wrk: 'wrk',
