@@ -341,12 +341,13 @@ test('credentials expire', async () => {
     async () => {
       const ended = await as('guest', 'status')
       // The time may come while a command is connected, which then only loses its connection.
+      // In the very second of the expiry, that happens during the login, and is not logged.
+      if (!/authentication (error|expired)/i.test(brokerLog())) return false
       return /CONNECTION_FAILED: the credentials .* have expired/.test(ended.stderr) && ended
     },
     { what: 'the guest to be refused' },
   )
   assert.is.not(refused.code, 0)
-  assert.match(brokerLog(), /authentication (error|expired)/i)
 })
 
 test('a revoked agent loses its connection, others keep theirs', async () => {
