@@ -32,10 +32,22 @@ export function reconcile(
   if (reconciliations.length >= RECONCILIATIONS_MAX) {
     return failure('RATE_LIMITED', { sender: id, limit: RECONCILIATIONS_MAX })
   }
-  const active = new Set(tasks.filter(({ task_id }) => framework.tasks.has(task_id.value)))
-  reconciliations.push(answers(state, framework, tasks, active, cx))
+  const live = new Set(tasks.filter((named) => mayBeLive(state, framework, named)))
+  reconciliations.push(answers(state, framework, tasks, live, cx))
   if (reconciliations.length === 1) goOn(framework, cx)
   return undefined
+}
+
+/** Whether the task is in the books, or may come back with an agent. */
+function mayBeLive(
+  state: MasterState,
+  { tasks, unreachable }: Framework,
+  { task_id, agent_id }: Named[number],
+): boolean {
+  if (tasks.has(task_id.value) || unreachable.has(task_id.value)) return true
+  if (agent_id === undefined) return state.registry.admitted.size > state.agents.size
+  if (state.agents.has(agent_id.value)) return false
+  return isAwaited(state, agent_id.value) || state.registry.unreachable.has(agent_id.value)
 }
 
 function goOn(framework: Framework, cx: Context): void {
@@ -47,12 +59,12 @@ function goOn(framework: Framework, cx: Context): void {
   })
 }
 
-/** One task per step. Tasks that were active at the time of the call may end before their turn. */
+/** One task per step. Tasks that were live at the time of the call may end before their turn. */
 function* answers(
   state: MasterState,
   framework: Framework,
   tasks: Named,
-  active: ReadonlySet<Named[number]>,
+  live: ReadonlySet<Named[number]>,
   cx: Context,
 ): Generator<void, void> {
   const { streamId } = framework
@@ -72,10 +84,10 @@ function* answers(
   for (const named of tasks) {
     if (isOver()) return
     const { task_id, agent_id } = named
-    const isKnown = framework.tasks.has(task_id.value) || framework.unreachable.has(task_id.value)
-    // The framework already knows the end of a task that was removed in the meantime. TASK_UNKNOWN
-    // would contradict it.
-    if (isKnown || !active.has(named)) reconcileTask(state, framework, task_id.value, agent_id, cx)
+    // The framework already knows the end of a task that was removed in the meantime. TASK_GONE or
+    // TASK_UNKNOWN would contradict it.
+    const hasEnded = live.has(named) && !mayBeLive(state, framework, named)
+    if (!hasEnded) reconcileTask(state, framework, task_id.value, agent_id, cx)
     yield
   }
 }
