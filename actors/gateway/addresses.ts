@@ -35,6 +35,7 @@ export class AgentAddresses {
   load(reads: SharedReads): Promise<void> {
     this.#loaded ??= reads.read(GetAgents).then(
       ({ get_agents }) => {
+        for (const info of get_agents.recovered_agents ?? []) this.#take(info)
         for (const { agent_info } of get_agents.agents) this.#take(agent_info)
       },
       (error) => {
@@ -48,7 +49,6 @@ export class AgentAddresses {
   /** The registered agent with this host name or id. Rejects with CallRefused. */
   async find(name: string, reads: SharedReads): Promise<string | undefined> {
     const known = () => this.#ids.get(name) ?? (this.#known.has(name) ? name : undefined)
-    await this.load(reads)
     if (known() === undefined) {
       this.#loaded = undefined
       await this.load(reads)
@@ -57,8 +57,15 @@ export class AgentAddresses {
   }
 
   /**
-   * It does not answer. Another agent may have taken over its host name, and the event was lost.
+   * An agent does not answer. Another one may have taken over its host name, and the event was
+   * lost. The known ones stay, so that executors reach a restarted agent while no master leads.
    */
+  refresh(reads: SharedReads): void {
+    this.#loaded = undefined
+    this.load(reads).catch(() => {})
+  }
+
+  /** The master does not know it any more. */
   forget(id: string): void {
     const address = this.#known.get(id)
     this.#known.delete(id)

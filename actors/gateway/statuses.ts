@@ -65,6 +65,8 @@ export function agentStatus(code: string): number {
 /** The status of an executor's call that passed the gateway's checks. */
 export function executorStatus(code: string): number {
   if (code === 'UNKNOWN_EXECUTOR') return 400
+  // Executors give up after any other status.
+  if (code === 'RATE_LIMITED') return 503
   // The only remaining reason is a call before SUBSCRIBE.
   return code === 'INVALID_MESSAGE' ? 403 : common(code)
 }

@@ -18,6 +18,7 @@ import {
   readCheckpoints,
 } from '../disk/checkpoints.ts'
 import { watchDisk } from '../disk/gc.ts'
+import { listen } from '../operator/operator.ts'
 import { isLive } from '../phases.ts'
 import { hex } from '../resources/ledger.ts'
 import { recoverLedger } from '../resources/ledger-store.ts'
@@ -128,6 +129,7 @@ function restore(state: AgentState, found: Checkpoints, streams: Streams, cx: Co
     (outcome) => {
       if (!outcome.ok) throw outcome.error
       watchDisk(state, cx)
+      if (awaitsExecutors(state)) listen(state, cx)
       // Executors that do not return are destroyed by their own actors after the same time.
       cx.after('recovered', state.options.executor_reregistration_timeout_ms, () =>
         finish(state, cx),
@@ -190,11 +192,11 @@ function revive(
 
 /** Recovery ends when no executor from before the restart is awaited. */
 export function endRecovery(state: AgentState, cx: Context): void {
-  if (!state.restored) return
-  const awaited = executorsOf(state).some(
-    ({ command, phase }) => !command && phase === 'registering',
-  )
-  if (!awaited) finish(state, cx)
+  if (state.restored && !awaitsExecutors(state)) finish(state, cx)
+}
+
+function awaitsExecutors(state: AgentState): boolean {
+  return executorsOf(state).some(({ command, phase }) => !command && phase === 'registering')
 }
 
 function finish(state: AgentState, cx: Context): void {

@@ -37,7 +37,10 @@ const listCalls = new Set<string>(
   operator.agentCalls.filter(operator.isList).map(({ name }) => name),
 )
 
-/** Starts to listen once the agent has an id. */
+/**
+ * Starts to listen once the agent is registered, or earlier for gateways, which look up the
+ * containers of the executors that return after a restart.
+ */
 export function listen(state: AgentState, cx: Context): void {
   const lists = noLists()
   const followers = noFollowers()
@@ -45,7 +48,9 @@ export function listen(state: AgentState, cx: Context): void {
     hurry(followers, framework.id, info.executor_id.value),
   )
   let files = 0
-  cx.subscribe(subjects(cx.cluster).agentCall(agentId(state)), (delivery) => {
+  const subject = subjects(cx.cluster).agentCall(agentId(state))
+  const isEarly = state.phase === 'RECOVERING'
+  cx.subscribe(subject, (delivery) => {
     const { reply } = delivery
     if (reply === undefined) return
     const format = formatOf(delivery.data)
@@ -56,6 +61,8 @@ export function listen(state: AgentState, cx: Context): void {
     const parsed = parse(delivery)
     if (!parsed.ok) return respond(parsed)
     const { call, caller } = parsed.value
+    if (isEarly && call.type !== 'GET_CONTAINERS')
+      return respond(fail('NO_RESPONDERS', { subject }))
     if ('page_token' in call) return respond(continueList(lists, call, format, cx))
     const refusal = admit(state, call, caller, cx)
     if (refusal !== undefined) return respond(err(refusal))

@@ -34,6 +34,8 @@ interface State extends StreamArgs {
   /** Monotonic time of the agent's last heartbeat. */
   beatMs: number
   silenceMs: number
+  /** The agent has answered SUBSCRIBE. */
+  isAccepted: boolean
 }
 
 const behaviour = table<State, [], StreamArgs>({
@@ -41,7 +43,7 @@ const behaviour = table<State, [], StreamArgs>({
   messages: [],
   init(args, cx) {
     const { call, known, outlet, timeoutMs, begun, refused } = args
-    const state = { ...args, beatMs: cx.monotonic(), silenceMs: silenceMsMin }
+    const state = { ...args, beatMs: cx.monotonic(), silenceMs: silenceMsMin, isAccepted: false }
     const names = subjects(cx.cluster)
     cx.subscribe(names.executorEvent(known.address), ({ data }) => forward(state, data, cx))
     // Events may be lost. The next SUBSCRIBE says what the executor has.
@@ -49,6 +51,7 @@ const behaviour = table<State, [], StreamArgs>({
     cx.request(names.executorCall(known.address), encode(call), { timeoutMs }, (outcome) => {
       const problem = outcome.ok ? refusalIn(outcome.value) : new CallRefused(outcome.error)
       if (problem === undefined) {
+        state.isAccepted = true
         begun()
         awaitAgent(state, cx)
         beat(state, cx)
@@ -59,7 +62,11 @@ const behaviour = table<State, [], StreamArgs>({
     })
     cx.job(
       (signal) => {
-        signal.addEventListener('abort', () => outlet.end())
+        signal.addEventListener('abort', () => {
+          outlet.end()
+          // Otherwise the executor would wait for an answer for ever.
+          if (!state.isAccepted) refused(new CallRefused(failure('CONNECTION_CLOSED')))
+        })
         return outlet.left
       },
       () => cx.stop(),
@@ -91,7 +98,8 @@ function forward(state: State, data: Uint8Array, cx: Context): void {
   const { mark, ...event } = decoded.value.value as Event
   if (event.type === 'HEARTBEAT') {
     if (event.resubscribe || event.subscribed === false) {
-      cx.stop()
+      // A request that has crossed the SUBSCRIBE is already answered by it.
+      if (state.isAccepted) cx.stop()
       return
     }
     const nowMs = cx.monotonic()

@@ -52,8 +52,8 @@ export class Executors {
     const wire = answerWire(request.headers)
     if (call.type === 'SUBSCRIBE' && wire instanceof Response) return wire
     try {
-      const known = await this.#find(call)
-      if (call.type === 'SUBSCRIBE') return await this.#subscribe(call, wire as Wire, known)
+      if (call.type === 'SUBSCRIBE') return await this.#subscribe(call, wire as Wire)
+      const known = this.#known.get(keyOf(call)) ?? (await this.#find(call))
       const { cluster, subjects } = this.#services
       await cluster.call(subjects.executorCall(known.address), call)
       return empty(202)
@@ -63,7 +63,25 @@ export class Executors {
     }
   }
 
-  async #subscribe(call: CallOf<'SUBSCRIBE'>, wire: Wire, known: Subscription) {
+  /**
+   * Tries the known container first: a restarted agent waits only seconds for all its executors,
+   * and listing its containers for each of them would take longer.
+   */
+  async #subscribe(call: CallOf<'SUBSCRIBE'>, wire: Wire): Promise<Response> {
+    const known = this.#known.get(keyOf(call))
+    if (known === undefined) return this.#open(call, wire, await this.#find(call))
+    try {
+      return await this.#open(call, wire, known)
+    } catch (error) {
+      if (!(error instanceof CallRefused)) throw error
+      // The executor may be the successor of the known one.
+      const found = await this.#find(call)
+      if (found === known) throw error
+      return this.#open(call, wire, found)
+    }
+  }
+
+  async #open(call: CallOf<'SUBSCRIBE'>, wire: Wire, known: Subscription) {
     const { cluster, options } = this.#services
     // Only the newest stream of an executor counts.
     known.outlet?.end()
@@ -85,12 +103,8 @@ export class Executors {
   }
 
   /** The container of an executor, which HTTP calls do not name. */
-  async #find({ framework_id, executor_id, type }: Call): Promise<Subscription> {
-    const [framework, executor] = [framework_id.value, executor_id.value]
-    const key = `${framework}\n${executor}`
-    const known = this.#known.get(key)
-    // A subscribing executor may be the successor of the known one.
-    if (known !== undefined && type !== 'SUBSCRIBE') return known
+  async #find(call: Call): Promise<Subscription> {
+    const [framework, executor] = [call.framework_id.value, call.executor_id.value]
     const { get_containers } = await reader(this.#agent, this.#services)(GetContainers)
     const container = get_containers.containers.find(
       (each) => each.framework_id?.value === framework && each.executor_id?.value === executor,
@@ -99,12 +113,17 @@ export class Executors {
       const ids = { framework_id: framework, executor_id: executor }
       throw new CallRefused(failure('UNKNOWN_EXECUTOR', ids))
     }
+    const known = this.#known.get(keyOf(call))
     if (known?.address.container === container) return known
     const address = { agent: this.#agent, framework, executor, container }
     const found = { address, outlet: undefined, mark: undefined }
-    this.#known.set(key, found)
+    this.#known.set(keyOf(call), found)
     return found
   }
+}
+
+function keyOf({ framework_id, executor_id }: Call): string {
+  return `${framework_id.value}\n${executor_id.value}`
 }
 
 /** Some clients leave out the body of SUBSCRIBE, which is empty for a new executor. */

@@ -17,7 +17,8 @@ export function agentFace(name: string, services: Services): Handler {
       const rest = `${agent}${new URL(request.url).pathname}`
       const answer = await v0Page(request, { path: '/agents', rest }, inNameOf(request, services))
       const isGone = answer.headers.get('meseta-error') === 'UNKNOWN_AGENT'
-      if (answer.status === 503 || isGone) agents.forget(agent)
+      if (isGone) agents.forget(agent)
+      else if (answer.status === 503) agents.refresh(services.reads)
       // Its clients must try again, because a new agent may take its place.
       return isGone ? absent(name) : answer
     },
