@@ -7,6 +7,7 @@ import { parseDuration } from '../../src/input/duration.ts'
 import { parsePid } from '../../src/runtime/index.ts'
 import { demand } from './access/viewers.ts'
 import { CallRefused, empty, text } from './answers.ts'
+import { Query } from './query.ts'
 import type { Services } from './services.ts'
 
 /** Mesos' levels: 0 is normal, and higher ones log more. */
@@ -69,9 +70,9 @@ export async function toggleLogging(
   pidOf: () => string | Promise<string>,
   ways: Pick<Services, 'cluster' | 'subjects' | 'acls' | 'principal'>,
 ): Promise<Response> {
-  const query = new URL(url).searchParams
-  const [level, duration] = [query.get('level'), query.get('duration')]
-  if (level === null && duration === null) {
+  const query = new Query({ method, url })
+  const [level, duration] = [query.integer('level', 0), query.text('duration')]
+  if (level === undefined && duration === undefined) {
     const answer = await loggingLevel({ type: 'GET_LOGGING_LEVEL' }, pidOf, ways)
     return text(
       200,
@@ -80,7 +81,8 @@ export async function toggleLogging(
   }
   if (method !== 'POST') return text(405, 'Send changes by POST.', { allow: 'POST' })
   const lasts = parseDuration(duration ?? '')
-  if (level === null || !lasts.ok) return text(400, 'Name both, as in level=1&duration=10mins.')
+  if (level === undefined || !lasts.ok)
+    return text(400, 'Name both, as in level=1&duration=10mins.')
   const set_logging_level = { level, duration: { nanoseconds: lasts.value * 1e6 } }
   await loggingLevel({ type: 'SET_LOGGING_LEVEL', set_logging_level }, pidOf, ways)
   return empty(200)

@@ -2,7 +2,9 @@
 import { wishOf } from './access/index.ts'
 import { CallRefused, refusal, text } from './answers.ts'
 import { compressed } from './compression.ts'
-import { guardProblem } from './guard.ts'
+import { embeddingProblem, guardProblem, isFromTrustedPage } from './guard.ts'
+import { Query } from './query.ts'
+import { routeOf } from './routes.ts'
 import type { Services } from './services.ts'
 import { operatorStatus } from './statuses.ts'
 
@@ -12,14 +14,18 @@ export type Handler = (request: Request, client?: string) => Promise<Response>
 /** @param name host name that clients may use, besides those in the options */
 export function serving(answer: Handler, name: string, services: Services): Handler {
   const { allowed_hosts, allowed_origins: origins } = services.options
-  const hosts = [name, ...allowed_hosts]
+  const allowed = { hosts: [name, ...allowed_hosts], origins }
   const guarded = async (request: Request, client: string): Promise<Response> => {
-    const problem = guardProblem(request.headers, { hosts, origins })
+    const problem = guardProblem(request.headers, allowed) ?? embeddingProblem(request, allowed)
     if (problem !== undefined) return text(403, problem)
     if (request.method === 'OPTIONS') return new Response(null, { status: 204 })
     try {
       const ended = await services.access?.admit(request, wishOf(request), client)
-      return ended ?? (await answer(request))
+      if (ended !== undefined) return ended
+      // Only Marathon's API has dry runs.
+      if (request.url.includes('?') && routeOf(new URL(request.url).pathname).path !== '/v2')
+        new Query(request).refuseDryRun()
+      return await answer(request)
     } catch (error) {
       if (error instanceof CallRefused) return refusal(error, operatorStatus(error.code, ''))
       // Nobody is left to read an answer.
@@ -30,6 +36,9 @@ export function serving(answer: Handler, name: string, services: Services): Hand
   return async (request, client = '') => {
     const response = await compressed(await guarded(request, client), request.headers)
     response.headers.set('x-content-type-options', 'nosniff')
+    // Makes the browser withhold what the guard cannot tell from a followed link, such as an image.
+    if (!isFromTrustedPage(request.headers, allowed))
+      response.headers.set('cross-origin-resource-policy', 'same-origin')
     const origin = request.headers.get('origin')
     if (origin !== null && origins.includes(origin)) shareWith(origin, response.headers)
     return response

@@ -380,6 +380,40 @@ test('a group is changed to what PUT gives, scaled, and deleted', async () => {
   await w.stop()
 })
 
+test('a dry run changes nothing on any route, however it is spelled', async () => {
+  const w = await WorkWorld.start()
+  const ask = client(w)
+  await ask('POST groups', product)
+  await deployed(w, ask)
+  const apps = async () => (await ask('GET apps?embed=apps.tasks')).body.apps
+  const before = await apps()
+  const [{ id: app, tasks }] = before
+  const other = { id: 'other', cmd: 'sleep infinity' }
+  const changes: Array<[status: number, line: string, body?: object]> = [
+    [200, 'PUT groups/product?', { apps: [other] }],
+    [200, 'PUT groups/product?', { scaleBy: 2 }],
+    [200, `DELETE apps${app}/tasks?scale=true&`],
+    [200, `DELETE apps${app}/tasks/${tasks[0].id}?`],
+    [200, 'POST tasks/delete?', { ids: [tasks[0].id] }],
+    [400, 'POST groups?', { id: '/new', apps: [other] }],
+    [400, 'DELETE groups/product?'],
+    [400, `PUT apps${app}?`, { instances: 3 }],
+    [400, `DELETE apps${app}?`],
+  ]
+  for (const [status, line, body] of changes) {
+    for (const flag of ['dryRun=True', 'dry_run=1', 'noOp=true'])
+      assert.is((await ask(line + flag, body)).status, status, line + flag)
+    for (const flag of ['dryRun', 'dryRun=maybe', 'force=true;dryRun=true'])
+      assert.is((await ask(line + flag, body)).status, 400, line + flag)
+  }
+  await w.world.advance(10_000)
+  assert.equal(await apps(), before)
+
+  await ask(`DELETE apps${app}/tasks?scale=True`)
+  assert.is((await ask(`GET apps${app}`)).body.app.instances, 0)
+  await w.stop()
+})
+
 test('clients find the parts of the information that they look for', async () => {
   const w = await WorkWorld.start()
   const { body } = await client(w)('GET info')

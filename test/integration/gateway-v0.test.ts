@@ -251,6 +251,14 @@ test('forms reserve and release resources', slow, async () => {
   assert.is((await send('POST /teardown', 'frameworkId=nobody')).status, 400)
 })
 
+test("Mesos' routes refuse dry runs and values that they do not understand", slow, async () => {
+  assert.is((await gateway().get('/tasks?limit=ten')).status, 400)
+  const weights = JSON.stringify([{ role: 'tried', weight: 2 }])
+  const { status, body } = await exchange(gateway().port, 'PUT /weights?dryRun=true', weights)
+  assert.equal([status, body.split('\n')[0]], [400, 'This request has no dry run'])
+  assert.not.match((await gateway().get('/weights')).body, /tried/)
+})
+
 test('a JSONP callback must be a function name', slow, async () => {
   const { headers, body } = await gateway().get('/slaves?jsonp=angular.callbacks._0')
   assert.is(headers['content-type'], 'text/javascript')

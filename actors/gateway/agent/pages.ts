@@ -14,6 +14,7 @@ import { toggleLogging } from '../logging-level.ts'
 import { agentFamilies } from '../metrics/agent-families.ts'
 import { withMesosAgentNames } from '../metrics/mesos-names.ts'
 import { exposed } from '../metrics/pages.ts'
+import { Query } from '../query.ts'
 import { type Route, routeOf } from '../routes.ts'
 import type { Services } from '../services.ts'
 import { agentStatus } from '../statuses.ts'
@@ -25,7 +26,7 @@ import { pidOf } from './log.ts'
 import { reader } from './reads.ts'
 import { agentStateDocument } from './state.ts'
 
-type Page = (query: URLSearchParams) => Promise<unknown>
+type Page = (query: Query) => Promise<unknown>
 
 /** Number of agents whose pages are cached. */
 const agentsMax = 10_000
@@ -96,13 +97,13 @@ function pagesOf(agent: string, services: Services) {
           ...(resource_statistics !== undefined && { statistics: resource_statistics }),
         }))
         .filter((each) =>
-          Object.entries(each).every(([name, value]) => (query.get(name) ?? value) === value),
+          Object.entries(each).every(([name, value]) => (query.text(name) ?? value) === value),
         )
     },
   }
   const files = agentFiles(agent, services)
   return async (path: string, request: Request): Promise<Response | undefined> => {
-    const query = new URL(request.url).searchParams
+    const query = new Query(request)
     if (path === '/health') return empty(200)
     if (path === '/api/v1') return agentCall(request, agent, services)
     if (path === '/logging/toggle')

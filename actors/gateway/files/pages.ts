@@ -1,11 +1,11 @@
 /** Files over HTTP: `/files/browse`, `/files/read`, `/files/download` of an agent or a master. */
 import { posix } from 'node:path'
-import { failure } from '../../../protocol/errors.ts'
 import { readFileBytesMax } from '../../../protocol/operator.ts'
 import type { FileInfo } from '../../../protocol/v1/index.ts'
 import type { Clock } from '../../../src/runtime/ports.ts'
 import { CallRefused, text } from '../answers.ts'
 import type { Document } from '../documents.ts'
+import { Query } from '../query.ts'
 import { documentAnswer } from '../v0/answers.ts'
 import { seconds } from '../v0/times.ts'
 
@@ -34,36 +34,29 @@ const piecesAhead = 4
 /** Undefined if the path is not a file page. Rejects with CallRefused. */
 export async function filePage(
   page: string,
-  { headers, url }: Request,
+  request: Request,
   files: Files,
   clock: Clock,
 ): Promise<Response | undefined> {
   if (!page.startsWith('/files/')) return undefined
-  const query = new URL(url).searchParams
+  const { headers } = request
+  const query = new Query(request)
   const answer = (document: unknown) => documentAnswer(document, { headers, query }, clock)
   if (page === '/files/debug') return answer({ [files.log]: files.log })
-  const path = query.get('path') ?? ''
+  const path = query.text('path') ?? ''
   if (path === '') return text(400, 'Specify the file with path=.')
   switch (page) {
     case '/files/browse':
       return answer(await browse(files, path))
     case '/files/read':
       return answer(
-        await readText(files, path, numberIn(query, 'offset'), numberIn(query, 'length')),
+        await readText(files, path, query.integer('offset', -1), query.integer('length', -1)),
       )
     case '/files/download':
       return download(files, path)
     default:
       return undefined
   }
-}
-
-/** Absent means the same as -1. */
-function numberIn(query: URLSearchParams, name: string): number {
-  const text = query.get(name) ?? '-1'
-  if (/^(-1|\d+)$/.test(text)) return Number(text)
-  const problem = `${name} must be a whole number or -1`
-  throw new CallRefused(failure('INVALID_MESSAGE', { problem }))
 }
 
 /** The entries of a directory; none for a file. */
@@ -81,12 +74,7 @@ async function browse(files: Files, path: string): Promise<Document[]> {
 }
 
 /** Text from an offset on. With -1 only the size of the file, as its current end. */
-async function readText(
-  files: Files,
-  path: string,
-  offset: number,
-  length: number,
-): Promise<Document> {
+async function readText(files: Files, path: string, offset = -1, length = -1): Promise<Document> {
   if (offset === -1) return { data: '', offset: (await files.read(path, 0, 0)).size }
   const wanted = length < 0 ? readFileBytesMax : Math.min(length, readFileBytesMax)
   const { data } = await files.read(path, offset, wanted)

@@ -29,9 +29,9 @@ import {
 export async function listApps({ query, ways }: Asked): Promise<Response> {
   const services = await allServices(ways)
   const path = pathsOf(services)
-  const { cmd = '', id = '', label = '' } = Object.fromEntries(query)
+  const [cmd = '', id = '', label = ''] = ['cmd', 'id', 'label'].map((name) => query.text(name))
   const selected = selects(label)
-  const { withTasks, headers } = embedded(query.getAll('embed'))
+  const { withTasks, headers } = embedded(query.list('embed'))
   const apps = services
     .map((service) => ({ service, app: appOf(service, path) }))
     .filter(({ app }) => String(app.cmd ?? '').includes(cmd) && app.id.includes(id))
@@ -54,7 +54,7 @@ export function embedded(query: readonly string[]) {
 export async function showApp({ parts: [id = ''], query, ways }: Asked): Promise<Response> {
   const service = await presentService(id, ways)
   const app = { ...(await appNamed(service, ways)), ...lifeOf(service, true) }
-  return answer(200, { app }, embedded(query.getAll('embed')).headers)
+  return answer(200, { app }, embedded(query.list('embed')).headers)
 }
 
 /** Read-only fields of an app. */
@@ -101,7 +101,7 @@ export async function putApp(asked: Asked): Promise<Response> {
     await goBack(service, version, ways)
     return changed(id, ways, 200)
   }
-  if (query.get('partialUpdate') === 'false') {
+  if (query.flag('partialUpdate') === false) {
     await replace(service, documentFrom(withPort({ ...app, id }), versionOf(service)), ways)
   } else await merge(service, app, ways)
   return changed(id, ways, 200, headers)

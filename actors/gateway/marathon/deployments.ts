@@ -67,7 +67,7 @@ export async function revertDeployment({ parts: [id], query, ways }: Asked): Pro
   const service = services.find(({ state }) => isDeploying(state) && deploymentOf(state) === id)
   if (service === undefined) throw new Refused(404, `DeploymentPlan ${id} does not exist`)
   const { name, state } = service.state
-  if (query.get('force') === 'true') {
+  if (query.flag('force')) {
     throw cannot(
       '/force',
       'a deployment cannot be stopped halfway: revert it, or change the app again',

@@ -61,7 +61,7 @@ interface Told {
 }
 
 export async function streamEvents({ query, ways }: Asked): Promise<Response> {
-  const wanted = query.getAll('event_type')
+  const wanted = query.list('event_type')
   const strange = wanted.find((each) => !types.includes(each) && !silent.includes(each))
   if (strange !== undefined) {
     throw new Refused(422, `event_type: ${strange} is not supported; use ${types.join(', ')}`)

@@ -15,7 +15,7 @@ export async function showGroup({ parts: [path = '/'], query, ways }: Asked): Pr
   const id = absolute(path)
   const services = await allServices(ways)
   if (id !== '/') within(id, services)
-  const asked = query.getAll('embed')
+  const asked = query.list('embed')
   const embeds = (what: string) =>
     asked.length === 0 || asked.some((each) => each === what || each.startsWith(`${what}.`))
   const inApps = asked.flatMap((each) => /^group\.apps\.(.+)/.exec(each)?.[1] ?? [])
@@ -56,7 +56,7 @@ function groupsIn(group: string, services: readonly Service[]): string[] {
 export async function listGroupApps({ parts: [path = '/'], query, ways }: Asked) {
   const services = await allServices(ways)
   const pathOf = pathsOf(services)
-  const { withTasks, headers } = embedded(query.getAll('embed'))
+  const { withTasks, headers } = embedded(query.list('embed'))
   const apps = services
     .filter((service) => isBelow(idOf(service), absolute(path)))
     .map((service) => ({ ...appOf(service, pathOf), ...lifeOf(service, withTasks) }))
@@ -108,12 +108,18 @@ export async function putGroup(asked: Asked): Promise<Response> {
   if (scaleBy !== undefined) {
     if (Object.keys(others).some((field) => field !== 'id'))
       throw notValid([{ path: '/scaleBy', problem: 'changes the group alone: leave out the rest' }])
+    if (query.isDryRun()) return answer(200, { steps: scalingSteps(id, scaleBy, services) })
     return scaleGroup(id, scaleBy, services, ways)
   }
   const plan = planGroup(update, id, services)
-  if (query.get('dryRun') === 'true')
-    return answer(200, { steps: await stepsOf(plan, services, ways) }, headers)
+  if (query.isDryRun()) return answer(200, { steps: await stepsOf(plan, services, ways) }, headers)
   return deployedAll(id, await applyGroup(plan, services, ways), ways, 200, headers)
+}
+
+function scalingSteps(id: string, by: number, services: readonly Service[]): object[] {
+  return within(id, services)
+    .filter(({ state }) => Math.ceil(state.count * by) !== state.count)
+    .map((service) => ({ actions: [{ action: 'ScaleApplication', app: idOf(service) }] }))
 }
 
 async function scaleGroup(id: string, by: number, services: readonly Service[], ways: Ways) {

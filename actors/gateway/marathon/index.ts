@@ -4,6 +4,7 @@
  */
 import { GetServices } from '../../../protocol/work.ts'
 import { version } from '../../../src/version.ts'
+import { BadQuery, Query } from '../query.ts'
 import { answer, Refused, refusal } from './answers.ts'
 import {
   createApp,
@@ -82,10 +83,22 @@ export async function marathonPage(
   }
   const parts = path.exec(rest)?.slice(1) ?? []
   try {
-    return await page({ ways, query: new URL(url).searchParams, parts, body: () => parsed(read) })
+    const query = new Query({ method, url })
+    checkFlags(query, page)
+    return await page({ ways, query, parts, body: () => parsed(read) })
   } catch (error) {
     return refusal(error instanceof Refused ? error : refusedBy(error))
   }
+}
+
+const withDryRun: ReadonlySet<Page> = new Set([putGroup, killAppTask, killAppTasks, killTasks])
+
+/** Before the page runs, because it may change one app before it needs a flag for the next. */
+function checkFlags(query: Query, page: Page): void {
+  if (!withDryRun.has(page)) query.refuseDryRun()
+  for (const name of ['dryRun', 'noOp', 'partialUpdate', 'scale']) query.flag(name)
+  // Most routes ignore these, but a mistake may hide another flag: `force=true;dryRun=true`.
+  for (const name of ['force', 'wipe']) if (query.text(name)) query.flag(name)
 }
 
 async function parsed(read: () => Promise<Uint8Array | undefined>): Promise<unknown> {
@@ -108,6 +121,7 @@ const statuses: Readonly<Record<string, number>> = {
 
 /** Refusals by the cluster have a code. Anything else is a bug, which the caller reports. */
 function refusedBy(error: unknown): Refused {
+  if (error instanceof BadQuery) return new Refused(400, error.message)
   const { code, message } = error as { code?: unknown; message: string }
   if (typeof code !== 'string') throw error
   if (code === 'NO_RESPONDERS') {

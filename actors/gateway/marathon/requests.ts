@@ -1,9 +1,10 @@
 /** The parts of a request that a route gets. */
+import type { Query } from '../query.ts'
 import type { Ways } from './ways.ts'
 
 export interface Asked {
   readonly ways: Ways
-  readonly query: URLSearchParams
+  readonly query: Query
   /** Parameters in the path. The first is the app's id, including its slash. */
   readonly parts: readonly string[]
   /** The body as JSON. Rejects with Refused. */

@@ -1,5 +1,6 @@
 /** Tasks of apps: `/v2/apps/ID/tasks` and `/v2/tasks`. */
 import { ScaleService, type WorkTask } from '../../../protocol/work.ts'
+import type { Query } from '../query.ts'
 import { answer, Refused } from './answers.ts'
 import { idOf, type Service, versionOf } from './app.ts'
 import type { Asked } from './requests.ts'
@@ -35,7 +36,7 @@ function taskOf(service: Service, task: WorkTask): object {
 }
 
 export async function listTasks({ query, ways }: Asked): Promise<Response> {
-  const wanted = [...query.getAll('status'), ...query.getAll('status[]')]
+  const wanted = query.list('status').map((each) => each.toLowerCase())
   const strange = wanted.find((each) => !['running', 'staging'].includes(each))
   if (strange !== undefined) throw new Refused(400, `status: ${strange} is not running or staging`)
   const names = wanted.map((each) => `TASK_${each.toUpperCase()}`)
@@ -54,13 +55,11 @@ export async function listAppTasks({ parts: [id = ''], ways }: Asked): Promise<R
 /** Kills all or some tasks of an app. They are replaced unless `scale=true`. */
 export async function killAppTasks({ parts: [id = ''], query, ways }: Asked): Promise<Response> {
   const service = await presentService(id, ways)
-  const host = query.get('host')
-  const most = Number(query.get('killCount') ?? -1)
-  if (!Number.isInteger(most)) throw new Refused(400, 'killCount is not a whole number')
-  const there = service.instances.filter(({ hostname }) => host === null || hostname === host)
+  const host = query.text('host')
+  const most = query.integer('killCount') ?? -1
+  const there = service.instances.filter(({ hostname }) => host === undefined || hostname === host)
   // The last tasks, which can be removed by scaling down.
   const tasks = most < 0 ? there : there.slice(Math.max(there.length - most, 0))
-  if (query.get('noOp') === 'true') return answer(200, { tasks: told(service, tasks) })
   return (await killed(service, tasks, query, ways)) ?? answer(200, { tasks: told(service, tasks) })
 }
 
@@ -100,10 +99,11 @@ function told(service: Service, tasks: readonly WorkTask[]): object[] {
 async function killed(
   { state: { name, version, count } }: Service,
   tasks: readonly WorkTask[],
-  query: URLSearchParams,
+  query: Query,
   ways: Ways,
 ): Promise<Response | undefined> {
-  if (query.get('scale') !== 'true') {
+  if (query.isDryRun()) return undefined
+  if (!query.flag('scale')) {
     const ends = tasks.map(({ task_id }) =>
       ways.kill(task_id).catch((error) => {
         // The task has already ended.

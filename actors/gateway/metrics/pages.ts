@@ -11,6 +11,7 @@ import type { Clock } from '../../../src/runtime/ports.ts'
 import { version } from '../../../src/version.ts'
 import { CallRefused, text, withBody } from '../answers.ts'
 import { askScheduler } from '../pages/work-calls.ts'
+import { Query } from '../query.ts'
 import type { Services } from '../services.ts'
 import { documentAnswer } from '../v0/answers.ts'
 import { clusterFamilies, type Values } from './cluster-families.ts'
@@ -64,9 +65,10 @@ export function exposed(families: readonly Family[]): Response {
   return withBody(200, body, { 'content-type': expositionType })
 }
 
-export async function snapshotPage({ headers, url }: Request, services: Services) {
-  const query = new URL(url).searchParams
-  const timeout = parseDuration(query.get('timeout') ?? '1week')
+export async function snapshotPage(request: Request, services: Services) {
+  const { headers } = request
+  const query = new Query(request)
+  const timeout = parseDuration(query.text('timeout') ?? '1week')
   if (!timeout.ok) return text(400, `timeout ${timeout.error}, or as in 5secs.`)
   const all = await mesosMetrics(services, timeout.value, readValues(services).catch(refused))
   return documentAnswer(all, { headers, query }, services.cluster.clock)

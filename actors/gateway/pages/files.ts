@@ -4,6 +4,7 @@ import { speakingFor } from '../../../protocol/speaker.ts'
 import type { FileInfo } from '../../../protocol/v1/state.ts'
 import { readList } from '../../../src/paging/reading.ts'
 import { json } from '../answers.ts'
+import type { Query } from '../query.ts'
 import type { Services } from '../services.ts'
 import { known, msOf } from './rows.ts'
 
@@ -31,7 +32,7 @@ const folderBits = 0o040000
 const typeBits = 0o170000
 
 /** `?agent=ID&path=/frameworks/...`: the files of a folder. */
-export async function listFiles(query: URLSearchParams, services: Services): Promise<Response> {
+export async function listFiles(query: Query, services: Services): Promise<Response> {
   const { agent, path } = fileOf(query)
   const subject = services.subjects.agentCall(agent)
   const answer = await readList((paging) =>
@@ -57,10 +58,10 @@ export async function listFiles(query: URLSearchParams, services: Services): Pro
  * `&offset=&length=`: bytes of a file. A negative offset counts from the end. A header contains the
  * size.
  */
-export async function readPiece(query: URLSearchParams, services: Services): Promise<Response> {
+export async function readPiece(query: Query, services: Services): Promise<Response> {
   const file = fileOf(query)
-  const wanted = Math.min(pieceMax, Math.max(0, Number(query.get('length')) || pieceMax))
-  let offset = Number(query.get('offset')) || 0
+  const wanted = Math.min(pieceMax, Math.max(0, query.integer('length') || pieceMax))
+  let offset = query.integer('offset') ?? 0
   let { size } = await readAt(file, 0, 0, services)
   if (offset < 0) offset = Math.max(0, size + offset)
   const pieces: Uint8Array[] = []
@@ -83,7 +84,7 @@ export async function readPiece(query: URLSearchParams, services: Services): Pro
 }
 
 /** The whole file in its current state, as a download. */
-export async function download(query: URLSearchParams, services: Services): Promise<Response> {
+export async function download(query: Query, services: Services): Promise<Response> {
   const file = fileOf(query)
   const { size } = await readAt(file, 0, 0, services)
   let offset = 0
@@ -120,8 +121,8 @@ interface File {
   readonly path: string
 }
 
-function fileOf(query: URLSearchParams): File {
-  return { agent: query.get('agent') ?? '', path: query.get('path') ?? '' }
+function fileOf(query: Query): File {
+  return { agent: query.text('agent') ?? '', path: query.text('path') ?? '' }
 }
 
 async function readAt(

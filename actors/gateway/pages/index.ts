@@ -7,6 +7,7 @@ import { loginOf } from '../../../src/logins/index.ts'
 import type { Ports } from '../../../src/runtime/ports.ts'
 import { inNameOf } from '../access/viewers.ts'
 import { json, text } from '../answers.ts'
+import { Query } from '../query.ts'
 import type { Services } from '../services.ts'
 import { Assets } from './assets.ts'
 import { download, listFiles, readPiece } from './files.ts'
@@ -27,7 +28,7 @@ export { recorder } from './recorder.ts'
 /** The search continues without services and jobs if their scheduler takes longer. */
 const schedulerMs = 500
 
-type Answer = (query: URLSearchParams, request: Request) => Response | Promise<Response>
+type Answer = (query: Query, request: Request) => Response | Promise<Response>
 
 /** Answers requests for `/` and below `/ui/`. Rejects with CallRefused. */
 export function pages(
@@ -45,7 +46,7 @@ export function pages(
 
   const answers: Readonly<Record<string, Answer>> = {
     live(query) {
-      const address = query.get('at') ?? '/'
+      const address = query.text('at') ?? '/'
       if (address.length > placeLengthMax) return text(414, 'The address is too long.')
       return liveStream({ address, maker, mirror, clock, fault })
     },
@@ -54,13 +55,13 @@ export function pages(
         mirror.read(),
         soon(allWork(sources), clock, schedulerMs),
       ])
-      return json(find(query.get('q') ?? '', contents, work))
+      return json(find(query.text('q') ?? '', contents, work))
     },
     event(query) {
-      const event = history.event(Number(query.get('id')))
+      const event = history.event(query.integer('id') ?? 0)
       return event === undefined ? text(404, 'This event is no longer available.') : json(event)
     },
-    why: async (query) => json(await why(query.get('framework') ?? '', sources)),
+    why: async (query) => json(await why(query.text('framework') ?? '', sources)),
     session: (_query, request) => json({ principal: loginOf(request)?.principal }),
     usage: (query, request) => usageOf(query, asked(request)),
     files: (query, request) => listFiles(query, asked(request)),
@@ -69,7 +70,7 @@ export function pages(
   }
 
   return async (request) => {
-    const { pathname, searchParams } = new URL(request.url)
+    const { pathname } = new URL(request.url)
     // The path may begin with `/master`, as for all pages.
     const [, name = 'index.html'] = /\/ui\/+(.*?)\/*$/.exec(pathname) ?? []
     const call = Object.hasOwn(pageCalls, name) ? pageCalls[name] : undefined
@@ -81,7 +82,7 @@ export function pages(
       return text(405, `${request.method} is not allowed here.`, { allow: allowed.join(', ') })
     }
     const answer = Object.hasOwn(answers, name) ? answers[name] : undefined
-    if (answer !== undefined) return answer(searchParams, request)
+    if (answer !== undefined) return answer(new Query(request), request)
     return (
       (await assets.answer(name, request.headers)) ?? text(404, `There is no page ${pathname}.`)
     )

@@ -6,6 +6,7 @@ import { filePage } from '../files/pages.ts'
 import { leadingPid, toggleLogging } from '../logging-level.ts'
 import { prometheusPage, snapshotPage } from '../metrics/pages.ts'
 import { change, masterFiles } from '../operator.ts'
+import { Query } from '../query.ts'
 import { readBody } from '../requests.ts'
 import type { Route } from '../routes.ts'
 import type { Services } from '../services.ts'
@@ -65,8 +66,11 @@ async function answerForMaster(
   const body = await readBody(request, bytesMax)
   if (body === undefined) return text(413, `The body is too large: the limit is ${bytesMax} bytes.`)
   const said = new TextDecoder().decode(body)
+  const query = new Query(request)
+  for (const [name, value] of new URLSearchParams(said)) query.append(name, value)
   const write = writes[`${request.method} ${path}`]
   if (write !== undefined) {
+    query.refuseDryRun()
     const call = () => write({ form: new URLSearchParams(said), json: () => parsed(said), rest })
     return answered(call, services)
   }
@@ -77,8 +81,6 @@ async function answerForMaster(
     const allow = [...(read === undefined ? [] : ['GET']), ...methods].join(', ')
     return text(405, `${request.method} is not allowed here; use ${allow}.`, { allow })
   }
-  const query = new URL(request.url).searchParams
-  for (const [name, value] of new URLSearchParams(said)) query.append(name, value)
   const document = await read(services, query, rest)
   return documentAnswer(document, { headers: request.headers, query }, services.cluster.clock)
 }

@@ -14,6 +14,7 @@ import {
 import type { Role, ValueScalar } from '../../../protocol/v1/index.ts'
 import { CallRefused } from '../answers.ts'
 import { type Document, operatorDocument } from '../documents.ts'
+import type { Query } from '../query.ts'
 import type { Services } from '../services.ts'
 import { amounts } from './agents.ts'
 import {
@@ -25,7 +26,7 @@ import {
 } from './state.ts'
 
 /** @param rest of the path: `/slaves/S1` means `/slaves?slave_id=S1` */
-type Read = (services: Services, query: URLSearchParams, rest: string) => Promise<unknown>
+type Read = (services: Services, query: Query, rest: string) => Promise<unknown>
 
 export const reads: Readonly<Record<string, Read>> = {
   async '/state'(services) {
@@ -60,12 +61,12 @@ export const reads: Readonly<Record<string, Read>> = {
     })
   },
   async '/slaves'({ mirror }, query, rest) {
-    return slavesDocument(await mirror.read(), rest || query.get('slave_id'))
+    return slavesDocument(await mirror.read(), rest || (query.text('slave_id') ?? null))
   },
   async '/frameworks'({ mirror, reads }, query, rest) {
     const [contents, { get_offers }] = await Promise.all([mirror.read(), reads.read(GetOffers)])
     const { offers } = get_offers
-    return frameworksDocument({ contents, offers }, rest || query.get('framework_id'))
+    return frameworksDocument({ contents, offers }, rest || (query.text('framework_id') ?? null))
   },
   async '/tasks'({ mirror }, query) {
     return tasksDocument(await mirror.read(), query)

@@ -8,6 +8,7 @@ import { masterLog } from '../files/pages.ts'
 import { grouped } from '../grouped.ts'
 import { lazily } from '../lazy-json.ts'
 import type { Contents, TaskPlace, TaskRow } from '../mirror/index.ts'
+import type { Query } from '../query.ts'
 import { agentInfoObject, agentObject, fullAgentObject } from './agents.ts'
 import { frameworkObject, frameworkSummary } from './frameworks.ts'
 import { executorObject, offerObject, taskObject } from './tasks.ts'
@@ -113,23 +114,17 @@ export function frameworksDocument(
 }
 
 /** `/tasks`: newest first, unless `order=asc`. */
-export function tasksDocument({ tasks }: Contents, query: URLSearchParams): Document {
-  const [framework, task] = [query.get('framework_id'), query.get('task_id')]
+export function tasksDocument({ tasks }: Contents, query: Query): Document {
+  const [framework, task] = [query.text('framework_id'), query.text('task_id')]
   const rows = [...tasks].filter(
     (row) => (framework ?? row.framework) === row.framework && (task ?? row.id) === row.id,
   )
-  const direction = query.get('order') === 'asc' ? 1 : -1
+  const direction = query.choice('order', ['asc', 'desc', 'des']) === 'asc' ? 1 : -1
   rows.sort((left, right) => direction * (left.begun - right.begun))
-  const offset = numberIn(query, 'offset', 0)
-  const limit = numberIn(query, 'limit', 100)
+  const offset = query.integer('offset') ?? 0
+  const limit = query.integer('limit') ?? 100
   const end = limit < 0 ? rows.length : offset + limit
   return { tasks: lazily(rows.slice(offset, end), (row) => taskObject(row.document())) }
-}
-
-/** As in Mesos, an invalid number is ignored. */
-function numberIn(query: URLSearchParams, name: string, otherwise: number): number {
-  const text = query.get(name)
-  return text !== null && /^-?\d+$/.test(text) ? Number(text) : otherwise
 }
 
 /** The states that `/state-summary` counts. */

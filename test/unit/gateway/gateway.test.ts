@@ -6,7 +6,7 @@ import {
   mesosVersion,
   operatorDocument,
 } from '../../../actors/gateway/documents.ts'
-import { guardProblem } from '../../../actors/gateway/guard.ts'
+import { embeddingProblem, guardProblem } from '../../../actors/gateway/guard.ts'
 import { jsonPieces, lazily } from '../../../actors/gateway/lazy-json.ts'
 import { Outlet } from '../../../actors/gateway/outlet.ts'
 import { jsonRecord, readRecords } from '../../../actors/gateway/records.ts'
@@ -99,6 +99,23 @@ test('hosts by address and localhost are served, other names and origins only if
   assert.ok(problem({ host: 'evil.example' }))
   assert.ok(problem({ host: 'localhost.evil.example' }))
   assert.ok(problem({ host: 'localhost', origin: 'null' }))
+})
+
+test('a browser gets JSONP only for a page that is known to be of this host or allowed', () => {
+  const allowed = { hosts: [], origins: ['https://dash.example'] }
+  const isRefused = (given: Record<string, string>) => {
+    const headers = new Headers({ host: '10.0.0.5:5050', 'user-agent': 'Mozilla/5.0', ...given })
+    const url = 'http://10.0.0.5:5050/state?%6Asonp=show'
+    return embeddingProblem({ url, headers }, allowed) !== undefined
+  }
+  for (const referer of ['http://10.0.0.5:8080/', 'https://dash.example/page'])
+    assert.is(isRefused({ referer }), false, referer)
+  for (const referer of ['http://10.0.0.5.example/', 'http://dash.example/', 'about:blank', ''])
+    assert.is(isRefused({ referer }), true, referer)
+  assert.is(isRefused({}), true)
+  assert.is(isRefused({ 'sec-fetch-site': 'same-site' }), true)
+  assert.is(isRefused({ 'sec-fetch-site': 'none' }), false)
+  assert.is(isRefused({ 'user-agent': 'curl/8.0' }), false)
 })
 
 test('the length of a record counts bytes and characters correctly', () => {
