@@ -2,6 +2,7 @@
 import { advice, failure } from '../../protocol/errors.ts'
 import { CommandError, usage } from './errors.ts'
 import { nearest } from './nearest.ts'
+import type { Terminal } from './terminal.ts'
 
 /**
  * Something that the user can name: by its id, a prefix of it, or one of its other names in full.
@@ -63,40 +64,83 @@ export function resolveId<C extends Candidate>(
   throw new CommandError('AMBIGUOUS_ID', message, advice('AMBIGUOUS_ID'))
 }
 
-/**
- * The same for irreversible commands: a prefix may match something unintended, so it needs `--yes`.
- * @param describe what would end, for the sentence: `shop with 12 tasks`
- * @throws CommandError also USAGE
- */
-export function resolveToEnd<C extends Candidate>(
-  kind: string,
-  given: string,
-  candidates: readonly C[],
-  { yes }: { readonly yes: boolean },
-  describe: (candidate: C) => string = () => '',
-): C {
-  const match = resolveId(kind, given, candidates)
-  const { id, names, label = id } = match
-  if (yes || id === given || names?.includes(given)) return match
-  const more = describe(match)
-  throw usage(
-    `${given} matches the ${kind} ${label}${more === '' ? '' : `, ${more}`}`,
-    'To confirm, add --yes or give the full id. Nothing was changed.',
-  )
+/** How an irreversible command treats a prefix, which may match something unintended. */
+export interface Caution<C> {
+  /** The value of `--yes`. */
+  readonly yes: boolean
+  readonly terminal: Pick<Terminal, 'ask'>
+  /** What would end, for the sentence: `with 12 tasks`. */
+  readonly describe?: (candidate: C) => string
+  /**
+   * Scripts need `--yes`, too. For names that people choose: a script that removes `web` twice must
+   * not remove `web-admin`.
+   */
+  readonly strict?: boolean
 }
 
 /**
- * Whether an id passes a filter such as `--framework shop`. All pass if there is no filter.
- * @throws CommandError NOT_FOUND if no candidate matches
+ * The same for irreversible commands. On a terminal the user confirms what a prefix matches.
+ * @throws CommandError also USAGE
+ */
+export async function resolveToEnd<C extends Candidate>(
+  kind: string,
+  given: string,
+  candidates: readonly C[],
+  { yes, terminal: { ask }, describe, strict = false }: Caution<C>,
+): Promise<C> {
+  const match = resolveId(kind, given, candidates)
+  const { id, names, label = id } = match
+  if (yes || id === given || names?.includes(given)) return match
+  const found = `${given} matches the ${kind} ${label}${describe ? `, ${describe(match)}` : ''}`
+  const next = 'To confirm, add --yes or give the full id. Nothing was changed.'
+  if (ask === undefined) {
+    if (strict) throw usage(found, next)
+  } else if (!/^y(es)?$/i.test((await ask(`${found}. Continue? [y/N] `)).trim())) {
+    throw usage('not confirmed', next)
+  }
+  return match
+}
+
+/** The same for several operands. All are confirmed before the command changes anything. */
+export async function resolveAllToEnd<C extends Candidate>(
+  kind: string,
+  operands: readonly string[],
+  candidates: readonly C[],
+  caution: Caution<C>,
+): Promise<C[]> {
+  const all = new Set<C>()
+  for (const given of idsIn(operands, candidates)) {
+    all.add(await resolveToEnd(kind, given, candidates, caution))
+  }
+  return [...all]
+}
+
+/**
+ * Whether an id passes a filter such as `--framework shop`. All pass if there is no filter. A prefix
+ * also passes ids that appear later.
+ * @param warn gets a line if no candidate matches; without it, that is an error
+ * @throws CommandError NOT_FOUND
  */
 export function idFilter(
   kind: string,
   given: string,
   candidates: readonly Candidate[],
+  warn?: (line: string) => void,
 ): (id: string) => boolean {
-  if (given === '') return () => true
-  const ids = new Set(matching(kind, given, candidates).map(({ id }) => id))
-  return (id) => ids.has(id)
+  const ids = new Set(named(given, candidates).map(({ id }) => id))
+  if (given !== '' && ids.size > 0) return (id) => ids.has(id)
+  if (given !== '' && !candidates.some(({ id }) => id.startsWith(given))) {
+    const error = notFound(kind, given, candidates)
+    if (warn === undefined) throw error
+    warn(`warning: ${error.message} ${error.advice}`)
+  }
+  return (id) => id.startsWith(given)
+}
+
+/** The candidates with exactly this id, or else this name. */
+function named<C extends Candidate>(given: string, candidates: readonly C[]): readonly C[] {
+  const byId = candidates.filter(({ id }) => id === given)
+  return byId.length > 0 ? byId : candidates.filter(({ names }) => names?.includes(given))
 }
 
 /** The equally good matches, at least one. */
@@ -106,8 +150,7 @@ function matching<C extends Candidate>(
   candidates: readonly C[],
 ): readonly C[] {
   const found = [
-    candidates.filter(({ id }) => id === given),
-    candidates.filter(({ names }) => names?.includes(given)),
+    named(given, candidates),
     candidates.filter(({ id }) => given !== '' && id.startsWith(given)),
   ].find((matches) => matches.length > 0)
   if (found !== undefined) return found

@@ -2,6 +2,7 @@
  * The environment of the command: output, colours, variables. One object, so that tests can replace
  * it.
  */
+import { isatty } from 'node:tty'
 import { createColors } from 'picocolors'
 
 export interface Terminal {
@@ -12,6 +13,8 @@ export interface Terminal {
   err(text: string | Uint8Array): void
   /** Whether standard output is a terminal that can be redrawn. */
   readonly live: boolean
+  /** Asks a question and resolves with the typed line. Absent in a script, where nobody answers. */
+  readonly ask?: (question: string) => Promise<string>
   /**
    * Calls the listener once when the reader of the output is gone (`| head`). Without a listener
    * the process ends, because nobody reads the rest.
@@ -46,9 +49,21 @@ export function systemTerminal(): Terminal {
     note: (line) => void stderr.write(`${line}\n`),
     err: (text) => void stderr.write(text),
     live,
+    ...([0, 1, 2].every(isatty) && { ask }),
     onClosed: (listener) => void listeners.push(listener),
     columns: () => stdout.columns || 80,
     color: createColors(live && !env.NO_COLOR),
     env,
   }
+}
+
+/** The end of the input counts as an empty answer. */
+async function ask(question: string): Promise<string> {
+  const { createInterface } = await import('node:readline')
+  // The terminal itself edits the line, so Ctrl-C ends the command as usual.
+  const lines = createInterface({ input: process.stdin, terminal: false })
+  process.stderr.write(question)
+  const { value = '' } = await lines[Symbol.asyncIterator]().next()
+  lines.close()
+  return value
 }

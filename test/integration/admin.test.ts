@@ -1,6 +1,7 @@
 /** Agents out of service, quotas and weights through the command, on real processes. */
+import { execFile } from 'node:child_process'
 import { GetAgent } from '../../protocol/operator.ts'
-import { clusterFor } from '../support/cluster.ts'
+import { clusterFor, mesetaCommand, userEnvironment } from '../support/cluster.ts'
 import { type Ended, meseta } from '../support/meseta.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
@@ -76,12 +77,45 @@ test('planning maintenance of a host without an agent prints a warning', slow, a
   await done('maintenance', 'cancel', 'agnet-1', 'agent-1')
 })
 
-test('a prefix of its id is not enough to drain an agent', slow, async () => {
-  const [id = ''] = (await done('agent', 'ls', '-o', 'name')).split('\n')
-  const { code, stderr } = await run('agent', 'drain', id.slice(0, 5))
-  assert.match(stderr, `matches the agent ${id}, on agent-1`)
-  assert.is(code, 2)
-  assert.is(await state(), 'active')
+test(
+  'a prefix of its id drains an agent: in a script at once, on a terminal after a question',
+  slow,
+  async () => {
+    const [id = ''] = (await done('agent', 'ls', '-o', 'name')).split('\n')
+    const prefix = id.slice(0, 5)
+    const onTerminal = (input: string) => {
+      const line = [process.execPath, ...mesetaCommand(), 'agent', 'drain', prefix].join(' ')
+      const env = { ...userEnvironment(), MESETA_NATS_URL: cluster().natsUrl }
+      return new Promise<string>((resolve) => {
+        const child = execFile('script', ['-qec', line, '/dev/null'], { env }, (_, shown) =>
+          resolve(shown),
+        )
+        child.stdin?.write(input)
+      })
+    }
+    const declined = await onTerminal('n\n')
+    assert.match(
+      declined,
+      `matches the agent ${id}, on agent-1: its tasks would be killed. Continue?`,
+    )
+    assert.match(declined, 'not confirmed')
+    assert.is(await state(), 'active')
+    assert.match(await onTerminal('y\n'), 'agent-1 is draining')
+    await done('agent', 'drain', prefix, '--grace', '30s', '--wait')
+    await done('agent', 'activate', prefix)
+  },
+)
+
+test('a filter that matches nothing gives an empty list and a warning', slow, async () => {
+  const listed = await run('task', 'ls', '--framework', 'x', '--agent', 'agnet-1', '-o', 'json')
+  assert.equal([listed.code, JSON.parse(listed.stdout)], [0, []])
+  assert.match(listed.stderr, /^warning: .* framework x\..*\nwarning: .* Did you mean agent-1\?\n$/)
+})
+
+test('an empty --user means the caller, with a warning', slow, async () => {
+  const { code, stderr } = await run('run', '--plan', '--user', '')
+  assert.match(stderr, /^warning: --user is empty, so the task runs as \w+/)
+  assert.is(code, 0)
 })
 
 test('a second master with its own log does not take over the cluster', slow, async () => {

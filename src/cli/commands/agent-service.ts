@@ -11,7 +11,7 @@ import {
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
 import { command } from '../command.ts'
 import { type ClusterClient, withCluster } from '../connection.ts'
-import { resolveToEnd } from '../ids.ts'
+import { type Caution, resolveToEnd } from '../ids.ts'
 import { confirmed, connectionSettings, yesSetting } from '../shared-settings.ts'
 import { parseDuration } from '../times.ts'
 
@@ -24,7 +24,7 @@ const drain = command({
   operands: '<id>',
   summary: 'Kill the tasks of an agent and stop offering it.',
   about:
-    'Tasks are killed according to their kill policies, within --grace if given. The agent stays out of service until it is activated again, even after a restart. If you give only a prefix of its id, the command names the agent and requires --yes.',
+    'Tasks are killed according to their kill policies, within --grace if given. The agent stays out of service until it is activated again, even after a restart. On a terminal, it asks before it acts on a prefix of the id, unless you give --yes.',
   examples: [
     ['meseta agent drain host7', 'by host name'],
     [
@@ -50,7 +50,7 @@ const drain = command({
     withCluster(options, async (client) => {
       const { grace, gone, wait } = options
       if (gone) confirmed(options, 'an agent that is marked as gone can never return')
-      const agent = await agentNamed(client, operands[0]!, options)
+      const agent = await agentNamed(client, operands[0]!, { yes: options.yes, terminal })
       const ms = grace === '' ? undefined : parseDuration(grace, '--grace')
       const seconds = Math.floor((ms ?? 0) / 1000)
       const period = { seconds, nanos: Math.round(((ms ?? 0) % 1000) * 1e6) }
@@ -132,9 +132,13 @@ export const serviceCommands = [drain, deactivate, activate, gone] as const
 
 /**
  * Finds an agent by prefix of its id or by host name, or an unlisted agent by its whole id.
- * @param caution for commands that end its tasks: a prefix alone then needs `--yes`
+ * @param caution for commands that end its tasks: the user may have to confirm a prefix
  */
-async function agentNamed(client: ClusterClient, given: string, caution = { yes: true }) {
+async function agentNamed(
+  client: ClusterClient,
+  given: string,
+  caution: Pick<Caution<unknown>, 'yes' | 'terminal'> = { yes: true, terminal: {} },
+) {
   const { get_agents } = await client.master(GetAgents)
   const listed = [
     ...get_agents.agents.map(({ agent_info }) => agent_info),
@@ -146,12 +150,9 @@ async function agentNamed(client: ClusterClient, given: string, caution = { yes:
   }))
   const known = candidates.some(({ id, names }) => id.startsWith(given) || names.includes(given))
   if (!known) return { id: { value: given }, name: given }
-  const { id, names } = resolveToEnd(
-    'agent',
-    given,
-    candidates,
-    caution,
-    (candidate) => `on ${candidate.names[0]}: its tasks would be killed`,
-  )
+  const { id, names } = await resolveToEnd('agent', given, candidates, {
+    ...caution,
+    describe: (candidate) => `on ${candidate.names[0]}: its tasks would be killed`,
+  })
   return { id: { value: id }, name: names[0] ?? id }
 }

@@ -136,22 +136,25 @@ const teardown = command({
   section: 'framework_teardown',
   operands: '<id>',
   summary: 'Remove a framework and kill its tasks.',
-  about: 'If you give only a prefix of the id, the command names the framework and requires --yes.',
+  about: 'On a terminal, it asks before it acts on a prefix of the id, unless you give --yes.',
   examples: [
     ['meseta framework teardown shop', 'by name'],
-    ['meseta framework teardown 3f --yes', 'by a prefix of its id'],
+    ['meseta framework teardown 3f', 'by a prefix of its id'],
   ],
   shared: { ...connectionSettings, ...yesSetting },
   own: {},
   run: ({ options, operands, terminal }) =>
     withCluster(options, async (client) => {
-      const { row } = resolveToEnd(
+      const { row } = await resolveToEnd(
         'framework',
         operands[0]!,
         running(operands[0]!, await frameworkCandidates(client)),
-        options,
-        (candidate) =>
-          `called ${candidate.row.framework.framework_info.name}: its tasks would be killed`,
+        {
+          yes: options.yes,
+          terminal,
+          describe: (candidate) =>
+            `called ${candidate.row.framework.framework_info.name}: its tasks would be killed`,
+        },
       )
       await client.master(Teardown, { teardown: { framework_id: { value: idOf(row) } } })
       terminal.out(`removed the framework ${idOf(row)}\n`)
@@ -195,7 +198,7 @@ export async function findRunningFramework(client: ClusterClient, given: string)
  * The frameworks that have not ended.
  * @throws CommandError NOT_FOUND if the name matches an ended one only
  */
-export function running<C extends Candidate & { readonly row: Row }>(
+function running<C extends Candidate & { readonly row: Row }>(
   given: string,
   candidates: readonly C[],
 ): C[] {

@@ -273,7 +273,8 @@ const rm = command({
   own: yesSetting,
   run: ({ options, operands, terminal }) =>
     withCluster(options, async (client) => {
-      const { name } = resolveToEnd('job', operands[0]!, await candidates(client), options)
+      const caution = { yes: options.yes, terminal, strict: true }
+      const { name } = await resolveToEnd('job', operands[0]!, await candidates(client), caution)
       await callScheduler(client, RemoveJob, { remove_job: { name } })
       terminal.out(`${name} is removed\n`)
     }),

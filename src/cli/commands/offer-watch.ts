@@ -12,7 +12,7 @@ import { idFilter } from '../ids.ts'
 import { connectionSettings, outputSettings } from '../shared-settings.ts'
 import type { Terminal } from '../terminal.ts'
 import { timestamp } from '../times.ts'
-import { frameworkCandidates, running } from './framework.ts'
+import { frameworkCandidates } from './framework.ts'
 
 /**
  * A third of the duration of a watch, because a new leader does not know about existing watches.
@@ -51,9 +51,8 @@ export const watchCommand = command({
   run: ({ options, terminal }) =>
     withCluster(options, async (client) => {
       const { framework, count, output } = options
-      const frameworks =
-        framework === '' ? [] : running(framework, await frameworkCandidates(client))
-      const isMeant = idFilter('framework', framework, frameworks)
+      const frameworks = framework === '' ? [] : await frameworkCandidates(client)
+      const isMeant = idFilter('framework', framework, frameworks, terminal.note)
       let left = count === 0 ? Number.POSITIVE_INFINITY : count
       let end: () => void = () => {}
       const ended = new Promise<void>((resolve) => {

@@ -97,7 +97,7 @@ const rm = command({
   operands: '<reservation> [resources]',
   summary: 'Remove reservations.',
   about:
-    'Name a reservation as AGENT/ROLE, with the host name or id of the agent. Without resources the whole reservation is removed, except volumes, which "meseta volume rm" destroys. If you give only a prefix of the name, the command names the reservation and requires --yes.',
+    'Name a reservation as AGENT/ROLE, with the host name or id of the agent. Without resources the whole reservation is removed, except volumes, which "meseta volume rm" destroys. On a terminal, it asks before it acts on a prefix of the name, unless you give --yes.',
   examples: [
     ['meseta reservation rm host7/eng', 'the whole reservation of eng on host7'],
     ["meseta reservation rm host7/eng 'cpus:1'", 'only a part of it'],
@@ -107,11 +107,11 @@ const rm = command({
   run: ({ options, operands, terminal }) =>
     withCluster(options, async (client) => {
       const [given = '', text = ''] = operands
-      const { reservation } = resolveToEnd(
+      const { reservation } = await resolveToEnd(
         'reservation',
         given,
         dynamicOnes(reservationsOf(await agentsOf(client))),
-        options,
+        { yes: options.yes, terminal },
       )
       const resources = partOf(reservation, text === '' ? [] : parse(text))
       await client.master(UnreserveResources, {

@@ -9,6 +9,7 @@ import { renderJson, renderTable } from '../output.ts'
 import type { Verdict } from '../plan.ts'
 import { containerOf, portsOf } from '../run/container.ts'
 import { follow } from '../run/follow.ts'
+import { callerName } from '../run/framework.ts'
 import { groupWork } from '../run/group.ts'
 import { healthOf } from '../run/health.ts'
 import { withShortMounts } from '../run/mounts.ts'
@@ -174,8 +175,6 @@ export const runSettings = {
   user: Type.String({
     description: 'user to run as (default: the calling user)',
     default: '',
-    // In a script, `--user "$UNSET"` would run the task as the caller, who may be root.
-    minLength: 1,
     placeholder: 'USER',
   }),
   interactive: Type.Boolean({
@@ -257,7 +256,10 @@ export const runCommand = command({
   ],
   shared,
   own: runSettings,
-  run({ options: given, operands, terminal }) {
+  run({ options: given, operands, terminal, sources }) {
+    // In a script, `--user "$UNSET"` runs the task as the caller, who may be root.
+    if (sources.flags.get('--user') === '')
+      terminal.note(`warning: --user is empty, so the task runs as ${callerName()}`)
     const options = withShortMounts(given)
     const times = checked(options, operands)
     if (options.plan) {

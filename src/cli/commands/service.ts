@@ -392,13 +392,12 @@ const rm = command({
   run: ({ options, operands, terminal }) =>
     withCluster(options, async (client) => {
       const all = await candidates(client)
-      const { name } = resolveToEnd(
-        'service',
-        operands[0]!,
-        all,
-        options,
-        ({ count }) => `with ${count} instances`,
-      )
+      const { name } = await resolveToEnd('service', operands[0]!, all, {
+        yes: options.yes,
+        terminal,
+        strict: true,
+        describe: ({ count }) => `with ${count} instances`,
+      })
       await callScheduler(client, RemoveService, { remove_service: { name } })
       terminal.out(`${name} is removed\n`)
     }),

@@ -7,7 +7,7 @@ import { amountsText } from '../amounts.ts'
 import { command, noun } from '../command.ts'
 import { type ClusterClient, withCluster } from '../connection.ts'
 import { exitStatusOf } from '../exit-status.ts'
-import { idFilter, idsIn, namesIn, resolveToEnd } from '../ids.ts'
+import { idFilter, namesIn, resolveAllToEnd } from '../ids.ts'
 import { type Listing, printOrWatch, renderFacts, renderJson, renderListing } from '../output.ts'
 import { sandboxPath } from '../sandbox.ts'
 import {
@@ -67,11 +67,17 @@ const ls = command({
     const states = namesIn(options.state).map(taskStateOf)
     const isShown = ({ state }: Task) =>
       states.length > 0 ? states.includes(state) : options.all || !isTerminal(state)
+    // With --watch the filters are applied again and again.
+    const warned = new Set<string>()
+    const warn = (line: string) => {
+      if (!warned.has(line)) terminal.note(line)
+      warned.add(line)
+    }
     return withCluster(options, (client) =>
       printOrWatch(options, terminal, async () => {
         const hosts = await hostNames(client)
         const tasks = await allTasks(client)
-        const isMeant = await filterOf(client, options, tasks, hosts)
+        const isMeant = await filterOf(client, options, tasks, hosts, warn)
         const shown = tasks.filter((task) => isShown(task) && isMeant(task))
         if (options.sort !== undefined) shown.sort(orders[options.sort])
         const ended = options.all || states.length > 0 ? 0 : tasks.filter(isMeant).length
@@ -141,10 +147,10 @@ const kill = command({
   section: 'task_kill',
   operands: '<id...>',
   summary: 'Kill tasks.',
-  about: 'If you give only a prefix of an id, the command names the task and requires --yes.',
+  about: 'On a terminal, it asks before it acts on a prefix of an id, unless you give --yes.',
   examples: [
     ['meseta task kill web-3 web-4', 'two tasks'],
-    ['meseta task kill web --yes', 'the task whose id begins with web'],
+    ['meseta task kill web', 'the task whose id begins with web'],
   ],
   shared: { ...connectionSettings, ...yesSetting },
   own: {
@@ -159,10 +165,9 @@ const kill = command({
     withCluster(options, async (client) => {
       const policy = { grace_period: { nanoseconds: options.grace_ms * 1e6 } }
       const candidates = candidatesOf(await allTasks(client))
-      const meant = idsIn(operands, candidates).map(
-        (given) => resolveToEnd('task', given, candidates, options).task,
-      )
-      for (const { framework_id, task_id, state } of meant) {
+      const caution = { yes: options.yes, terminal }
+      for (const { task } of await resolveAllToEnd('task', operands, candidates, caution)) {
+        const { framework_id, task_id, state } = task
         if (isTerminal(state)) {
           terminal.out(`${task_id.value} has already ended (${state})\n`)
           continue
@@ -193,23 +198,31 @@ export const taskCommand = noun('task', 'Inspect and control tasks.', [
 /**
  * The tasks that `--framework` and `--agent` select. Tasks may refer to frameworks and agents that
  * the master no longer lists.
- * @throws CommandError NOT_FOUND for an unknown framework or agent
+ * @param warn gets a line for an unknown framework or agent
  */
 async function filterOf(
   client: ClusterClient,
   { framework, agent }: { readonly framework: string; readonly agent: string },
   tasks: readonly Task[],
   hosts: ReadonlyMap<string, string>,
+  warn: (line: string) => void,
 ): Promise<(task: Task) => boolean> {
   const frameworks = framework === '' ? [] : await frameworkCandidates(client)
-  const ofFramework = idFilter('framework', framework, [
-    ...frameworks,
-    ...tasks.map(({ framework_id }) => ({ id: framework_id.value })),
-  ])
-  const onAgent = idFilter('agent', agent, [
-    ...[...hosts].map(([id, hostname]) => ({ id, names: [hostname] })),
-    ...tasks.map(({ agent_id }) => ({ id: agent_id.value })),
-  ])
+  const ofFramework = idFilter(
+    'framework',
+    framework,
+    [...frameworks, ...tasks.map(({ framework_id }) => ({ id: framework_id.value }))],
+    warn,
+  )
+  const onAgent = idFilter(
+    'agent',
+    agent,
+    [
+      ...[...hosts].map(([id, hostname]) => ({ id, names: [hostname] })),
+      ...tasks.map(({ agent_id }) => ({ id: agent_id.value })),
+    ],
+    warn,
+  )
   return ({ framework_id, agent_id }) => ofFramework(framework_id.value) && onAgent(agent_id.value)
 }
 

@@ -12,7 +12,7 @@ import { sizeText } from '../amounts.ts'
 import { command, noun } from '../command.ts'
 import { type ClusterClient, withCluster } from '../connection.ts'
 import { usage } from '../errors.ts'
-import { idsIn, resolveId, resolveToEnd } from '../ids.ts'
+import { resolveAllToEnd, resolveId } from '../ids.ts'
 import { type Listing, printOrWatch, renderListing } from '../output.ts'
 import { agentIdOf, kindOf, spaceFor, type VolumeEntry, volumesOf } from '../reserved.ts'
 import {
@@ -147,7 +147,7 @@ const rm = command({
   operands: '<id...>',
   summary: 'Destroy unused volumes and their data.',
   about:
-    'The data cannot be recovered. The disk space stays reserved for the role. If you give only a prefix of an id, the command names the volume and requires --yes.',
+    'The data cannot be recovered. The disk space stays reserved for the role. On a terminal, it asks before it acts on a prefix of an id, unless you give --yes.',
   examples: [
     ['meseta volume rm db', 'by its id'],
     ['meseta volume rm host7/eng/db', 'if several volumes have the same id'],
@@ -157,10 +157,9 @@ const rm = command({
   run: ({ options, operands, terminal }) =>
     withCluster(options, async (client) => {
       const candidates = await volumeCandidates(client)
-      const meant = idsIn(operands, candidates).map(
-        (each) => resolveToEnd('volume', each, candidates, options).entry,
-      )
-      for (const { agent, id, resource } of meant) {
+      const caution = { yes: options.yes, terminal }
+      for (const { entry } of await resolveAllToEnd('volume', operands, candidates, caution)) {
+        const { agent, id, resource } = entry
         await client.master(DestroyVolumes, {
           destroy_volumes: { agent_id: { value: agentIdOf(agent) }, volumes: [resource] },
         })

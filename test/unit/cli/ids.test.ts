@@ -71,14 +71,54 @@ test('a wrong or empty prefix finds nothing', () => {
   assert.is(exitCodeFor('NOT_FOUND'), 3)
 })
 
-test('irreversible commands need a whole id or name; a prefix needs --yes', () => {
-  const end = (given: string, yes = false) =>
-    resolveToEnd('agent', given, agents, { yes }, () => 'its tasks would be killed').id
-  assert.is(end('3fa-S0'), '3fa-S0')
-  assert.is(end('host-a'), '3fa-S0')
-  assert.is(end('3fa', true), '3fa-S0')
-  assert.throws(() => end('3fa'), /^3fa matches the agent 3fa-S0, its tasks would be killed$/)
-  assert.throws(() => end('9', true), 'There is no agent 9')
+/** The id that would end, or the error; and the questions that a user with this answer saw. */
+async function ending(given: string, { answer = '', yes = false, strict = false } = {}) {
+  const asked: string[] = []
+  const ask = async (question: string) => {
+    asked.push(question)
+    return answer
+  }
+  const terminal = answer === '' ? {} : { ask }
+  const describe = () => 'its tasks would be killed'
+  const ended = await resolveToEnd('agent', given, agents, {
+    yes,
+    strict,
+    terminal,
+    describe,
+  }).then(
+    ({ id }) => id,
+    (error: Error) => error.message,
+  )
+  return [ended, ...asked]
+}
+
+test('in a script, an irreversible command acts on a unique prefix at once', async () => {
+  assert.equal(await ending('3fa'), ['3fa-S0'])
+  assert.equal(await ending('3fa', { yes: true }), ['3fa-S0'])
+  assert.equal(await ending('9'), ['There is no agent 9.'])
+})
+
+test('on a terminal, it asks about a prefix, unless --yes is given', async () => {
+  const question = '3fa matches the agent 3fa-S0, its tasks would be killed. Continue? [y/N] '
+  for (const answer of ['y', 'Yes '])
+    assert.equal(await ending('3fa', { answer }), ['3fa-S0', question])
+  for (const answer of ['n', ' ', 'yesterday'])
+    assert.equal(await ending('3fa', { answer }), ['not confirmed', question])
+  assert.equal(await ending('3fa', { answer: 'n', yes: true }), ['3fa-S0'])
+  for (const whole of ['3fa-S0', 'host-a'])
+    assert.equal(await ending(whole, { answer: 'n' }), ['3fa-S0'])
+})
+
+test('a strict command needs --yes for a prefix in a script, too', async () => {
+  assert.match((await ending('3fa', { strict: true }))[0]!, /^3fa matches the agent 3fa-S0/)
+  assert.equal(await ending('3fa', { strict: true, yes: true }), ['3fa-S0'])
+})
+
+test('a filter can warn of a word that nothing matches, and passes ids that appear later', () => {
+  const warnings: string[] = []
+  const passes = idFilter('agent', 'hots-a', agents, (line) => warnings.push(line))
+  assert.equal(warnings, ['warning: There is no agent hots-a. Did you mean host-a?'])
+  assert.equal(['3fa-S0', 'hots-a-1'].filter(passes), ['hots-a-1'])
 })
 
 test('a filter includes everything that its word can mean, and refuses a meaningless word', () => {
