@@ -88,7 +88,11 @@ function read(given: string, unreadable: (problem: string) => void): ConfigFile 
     return undefined
   }
   const text = decodeText(bytes)
-  if (!text.ok) throw usage(`${path}: ${text.error}`, 'The file must be valid TOML.')
+  if (!text.ok) {
+    const content = despiteComments(bytes)
+    if (content !== undefined) return { path, content }
+    throw usage(`${path}: ${text.error}`, 'The file must be valid TOML.')
+  }
   try {
     return { path, content: parse(text.value) }
   } catch (error) {
@@ -98,6 +102,16 @@ function read(given: string, unreadable: (problem: string) => void): ConfigFile 
       `${path}:${error.line}:${error.column}: ${sentence}`,
       'The file must be valid TOML.',
     )
+  }
+}
+
+/** The content, if only comments are in another encoding, such as Latin-1. */
+function despiteComments(bytes: Uint8Array): ConfigFile['content'] | undefined {
+  try {
+    const content = parse(new TextDecoder().decode(bytes))
+    return JSON.stringify(content).includes('\ufffd') ? undefined : content
+  } catch {
+    return undefined
   }
 }
 
@@ -149,7 +163,7 @@ export function valueIn(
 
 /**
  * Refuses keys that no section declares. A table with an unknown name belongs to a module that is
- * not loaded, unless the name is similar to a known one.
+ * not loaded, unless its name and keys are those of a mistyped section.
  * @param modules names of modules that are known without their sections
  * @throws CommandError USAGE, which names the file, the key and the nearest known one
  */
@@ -163,7 +177,7 @@ export function checkKeys(
   for (const { name, entries } of tablesOf(file.content)) {
     // Commands declare only the shared settings that they use; the top level has all of them.
     const known = sections.filter((section) => isSameName(section.name, name))
-    if (known.length === 0 && name !== undefined) checkName(file, name, names, sections)
+    if (known.length === 0 && name !== undefined) checkName(file, name, entries, names, sections)
     if (known.length === 0) continue
     for (const [key] of entries) {
       const place = placeOf(name, key)
@@ -181,6 +195,7 @@ export function checkKeys(
 function checkName(
   file: ConfigFile,
   name: string,
+  entries: Table['entries'],
   names: readonly string[],
   sections: readonly Section[],
 ): void {
@@ -193,7 +208,13 @@ function checkName(
   )
   if (isSetting) throw usage(`${file.path}: ${name}: must not be a table`)
   const near = nearest(plain(name)!, names)
-  if (near !== undefined) throw unknownKey(file, name, `Did you mean ${near}?`)
+  if (near === undefined) return
+  // The name alone proves nothing: a new command may be similar to a module of the user.
+  const settings = sections.flatMap((section) => (section.name === near ? section.settings : []))
+  const isMistyped =
+    entries.length === 0 ||
+    entries.some(([key]) => settings.some((setting) => isSameName(setting.key, key)))
+  if (isMistyped) throw unknownKey(file, name, `Did you mean ${near}?`)
 }
 
 function adviceFor(

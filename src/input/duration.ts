@@ -23,8 +23,8 @@ const NUMBER = String.raw`(?:\d+(?:\.\d*)?|\.\d+)`
 const WHOLE = new RegExp(String.raw`^(?:${NUMBER}\s*[a-z]+[\s,]*)+$`, 'i')
 const PART = new RegExp(String.raw`(${NUMBER})\s*([a-z]+)`, 'gi')
 
-/** Dates beyond this limit cannot be represented. */
-const DURATION_MS_MAX = 100 * 365 * DAY_MS
+/** Messages hold durations as 64 bits of nanoseconds. */
+const DURATION_MS_MAX = 292 * 365 * DAY_MS
 
 /**
  * Parses `90s`, `1h30m`, `5 minutes` or `2 days, 3 hours` into milliseconds. `m` is a minute.
@@ -44,7 +44,7 @@ export function parseDuration(text: string, alone?: 's' | 'ms'): Result<number> 
     total += Number(count) * ms
     before = ms
   }
-  if (total > DURATION_MS_MAX) return err('is more than 100 years')
+  if (total > DURATION_MS_MAX) return err('is more than 292 years')
   // Fractions of a unit, as in 0.1h, leave rounding errors.
   return ok(Math.round(total * 1e6) / 1e6)
 }

@@ -5,6 +5,7 @@
  * G, T and P are powers of 1024 in every spelling: `1G`, `1GB` and `1GiB` are all 1024 MB.
  */
 import { err, ok, type Result } from '../../protocol/result.ts'
+import { meantName } from './entries.ts'
 import { fromMillis, toMillis } from './scalar.ts'
 
 /** Names whose amounts are sizes. */
@@ -33,10 +34,13 @@ const NUMBER = /^\+?((?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?)\s*([a-zA-Z]*)$/
  * @example parseAmount('mem', '1.5GB') // 1536
  */
 export function parseAmount(name: string, text: string): Result<number> {
-  const [, digits, unit = ''] = NUMBER.exec(text.trim()) ?? []
+  const [, digits, unit = ''] = NUMBER.exec(ungrouped(text.trim())) ?? []
   if (digits === undefined) return err(notNumber(name, text))
   const factor = unit === '' ? 1 : factorOf(name, unit)
-  if (factor === undefined) return err(`must be ${example(name)}`)
+  if (factor === undefined) {
+    const meant = meantName(name)
+    return err(`must be ${example(name)}${meant === undefined ? '' : `; did you mean ${meant}?`}`)
+  }
   const value = Number(digits) * factor
   if (!Number.isFinite(value)) return err('is too large')
   if (unit === '') return ok(value)
@@ -46,6 +50,13 @@ export function parseAmount(name: string, text: string): Result<number> {
   if (value > 0 && toMillis(value) === 0)
     return err('is less than 0.001 MB, the smallest possible amount')
   return ok(fromMillis(toMillis(value)))
+}
+
+/** `16 384` becomes `16384`. Unlike a comma or a point, a space cannot begin the decimals. */
+export function ungrouped(text: string): string {
+  return text.replaceAll(/(?<![\d.])\d{1,3}(?: \d{3})+(?!\d)/g, (found) =>
+    found.replaceAll(' ', ''),
+  )
 }
 
 function factorOf(name: string, unit: string): number | undefined {

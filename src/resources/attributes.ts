@@ -1,7 +1,7 @@
 /** Attributes of agents: parsing, comparing, looking up. */
 import { ok } from '../../protocol/result.ts'
 import type { Attribute, ValueType } from '../../protocol/v1/resources.ts'
-import { refuse } from './entries.ts'
+import { refuse, splitEntries } from './entries.ts'
 import type { Checked } from './fault.ts'
 import { equalRanges } from './ranges.ts'
 import { equalScalars, fromMillis, toMillis } from './scalar.ts'
@@ -15,16 +15,16 @@ import { formatValue, parseValue } from './value-text.ts'
  */
 export function parseAttributes(text: string): Checked<Attribute[]> {
   const attributes: Attribute[] = []
-  for (const item of text.split(/[;\n]/).filter((piece) => piece.trim() !== '')) {
+  for (const item of splitEntries(text)) {
     const colon = item.indexOf(':')
     const name = item.slice(0, Math.max(colon, 0)).trim()
     const amount = item.slice(colon + 1).trim()
     if (name === '' || amount === '') {
-      return refuse(item.trim(), 'must be NAME:VALUE, as in rack:r7')
+      return refuse(item, 'must be NAME:VALUE, as in rack:r7')
     }
     const value = parseValue(amount)
-    if (!value.ok) return refuse(item.trim(), value.error)
-    if (value.value.type === 'SET') return refuse(item.trim(), 'must not be a set')
+    if (!value.ok) return refuse(item, value.error)
+    if (value.value.type === 'SET') return refuse(item, 'must not be a set')
     attributes.push({ name, ...value.value })
   }
   return ok(attributes)

@@ -3,6 +3,7 @@
  * optional role and a value, separated by semicolons or line breaks.
  */
 import { err, ok } from '../../protocol/result.ts'
+import type { Resource } from '../../protocol/v1/resources.ts'
 import { type Checked, fault } from './fault.ts'
 
 /** One entry. Its value is not parsed yet. */
@@ -15,11 +16,14 @@ export interface Entry {
 }
 
 /** Splits at semicolons, and at line breaks outside of brackets. Empty entries are ignored. */
+export function splitEntries(text: string): string[] {
+  const pieces = text.split(/;|\n(?![^[{]*[\]}])/).map((piece) => piece.trim())
+  return pieces.filter((piece) => piece !== '')
+}
+
 export function parseEntries(text: string): Checked<Entry[]> {
   const entries: Entry[] = []
-  for (const piece of text.split(/;|\n(?![^[{]*[\]}])/)) {
-    const item = piece.trim()
-    if (item === '') continue
+  for (const item of splitEntries(text)) {
     // Only the first colon counts, and several in a row count as one.
     const found = /^([^:()]*)(?:\(([^():]*)\))?\s*:+([^:]*):*$/.exec(item)
     const [, name = '', role, value = ''] = found ?? []
@@ -31,11 +35,6 @@ export function parseEntries(text: string): Checked<Entry[]> {
     }
     entries.push({ text: item, name: name.trim(), role: role?.trim(), value: value.trim() })
   }
-  const names = entries.map(({ name }) => name)
-  for (const entry of entries) {
-    const meant = meantName(entry.name, names)
-    if (meant !== undefined) return refuse(entry.text, `did you mean ${meant}?`)
-  }
   return ok(entries)
 }
 
@@ -45,6 +44,23 @@ export function refuse(entry: string, message: string, rule = 'PARSE'): Checked<
 }
 
 const STANDARD_NAMES = ['cpus', 'mem', 'disk', 'gpus', 'ports']
+
+/**
+ * A sentence for each resource that is valid but probably a mistake: a custom resource whose name is
+ * close to a standard one, or a standard one of a type that tasks do not ask for.
+ */
+export function resourceWarnings(list: ReadonlyArray<Pick<Resource, 'name' | 'type'>>): string[] {
+  const names = list.map(({ name }) => name)
+  const warnings = list.flatMap(({ name, type }) => {
+    const meant = meantName(name, names)
+    if (meant !== undefined) return `${name} is a custom resource; did you mean ${meant}?`
+    const usual = name === 'ports' ? 'RANGES' : 'SCALAR'
+    return STANDARD_NAMES.includes(name) && type !== usual
+      ? `${name} has the type ${type}, but most frameworks expect ${usual}`
+      : []
+  })
+  return [...new Set(warnings)]
+}
 
 const SYNONYMS: Readonly<Record<string, string>> = {
   core: 'cpus',
@@ -63,7 +79,7 @@ const SYNONYMS: Readonly<Record<string, string>> = {
  * fine. If `all` contains the standard name too, only differences in case or number count, because
  * other words may be intentional (`cpus:8;cores:2`).
  */
-export function meantName(name: string, all: readonly string[]): string | undefined {
+export function meantName(name: string, all: readonly string[] = []): string | undefined {
   if (STANDARD_NAMES.includes(name)) return undefined
   const word = name.toLowerCase()
   const same = STANDARD_NAMES.find((standard) => singular(standard) === singular(word))

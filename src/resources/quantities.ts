@@ -74,7 +74,7 @@ export function parseQuantities(
   const result = new Map<string, number>()
   for (const { text: entry, name, role, value } of entries.value) {
     if (name === '') return refuse(entry, 'must have a name, as in cpus:4')
-    if (role !== undefined) return refuse(entry, 'must not name a role')
+    if (role !== undefined && role !== '*') return refuse(entry, 'must not name a role')
     if (twice === 'is refused' && result.has(name)) return refuse(entry, `duplicate ${name}`)
     const amount = parseAmount(name, value)
     if (!amount.ok) return refuse(entry, amount.error)

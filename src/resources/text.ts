@@ -10,7 +10,7 @@ import {
 } from '../../protocol/v1/resources.ts'
 import { parseJsonText } from '../input/json-text.ts'
 import type { Resources } from './collection.ts'
-import { meantName, parseEntries, refuse } from './entries.ts'
+import { parseEntries, refuse } from './entries.ts'
 import { type Checked, type Fault, fault, firstFault } from './fault.ts'
 import { upgrade } from './formats.ts'
 import { isDynamicallyReserved, isPersistentVolume, isRevocable } from './resource.ts'
@@ -24,19 +24,14 @@ const documentList = Compile(Type.Array(Resource))
  * documents. The list is canonical but not merged. It keeps amounts of 0, because a name with 0 is not
  * detected.
  *
- * Refuses violations of R1-R13, near misses of standard names, and resources that a command line cannot have:
+ * Refuses violations of R1-R13, and resources that a command line cannot have:
  * volumes, revocable resources, dynamic reservations, and one name with two types.
  */
 export function parseResources(text: string, defaultRole = '*'): Checked<Resource[]> {
   if (!text.trimStart().startsWith('[')) return parseSimple(text, defaultRole)
   const list = parseJson(text)
   if (!list.ok) return list
-  const names = list.value.map(({ name }) => name)
-  const problem = firstFault(list.value, '', (resource) => {
-    const meant = meantName(resource.name, names)
-    if (meant !== undefined) return fault('PARSE', 'name', `did you mean ${meant}?`)
-    return validateResource(resource)
-  })
+  const problem = firstFault(list.value, '', validateResource)
   if (problem !== undefined) return err(problem)
   const canonical = list.value.map((resource) => upgrade(withRole(resource, defaultRole)))
   const restricted = commandLineFault(canonical)

@@ -1,7 +1,7 @@
 /** Values as text, as flags for resources and attributes accept them. */
 import { err, ok, type Result } from '../../protocol/result.ts'
 import type { Resource, Value, ValueRange } from '../../protocol/v1/resources.ts'
-import { parseAmount } from './amount.ts'
+import { parseAmount, ungrouped } from './amount.ts'
 import { coalesce, formatRanges } from './ranges.ts'
 import { formatScalar } from './scalar.ts'
 import { formatSet } from './sets.ts'
@@ -13,9 +13,6 @@ const BRACKETS = [
 ] as const
 
 const DECIMAL = /^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$/
-
-/** Names that are never lists. */
-const COUNTED = ['cpus', 'mem', 'disk', 'gpus']
 
 /** The smallest double with full precision. Below it a number has lost bits. */
 const SMALLEST_NORMAL = 2 ** -1022
@@ -49,11 +46,13 @@ export function parseValue(input: string): Result<Value> {
  * @example parseResourceValue('ports', '8080') // one port, not 8080 of them
  */
 export function parseResourceValue(name: string, text: string): Result<Value> {
-  if (name === 'ports') {
-    const ranges = parseRanges(/^[[{(]/.test(text) ? text : `[${text}]`)
+  if (name === 'ports' && !text.startsWith('{')) {
+    // No program can listen on port 0. As for other resources, 0 means none.
+    if (text === '0') return parseRanges('[]')
+    const ranges = parseRanges(/^[[(]/.test(text) ? text : `[${text}]`)
     return ranges.ok ? ranges : err(`${ranges.error}; write ports as in [8080, 31000-32000]`)
   }
-  if (/^[[{]/.test(text) && !COUNTED.includes(name)) return parseValue(text)
+  if (/^[[{]/.test(text)) return parseValue(text)
   const amount = parseAmount(name, text)
   return amount.ok ? ok({ type: 'SCALAR', scalar: { value: amount.value } }) : amount
 }
@@ -80,7 +79,10 @@ function parseRanges(text: string): Result<Value> {
   for (const token of inside.split(/[,\n]/).map((each) => each.trim())) {
     if (token === '') continue
     // Word processors turn a hyphen into a dash.
-    const [, begin, end = begin] = /^(\d+)(?:\s*[-\u2013]\s*(\d+))?$/.exec(token) ?? []
+    const plain = token.replace('\u2013', '-')
+    // Outside of a range, `80 443` may be two numbers.
+    const bounds = plain.includes('-') ? ungrouped(plain) : plain
+    const [, begin, end = begin] = /^(\d+)(?:\s*-\s*(\d+))?$/.exec(bounds) ?? []
     if (begin === undefined) return err(`has '${token}', which must be NUMBER or BEGIN-END`)
     const range = { begin: Number(begin), end: Number(end) }
     if (!Number.isSafeInteger(range.begin) || !Number.isSafeInteger(range.end)) {

@@ -44,6 +44,9 @@ export function withoutCredentials(list: string): string {
     .join(',')
 }
 
+/** The client ignores the scheme. Any other might be meant to ask for TLS, and would not get it. */
+const schemes = ['nats', 'tls', 'tcp', 'http']
+
 /** Why an address is invalid, as a sentence without a password; undefined if it is valid. */
 export function addressProblem(text: string): string | undefined {
   const { address } = parseAddress(text)
@@ -51,7 +54,7 @@ export function addressProblem(text: string): string | undefined {
   const protocol = scheme?.toLowerCase() ?? 'nats'
   if (protocol === 'ws' || protocol === 'wss')
     return `${shown(address)} is a WebSocket address: give the server's client port, as in nats://host:4222`
-  if (protocol !== 'nats' && protocol !== 'tls')
+  if (!schemes.includes(protocol))
     return `${shown(address)} is not the address of a NATS server: it begins with nats:// or tls://`
   return isHostAndPort(rest)
     ? undefined
@@ -73,8 +76,9 @@ function isHostAndPort(text: string): boolean {
   // The URL parser reads a bare number as an IPv4 address.
   if (/^\d*$/.test(text)) return false
   try {
-    const { hostname, pathname, search, hash } = urlOf(text)
-    return hostname !== '' && `${pathname}${search}${hash}` === '/'
+    // The client ignores a path after the port. Without a port, it is probably a mistyped scheme.
+    const { hostname, port, pathname, search, hash } = urlOf(text)
+    return hostname !== '' && (port !== '' || `${pathname}${search}${hash}` === '/')
   } catch {
     return false
   }

@@ -404,6 +404,16 @@ test('a store with attributes written without spaces belongs to the same agent',
   await lab.world.stop()
 })
 
+test('a store with the port 0 belongs to the same agent, which now offers no ports', async () => {
+  const lab = await AgentLab.start({ resources: 'cpus:1;ports:[0-0]' })
+  await lab.world.crash(lab.agent)
+  await lab.startAgent({ resources: 'cpus:1;ports:0' })
+  const { agent_info } = lab.report()
+  assert.is(agent_info.id?.value, 'A1')
+  assert.not(agent_info.resources?.some(({ name }) => name === 'ports'))
+  await lab.world.stop()
+})
+
 test('an agent does not touch a work directory that another agent uses', async () => {
   const lab = await AgentLab.start()
   await lab.boot().then(

@@ -97,6 +97,12 @@ test('a GPU belongs to one task at a time', slow, async () => {
   assert.equal(readdirSync(join(lab.directory, 'gpus')), [])
 })
 
+test('GPUs that the operator has named without devices are only counted', slow, async () => {
+  const lab = await start()
+  const task = await lab.run('t', 'true', { resources: [scalar('gpus', 1)] })
+  assert.is((await task.ended()).state, 'TASK_FINISHED')
+})
+
 // ---- volumes
 
 asRoot('a read-only volume is read-only even for root, and for this task alone', slow, async () => {

@@ -60,15 +60,24 @@ test('options of the node may follow the module', slow, async () => {
 
 test('the configuration file may be named after the module', slow, async () => {
   const file = join(temporaryDirectory('start'), 'cluster.toml')
-  writeFileSync(file, 'nats_url = "nats://127.0.0.1:2"\n[agent]\nresources = "cpu:1"\n')
+  writeFileSync(file, 'nats_url = "nats://127.0.0.1:2"\n[agent]\nresources = "cpus:one"\n')
   const { code, stderr } = await start('agent', '--config', file)
-  assert.match(stderr, /error: USAGE: .*'cpu:1': did you mean cpus/)
+  assert.match(stderr, /error: USAGE: .*'cpus:one': must be a number/)
   assert.is(code, 2)
 })
 
+test('an agent starts with a resource called gpu, and warns of the name', slow, async () => {
+  const own = ['--work-dir', temporaryDirectory('gpu'), '--resources', 'gpu:2']
+  const agent = new Running(['start', '--nats', 'nats://127.0.0.1:2', 'agent', ...own])
+  await agent.says(/waiting for the broker/)
+  agent.child.kill('SIGTERM')
+  assert.match((await agent.ended).stderr, 'gpu is a custom resource; did you mean gpus?')
+})
+
 test('a cluster whose agents would be refused is not started', slow, async () => {
-  const { code, stdout, stderr } = await new Running(['up', '--once', '--resources', 'cpu:1']).ended
-  assert.match(stderr, /error: USAGE: --resources: 'cpu:1': did you mean cpus/)
+  const { code, stdout, stderr } = await new Running(['up', '--once', '--resources', 'cpus:one'])
+    .ended
+  assert.match(stderr, /error: USAGE: --resources: 'cpus:one': must be a number/)
   assert.is(stdout, '')
   assert.is(code, 2)
 })

@@ -21,6 +21,7 @@ import {
   parseFaultDomain,
   parseResources,
   resources,
+  resourceWarnings,
   toWire,
   upgrade,
 } from '../../../src/resources/index.ts'
@@ -140,6 +141,8 @@ async function describeAgent(
   const given = parseResources(await resourcesText(options.resources, ports.disk), role)
   if (!given.ok)
     throw new MesetaError('USAGE', { problem: `resources: ${formatFault(given.error)}` })
+  for (const warning of resourceWarnings(given.value))
+    ports.log.write('warn', `resources: ${warning}`)
   const attributes = parseAttributes(options.attributes)
   if (!attributes.ok) {
     throw new MesetaError('USAGE', { problem: `attributes: ${formatFault(attributes.error)}` })
@@ -242,9 +245,10 @@ function differenceOf(
     return `its hostname changed from ${before.hostname} to ${now.hostname}`
   }
   const set = ({ resources: list = [] }: AgentInfo) =>
-    list.filter(({ name }) => !measured.has(name))
+    list.filter((resource) => !measured.has(resource.name) && !isPortZero(resource))
   const [had, has] = [textOf(set(before)), textOf(set(now))]
-  if (had !== has) return `its resources changed from ${had} to ${has}`
+  if (had.replaceAll(' ', '') !== has.replaceAll(' ', ''))
+    return `its resources changed from ${had} to ${has}`
   const knew = before.attributes ?? []
   const knows = now.attributes ?? []
   if (!equalAttributes(knew.map(withoutSpaces), knows.map(withoutSpaces))) {
@@ -260,6 +264,11 @@ function differenceOf(
  */
 function withoutSpaces({ text, ...rest }: Attribute): Attribute {
   return text === undefined ? rest : { ...rest, text: { value: text.value.replaceAll(' ', '') } }
+}
+
+/** Stores of release 0.2 contain the port 0 for `ports:0`, which means no ports. */
+function isPortZero({ name, ranges }: Resource): boolean {
+  return name === 'ports' && ranges?.range?.every(({ end }) => end === 0) === true
 }
 
 function textOf(list: readonly Resource[] = []): string {

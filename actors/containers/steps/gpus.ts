@@ -18,7 +18,8 @@ export const gpus: Step<GpusPart> = {
   name: 'gpus',
   plan({ resources: list }, { gpus: own }) {
     const count = (scalarMillis(resources(list), 'gpus') ?? 0) / 1000
-    return ok(count > 0 ? { ...own, count } : undefined)
+    // Without devices, the operator has named GPUs in `--resources`, and they are only counted.
+    return ok(count > 0 && own.devices.length > 0 ? { ...own, count } : undefined)
   },
   async prepare({ count, devices, claims, shared }, { run, wants, ports: { disk } }) {
     const names = await claim(devices.map(nameOf), count, claims, run, disk)

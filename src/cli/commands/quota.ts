@@ -2,7 +2,13 @@
 import Type from 'typebox'
 import { GetQuota, UpdateQuota } from '../../../protocol/operator.ts'
 import type { QuotaConfig, QuotaState } from '../../../protocol/v1/quota.ts'
-import { formatFault, fromMillis, parseQuantities } from '../../resources/index.ts'
+import {
+  formatFault,
+  fromMillis,
+  meantName,
+  parseQuantities,
+  parseResources,
+} from '../../resources/index.ts'
 import { amountsOf, scalarsText } from '../amounts.ts'
 import { command, noun } from '../command.ts'
 import { type ClusterClient, withCluster } from '../connection.ts'
@@ -132,25 +138,39 @@ async function warnOfStrangers(
 ): Promise<void> {
   const agents = await agentsOf(client)
   const known = new Set(agents.flatMap((agent) => [...amountsOf(agent.total_resources).keys()]))
-  if (agents.length === 0) return
   for (const name of new Set([...Object.keys(guarantees), ...Object.keys(limits)])) {
     if (known.has(name)) continue
-    const near = nearest(name, [...known])
+    const near = meantName(name) ?? nearest(name, [...known])
+    if (agents.length === 0 && near === undefined) continue
     const hint = near === undefined ? '' : ` Did you mean ${near}?`
     terminal.note(`warning: no agent has a resource called ${name}.${hint}`)
   }
 }
 
 /**
- * Parses `cpus:4;mem:1GB` into amounts by name.
+ * Parses `cpus:4;mem:1GB`, or a JSON array of resources, into amounts by name.
  * @throws CommandError USAGE, naming the source `where`
  */
 export function parseAmounts(text: string, where: string): Amounts {
+  if (text.trimStart().startsWith('[')) return amountsInJson(text, where)
   const parsed = parseQuantities(text, 'is refused')
   if (!parsed.ok) throw usage(`${where}: ${formatFault(parsed.error)}`)
   return Object.fromEntries(
     [...parsed.value].map(([name, millis]) => [name, { value: fromMillis(millis) }]),
   )
+}
+
+function amountsInJson(text: string, where: string): Amounts {
+  const parsed = parseResources(text)
+  if (!parsed.ok) throw usage(`${where}: ${formatFault(parsed.error)}`)
+  const amounts = new Map<string, Amounts[string]>()
+  for (const { name, scalar, reservations = [] } of parsed.value) {
+    if (scalar === undefined) throw usage(`${where}: ${name} must be a number`)
+    if (reservations.length > 0) throw usage(`${where}: ${name} must not name a role`)
+    if (amounts.has(name)) throw usage(`${where}: duplicate ${name}`)
+    amounts.set(name, scalar)
+  }
+  return Object.fromEntries(amounts)
 }
 
 const listing: Listing<QuotaState> = {

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import Type, { type Static } from 'typebox'
 import { defaultCluster } from '../../../protocol/subjects.ts'
+import { resourceWarnings } from '../../resources/index.ts'
 import { systemPorts } from '../../runtime/ports/index.ts'
 import { pinoLog } from '../../runtime/ports/pino-log.ts'
 import { findNatsServer } from '../../transport/nats-server.ts'
@@ -108,7 +109,8 @@ export const upCommand = command({
 
 async function up(options: UpOptions, terminal: Terminal): Promise<number> {
   checkCluster(options.cluster)
-  resourcesOf(options.resources)
+  for (const warning of resourceWarnings(resourcesOf(options.resources)))
+    terminal.note(`warning: --resources: ${warning}`)
   const directory = workDirectory(options.work_dir)
   refuseOccupied(directory.path)
   await notePort(options, terminal)

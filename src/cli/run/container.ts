@@ -82,9 +82,9 @@ function uriOf(value: string, image: string | undefined): CommandUri {
   return source.value.unpack === undefined ? { value, executable: true } : { value }
 }
 
-/** Others are persistent volumes of the role. */
+/** Others are persistent volumes of the role, whose ids may begin with `.` or `~` too. */
 export function isHostVolume(text: string): boolean {
-  return /^[/.~]/.test(text)
+  return /^(?:\/|(?:\.\.?|~)(?::|$)|[.~][^:]*\/)/.test(text)
 }
 
 function hostVolume(text: string) {

@@ -24,13 +24,20 @@ test('amounts are numbers by name, including 0', () => {
   })
 })
 
+test('amounts may be a JSON array of resources, name the role *, and have any name', () => {
+  const json = '[{"name":"gpu","type":"SCALAR","scalar":{"value":2}}]'
+  for (const text of [json, 'gpu:2', 'gpu(*):2'])
+    assert.equal(parseAmounts(text, '--limit'), { gpu: { value: 2 } })
+})
+
 test('amounts that no quota can hold are refused by name', () => {
   const refused: Array<[string, RegExp]> = [
     ['ports:[1-2]', /^USAGE.*--limit: 'ports:\[1-2\]': must be a number/],
     ['cpus(eng):1', /^USAGE.*--limit: 'cpus\(eng\):1': must not name a role/],
     ['cpus:1;cpus:2', /^USAGE.*--limit: 'cpus:2': duplicate cpus/],
     ['cpus', /^USAGE.*--limit: 'cpus': must be NAME:AMOUNT/],
-    ['cpu:4', /^USAGE.*--limit: 'cpu:4': did you mean cpus/],
+    ['memory:4GB', /^USAGE.*--limit: 'memory:4GB': .*did you mean mem/],
+    ['[{"name":"a","type":"SET","set":{"item":["b"]}}]', /^USAGE.*--limit: a must be a number/],
   ]
   for (const [text, pattern] of refused) {
     assert.match(

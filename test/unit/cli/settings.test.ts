@@ -154,7 +154,21 @@ test('an unknown key is refused with the file and the nearest key', () => {
   assert.match(inner.advice, /agent\.work_dir/)
   assert.match(wrong({ clutser: 'x' }).advice, /cluster/)
   assert.match(wrong({ agnet: {} }).advice, /agent/)
+  assert.match(wrong({ agnet: { work_dir: '/x' } }).advice, /agent/)
   assert.match(wrong({ cluster: {} }).message, /must not be a table/)
+})
+
+test("the table of a user's module may have a name that is similar to a built-in one", () => {
+  const content = { agenda: { days: 3 }, schedule: { every: '1h' } }
+  assert.not.throws(() => checkKeys({ path: 'm.toml', content }, [agent, shared], ['scheduler']))
+})
+
+test('comments may be in Latin-1, but values may not', () => {
+  const path = join(temporaryDirectory('latin'), 'm.toml')
+  writeFileSync(path, '# Zürich\ncluster = "z"\n', 'latin1')
+  assert.is(readConfigFile(path, {})?.content.cluster, 'z')
+  writeFileSync(path, 'cluster = "zürich"\n', 'latin1')
+  assert.match(refusal(() => readConfigFile(path, {})).message, /line 1, column 13: not utf-8/)
 })
 
 test('a misplaced key is reported with its right place', () => {

@@ -11,7 +11,7 @@ const none: Options = {
 const made = (options: Partial<Options>) => containerOf({ ...none, ...options })
 
 test('a task without special wishes has no container', () => {
-  assert.equal(made({ volume: ['db:data'] }), {})
+  assert.equal(made({ volume: ['db:data', '.cache:a/b', '~old'] }), {})
 })
 
 test('images, volumes and networks are written as with docker', () => {

@@ -44,7 +44,8 @@ test('ambiguous durations are refused', () => {
   for (const text of [...texts, '5 apples', 'PT5M', 'Infinity', 'NaN', '1h-5m']) {
     assert.match(String(read(text, 's')), /must be a duration such as/, text)
   }
-  assert.match(String(read('40000d')), /more than 100 years/)
+  assert.is(read('999999h'), 999_999 * 3_600_000)
+  assert.match(String(read('110000d')), /more than 292 years/)
 })
 
 test.run()

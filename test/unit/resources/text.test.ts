@@ -9,6 +9,7 @@ import {
   parseResources,
   resources,
   resourcesToV0,
+  resourceWarnings,
 } from '../../../src/resources/index.ts'
 import { assert, suite } from '../../support/suite.ts'
 import {
@@ -124,10 +125,9 @@ flags('bad items are refused with their rule, and named as they were written', (
     ['cpus(eng)x:4', 'PARSE', 'cpus(eng)x:4'],
     ['cpus:-1', 'PARSE', 'cpus:-1'],
     ['mem:1; cpus:abc', 'PARSE', 'cpus:abc'],
-    ['cpus:[1-4]', 'PARSE', 'cpus:[1-4]'],
     ['z:1 0', 'PARSE', 'z:1 0'],
     ['z:1;z(eng):{a}', 'PARSE', 'z(eng):{a}'],
-    ['ports:{8080}', 'PARSE', 'ports:{8080}'],
+    ['ports:[80 443]', 'PARSE', 'ports:[80 443]'],
     ['(eng):4', 'R1', '(eng):4'],
     ['ports:[5-3]', 'R4', 'ports:[5-3]'],
     ['z:{a,a}', 'R5', 'z:{a,a}'],
@@ -137,7 +137,35 @@ flags('bad items are refused with their rule, and named as they were written', (
   for (const [text, rule, entry] of bad) refused(parseResources(text), rule, `'${entry}'`)
 })
 
-flags('another word for a standard resource is not a resource beside it', () => {
+flags('digits may be grouped by spaces', () => {
+  assert.equal(must(parseResources('mem:16 384;ports:[31 000-32 000]')), [
+    scalar('mem', 16_384),
+    ports([31_000, 32_000]),
+  ])
+})
+
+flags('ports:0 means no ports', () => {
+  assert.equal(must(parseResources('ports:0')), [ports()])
+})
+
+flags('the ranges of an attribute may continue on the next line', () => {
+  assert.is(
+    formatAttributes(must(parseAttributes('slots:[1-2,\n5-6]\nrack:a'))),
+    'slots:[1-2, 5-6];rack:a',
+  )
+})
+
+const warnings = (text: string) => resourceWarnings(must(parseResources(text)))
+
+flags('a standard resource may have another type, with a warning', () => {
+  assert.equal(warnings('gpus:{a,b};cpus:[1-4];ports:{8080};mem:1'), [
+    'gpus has the type SET, but most frameworks expect SCALAR',
+    'cpus has the type RANGES, but most frameworks expect SCALAR',
+    'ports has the type SET, but most frameworks expect RANGES',
+  ])
+})
+
+flags('another word for a standard resource is a custom resource, with a warning', () => {
   const meant: Record<string, string> = {
     cpu: 'cpus',
     CPUS: 'cpus',
@@ -151,16 +179,16 @@ flags('another word for a standard resource is not a resource beside it', () => 
     prots: 'ports',
   }
   for (const [name, standard] of Object.entries(meant)) {
-    const found = parseResources(`tokens:1;${name}:1`)
-    refused(found, 'PARSE', `'${name}:1'`)
-    assert.match(found.ok ? '' : found.error.message, `did you mean ${standard}?`)
-    refused(parseResources(JSON.stringify([scalar(name, 1)])), 'PARSE', '[0].name')
+    for (const text of [`${name}:1`, JSON.stringify([scalar(name, 1)])]) {
+      assert.equal(must(parseResources(text)), [scalar(name, 1)])
+      assert.equal(warnings(text), [`${name} is a custom resource; did you mean ${standard}?`])
+    }
   }
-  refused(parseResources('cpus:2;cpu:1'), 'PARSE', "'cpu:1'")
+  assert.is(warnings('cpus:2;cpu:1').length, 1)
   for (const name of ['licenses', 'tokens', 'tpus', 'slots', 'bandwidth', 'disk2']) {
-    assert.equal(must(parseResources(`${name}:3`)), [scalar(name, 3)])
+    assert.equal(warnings(`${name}:3`), [])
   }
-  assert.is(must(parseResources('cpus:2;cores:1')).length, 2, 'both are meant')
+  assert.equal(warnings('cpus:2;cores:1'), [], 'both are meant')
 })
 
 flags('a JSON array is taken in any format and upgraded', () => {

@@ -40,6 +40,8 @@ test('hosts are written in the usual way, with or without port and scheme', () =
     ['NATS://host:4222/', 'host'],
     ['tls://a:b@[::1]:4222', '::1'],
     ['::1', '::1'],
+    ['tcp://host:4222', 'host'],
+    ['http://host:4222/path', 'host'],
     ['token@10.0.0.1:4222', '10.0.0.1'],
   ] as const) {
     assert.is(addressProblem(address), undefined, address)
@@ -51,10 +53,9 @@ test('an invalid server address is refused in a sentence, without part of a pass
   for (const [address, sentence] of [
     ['ws://host:8080', '"ws://host:8080" is a WebSocket address'],
     ['wss://user:secret@host', '"wss://host" is a WebSocket address'],
-    ['http://host:4222', 'begins with nats:// or tls://'],
+    ['ssl://host:4222', 'begins with nats:// or tls://'],
     ['nats:/host:4222', 'write host:port'],
     ['nats://host:99999', 'write host:port'],
-    ['nats://host:4222/path', 'write host:port'],
     ['4222', 'write host:port'],
     ['', 'write host:port'],
     ['nats://user:sec', '"nats://user:..."'],
