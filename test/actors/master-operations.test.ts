@@ -188,6 +188,19 @@ test('the master itself acknowledges an operation without id', async () => {
   await m.stop()
 })
 
+test('a status that arrives again after its acknowledgement is acknowledged again', async () => {
+  const { m, agent, framework, offer } = await set()
+  await framework.accept(offer, [reserve(reserved('cpus', 1))])
+  const [sent] = agent.got(ApplyOperation)
+  await agent.finish(sent!)
+  await agent.finish(sent!)
+  assert.equal(
+    agent.got(AcknowledgeOperation).map(({ epoch }) => epoch),
+    [sent!.epoch, sent!.epoch],
+  )
+  await m.stop()
+})
+
 test('two operations cannot have the same id at the same time', async () => {
   const { m, framework, offer } = await set()
   await framework.accept(offer, [

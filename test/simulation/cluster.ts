@@ -15,7 +15,7 @@ import { type MemoryBroker, memoryBroker } from '../../src/transport/memory.ts'
 import { Air, operatorsHost } from './air.ts'
 import { type ExecutorManners, type ExecutorOptions, SimulatedExecutor } from './executor.ts'
 import { mannersVariable } from './executors.ts'
-import { History } from './history.ts'
+import { History, Violation } from './history.ts'
 import { SimulatedHost } from './host.ts'
 import { InstanceHistory } from './instance-rules.ts'
 import { Operators } from './operators.ts'
@@ -26,6 +26,9 @@ import { Registers } from './registers.ts'
 import { type Trace, trace } from './trace.ts'
 import { agentIdOf, isServing, orphans, strangers } from './views.ts'
 import { Framework, scriptVariable, taskVariable } from './workload.ts'
+
+/** The stacks of errors that no fault justifies. */
+const programmingError = /^(Type|Reference|Range)Error/
 
 export interface Cluster {
   readonly plan: Plan
@@ -138,6 +141,9 @@ export function buildCluster(plan: Plan, print?: (line: string) => void): Cluste
         const text = `${level} ${message} ${JSON.stringify(fields ?? {})}`
         happened.note(name, 'logs', level === 'error' ? (text.split('\\n')[0] ?? '') : text)
         if (level !== 'debug' || message === 'launches') mark(situationOf(message))
+        // A supervisor restarts the actor, so no other rule would notice.
+        if (programmingError.test(String(fields?.stack)))
+          report(new Violation('S5', `${name}: ${message}: ${fields?.stack}`))
       },
     }
   }

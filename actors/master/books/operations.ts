@@ -57,10 +57,12 @@ export function reportOperation(
 /** Removes an operation whose end was acknowledged, or whose agent has left. */
 export function removeOperation(state: MasterState, agent: Agent, key: string): void {
   const operation = agent.operations.get(key)
+  // An agent repeats the last status if the acknowledgement was lost.
+  if (operation === undefined) return
   open(agent).operations = withoutEntry(agent.operations, key)
-  const framework = state.frameworks.get(operation?.framework_id?.value ?? '')
-  const id = operation?.latest_status.operation_id?.value ?? ''
-  if (framework?.operations.get(id) === operation) open(framework!).operations.delete(id)
+  const framework = state.frameworks.get(operation.framework_id?.value ?? '')
+  const id = operation.latest_status.operation_id?.value ?? ''
+  if (framework?.operations.get(id) === operation) open(framework).operations.delete(id)
 }
 
 /** Removes all operations of an agent, and notifies their frameworks once. */
