@@ -36,6 +36,8 @@ export interface RunOptions {
   readonly network: boolean
   /** Called for every event, with the milliseconds since the first task. */
   readonly onEvent: (atMs: number, what: string) => void
+  /** Called with the directory of the logs, which stays until this process ends. */
+  readonly onLogs: (directory: string) => void
   /** Ends the run early, which then rejects. */
   readonly signal: AbortSignal
 }
@@ -98,6 +100,7 @@ async function perform(options: RunOptions, undo: Array<() => unknown>): Promise
     ...(options.network && { brokerHost: hubAddress }),
     masterFlags: { 'lease-ms': leaseMs, 'agent-ping-timeout-ms': 15_000 },
   })
+  options.onLogs(cluster.directory)
   const keeper = new Keeper(cluster)
   undo.push(async () => {
     await keeper.stop()
@@ -139,11 +142,12 @@ class Chaos {
     this.#cluster = cluster
     this.#keeper = keeper
     this.#hosts = hosts
-    this.#ran = join(cluster.directory, 'ran')
+    this.#ran = join(cluster.directory, 'ran.log')
     this.workload = new Workload({
       servers: cluster.servers,
       perSecond: options.tasksPerSecond,
       ran: this.#ran,
+      log: join(cluster.directory, 'framework.log'),
       onOffers: () => this.#offersAgain(),
     })
   }

@@ -2,6 +2,7 @@
  * The framework of a chaos run. It launches a constant number of short tasks a second, each at most
  * once, and records what becomes of them. Each command records that it ran.
  */
+import { appendFileSync } from 'node:fs'
 import type { Offer } from '../../protocol/v1/offer.ts'
 import { type TaskStatus, terminalTaskStates } from '../../protocol/v1/status.ts'
 import { type Connected, connectScheduler, type Driver, Room } from '../../src/framework/index.ts'
@@ -11,6 +12,8 @@ export interface WorkloadOptions {
   readonly perSecond: number
   /** Each command appends the id of its task to this file. */
   readonly ran: string
+  /** The framework appends each subscription and status to this file, as a line of JSON. */
+  readonly log: string
   /** Called at the first offers after each subscription. */
   readonly onOffers: () => void
 }
@@ -81,6 +84,7 @@ export class Workload {
       callbacks: {
         subscribed: () => {
           this.#fresh = true
+          this.#log({ msg: 'subscribed' })
         },
         offers: (offers, driver) => this.#offers(offers, driver),
         update: (status) => this.#update(status),
@@ -132,7 +136,14 @@ export class Workload {
     }
   }
 
-  #update({ task_id, state, uuid, reason }: TaskStatus): void {
+  #log(fields: object): void {
+    appendFileSync(this.#options.log, `${JSON.stringify({ time: Date.now(), ...fields })}\n`)
+  }
+
+  #update(status: TaskStatus): void {
+    const { task_id, state, reason, source, message } = status
+    const uuid = status.uuid && Buffer.from(status.uuid).toString('hex')
+    this.#log({ msg: 'status', task: task_id.value, state, reason, source, message, uuid })
     const task = this.tasks.get(task_id.value)
     if (task === undefined || !terminalTaskStates.has(state)) return
     if (task.ends.size === 0) {
@@ -141,6 +152,6 @@ export class Workload {
       if (reason !== undefined) task.reason = reason
     }
     task.ends.add(state)
-    if (uuid !== undefined) task.uuids.add(Buffer.from(uuid).toString('hex'))
+    if (uuid !== undefined) task.uuids.add(uuid)
   }
 }
