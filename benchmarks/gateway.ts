@@ -3,12 +3,13 @@
  * scheduler that declines every offer at once, over HTTP in JSON and protobuf, and over NATS for
  * comparison.
  *
- * node build/benchmarks/gateway.js [--quick] [--json] [--agents N] [--profile DIR]
+ * node build/benchmarks/gateway.js [--quick] [--json] [--agents N] [--profile DIR] [--chart FILE]
  *
  * The limit for each HTTP figure is a bare `node:http` server that writes records of the same size,
  * counted in offers.
  */
 import { spawn } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
 import { get, type IncomingMessage } from 'node:http'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
@@ -23,6 +24,7 @@ import {
 } from './support/bench-cluster.ts'
 import { httpScheduler, readRecords } from './support/http-scheduler.ts'
 import { lightScheduler } from './support/light-scheduler.ts'
+import { drawOffers, mesos } from './support/offers-chart.ts'
 import { inWindows, median, spread } from './support/statistics.ts'
 
 const { values: flags } = parseArgs({
@@ -32,10 +34,16 @@ const { values: flags } = parseArgs({
     agents: { type: 'string', default: '1000' },
     /** Where the gateway writes a CPU profile at its end. */
     profile: { type: 'string' },
+    /** Where to write the figures as an SVG file, beside those of Mesos. */
+    chart: { type: 'string' },
   },
 })
 const windows = flags.quick ? { count: 2, ms: 200 } : { count: 5, ms: 1000 }
 const agents = Number(flags.agents)
+if (flags.chart !== undefined && agents !== mesos.agents) {
+  process.stderr.write(`--chart needs ${mesos.agents} agents, as many as Mesos was measured with\n`)
+  process.exit(2)
+}
 
 interface Seen {
   readonly offers: number
@@ -129,6 +137,11 @@ try {
   await bench.stop()
 }
 
+if (flags.chart !== undefined) {
+  const rate = (wanted: string) => figures.find(({ way }) => way === wanted)!.offersPerSecond
+  const rates = { json: rate(wires[0]), protobuf: rate(wires[1]), nats: rate('NATS') }
+  writeFileSync(flags.chart, drawOffers(rates))
+}
 if (flags.json) process.stdout.write(`${JSON.stringify({ benchmark: 'gateway', figures })}\n`)
 else {
   const thousands = (value: number) => `${(value / 1000).toFixed(1)} k`

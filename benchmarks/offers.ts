@@ -4,17 +4,12 @@
  * one. They are bare clients (support/light-scheduler.ts), so that the master is the bottleneck.
  *
  * node build/benchmarks/offers.js [--quick] [--json] [--agents N] [--frameworks N] [--profile DIR]
- * [--interval-ms N] [--report DIR] [--draw FILE]
- *
- * The figures are written to offers.json in the report folder, and some of them drawn in
- * offers.svg: by default `reports`, none with `--quick`.
+ * [--interval-ms N]
  *
  * The limit for each figure is the same number of bytes in equal messages between bare clients,
  * counted in offers. Declines have no filter, so each agent is offered once in every allocation
  * run. The maximum is therefore agents / interval.
  */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import type { Offer } from '../protocol/v1/offer.ts'
@@ -27,7 +22,6 @@ import {
   startBenchCluster,
 } from './support/bench-cluster.ts'
 import { type LightScheduler, lightScheduler } from './support/light-scheduler.ts'
-import { drawOffers, mesosOffersPerSecond } from './support/offers-chart.ts'
 import { rawThroughput } from './support/raw-nats.ts'
 import { inWindows, median, percentile, spread } from './support/statistics.ts'
 
@@ -40,20 +34,11 @@ const { values: flags } = parseArgs({
     frameworks: { type: 'string' },
     /** Where the master writes a CPU profile at its end. */
     profile: { type: 'string' },
-    /** The allocation interval. Mesos was measured with the default. */
+    /** The allocation interval. */
     'interval-ms': { type: 'string', default: '10' },
-    report: { type: 'string' },
-    /** An offers.json whose chart to print, instead of measuring. */
-    draw: { type: 'string' },
   },
 })
 const { quick, json } = flags
-if (flags.draw !== undefined) {
-  const { figures } = JSON.parse(readFileSync(flags.draw, 'utf8'))
-  process.stdout.write(drawOffers(figures))
-  process.exit()
-}
-const reportFolder = flags.report ?? (quick ? undefined : 'reports')
 const agentCounts = flags.agents ? [Number(flags.agents)] : quick ? [100] : [100, 1000, 10_000]
 const frameworkCounts = flags.frameworks
   ? [Number(flags.frameworks)]
@@ -222,21 +207,10 @@ for (const agents of agentCounts) {
   }
 }
 
-const thousands = (value: number | undefined) =>
-  value === undefined ? '' : `${(value / 1000).toFixed(1)} k`
+const thousands = (value: number) => `${(value / 1000).toFixed(1)} k`
 const percent = (value: number) => `${(100 * value).toFixed(value < 0.1 ? 1 : 0)} %`
 
 const result = { benchmark: 'offers', figures, registrations }
-if (reportFolder !== undefined) {
-  mkdirSync(reportFolder, { recursive: true })
-  const write = (name: string, text: string) => {
-    const path = join(reportFolder, name)
-    writeFileSync(path, text)
-    process.stderr.write(`written: ${path}\n`)
-  }
-  write('offers.json', `${JSON.stringify(result, null, 2)}\n`)
-  write('offers.svg', drawOffers(figures))
-}
 if (json) {
   process.stdout.write(`${JSON.stringify(result, null, 2)}\n`)
 } else {
@@ -244,8 +218,6 @@ if (json) {
     head: [
       'agents x frameworks',
       'offers/s',
-      'Mesos',
-      'times Mesos',
       'limit: bare NATS',
       'of limit',
       'again p50 / p99 ms',
@@ -256,12 +228,9 @@ if (json) {
     style: { head: [], border: [] },
   })
   for (const one of figures) {
-    const reference = mesosOffersPerSecond(one)
     offers.push([
       `${one.agents} x ${one.frameworks}`,
       `${thousands(one.offersPerSecond)} ± ${percent(one.spread)}`,
-      thousands(reference),
-      reference === undefined ? '' : (one.offersPerSecond / reference).toFixed(1),
       thousands(one.rawOffersPerSecond),
       percent(one.ratio),
       `${one.againMsP50.toFixed(1)} / ${one.againMsP99.toFixed(1)}`,

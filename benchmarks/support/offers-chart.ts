@@ -1,65 +1,44 @@
 /** Draws offers per second beside those of Mesos, for the README. */
-import { type BarGroup, drawBars } from './bar-chart.ts'
-
-interface Load {
-  readonly agents: number
-  readonly frameworks: number
-}
-
-interface Rate extends Load {
-  readonly offersPerSecond: number
-}
+import { drawBars } from './bar-chart.ts'
 
 /**
- * Mesos' C++ master under this load on such a machine: v1 HTTP, simulated agents, the same
- * allocation interval, and frameworks that decline at once.
+ * The C++ master of Mesos 1.12.0-dev in another run on the same kind of machine: v1 HTTP API,
+ * simulated agents, an allocation interval of 10 ms, and one scheduler that declines at once.
  */
-const mesos: readonly Rate[] = [
-  { agents: 100, frameworks: 1, offersPerSecond: 6600 },
-  { agents: 100, frameworks: 10, offersPerSecond: 4800 },
-  { agents: 1000, frameworks: 1, offersPerSecond: 8800 },
-  { agents: 1000, frameworks: 50, offersPerSecond: 6000 },
-]
+export const mesos = { agents: 1000, offersPerSecond: 8800 } as const
 
-/** Undefined if Mesos was not measured with as many agents and frameworks. */
-export function mesosOffersPerSecond({ agents, frameworks }: Load): number | undefined {
-  return mesos.find((one) => one.agents === agents && one.frameworks === frameworks)
-    ?.offersPerSecond
+/** Meseta's offers per second under the same load, all from one run. */
+export interface Rates {
+  readonly json: number
+  readonly protobuf: number
+  readonly nats: number
 }
 
-/** The text of an SVG file that compares numbers of frameworks, with 1,000 agents if measured. */
-export function drawOffers(figures: readonly Rate[]): string {
-  const drawn = figures.filter(({ agents }) => agents === 1000)
-  const shown = drawn.length > 0 ? drawn : figures
+/** The text of an SVG file. It has a ratio only for the API that both systems have. */
+export function drawOffers({ json, protobuf, nats }: Rates): string {
+  const bar = (name: string, value: number, isReference = false) => ({
+    value,
+    label: `${name} ${rounded(value)}`,
+    isReference,
+  })
+  const [low, high] = [json, protobuf]
+    .sort((a, b) => a - b)
+    .map((rate) => rounded(rate / mesos.offersPerSecond))
   return drawBars({
     title: 'Offers per second',
-    subtitle: `${shown[0]?.agents.toLocaleString('en')} agents, every offer declined at once`,
-    groups: shown.map(groupOf),
+    subtitle: `${rounded(mesos.agents)} agents, one framework that declines at once`,
+    groups: [
+      {
+        name: `Over Mesos' HTTP API: ${low === high ? low : `${low} to ${high}`} times Mesos`,
+        bars: [
+          bar('Meseta, protobuf', protobuf),
+          bar('Meseta, JSON', json),
+          bar('Mesos 1.12, in another run', mesos.offersPerSecond, true),
+        ],
+      },
+      { name: 'Over NATS, which Mesos does not have', bars: [bar('Meseta', nats)] },
+    ],
   })
-}
-
-/** Has a ratio only if Mesos was measured under equal conditions. */
-function groupOf(figure: Rate): BarGroup {
-  const { frameworks, offersPerSecond: value } = figure
-  const name = frameworks === 1 ? '1 framework' : `${frameworks} frameworks`
-  const bar = { value, label: `Meseta ${rounded(value)}`, isReference: false }
-  const equal = mesosOffersPerSecond(figure)
-  if (equal !== undefined) {
-    const ratio = rounded(value / equal)
-    return { name: `${name}: ${ratio} times Mesos`, bars: [bar, theirs(equal)] }
-  }
-  const fewerAgents = mesos.find((one) => one.frameworks === frameworks)
-  if (fewerAgents !== undefined) {
-    const { agents, offersPerSecond } = fewerAgents
-    return { name, bars: [bar, theirs(offersPerSecond, ` with ${agents} agents`)] }
-  }
-  const most = mesos.at(-1)!
-  const conditions = ` with ${most.frameworks} frameworks`
-  return { name, bars: [bar, theirs(most.offersPerSecond, conditions)] }
-}
-
-function theirs(value: number, conditions = '') {
-  return { value, label: `Mesos ${rounded(value)}${conditions}`, isReference: true }
 }
 
 /** To two digits; more would change with each run. */
