@@ -7,6 +7,9 @@
  *
  * `--all` also installs programs for individual tests: a browser, databases, launchers of parallel
  * programs, docker, and a kernel.
+ *
+ * With `CI=true`, tests are never skipped. So `npm test` implies `--all` there, and a package that
+ * cannot be installed is a failure.
  */
 import { spawnSync } from 'node:child_process'
 import { accessSync, constants, existsSync, readFileSync } from 'node:fs'
@@ -14,13 +17,16 @@ import { delimiter, join, resolve } from 'node:path'
 
 const NODE_MIN = [20, 19]
 const root = resolve(import.meta.dirname, '..')
+const isCi = process.env.CI === 'true'
+const isForTests =
+  process.argv.includes('--all') || (isCi && process.env.npm_lifecycle_event === 'pretest')
 
 checkNode()
 installDependencies()
 if (!process.argv.includes('--no-build')) build()
 installBroker()
 installForContainers()
-if (process.argv.includes('--all')) installForTests()
+if (isForTests) installForTests()
 
 function checkNode() {
   const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
@@ -85,7 +91,8 @@ function installForTests() {
   const packages = {
     chromium: 'chromium',
     'redis-server': 'redis-server',
-    psql: 'postgresql',
+    // `psql` may be there without the server.
+    pg_ctlcluster: 'postgresql',
     'mpirun.openmpi': 'openmpi-bin',
     'mpiexec.hydra': 'mpich',
     'dask-scheduler': 'python3-distributed',
@@ -95,23 +102,41 @@ function installForTests() {
     busybox: 'busybox-static',
     xfs_quota: 'xfsprogs',
     dockerd: 'docker.io',
+    podman: 'podman',
     wrk: 'wrk',
+    ip: 'iproute2',
+    openssl: 'openssl',
+    perl: 'perl',
   }
   const missing = Object.entries(packages).filter(([program]) => !find(program))
   if (missing.length > 0) installPackage(...missing.map(([, name]) => name))
 }
 
-/** Only possible on Debian and Ubuntu, for root. */
 function installPackage(...names) {
+  const problem = tryToInstall(names)
+  if (problem === undefined) return
+  const text = `could not install ${names.join(', ')}: ${problem}`
+  if (isCi && isForTests) fail(text)
+  say(text)
+}
+
+/** Returns why it failed, if it did. */
+function tryToInstall(names) {
   const apt = find('apt-get')
-  if (!apt || process.getuid?.() !== 0) return
+  if (!apt || process.getuid?.() !== 0) return 'that needs root on Debian or Ubuntu'
   say(`installing ${names.join(', ')}`)
-  const quiet = { stdio: 'ignore', env: { ...process.env, DEBIAN_FRONTEND: 'noninteractive' } }
-  const install = ['install', '-y', '--no-install-recommends', ...names]
-  install.unshift('-o', 'DPkg::Lock::Timeout=300')
-  if (spawnSync(apt, install, quiet).status === 0) return
-  spawnSync(apt, ['update'], quiet)
-  spawnSync(apt, install, quiet)
+  const aptGet = (...args) =>
+    spawnSync(apt, ['-o', 'DPkg::Lock::Timeout=300', ...args], {
+      stdio: ['ignore', 'ignore', 'pipe'],
+      encoding: 'utf8',
+      env: { ...process.env, DEBIAN_FRONTEND: 'noninteractive' },
+    })
+  const install = () => aptGet('install', '-y', '--no-install-recommends', ...names)
+  if (install().status === 0) return undefined
+  // The lists of packages may be missing or old.
+  aptGet('update')
+  const { status, stderr, error } = install()
+  return status === 0 ? undefined : (error?.message ?? stderr.trim())
 }
 
 function findBroker() {

@@ -11,14 +11,12 @@
  * than most of the tests.
  *
  * Prints one line for each file, the whole output of failed files, and at the end exactly one line
- * `N passed, N failed` with the number of tests. A file that crashes, hangs or reports nothing
- * counts as at least one failed test. The exit code is 1 after any failure and when no test ran,
- * and 2 for bad usage. If MESETA_TEST_TALLY names a file, the counts are written there as a line `N
- * N` instead, so that the caller can add up several runs.
+ * `N passed, N failed, N skipped` with the number of tests. A file that crashes, hangs or reports
+ * nothing counts as at least one failed test. The exit code is 1 after any failure and when no test
+ * ran, and 2 for bad usage.
  */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import {
-  appendFileSync,
   chmodSync,
   existsSync,
   mkdirSync,
@@ -56,8 +54,6 @@ interface FileResult {
 }
 
 const project = resolve(import.meta.dirname, '..')
-// Tests may run this program too, and count for themselves.
-const { MESETA_TEST_TALLY: tallyFile, ...environment } = process.env
 const scratch = mkdtempSync(join(tmpdir(), 'meseta-tests-'))
 // Tasks that run as other users must be able to reach their sandboxes.
 chmodSync(scratch, 0o711)
@@ -81,8 +77,7 @@ const failed = total((result) => result.failures.length)
 for (const { file, failures } of results) {
   for (const failure of failures) print(`failed: ${file}: ${failure}`)
 }
-if (tallyFile) appendFileSync(tallyFile, `${passed} ${failed}\n`)
-else print(`${passed} passed, ${failed} failed`)
+print(`${passed} passed, ${failed} failed, ${total((result) => result.skipped)} skipped`)
 process.exitCode = failed > 0 || passed === 0 ? 1 : 0
 
 function readArguments() {
@@ -176,7 +171,7 @@ async function runFile(file: string, directory: string): Promise<FileResult> {
   const child = spawn(process.execPath, ['--conditions=development', ...argumentsFor(file)], {
     cwd: project,
     detached: true,
-    env: { ...environment, TMPDIR: temporary, [reportVariable]: journal },
+    env: { ...process.env, TMPDIR: temporary, [reportVariable]: journal },
     stdio: ['ignore', 'pipe', 'pipe'],
   })
   running.add(child)

@@ -1,12 +1,13 @@
 /**
  * Whatever befalls an agent and its executors, what is promised of every task holds.
  */
-import fc from 'fast-check'
+
 import { ShutdownExecutor } from '../../protocol/agent.ts'
 import { isTerminal, type TaskStatus } from '../../protocol/v1/status.ts'
 import { AgentLab } from '../support/agent-lab.ts'
 import { executorInfo, executorTask } from '../support/executor-program.ts'
 import { HonestExecutor } from '../support/honest-executor.ts'
+import { fc } from '../support/property.ts'
 import { commandTask } from '../support/scripted-master.ts'
 import { assert, suite } from '../support/suite.ts'
 

@@ -2,7 +2,7 @@
  * Master, allocator and agent together, while operations are under way and each of them may die: in the
  * end all three have the same resources, and volumes are there exactly where they say.
  */
-import fc from 'fast-check'
+
 import Value from 'typebox/value'
 import agentModule, { type AgentOptions } from '../../actors/agent/index.ts'
 import type { OfferOperation, Resource } from '../../protocol/v1/index.ts'
@@ -23,6 +23,7 @@ import {
   volume,
   withId,
 } from '../support/operations.ts'
+import { fc } from '../support/property.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('operations converge')

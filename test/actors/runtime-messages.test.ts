@@ -1,8 +1,8 @@
-import fc from 'fast-check'
 import { type Context, type Pid, pid } from '../../src/runtime/index.ts'
 import { stream } from '../../src/runtime/ports/index.ts'
 import { Bytes, Crash, Echo, journal, Mute, Note, worker } from '../support/actors.ts'
 import { world } from '../support/nodes.ts'
+import { fc } from '../support/property.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('runtime: messages')

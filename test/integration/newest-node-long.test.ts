@@ -10,20 +10,34 @@ const test = suite('newest Node')
 const run = promisify(execFile)
 const command = join(resolve(import.meta.dirname, '..', '..'), 'dist', 'src', 'cli', 'main.js')
 
-/** Path of the newest Node; without a registry at hand, of the one that runs this. */
-async function newestNode(): Promise<string> {
-  const args = ['exec', '--yes', '--package=node@latest', '--', 'node', '-p', 'process.execPath']
+/** An exact version, so that a new release cannot fail an old commit. Raise it with each major one. */
+const version = '26.10.0'
+
+/** Its path; undefined without a registry at hand. */
+async function installNode(): Promise<string | undefined> {
+  const args = [
+    'exec',
+    '--yes',
+    `--package=node@${version}`,
+    '--',
+    'node',
+    '-p',
+    'process.execPath',
+  ]
   try {
     const { stdout } = await run('npm', args, { cwd: temporaryDirectory('node') })
     return stdout.trim()
   } catch (error) {
-    process.stderr.write(`the newest Node cannot be had: ${(error as Error).message}\n`)
-    return process.execPath
+    process.stderr.write(`Node ${version} cannot be installed: ${(error as Error).message}\n`)
+    return undefined
   }
 }
 
-test('a master and three agents run commands', { timeoutMs: 300_000 }, async () => {
-  const node = await newestNode()
+const node = (await installNode()) ?? ''
+const withNode = node === '' ? test.skip : test
+
+withNode('a master and three agents run commands', { timeoutMs: 300_000 }, async () => {
+  assert.match((await run(node, [command, 'version'])).stdout, `(node v${version})`)
   const { stdout, stderr } = await run(node, [command, 'up', '--demo', '--once'], {
     env: userEnvironment(),
   })

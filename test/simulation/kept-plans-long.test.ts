@@ -1,6 +1,5 @@
 /**
- * Plans that once found a bug no longer violate a rule, and would do so again with that bug
- * planted. The second check takes a while, so each day runs a different part.
+ * Plans that once found a bug no longer violate a rule, and do so again with that bug planted.
  */
 import { assert, suite } from '../support/suite.ts'
 import { huntPlan, huntSeeds } from './hunt.ts'
@@ -10,11 +9,6 @@ import { renderFailure } from './report.ts'
 import { run } from './run.ts'
 
 const test = suite('kept plans')
-/**
- * Number of plans a day that must show their planted bugs. All are checked within about ten days.
- */
-const plansOfDay = 2
-const dayMs = 86_400_000
 
 for (const name of keptPlans()) {
   test(`the kept plan ${name} breaks no rule`, async () => {
@@ -24,19 +18,17 @@ for (const name of keptPlans()) {
   })
 }
 
-test('kept plans still show their planted bugs', { timeoutMs: 120_000 }, async () => {
-  const findings = readFindings()
-  const mutants = readMutants().filter(({ plan }) => plan !== undefined)
-  const first = Math.floor(Date.now() / dayMs) * plansOfDay
-  for (let index = first; index < first + plansOfDay; index++) {
-    const mutant = mutants[index % mutants.length]!
-    const { name, plan = '' } = mutant
+const findings = readFindings()
+for (const mutant of readMutants()) {
+  const { name, plan } = mutant
+  if (plan === undefined) continue
+  test(`the kept plan ${plan} shows its planted bug`, { timeoutMs: 240_000 }, async () => {
     const seen = await huntPlan(mutant, plan)
     const rule = typeof seen === 'object' ? seen.rule : seen
     const replay = `npm run simulate -- --mutants '${name}'`
-    assert.is(rule, findings[name]?.rule, `the kept plan ${plan} shows it no more: ${replay}`)
-  }
-})
+    assert.is(rule, findings[name]?.rule, `it breaks ${rule ?? 'no rule'}: ${replay}`)
+  })
+}
 
 test('the hunt finds a planted bug, and none where there is none', {
   timeoutMs: 120_000,

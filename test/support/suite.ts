@@ -8,6 +8,7 @@
  * - a test that exceeds its limit (default 60 s, meant for hanging tests);
  * - an unhandled rejection or an uncaught exception, attributed to the running test;
  * - a suite that never runs or has no tests, and a process that exits before its tests have ended;
+ * - a skipped test, if `CI` is `true`: there, set-up has to install all that the tests need;
  * - anything that keeps the process alive after the last test: an open socket, a process, a timer.
  *
  * `test/run.ts` reads the results from a journal that it names in the environment
@@ -40,7 +41,7 @@ export interface Suite {
   (name: string, options: TestOptions, body: Body): void
   /** Runs only these tests of the suite. For local use; the tidy test refuses it. */
   only(name: string, body: Body): void
-  /** Skips a test and says so. */
+  /** Skips a test that this host cannot run, and says so. In CI it fails instead. */
   skip(name: string, ...rest: readonly unknown[]): void
   before: Hook
   after: Hook
@@ -134,6 +135,12 @@ export function suite(name: string): Suite {
         add(inner.only, title, body)
       },
       skip(title: string) {
+        if (process.env.CI === 'true') {
+          add(inner, title, () => {
+            throw new Error('this host lacks a program or a privilege that the test needs')
+          })
+          return
+        }
         skipped++
         inner.skip(title)
         process.stdout.write(`skipped: ${name}: ${title}\n`)

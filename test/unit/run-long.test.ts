@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process'
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { isRunning } from '../support/process.ts'
@@ -24,7 +24,7 @@ async function run(files: Readonly<Record<string, string>>, ...options: string[]
   const child = spawn(
     process.execPath,
     ['--import', 'tsx', runner, '--in', directory, '--jobs', '2', ...options],
-    { stdio: ['ignore', 'pipe', 'pipe'] },
+    { env: { ...process.env, CI: '' }, stdio: ['ignore', 'pipe', 'pipe'] },
   )
   let output = ''
   for (const stream of [child.stdout, child.stderr]) {
@@ -48,7 +48,7 @@ test('tests are counted, not files, and the exit code is 0 only when all passed'
     'deep/b.test.ts': passing('b'),
     'helper.ts': 'throw new Error("is no test file")',
   })
-  assert.is(result.last, '4 passed, 0 failed')
+  assert.is(result.last, '4 passed, 0 failed, 0 skipped')
   assert.is(result.code, 0)
 })
 
@@ -61,7 +61,7 @@ test('a failed test is named, and its file shown, while the rest count', async (
       test('fine', () => {})
       test.run()`,
   })
-  assert.is(result.last, '3 passed, 1 failed')
+  assert.is(result.last, '3 passed, 1 failed, 0 skipped')
   assert.is(result.code, 1)
   assert.match(result.output, 'b: the sum is right')
   assert.match(result.output, 'Expected')
@@ -80,7 +80,7 @@ test('crashed, empty and silent files fail', async () => {
   assert.match(result.output, 'at load')
   assert.match(result.output, 'dies: at once: never ended')
   assert.match(result.output, /^failed: .*empty.test.ts/m)
-  assert.match(result.last ?? '', /^0 passed, [3-9] failed$/)
+  assert.match(result.last ?? '', /^0 passed, [3-9] failed, 0 skipped$/)
 })
 
 test('a file that hangs is killed with everything it started', async () => {
@@ -106,7 +106,7 @@ test('a file that hangs is killed with everything it started', async () => {
   assert.ok(directory && !existsSync(directory), 'its temporary directory is gone')
   await until(() => !isRunning(Number(pid)), { what: 'the end of the process that it started' })
   assert.match(result.output, 'killed after its limit of 4 s')
-  assert.match(result.last ?? '', /^1 passed, [12] failed$/)
+  assert.match(result.last ?? '', /^1 passed, [12] failed, 0 skipped$/)
   assert.is(result.code, 1)
 })
 
@@ -122,18 +122,14 @@ test('long files run on request', async () => {
   assert.not.match(short.output, 'b-long')
   assert.match(long.output, 'b-long.test.ts')
   assert.not.match(long.output, 'a.test')
-  assert.is(all.last, '4 passed, 0 failed')
-  assert.is(named.last, '2 passed, 0 failed')
+  assert.is(all.last, '4 passed, 0 failed, 0 skipped')
+  assert.is(named.last, '2 passed, 0 failed, 0 skipped')
 })
 
-test('several runs can add their counts to one file', async () => {
-  const tally = join(temporaryDirectory(), 'tally')
-  process.env.MESETA_TEST_TALLY = tally
-  const { output } = await run({ 'a.test.ts': passing('a') })
-  await run({ 'a.test.ts': passing('a') })
-  delete process.env.MESETA_TEST_TALLY
-  assert.not.match(output, / 0 failed/)
-  assert.is(readFileSync(tally, 'utf8'), '2 0\n2 0\n')
+test('skipped tests are counted in the closing line', async () => {
+  const body = `const test = suite('a'); test('a', () => {}); test.skip('b'); test.run()`
+  const { code, last } = await run({ 'a.test.ts': body })
+  assert.equal([code, last], [0, '1 passed, 0 failed, 1 skipped'])
 })
 
 test('no file and no match are errors', async () => {

@@ -9,17 +9,18 @@ import { temporaryDirectory } from '../support/temp.ts'
 const test = suite('suite')
 const harness = pathToFileURL(join(import.meta.dirname, '../support/suite.ts')).href
 const directory = temporaryDirectory()
+let cases = 0
 
 /** Runs a test file with the given body and returns its exit code, output and journal. */
-async function run(body: string) {
-  const path = join(directory, `case-${Math.random().toString(36).slice(2)}.mts`)
+async function run(body: string, env: NodeJS.ProcessEnv = {}) {
+  const path = join(directory, `case-${++cases}.mts`)
   const journal = `${path}.report`
   writeFileSync(
     path,
     `import { suite, assert } from '${harness}'\nconst test = suite('s')\n${body}\n`,
   )
   const child = spawn(process.execPath, ['--import', 'tsx', path], {
-    env: { ...process.env, [reportVariable]: journal },
+    env: { ...process.env, CI: '', ...env, [reportVariable]: journal },
     stdio: ['ignore', 'pipe', 'pipe'],
   })
   let output = ''
@@ -47,6 +48,12 @@ test('passing tests are reported and the file ends with 0', async () => {
     test.skip('c', () => assert.unreachable())
     test.run()`)
   assert.equal([result.code, result.passed, result.failed], [0, ['s: a', 's: b'], []])
+})
+
+test('in CI, a skipped test fails', async () => {
+  const result = await run(`test('a', () => {}); test.skip('b'); test.run()`, { CI: 'true' })
+  assert.equal([result.code, result.passed, result.failed], [1, ['s: a'], ['s: b']])
+  assert.match(result.message, 'lacks a program')
 })
 
 test('a failed assertion fails its test alone, and its name is printed', async () => {

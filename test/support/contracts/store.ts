@@ -1,6 +1,7 @@
 /** The contract of every `Storage` and `Store` (src/runtime/ports.ts). */
-import fc from 'fast-check'
+
 import type { Storage, Store, StoreOperation } from '../../../src/runtime/ports.ts'
+import { fc } from '../property.ts'
 import { assert, type Suite } from '../suite.ts'
 import { bytes, refusal, text } from './disk.ts'
 

@@ -1,5 +1,5 @@
 /** Who holds what, in whatever order it is told. */
-import fc from 'fast-check'
+
 import {
   recoverShare,
   removeAgent,
@@ -16,6 +16,7 @@ import type { Share } from '../../../protocol/allocator.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { contains, equals, resources, subtract, sum } from '../../../src/resources/index.ts'
 import { books, documents, told } from '../../support/allocation.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('allocator bookkeeping')

@@ -1,5 +1,5 @@
 /** Operations in the allocator's books. */
-import fc from 'fast-check'
+
 import { convertAvailable, convertHolding } from '../../../actors/allocator/conversions.ts'
 import { availableOf } from '../../../actors/allocator/ledger.ts'
 import type { Conversion, Share } from '../../../protocol/allocator.ts'
@@ -12,6 +12,7 @@ import {
 } from '../../../src/resources/index.ts'
 import { type Books, books, documents, told } from '../../support/allocation.ts'
 import { create, destroy, reserve, reserved, unreserve, volume } from '../../support/operations.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('allocator: operations')

@@ -1,7 +1,8 @@
 /** Drawing lots in proportion to weights. */
-import fc from 'fast-check'
+
 import { Urn } from '../../../actors/allocator/draw.ts'
 import { stream } from '../../../src/runtime/ports/seeded-random.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('allocator lots')

@@ -1,5 +1,5 @@
 /** Guarantees, limits and headroom of quotas. */
-import fc from 'fast-check'
+
 import { setAgentActive, setWhitelist } from '../../../actors/allocator/agents.ts'
 import { convertAvailable, convertHolding } from '../../../actors/allocator/conversions.ts'
 import { reviveOffers } from '../../../actors/allocator/frameworks.ts'
@@ -8,6 +8,7 @@ import type { Conversion, Share } from '../../../protocol/allocator.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { quantitiesOf, resources } from '../../../src/resources/index.ts'
 import { type Books, books, documents, told } from '../../support/allocation.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('allocator quota')

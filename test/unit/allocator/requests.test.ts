@@ -1,11 +1,12 @@
 /** Frameworks that say what they need, and are offered just that. */
-import fc from 'fast-check'
+
 import { removeAgent, useShare } from '../../../actors/allocator/agents.ts'
 import { requestResources } from '../../../actors/allocator/frameworks.ts'
 import { unsatisfiable } from '../../../actors/allocator/unsatisfiable.ts'
 import type { Share } from '../../../protocol/allocator.ts'
 import type { Request } from '../../../protocol/v1/framework.ts'
 import { type Books, books, documents, told } from '../../support/allocation.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('allocator requests')

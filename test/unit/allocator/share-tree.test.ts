@@ -1,11 +1,12 @@
 /** Orders of the share tree, with the sequences of Mesos' sorter tests. */
-import fc from 'fast-check'
+
 import { ResourceNames } from '../../../actors/allocator/bundle.ts'
 import { drf, type Policy, priority, random } from '../../../actors/allocator/policies.ts'
 import { Quotas } from '../../../actors/allocator/quota.ts'
 import { Roles } from '../../../actors/allocator/roles.ts'
 import { LEAVE, NEXT, ShareTree } from '../../../actors/allocator/share-tree.ts'
 import { stream } from '../../../src/runtime/ports/seeded-random.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('share tree')

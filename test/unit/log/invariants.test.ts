@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { Walk } from './ensemble.ts'
 

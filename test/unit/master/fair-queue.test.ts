@@ -1,5 +1,5 @@
-import fc from 'fast-check'
 import { fairQueue, push, take } from '../../../actors/master/intake/fair-queue.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('fair queue')

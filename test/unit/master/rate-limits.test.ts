@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import fc from 'fast-check'
 import {
   admit,
   limiterOf,
@@ -8,6 +7,7 @@ import {
   readRateLimits,
   takeTurns,
 } from '../../../actors/master/intake/rate-limits.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('rate limits')

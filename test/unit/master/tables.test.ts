@@ -1,5 +1,5 @@
-import fc from 'fast-check'
 import { noEntries, withEntry, withoutEntry } from '../../../actors/master/books/tables.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('tables')

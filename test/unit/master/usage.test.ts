@@ -1,5 +1,5 @@
 /** What a look at the whole cluster finds, against sums that are made the long way. */
-import fc from 'fast-check'
+
 import type { MasterState } from '../../../actors/master/books/state.ts'
 import { accountsOf } from '../../../actors/master/operator/roles.ts'
 import {
@@ -11,6 +11,7 @@ import {
 import type { Resource } from '../../../protocol/v1/index.ts'
 import { ancestorsOf } from '../../../src/resources/index.ts'
 import { world } from '../../support/nodes.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('master: usage')

@@ -1,8 +1,8 @@
-import fc from 'fast-check'
 import { entryOf, partOf, partSize } from '../../../actors/gateway/pages/part.ts'
 import { link, parsePlace } from '../../../actors/gateway/pages/place.ts'
 import { fewer } from '../../../actors/gateway/pages/views/overview.ts'
 import { grouped } from '../../../actors/gateway/pages/views/why.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('parts of the web pages')

@@ -1,6 +1,6 @@
-import fc from 'fast-check'
 import { decode, encode, type Format } from '../../../protocol/codec.ts'
 import { EncodedList, encodePiece, encodeSpliced, sizeOf } from '../../../src/paging/encoding.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('encoding of lists')

@@ -4,11 +4,11 @@ import { perlProgram } from '../../../src/runtime/ports/perl-program.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('launcher in Perl')
+const withPerl = spawnSync('perl', ['-e', '']).error === undefined ? test : test.skip
 
-test('the program compiles without a warning', () => {
-  const { stderr, error } = spawnSync('perl', ['-wc', '-e', perlProgram], { encoding: 'utf8' })
-  // Where there is no Perl nobody runs it.
-  assert.is(error === undefined ? stderr : '-e syntax OK\n', '-e syntax OK\n')
+withPerl('the program compiles without a warning', () => {
+  const { stderr } = spawnSync('perl', ['-wc', '-e', perlProgram], { encoding: 'utf8' })
+  assert.is(stderr, '-e syntax OK\n')
 })
 
 /** A full pipe blocks a write until the reader wakes up, and alarms interrupt it in the meantime. */
@@ -25,11 +25,11 @@ my $written = set("/dev/fd/" . fileno $writer, 'limit');
 print "$alarms alarms, $written bytes\n";
 `
 
-test('a signal does not prevent that a limit is set', () => {
+withPerl('a signal does not prevent that a limit is set', () => {
   const set = /^sub set \{.*?^\}/ms.exec(perlProgram)?.[0] ?? ''
   const program = `use strict; use POSIX (); use Fcntl; use Errno 'EINTR'; use Time::HiRes; ${set} ${interruptedWrite}`
-  const { stdout, stderr, error } = spawnSync('perl', ['-e', program], { encoding: 'utf8' })
-  if (error === undefined) assert.is(stdout, '3 alarms, 5 bytes\n', stderr)
+  const { stdout, stderr } = spawnSync('perl', ['-e', program], { encoding: 'utf8' })
+  assert.is(stdout, '3 alarms, 5 bytes\n', stderr)
 })
 
 test.run()

@@ -1,7 +1,7 @@
-import fc from 'fast-check'
 import { createActor, createMachine } from 'xstate'
 import { virtualClock } from '../../../src/runtime/ports/virtual-clock.ts'
 import { clockContract } from '../../support/contracts/clock.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('virtual clock')

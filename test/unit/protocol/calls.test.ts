@@ -1,5 +1,5 @@
 /** Validation of calls. */
-import fc from 'fast-check'
+
 import { decode, encode } from '../../../protocol/codec.ts'
 import { clusterEvents, validateClusterEvent } from '../../../protocol/events.ts'
 import * as executor from '../../../protocol/executor.ts'
@@ -11,6 +11,7 @@ import {
   validateMasterCall,
 } from '../../../protocol/operator.ts'
 import * as scheduler from '../../../protocol/scheduler.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('protocol calls')

@@ -1,7 +1,7 @@
-import fc from 'fast-check'
 import { decodeLimits, pack, unpack } from '../../../protocol/codec.ts'
 import { readMessagePack } from '../../../protocol/codec-read.ts'
 import { TextCache } from '../../../protocol/text-cache.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('reading MessagePack')

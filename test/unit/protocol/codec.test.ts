@@ -1,5 +1,5 @@
 /** The codec takes whatever the network brings. */
-import fc from 'fast-check'
+
 import { Packr } from 'msgpackr'
 import {
   answerFormat,
@@ -13,6 +13,7 @@ import {
 } from '../../../protocol/codec.ts'
 import type { Result } from '../../../protocol/result.ts'
 import { concat, encodeFields, field, joinFields, joinItems } from '../../../protocol/splice.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('protocol codec')

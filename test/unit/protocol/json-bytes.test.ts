@@ -1,6 +1,6 @@
-import fc from 'fast-check'
 import { encodeText } from '../../../protocol/codec.ts'
 import { jsonBytes } from '../../../protocol/json-bytes.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('JSON as bytes')

@@ -1,5 +1,5 @@
 /** Declared messages, the JSON mapping and the catalogue of errors. */
-import fc from 'fast-check'
+
 import Type from 'typebox'
 import { decode, encode } from '../../../protocol/codec.ts'
 import {
@@ -14,6 +14,7 @@ import { fromJson, toJson } from '../../../protocol/json.ts'
 import { document, message } from '../../../protocol/message.ts'
 import { Bytes, Double, mapOf, Uint32, Uint64 } from '../../../protocol/schema.ts'
 import { ContainerId, TaskStatus } from '../../../protocol/v1/index.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('protocol messages')

@@ -1,5 +1,5 @@
 /** Subjects and their tokens. */
-import fc from 'fast-check'
+
 import {
   clusterNameProblem,
   newFramework,
@@ -8,6 +8,7 @@ import {
   untoken,
 } from '../../../protocol/subjects.ts'
 import { frameworkIdProblem, idProblem } from '../../../protocol/v1/ids.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('protocol subjects')

@@ -1,6 +1,7 @@
 /** Patterns of untrusted authors: JavaScript's own answers, in bounded time. */
-import fc from 'fast-check'
+
 import { compilePattern } from '../../../src/regex/pattern.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('pattern')

@@ -1,5 +1,5 @@
 /** Laws of the resource algebra, on generated collections. */
-import fc from 'fast-check'
+
 import type { OfferOperation } from '../../../protocol/v1/offer.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import {
@@ -33,6 +33,7 @@ import {
   validateResource,
   withStack,
 } from '../../../src/resources/index.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 import {
   anyCollection,

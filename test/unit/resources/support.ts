@@ -1,5 +1,5 @@
 /** Short ways to write resources, and the generators of the property tests. */
-import fc from 'fast-check'
+
 import type { Result } from '../../../protocol/result.ts'
 import type { OfferOperation } from '../../../protocol/v1/offer.ts'
 import type { DiskInfo, ReservationInfo, Resource } from '../../../protocol/v1/resources.ts'
@@ -11,6 +11,7 @@ import {
   type Resources,
   resources,
 } from '../../../src/resources/index.ts'
+import { fc } from '../../support/property.ts'
 import { assert } from '../../support/suite.ts'
 
 /** The value, or a failed test with the fault's own words. */

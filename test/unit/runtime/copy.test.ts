@@ -1,6 +1,6 @@
-import fc from 'fast-check'
 import { decode, encode } from '../../../protocol/codec.ts'
 import { copy } from '../../../src/runtime/copy.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('copy')

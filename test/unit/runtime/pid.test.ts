@@ -1,5 +1,5 @@
-import fc from 'fast-check'
 import { exactPid, isPid, isToken, nameOf, parsePid, pid } from '../../../src/runtime/pid.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('pid')

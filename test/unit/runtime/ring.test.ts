@@ -1,5 +1,5 @@
-import fc from 'fast-check'
 import { Ring } from '../../../src/runtime/ring.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('ring')

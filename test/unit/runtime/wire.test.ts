@@ -1,4 +1,3 @@
-import fc from 'fast-check'
 import { Assemblies } from '../../../src/runtime/assemblies.ts'
 import { exactPid, pid } from '../../../src/runtime/pid.ts'
 import {
@@ -12,6 +11,7 @@ import {
   KIND_PIECE,
   readPiece,
 } from '../../../src/runtime/wire.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('wire')

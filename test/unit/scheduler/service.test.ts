@@ -1,8 +1,8 @@
-import fc from 'fast-check'
 import type { Member } from '../../../actors/scheduler/members.ts'
 import { decide, isAvailable, type Service, settle } from '../../../actors/scheduler/service.ts'
 import { applyDocument, restart } from '../../../actors/scheduler/services.ts'
 import { service as field, type ServiceDocument } from '../../../src/documents/work.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('reconciler of services')

@@ -1,5 +1,5 @@
-import fc from 'fast-check'
 import { NatsWriter } from '../../../src/transport/nats-writer.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('NATS writer')

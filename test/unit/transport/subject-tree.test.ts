@@ -1,5 +1,5 @@
-import fc from 'fast-check'
 import { SubjectTree, subjectMatches } from '../../../src/transport/subject-tree.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('subject tree')
