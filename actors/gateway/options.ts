@@ -31,7 +31,7 @@ export const GatewayOptions = Type.Object({
   acls: Type.String({
     default: '',
     description:
-      "access of logins: Mesos' ACL document as JSON, or the path of a file with it; use the same as for the masters",
+      "access of logins: Mesos' ACL document as JSON, or the path of a file with it; default: that of the leading master",
     placeholder: 'JSON|FILE',
   }),
   tls_cert: Type.String({
