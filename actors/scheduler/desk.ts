@@ -10,6 +10,7 @@ import type { Template } from '../../src/documents/work.ts'
 import type { Driver } from '../../src/framework/index.ts'
 import { noLists, type OpenLists } from '../../src/paging/index.ts'
 import type { Context } from '../../src/runtime/index.ts'
+import type { Exclusive } from './exclusive.ts'
 import type { Group } from './groups.ts'
 import { addressOf } from './hosts.ts'
 import type { Gathering } from './launching.ts'
@@ -53,6 +54,7 @@ export interface Desk {
   /** Subscribes the framework, unless it already has. */
   readonly begin: () => void
   readonly records: Records
+  readonly exclusive: Exclusive
   readonly lists: OpenLists
   readonly work: Map<string, Work>
   /** Records whose services and jobs must decide again. */
@@ -112,7 +114,7 @@ export function maintenanceMs({ unavailability }: Pick<Offer, 'unavailability'>)
 }
 
 export function newDesk(
-  given: Pick<Desk, 'cx' | 'driver' | 'records' | 'look' | 'roles' | 'begin'>,
+  given: Pick<Desk, 'cx' | 'driver' | 'records' | 'exclusive' | 'look' | 'roles' | 'begin'>,
 ): Desk {
   return {
     ...given,

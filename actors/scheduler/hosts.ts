@@ -11,6 +11,17 @@ const TIMEOUT_MS = 5000
 
 /** Does not call `then` if the agent does not answer. */
 export function addressOf(cx: Context, agent: string, then: (address: string) => void): void {
+  askAgent(cx, agent, (info) => {
+    if (info?.ip) then(info.ip)
+  })
+}
+
+/** Calls `then` with undefined if the agent does not answer. */
+export function askAgent(
+  cx: Context,
+  agent: string,
+  then: (info: AgentInfo | undefined) => void,
+): void {
   const call = encode({ type: 'GET_AGENT' })
   const options = { timeoutMs: TIMEOUT_MS }
   cx.request(subjects(cx.cluster).agentCall(agent), call, options, (outcome) => {
@@ -18,7 +29,6 @@ export function addressOf(cx: Context, agent: string, then: (address: string) =>
     const answer = (decoded?.ok ? decoded.value.value : {}) as {
       readonly get_agent?: { readonly agent_info: AgentInfo }
     }
-    const address = answer.get_agent?.agent_info.ip
-    if (address) then(address)
+    then(answer.get_agent?.agent_info)
   })
 }

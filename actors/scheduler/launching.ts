@@ -14,6 +14,7 @@ import type { Member } from './members.ts'
 import { type Placed, place, Space } from './placement.ts'
 import { Counts, Rules } from './rules.ts'
 import type { Want } from './service.ts'
+import type { Home } from './storage.ts'
 import { taskInfo } from './tasks.ts'
 
 /** How a gang collects offers; times are monotonic. */
@@ -151,12 +152,16 @@ function fit(desk: Desk, group: Group, spaces: readonly Space[]): Launch[] {
   for (const want of group.wants) {
     const template = group.template(want.version)
     const request = {
-      ...{ template, rules, counts, home: want.home },
+      ...{ template, rules, counts, home: homeFor(group, want) },
       luck: desk.cx.random.next(),
       isSpare: desk.work.get(group.record)?.rank === 0,
       newHome: `${group.name}-${want.index}-${desk.cx.newId().slice(0, 8)}`,
     }
-    const placed = place(request, spaces)
+    // The role of its resources decides which secrets a task gets.
+    const needsMainRole = template.secrets !== undefined && template.storage === undefined
+    const isOfMain = ({ offer }: Space) =>
+      (offer.allocation_info?.role ?? desk.roles.main) === desk.roles.main
+    const placed = place(request, needsMainRole ? spaces.filter(isOfMain) : spaces)
     if (placed instanceof Map) {
       desk.objections.set(group.name, placed)
       break
@@ -164,6 +169,12 @@ function fit(desk: Desk, group: Group, spaces: readonly Space[]): Launch[] {
     launches.push({ group, want, placed: placed as Placed })
   }
   return launches
+}
+
+/** An unreachable task may have written data, even if nobody has heard that it runs. */
+function homeFor({ members }: Group, { home, index }: Want): Home | undefined {
+  if (home === undefined || home.used) return home
+  return { ...home, used: members.some((member) => member.index === index) }
 }
 
 function launchOn(desk: Desk, offer: Offer, launches: readonly Launch[], nowMs: number): void {

@@ -10,10 +10,12 @@ import { type Driver, type SchedulerCallbacks, scheduler } from '../../src/frame
 import { type ChildSpec, type Context, child, type Pid, table } from '../../src/runtime/index.ts'
 import { serve } from './calls.ts'
 import { type Desk, enter, lookSoon, maintenanceMs, newDesk, updated } from './desk.ts'
+import { Exclusive } from './exclusive.ts'
 import type { Job } from './job.ts'
 import { JobWork, jobPrefix } from './jobs.ts'
 import { look } from './looking.ts'
 import type { Member } from './members.ts'
+import { followVolumes } from './moved-volumes.ts'
 import { type Loaded, load, Records } from './records.ts'
 import { removalsIn } from './remembered.ts'
 import { scaleAll } from './scaler.ts'
@@ -140,12 +142,15 @@ function subscribe(
     }
     const roles = { main: args.role, storage: storageRole, add }
     let isDeferred = isUnused
+    const exclusive = new Exclusive(own)
+    if (kept.length > 0) exclusive.working()
     const begin = () => {
+      exclusive.working()
       if (!isDeferred) return
       isDeferred = false
       records.put(frameworkRecord, { id }, () => driver.subscribe())
     }
-    const made = newDesk({ cx: own, driver, records, look, roles, begin })
+    const made = newDesk({ cx: own, driver, records, exclusive, look, roles, begin })
     desk = made
     made.removals = removalsIn(loaded)
     for (const { name, document } of kept) {
@@ -173,6 +178,7 @@ function callbacks(desk: () => Desk): SchedulerCallbacks {
         desk().agents.set(offer.agent_id.value, { offer, atMs: desk().cx.monotonic() })
         if (offer.unavailability === undefined) keepAgent(desk(), offer.agent_id.value)
       }
+      followVolumes(desk(), offers)
       lookSoon(desk())
     },
     unsatisfiable: (all) => desk().prospects.told(all),

@@ -1,7 +1,7 @@
 /**
  * Data that outlives its instance. An instance with storage has a home: an agent where resources
  * and volumes are reserved for it by a label. It runs nowhere else, unless somebody gives up the
- * data. Pure, except that a placed instance uses up its part of the offer.
+ * data. The agent's id may change (moved-volumes.ts). Pure, except that a placed instance uses up its part of the offer.
  */
 import type { Offer, OfferOperation, Resource } from '../../protocol/v1/index.ts'
 import { homeLabel } from '../../protocol/work.ts'
@@ -37,6 +37,13 @@ export function homeOf({ reservations = [] }: Resource): string | undefined {
 
 export function volumeId(home: Pick<Home, 'id'>, folder: string): string {
   return `${home.id}-${folder}`
+}
+
+/** Whether an offer contains volumes of a home. Their ids are unique in the cluster. */
+export function holdsVolumes({ resources = [] }: Offer, home: Home): boolean {
+  return Object.keys(home.volumes).some(
+    (folder) => volumeIn(resources, volumeId(home, folder)) !== undefined,
+  )
 }
 
 /** Only resources of a named role can be reserved. */
@@ -141,7 +148,12 @@ export function house(
 }
 
 function ownResources({ resources = [] }: Offer, home: Home | undefined): Resource[] {
-  return home === undefined ? [] : resources.filter((resource) => homeOf(resource) === home.id)
+  if (home === undefined) return []
+  // A volume on a statically reserved disk has no label.
+  const ids = Object.keys(home.volumes).map((folder) => volumeId(home, folder))
+  return resources.filter(
+    (each) => homeOf(each) === home.id || ids.includes(each.disk?.persistence?.id ?? ''),
+  )
 }
 
 function volumeIn(resources: readonly Resource[], id: string): Resource | undefined {

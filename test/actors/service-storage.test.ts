@@ -1,4 +1,6 @@
 /** Services with data of their own, on a whole cluster in memory. */
+import Value from 'typebox/value'
+import agentModule from '../../actors/agent/index.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'
 
@@ -10,6 +12,7 @@ const db = (more: object = {}) => ({
 
 interface Home {
   readonly index: number
+  readonly agent_id: string
   readonly hostname: string
   readonly volumes: Readonly<Record<string, number>>
 }
@@ -96,6 +99,89 @@ test('while the agent with its data is away, an instance waits, and says for wha
   await w.boot(home?.hostname ?? '')
   await w.reaches('db', 'running')
   assert.is((await w.instances('db'))[0].hostname, home?.hostname)
+  await w.stop()
+})
+
+/** Starts a1 on its disk with other options. */
+async function bootAgent(w: WorkWorld, given: object): Promise<void> {
+  const all = { work_dir: '/a', resources: 'cpus:2;mem:2048;disk:1000', ...given }
+  const options = Value.Default(agentModule.options, all) as never
+  const context = { ports: w.world.ports('a1'), cluster: 'meseta', node: 'a1' }
+  const children = await w.world.run(Promise.resolve(agentModule.children(options, context)))
+  await w.world.start('a1', { children })
+}
+
+/** Runs one instance, and returns its home. */
+async function running(w: WorkWorld, more: object = {}): Promise<Home> {
+  await w.apply(db({ count: 1, ...more }))
+  await w.reaches('db', 'running')
+  return (await homes(w))[0] as Home
+}
+
+/** Waits for the instance to run on another agent id, and checks that it has its old volume. */
+async function returns(w: WorkWorld, before: Home): Promise<void> {
+  await w.until(async () => {
+    const instances = await w.instances('db')
+    return instances.length === 1 && instances[0].agent_id !== before.agent_id
+  }, 900_000)
+  await w.reaches('db', 'running')
+  const [after] = await homes(w)
+  assert.equal(after?.volumes, before.volumes)
+  assert.is(after?.agent_id, (await w.instances('db'))[0].agent_id)
+  assert.equal(await volumes(w), Object.keys(before.volumes))
+}
+
+const markGone = (w: WorkWorld, { agent_id }: Home) =>
+  w.request('meseta.master.call', {
+    type: 'MARK_AGENT_GONE',
+    mark_agent_gone: { agent_id: { value: agent_id } },
+  })
+
+test('an instance follows its volume when the agent was marked gone and starts again', async () => {
+  const w = await WorkWorld.start()
+  const home = await running(w)
+  await markGone(w, home)
+  await w.world.advance(60_000)
+  assert.equal(w.running(), [], 'it does not start on the other agent')
+  await w.boot(home.hostname)
+  await returns(w, home)
+  await w.stop()
+})
+
+test('an unreachable instance makes way when its volume returns with a new agent', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  const home = await running(w, { place: { max_per: { host: 1 } } })
+  await w.crash('a1')
+  await w.until(async () => (await w.instances('db'))[0]?.state === 'unreachable', 300_000)
+  const ports = w.world.ports('a1')
+  ports.host.bootId = async () => 'another boot'
+  await bootAgent(w, { hostname: 'renamed', attributes: 'rack:r2' })
+  await returns(w, home)
+  assert.is((await homes(w))[0]?.hostname, 'renamed')
+  await w.stop()
+})
+
+test('a volume on a statically reserved disk is found again', async () => {
+  const resources = 'cpus(services):4;mem(services):4096;disk(services):1000'
+  const w = await WorkWorld.start({ agents: 1, resources })
+  const home = await running(w)
+  await w.apply(db({ count: 1, command: 'sleep infinity; true' }))
+  await w.until(async () => w.running().join().includes('; true'))
+  assert.equal(await volumes(w), Object.keys(home.volumes))
+  await w.stop()
+})
+
+test('an instance does not start if the directory of its volume is missing', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  await running(w)
+  await w.world.run(w.world.ports('a1').disk.removeTree('/a/volumes'))
+  await w.call({ type: 'RESTART_SERVICE', restart_service: { name: 'db' } })
+  await w.until(async () =>
+    /the directory of the volume db-0-\w+-data is missing/.test(
+      JSON.stringify(await w.service('db')),
+    ),
+  )
+  assert.equal(w.running(), [])
   await w.stop()
 })
 

@@ -93,6 +93,25 @@ export function containerPathProblem(
   return undefined
 }
 
+export class MissingVolume extends Error {}
+
+/**
+ * The disk of a volume may not be mounted. A task must not start on an empty directory instead.
+ * @throws MissingVolume
+ */
+export async function requireVolumes(
+  disk: Disk,
+  workDir: string,
+  list: readonly Resource[],
+): Promise<void> {
+  for (const volume of list.filter(isPersistentVolume)) {
+    const { path } = placeOf(workDir, volume)
+    if ((await disk.stat(path)) !== undefined) continue
+    const id = volume.disk?.persistence?.id
+    throw new MissingVolume(`the directory of the volume ${id} is missing: ${path}`)
+  }
+}
+
 export interface Viewer {
   readonly workDir: string
   readonly sandbox: string

@@ -21,7 +21,7 @@ import { keep } from '../disk/gc.ts'
 import { latestPath, runOf } from '../disk/paths.ts'
 import { isLive } from '../phases.ts'
 import { whenWritten } from '../resources/operations.ts'
-import { linkVolumes } from '../resources/volumes.ts'
+import { linkVolumes, MissingVolume, requireVolumes } from '../resources/volumes.ts'
 import type { AgentState, AgentTask, Executor } from '../state.ts'
 import { deliver, hasWork, idsOf, startExecutor, tellExited } from './executors.ts'
 import { shutDownExecutor } from './kill.ts'
@@ -132,6 +132,7 @@ function checkpoint(
     const user = await runsAs(wish, host)
     const owner = user.ok ? user.value.ids : undefined
     if (isFirst && owner !== undefined) await disk.giveTo(sandbox, owner)
+    await requireVolumes(disk, work_dir, used)
     await linkVolumes(disk, { workDir: work_dir, sandbox, owner }, used)
   }
   const start = () => {
@@ -192,12 +193,12 @@ async function makeSandbox(disk: Disk, sandbox: string, latest: string): Promise
 }
 
 /** The error; undefined if there was none. */
-async function failureOf(work: Promise<void>): Promise<string | undefined> {
+async function failureOf(work: Promise<void>): Promise<Error | undefined> {
   try {
     await work
     return undefined
   } catch (error) {
-    return error instanceof Error ? error.message : String(error)
+    return error instanceof Error ? error : new Error(String(error))
   }
 }
 
@@ -205,7 +206,7 @@ function checkpointed(
   state: AgentState,
   executor: Executor,
   tasks: readonly AgentTask[],
-  { isFirst, failure }: { readonly isFirst: boolean; readonly failure: string | undefined },
+  { isFirst, failure }: { readonly isFirst: boolean; readonly failure: Error | undefined },
   cx: Context,
 ): void {
   const { framework, command, info } = executor
@@ -233,11 +234,17 @@ function checkpointed(
   }
 }
 
-function dropPlaceless(state: AgentState, task: AgentTask, failure: string, cx: Context): void {
+function dropPlaceless(state: AgentState, task: AgentTask, failure: Error, cx: Context): void {
+  if (failure instanceof MissingVolume) {
+    // Not dropped: frameworks launch those again at once, and only this agent has the volume.
+    const reason = 'REASON_CONTAINER_LAUNCH_FAILED'
+    endTask(state, task, { state: 'TASK_FAILED', reason, message: failure.message }, cx)
+    return
+  }
   const status = {
     state: forFramework(task.executor.framework.info, 'TASK_DROPPED'),
     reason: 'REASON_EXECUTOR_TERMINATED',
-    message: `could not create the sandbox: ${failure}`,
+    message: `could not create the sandbox: ${failure.message}`,
   } as const
   endTask(state, task, status, cx)
 }

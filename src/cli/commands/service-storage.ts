@@ -70,22 +70,26 @@ export const wipe = command({
 
 /** Destroys the volumes of an instance and removes its reservations. */
 async function destroy(client: ClusterClient, home: WorkHome, terminal: Terminal): Promise<void> {
-  const { id, index, hostname, agent_id: value } = home
-  const agent_id = { value }
-  const here = async () => (await agentsOf(client)).filter((each) => agentIdOf(each) === value)
-  const agents = await here()
-  if (agents.length === 0) {
+  const { id, index, hostname } = home
+  const all = await agentsOf(client)
+  // The agent may have a new id since the instance last ran.
+  const agent =
+    all.find((each) => agentIdOf(each) === home.agent_id) ??
+    volumesOf(all).find((volume) => volume.id in home.volumes)?.agent
+  if (agent === undefined) {
     terminal.note(
       `${hostname} is unreachable: when it is back, delete the data with "meseta volume rm ${Object.keys(home.volumes).join(' ')}"`,
     )
     return
   }
-  const volumes = volumesOf(agents)
+  const agent_id = { value: agentIdOf(agent) }
+  const volumes = volumesOf([agent])
     .filter((volume) => volume.id in home.volumes)
     .map(({ resource }) => resource)
   if (volumes.length > 0)
     await client.master(DestroyVolumes, { destroy_volumes: { agent_id, volumes } })
-  const own = reservationsOf(await here()).filter(({ stack }) =>
+  const after = (await agentsOf(client)).filter((each) => agentIdOf(each) === agent_id.value)
+  const own = reservationsOf(after).filter(({ stack }) =>
     stack.at(-1)?.labels?.labels?.some((label) => label.key === homeLabel && label.value === id),
   )
   for (const reservation of own) {
@@ -93,7 +97,7 @@ async function destroy(client: ClusterClient, home: WorkHome, terminal: Terminal
     if (resources.length > 0)
       await client.master(UnreserveResources, { unreserve_resources: { agent_id, resources } })
   }
-  terminal.out(`deleted the data of instance ${index} on ${hostname}\n`)
+  terminal.out(`deleted the data of instance ${index} on ${agent.agent_info.hostname}\n`)
 }
 
 const listing: Listing<WorkHome> = {

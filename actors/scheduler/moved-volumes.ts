@@ -1,0 +1,49 @@
+/**
+ * Follows volumes to a new agent id. Volumes belong to the work directory, and its agent registers
+ * anew after maintenance, after it was marked gone, and after a reboot with other settings.
+ */
+import type { Offer } from '../../protocol/v1/index.ts'
+import { changed, type Desk, updated } from './desk.ts'
+import { askAgent } from './hosts.ts'
+import { ServiceWork } from './services.ts'
+import { type Home, holdsVolumes } from './storage.ts'
+
+/** Looks in the offers for the volumes of waiting instances. */
+export function followVolumes(desk: Desk, offers: readonly Offer[]): void {
+  for (const { groups } of desk.todo.values()) {
+    for (const { record, wants } of groups) {
+      for (const { index, home } of wants) {
+        if (home === undefined) continue
+        const offer = offers.find(
+          (each) => each.agent_id.value !== home.agent_id && holdsVolumes(each, home),
+        )
+        if (offer === undefined) continue
+        // If the former agent still runs, the offer is for a copy of its directory.
+        askAgent(desk.cx, home.agent_id, (info) => {
+          if (info === undefined) move(desk, record, index, home, offer)
+        })
+      }
+    }
+  }
+}
+
+function move(desk: Desk, record: string, index: number, home: Home, offer: Offer): void {
+  const work = desk.work.get(record)
+  if (!(work instanceof ServiceWork) || work.document.homes?.[index] !== home) return
+  const members = work.document.members.filter((member) => member.index === index)
+  if (members.some(({ state }) => state !== 'unreachable')) return
+  const moved = { ...home, agent_id: offer.agent_id.value, host: offer.hostname }
+  work.document.homes = { ...work.document.homes, [index]: moved }
+  desk.cx.log('info', 'found the volumes of an instance on a new agent', {
+    service: work.document.name,
+    index,
+    former: home.agent_id,
+    agent: moved.agent_id,
+  })
+  // Their agent never returns to report their end.
+  for (const { task_id } of members) {
+    void updated(desk, { task_id: { value: task_id }, state: 'TASK_GONE' })
+  }
+  // The offer may have been declined in the meantime.
+  changed(desk, work, () => desk.driver.revive([desk.roles.storage]))
+}

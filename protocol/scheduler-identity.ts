@@ -1,0 +1,24 @@
+/** The call with which a scheduler of services and jobs finds others that are not its replicas. */
+import Type, { type Static } from 'typebox'
+import { member } from './family.ts'
+import { Double, named } from './schema.ts'
+
+const identity = Type.Object({
+  node: Type.String(),
+  /** When it began to lead, in seconds since the Unix epoch. */
+  leading_since: Double,
+  /** Since when it has led with services, jobs or volumes. Absent: it has none. */
+  working_since: Type.Optional(Double),
+})
+export interface SchedulerIdentity extends Static<typeof identity> {}
+export const SchedulerIdentity = named<SchedulerIdentity>('Work.Scheduler', identity)
+
+export const GetScheduler = member(
+  'GET_SCHEDULER',
+  'The leading scheduler. Schedulers ask each other, because a cluster can have only one.',
+  { get_scheduler: Type.Optional(Type.Object({ asker: Type.Optional(SchedulerIdentity) })) },
+  Type.Object({
+    type: Type.Literal('GET_SCHEDULER'),
+    get_scheduler: Type.Object({ scheduler: SchedulerIdentity }),
+  }),
+)
