@@ -105,7 +105,7 @@ export function formatOf(bytes: Uint8Array): Decoded['format'] {
 export function answerFormat(bytes: Uint8Array, reply: string | undefined): Format {
   const format = formatOf(bytes)
   if (reply === undefined) return format
-  const isOwn = /^_INBOX\.(?:[0-9a-f]{12}|[0-9a-f-]{36})\.\d+$/.test(reply)
+  const isOwn = /^(?:_INBOX|_REPLY\.[\w-]+)\.(?:[0-9a-f]{12}|[0-9a-f-]{36})\.\d+$/.test(reply)
   return format === 'msgpack' && isOwn ? 'msgpack-floats' : format
 }
 

@@ -7,6 +7,8 @@ import type { Finding } from './finding.ts'
 /** How long before their end credentials are to be renewed. */
 export const renewDays = 14
 const dayMs = 86_400_000
+/** How many logins a finding names. */
+const namesMax = 10
 
 /**
  * Looks at the authority that issued these credentials, if they lie in its directory.
@@ -17,20 +19,21 @@ export function checkAuthority(credentials: string, nowMs: number): Finding[] {
   if (credentials === '' || !existsSync(join(directory, 'authority.json'))) return []
   const authority = Authority.open(directory)
   if (authority === undefined) return []
-  return [
-    ...judgeOutdated(authority.outdated, directory),
-    ...judgeEnds(authority.issued, directory, nowMs),
-  ]
+  return [...judgeOutdated(authority, directory), ...judgeEnds(authority.issued, directory, nowMs)]
 }
 
-function judgeOutdated(names: readonly string[], directory: string): Finding[] {
-  if (names.length === 0) return []
+function judgeOutdated({ outdated, issued }: Authority, directory: string): Finding[] {
+  if (outdated.length === 0) return []
+  const holders = issued.filter(({ role, revoked }) => outdated.includes(role) && !revoked)
+  const names = [...new Set(holders.map(({ name }) => name))]
+  const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : ''
+  const who = names.length === 0 ? '' : ` (${names.slice(0, namesMax).join(', ')}${more})`
   return [
     {
       check: 'credentials',
-      level: 'warn',
-      what: `an older release issued the credentials of ${names.join(', ')}: custom executors cannot log in there`,
-      next: `Replace them, and do what the command says: meseta security rotate agent --dir ${directory}`,
+      level: names.length === 0 ? 'info' : 'warn',
+      what: `an older release made the keys of the roles ${outdated.join(', ')}: their logins${who} share their inboxes, and can receive answers meant for others`,
+      next: `When all nodes run this release, rotate them, and do what the command says: meseta security rotate ${outdated.join(' ')} --dir ${directory}`,
     },
   ]
 }

@@ -1,6 +1,6 @@
 /**
  * The authority of a cluster: a directory with its signing keys and a list of issued credentials.
- * Brokers hold only public data, so issuing credentials does not touch them.
+ * Brokers hold only public data, and accounts in advance, so issuing credentials does not touch them.
  *
  * | file | content |
  * | --- | --- |
@@ -10,52 +10,32 @@
  * | `credentials/NAME.creds` | secret: the login of one user |
  * | `credentials/NAME.toml` | configuration of the command for this user |
  */
-import { chmodSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
+import { chmodSync, mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { KeyPair } from '../transport/nats-client.ts'
 import { nkeys } from '../transport/nats-keys.ts'
+import {
+  type Issued,
+  isIsolated,
+  type Keys,
+  loginOf,
+  newSeed,
+  placeOf,
+  revised,
+  revisionLogin,
+  tokensOf,
+} from './accounts.ts'
 import { type Broker, brokerFiles } from './brokers.ts'
 import { isCertified, makeAuthority, makeCertificate } from './certificates.ts'
 import { configurationOf, type Member } from './configuration.ts'
-import {
-  type AccountName,
-  permissionsOf,
-  type Role,
-  roles,
-  runPermissions,
-  sharedSubjects,
-} from './roles.ts'
-import { canIssueRuns, runSignerSection } from './runs.ts'
+import { seedOf } from './keys.ts'
+import { type Role, roleNames } from './roles.ts'
 import { changeState, type Files, readState, writeWhole } from './store.ts'
-import { type Account, accountToken, operatorToken, section, userToken } from './tokens.ts'
 
-export interface Issued {
-  readonly name: string
-  readonly role: Role
-  /** Public key. */
-  readonly key: string
-  /** Times are ISO 8601. */
-  readonly issued: string
-  readonly expires?: string
-  readonly revoked?: string
-}
+export type { Issued }
 
-/** The content of `authority.json`. Keys are seeds. */
-interface Keys {
-  readonly cluster: string
-  /** Part of the operator's token. A running broker accepts no other system account. */
-  readonly created: string
-  readonly masters: readonly string[]
+/** The content of `authority.json`. */
+interface State extends Keys {
   readonly brokers: readonly Broker[]
-  readonly operator: string
-  readonly accounts: Readonly<Record<AccountName, string>>
-  readonly roles: Readonly<Record<Role, string>>
-  /**
-   * Agents sign the credentials of single executors with it. Authorities created by version 0.2
-   * lack it.
-   */
-  readonly runs?: string
-  readonly issued: readonly Issued[]
 }
 
 export interface NewAuthority {
@@ -70,20 +50,23 @@ export interface NewUser {
   readonly expires?: Date | undefined
 }
 
-const roleNames = Object.keys(roles) as Role[]
+interface Holder extends NewUser {
+  /** The account that it had before a rotation. */
+  readonly account?: string | undefined
+}
 
 export class Authority {
   readonly #directory: string
-  #keys: Keys
+  #keys: State
 
-  private constructor(directory: string, keys: Keys) {
+  private constructor(directory: string, keys: State) {
     this.#directory = directory
     this.#keys = keys
   }
 
   /** Undefined if the directory has none. */
   static open(directory: string): Authority | undefined {
-    const keys = readState<Keys>(directory)
+    const keys = readState<State>(directory)
     return keys && new Authority(directory, keys)
   }
 
@@ -96,16 +79,16 @@ export class Authority {
   ): Authority {
     mkdirSync(directory, { recursive: true, mode: 0o700 })
     chmodSync(directory, 0o700)
-    const authority = new Authority(directory, {
+    const keys: State = {
       ...given,
       created: now.toISOString(),
       operator: seedOf(nkeys().createOperator()),
-      accounts: { nodes: seedOf(nkeys().createAccount()), users: seedOf(nkeys().createAccount()) },
-      roles: Object.fromEntries(
-        roleNames.map((role) => [role, seedOf(nkeys().createAccount())]),
-      ) as Record<Role, string>,
+      accounts: { nodes: newSeed(), users: newSeed() },
+      roles: Object.fromEntries(roleNames.map((role) => [role, newSeed()])) as Record<Role, string>,
+      isolated: roleNames,
       issued: [],
-    })
+    }
+    const authority = new Authority(directory, revised(keys, 'the creation of the authority'))
     makeAuthority(authority.#certificates, `authority of ${given.cluster}`)
     for (const broker of given.brokers) authority.#certify(broker)
     authority.#change(() => users, now)
@@ -134,14 +117,18 @@ export class Authority {
     return this.issued.find((each) => each.name === name && each.revoked === undefined)
   }
 
-  /** Agents with credentials from version 0.2, which cannot sign those of executors. */
-  get outdated(): readonly string[] {
-    const agents = this.issued.filter((each) => each.role === 'agent' && each.revoked === undefined)
-    const names = [...new Set(agents.map(({ name }) => name))]
-    return names.filter((name) => {
-      const path = this.credentialsPath(name)
-      return existsSync(path) && !canIssueRuns(readFileSync(path, 'utf8'))
-    })
+  /** Roles with a signing key from version 0.2, whose logins can receive the answers to others. */
+  get outdated(): readonly Role[] {
+    return roleNames.filter((role) => !isIsolated(this.#keys, role))
+  }
+
+  /**
+   * The last change that brokers must load, and credentials that they accept only if they have.
+   * Undefined if there was none since version 0.2.
+   */
+  revision(now: Date): { readonly change: string; readonly credentials: string } | undefined {
+    const { revision } = this.#keys
+    return revision && { change: revision.change, credentials: revisionLogin(revision, now) }
   }
 
   credentialsPath(name: string): string {
@@ -167,9 +154,15 @@ export class Authority {
   /**
    * Writes new credentials over earlier ones with the same name. A copy of the earlier ones works
    * until they are revoked.
+   * @returns whether brokers must reload first, because they knew no spare account
    */
-  issue(user: NewUser, now: Date): void {
-    this.#change(() => [user], now)
+  issue(user: NewUser, now: Date): boolean {
+    let before: Keys['revision']
+    this.#change(() => {
+      before = this.#keys.revision
+      return [user]
+    }, now)
+    return this.#keys.revision !== before
   }
 
   /** Revokes all credentials of a name. Takes effect when the brokers reload their files. */
@@ -179,7 +172,7 @@ export class Authority {
       const issued = this.issued.map((each) =>
         each.name === name && each.revoked === undefined ? { ...each, revoked } : each,
       )
-      this.#keys = { ...this.#keys, issued }
+      this.#keys = revised({ ...this.#keys, issued }, `the revocation of ${name}`)
       return []
     }, now)
   }
@@ -197,7 +190,7 @@ export class Authority {
       if (!isCertified(this.#certificatesOf(broker), broker.host, now)) this.#certify(broker)
     }
     this.#change(() => {
-      this.#keys = { ...this.#keys, masters, brokers }
+      this.#keys = revised({ ...this.#keys, masters, brokers }, 'the new masters and brokers')
       // Before the new state is saved: after a crash, the same command writes all of them again.
       for (const { name, role, revoked } of this.issued) {
         if (revoked !== undefined) continue
@@ -214,18 +207,21 @@ export class Authority {
     this.#change(() => {
       const former = this.issued.filter((each) => each.role === role && each.revoked === undefined)
       const latest = new Map(former.map((each) => [each.name, each]))
-      const { roles, ...keys } = this.#keys
-      this.#keys = {
+      const { roles, isolated = [], ...keys } = this.#keys
+      const rotated = {
         ...keys,
-        roles: { ...roles, [role]: seedOf(nkeys().createAccount()) },
+        roles: { ...roles, [role]: newSeed() },
+        isolated: [...new Set([...isolated, role])],
         // Part of the agents' credentials, so it leaks with them.
-        ...(role === 'agent' && { runs: seedOf(nkeys().createAccount()) }),
+        ...(role === 'agent' && { runs: newSeed() }),
         issued: this.issued.filter((each) => !former.includes(each)),
       }
+      this.#keys = revised(rotated, `the rotation of the role ${role}`)
       names.push(...latest.keys())
-      return [...latest.values()].map(({ name, expires }) => ({
+      return [...latest.values()].map(({ name, account, expires }) => ({
         role,
         name,
+        account,
         expires: expires === undefined ? undefined : new Date(expires),
       }))
     }, now)
@@ -237,10 +233,10 @@ export class Authority {
    * may have changed them.
    * @param edit changes the keys, and returns who gets credentials
    */
-  #change(edit: () => readonly NewUser[], now: Date): void {
+  #change(edit: () => readonly Holder[], now: Date): void {
     const created = this.#keys
-    this.#keys = changeState<Keys>(this.#directory, (state = created) => {
-      this.#keys = { runs: seedOf(nkeys().createAccount()), ...state }
+    this.#keys = changeState<State>(this.#directory, (state = created) => {
+      this.#keys = { runs: newSeed(), ...state }
       const credentials = edit().map((user) => this.#credentialsOf(user, now))
       return {
         state: this.#keys,
@@ -249,35 +245,28 @@ export class Authority {
     })
   }
 
-  #credentialsOf({ role, name, expires }: NewUser, now: Date): Files {
-    const user = nkeys().createUser()
-    const { accounts, roles: signers, runs = '' } = this.#keys
-    const token = userToken(
-      keyOf(signers[role]),
-      {
-        name,
-        key: user,
-        account: keyOf(accounts[roles[role].account]).getPublicKey(),
-        expiresMs: expires?.getTime(),
-      },
-      now.getTime(),
-    )
-    const parts = [
-      section('NATS USER JWT', token),
-      section('USER NKEY SEED', seedOf(user)),
-      ...(role === 'agent' ? [section(runSignerSection, runs)] : []),
-      readFileSync(this.#certificates.certificate, 'utf8'),
-    ]
-    const entry: Issued = {
-      name,
-      role,
-      key: user.getPublicKey(),
+  /** The account of a name: the one that it has, or the oldest spare one. */
+  #accountOf({ role, name, account = this.find(name)?.account }: Holder): string | undefined {
+    if (account !== undefined || placeOf(this.#keys, role) !== 'own') return account
+    if (!this.#keys.spare?.length) this.#keys = revised(this.#keys, `the account of ${name}`)
+    const [oldest, ...spare] = this.#keys.spare ?? []
+    this.#keys = { ...this.#keys, spare }
+    return oldest
+  }
+
+  #credentialsOf(holder: Holder, now: Date): Files {
+    const { role, name, expires } = holder
+    const account = this.#accountOf(holder)
+    const terms = {
+      ...(account !== undefined && { account }),
       issued: now.toISOString(),
       ...(expires && { expires: expires.toISOString() }),
     }
-    this.#keys = { ...this.#keys, issued: [...this.issued, entry] }
+    const { key, sections } = loginOf(this.#keys, { name, role, ...terms }, now)
+    this.#keys = { ...this.#keys, issued: [...this.issued, { name, role, key, ...terms }] }
+    const authority = readFileSync(this.#certificates.certificate, 'utf8')
     return {
-      [`credentials/${name}.creds`]: parts.join('\n'),
+      [`credentials/${name}.creds`]: [...sections, authority].join('\n'),
       [`credentials/${name}.toml`]: configurationOf(
         this.memberOf(role, name),
         this.credentialsPath(name),
@@ -308,7 +297,7 @@ export class Authority {
   }
 
   #brokerFiles(now: Date): Files {
-    const accounts = this.#accounts(now)
+    const accounts = tokensOf(this.#keys, now)
     const authority = readFileSync(this.#certificates.certificate, 'utf8')
     const files = this.brokers.flatMap((broker) => {
       const directory = this.brokerDirectory(broker)
@@ -319,51 +308,4 @@ export class Authority {
     })
     return Object.fromEntries(files)
   }
-
-  /** The signed tokens from which brokers learn the accounts. */
-  #accounts(now: Date): { readonly operator: string; readonly accounts: Record<string, string> } {
-    const { cluster, masters, issued, runs } = this.#keys
-    const operator = keyOf(this.#keys.operator)
-    const permissions = permissionsOf(cluster, masters)
-    const shared = sharedSubjects(cluster)
-    const nodes = keyOf(this.#keys.accounts.nodes)
-    const tokens = (['nodes', 'users'] as const).map((name) => {
-      const key = keyOf(this.#keys.accounts[name])
-      const account: Account = {
-        name,
-        key,
-        signingKeys: [
-          ...roleNames
-            .filter((role) => roles[role].account === name)
-            .map((role) => ({
-              role,
-              key: keyOf(this.#keys.roles[role]),
-              permissions: permissions[role],
-            })),
-          ...(name === 'nodes' && runs !== undefined
-            ? [{ role: 'run', key: keyOf(runs), permissions: runPermissions(cluster) }]
-            : []),
-        ],
-        ...(name === 'nodes' ? { exports: shared } : { imports: { ...shared, from: nodes } }),
-        revocations: Object.fromEntries(
-          issued.flatMap(({ key: user, revoked }) =>
-            revoked === undefined ? [] : [[user, Math.ceil(Date.parse(revoked) / 1000)]],
-          ),
-        ),
-      }
-      return [key.getPublicKey(), accountToken(operator, account, now.getTime())]
-    })
-    return {
-      operator: operatorToken(operator, cluster, Date.parse(this.#keys.created)),
-      accounts: Object.fromEntries(tokens),
-    }
-  }
-}
-
-function seedOf(key: KeyPair): string {
-  return new TextDecoder().decode(key.getSeed())
-}
-
-function keyOf(seed: string): KeyPair {
-  return nkeys().fromSeed(new TextEncoder().encode(seed))
 }

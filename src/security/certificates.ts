@@ -13,6 +13,8 @@ const newKey = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-n
  * credentials, so it has to last.
  */
 const days = { broker: ['-days', '3650'], authority: ['-days', '10950'] }
+/** RFC 5280 allows no longer name. */
+const commonNameMax = 64
 /** How long before it expires a certificate is renewed. */
 const renewMs = 60 * 86_400_000
 
@@ -23,7 +25,7 @@ export interface CertificateFiles {
 }
 
 export function makeAuthority({ certificate, key }: CertificateFiles, name: string): void {
-  const subject = ['-subj', `/CN=${name}`]
+  const subject = ['-subj', `/CN=${name.slice(0, commonNameMax)}`]
   openssl([
     'req',
     '-x509',
@@ -46,7 +48,7 @@ export function makeCertificate(
   const request = `${files.certificate}.csr`
   const extensions = `${files.certificate}.ext`
   const names = hosts.map((host) => `${isIP(host) === 0 ? 'DNS' : 'IP'}:${host}`)
-  const subject = ['-subj', `/CN=${hosts[0]}`]
+  const subject = ['-subj', `/CN=${hosts[0]?.slice(0, commonNameMax)}`]
   try {
     openssl(['req', ...subject, ...newKey, '-keyout', files.key, '-out', request])
     // `clientAuth`, because brokers also present it when they connect to each other.

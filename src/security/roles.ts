@@ -1,22 +1,29 @@
 /**
- * The permissions of each role on the broker. Nodes share one account. Everyone else shares
- * another, which cannot reach the subjects between nodes. Wildcards stand for names that are chosen
- * at run time, such as agent ids.
+ * The permissions of each role on the broker. Wildcards stand for names that are chosen at run
+ * time, such as agent ids.
+ *
+ * Permission for the default inbox of NATS clients is permission for all inboxes of the account. So
+ * nodes, which share one account, have private inboxes, and everyone else has an account of their
+ * own, which cannot reach the subjects between nodes.
+ *
+ * Brokers check a subscription as if its wildcards were plain tokens, so a permission that ends in
+ * `*` also allows `>`.
  */
 import { newFramework } from '../../protocol/subjects.ts'
+import { privateInbox } from '../transport/inboxes.ts'
 import type { Offered, Permissions } from './tokens.ts'
 
 export const roles = {
   master: { account: 'nodes', about: 'a master' },
   agent: { account: 'nodes', about: 'an agent' },
   node: { account: 'nodes', about: 'a gateway, a state, or actors of your own' },
-  executor: { account: 'nodes', about: 'custom executors' },
+  executor: { account: 'own', about: 'custom executors' },
   admin: { account: 'nodes', about: 'an operator who may do everything, also read and write logs' },
-  operator: { account: 'users', about: 'an operator, and "meseta run"' },
-  framework: { account: 'users', about: 'one framework, whose id is the name' },
+  operator: { account: 'own', about: 'an operator, and "meseta run"' },
+  framework: { account: 'own', about: 'one framework, whose id is the name' },
 } as const
 export type Role = keyof typeof roles
-export type AccountName = (typeof roles)[Role]['account']
+export const roleNames = Object.keys(roles) as Role[]
 
 /** Placeholder for the name of the user. */
 const self = '{{name()}}'
@@ -32,20 +39,29 @@ function nodeSubjects(c: string): string[] {
 /** For programs that look for NATS services. Those of users cannot reach nodes this way. */
 const ownServices = (c: string) => ['$SRV.>', `${c}.node.*.*`]
 
-/** Subjects for answers to requests. */
+/** The default subjects for answers to requests. */
 const inboxes = ['_INBOX.*', '_INBOX.*.*']
 
-/** @param masters names of all masters: agents send only to these nodes */
-export function permissionsOf(c: string, masters: readonly string[]): Record<Role, Permissions> {
+/**
+ * @param masters names of all masters: agents send only to these nodes
+ * @param inbox `shared` for signing keys of version 0.2, whose nodes have no private inbox
+ */
+export function permissionsOf(
+  c: string,
+  masters: readonly string[],
+  inbox: 'private' | 'shared' = 'private',
+): Record<Role, Permissions> {
   const ofMasters = (rest: string) => masters.map((name) => `${c}.pid.${name}.${rest}`)
   const calls = sharedSubjects(c).services
   const silence = `_INBOX.${c}.*.*.*.*`
+  const inboxOr = (...shared: string[]) =>
+    inbox === 'private' ? [`${privateInbox}.${self}.>`] : shared
   return {
     master: {
       publish: [
         ...['_node', 'agent', 'asker'].map((actor) => `${c}.pid.*.${actor}`),
         ...ofMasters('near.*'),
-        ...[`${c}.framework.*.event`, `${c}.offers.*`, `${c}.events.>`, silence],
+        ...[`${c}.framework.*.event`, `${c}.offers.*`, `${c}.events.>`, ...inboxOr(silence)],
         ...[`${c}.node.${self}.actors`, `${c}.master.call`],
       ],
       subscribe: [
@@ -57,7 +73,7 @@ export function permissionsOf(c: string, masters: readonly string[]): Record<Rol
           `${c}.master.call`,
           `${c}.framework.*.call`,
         ],
-        ...[...inboxes, silence],
+        ...inboxOr(...inboxes, silence),
       ],
       answers: true,
     },
@@ -66,11 +82,13 @@ export function permissionsOf(c: string, masters: readonly string[]): Record<Rol
         ...masters.flatMap((name) =>
           ['_node', 'master'].map((actor) => `${c}.from.${self}.${name}.${actor}`),
         ),
-        ...[`${c}.leader`, `${c}.executor.*.*.*.*.event`, `${c}.node.${self}.actors`, '_INBOX.*'],
+        ...[`${c}.leader`, `${c}.executor.*.*.*.*.event`, `${c}.node.${self}.actors`],
+        ...inboxOr('_INBOX.*'),
       ],
       subscribe: [
         ...nodeSubjects(c),
-        ...[`${c}.events.leader.*`, `${c}.agent.*.call`, `${c}.executor.*.*.*.*.call`, ...inboxes],
+        ...[`${c}.events.leader.*`, `${c}.agent.*.call`, `${c}.executor.*.*.*.*.call`],
+        ...inboxOr(...inboxes),
       ],
       answers: true,
     },
@@ -84,13 +102,16 @@ export function permissionsOf(c: string, masters: readonly string[]): Record<Rol
         // A gateway forwards the calls of executors that use HTTP.
         `${c}.executor.*.*.*.*.call`,
         ...inboxes,
+        ...inboxOr(),
       ],
       deny: ofMasters('*'),
       subscribe: [
         ...nodeSubjects(c),
         ...[`${c}.events.>`, `${c}.offers.*`, `${c}.framework.*.event`, `${c}.work.*`],
         `${c}.executor.*.*.*.*.event`,
+        // For programs with another NATS client, or with the library of an earlier release.
         ...inboxes,
+        ...inboxOr(),
       ],
       answers: true,
     },
@@ -130,6 +151,18 @@ export function sharedSubjects(c: string): Offered {
     streams: [`${c}.events.>`, `${c}.work.event`, `${c}.offers.*`, `${c}.framework.*.event`],
   }
 }
+
+/** What the account of a single login imports. Its role decides which of these it may use. */
+export function exportedSubjects(c: string): Offered {
+  const { services, streams } = sharedSubjects(c)
+  return {
+    services: [...services, `${c}.executor.*.*.*.*.call`],
+    streams: [...streams, `${c}.executor.*.*.*.*.event`],
+  }
+}
+
+/** The first tokens of subjects for answers. A cluster of such a name would mix with them. */
+export const reservedClusterNames = ['_INBOX', privateInbox, '_R_', '_GR_']
 
 /** Why a name is invalid; undefined if it is valid. */
 export function nameProblem(name: string): string | undefined {

@@ -4,7 +4,9 @@
  * users. The key that signs a user also determines its permissions.
  */
 import { createHash } from 'node:crypto'
+import { privateInboxTag } from '../transport/inboxes.ts'
 import type { KeyPair } from '../transport/nats-client.ts'
+import { base32 } from './keys.ts'
 
 /** The permissions of a role. `{{name()}}` is replaced by the name of the user. */
 export interface Permissions {
@@ -32,10 +34,12 @@ export interface Offered {
 
 export interface Account {
   readonly name: string
-  readonly key: KeyPair
+  /** Public key. */
+  readonly key: string
   readonly signingKeys: readonly SigningKey[]
   readonly exports?: Offered
-  readonly imports?: Offered & { readonly from: KeyPair }
+  /** `from` is the public key of the account that exports them. */
+  readonly imports?: Offered & { readonly from: string }
   /** Public keys of users, and the time (s) up to which their tokens are revoked. */
   readonly revocations: Readonly<Record<string, number>>
 }
@@ -51,7 +55,7 @@ export function operatorToken(operator: KeyPair, name: string, nowMs: number): s
 
 export function accountToken(operator: KeyPair, account: Account, nowMs: number): string {
   const { name, key, signingKeys, exports, imports, revocations } = account
-  const from = imports?.from.getPublicKey()
+  const from = imports?.from
   const each = (subjects: readonly string[] = [], type: 'service' | 'stream', more: object = {}) =>
     subjects.map((subject) => ({ name: subject, subject, type, ...more }))
   const share = { account: from, share: true }
@@ -70,7 +74,7 @@ export function accountToken(operator: KeyPair, account: Account, nowMs: number)
     signing_keys: signingKeys.map(scopeOf),
     revocations,
   }
-  return sign(operator, { name, sub: key.getPublicKey() }, nats, nowMs)
+  return sign(operator, { name, sub: key }, nats, nowMs)
 }
 
 function scopeOf({ role, key, permissions }: SigningKey): object {
@@ -91,14 +95,16 @@ export interface User {
   readonly account: string
   /** Undefined: it does not expire. */
   readonly expiresMs: number | undefined
+  readonly hasPrivateInbox?: boolean
 }
 
 /** @param signer the signing key of its role */
 export function userToken(signer: KeyPair, user: User, nowMs: number): string {
-  const { name, key, account, expiresMs } = user
+  const { name, key, account, expiresMs, hasPrivateInbox } = user
   const exp = expiresMs === undefined ? {} : { exp: Math.floor(expiresMs / 1000) }
   const claims = { name, sub: key.getPublicKey(), ...exp }
-  return sign(signer, claims, { type: 'user', issuer_account: account, tags: [issued] }, nowMs)
+  const tags = hasPrivateInbox ? [issued, privateInboxTag] : [issued]
+  return sign(signer, claims, { type: 'user', issuer_account: account, tags }, nowMs)
 }
 
 /** Tags the tokens that Meseta issues, whose permissions are those of roles.ts. */
@@ -137,13 +143,4 @@ function sign(issuer: KeyPair, claims: object, nats: object, nowMs: number): str
 
 function base64(value: object): string {
   return Buffer.from(JSON.stringify(value)).toString('base64url')
-}
-
-/** RFC 4648, without padding. */
-function base32(bytes: Uint8Array): string {
-  const bits = [...bytes].map((byte) => byte.toString(2).padStart(8, '0')).join('')
-  const digits = bits.match(/.{1,5}/g) ?? []
-  return digits
-    .map((digit) => 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567'[Number.parseInt(digit.padEnd(5, '0'), 2)])
-    .join('')
 }

@@ -27,6 +27,7 @@ import {
 } from 'nats/lib/nats-base-client/internal_mod.js'
 import { NodeTransport, nodeResolveHost } from 'nats/lib/src/node_transport.js'
 import type { Delivery } from '../runtime/ports.ts'
+import { Inboxes, isInbox } from './inboxes.ts'
 import { NatsReader } from './nats-reader.ts'
 import { NatsWriter } from './nats-writer.ts'
 
@@ -48,6 +49,7 @@ export interface NatsClientOptions {
   readonly name: string
   /** `host:port` for each; tried in random order. */
   readonly servers: readonly string[]
+  readonly ignoreClusterUpdates: boolean
   /** Called at each login. An exception ends the first attempt to connect, or later the client. */
   readonly authenticators: readonly Authenticator[]
   readonly user: string | undefined
@@ -104,10 +106,15 @@ export class NatsClient extends ProtocolHandler {
   #writeIsDue = false
   /** By the number of the subscription. */
   readonly #handlers = new Map<number, (delivery: Delivery) => void>()
+  /** Subjects as the subscribers gave them. */
+  readonly #patterns = new WeakMap<object, string>()
+  readonly #inboxes: Inboxes
 
   constructor(options: NatsClientOptions) {
-    super(libraryOptions(options), { publish: () => {} })
+    const inboxes = new Inboxes()
+    super(libraryOptions(options, inboxes), { publish: () => {} })
     this.#options = options
+    this.#inboxes = inboxes
   }
 
   /**
@@ -134,19 +141,27 @@ export class NatsClient extends ProtocolHandler {
   ): { unsubscribe(): void } {
     // Without a callback the library would prepare an iterator.
     const options = { ...(queue === undefined ? {} : { queue }), callback: () => undefined }
-    const subscription = new SubscriptionImpl(this, subject, options)
+    const inboxes = this.#inboxes
+    const subscription = new SubscriptionImpl(this, inboxes.toBroker(subject), options)
     this.subscribe(subscription)
-    this.#handlers.set(subscription.sid, handler)
+    const { sid } = subscription
+    this.#patterns.set(subscription, subject)
+    inboxes.add(subject, sid)
+    const translating = (delivery: Delivery) =>
+      handler({ ...delivery, subject: inboxes.fromBroker(delivery.subject) })
+    this.#handlers.set(sid, isInbox(subject) ? translating : handler)
     return {
       unsubscribe: () => {
-        this.#handlers.delete(subscription.sid)
+        this.#handlers.delete(sid)
+        inboxes.remove(subject, sid)
         subscription.unsubscribe()
       },
     }
   }
 
   publishTo(subject: string, data: Uint8Array, reply: string | undefined): void {
-    this.#writer.publication(subject, data, reply)
+    const inboxes = this.#inboxes
+    this.#writer.publication(inboxes.destination(subject), data, reply && inboxes.toBroker(reply))
     this.#writeSoon()
   }
 
@@ -193,6 +208,15 @@ export class NatsClient extends ProtocolHandler {
   override sendCommand(command: string): void {
     this.#writer.text(command)
     this.#writeSoon()
+  }
+
+  /** After each login, which may have another inbox than the last one. */
+  override sendSubscriptions(): void {
+    for (const subscription of this.subscriptions.all()) {
+      const pattern = this.#patterns.get(subscription) ?? subscription.subject
+      subscription.subject = this.#inboxes.toBroker(pattern)
+    }
+    super.sendSubscriptions()
   }
 
   override flush(pong: Deferred<void> = deferred()): Promise<void> {
@@ -279,7 +303,7 @@ export class NatsClient extends ProtocolHandler {
     const denial = parseDenial(text)
     // The library would forget the subscription.
     if (denial !== undefined) {
-      this.listener?.denied(denial)
+      this.listener?.denied({ ...denial, subject: this.#inboxes.fromBroker(denial.subject) })
       return
     }
     const error = ProtocolHandler.toError(text)
@@ -311,17 +335,23 @@ interface DialledServer extends Server {
   readonly gossiped: boolean
 }
 
-function libraryOptions(options: NatsClientOptions): ConnectionOptions {
+function libraryOptions(options: NatsClientOptions, inboxes: Inboxes): ConnectionOptions {
   const { name, servers, tls, authenticators, user, pass, token, reconnectWaitMs } = options
+  const authenticate = buildAuthenticator({
+    authenticator: [...authenticators],
+    ...(user === undefined ? {} : { user }),
+    ...(pass === undefined ? {} : { pass }),
+    ...(token === undefined ? {} : { token }),
+  })
   return {
     name,
     servers: [...servers],
-    authenticator: buildAuthenticator({
-      authenticator: [...authenticators],
-      ...(user === undefined ? {} : { user }),
-      ...(pass === undefined ? {} : { pass }),
-      ...(token === undefined ? {} : { token }),
-    }),
+    ignoreClusterUpdates: options.ignoreClusterUpdates,
+    authenticator(nonce) {
+      const login = authenticate(nonce)
+      if (login && 'jwt' in login) inboxes.logIn(login.jwt)
+      return login
+    },
     // The library's own resolver uses only name servers, and ignores /etc/hosts.
     resolve: false,
     timeout: options.attemptTimeoutMs,

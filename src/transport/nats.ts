@@ -10,6 +10,7 @@
  * - It gives up a silent broker after `pingIntervalMs` * (`pingsOutstandingMax` + 1), by default 6 s, even
  *   if data waits to be sent.
  * - It repeats refused subscriptions at each reconnect and every `resubscribeMs`.
+ * - If the login has a private inbox, subjects below `_INBOX` stand for that one (inboxes.ts).
  */
 import { readFileSync } from 'node:fs'
 import { isIP } from 'node:net'
@@ -41,6 +42,8 @@ export interface NatsTransportOptions {
    * `127.0.0.1:4222`.
    */
   readonly servers: readonly string[]
+  /** Whether to use only `servers`, and not the others that they announce. Default false. */
+  readonly ignoreClusterUpdates?: boolean
   readonly user?: string
   readonly pass?: string
   readonly token?: string
@@ -134,6 +137,7 @@ function clientOptions(
   return {
     name,
     servers: addresses.map(({ address }) => address),
+    ignoreClusterUpdates: options.ignoreClusterUpdates ?? false,
     authenticators,
     user,
     pass,

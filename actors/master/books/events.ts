@@ -80,8 +80,8 @@ export function announce(
 }
 
 /** Prefix of the subjects on which the broker reports events without a subscriber. */
-export function silencePrefix({ info }: MasterState): string {
-  return `_INBOX.meseta.${info.id}`
+export function silencePrefix({ info, subjects }: MasterState): string {
+  return `_INBOX.${subjects.cluster}.${info.id}`
 }
 
 /** Number in the subject of events that are not probes. */

@@ -6,7 +6,13 @@ import Type from 'typebox'
 import { defaultCluster } from '../../../protocol/subjects.ts'
 import { Authority, type Issued, type NewAuthority } from '../../security/authority.ts'
 import type { Broker } from '../../security/brokers.ts'
-import { nameProblem, type Role, roles } from '../../security/roles.ts'
+import {
+  nameProblem,
+  type Role,
+  reservedClusterNames,
+  roleNames,
+  roles,
+} from '../../security/roles.ts'
 import { hostOf } from '../../transport/address.ts'
 import { command, noun } from '../command.ts'
 import { checkCluster } from '../connection.ts'
@@ -27,7 +33,6 @@ const directorySetting = {
   }),
 }
 
-const roleNames = Object.keys(roles) as Role[]
 const roleTable = roleNames.map((role) => `  ${role.padEnd(10)} ${roles[role].about}`).join('\n')
 
 const init = command({
@@ -79,6 +84,8 @@ const init = command({
   async run({ options, terminal }) {
     const directory = resolve(options.dir)
     checkCluster(options.name)
+    if (reservedClusterNames.includes(options.name))
+      throw usage(`--cluster-name: ${options.name} is reserved for the subjects of answers`)
     const [masters, agents] = [listOf(options.masters), listOf(options.agents)]
     for (const name of [...masters, ...agents, 'admin']) checkName(name)
     const twice = [...agents, 'admin'].find((name) => masters.includes(name))
@@ -255,7 +262,14 @@ const issue = command({
     const now = new Date()
     const lifeMs = options.ttl === '' ? undefined : parseDuration(options.ttl, '--ttl')
     const expires = lifeMs === undefined ? undefined : new Date(now.getTime() + lifeMs)
-    authority.issue({ role, name, expires }, now)
+    if (authority.issue({ role, name, expires }, now))
+      terminal.note(
+        `The brokers have no spare account left, so ${name} can log in only after a reload. ${reloadLine(authority)}`,
+      )
+    if (authority.outdated.includes(role))
+      terminal.note(
+        `An older release made the key of this role, so ${name} shares its inbox with other logins. To separate them: meseta security rotate ${role}`,
+      )
     const path = authority.credentialsPath(name)
     if (options.join) {
       const credentials = readFileSync(path, 'utf8')
@@ -272,7 +286,8 @@ function useOf(authority: Authority, role: Role, name: string): string {
   if (role === 'master' || role === 'agent')
     return `meseta start --config ${configuration} ${role} --work-dir ${name}`
   if (role === 'operator' || role === 'admin') return `export MESETA_CONFIG=${configuration}`
-  return `MESETA_NATS_URL=${authority.servers} MESETA_NATS_CREDENTIALS=${authority.credentialsPath(name)}`
+  const cluster = authority.cluster === defaultCluster ? '' : `MESETA_CLUSTER=${authority.cluster} `
+  return `${cluster}MESETA_NATS_URL=${authority.servers} MESETA_NATS_CREDENTIALS=${authority.credentialsPath(name)}`
 }
 
 /** @throws CommandError USAGE */
@@ -331,8 +346,8 @@ function reloadLine(authority: Authority): string {
 const rotate = command({
   name: 'rotate',
   section: 'security_rotate',
-  operands: '<role>',
-  summary: 'Replace the signing key of a role and all its credentials.',
+  operands: '<role...>',
+  summary: 'Replace the signing keys of roles and all their credentials.',
   about:
     'Replace the old credentials with the new ones, then reload the brokers, which invalidates the ' +
     'old ones. Nodes detect changes of the file.',
@@ -340,10 +355,11 @@ const rotate = command({
   shared: { ...yesSetting },
   own: { ...directorySetting },
   async run({ options, operands, terminal }) {
-    const role = roleOf(operands[0]!)
+    const chosen = [...new Set(operands.map(roleOf))]
     const authority = open(options.dir)
-    confirmed(options, `all credentials of the role ${role} become invalid`)
-    const names = authority.rotate(role, new Date())
+    const what = `${chosen.length === 1 ? 'role' : 'roles'} ${chosen.join(', ')}`
+    confirmed(options, `all credentials of the ${what} become invalid`)
+    const names = chosen.flatMap((role) => authority.rotate(role, new Date()))
     terminal.out(names.map((name) => `${authority.credentialsPath(name)}\n`).join(''))
     terminal.note(reloadLine(authority))
   },

@@ -1,4 +1,4 @@
-import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { nkeys } from 'nats'
 import { withoutSecrets } from '../../../src/cli/commands/debug.ts'
@@ -42,16 +42,7 @@ test('an operator with the keys hears which credentials of others to replace', (
     ['these credentials end soon, or have ended: bob (2026-12-21)'],
   )
   authority.issue({ role: 'operator', name: 'bob' }, new Date(nowMs))
-  // As an older release wrote them.
-  const old = readFileSync(authority.credentialsPath('a2'), 'utf8')
-  writeFileSync(
-    authority.credentialsPath('a2'),
-    old.replace(/-+BEGIN EXECUTOR.*END EXECUTOR SIGNER SEED-+\n/s, ''),
-  )
-  const [finding, ...others] = check()
-  assert.match(finding?.what, /credentials of a2:/)
-  assert.match(finding?.next, `meseta security rotate agent --dir ${directory}`)
-  assert.equal(others, [])
+  assert.equal(check(), [])
   assert.equal(checkAuthority('', nowMs), [])
 })
 
