@@ -39,7 +39,9 @@ export type { Ways } from './ways.ts'
 type Page = (asked: Asked) => Promise<Response>
 
 /** The first matching path is used. */
-const routes: ReadonlyArray<readonly [path: RegExp, methods: Readonly<Record<string, Page>>]> = [
+export const routes: ReadonlyArray<
+  readonly [path: RegExp, methods: Readonly<Record<string, Page>>]
+> = [
   [/^apps$/, { GET: listApps, POST: createApp, PUT: putApps, PATCH: patchApps }],
   [/^apps(\/.+)?\/\*$/, { GET: showAppsBelow }],
   [/^apps(\/.+)?\/\*\/tasks$/, { GET: listTasksBelow }],

@@ -28,6 +28,19 @@ export { recorder } from './recorder.ts'
 /** The search continues without services and jobs if their scheduler takes longer. */
 const schedulerMs = 500
 
+/** The data of the pages, by their names below `/ui/`. */
+export const dataPages = [
+  'live',
+  'find',
+  'event',
+  'why',
+  'session',
+  'usage',
+  'files',
+  'file',
+  'download',
+] as const
+
 type Answer = (query: Query, request: Request) => Response | Promise<Response>
 
 /** Answers requests for `/` and below `/ui/`. Rejects with CallRefused. */
@@ -67,7 +80,7 @@ export function pages(
     files: (query, request) => listFiles(query, asked(request)),
     file: (query, request) => readPiece(query, asked(request)),
     download: (query, request) => download(query, asked(request)),
-  }
+  } satisfies Record<(typeof dataPages)[number], Answer>
 
   return async (request) => {
     const { pathname } = new URL(request.url)
