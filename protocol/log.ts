@@ -398,8 +398,19 @@ export const Resign = message(
   Type.Object({}),
 )
 
+/**
+ * Owner -> writer, for a log that replaces a lost one. Answered once a quorum has promised it. The
+ * owner can write nothing more, and should resign.
+ */
+export const SkipEpochs = message(
+  'SKIP_EPOCHS',
+  'Gives every later writer an epoch above `to`.',
+  Type.Object({ epoch: Uint64, to: Uint64 }),
+  Type.Object({}),
+)
+
 /** Messages that a writer accepts. */
-export const writerMessages = [Elect, Append, Truncate, Confirm, Resign] as const
+export const writerMessages = [Elect, Append, Truncate, Confirm, Resign, SkipEpochs] as const
 
 /** Writer -> its owner. Nobody else is elected before this time on this node's monotonic clock. */
 export const LeaseExtended = message(

@@ -29,6 +29,8 @@ interface State {
   leader: Leader | undefined
   /** Highest epoch seen. Messages with a lower one come from a former leader. */
   epoch: number
+  /** The last master that was reported for its lower epoch. */
+  ignored?: string
 }
 
 const messages = [Detect] as const
@@ -83,9 +85,16 @@ function answered(state: State, data: Uint8Array, cx: Context): void {
   }
   const leader = decoded.value.value as Leader
   const known = state.leader
-  if (leader.epoch < state.epoch || (known?.epoch === leader.epoch && known.pid === leader.pid)) {
+  if (leader.epoch < state.epoch) {
+    if (known === undefined && state.ignored !== leader.pid) {
+      state.ignored = leader.pid
+      const advice = 'if the masters are new, type "meseta registry restore"'
+      const fields = { master: leader.pid, epoch: leader.epoch, known: state.epoch }
+      cx.log('warn', `ignored a master with an earlier epoch: ${advice}`, fields)
+    }
     return
   }
+  if (known?.epoch === leader.epoch && known.pid === leader.pid) return
   state.leader = leader
   state.epoch = leader.epoch
   cx.send(state.owner, LeaderFound, leader)

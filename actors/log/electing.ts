@@ -16,7 +16,7 @@ import type { Context } from '../../src/runtime/index.ts'
 import { canvass } from './canvassing.ts'
 import { voteOf } from './catch-up.ts'
 import * as coordinators from './coordinator.ts'
-import { Tally } from './quorum.ts'
+import { Tally, type Verdict } from './quorum.ts'
 import { replicaOf, timing } from './state.ts'
 import { heard } from './telling.ts'
 import { notWriter, stepDown, type WriterState, whyLost } from './writer-state.ts'
@@ -103,6 +103,33 @@ function complete(state: WriterState, index: number, askedMs: number, cx: Contex
       extend(state, cx)
     }
   })
+}
+
+/**
+ * Has a quorum promise a higher proposal, like a candidate that then vanishes. Every later election
+ * needs one of these replicas, and so has to exceed it.
+ */
+export function skipEpochs(state: WriterState, to: number, cx: Context): void {
+  const { args, coordinator, lease } = state
+  const epoch = coordinator.proposal
+  const proposal = Math.max(to, epoch + 1)
+  coordinator.heard = Math.max(coordinator.heard, proposal)
+  // The replicas would reject extensions of the lease, which would end the owner before its answer.
+  state.term++
+  cx.cancel('extend lease')
+  const held = cx.hold()
+  const request = { proposal, ...(lease !== undefined && { lease }) }
+  const tally = new Tally(args.ensemble)
+  const options = { timeoutMs: timing.requestMs }
+  for (const node of args.ensemble.replicas) {
+    cx.ask(replicaOf(args, node), PromiseRequest, request, options, (outcome) => {
+      if (tally.verdict !== 'OPEN') return
+      tally.add(node, voteOf(outcome))
+      const verdict = tally.verdict as Verdict
+      if (verdict === 'ACCEPTED') cx.answer(held, {})
+      else if (verdict !== 'OPEN') cx.deny(held, notWriter(state, epoch, whyLost(tally.promised)))
+    })
+  }
 }
 
 // ---- confirming the term

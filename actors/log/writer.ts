@@ -10,7 +10,7 @@ import { failure } from '../../protocol/errors.ts'
 import { writerMessages } from '../../protocol/log.ts'
 import { type ChildSpec, child, table } from '../../src/runtime/index.ts'
 import { take } from './appending.ts'
-import { confirm, elect } from './electing.ts'
+import { confirm, elect, skipEpochs } from './electing.ts'
 import type { LogArgs } from './state.ts'
 import {
   newWriter,
@@ -65,6 +65,11 @@ const behaviour = table<WriterState, typeof writerMessages, LogArgs>({
 
     CONFIRM(state, { epoch }, cx) {
       if (writes(state, epoch)) confirm(state, cx)
+      else cx.refuse(notWriter(state, epoch, 'a newer epoch has begun'))
+    },
+
+    SKIP_EPOCHS(state, { epoch, to }, cx) {
+      if (writes(state, epoch)) skipEpochs(state, to, cx)
       else cx.refuse(notWriter(state, epoch, 'a newer epoch has begun'))
     },
 

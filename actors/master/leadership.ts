@@ -37,6 +37,10 @@ export function lead(state: MasterState, cx: Context): void {
   openIntakes(state.options.max_queued_calls_per_framework, state.rates, cx)
   const { admitted, quotas } = state.registry
   const known = admitted.size
+  // An empty registry may be waiting for a restore, and a backup lacks the agents that came after
+  // it. A restore continues the epochs from its time.
+  const incompleteSinceMs = known === 0 ? cx.now() : Math.min(state.epoch, cx.now())
+  state.incompleteUntilMs = incompleteSinceMs + state.options.agent_reregister_timeout_ms
   cx.send(state.allocator, Recover, { agents: known, quota_configs: [...quotas.values()] })
   settleWeights(state, cx)
   watchWhitelist(state, cx)

@@ -8,7 +8,7 @@
  * registrar: the change may or may not be in the log, and only a new election can tell.
  */
 import { failure } from '../../protocol/errors.ts'
-import { Append, Positions, Read } from '../../protocol/log.ts'
+import { Append, Positions, Read, SkipEpochs } from '../../protocol/log.ts'
 import { registrarMessages } from '../../protocol/registrar.ts'
 import {
   apply,
@@ -89,6 +89,8 @@ const behaviour = table<
         return
       }
       const held = cx.hold()
+      // The master restarts in a moment. A refusal would end it before the restore is complete.
+      if (state.restoring) return
       const decisions = operations.map((operation) => apply(state.contents, operation))
       const applied = decisions.map(({ outcome }) => outcome === 'changed')
       const changes = decisions.flatMap(changesOf)
@@ -100,7 +102,7 @@ const behaviour = table<
     },
 
     RESTORE_REGISTRY(state, { registry, force = false }, cx) {
-      if (!state.ready) {
+      if (!state.ready || state.restoring) {
         cx.refuse(failure('NOT_LEADING'))
         return
       }
@@ -113,15 +115,31 @@ const behaviour = table<
       const held = cx.hold()
       const changes = restore(state.contents, fromRegistry(registry))
       commit(state.contents, changes)
-      append(state, [...changes, ...settleCapabilities(state.contents)], cx, () => {
-        cx.answer(held, { changes: changes.length })
-        // The master does not know about the restore. Both restart and read the registry from the
-        // log.
-        cx.stop(undefined, { kind: 'shutdown', detail: 'restored the registry' })
-      })
+      state.restoring = true
+      append(state, [...changes, ...settleCapabilities(state.contents)], cx, () =>
+        passLostEpochs(state, registry.epoch, cx, () => {
+          cx.answer(held, { changes: changes.length })
+          // The master does not know about the restore. Both restart and read the registry from the
+          // log.
+          cx.stop(undefined, { kind: 'shutdown', detail: 'restored the registry' })
+        }),
+      )
     },
   },
 })
+
+/**
+ * Agents, frameworks and gateways ignore epochs below the highest that they have seen. Nobody knows
+ * how many leaders came after the backup, or whether it was restored before. So the epochs continue
+ * from the time in milliseconds, which grows faster than any number of elections.
+ */
+function passLostEpochs(state: RegistrarState, saved: number, cx: Context, then: () => void): void {
+  const body = { epoch: state.contents.epoch, to: Math.max(saved, Math.floor(cx.now())) }
+  cx.ask(state.writer, SkipEpochs, body, { timeoutMs: APPEND_TIMEOUT_MS }, (outcome) => {
+    if (!outcome.ok) throw new Error(`could not raise the epoch: ${outcome.error.message}`)
+    then()
+  })
+}
 
 /** Reads the entries of a range (`to` included) in parts. */
 function read(

@@ -12,6 +12,8 @@ export interface RegistrarState {
   contents: Contents
   /** Whether a master has recovered. */
   ready: boolean
+  /** A restored registry is being written. The registrar ends after that. */
+  restoring: boolean
   /** The exact address of the master that recovered last. */
   master: Pid | undefined
   /** Number of records in the log. */
@@ -33,6 +35,7 @@ export function newState(
     ...args,
     contents: emptyContents(),
     ready: false,
+    restoring: false,
     master: undefined,
     written: 0,
     shortening: false,

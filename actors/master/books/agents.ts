@@ -54,6 +54,11 @@ export function newAgentId(state: MasterState): string {
   return `${state.info.id}-S${open(state).nextAgent++}`
 }
 
+/** Whether another master may have assigned this agent id. */
+export function isOfEarlierMaster(state: MasterState, id: string): boolean {
+  return /.-S\d+$/.test(id) && !id.startsWith(`${state.info.id}-S`)
+}
+
 /**
  * Adds agents that are not in the books. The allocator gets all of them at once, with their used
  * resources. `arrivals` is resumed when the last yielded agent is in the books.

@@ -60,6 +60,7 @@ export function newState(
     },
     startMs: cx.now(),
     electedMs: 0,
+    incompleteUntilMs: 0,
     lastEvent: 0,
     epoch: 0,
     registry: emptyContents(),

@@ -212,6 +212,8 @@ export interface MasterState {
 
   /** leadership.ts: start of the leadership, in ms since the Unix epoch. */
   electedMs: number
+  /** leadership.ts: until then, agents of earlier masters may return that the registry lacks. */
+  incompleteUntilMs: number
   /** books/events.ts: number of the last cluster event. */
   lastEvent: number
   /** agents/admission.ts */

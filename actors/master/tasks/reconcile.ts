@@ -8,6 +8,7 @@ import {
   type TaskStatus,
 } from '../../../protocol/v1/index.ts'
 import { type Context, inSlices } from '../../../src/runtime/index.ts'
+import { isOfEarlierMaster } from '../books/agents.ts'
 import { sendStatus } from '../books/events.ts'
 import { type Framework, isActive, isAwaited, type MasterState, type Task } from '../books/state.ts'
 import { fateOf, lastToldState, masterStatus } from '../books/statuses.ts'
@@ -154,5 +155,6 @@ function strangerStatus(
   }
   if (state.registry.gone.has(agentId))
     return answer('TASK_GONE_BY_OPERATOR', 'an operator marked the agent as gone')
+  if (cx.now() < state.incompleteUntilMs && isOfEarlierMaster(state, agentId)) return undefined
   return answer('TASK_UNKNOWN', 'the task and the agent are unknown')
 }
