@@ -166,6 +166,13 @@ export const GetMaster = read('GET_MASTER', 'The leading master, and when it was
   }),
 })
 
+/** Meseta only: schedulers of services and gateways apply the same rules as the masters. */
+export const GetAcls = read('GET_ACLS', 'The ACL document of the leading master.', {
+  get_acls: Type.Object({
+    acls: Type.Unsafe<Record<string, unknown>>(Type.Object({}, { additionalProperties: true })),
+  }),
+})
+
 export const Teardown = member(
   'TEARDOWN',
   'Ends a framework and kills its tasks.',
@@ -201,6 +208,7 @@ export const masterCalls = [
   GetRoles,
   ...offerCalls,
   GetMaster,
+  GetAcls,
   Teardown,
   KillTask,
   GetOperations,

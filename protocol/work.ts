@@ -36,6 +36,8 @@ export const WorkTask = named<WorkTask>('Work.Task', workTask)
 
 const serviceState = Type.Object({
   name: Type.String(),
+  /** The login that created it, if that has a name. */
+  owner: Type.Optional(Type.String()),
   description: Type.Optional(Type.String()),
   /** Number of desired, running and available instances. */
   count: Uint32,
@@ -240,6 +242,8 @@ export const RunState = named<RunState>('Work.Run', runState)
 
 const jobState = Type.Object({
   name: Type.String(),
+  /** The login that created it, if that has a name. */
+  owner: Type.Optional(Type.String()),
   description: Type.Optional(Type.String()),
   /** Its schedule, or the jobs that it follows. Absent: it is started by hand. */
   trigger: Type.Optional(Type.String()),

@@ -45,7 +45,9 @@ export function gatewayApp(services: Services, pages: Handler): Handler {
   }
 
   app.all('/ping', () => text(200, 'pong'))
-  app.all('/v2', ({ req }) => marathonAnswer(req.raw, routeOf(new URL(req.url).pathname), services))
+  app.all('/v2', ({ req }) =>
+    marathonAnswer(req.raw, routeOf(new URL(req.url).pathname), inNameOf(req.raw, services)),
+  )
 
   app.all('/', ({ req }) => pages(req.raw))
   app.all('/ui/*', ({ req }) => pages(req.raw))

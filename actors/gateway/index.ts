@@ -26,7 +26,7 @@ import {
   type HttpTls,
 } from '../../src/runtime/ports.ts'
 import { detector } from '../detector/index.ts'
-import { accessOf, readLogins } from './access/index.ts'
+import { accessOf, masterAcls, readLogins } from './access/index.ts'
 import { inNameOf } from './access/viewers.ts'
 import { agentFace } from './agent/face.ts'
 import { gatewayApp } from './app.ts'
@@ -89,12 +89,15 @@ function listen(state: State, detectorPid: Pid, cx: Context): void {
   const ways = { cluster, subjects: subjects(cx.cluster) }
   const history = new History()
   cx.spawn(recorder({ history }))
+  const ofMasters = options.acls.trim() === '' ? masterAcls(ways) : undefined
   const services: Services = {
     options,
     ...ways,
     hostname: cx.host.hostname,
-    access: accessOf(options.http_credentials, cx),
-    acls: options.rules,
+    access: accessOf(options.http_credentials, ofMasters, cx),
+    get acls() {
+      return ofMasters?.known ?? options.rules
+    },
     mirror,
     reads: new SharedReads(
       (call) => askMaster(call, ways),

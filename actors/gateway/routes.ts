@@ -1,7 +1,7 @@
 /** Finds the page for a path, which Mesos clients write in several ways. */
 
 /** Mesos' paths and Meseta's own. Unsupported ones are refused by name, not as client errors. */
-const known: ReadonlySet<string> = new Set([
+export const knownPaths: ReadonlySet<string> = new Set([
   '/agents',
   '/api/v1',
   '/api/v1/executor',
@@ -59,7 +59,7 @@ export function routeOf(pathname: string): Route {
   if (['master', 'slave(1)'].includes(decoded(segments[0] ?? ''))) segments.shift()
   for (let length = segments.length; length > 0; length--) {
     const path = `/${segments.slice(0, length).join('/')}`.replace(/\.json$/, '')
-    if (known.has(path)) return { path, rest: segments.slice(length).map(decoded).join('/') }
+    if (knownPaths.has(path)) return { path, rest: segments.slice(length).map(decoded).join('/') }
   }
   return { path: `/${segments.join('/')}`, rest: '' }
 }
@@ -70,7 +70,7 @@ export function pageOf({ path, rest }: Route): string {
 }
 
 export function isKnown(path: string): boolean {
-  return known.has(path)
+  return knownPaths.has(path)
 }
 
 /** The original text if its encoding is invalid. */

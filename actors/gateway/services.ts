@@ -17,7 +17,7 @@ export interface Services {
   /** Name of the host on which it runs. */
   readonly hostname: string
   /** Undefined: no login is required. */
-  readonly access?: HttpAccess | undefined
+  readonly access?: Pick<HttpAccess, 'admit'> | undefined
   /** What logins may see and do, if no master or agent decides it. */
   readonly acls?: Acls
   /** The login in whose name masters and agents are called; undefined: the gateway's own. */

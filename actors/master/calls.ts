@@ -63,17 +63,22 @@ function serveFramework(
   count(state, callCounter(call.value.type))
   const problem = subjectProblem(state, subject, call.value)
   if (problem !== undefined) return answer(err(failure('INVALID_MESSAGE', { problem })))
-  // If the broker knows the caller, it restricts the caller to the subjects of its own framework.
   const speaker = caller === undefined ? speakerOf(value) : undefined
+  const refusalFor = (framework: Framework) =>
+    strangerProblem(state, framework, call.value, { caller, speaker }, cx)
   if (call.value.type === 'SUBSCRIBE') {
     const again = call.value.framework_id === undefined ? '' : 're'
     count(state, `master/messages_${again}register_framework`)
     const subscription = withPrincipal(state, call.value, caller ?? speaker, cx)
-    return answer(subscription.ok ? subscribe(state, subscription.value, format, cx) : subscription)
+    if (!subscription.ok) return answer(subscription)
+    const known = state.frameworks.get(call.value.subscribe.framework_info.id?.value ?? '')
+    // A framework that has a principal is safe already, because that never changes.
+    const stranger = known && known.info.principal === undefined ? refusalFor(known) : undefined
+    return answer(stranger ? err(stranger) : subscribe(state, subscription.value, format, cx))
   }
   const framework = frameworkOf(state, call.value)
   if (!framework.ok) return answer(framework)
-  const stranger = strangerProblem(framework.value, speaker, cx)
+  const stranger = refusalFor(framework.value)
   if (stranger !== undefined) return answer(err(stranger))
   if (call.value.type === 'REQUEST') {
     return requestResources(state, framework.value, call.value, answer, cx)

@@ -9,11 +9,12 @@ import { availableCount, checkText, type ServiceWork, servicePrefix } from './se
 export function serviceState(desk: Desk, work: ServiceWork): ServiceState {
   const nowMs = desk.cx.now()
   const service = work.document
-  const { name, document, count, members, target, outcome } = service
+  const { name, owner, document, count, members, target, outcome } = service
   const reason = reasonOf(desk, work)
   const [failing] = failureOf(service.failures, target, nowMs) ?? []
   return {
     name,
+    ...(owner !== undefined && { owner }),
     ...(document.description !== undefined && { description: document.description }),
     count,
     running: members.filter(({ state }) => state === 'running').length,

@@ -3,8 +3,11 @@ import type { WorkChange } from '../../protocol/work.ts'
 import type { Work as Documents } from '../../src/documents/work.ts'
 import { changed, type Desk, enter, type Work } from './desk.ts'
 import { applyJob, JobWork, jobOf, nextOf, scheduleOf } from './jobs.ts'
+import type { Service } from './service.ts'
 import { applyDocument, isServed, ServiceWork, servicePrefix } from './services.ts'
 import { homesReturned, returnHomes } from './storage-calls.ts'
+
+type Owned = Pick<Service, 'owner'>
 
 export interface Change {
   readonly told: WorkChange
@@ -13,8 +16,10 @@ export interface Change {
   readonly make: () => void
 }
 
-export function changesOf(desk: Desk, { service, job }: Documents): Change[] {
-  return [...serviceChanges(desk, service), ...jobChanges(desk, job)]
+/** @param owner of the services and jobs that do not exist yet */
+export function changesOf(desk: Desk, { service, job }: Documents, owner?: string): Change[] {
+  const owned = owner === undefined ? {} : { owner }
+  return [...serviceChanges(desk, service, owned), ...jobChanges(desk, job, owned)]
 }
 
 /** Services that would wait for each other for ever, as `a, b, a`. */
@@ -42,7 +47,7 @@ export function circleIn(desk: Desk, { service }: Documents): string | undefined
   return undefined
 }
 
-function serviceChanges(desk: Desk, services: Documents['service']): Change[] {
+function serviceChanges(desk: Desk, services: Documents['service'], owned: Owned): Change[] {
   return Object.entries(services).map(([name, document]) => {
     const present = desk.work.get(servicePrefix + name) as ServiceWork | undefined
     const { service, change, fields } = applyDocument(
@@ -51,7 +56,7 @@ function serviceChanges(desk: Desk, services: Documents['service']): Change[] {
       present?.document,
       desk.cx.now(),
     )
-    const work = present ?? new ServiceWork(service, isServed(desk))
+    const work = present ?? new ServiceWork(Object.assign(service, owned), isServed(desk))
     const missing = document.after.filter(
       (other) => !Object.hasOwn(services, other) && !desk.work.has(servicePrefix + other),
     )
@@ -78,13 +83,13 @@ function warned(warnings: string[]): Pick<WorkChange, 'warnings'> {
 /** Enough due times to spot most mistakes in a schedule. */
 const NEXT_SHOWN = 5
 
-function jobChanges(desk: Desk, jobs: Documents['job']): Change[] {
+function jobChanges(desk: Desk, jobs: Documents['job'], owned: Owned): Change[] {
   return Object.entries(jobs).map(([name, document]) => {
     const present = jobOf(desk, name)
     const others = (other: string) => jobOf(desk, other)?.document
     const nowMs = desk.cx.now()
     const { job, change, fields } = applyJob(name, document, present?.document, others, nowMs)
-    const work = present ?? new JobWork(job, desk)
+    const work = present ?? new JobWork(Object.assign(job, owned), desk)
     const next = nextOf(scheduleOf(document, job.anchor_ms), nowMs, NEXT_SHOWN)
     const warnings = document.after
       .filter((other) => !Object.hasOwn(jobs, other.job) && others(other.job) === undefined)

@@ -2,6 +2,7 @@
 import { failure } from '../../protocol/errors.ts'
 import type { JobState, RunState } from '../../protocol/work.ts'
 import { entries } from '../../src/paging/index.ts'
+import { maySee, presentJob } from './access.ts'
 import type { Answer, Handlers } from './calls.ts'
 import { type Desk, leave } from './desk.ts'
 import { end, isActive, lastSuccessMs, type Run, request, totals } from './job.ts'
@@ -13,9 +14,10 @@ type Types = 'GET_JOBS' | 'GET_JOB' | 'START_JOB' | 'PAUSE_JOB' | 'STOP_RUN' | '
 const NEXT_SHOWN = 5
 
 export const jobCalls: Handlers<Types> = {
-  GET_JOBS(desk, _call, answer) {
+  GET_JOBS(desk, _call, answer, caller) {
     const all = [...desk.work.values()]
       .filter((work) => work instanceof JobWork)
+      .filter((work) => maySee(caller, presentJob(work.document)))
       .sort((a, b) => (a.record < b.record ? -1 : 1))
     answer.listed({ get_jobs: { jobs: entries(all, (work) => jobState(desk, work)) } })
   },
@@ -68,7 +70,7 @@ function withJob(desk: Desk, name: string, answer: Answer, then: (work: JobWork)
 }
 
 function jobState(desk: Desk, work: JobWork): JobState {
-  const { name, document, paused, runs } = work.document
+  const { name, owner, document, paused, runs } = work.document
   const { description, schedule, after, zone } = document
   const trigger = schedule === undefined ? after.map(({ job }) => job).join(', ') : schedule
   const place = schedule === undefined ? 'after ' : ''
@@ -78,6 +80,7 @@ function jobState(desk: Desk, work: JobWork): JobState {
   const succeededMs = lastSuccessMs(work.document, runs)
   return {
     name,
+    ...(owner !== undefined && { owner }),
     ...(description !== undefined && { description }),
     ...(trigger !== '' && { trigger: `${place}${trigger}${where}` }),
     paused,

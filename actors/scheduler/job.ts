@@ -40,6 +40,8 @@ export interface Run {
 export interface Job extends Remembering {
   readonly name: string
   readonly created_ms: number
+  /** The login that created it. Absent: an admin, a cluster without logins, or release 0.2.0. */
+  readonly owner?: string
   document: JobDocument
   /** Where a schedule begins that does not say so itself. */
   anchor_ms: number

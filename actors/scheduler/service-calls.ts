@@ -1,13 +1,13 @@
 /** Calls about services. */
-import { isDeepStrictEqual } from 'node:util'
 import { type Failure, failure } from '../../protocol/errors.ts'
 import { entries } from '../../src/paging/index.ts'
+import { maySee, presentService } from './access.ts'
 import { instances, serviceState } from './answers.ts'
 import type { Answer, Handlers } from './calls.ts'
 import { type Desk, leave } from './desk.ts'
 import { forgetRoute } from './routing.ts'
 import { revert, type Service } from './service.ts'
-import { begin, documentOf, restart, ServiceWork, servicePrefix, versionOf } from './services.ts'
+import { begin, documentOf, restart, revertTarget, ServiceWork, servicePrefix } from './services.ts'
 import { keepHomes } from './storage-calls.ts'
 
 type Types =
@@ -23,9 +23,10 @@ type Types =
   | 'REMOVE_SERVICE'
 
 export const serviceCalls: Handlers<Types> = {
-  GET_SERVICES(desk, _call, answer) {
+  GET_SERVICES(desk, _call, answer, caller) {
     const all = [...desk.work.values()]
       .filter((work) => work instanceof ServiceWork)
+      .filter((work) => maySee(caller, presentService(work)))
       .sort((a, b) => (a.record < b.record ? -1 : 1))
     answer.listed({ get_services: { services: entries(all, (work) => serviceState(desk, work)) } })
   },
@@ -38,9 +39,10 @@ export const serviceCalls: Handlers<Types> = {
     })
   },
 
-  GET_VERSIONS(desk, { get_versions: { name } }, answer) {
-    withService(desk, name, answer, ({ document: { versions } }) => {
-      const told = versions.map(({ number, created_ms, template }) => ({
+  GET_VERSIONS(desk, { get_versions: { name } }, answer, caller) {
+    withService(desk, name, answer, ({ document: { owner, versions } }) => {
+      const seen = versions.filter(({ template }) => maySee(caller, { owner, tasks: [template] }))
+      const told = seen.map(({ number, created_ms, template }) => ({
         number,
         created: created_ms / 1000,
         document: template as unknown as Record<string, unknown>,
@@ -95,17 +97,12 @@ export const serviceCalls: Handlers<Types> = {
         revert(service, nowMs)
         return undefined
       }
-      const numbers = versions.map(({ number }) => number)
-      const template = versionOf(service)?.template
-      const earlier = versions.filter(
-        // A restart is nothing to return from.
-        (each) => each.number < target && !isDeepStrictEqual(each.template, template),
-      )
-      const wanted = version ?? earlier.at(-1)?.number
-      if (wanted === undefined || !numbers.includes(wanted)) {
+      const wanted = revertTarget(service, version)
+      if (wanted === undefined) {
+        const numbers = versions.map(({ number }) => number)
         return refusal(`${name} has the versions ${numbers.join(', ')}, and runs ${target}`)
       }
-      begin(service, wanted, nowMs)
+      begin(service, wanted.number, nowMs)
       return undefined
     })
   },

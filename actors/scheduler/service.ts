@@ -40,6 +40,8 @@ export interface Update {
 export interface Service extends Remembering {
   readonly name: string
   readonly created_ms: number
+  /** The login that created it. Absent: an admin, a cluster without logins, or release 0.2.0. */
+  readonly owner?: string
   /** As last applied. The count and the template may have changed since. */
   document: ServiceDocument
   count: number

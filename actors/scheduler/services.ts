@@ -210,6 +210,18 @@ export function versionOf({ versions, target }: Service): Version | undefined {
   return versions.find(({ number }) => number === target)
 }
 
+/** The version that a revert returns to; by default the last one that worked. */
+export function revertTarget(service: Service, version: number | undefined): Version | undefined {
+  const { update, versions, target } = service
+  const wanted = version ?? update?.from
+  if (wanted !== undefined) return versions.find(({ number }) => number === wanted)
+  const template = versionOf(service)?.template
+  // A restart is nothing to return from.
+  return versions.findLast(
+    (each) => each.number < target && !isDeepStrictEqual(each.template, template),
+  )
+}
+
 function within(scale: ServiceDocument['scale'], count: number): number {
   return scale === undefined ? count : Math.min(scale.max, Math.max(scale.min, count))
 }

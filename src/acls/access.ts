@@ -17,6 +17,8 @@ export interface Access {
   readonly acls: Acls
   /** Whether the broker reports the caller. */
   readonly authenticate: boolean
+  /** The ACLs as they were written. */
+  readonly document?: Readonly<Record<string, unknown>>
 }
 
 /** A component that checks access: a master or an agent. */
@@ -41,6 +43,8 @@ export function mayDo(
   if (authenticate && principal === undefined) return true
   const decision = decide(acls, principal, action, object)
   if (decision !== undefined) return decision.allowed
+  // Documents that were written for Mesos cannot allow this action, so they do not deny it.
+  if (action === 'mount_host_paths') return acls.permissive !== false || !acls.rules.has(action)
   if (acls.permissive !== undefined) return acls.permissive
   return !authenticate || kind === 'operator' || isOwn(principal ?? '', action, object)
 }
@@ -115,5 +119,5 @@ export async function readAccess(
   if (document === undefined) return { acls: noAcls, authenticate }
   const acls = parseAcls(document)
   if (!acls.ok) throw new MesetaError('USAGE', { problem: `acls: ${acls.error}` })
-  return { acls: acls.value, authenticate }
+  return { acls: acls.value, authenticate, document: document as Record<string, unknown> }
 }

@@ -31,7 +31,8 @@ const byObject = {
     ...['get_maintenance_schedules', 'update_maintenance_schedules', 'start_maintenances'],
     ...['stop_maintenances', 'get_maintenance_statuses'],
   ],
-  paths: ['get_endpoints'],
+  // Mesos has no rules for host paths.
+  paths: ['get_endpoints', 'mount_host_paths'],
   logs: ['access_mesos_logs'],
   flags: ['view_flags'],
   level: ['set_log_level'],

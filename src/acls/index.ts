@@ -12,4 +12,6 @@ export {
 } from './access.ts'
 export { type Action, actions } from './actions.ts'
 export { seenAgent, seenInfo } from './agents.ts'
+export { demandOfHostPath, demandsOfContainer } from './host-paths.ts'
+export { aclsTimeoutMs, MasterAcls } from './master.ts'
 export { type Acls, type Decision, decide, noAcls, parseAcls } from './rules.ts'

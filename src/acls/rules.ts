@@ -81,26 +81,51 @@ export interface Decision {
   readonly allowed: boolean
   /** Its index in the list of the action. */
   readonly rule: number
+  /** Set if the rule is in the list of another action. */
+  readonly of?: Action
 }
 
+/** Other ways than a task to run commands as a user. */
+const runningAsUser: ReadonlySet<Action> = new Set([
+  'attach_containers_input',
+  'launch_nested_container_sessions_as_user',
+  'launch_nested_container_sessions_under_parent_with_user',
+  'launch_nested_containers_as_user',
+  'launch_nested_containers_under_parent_with_user',
+  'launch_standalone_containers',
+])
+
 /**
- * The decision of the rules; undefined if none matches.
+ * The decision of the rules; undefined if none matches. A login that may not run tasks as a user may
+ * not run other commands as that user either, unless a rule of that action allows it.
  * @param principal undefined for a client without a login
  * @param object undefined for an object without a name
  */
 export function decide(
+  acls: Acls,
+  principal: string | undefined,
+  action: Action,
+  object: string | undefined,
+): Decision | undefined {
+  const own = firstMatch(acls, principal, action, object)
+  if (own !== undefined || principal === undefined || !runningAsUser.has(action)) return own
+  const ofTasks = firstMatch(acls, principal, 'run_tasks', object)
+  return ofTasks?.allowed === false ? { ...ofTasks, of: 'run_tasks' } : undefined
+}
+
+function firstMatch(
   { rules }: Acls,
   principal: string | undefined,
   action: Action,
   object: string | undefined,
 ): Decision | undefined {
   const field = actions.get(action)
-  const isRole = field === 'roles'
+  const isTree = field === 'roles' || action === 'mount_host_paths'
   const isAnyone = field === 'users' && object !== undefined && isNumber(object)
   const rule = (rules.get(action) ?? []).findIndex(
     ({ principals, objects }) =>
       matches(principals, principal, false) &&
-      (matches(objects, object, isRole) || (isAnyone && principals === 'NONE')),
+      (matches(objects, object, isTree) || (isAnyone && principals === 'NONE')),
   )
   if (rule < 0) return undefined
   const { principals, objects } = rules.get(action)![rule]!
@@ -115,13 +140,13 @@ export function isNumber(user: string): boolean {
   return /^\+?\d+$/.test(user)
 }
 
-function matches(names: Names, name: string | undefined, isRole: boolean): boolean {
+function matches(names: Names, name: string | undefined, isTree: boolean): boolean {
   if (names === 'ANY' || names === 'NONE') return true
   if (name === undefined) return false
-  return names.has(name) || (isRole && [...names].some((each) => isBelow(name, each)))
+  return names.has(name) || (isTree && [...names].some((each) => isBelow(name, each)))
 }
 
-/** Whether a role matches a pattern such as `eng/%`. */
-function isBelow(role: string, pattern: string): boolean {
-  return pattern.endsWith('/%') && role.startsWith(pattern.slice(0, -1))
+/** Whether a role or a path matches a pattern such as `eng/%`. */
+function isBelow(name: string, pattern: string): boolean {
+  return pattern.endsWith('/%') && name.startsWith(pattern.slice(0, -1))
 }

@@ -45,6 +45,11 @@ const rules = {
     { principals: named('dev'), users: named('web') },
     { principals: named('dev'), users: none },
   ],
+  run_tasks: [
+    { principals: named('dev'), users: named('web') },
+    { principals: named('dev'), users: none },
+  ],
+  mount_host_paths: [{ principals: named('dev'), paths: none }],
   prune_images: [{ principals: named('dev'), images: none }],
 }
 
@@ -56,6 +61,28 @@ test('a login reads the files of the users that the rules name, and of no others
   assert.equal(error.details, { principal: 'dev', action: 'access_sandboxes db', object: 'db' })
   for (const login of ['ops', undefined])
     assert.ok((await call(login, 'LIST_FILES', sandboxOf('store'))).list_files)
+  await lab.world.stop()
+})
+
+test('the rules apply to the sandbox that a path leads to', async () => {
+  const { lab, call } = await withTasks()
+  const path = `${sandboxOf('shop').path}../../../store/runs/latest`
+  assert.is((await call('dev', 'LIST_FILES', { path })).error.details.object, 'db')
+  assert.ok((await call('ops', 'LIST_FILES', { path })).list_files)
+  await lab.world.stop()
+})
+
+test('containers of an operator follow the rules for its tasks', async () => {
+  const { lab, call } = await withTasks()
+  const refused = async (user: string, volumes: object[] = []) => {
+    const launch = { container_id: { value: 'own' }, command: { value: 'true', user } }
+    const container = { type: 'MESOS', volumes }
+    return (await call('dev', 'LAUNCH_CONTAINER', { ...launch, container })).error?.details.action
+  }
+  assert.is(await refused('root'), 'launch_standalone_containers root')
+  assert.is(await refused(''), 'launch_standalone_containers root')
+  const volume = { host_path: '/srv', container_path: 'srv', mode: 'RW' }
+  assert.is(await refused('web', [volume]), 'mount_host_paths /srv')
   await lab.world.stop()
 })
 

@@ -369,4 +369,62 @@ test("operators' changes are logged with login, objects and outcome; reads are n
   await m.stop()
 })
 
+test('an operator does not gain the rights of a framework by calling for it', async () => {
+  const m = await secured({
+    run_tasks: [
+      { principals: named('dev'), users: named('web') },
+      { principals: named('dev'), users: none },
+    ],
+  })
+  await m.agent('a')
+  const owner = await m.framework({ id: { value: 'services' }, user: 'web' })
+  const offer = await owner.offer()
+  const one = {
+    ...task('t', offer, [scalar('cpus', 0.1)]),
+    command: { value: 'true', user: 'root' },
+  }
+  const connection = await m.world.run(m.world.broker.transport('x', 'dev').connect({ name: 'x' }))
+  let answer: Document
+  connection.subscribe('answer', ({ data }) => {
+    answer = JSON.parse(Buffer.from(data).toString())
+  })
+  const accept = { offer_ids: [offer.id], operations: [launch(one)] }
+  const call = { type: 'ACCEPT', framework_id: { value: 'services' }, accept }
+  connection.publish('meseta.framework.services.call', encode(call, 'json'), 'answer')
+  await m.world.until(() => answer !== undefined, 5000)
+  assert.is(answer.error.message, 'dev may not run_tasks root.')
+  const successor = await m.framework({ id: { value: 'services' }, user: 'root' }, { login: 'dev' })
+  assert.is(successor.answer.error.code, 'DENIED')
+  await m.stop()
+})
+
+test('a task mounts the host paths that the rules allow, and any if they have none for that', async () => {
+  const refusals = async (acls: object) => {
+    const m = await secured(acls)
+    await m.agent('a')
+    const framework = await m.framework(shop({ user: 'web' }), { login: 'shop' })
+    const offer = await framework.offer()
+    const tasks = ['/srv/shop/', '/srv/shop/../../etc'].map((host_path, index) => ({
+      ...task(`t${index}`, offer, [scalar('cpus', 0.1)]),
+      container: { type: 'MESOS', volumes: [{ host_path, container_path: 'in', mode: 'RO' }] },
+    }))
+    await framework.accept(offer, [launch(...tasks)])
+    await m.world.settle()
+    await m.stop()
+    return framework.updates
+      .filter(({ state }: Document) => state === 'TASK_ERROR')
+      .map(({ message }: Document) => message)
+  }
+  const ofMesos = {
+    permissive: false,
+    register_frameworks: [{ principals: any, roles: any }],
+    run_tasks: [{ principals: any, users: named('web') }],
+  }
+  assert.equal(await refusals(ofMesos), [])
+  const mount_host_paths = [{ principals: named('shop'), paths: named('/srv/%') }]
+  assert.equal(await refusals({ ...ofMesos, mount_host_paths }), [
+    'shop may not mount_host_paths /etc.',
+  ])
+})
+
 test.run()

@@ -22,6 +22,8 @@ export interface WorkWorldOptions {
   readonly resources?: string
   readonly attributes?: (index: number) => string
   readonly seed?: number
+  /** Options of the master, read at each of its starts. */
+  readonly master?: object
 }
 
 export class WorkWorld {
@@ -51,7 +53,8 @@ export class WorkWorld {
   /** Starts a node, or restarts it on its disk. */
   async boot(name: string): Promise<void> {
     const kind = name[0]
-    if (kind === 'm') await this.#host(name, masterModule, { work_dir: '/m' })
+    if (kind === 'm')
+      await this.#host(name, masterModule, { work_dir: '/m', ...this.#options.master })
     else if (kind === 's') {
       await this.#host(name, schedulerModule, {
         work_dir: '/s',
@@ -97,14 +100,14 @@ export class WorkWorld {
   }
 
   /** Sends a call to the scheduler; undefined if there is no answer. */
-  call(call: WorkCall): Promise<Answer> {
-    return this.request('meseta.work.call', call)
+  call(call: WorkCall, login?: string): Promise<Answer> {
+    return this.request('meseta.work.call', call, login)
   }
 
   /** Sends a document as an operator, to the scheduler or the master. */
-  async request(subject: string, call: object): Promise<Answer> {
+  async request(subject: string, call: object, login?: string): Promise<Answer> {
     const connection = await this.world.run(
-      this.world.broker.transport('operator').connect({ name: 'o' }),
+      this.world.broker.transport('operator', login).connect({ name: 'o' }),
     )
     let answer: { readonly value: Answer } | undefined
     const inbox = `answer.${++this.#requests}`

@@ -63,8 +63,8 @@ test('the first matching rule decides', () => {
   assert.is(decide(acls, 'bar', 'register_frameworks', 'ads'), undefined)
 })
 
-test('every action of Mesos has its own rules', () => {
-  assert.is(actions.size, 54)
+test('every action of Mesos, and that for host paths, has its own rules', () => {
+  assert.is(actions.size, 55)
   for (const [action, field] of actions) {
     const acls = aclsOf({ [action]: [{ principals: some('foo'), [field]: any }] })
     for (const each of actions.keys() as Iterable<Action>) {

@@ -6,8 +6,9 @@ import { containerName } from '../../../protocol/container-names.ts'
 import type { Failure } from '../../../protocol/errors.ts'
 import type { AgentCall } from '../../../protocol/operator.ts'
 import type { CommandInfo } from '../../../protocol/v1/command.ts'
+import type { ContainerInfo } from '../../../protocol/v1/container.ts'
 import type { ContainerId } from '../../../protocol/v1/ids.ts'
-import { type Demand, refusalOf } from '../../../src/acls/index.ts'
+import { type Demand, demandsOfContainer, refusalOf } from '../../../src/acls/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { containerOf } from '../operator/find-container.ts'
 import type { AgentState } from '../state.ts'
@@ -29,7 +30,8 @@ export function admit(
   const refusal = refusalOf(state, askerOf(principal), demands, cx)
   if (changing.test(call.type)) {
     const by = principal === undefined ? {} : { by: principal }
-    const users = [...new Set(demands.map(([, user]) => user))].join(', ')
+    const ofUsers = demands.filter(([action]) => action !== 'mount_host_paths')
+    const users = [...new Set(ofUsers.map(([, user]) => user))].join(', ')
     const refused = refusal === undefined ? {} : { refused: refusal.code }
     cx.log('info', 'operator call', {
       call: call.type,
@@ -46,6 +48,7 @@ interface Fields {
   readonly path?: string
   readonly container_id?: ContainerId
   readonly command?: CommandInfo
+  readonly container?: ContainerInfo
 }
 
 /** The payload of the call, whatever its type. */
@@ -59,7 +62,7 @@ function containerIn(call: AgentCall): string {
 }
 
 function demandsOf(state: AgentState, call: AgentCall): Demand[] {
-  const { path = '', container_id, command } = fieldsOf(call)
+  const { path = '', container_id, command, container } = fieldsOf(call)
   const { parent } = container_id ?? {}
   const userOf = (id: ContainerId | undefined) => {
     const found = id && containerOf(state, id)
@@ -88,10 +91,12 @@ function demandsOf(state: AgentState, call: AgentCall): Demand[] {
       return [['attach_containers_input', above ?? userOf(container_id)]]
     case 'LAUNCH_CONTAINER':
     case 'LAUNCH_NESTED_CONTAINER':
-      if (parent === undefined) return [['launch_standalone_containers', own ?? '']]
+      if (parent === undefined)
+        return [['launch_standalone_containers', own || 'root'], ...demandsOfContainer(container)]
       return [
         ['launch_nested_containers_under_parent_with_user', above],
         ['launch_nested_containers_as_user', own],
+        ...demandsOfContainer(container),
       ]
     case 'WAIT_CONTAINER':
     case 'WAIT_NESTED_CONTAINER':

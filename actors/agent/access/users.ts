@@ -1,5 +1,6 @@
 /** The users that tasks on an agent run, or ran, as. */
 import type { Asker } from '../../../src/acls/index.ts'
+import { locateIn } from '../operator/files.ts'
 import type { AgentState } from '../state.ts'
 
 /** Only operators reach an agent, because brokers keep frameworks away from it. */
@@ -14,9 +15,13 @@ export function userOfFramework(state: AgentState, id: string | undefined): stri
   return (frameworks.get(id ?? '')?.info ?? past)?.user
 }
 
-/** The user who owns the sandbox of a path. */
+/** The user who owns the sandbox that a path leads to, after any `..` in it. */
 export function userAt(state: AgentState, path: string): string | undefined {
-  const [, framework, executor] = /\/frameworks\/([^/]+)\/executors\/([^/]+)/.exec(path) ?? []
+  const { within = '' } = locateIn(state)(path) ?? {}
+  for (const { note } of state.launched.containers.values())
+    if (note.run.sandbox === within) return note.task.command?.user || note.framework.user
+  const [, framework, executor] =
+    /\/frameworks\/([^/]+)\/executors\/([^/]+)\/runs$/.exec(within) ?? []
   const live = state.frameworks.get(framework ?? '')?.executors.get(executor ?? '')
   const past = state.completedTasks.findLast(
     (task) => task.framework === framework && task.executor === executor,

@@ -3,29 +3,64 @@
  * a login is passed on to the masters, whose ACLs decide. Here only read-only logins are
  * restricted.
  */
-import { MesetaError } from '../../../protocol/errors.ts'
+import { type Failure, MesetaError } from '../../../protocol/errors.ts'
+import type { Reply } from '../../../protocol/message.ts'
+import { GetAcls } from '../../../protocol/operator.ts'
+import { err, ok, type Result } from '../../../protocol/result.ts'
+import { type Acls, aclsTimeoutMs, MasterAcls } from '../../../src/acls/index.ts'
 import { readJsonSetting } from '../../../src/input/json-setting.ts'
 import {
   HttpAccess,
   Logins,
+  loginOf,
   parseCredentials,
   type Wish,
   writeRefusal,
 } from '../../../src/logins/index.ts'
 import type { Context, Disk } from '../../../src/runtime/index.ts'
+import { CallRefused } from '../answers.ts'
 import { type TopMessage, wires } from '../protobuf/index.ts'
 import { pageOf, routeOf } from '../routes.ts'
+import type { Services } from '../services.ts'
 
-/** Undefined: no login is required. */
-export function accessOf(setting: string, cx: Context): HttpAccess | undefined {
+/**
+ * Undefined: no login is required.
+ * @param rules read before a login is admitted, unless the gateway has ACLs of its own
+ */
+export function accessOf(
+  setting: string,
+  rules: MasterAcls | undefined,
+  cx: Context,
+): Pick<HttpAccess, 'admit'> | undefined {
   if (setting.trim() === '') return undefined
   const { clock, random, disk } = cx.ports
-  return new HttpAccess({
+  const access = new HttpAccess({
     clock,
     random,
     load: () => readLogins(setting, disk),
     warn: (message, fields) => cx.log('warn', message, fields),
   })
+  if (rules === undefined) return access
+  return {
+    async admit(request, wish, client) {
+      const ended = await access.admit(request, wish, client)
+      if (ended !== undefined || loginOf(request) === undefined) return ended
+      const acls = await new Promise<Result<Acls, Failure>>((resolve) => rules.read(resolve))
+      if (!acls.ok) throw new CallRefused(acls.error)
+      return undefined
+    },
+  }
+}
+
+export function masterAcls({ cluster, subjects }: Pick<Services, 'cluster' | 'subjects'>) {
+  return new MasterAcls(
+    (then) =>
+      cluster.call(subjects.masterCall, { type: GetAcls.name }, aclsTimeoutMs).then(
+        (answer) => then(ok(answer as Reply<typeof GetAcls>)),
+        (refusal: Failure) => then(err(refusal)),
+      ),
+    () => cluster.clock.monotonic(),
+  )
 }
 
 /** @throws MesetaError USAGE with the place in the document */

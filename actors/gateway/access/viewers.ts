@@ -4,11 +4,12 @@
  */
 import { LRUCache } from 'lru-cache'
 import { failure } from '../../../protocol/errors.ts'
-import { type Access, type Action, mayOf, noAcls } from '../../../src/acls/index.ts'
+import { type Access, type Acls, type Action, mayOf, noAcls } from '../../../src/acls/index.ts'
 import { loginOf } from '../../../src/logins/index.ts'
 import { CallRefused } from '../answers.ts'
 import { askMaster } from '../ask-master.ts'
 import { speaking } from '../cluster.ts'
+import { JointDeployments } from '../marathon/joint.ts'
 import { SeenMirror } from '../mirror/seen.ts'
 import { SharedReads } from '../reads.ts'
 import { pageOf, type Route } from '../routes.ts'
@@ -25,7 +26,9 @@ export function inNameOf(request: Request, services: Services): Services {
   if (principal === undefined) return services
   const viewers = known.get(services) ?? new LRUCache({ max: viewersMax })
   known.set(services, viewers)
-  const found = viewers.get(principal) ?? viewer(principal, services)
+  const cached = viewers.get(principal)
+  const found =
+    cached !== undefined && cached.acls === services.acls ? cached : viewer(principal, services)
   viewers.set(principal, found)
   return found
 }
@@ -38,8 +41,14 @@ function viewer(principal: string, services: Services): Services {
     (call) => askMaster(call, own),
     () => cluster.clock.monotonic(),
   )
-  if (acls.rules.size === 0 && acls.permissive !== false) return { ...own, reads }
-  return { ...own, reads, mirror: new SeenMirror(mirror, mayOf(...asked(own))) }
+  if (!hidesAnything(acls)) return { ...own, reads }
+  const seen = new SeenMirror(mirror, mayOf(...asked(own)))
+  // A deployment would look finished to a login that does not see its services.
+  return { ...own, reads, mirror: seen, joint: new JointDeployments() }
+}
+
+function hidesAnything({ permissive, rules }: Acls): boolean {
+  return permissive === false || [...rules.keys()].some((name) => /^(view|get|access)_/.test(name))
 }
 
 /** Throws CallRefused unless the ACLs allow something that no master or agent decides. */

@@ -3,6 +3,7 @@
  * often. So neither many viewers nor a large cluster overload the gateway.
  */
 import type { Clock } from '../../../src/runtime/ports.ts'
+import { CallRefused } from '../answers.ts'
 import type { Contents } from '../mirror/index.ts'
 import { type Place, parsePlace } from './place.ts'
 import type { MissingView, View } from './shown.ts'
@@ -24,7 +25,7 @@ const patienceMs = 2000
 /** Pages that nobody has requested for this long are dropped. */
 const keptMs = 10_000
 
-const views: Readonly<Record<string, MakeView>> = {
+export const views: Readonly<Record<string, MakeView>> = {
   '': overviewView,
   agents: ({ path, query }, contents, sources) => {
     const make = path[1] === undefined ? agentsView : path[1] === 'map' ? mapView : agentView
@@ -135,8 +136,14 @@ export class PageMaker {
   async #view(place: Place, contents: Contents): Promise<View | undefined> {
     const make = Object.hasOwn(views, place.path[0] ?? '') ? views[place.path[0] ?? ''] : undefined
     if (make === undefined) return nowhere
-    return soon(Promise.resolve(make(place, contents, this.#sources)), this.#clock, patienceMs)
+    const made = Promise.resolve(make(place, contents, this.#sources)).catch(deniedView)
+    return soon(made, this.#clock, patienceMs)
   }
+}
+
+function deniedView(error: unknown): MissingView {
+  if (!(error instanceof CallRefused) || error.code !== 'DENIED') throw error
+  return { page: 'missing', title: 'You may not see this page', text: error.message }
 }
 
 const nowhere: MissingView = {

@@ -1,6 +1,8 @@
 /** The permissions that calls of frameworks and operators require, in the terms of the ACLs. */
 import type { MasterCall } from '../../../protocol/operator.ts'
+import type { Call } from '../../../protocol/scheduler.ts'
 import type { OfferOperation, Resource, TaskInfo } from '../../../protocol/v1/index.ts'
+import { demandsOfContainer } from '../../../src/acls/index.ts'
 import { reservationRole, topReservation, upgrade } from '../../../src/resources/index.ts'
 import type { Framework, MasterState } from '../books/state.ts'
 import { rolesOf } from '../frameworks/validation.ts'
@@ -15,11 +17,44 @@ export function demandsOfSubscription(info: Framework['info']): Demand[] {
   return rolesOf(info).map((role) => ['register_frameworks', role])
 }
 
-/** One for each command, because the agent runs those without a user as the framework's. */
-export function demandsOfTask({ info }: Framework, { command, executor }: TaskInfo): Demand[] {
+/** A user for each command, because the agent runs those without one as the framework's. */
+export function demandsOfTask(
+  { info }: Framework,
+  task: Pick<TaskInfo, 'command' | 'container' | 'executor'>,
+): Demand[] {
+  const { command, container, executor } = task
   const commands = [command, executor?.command].filter((each) => each !== undefined)
   const users = commands.length > 0 ? commands.map(({ user }) => user) : [undefined]
-  return users.map((user) => ['run_tasks', user || info.user])
+  return [
+    ...users.map((user): Demand => ['run_tasks', user || info.user]),
+    ...demandsOfContainer(container),
+    ...demandsOfContainer(executor?.container),
+  ]
+}
+
+/**
+ * The permissions that a login needs to call for a framework that is not its own. It can end the
+ * framework's tasks, and use its user and its roles.
+ */
+export function demandsOfStranger(framework: Framework, call: Call): Demand[] {
+  const { principal } = framework.info
+  const infos = [framework.info]
+  if (call.type === 'SUBSCRIBE') infos.push(call.subscribe.framework_info)
+  if (call.type === 'UPDATE_FRAMEWORK') infos.push(call.update_framework.framework_info)
+  const operations = call.type === 'ACCEPT' ? (call.accept.operations ?? []) : []
+  const tasks = operations.flatMap(({ launch, launch_group: group }) => [
+    ...(launch?.task_infos ?? []),
+    ...(group?.task_group.tasks ?? []).map((task) => ({ ...task, executor: group!.executor })),
+  ])
+  return [
+    ['teardown_frameworks', principal],
+    ...infos.flatMap((info): Demand[] => [
+      ['run_tasks', info.user],
+      ...demandsOfSubscription(info),
+    ]),
+    ...operations.flatMap(demandsOfOperation),
+    ...tasks.flatMap((task) => demandsOfTask(framework, task)),
+  ]
 }
 
 /** The permissions that an operation on resources requires. */
@@ -38,10 +73,13 @@ export function demandsOfOperation(operation: OfferOperation): Demand[] {
 }
 
 /** The permissions that a call of an operator requires. Lists are filtered instead, by `mayOf`. */
-export function demandsOfCall(state: MasterState, call: MasterCall): Demand[] {
+export function demandsOfCall(state: MasterState, call: MasterCall, caller?: string): Demand[] {
   switch (call.type) {
     case 'GET_FLAGS':
       return [['view_flags', undefined]]
+    case 'GET_ACLS':
+      // Schedulers and gateways need them, and have no name in the rules.
+      return caller === undefined ? [] : [['view_flags', undefined]]
     case 'TEARDOWN':
       return demandsFor([state.frameworks.get(call.teardown.framework_id.value)])
     case 'KILL_TASK':

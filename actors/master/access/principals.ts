@@ -5,10 +5,11 @@
  */
 import type { Failure } from '../../../protocol/errors.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
-import type { CallOf } from '../../../protocol/scheduler.ts'
+import type { Call, CallOf } from '../../../protocol/scheduler.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import type { Framework, MasterState } from '../books/state.ts'
-import { denied } from './index.ts'
+import { demandsOfStranger } from './demands.ts'
+import { denied, refusalOf } from './index.ts'
 
 type Subscribe = CallOf<'SUBSCRIBE'>
 
@@ -31,15 +32,31 @@ export function withPrincipal(
   return ok({ ...call, subscribe: { ...call.subscribe, framework_info } })
 }
 
+/** Who sent a call: a login of the broker, or a client of a gateway. */
+export interface Sender {
+  readonly caller: string | undefined
+  readonly speaker: string | undefined
+}
+
 /**
- * Why a client of a gateway may not call for this framework. A framework without a principal is
- * open to all clients.
+ * Why a login may not call for this framework. The broker lets operators publish on the subjects of
+ * all frameworks, because "meseta run" has a new id each time. They must not gain the rights of
+ * another principal that way, or those of a framework without one, such as the scheduler of services.
  */
 export function strangerProblem(
-  { id, info }: Pick<Framework, 'id' | 'info'>,
-  speaker: string | undefined,
+  state: MasterState,
+  framework: Framework,
+  call: Call,
+  { caller, speaker }: Sender,
   cx: Context,
 ): Failure | undefined {
-  if (speaker === undefined || [undefined, speaker].includes(info.principal)) return undefined
-  return denied(speaker, 'call for the framework', id, cx)
+  const { id, info } = framework
+  const login = caller ?? speaker
+  if (login === undefined || login === info.principal) return undefined
+  // The login of a framework that subscribed before there were logins.
+  if (caller === id && info.principal === undefined) return undefined
+  if (speaker !== undefined && info.principal !== undefined)
+    return denied(speaker, 'call for the framework', id, cx)
+  const asker = { principal: login, kind: 'operator' } as const
+  return refusalOf(state, asker, demandsOfStranger(framework, call), cx)
 }

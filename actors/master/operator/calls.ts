@@ -52,7 +52,7 @@ export function operate(
   const call = validateMasterCall(value)
   if (!call.ok) return tell(call)
   const asker = { principal: caller, kind: 'operator' } as const
-  const demands = demandsOfCall(state, call.value)
+  const demands = demandsOfCall(state, call.value, caller)
   const answer = noting(call.value, demands, caller, tell, cx)
   const refusal = refusalOf(state, asker, demands, cx)
   if (refusal !== undefined) return answer(err(refusal))
@@ -94,6 +94,8 @@ function carryOut(
       return answer(ok({ type, get_version: { version_info: versionInfo } }))
     case 'GET_FLAGS':
       return answer(ok({ type, get_flags: { flags: flags(state) } }))
+    case 'GET_ACLS':
+      return answer(ok({ type, get_acls: { acls: state.access.document ?? {} } }))
     case 'GET_METRICS':
       return whenSurveyed(() =>
         tellMetrics(state, (metrics) => list({ get_metrics: { metrics } }), cx),

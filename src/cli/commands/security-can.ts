@@ -38,11 +38,17 @@ export const canCommand = command({
     const acls = readAcls(options.acls)
     const decision = decide(acls, principal, action as Action, object)
     if (decision !== undefined) {
-      const { allowed, rule } = decision
-      terminal.out(`${allowed ? 'yes' : 'no'}: rule ${rule + 1} of ${action}\n`)
+      const { allowed, rule, of = action } = decision
+      terminal.out(`${allowed ? 'yes' : 'no'}: rule ${rule + 1} of ${of}\n`)
       return allowed ? exitCodes.ok : exitCodes.denied
     }
     const { permissive } = acls
+    if (action === 'mount_host_paths' && (permissive !== false || !acls.rules.has(action))) {
+      terminal.out(
+        'no rule matches: tasks may; services and jobs only if the principal may run_tasks root\n',
+      )
+      return exitCodes.ok
+    }
     if (permissive === undefined) {
       terminal.out(
         'no rule matches: operators may, frameworks only for their own roles and not as root\n',

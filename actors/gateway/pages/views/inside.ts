@@ -5,6 +5,7 @@ import type { Message, Payload, Reply } from '../../../../protocol/message.ts'
 import type { ActorInfo, NodeInfo, ReadLog } from '../../../../protocol/node.ts'
 import { GetMaster } from '../../../../protocol/operator.ts'
 import { type Pid, pid } from '../../../../src/runtime/index.ts'
+import { demand } from '../../access/viewers.ts'
 import type { Cluster } from '../../cluster.ts'
 import type { Contents } from '../../mirror/index.ts'
 import { eventRow } from '../event-rows.ts'
@@ -110,6 +111,7 @@ const linesShown = 300
 
 /** `/actors?node=master-1&tab=log` */
 export async function linesView(place: Place, _: Contents, sources: Sources): Promise<LinesView> {
+  demand(sources.services, 'access_mesos_logs')
   const { cluster, subjects } = sources.services
   const { nodes, node } = await nodesOf(place, sources)
   const answer = await cluster.call(subjects.nodeLog(node), { lines: linesShown })

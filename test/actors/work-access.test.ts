@@ -1,0 +1,198 @@
+/** The rules of the masters apply to services and jobs, in the name of the caller. */
+import type { WorkCall } from '../../protocol/work.ts'
+import { assert, suite } from '../support/suite.ts'
+import { WorkWorld } from '../support/work-world.ts'
+
+const test = suite('scheduler: access')
+
+/** Rules that allow `dev` these objects and no others. */
+const only = (field: string, ...values: string[]) => [
+  { principals: { values: ['dev'] }, [field]: { values } },
+  { principals: { values: ['dev'] }, [field]: { type: 'NONE' } },
+]
+const asWeb = { run_tasks: only('users', 'web') }
+
+/** Only the master has the rules. The scheduler's default user is root. */
+async function secured(acls: object) {
+  const master = { authenticate: true, acls: JSON.stringify(acls) }
+  const w = await WorkWorld.start({ agents: 1, master })
+  await w.until(async () => (await w.request('meseta.master.call', { type: 'GET_ACLS' }))?.get_acls)
+  const call = (login: string | undefined, type: string, fields: object = {}, more = {}) =>
+    w.call({ type, [type.toLowerCase()]: fields, ...more } as WorkCall, login)
+  const refusal = async (...args: Parameters<typeof call>) => (await call(...args)).error?.message
+  const apply = (login: string | undefined, work: object) => refusal(login, 'APPLY_WORK', { work })
+  return { w, master, call, refusal, apply }
+}
+
+const idle = (fields: object = {}) => ({ command: 'sleep infinity', count: 0, ...fields })
+
+const documents: ReadonlyArray<[rules: object, fields: object, refused: string | undefined]> = [
+  [{}, { user: 'root', volumes: ['/:host'], storage: 10, class: 'preferred' }, undefined],
+  [asWeb, { user: 'web' }, undefined],
+  [asWeb, { user: 'root' }, '.user: dev may not run_tasks root'],
+  [asWeb, { user: '0' }, '.user: dev may not run_tasks 0'],
+  [asWeb, {}, '.user: dev may not run_tasks root'],
+  [asWeb, { user: 'web', volumes: ['/srv:srv:ro'] }, '.volumes: dev may not run_tasks root'],
+  [
+    { ...asWeb, mount_host_paths: only('paths', '/srv/%') },
+    { user: 'web', volumes: ['/srv/a:a', '/srv//b/:b:ro'] },
+    undefined,
+  ],
+  [
+    { mount_host_paths: only('paths', '/srv/%') },
+    { volumes: ['/srv/../etc:etc'] },
+    '.volumes: dev may not mount_host_paths /etc',
+  ],
+  [
+    { register_frameworks: only('roles', 'dev') },
+    { secrets: { DB: 'password' } },
+    ': dev may not register_frameworks *',
+  ],
+  [
+    { register_frameworks: only('roles', '*') },
+    { storage: 10 },
+    ': dev may not register_frameworks services',
+  ],
+  [
+    { reserve_resources: only('roles') },
+    { storage: 10 },
+    '.storage: dev may not reserve_resources services',
+  ],
+  [
+    { create_volumes: only('roles') },
+    { storage: 10 },
+    '.storage: dev may not create_volumes services',
+  ],
+  [
+    { teardown_frameworks: only('framework_principals', 'dev') },
+    { class: 'preferred' },
+    '.class: dev may not teardown_frameworks',
+  ],
+  [{ permissive: false }, { user: 'web' }, '.user: dev may not run_tasks web'],
+]
+
+test('a document gets only what the rules allow its submitter', async () => {
+  for (const [rules, fields, refused] of documents) {
+    const { w, apply } = await secured(rules)
+    const work = { service: { shop: idle(fields) } }
+    assert.is(await apply('dev', work), refused && `service.shop${refused}.`)
+    assert.is((await w.service('shop'))?.owner, refused === undefined ? 'dev' : undefined)
+    assert.is(await apply(undefined, work), undefined)
+    await w.stop()
+  }
+})
+
+test('one refused job refuses the whole file, and its plan', async () => {
+  const { w, apply, refusal } = await secured(asWeb)
+  const work = { service: { shop: idle({ user: 'web' }) }, job: { who: { command: 'id' } } }
+  const refused = 'job.who.user: dev may not run_tasks root.'
+  assert.is(await apply('dev', work), refused)
+  assert.is(await refusal('dev', 'APPLY_WORK', { work, plan: true }), refused)
+  assert.is(await w.service('shop'), undefined)
+  await w.stop()
+})
+
+test('a login cannot start tasks of a user that it may not use, but may end them', async () => {
+  const { w, apply, refusal } = await secured(asWeb)
+  const name = 'backup'
+  await apply('ops', {
+    service: { backup: idle({ count: 1 }) },
+    job: { backup: { command: 'id' } },
+  })
+  const starts: ReadonlyArray<[string, object]> = [
+    ['START_JOB', { name, env: { PATH: '/tmp' } }],
+    ['PAUSE_JOB', { name, paused: false }],
+    ['SCALE_SERVICE', { name, count: 2 }],
+    ['RESTART_SERVICE', { name }],
+    ['APPLY_WORK', { work: { service: { backup: idle({ user: 'web' }) } } }],
+  ]
+  for (const [type, fields] of starts)
+    assert.match(await refusal('dev', type, fields), 'dev may not run_tasks root', type)
+  assert.is(await refusal('dev', 'PAUSE_JOB', { name, paused: true }), undefined)
+  assert.is(await refusal('dev', 'SCALE_SERVICE', { name, count: 0 }), undefined)
+  await w.stop()
+})
+
+test('a revert needs the permissions of the version that it returns to', async () => {
+  const { w, apply, refusal } = await secured(asWeb)
+  for (const [index, user] of ['web', 'root', 'web'].entries())
+    await apply('ops', { service: { shop: idle({ user, cpus: index + 1 }) } })
+  for (const fields of [{}, { version: 2 }]) {
+    const refused = await refusal('dev', 'REVERT_SERVICE', { name: 'shop', ...fields })
+    assert.is(refused, 'service.shop.user: dev may not run_tasks root.')
+  }
+  assert.is(await refusal('dev', 'REVERT_SERVICE', { name: 'shop', version: 1 }), undefined)
+  await w.stop()
+})
+
+test('a service belongs to its creator, also after a change by another login and a restart', async () => {
+  const { w, apply, refusal } = await secured({ teardown_frameworks: only('framework_principals') })
+  await apply('dev', { service: { mine: idle() } })
+  await apply('ops', { service: { mine: idle({ cpus: 1 }), theirs: idle() } })
+  // As all those that 0.2.0 stored, it has no owner.
+  await apply(undefined, { service: { old: idle({ count: 1 }) } })
+  await w.crash('s1')
+  await w.boot('s1')
+  await w.until(async () => (await w.call({ type: 'GET_SERVICES' })) !== undefined)
+  const removal = (name: string) => refusal('dev', 'REMOVE_SERVICE', { name })
+  assert.is(await removal('theirs'), 'service.theirs: dev may not teardown_frameworks ops.')
+  assert.is(await removal('old'), 'service.old: dev may not teardown_frameworks.')
+  assert.is(await removal('mine'), undefined)
+  await w.reaches('old', 'running')
+  await w.stop()
+})
+
+test('a login sees the services, versions and jobs whose tasks it may see', async () => {
+  const { w, apply, call, refusal } = await secured({ view_tasks: only('users', 'web') })
+  await apply('ops', { service: { shop: idle(), db: idle() }, job: { dump: { command: 'id' } } })
+  await apply('ops', { service: { shop: idle({ user: 'web' }) } })
+  const { services } = (await call('dev', 'GET_SERVICES')).get_services
+  assert.equal(
+    services.map(({ name }: { name: string }) => name),
+    ['shop'],
+  )
+  assert.equal((await call('dev', 'GET_JOBS')).get_jobs.jobs, [])
+  const { versions } = (await call('dev', 'GET_VERSIONS', { name: 'shop' })).get_versions
+  assert.equal(
+    versions.map(({ number }: { number: number }) => number),
+    [2],
+  )
+  assert.match(await refusal('dev', 'GET_SERVICE', { name: 'db' }), 'may not view_tasks root')
+  await w.stop()
+})
+
+test('a node speaks for its clients, and a client for itself alone', async () => {
+  const { w, call } = await secured(asWeb)
+  const work = { job: { who: { command: 'id' } } }
+  const code = async (login: string | undefined, for_principal: string) =>
+    (await call(login, 'APPLY_WORK', { work }, { for_principal })).error?.code
+  assert.is(await code(undefined, 'dev'), 'DENIED')
+  assert.is(await code('dev', 'ops'), 'DENIED')
+  assert.is(await code(undefined, 'ops'), undefined)
+  await w.stop()
+})
+
+test('the last rules hold while no master leads, and those of the next one at once', async () => {
+  const { w, master, apply } = await secured(asWeb)
+  const job = (user: string) => ({ job: { who: { command: 'id', user } } })
+  assert.is(await apply('dev', job('web')), undefined)
+  await w.crash('m')
+  await w.world.advance(1000)
+  assert.match(await apply('dev', job('db')), 'may not run_tasks db')
+  assert.is(await apply('dev', job('web')), undefined)
+  master.acls = JSON.stringify({ run_tasks: only('users', 'db') })
+  await w.boot('m')
+  await w.until(async () => (await apply('dev', job('db'))) === undefined)
+  assert.match(await apply('dev', job('web')), 'may not run_tasks web')
+  await w.stop()
+})
+
+test('a scheduler that has never heard the rules refuses logins', async () => {
+  const { w, call } = await secured(asWeb)
+  await w.crash('m')
+  assert.is((await call('dev', 'GET_JOBS')).error.code, 'NO_LEADER')
+  assert.ok((await call(undefined, 'GET_JOBS')).get_jobs)
+  await w.stop()
+})
+
+test.run()
