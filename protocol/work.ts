@@ -10,6 +10,7 @@ import Type, { type Static, type TProperties } from 'typebox'
 import { type AnyOf, member, validator } from './family.ts'
 import { list } from './paging.ts'
 import { Route } from './routes.ts'
+import { GetScheduler } from './scheduler-identity.ts'
 import { Double, mapOf, named, Uint32 } from './schema.ts'
 
 /** A table as the user wrote it. The scheduler reports its errors. */
@@ -326,6 +327,7 @@ export const workCalls = [
   PauseJob,
   StopRun,
   RemoveJob,
+  GetScheduler,
 ] as const
 
 export type WorkCall = AnyOf<typeof workCalls>

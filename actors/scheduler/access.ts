@@ -147,6 +147,7 @@ function needsOfCall(desk: Desk, caller: Caller, call: WorkCall): Array<[string,
         ),
       )
     }
+    case 'GET_SCHEDULER':
     case 'GET_SERVICES':
     case 'GET_JOBS':
     // The broker sends the same routes to every operator, as events.

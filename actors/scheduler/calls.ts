@@ -74,6 +74,9 @@ const handlers: Handlers = {
       () => answer.done({ apply_work: { changes } }),
     )
   },
+  GET_SCHEDULER(desk, { get_scheduler }, answer) {
+    answer.done({ get_scheduler: { scheduler: desk.exclusive.identify(get_scheduler?.asker) } })
+  },
   ...serviceCalls,
   ...storageCalls,
   ...trafficCalls,
