@@ -1,6 +1,8 @@
 /** The field `place` of a document: where tasks may run. Pure. */
+
+import { attributePattern } from '../../src/documents/attribute-pattern.ts'
 import type { Place } from '../../src/documents/work.ts'
-import { compilePattern, type Pattern } from '../../src/regex/pattern.ts'
+import type { Pattern } from '../../src/regex/pattern.ts'
 
 /** A place for a task. */
 interface Spot {
@@ -73,7 +75,7 @@ export class Rules {
 
 function patterns(sources: Readonly<Record<string, string>>) {
   return Object.entries(sources).map(([name, source]) => {
-    const compiled = compilePattern(source)
+    const compiled = attributePattern(source)
     const matches = compiled.ok ? compiled.value : (text: string) => text === source
     return [name, matches, source] as const
   })

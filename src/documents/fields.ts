@@ -12,6 +12,7 @@ import { nearest } from '../cli/nearest.ts'
 import { parseDuration } from '../input/duration.ts'
 import { parseAmount } from '../resources/index.ts'
 import { counterpartOf } from './counterparts.ts'
+import { isTable, plainValue, typedValue } from './literal.ts'
 
 /** An error at one place. */
 export interface Fault {
@@ -24,6 +25,8 @@ export interface Field<T> {
   read(value: unknown): Result<T, readonly Fault[]>
   /** The default value; without it the field is required. */
   readonly standard?: { readonly value: T }
+  /** It reads a value without quotes as it was typed. */
+  readonly isText?: boolean
 }
 
 export type Fields = Readonly<Record<string, Field<unknown>>>
@@ -41,6 +44,11 @@ export function mustBe(takes: string, value: unknown) {
   const shown = JSON.stringify(value) ?? String(value)
   const short = shown.length > SHOWN_MAX ? `${shown.slice(0, SHOWN_MAX)}...` : shown
   return refuse(`must be ${takes}, not ${short}`)
+}
+
+/** Reads a value from a file, which may be a `Literal`. */
+export function readAs<T>(field: Field<T>, given: unknown): Result<T, readonly Fault[]> {
+  return field.read(field.isText ? typedValue(given) : plainValue(given))
 }
 
 /** The same field, but optional. */
@@ -67,13 +75,17 @@ export function ruled<T>(field: Field<T>, rule: (value: T) => string | undefined
 
 export function text(takes = 'text', pattern = /./s): Field<string> {
   return {
+    isText: true,
     read(value) {
-      // Text fields accept numbers and booleans without quotes.
+      // Programs that send documents may give numbers and booleans.
       const given = ['number', 'boolean'].includes(typeof value) ? String(value) : value
       return typeof given === 'string' && pattern.test(given) ? ok(given) : mustBe(takes, value)
     },
   }
 }
+
+/** Text that may be empty. */
+export const anyText = text('text', /^/)
 
 export function whole(minimum: number, maximum = Number.MAX_SAFE_INTEGER): Field<number> {
   const upTo =
@@ -149,9 +161,10 @@ export function oneOf<const T extends string>(...words: readonly T[]): Field<T> 
 /** Accepts a single value instead of a list with one item. */
 export function list<T>(item: Field<T>): Field<readonly T[]> {
   return {
+    isText: item.isText === true,
     read(value) {
       const items = Array.isArray(value) ? value : [value]
-      const read = items.map((each) => item.read(each))
+      const read = items.map((each) => readAs(item, each))
       const faults = read.flatMap((each, index) =>
         each.ok ? [] : below(String(index), each.error),
       )
@@ -177,7 +190,7 @@ export function mapOf<T>(
       const faults: Fault[] = []
       const entries: Array<[string, T]> = []
       for (const [name, each] of Object.entries(value)) {
-        const read = item.read(each)
+        const read = readAs(item, each)
         if (!key.test(name)) faults.push({ path: [name], problem: `the name must be ${takes}` })
         else if (read.ok) entries.push([name, read.value])
         else faults.push(...below(name, read.error))
@@ -204,12 +217,12 @@ export function table<F extends Fields>(fields: F): Field<Values<F>> {
       for (const [name, field] of Object.entries(fields)) {
         const [written, each] = given.get(name) ?? [name, undefined]
         // An empty value in YAML counts as missing.
-        if (each === undefined || each === null) {
+        if (each === undefined || plainValue(each) === null) {
           if (field.standard === undefined) faults.push({ path: [name], problem: 'is missing' })
           else if (field.standard.value !== undefined) values[name] = field.standard.value
           continue
         }
-        const read = field.read(each)
+        const read = readAs(field, each)
         if (!read.ok) faults.push(...below(written, read.error))
         else if (read.value !== undefined) values[name] = read.value
       }
@@ -229,10 +242,4 @@ function unknownField(name: string, names: readonly string[]): string {
 
 function below(name: string, faults: readonly Fault[]): Fault[] {
   return faults.map(({ path, problem }) => ({ path: [name, ...path], problem }))
-}
-
-function isTable(value: unknown): value is Readonly<Record<string, unknown>> {
-  return (
-    typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof Date)
-  )
 }

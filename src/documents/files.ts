@@ -5,11 +5,13 @@ import type { Node } from 'yaml'
 import { err, ok, type Result } from '../../protocol/result.ts'
 import { decodeText } from '../input/file-text.ts'
 import type { Fault } from './fields.ts'
+import { isTable, Literal } from './literal.ts'
 
 /** Loaded on demand: most commands read no documents, and would take twice as long. */
 const yaml = () => createRequire(import.meta.url)('yaml') as typeof import('yaml')
 
 export interface DocumentFile {
+  /** Tables, lists, text, and a `Literal` for each other value. */
   readonly content: unknown
   /** The line of a place, or of the closest one around it, from 1. */
   lineOf(path: readonly string[]): number
@@ -29,22 +31,35 @@ export function readFile(name: string, bytes: Uint8Array): Result<DocumentFile> 
 
 /** The first line with content is a table or an assignment. */
 function looksLikeToml(text: string): boolean {
-  return /^(?:\s*(?:#.*)?\n)*\s*(?:\[[^\]]+\]\s*(?:#.*)?$|[\w."-]+\s*=)/m.test(text)
+  const first = /^[ \t]*([^#\s].*)/m.exec(text)?.[1] ?? ''
+  return /^(?:\[[^\]{]+\]\s*(?:#.*)?$|[\w."-]+\s*=)/.test(first)
+}
+
+/** In place of messages that speak of the parser's options. */
+const yamlProblems: Readonly<Record<string, string>> = {
+  MULTIPLE_DOCS: 'a second document begins; give each a file of its own',
+  NON_STRING_KEY: 'a key must be text; put values that begin with { or [ in quotes',
 }
 
 /** JSON is YAML too. */
 function readYaml(text: string): Result<DocumentFile> {
-  const { LineCounter, parseDocument } = yaml()
+  const { LineCounter, parseDocument, visit } = yaml()
   const lines = new LineCounter()
-  const document = parseDocument(text, { lineCounter: lines, prettyErrors: false })
+  const document = parseDocument(text, {
+    lineCounter: lines,
+    prettyErrors: false,
+    stringKeys: true,
+  })
   const [problem] = document.errors
   if (problem !== undefined) {
     const { line } = lines.linePos(problem.pos[0])
-    const isNext = problem.code === 'MULTIPLE_DOCS'
-    return err(
-      `line ${line}: ${isNext ? 'a second document begins; give each a file of its own' : problem.message}`,
-    )
+    return err(`line ${line}: ${yamlProblems[problem.code] ?? problem.message}`)
   }
+  visit(document, {
+    Scalar(_, node) {
+      if (typeof node.value !== 'string') node.value = new Literal(node.value, node.source ?? '')
+    },
+  })
   let content: unknown
   try {
     content = document.toJS()
@@ -85,11 +100,49 @@ function below(
 
 function readToml(text: string): Result<DocumentFile> {
   try {
-    return ok({ content: parseToml(text), lineOf: (path) => lineInToml(text, path) })
+    const values = parseToml(text, { integersAsBigInt: 'asNeeded' })
+    const content = withSources(values, parseToml(quoted(text)))
+    return ok({ content, lineOf: (path) => lineInToml(text, path) })
   } catch (error) {
     if (!(error instanceof TomlError)) throw error
-    return err(`line ${error.line}: ${error.message.split('\n')[0]}`)
+    const [problem = ''] = error.message.split('\n')
+    const advice = /invalid (value|date)|numeric|leading zero|underscore|end-of-line/.test(problem)
+      ? '; put text in quotes'
+      : ''
+    return err(`line ${error.line}: ${problem}${advice}`)
   }
+}
+
+/** Headers of tables, comments, and the four kinds of strings. */
+const TOML_SKIPPED = [
+  /^[ \t]*\[.*/,
+  /#.*/,
+  /"""(?:\\[\s\S]|[^\\])*?"{3,5}/,
+  /'''[\s\S]*?'{3,5}/,
+  /"(?:\\.|[^"\\])*"/,
+  /'[^']*'/,
+]
+/** A number, boolean or date. A key is followed by `=` or `.` instead. */
+const TOML_BARE = /([\w.:+-]+(?: \d\d:[\w.:+-]+)?)(?=[ \t]*(?:[,\]}#]|$))/
+const TOML_TOKEN = new RegExp(
+  [...TOML_SKIPPED, TOML_BARE].map(({ source }) => source).join('|'),
+  'gm',
+)
+
+/** Valid TOML with all values in quotes, because the parser does not report how they were typed. */
+function quoted(text: string): string {
+  return text.replaceAll(TOML_TOKEN, (token, bare) => (bare === undefined ? token : `"${bare}"`))
+}
+
+/** @param sources the same document with all values as text */
+function withSources(value: unknown, sources: unknown): unknown {
+  const below = (each: unknown, key: string | number) =>
+    withSources(each, (sources as Record<string, unknown>)[key])
+  if (Array.isArray(value)) return value.map(below)
+  if (isTable(value))
+    return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, below(each, key)]))
+  if (typeof value === 'string') return value
+  return new Literal(typeof value === 'bigint' ? Number(value) : value, String(sources))
 }
 
 /**

@@ -114,7 +114,7 @@ export function fromMarathon(app: App): Imported {
   const { cmd, args, env = {}, instances = 1, user, dependencies = [] } = app
   const texts = Object.entries(env).filter(([, value]) => typeof value === 'string')
   const secrets = secretsOf(env, notes)
-  const command = cmd ?? args ?? undefined
+  const command = cmd || (args?.length ? args : undefined)
   const image = app.container?.docker?.image
   if (command === undefined && image === undefined) notes.push('there is no command: add one')
   const volumes = volumesOf(app, notes)

@@ -15,6 +15,7 @@ import { referenceProblem } from '../secrets/index.ts'
 import { limit } from './budget.ts'
 import {
   amount,
+  anyText,
   duration,
   type Fault,
   type Field,
@@ -44,12 +45,17 @@ const name = text(`a name: ${NAME_TAKES}`, NAME)
 
 /** A shell command, or a program and its arguments. */
 const command: Field<string | readonly string[]> = {
+  isText: true,
   read(value) {
     return Array.isArray(value) && value.length > 0
-      ? list(text()).read(value)
+      ? words.read(value)
       : text('a shell command, or a list with a program and its arguments').read(value)
   },
 }
+
+const words = ruled(list(anyText), ([program]) =>
+  program === '' ? 'must begin with a program' : undefined,
+)
 
 const place = table({
   /** Attribute over whose values the tasks are spread. Every agent has `host`. */
@@ -136,7 +142,7 @@ export const template = {
   /** Default: that of the host, or `bridge` if a port leads to another one. */
   net: optional(net),
   env: standard(
-    mapOf(text(), {
+    mapOf(anyText, {
       takes: 'free of "="',
       key: /^[^=\0]+$/,
       whole: 'a table, as in { LANG = "C" }',
@@ -188,7 +194,7 @@ function healthFault({ health, ports }: Values<typeof template>): string | undef
 
 /** Settings for tasks that are launched from now on. */
 const handling = {
-  description: optional(text()),
+  description: optional(anyText),
   /** Priority when resources are scarce; default `normal`. */
   class: optional(oneOf('preferred', 'normal', 'spare')),
   place: standard(place, { spread: 'host', on: {}, not_on: {}, max_per: {} }),
@@ -256,12 +262,13 @@ export type Place = ServiceDocument['place']
 /** The names of the fields of a template. */
 export const templateFields = Object.keys(serviceTemplate) as ReadonlyArray<keyof Template>
 
-const after = list(
-  shortened(
+const after = list({
+  ...shortened(
     table({ job: name, on: standard(oneOf('success', 'failure', 'end'), 'success') }),
     (value) => (typeof value === 'string' ? { job: value } : value),
   ),
-)
+  isText: true,
+})
 
 export const job = ruled(
   table({

@@ -526,6 +526,16 @@ test('the pause of an app that fails can be ended', async () => {
   await w.stop()
 })
 
+test('variables and arguments of an app may be empty', async () => {
+  const w = await WorkWorld.start()
+  const ask = client(w)
+  const given = { id: '/empty', args: ['sleep', 'infinity', ''], env: { V: '1.10', E: '' } }
+  assert.is((await ask('POST apps', given)).status, 201)
+  const { app } = (await ask('GET apps/empty')).body
+  assert.equal([app.args, app.env], [given.args, given.env])
+  await w.stop()
+})
+
 test('apps are selected by their labels', async () => {
   const w = await WorkWorld.start({ agents: 1 })
   const ask = client(w)

@@ -167,6 +167,28 @@ withSecrets('services and jobs get secrets of the agents', slow, async () => {
   }
 })
 
+test(
+  'variables and arguments reach the process as they were typed, even if empty',
+  slow,
+  async () => {
+    const path = file(
+      'typed.yaml',
+      `job:
+  typed:
+    command: [sh, -c, 'printf "<%s>" "$V" "$E" "$@"; printenv E', sh, 0755, '', null, 1234567890123456789, '']
+    env: {V: 1.10, E: ''}
+`,
+    )
+    assert.is((await meseta('apply', '-f', path)).code, 0)
+    assert.is((await meseta('job', 'start', 'typed')).code, 0)
+    const expected = '<1.10><><0755><><null><1234567890123456789><>\n'
+    await until(async () => (await meseta('job', 'logs', 'typed')).stdout === expected, {
+      what: 'its output',
+    })
+    assert.is((await meseta('job', 'rm', 'typed')).code, 0)
+  },
+)
+
 test('a value is refused as a secret, because the scheduler would store it', slow, async () => {
   for (const kind of ['job', 'service']) {
     const { code, stderr } = await meseta(kind, 'run', '--secret', 'DB', 'x', '--', 'true')

@@ -52,8 +52,8 @@ function variablesOf(
   version: string | undefined,
 ): Record<string, string> {
   const upper = (name: string) => name.replaceAll(/[^A-Za-z0-9_]+/g, '_').toUpperCase()
-  // Marathon leaves out long values, and an empty one is not a valid variable.
-  const short = Object.entries(labels).filter(([, value]) => value !== '' && value.length < 512)
+  // Marathon leaves out long values.
+  const short = Object.entries(labels).filter(([, value]) => value.length < 512)
   return {
     MARATHON_APP_ID: id,
     ...(version !== undefined && { MARATHON_APP_VERSION: version }),

@@ -7,7 +7,7 @@ import { basename } from 'node:path'
 import { GetAgents } from '../../../protocol/operator.ts'
 import { ApplyWork, type WorkChange } from '../../../protocol/work.ts'
 import { adviceForForeign } from '../../documents/counterparts.ts'
-import type { Field } from '../../documents/fields.ts'
+import { type Field, readAs } from '../../documents/fields.ts'
 import { faultLines, readFile } from '../../documents/files.ts'
 import { type Work, work } from '../../documents/work.ts'
 import type { ClusterClient } from '../connection.ts'
@@ -65,7 +65,7 @@ export function readDocument<T>(
   if (!file.ok) throw usage(`${name}: ${file.error}`, advice)
   const { content } = file.value
   refuse(content, name)
-  const read = kind.read(content)
+  const read = readAs(kind, content)
   if (read.ok) return read.value
   throw usage(faultLines(name, file.value, read.error).join('\n'), advice)
 }

@@ -1,8 +1,8 @@
 /** Finds services and jobs of a document that no agent has room for, however idle it is. Pure. */
 import type { AgentState } from '../../../protocol/v1/state.ts'
+import { attributePattern } from '../../documents/attribute-pattern.ts'
 import { hostPorts } from '../../documents/network.ts'
 import type { JobDocument, ServiceDocument, Work } from '../../documents/work.ts'
-import { compilePattern } from '../../regex/pattern.ts'
 import { formatValue } from '../../resources/index.ts'
 import { amountsOf, amountText } from '../amounts.ts'
 
@@ -39,7 +39,7 @@ function excessOf(document: ServiceDocument | JobDocument, agents: Agents): stri
     }
   }
   for (const [name, wanted] of Object.entries(document.place.on)) {
-    const compiled = compilePattern(wanted)
+    const compiled = attributePattern(wanted)
     const isThere = (agent: Agents[number]) =>
       valuesOf(agent, name).some((value) => !compiled.ok || compiled.value(value))
     if (!agents.some(isThere)) return `fits on no agent: none has the ${name} ${wanted}`
