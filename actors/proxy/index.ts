@@ -13,6 +13,7 @@ import { type Route, validateWorkEvent } from '../../protocol/routes.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import { exposition, expositionType } from '../../src/exposition.ts'
 import { ProxyServer } from '../../src/proxy/server.ts'
+import { trustedProxies } from '../../src/proxy/trusted.ts'
 import { type Context, child, nodeModule, table } from '../../src/runtime/index.ts'
 import type { HttpListener } from '../../src/runtime/ports.ts'
 import { proxyFamilies } from './metrics.ts'
@@ -28,6 +29,12 @@ const ProxyOptions = Type.Object({
     description: 'address and port for Prometheus, which reads /metrics there (default: none)',
     placeholder: 'ADDRESS:PORT',
   }),
+  trusted_proxies: Type.Array(Type.String(), {
+    default: [],
+    description:
+      'addresses or networks of load balancers in front, whose X-Forwarded-For and similar headers are passed on, as in 10.0.0.0/8',
+    placeholder: 'ADDRESS[/BITS]',
+  }),
   connections_max: Type.Integer({
     default: 10_000,
     minimum: 1,
@@ -36,7 +43,8 @@ const ProxyOptions = Type.Object({
   answer_timeout_ms: Type.Integer({
     default: 60_000,
     minimum: 1,
-    description: 'how long an instance may take to begin its answer',
+    description:
+      'how long an instance may take to begin its answer once it has the request, or to read more of it',
   }),
   stop_timeout_ms: Type.Integer({
     default: 10_000,
@@ -163,11 +171,15 @@ export default nodeModule({
   summary: 'Forwards HTTP and TCP requests to the instances of services.',
   options: ProxyOptions,
   async children(options, { ports }) {
+    const trusted = trustedProxies(options.trusted_proxies)
+    if (!trusted.ok)
+      throw new MesetaError('USAGE', { problem: `trusted-proxies: ${trusted.error}` })
     const server = new ProxyServer({
       ...addressOf(options, 'listen'),
       clock: ports.clock,
       connectionsMax: options.connections_max,
       answerMs: options.answer_timeout_ms,
+      isTrusted: trusted.value,
       log: (level, message) => ports.log.write(level, message),
     })
     const address = options.metrics === '' ? undefined : addressOf(options, 'metrics')

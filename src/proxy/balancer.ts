@@ -32,11 +32,10 @@ export class Balancer {
     const untried =
       tried === undefined ? targets : targets.filter((each) => !tried.has(each.task_id))
     const tested = untried.filter((each) => each.version === version)
-    if (tested.length > 0) return this.#next(this.#healthy(tested, nowMs), 1)
-    const before = untried.find((each) => each.task_id === taskId && each.weight > 0)
+    const eligible = tested.length > 0 ? tested : untried.filter((each) => each.weight > 0)
+    const before = eligible.find((each) => each.task_id === taskId)
     if (before !== undefined && this.#healthy([before], nowMs, []).length > 0) return before
-    const weighted = untried.filter((each) => each.weight > 0)
-    return this.#next(this.#healthy(weighted, nowMs))
+    return this.#next(this.#healthy(eligible, nowMs), tested.length > 0 ? 1 : undefined)
   }
 
   /** The instance was unreachable. */

@@ -1,48 +1,152 @@
-/** Headers of requests and responses that pass through the proxy (RFC 9110, 7.6). */
+/**
+ * Headers of requests and responses that pass through the proxy (RFC 9110, 7.6). Lists alternate
+ * between names and values. Each character of them is one byte, as Node reads them.
+ */
 import type { IncomingMessage } from 'node:http'
+import type { Socket } from 'node:net'
+import type { IsTrusted } from './trusted.ts'
 
-/** They belong to one connection, not to the message. */
+/** They describe one connection or the framing on it, so the proxy writes its own. */
 const ownOfConnection = new Set([
   'connection',
+  'content-length',
   'keep-alive',
-  'proxy-authenticate',
-  'proxy-authorization',
   'proxy-connection',
   'te',
+  'trailer',
   'transfer-encoding',
   'upgrade',
 ])
 
-/** Alternating names and values in their original form, without hop-by-hop headers. */
-export function forwarded({ rawHeaders, headers }: IncomingMessage): string[] {
-  const named = (headers.connection ?? '').toLowerCase().split(/\s*,\s*/)
+/** The proxy writes these anew, and answers `Expect` itself. */
+const ownOfRequest = new Set([
+  'expect',
+  'host',
+  'x-forwarded-for',
+  'x-forwarded-host',
+  'x-forwarded-proto',
+])
+
+/** Also with underscores, which CGI and WSGI do not tell from hyphens. */
+const forwarding = /^(?:forwarded$|x[-_]forwarded(?:[-_]|$)|x[-_]real[-_]ip$)/
+
+/** Node sends any other method in chunks if it has no length, which many servers cannot read. */
+const withoutLength = new Set(['GET', 'HEAD', 'DELETE', 'OPTIONS', 'TRACE'])
+
+/** @param isLeftOut gets the name in lower case */
+export function without(list: readonly string[], isLeftOut: (name: string) => boolean): string[] {
   const kept: string[] = []
-  for (let index = 0; index < rawHeaders.length; index += 2) {
-    const [name, value] = [rawHeaders[index] as string, rawHeaders[index + 1] as string]
-    const lower = name.toLowerCase()
-    if (!ownOfConnection.has(lower) && !named.includes(lower)) kept.push(name, value)
+  for (let index = 0; index < list.length; index += 2) {
+    const name = list[index] as string
+    if (!isLeftOut(name.toLowerCase())) kept.push(name, list[index + 1] as string)
   }
   return kept
 }
 
-/** Headers for the instance, including the client's address. */
-export function requestHeaders(request: IncomingMessage): string[] {
-  const { headers, socket } = request
-  const client = socket.remoteAddress ?? ''
-  const before = headers['x-forwarded-for']
-  const replaced = ['x-forwarded-for', 'x-forwarded-host', 'x-forwarded-proto', 'expect']
-  const all = forwarded(request)
-  const kept: string[] = []
-  for (let index = 0; index < all.length; index += 2) {
-    if (!replaced.includes((all[index] as string).toLowerCase())) {
-      kept.push(all[index] as string, all[index + 1] as string)
-    }
-  }
+/** The headers that are meant for the other end, in their order and spelling. */
+export function forwarded(
+  { rawHeaders, headers }: Pick<IncomingMessage, 'rawHeaders' | 'headers'>,
+  isLeftOut: (name: string) => boolean = () => false,
+): string[] {
+  const named = tokensOf(headers.connection)
+  return without(
+    rawHeaders,
+    (name) => ownOfConnection.has(name) || named.includes(name) || isLeftOut(name),
+  )
+}
+
+/**
+ * The headers that delimit the body. They must come last: after `Content-Length`, Node decodes
+ * `Content-Disposition` as UTF-8, and then changes its bytes or throws.
+ * @param mayChunk the receiver understands chunks
+ */
+export function framing({ headers }: IncomingMessage, mayChunk: boolean): string[] {
+  const { 'transfer-encoding': codings, 'content-length': length, trailer } = headers
+  if (codings === undefined) return length === undefined ? [] : ['Content-Length', length]
+  if (!mayChunk) return []
+  // Node has removed only the chunks, so other codings still apply.
+  const others = tokensOf(codings).filter((coding) => coding !== 'chunked')
+  const announced = trailer === undefined ? [] : ['Trailer', trailer]
+  return [...announced, 'Transfer-Encoding', [...others, 'chunked'].join(', ')]
+}
+
+/** What a request asks for. */
+export interface Resource {
+  readonly host: string
+  /** With the query. */
+  readonly path: string
+}
+
+/** Undefined if the request names several hosts, of which the instance might use another. */
+export function resourceOf({
+  url = '/',
+  headers,
+  rawHeaders,
+}: IncomingMessage): Resource | undefined {
+  let hosts = 0
+  for (let index = 0; index < rawHeaders.length; index += 2)
+    if (/^host$/i.test(rawHeaders[index] as string)) hosts++
+  if (hosts > 1) return undefined
+  // A whole URL overrides the header (RFC 9112, 3.2.2).
+  const [, host, rest = ''] = /^[a-z]+:\/\/(?:[^/?#]*@)?([^/?#]*)\/?(.*)/is.exec(url) ?? []
+  return host === undefined ? { host: headers.host ?? '', path: url } : { host, path: `/${rest}` }
+}
+
+/** Headers for the instance other than `Host`, including the client's address. */
+export function requestHeaders(
+  request: IncomingMessage,
+  { host }: Resource,
+  isTrusted: IsTrusted,
+  isUpgrade: boolean,
+): string[] {
+  const { headers, method = '' } = request
+  const client = addressOf(request.socket)
+  const isBelieved = isTrusted(client)
+  const kept = forwarded(
+    request,
+    (name) => ownOfRequest.has(name) || (!isBelieved && forwarding.test(name)),
+  )
+  const told = isBelieved ? headers : {}
+  const before = told['x-forwarded-for']
   kept.push('X-Forwarded-For', before === undefined ? client : `${before}, ${client}`)
-  kept.push('X-Forwarded-Host', headers['x-forwarded-host']?.toString() ?? headers.host ?? '')
-  kept.push('X-Forwarded-Proto', headers['x-forwarded-proto']?.toString() ?? 'http')
-  if (headers['transfer-encoding'] !== undefined) kept.push('Transfer-Encoding', 'chunked')
+  kept.push('X-Forwarded-Host', told['x-forwarded-host']?.toString() ?? host)
+  kept.push('X-Forwarded-Proto', told['x-forwarded-proto']?.toString() ?? 'http')
+  if (tokensOf(headers.te?.toString()).includes('trailers')) kept.push('TE', 'trailers')
+  if (isUpgrade) kept.push(...upgradeHeaders(request))
+  const frame = framing(request, true)
+  if (frame.length === 0 && !withoutLength.has(method)) frame.push('Content-Length', '0')
+  kept.push(...frame)
   return kept
+}
+
+export function upgradeHeaders({ headers }: IncomingMessage): string[] {
+  return ['Connection', 'Upgrade', 'Upgrade', headers.upgrade ?? '']
+}
+
+/** The trailers of a message that has ended, without those that a server may take for headers. */
+export function trailersOf({ rawTrailers }: IncomingMessage): Array<[string, string]> {
+  const isHeader = (name: string) =>
+    ownOfConnection.has(name) || ownOfRequest.has(name) || forwarding.test(name)
+  return pairsOf(without(rawTrailers, isHeader))
+}
+
+/** The bytes of a start line and its headers, for messages that Node does not write. */
+export function headOf(line: string, headers: readonly string[]): Buffer {
+  const lines = pairsOf(headers).map(([name, value]) => `${name}: ${value}\r\n`)
+  return Buffer.from(`${line}\r\n${lines.join('')}\r\n`, 'latin1')
+}
+
+/** An IPv4 address in its usual form, also on a socket for IPv6. */
+function addressOf({ remoteAddress = '' }: Socket): string {
+  return remoteAddress.replace(/^::ffff:(?=\d+\.)/, '')
+}
+
+function pairsOf(list: readonly string[]): Array<[string, string]> {
+  return list.flatMap((name, index) => (index % 2 === 0 ? [[name, list[index + 1] ?? '']] : []))
+}
+
+export function tokensOf(value: string | undefined): string[] {
+  return value ? value.toLowerCase().split(/\s*,\s*/) : []
 }
 
 export function hasBody({ headers }: IncomingMessage): boolean {

@@ -4,14 +4,17 @@
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { createServer as createTcpServer, type Socket, type Server as TcpServer } from 'node:net'
-import type { Duplex } from 'node:stream'
 import type { Route } from '../../protocol/routes.ts'
 import type { Clock } from '../runtime/ports.ts'
-import { forward, refuse } from './http.ts'
+import { CLIENT_MS, HEADER_BYTES_MAX, refuse, type Upgrade } from './attempt.ts'
+import { type Resource, requestHeaders, resourceOf } from './headers.ts'
+import { forward } from './http.ts'
 import { ProxiedService } from './service.ts'
-import { forwardConnection, forwardUpgrade } from './streams.ts'
+import { forwardConnection } from './streams.ts'
 import { RouteTable } from './table.ts'
 import type { Tally } from './tally.ts'
+import type { IsTrusted } from './trusted.ts'
+import { declineOffer, passesOffer, passOffer } from './upgrades.ts'
 
 export interface ProxyServerOptions {
   readonly clock: Clock
@@ -21,6 +24,8 @@ export interface ProxyServerOptions {
   readonly port: number
   readonly connectionsMax: number
   readonly answerMs: number
+  /** Whether the forwarding headers of a client are believed. Default: those of none. */
+  readonly isTrusted?: IsTrusted
   readonly log: (level: 'info' | 'warn', message: string) => void
 }
 
@@ -29,6 +34,9 @@ const KEEP_ALIVE_MS = 75_000
 /** How often to retry a port that is in use. */
 const LISTEN_AGAIN_MS = 5000
 const STOP_LOOK_MS = 20
+
+/** For errors of sockets, after which `close` follows. */
+const ignore = () => {}
 
 type Listener = Server | TcpServer
 
@@ -40,8 +48,7 @@ export class ProxyServer {
   readonly #own = new Map<string, Listener>()
   #shared: Server | undefined
   #isStopped = false
-  /** Open connections of clients. */
-  clients = 0
+  readonly #clients = new Set<Socket>()
   /** Connections of clients beyond the limit. */
   refused = 0
 
@@ -49,10 +56,15 @@ export class ProxyServer {
     this.#options = options
   }
 
+  /** Open connections of clients. */
+  get clients(): number {
+    return this.#clients.size
+  }
+
   /** Resolves with the shared port. Rejects with the error of the system. */
   async start(): Promise<number> {
     const { host, port } = this.#options
-    const server = this.#http((request) => this.#sharedService(request))
+    const server = this.#http((resource) => this.#sharedService(resource))
     this.#limit(server)
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject)
@@ -101,12 +113,9 @@ export class ProxyServer {
     )
     const look = () => {
       const isLate = this.#options.clock.monotonic() > untilMs
-      for (const server of servers) {
+      for (const server of servers)
         if ('closeIdleConnections' in server) server.closeIdleConnections()
-        if (!isLate) continue
-        if ('closeAllConnections' in server) server.closeAllConnections()
-        for (const socket of this.#streams) socket.destroy()
-      }
+      if (isLate) for (const client of this.#clients) client.destroy()
       timer = this.#options.clock.setTimeout(look, STOP_LOOK_MS)
     }
     let timer = this.#options.clock.setTimeout(look, 0)
@@ -120,11 +129,8 @@ export class ProxyServer {
     for (const [name, { tally }] of this.#services) yield [name, tally]
   }
 
-  /** TCP connections, including upgraded ones. */
-  readonly #streams = new Set<Duplex>()
-
-  #sharedService({ headers, url = '/' }: IncomingMessage): ProxiedService | undefined {
-    const route = this.table.find(headers.host ?? '', url)
+  #sharedService({ host, path }: Resource): ProxiedService | undefined {
+    const route = this.table.find(host, path)
     return route && this.#services.get(route.service)
   }
 
@@ -137,13 +143,10 @@ export class ProxyServer {
     const server =
       kind === 'http'
         ? this.#http(own)
-        : createTcpServer({ allowHalfOpen: true }, (client) => {
+        : createTcpServer({ allowHalfOpen: true, noDelay: true }, (client) => {
             const service = own()
             if (service === undefined) client.destroy()
-            else {
-              this.#keep(client)
-              forwardConnection(service, client)
-            }
+            else forwardConnection(service, client)
           })
     this.#limit(server)
     this.#own.set(key, server)
@@ -153,30 +156,64 @@ export class ProxyServer {
       if (!isTold) log('warn', `${name} is not served on port ${listen}: ${message}`)
       isTold = true
       clock.setTimeout(() => {
-        if (this.#own.get(key) === server && !this.#isStopped) server.listen(listen, host)
+        // A listening server reports failures to accept a connection in the same way.
+        if (this.#own.get(key) === server && !this.#isStopped && !server.listening)
+          server.listen(listen, host)
       }, LISTEN_AGAIN_MS)
     })
     server.on('listening', () => log('info', `serving ${name} on port ${listen}`))
     server.listen(listen, host)
   }
 
-  #http(find: (request: IncomingMessage) => ProxiedService | undefined): Server {
-    const { answerMs } = this.#options
-    // An upload may take any time, but headers may not.
-    const options = { keepAliveTimeout: KEEP_ALIVE_MS, requestTimeout: 0 }
-    const server = createServer(options, (request: IncomingMessage, response: ServerResponse) => {
-      const service = find(request)
+  #http(find: (resource: Resource) => ProxiedService | undefined): Server {
+    const { answerMs, clock, isTrusted = () => false } = this.#options
+    const options = {
+      keepAliveTimeout: KEEP_ALIVE_MS,
+      // An upload may take any time, but headers may not.
+      requestTimeout: 0,
+      headersTimeout: CLIENT_MS,
+      maxHeaderSize: HEADER_BYTES_MAX,
+      // Node 20 lacks this option, and reports every offer.
+      shouldUpgradeCallback: passesOffer,
+    }
+    const answer = (request: IncomingMessage, response: ServerResponse, upgrade?: Upgrade) => {
+      const resource = resourceOf(request)
+      const service = resource && find(resource)
       if (this.#isStopped) response.shouldKeepAlive = false
-      if (service !== undefined) forward(service, request, response, { answerMs })
-      else refuse(response, 404, `There is no service for ${request.headers.host ?? ''}.`)
-    })
-    server.on('upgrade', (request: IncomingMessage, client: Duplex, head: Buffer) => {
-      const service = find(request)
-      if (service === undefined) client.end('HTTP/1.1 404 Not Found\r\nConnection: close\r\n\r\n')
+      if (resource === undefined) refuse(response, 400, 'Send only one Host header.', clock)
+      else if (service === undefined)
+        refuse(response, 404, `There is no service for ${resource.host}.`, clock)
       else {
-        this.#keep(client)
-        forwardUpgrade(service, request, client, head)
+        const headers = requestHeaders(request, resource, isTrusted, upgrade !== undefined)
+        forward({ service, request, response, resource, headers, answerMs, upgrade })
       }
+    }
+    /** The latest response of each connection. Pipelined requests wait for it to keep their order. */
+    const latest = new WeakMap<Socket, ServerResponse>()
+    const inTurn = ({ socket }: IncomingMessage, begin: () => void) => {
+      const before = latest.get(socket)
+      const next = () => socket.writable && begin()
+      if (before === undefined || before.closed) next()
+      else before.once('close', next)
+    }
+    const take = (request: IncomingMessage, response: ServerResponse) => {
+      inTurn(request, () => answer(request, response))
+      latest.set(request.socket, response)
+    }
+    const server = createServer(options, take)
+    server.maxHeadersCount = 0
+    // Without this, Node drops the request of a client that closes its side. It has no option for it.
+    Object.assign(server, { httpAllowHalfOpen: true })
+    server.on('checkExpectation', take)
+    server.on('upgrade', (request: IncomingMessage, client: Socket, rest: Buffer) => {
+      client.off('error', ignore).on('error', ignore)
+      if (rest.length > 0) client.unshift(rest)
+      const begin = () => {
+        if (!passesOffer(request)) declineOffer(server, request, client)
+        else passOffer(request, client, clock, (...way) => answer(request, ...way))
+      }
+      // Node is still busy with the parser of this connection.
+      process.nextTick(inTurn, request, begin)
     })
     return server
   }
@@ -185,13 +222,10 @@ export class ProxyServer {
     server.maxConnections = this.#options.connectionsMax
     server.on('drop', () => this.refused++)
     server.on('connection', (client: Socket) => {
-      this.clients++
-      client.once('close', () => this.clients--)
+      // A connection comes again after each declined offer of an upgrade.
+      if (this.#clients.has(client)) return
+      this.#clients.add(client)
+      client.once('close', () => this.#clients.delete(client))
     })
-  }
-
-  #keep(client: Duplex): void {
-    this.#streams.add(client)
-    client.once('close', () => this.#streams.delete(client))
   }
 }

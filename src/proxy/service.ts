@@ -9,6 +9,11 @@ import type { Clock } from '../runtime/ports.ts'
 import { Balancer, type Wish } from './balancer.ts'
 import { Tally } from './tally.ts'
 
+/** Maximum time to connect to an instance. */
+export const CONNECT_MS = 2000
+/** How long a client waits if no instance accepts it, and how often they are tried. */
+export const PATIENCE_MS = 5000
+export const AGAIN_MS = 100
 /** Maximum number of idle connections to one instance. */
 const IDLE_MAX = 256
 

@@ -1,4 +1,5 @@
 /** Finds the route for a request. Pure. */
+import { unescape as unescapeText } from 'node:querystring'
 import type { Route } from '../../protocol/routes.ts'
 
 /** The latest routes of all services. */
@@ -39,13 +40,14 @@ export class RouteTable {
   /**
    * Finds the route on the shared port. The most specific host name wins, then the longest path.
    */
-  find(host: string, path: string): Route | undefined {
-    const name = host.replace(/:\d+$/, '').toLowerCase()
+  find(host: string, target: string): Route | undefined {
+    const name = host.replace(/\.?(?::\d*)?$/, '').toLowerCase()
+    const path = normalized(target)
     let best: Route | undefined
     let bestRank = -1
     for (const route of this.#routes.values()) {
       if (route.kind !== 'http' || (route.hosts.length === 0 && route.path === '/')) continue
-      if (!isBelow(path, route.path)) continue
+      if (!isBelow(path, normalized(route.path))) continue
       const exactness = route.hosts.length === 0 ? 0 : exactnessOf(route.hosts, name)
       const rank = exactness === undefined ? -1 : exactness * 10_000 + route.path.length
       if (rank > bestRank) {
@@ -67,8 +69,25 @@ function exactnessOf(hosts: readonly string[], name: string): number | undefined
   return matches.length === 0 ? undefined : Math.max(...matches)
 }
 
-/** `/shop` matches `/shop`, `/shop/cart` and `/shop?id=1`, but not `/shopping`. */
+/**
+ * The path as servers understand it, without the query. Otherwise `/shop/../admin` would reach a
+ * service that is meant to get only `/shop`.
+ */
+function normalized(target: string): string {
+  const end = target.search(/[?#]/)
+  const path = end === -1 ? target : target.slice(0, end)
+  if (!/%|\/[./]/.test(path)) return path
+  const decoded = unescapeText(path)
+  const segments: string[] = []
+  for (const segment of decoded.split('/')) {
+    if (segment === '..') segments.pop()
+    else if (segment !== '.' && segment !== '') segments.push(segment)
+  }
+  return ['', ...segments, ...(/\/\.{0,2}$/.test(decoded) ? [''] : [])].join('/')
+}
+
+/** `/shop` matches `/shop` and `/shop/cart`, but not `/shopping`. */
 function isBelow(path: string, prefix: string): boolean {
   if (!path.startsWith(prefix)) return false
-  return prefix.endsWith('/') || ['', '/', '?'].includes(path.charAt(prefix.length))
+  return prefix.endsWith('/') || ['', '/'].includes(path.charAt(prefix.length))
 }

@@ -1,5 +1,6 @@
 import type { Route, RouteTarget } from '../../../protocol/routes.ts'
 import { Balancer } from '../../../src/proxy/balancer.ts'
+import { stickyTarget } from '../../../src/proxy/streams.ts'
 import { RouteTable } from '../../../src/proxy/table.ts'
 import { assert, suite } from '../../support/suite.ts'
 
@@ -46,6 +47,15 @@ test('a client stays with its instance, and testers get the version that is test
   for (let i = 0; i < 5; i++) assert.is(choose({ version: 2 }), 'new')
   for (let i = 0; i < 5; i++) assert.is.not(choose({}), 'new')
   assert.is(choose({ taskId: 'b', tried: new Set(['b']) }), 'a')
+  targets.push(target('newer', 0, 2))
+  for (let i = 0; i < 5; i++) assert.is(choose({ version: 2, taskId: 'newer' }), 'newer')
+})
+
+test('sticky TCP clients are divided by the weights', () => {
+  const targets = [target('old', 95), target('canary', 5, 2)]
+  const addresses = Array.from({ length: 1000 }, (_, i) => `10.0.${i >> 8}.${i & 255}`)
+  const { length } = addresses.filter((each) => stickyTarget(targets, each) === 'canary')
+  assert.ok(length > 25 && length < 75, `${length} of 1000`)
 })
 
 test('the most exact host name wins, then the longest path', () => {
@@ -63,6 +73,10 @@ test('the most exact host name wins, then the longest path', () => {
   assert.is(find('blog.example.com', '/api'), 'any')
   assert.is(find('10.0.0.1', '/api?x=1'), 'api')
   assert.is(find('example.com'), undefined)
+  for (const path of ['/c%61rt', '//cart/', '/x/../cart?a=/../b'])
+    assert.is(find('shop.example.com.', path), 'cart', path)
+  for (const path of ['/api/../admin', '/api/%2e%2E/admin', '/api/..%2Fadmin', '/api/..', '/%ff%'])
+    assert.is(find('10.0.0.1', path), undefined, path)
 })
 
 test('of two versions of a route the later one holds, in whatever order they come', () => {

@@ -1,0 +1,356 @@
+/**
+ * Sends an HTTP request to one instance, and returns its response. Uses Node's own client, because
+ * a retry is safe only if it is known what has been sent, and proxy libraries do not report that.
+ */
+import {
+  type ClientRequest,
+  type IncomingMessage,
+  type InformationEvent,
+  type OutgoingMessage,
+  request as open,
+  type ServerResponse,
+  STATUS_CODES,
+} from 'node:http'
+import { Socket } from 'node:net'
+import type { Duplex } from 'node:stream'
+import type { RouteTarget } from '../../protocol/routes.ts'
+import type { Clock, TimerHandle } from '../runtime/ports.ts'
+import {
+  cookieIn,
+  forwarded,
+  framing,
+  hasBody,
+  headOf,
+  type Resource,
+  trailersOf,
+  upgradeHeaders,
+} from './headers.ts'
+import { CONNECT_MS, markOf, type ProxiedService } from './service.ts'
+import { join } from './streams.ts'
+import type { Breakdown } from './tally.ts'
+
+/** Maximum size of the headers of a request or response. */
+export const HEADER_BYTES_MAX = 64 * 1024
+/** How long a client may take for its headers, and how long it may pause in its body. */
+export const CLIENT_MS = 60_000
+/** Time from the end of a client's input until its instance learns of it. */
+const HALF_CLOSE_MS = 1000
+/** How long the rest of an upload is discarded before its connection is closed. */
+const LINGER_MS = 5000
+
+const safeMethods = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE'])
+
+/** A client's request, and the way back. */
+export interface Exchange {
+  readonly service: ProxiedService
+  readonly request: IncomingMessage
+  readonly response: ServerResponse
+  readonly resource: Resource
+  /** For the instance, without `Host`. */
+  readonly headers: readonly string[]
+  /** Maximum time until an instance reads more of the body, or starts its response. */
+  readonly answerMs: number
+  /** Present if the instance may switch to another protocol. */
+  readonly upgrade: Upgrade | undefined
+}
+
+export interface Upgrade {
+  /** What follows the request. */
+  readonly client: Duplex
+  readonly body: Buffer
+}
+
+/** Why an instance did not respond. `idle`: a reused connection was closed. */
+export type Failure = Breakdown | 'idle'
+
+interface Attempt {
+  readonly target: RouteTarget
+  /** Uses a new connection. */
+  readonly isFresh: boolean
+  readonly failed: (failure: Failure, mayRepeat: boolean) => void
+  /** Counts the answer. */
+  readonly answered: (status: number) => void
+  /** Answers instead of the instance. */
+  readonly deny: (status: number, reason: string) => void
+}
+
+export function pass(exchange: Exchange, attempt: Attempt): void {
+  const { service, request, response, answerMs, upgrade } = exchange
+  const { target, isFresh, failed, answered, deny } = attempt
+  const { clock, balancer } = service
+  const counts = service.tally.of(target.version)
+  const isRepeatable = safeMethods.has(request.method ?? '') && !hasBody(request)
+  let outgoing: ClientRequest
+  try {
+    // An idle connection may be closed at any time, so only repeatable requests use one.
+    outgoing = openTo(target, exchange, isRepeatable && !isFresh && upgrade === undefined)
+  } catch {
+    deny(400, 'The request cannot be sent to an instance.')
+    return
+  }
+  /** What it means if the connection ends now. `client`: it is the client's doing. */
+  let blame: Breakdown | 'client' = 'unreachable'
+  let isAnswered = false
+  let unused = () => {}
+  let timer = clock.setTimeout(() => outgoing.destroy(), CONNECT_MS)
+  const wait = (ms: number, late: () => void) => {
+    clock.clearTimeout(timer)
+    if (!isAnswered && !outgoing.destroyed) timer = clock.setTimeout(late, ms)
+  }
+  const awaitInstance = () =>
+    wait(answerMs, () => {
+      blame = 'silent'
+      outgoing.destroy()
+    })
+  const awaitClient = () =>
+    wait(Math.max(CLIENT_MS, answerMs), () => {
+      deny(408, 'The rest of the request did not arrive.')
+      blame = 'client'
+      outgoing.destroy()
+    })
+  const begin = () => {
+    blame = 'broken'
+    unwatch = whenHalfClosed(request.socket, outgoing, clock, () => {
+      blame = 'client'
+    })
+    if (upgrade === undefined && hasBody(request))
+      upload(request, outgoing, awaitInstance, awaitClient)
+    else {
+      awaitInstance()
+      outgoing.end(upgrade?.body)
+    }
+  }
+  let unwatch = () => {}
+  const accept = (status = 502) => {
+    isAnswered = true
+    clock.clearTimeout(timer)
+    balancer.succeeded(target)
+    answered(status)
+  }
+  const gone = () => outgoing.destroy()
+  response.once('close', gone)
+  outgoing.once('socket', (socket) => {
+    unused = counts.use(socket)
+    if (socket.connecting) socket.once('connect', begin)
+    else if (!socket.destroyed) begin()
+  })
+  outgoing.on('information', (information) => inform(exchange, information))
+  outgoing.once('response', (answer) => {
+    if (!beginAnswer(exchange, target, answer)) {
+      isAnswered = true
+      outgoing.destroy()
+      counts.failed('broken')
+      deny(502, `An instance of ${service.route.service} sent an invalid answer.`)
+      return
+    }
+    accept(answer.statusCode)
+    answer.once('error', () => response.destroy())
+    answer.once('end', () => {
+      // Not later: an idle connection may already serve the next request.
+      unused()
+      unwatch()
+      addTrailers(answer, response)
+      finish(response, clock)
+    })
+    sendHeadIfAlone(answer, response)
+    answer.pipe(response, { end: false })
+  })
+  if (upgrade !== undefined)
+    outgoing.once('upgrade', (answer, socket, rest) => {
+      accept(answer.statusCode)
+      socket.once('close', unused)
+      unused = () => {}
+      const headers = [...answerHeaders(exchange, target, answer), ...upgradeHeaders(answer)]
+      upgrade.client.write(Buffer.concat([headOf(statusLine(answer), headers), rest]))
+      join(upgrade.client, socket)
+    })
+  // `close` follows. An answer that is cut short has an error of its own.
+  outgoing.on('error', () => {})
+  outgoing.once('close', () => {
+    clock.clearTimeout(timer)
+    unused()
+    unwatch()
+    response.off('close', gone)
+    if (isAnswered || response.destroyed || response.headersSent) return
+    if (blame === 'client') failed('broken', false)
+    else if (blame === 'broken' && outgoing.reusedSocket) failed('idle', true)
+    else {
+      counts.failed(blame)
+      if (blame === 'unreachable') balancer.failed(target, clock.monotonic())
+      failed(blame, blame === 'unreachable' || isRepeatable)
+    }
+  })
+}
+
+function openTo(target: RouteTarget, exchange: Exchange, mayReuse: boolean): ClientRequest {
+  const { service, request, resource, headers } = exchange
+  const { address: host, port } = target
+  // HTTP/1.0 needs no name, but the instance gets HTTP/1.1.
+  const name = resource.host || `${host.includes(':') ? `[${host}]` : host}:${port}`
+  const closing = mayReuse || exchange.upgrade ? [] : ['Connection', 'close']
+  const outgoing = open({
+    host,
+    port,
+    method: request.method,
+    path: resource.path,
+    headers: ['Host', name, ...closing, ...headers],
+    setHost: false,
+    maxHeaderSize: HEADER_BYTES_MAX,
+    // Accepts lines that end without CR, for example. The client still gets only valid HTTP.
+    insecureHTTPParser: true,
+    agent: mayReuse ? service.agentOf(target) : undefined,
+    createConnection: mayReuse
+      ? undefined
+      : () =>
+          (exchange.upgrade ? new Socket() : new UploadSocket()).setNoDelay().connect(port, host),
+  })
+  outgoing.maxHeadersCount = 0
+  outgoing.shouldKeepAlive = mayReuse
+  return outgoing
+}
+
+/**
+ * Ignores failed writes. A server that refuses an upload answers and closes at once, and Node would
+ * drop the unread answer with the socket. Reading still reports the end of the connection.
+ */
+class UploadSocket extends Socket {
+  override _write(data: Buffer, encoding: BufferEncoding, done: () => void): void {
+    super._write(data, encoding, () => done())
+  }
+
+  override _writev(all: Array<{ chunk: Buffer; encoding: BufferEncoding }>, done: () => void) {
+    super._writev?.(all, () => done())
+  }
+}
+
+/** Reports whose turn it is, so that a slow upload does not use up the time of the instance. */
+function upload(
+  request: IncomingMessage,
+  outgoing: ClientRequest,
+  awaitInstance: () => void,
+  awaitClient: () => void,
+): void {
+  const progressed = () =>
+    request.readableEnded || outgoing.writableNeedDrain ? awaitInstance() : awaitClient()
+  request.once('end', () => addTrailers(request, outgoing))
+  sendHeadIfAlone(request, outgoing)
+  request.pipe(outgoing)
+  request.on('data', progressed).once('end', progressed)
+  outgoing.on('drain', progressed).once('finish', progressed)
+  progressed()
+}
+
+/**
+ * A client that has left looks like one that has only closed its side, so the instance must decide.
+ * Many servers drop the request then, which is why they get a moment to answer first.
+ * @returns a function that ends the watch
+ */
+function whenHalfClosed(
+  client: Socket,
+  outgoing: ClientRequest,
+  clock: Clock,
+  passed: () => void,
+): () => void {
+  let timer: TimerHandle | undefined
+  const passOn = () => {
+    if (!outgoing.writableFinished) return ended()
+    passed()
+    outgoing.socket?.end()
+  }
+  const ended = () => {
+    timer = clock.setTimeout(passOn, HALF_CLOSE_MS)
+  }
+  if (client.readableEnded) ended()
+  else client.on('end', ended)
+  return () => {
+    client.off('end', ended)
+    if (timer !== undefined) clock.clearTimeout(timer)
+  }
+}
+
+/** Node holds headers back for the first part of the body, which a stream may send much later. */
+function sendHeadIfAlone(from: IncomingMessage, to: OutgoingMessage): void {
+  process.nextTick(() => {
+    // `flushHeaders` would encode their bytes as UTF-8.
+    if (!from.complete && from.readableLength === 0) to.write('', 'latin1')
+  })
+}
+
+function addTrailers(from: IncomingMessage, to: OutgoingMessage): void {
+  if (from.rawTrailers.length === 0) return
+  try {
+    to.addTrailers(trailersOf(from))
+  } catch {
+    // Without an invalid trailer, such as a checksum, the message must not look complete.
+    to.destroy()
+  }
+}
+
+/** Interim responses, such as 103 Early Hints. Node has already answered `Expect` with 100. */
+function inform({ request, response }: Exchange, information: InformationEvent): void {
+  if (information.statusCode === 100 || request.httpVersion !== '1.1') return
+  response.socket?.write(headOf(statusLine(information), forwarded(information)))
+}
+
+function statusLine(answer: Pick<IncomingMessage, 'statusCode' | 'statusMessage'>): string {
+  return `HTTP/1.1 ${answer.statusCode} ${answer.statusMessage}`
+}
+
+/** False if the status or a header is invalid. */
+function beginAnswer(exchange: Exchange, target: RouteTarget, answer: IncomingMessage): boolean {
+  const { request, response } = exchange
+  const { statusCode: status = 0, statusMessage = '' } = answer
+  if (status < 200) return false
+  const mayChunk = request.httpVersion === '1.1' && status !== 204 && status !== 304
+  const headers = answerHeaders(exchange, target, answer)
+  headers.push(...framing(answer, mayChunk))
+  try {
+    response.writeHead(status, statusMessage, headers)
+    return true
+  } catch {
+    return false
+  }
+}
+
+function answerHeaders(
+  { service, request }: Exchange,
+  target: RouteTarget,
+  answer: IncomingMessage,
+): string[] {
+  const headers = forwarded(answer)
+  if (!service.route.sticky) return headers
+  const mark = markOf(target)
+  if (cookieIn(request, service.cookie) !== mark)
+    headers.push('Set-Cookie', `${service.cookie}=${mark}; Path=/; HttpOnly; SameSite=Lax`)
+  return headers
+}
+
+/** The proxy's own answer. */
+export function refuse(
+  response: ServerResponse,
+  status: number,
+  reason: string,
+  clock: Clock,
+): void {
+  if (response.headersSent || response.destroyed) return
+  const body = Buffer.from(`${reason}\n`)
+  const headers = { 'content-type': 'text/plain; charset=utf-8', 'content-length': body.length }
+  response.shouldKeepAlive = false
+  response.writeHead(status, STATUS_CODES[status], headers).write(body)
+  finish(response, clock)
+}
+
+/**
+ * Ends a response, and discards what the client still uploads. Closing a connection with unread
+ * input resets it, and the client may then lose the response.
+ */
+function finish(response: ServerResponse, clock: Clock): void {
+  const { req: request } = response
+  if (hasBody(request)) request.unpipe().resume()
+  if (response.shouldKeepAlive || request.complete) response.end()
+  else {
+    const timer = clock.setTimeout(() => response.end(), LINGER_MS)
+    request.once('end', () => response.end())
+    response.once('close', () => clock.clearTimeout(timer))
+  }
+}

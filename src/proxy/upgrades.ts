@@ -1,0 +1,79 @@
+/**
+ * Requests that offer another protocol, such as WebSocket. Node stops parsing after their headers
+ * and hands over the connection. This file makes ordinary requests of them again, so that the same
+ * rules apply to all.
+ */
+import { type IncomingMessage, type Server, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
+import type { Clock } from '../runtime/ports.ts'
+import { CLIENT_MS, type Upgrade } from './attempt.ts'
+import { headOf, without } from './headers.ts'
+
+/** The body is kept in memory until an instance takes it. */
+const BODY_BYTES_MAX = 64 * 1024
+
+/**
+ * Whether the instance gets the offer. Otherwise the request is answered in HTTP/1.1, as a server
+ * may always do (RFC 9110, 7.8).
+ */
+export function passesOffer({ headers, httpVersion }: IncomingMessage): boolean {
+  return (
+    httpVersion === '1.1' &&
+    // Further requests would pass inside these, with any host, path and forwarding headers.
+    !/(?:^|,)\s*(?:h2|http\/|tls\b)/i.test(headers.upgrade ?? '') &&
+    headers['transfer-encoding'] === undefined &&
+    headers.expect === undefined &&
+    Number(headers['content-length'] ?? 0) <= BODY_BYTES_MAX
+  )
+}
+
+/** Gives the connection back to the server, which reads the request again without its offer. */
+export function declineOffer(server: Server, request: IncomingMessage, client: Socket): void {
+  const { method, url, httpVersion, rawHeaders } = request
+  const headers = without(rawHeaders, (name) => name === 'upgrade')
+  client.unshift(headOf(`${method} ${url} HTTP/${httpVersion}`, headers))
+  client.setTimeout(0)
+  server.emit('connection', client)
+}
+
+/** Reads the body, and calls `answer`. The connection ends unless the instance accepts the offer. */
+export function passOffer(
+  request: IncomingMessage,
+  client: Socket,
+  clock: Clock,
+  answer: (response: ServerResponse, upgrade: Upgrade) => void,
+): void {
+  readBody(request, client, clock, (body) => {
+    const response = new ServerResponse(request)
+    response.shouldKeepAlive = false
+    response.assignSocket(client)
+    client.on('drain', () => response.emit('drain'))
+    response.once('finish', () => client.resume().end(() => client.destroy()))
+    answer(response, { client, body })
+  })
+}
+
+function readBody(
+  request: IncomingMessage,
+  client: Socket,
+  clock: Clock,
+  done: (body: Buffer) => void,
+): void {
+  const length = Number(request.headers['content-length'] ?? 0)
+  if (length === 0) {
+    done(Buffer.alloc(0))
+    return
+  }
+  const timer = clock.setTimeout(() => client.destroy(), CLIENT_MS)
+  client.once('close', () => clock.clearTimeout(timer))
+  const read = () => {
+    // Node 26 parses the body. Earlier versions leave it on the connection.
+    const body: Buffer | null = request.read(length) ?? client.read(length)
+    if (body === null) return
+    clock.clearTimeout(timer)
+    for (const each of [request, client]) each.off('readable', read)
+    if (body.length === length) done(body)
+    else client.destroy()
+  }
+  for (const each of [request, client]) each.on('readable', read)
+}

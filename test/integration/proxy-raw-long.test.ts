@@ -1,0 +1,418 @@
+/**
+ * The proxy passes traffic unchanged: the same bytes go to a server directly and through the proxy,
+ * and both ends must see the same. Texts have one character for each byte.
+ */
+import { once } from 'node:events'
+import { createServer, type IncomingMessage, request as open } from 'node:http'
+import type { Server, Socket } from 'node:net'
+import { type AddressInfo, connect, createServer as createTcpServer } from 'node:net'
+import type { Route } from '../../protocol/routes.ts'
+import { freePort } from '../../src/cli/up/occupied.ts'
+import { ProxyServer } from '../../src/proxy/server.ts'
+import { systemClock } from '../../src/runtime/ports/index.ts'
+import { assert, suite } from '../support/suite.ts'
+import { until } from '../support/wait.ts'
+
+const test = suite('proxy, raw bytes')
+const answerMs = 20_000
+const sockets = new Set<Socket>()
+const servers: Server[] = []
+let port = 0
+let revision = 0
+let trusted = ''
+
+/** The proxy's timers by their length. Tests run them instead of waiting. */
+const timers = new Map<unknown, { ms: number; run: () => void }>()
+const clock: typeof systemClock = {
+  ...systemClock,
+  setTimeout(run, ms) {
+    const timer = systemClock.setTimeout(() => timers.delete(timer) && run(), ms)
+    timers.set(timer, { ms, run })
+    return timer
+  },
+  clearTimeout(timer) {
+    timers.delete(timer)
+    systemClock.clearTimeout(timer)
+  },
+}
+const timerOf = (ms: number) => [...timers].find(([, each]) => each.ms === ms)
+async function expire(ms: number): Promise<void> {
+  const [timer, { run }] = await until(() => timerOf(ms), { what: `a timer of ${ms} ms` })
+  clock.clearTimeout(timer as never)
+  run()
+}
+
+const proxy = new ProxyServer({
+  ...{ clock, host: '127.0.0.1', port: 0, connectionsMax: 100, answerMs, log: () => {} },
+  isTrusted: (address) => address === trusted,
+})
+test.before(async () => {
+  port = await proxy.start()
+})
+test.after(async () => {
+  await proxy.stop(0)
+  for (const socket of sockets) socket.destroy()
+  for (const server of servers) server.close()
+})
+
+function kept(socket: Socket): Socket {
+  sockets.add(socket)
+  return socket.on('error', () => {})
+}
+
+async function listening(server: Server): Promise<number> {
+  servers.push(server.on('connection', kept))
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  return (server.address() as AddressInfo).port
+}
+
+function lead(ports: readonly number[], given: Partial<Route> = {}): void {
+  const targets = ports.map((each, index) => ({
+    ...{ task_id: `t-${each}`, index, version: 1 },
+    ...{ address: '127.0.0.1', port: each, weight: 100 / ports.length },
+  }))
+  const standard = { kind: 'http', hosts: ['web'], path: '/', sticky: false, header: {} } as const
+  proxy.table.put({ service: 'web', revision: ++revision, ...standard, targets, ...given })
+  proxy.update()
+}
+
+/** One end of a connection, with all that it has received. */
+class Peer {
+  received = ''
+  hasEnded = false
+  readonly socket: Socket
+
+  constructor(to: number | Socket) {
+    const address = { port: to as number, host: '127.0.0.1', allowHalfOpen: true }
+    this.socket = kept(typeof to === 'number' ? connect(address) : to)
+    this.socket.on('data', (data: Buffer) => {
+      this.received += data.toString('latin1')
+    })
+    for (const event of ['end', 'close'])
+      this.socket.on(event, () => {
+        this.hasEnded = true
+      })
+  }
+
+  send(text: string): this {
+    this.socket.write(text, 'latin1')
+    return this
+  }
+
+  end(text = ''): this {
+    this.socket.end(text, 'latin1')
+    return this
+  }
+
+  async gets(pattern: RegExp): Promise<string> {
+    await until(() => pattern.test(this.received), { what: `${pattern} in ${this.received}` })
+    return this.received
+  }
+
+  async all(): Promise<string> {
+    await until(() => this.hasEnded, { what: 'the end of a connection' })
+    return this.received
+  }
+}
+
+/** An instance whose side of each connection the test plays itself. */
+async function instance(given: Partial<Route> = {}) {
+  const peers: Peer[] = []
+  const own = await listening(
+    createTcpServer({ allowHalfOpen: true }, (socket) => peers.push(new Peer(socket))),
+  )
+  lead([own], given)
+  const next = async (pattern = /\r\n\r\n/) => {
+    const peer = await until(() => peers.shift(), { what: 'a connection' })
+    await peer.gets(pattern)
+    return peer
+  }
+  return { own, next }
+}
+
+const head = (line: string, ...headers: string[]) => `${[line, ...headers].join('\r\n')}\r\n\r\n`
+const ask = (line: string, ...headers: string[]) =>
+  head(`${line} HTTP/1.1`, 'Host: web', ...headers)
+const ok = (...headers: string[]) => head('HTTP/1.1 200 OK', ...headers)
+const utf8 = (text: string) => Buffer.from(text).toString('latin1')
+
+const chunked = 'Transfer-Encoding: chunked'
+const fileName = `Content-Disposition: attachment; filename=${utf8('отчёт')}\xff.pdf`
+const h2c = ['Connection: Upgrade, HTTP2-Settings', 'Upgrade: h2c', 'HTTP2-Settings: AAMAAABk']
+const offer = ['Connection: Upgrade', 'Upgrade: echo']
+const switching = head('HTTP/1.1 101 Switching Protocols', ...offer, fileName)
+const manyHeaders = Array.from({ length: 2500 }, (_, index) => `X-${index}: 12345`)
+
+/** What a message means: all but the headers of its connection, and those that a proxy adds. */
+async function meaningOf(message: IncomingMessage) {
+  const own = /^(connection|keep-alive|upgrade|http2-settings|date|x-forwarded-.*)$/i
+  const framing = /^(content-length|transfer-encoding|trailer)$/i
+  const { method, url, statusCode, statusMessage, rawHeaders } = message
+  const headers = rawHeaders.flatMap((name, index) =>
+    index % 2 === 1 || own.test(name) || framing.test(name) ? [] : [name, rawHeaders[index + 1]],
+  )
+  let body = ''
+  for await (const part of message) body += part.toString('latin1')
+  return { method, url, statusCode, statusMessage, headers, body, trailers: message.rawTrailers }
+}
+
+const requests: Record<string, string> = {
+  'a file name after the length': `${ask('PUT /', 'Content-Length: 2', fileName)}ok`,
+  'repeated and empty headers': ask('GET /', 'a: 1', 'B:', 'A: 2', 'Proxy-Authorization: Basic x'),
+  'thousands of headers': ask('GET /', ...manyHeaders),
+  'a path that is not normal': ask('GET //a/../b%2f%zz?c=|'),
+  trailers: `${ask('POST /', chunked, 'Trailer: Sum', 'TE: trailers')}2\r\nok\r\n0\r\nSum: \xff\r\n\r\n`,
+  'announced trailers without chunks': `${ask('POST /', 'Trailer: Sum', 'Content-Length: 2')}ok`,
+  'a GET with a body': `${ask('GET /', chunked)}2\r\nok\r\n0\r\n\r\n`,
+  'a length that Connection names': `${ask('GET /', 'Connection: Content-Length', 'Content-Length: 2')}ok`,
+  'an offer of h2c with a length': `${ask('POST /', ...h2c, fileName, 'Content-Length: 2')}ok`,
+  'an offer of h2c with chunks': `${ask('POST /', ...h2c, chunked)}2\r\nok\r\n0\r\n\r\n`,
+  'another offer with a length': `${ask('POST /', ...offer, 'Content-Length: 2')}ok`,
+  'another offer with a long body':
+    ask('PUT /', ...offer, 'Content-Length: 900000') + 'x'.repeat(9e5),
+}
+for (const [name, bytes] of Object.entries(requests)) {
+  test(`a request arrives unchanged: ${name}`, async () => {
+    const seen: object[] = []
+    const server = createServer({ maxHeaderSize: 65_536 }, async (request, response) => {
+      seen.push(await meaningOf(request))
+      response.end('done')
+    })
+    server.maxHeadersCount = 0
+    const own = await listening(server)
+    lead([own])
+    for (const to of [own, port]) await new Peer(to).send(bytes).gets(/^HTTP\/1.1 200 .*done$/s)
+    assert.equal(seen[1], seen[0])
+  })
+}
+
+const answers: Record<string, string> = {
+  'a file name after the length': `${ok('Content-Length: 2', fileName)}ok`,
+  'an unusual status': head(`HTTP/1.1 799 ${utf8('größer')}`, 'Content-Length: 0'),
+  'several cookies': ok('Set-Cookie: a=1', 'set-cookie: b=2', 'Content-Length: 0'),
+  'thousands of headers': ok(...manyHeaders, 'Content-Length: 0'),
+  trailers: `${ok('Trailer: Sum', chunked)}2\r\nok\r\n0\r\nSum: \xff\r\n\r\n`,
+  'announced trailers without chunks': `${ok('Trailer: Sum', 'Content-Length: 2')}ok`,
+  'announced trailers without a body': head('HTTP/1.1 304 Not Modified', 'Trailer: Sum', chunked),
+  'a body that ends with its connection': `${head('HTTP/1.0 200 OK')}ok`,
+}
+for (const [name, bytes] of Object.entries(answers)) {
+  test(`an answer arrives unchanged: ${name}`, async () => {
+    const { own, next } = await instance()
+    const seen = []
+    for (const to of [own, port]) {
+      const address = { host: '127.0.0.1', port: to, headers: { host: 'web' } }
+      const request = open({ ...address, agent: false, maxHeaderSize: 65_536 })
+      request.maxHeadersCount = 0
+      const answered = once(request.end(), 'response')
+      ;(await next()).end(bytes)
+      seen.push(await meaningOf((await answered)[0]))
+    }
+    assert.equal(seen[1], seen[0])
+  })
+}
+
+test('answers are adapted to what the client can read, and invalid ones give 502', async () => {
+  const { next } = await instance()
+  const post = ask('POST /', 'Connection: close')
+  const rows: Array<[request: string, answer: string, expected: RegExp]> = [
+    [head('POST / HTTP/1.0', 'Host: web'), answers.trailers ?? '', /close\r\n\r\nok$/],
+    [post, 'HTTP/1.1 200 OK\nContent-Length: 2\n\nok', /^HTTP\/1.1 200 OK\r\n.*ok$/s],
+    [post, `${ok('Content-Length: 2')}ok and more`, /\r\nok$/],
+    [
+      post,
+      head('HTTP/1.1 103 Hints', 'Link: </a>') + ok(),
+      /^\S+ 103 Hints\r\nLink: <\/a>.* 200 /s,
+    ],
+    [post, `${ok(chunked)}2\r\nok\r\n`, /ok\r\n$|^$/],
+    [post, head('HTTP/1.1 099 Low'), /^HTTP\/1.1 502 /],
+    [post, head('HTTP/1.1 200 \x01'), /^HTTP\/1.1 502 /],
+    [post, ok('X: \x7f'), /^HTTP\/1.1 502 /],
+    [post, switching, /^HTTP\/1.1 502 /],
+    [post, 'not HTTP', /^HTTP\/1.1 502 /],
+  ]
+  for (const [request, answer, expected] of rows) {
+    const client = new Peer(port).send(request)
+    const server = await next()
+    assert.not.match(server.received, /chunked/)
+    server.end(answer)
+    assert.match(await client.all(), expected, answer)
+  }
+})
+
+test('a whole URL names the host, and two hosts are refused', async () => {
+  const { next } = await instance()
+  new Peer(port).send(head('POST http://web/a?b HTTP/1.1', 'Host: other'))
+  assert.match((await next()).end(ok()).received, /^POST \/a\?b HTTP\/1.1\r\nHost: web\r\n/)
+  assert.match(await new Peer(port).send(ask('GET /', 'Host: other')).all(), /^HTTP\/1.1 400 /)
+})
+
+test('forwarding headers are believed only from listed addresses', async () => {
+  const { next } = await instance()
+  const claims = ['X-Forwarded-For: 10.0.0.1', 'X-Forwarded-Proto: https', 'X-Forwarded-Host: shop']
+  const others = ['Forwarded: for=10.0.0.1', 'X-Real-IP: 10.0.0.1', 'X_Forwarded_Port: 443']
+  const told = async (...more: string[]) => {
+    new Peer(port).send(ask('POST /', ...claims, ...others, ...more))
+    return (await next()).end(ok()).received.match(/^.*(forwarded|real).*$/gim)
+  }
+  const own = ['X-Forwarded-For: 127.0.0.1', 'X-Forwarded-Host: web', 'X-Forwarded-Proto: http']
+  for (const more of [[], offer, h2c]) assert.equal(await told(...more), own)
+  trusted = '127.0.0.1'
+  const both = 'X-Forwarded-For: 10.0.0.1, 127.0.0.1'
+  assert.equal(await told(), [...others, both, claims[2], claims[1]])
+  trusted = ''
+})
+
+test('headers arrive before a body that takes its time, in both directions', async () => {
+  const { next } = await instance()
+  const client = new Peer(port).send(ask('POST /', fileName, chunked))
+  const server = (await next()).send(ok(fileName, chunked))
+  for (const each of [await client.gets(/\r\n\r\n/), server.received])
+    assert.ok(each.includes(fileName))
+  client.send('0\r\n\r\n')
+  await server.gets(/0\r\n\r\n$/)
+  server.end('0\r\n\r\n')
+  await client.gets(/0\r\n\r\n$/)
+})
+
+test('the time for an answer begins when the upload is complete', async () => {
+  const { next } = await instance()
+  const client = new Peer(port).send(`${ask('PUT /', 'Content-Length: 4')}ab`)
+  const server = await next(/ab$/)
+  assert.is(timerOf(answerMs), undefined)
+  client.send('cd')
+  await server.gets(/abcd$/)
+  await expire(answerMs)
+  assert.match(await client.all(), /^HTTP\/1.1 504 /)
+})
+
+test('an upload that either side stalls is ended', async () => {
+  const { next } = await instance()
+  const silent = new Peer(port).send(`${ask('PUT /', 'Content-Length: 4')}ab`)
+  await next(/ab$/)
+  await expire(60_000)
+  await silent.gets(/^HTTP\/1.1 408 /)
+
+  const eager = new Peer(port).send(ask('PUT /', 'Content-Length: 90000000'))
+  ;(await next()).socket.pause()
+  eager.socket.write(Buffer.alloc(80e6))
+  await expire(answerMs)
+  await eager.gets(/^HTTP\/1.1 504 /)
+})
+
+test('the refusal of an upload reaches a client that first sends all of it', async () => {
+  const refusal = head('HTTP/1.1 413 Too Large', 'Content-Length: 0')
+  const refusing = createTcpServer((socket) =>
+    socket.once('data', () => socket.pause().write(refusal, () => socket.destroy())),
+  )
+  lead([await listening(refusing)])
+  for (const connection of ['close', 'keep-alive']) {
+    const client = new Peer(port)
+    client.socket.pause()
+    client.send(ask('PUT /', 'Content-Length: 20000000', `Connection: ${connection}`))
+    assert.not.ok(await new Promise((sent) => client.socket.write(Buffer.alloc(20e6), sent)))
+    client.socket.resume()
+    await client.gets(/^HTTP\/1.1 413 /)
+  }
+})
+
+test('a client that has closed its side gets its answer, and the instance learns of it', async () => {
+  const { next } = await instance()
+  for (const request of [ask('GET /'), `${ask('POST /', ...h2c, 'Content-Length: 2')}ok`]) {
+    const client = new Peer(port).end(request)
+    const server = await next()
+    await server.all()
+    server.end(`${ok('Content-Length: 4')}late`)
+    assert.match(await client.all(), /late$/)
+  }
+})
+
+test('pipelined requests take effect in their order, also around offers', async () => {
+  const steps: string[] = []
+  const server = createServer(({ url = '' }, response) => {
+    steps.push(`begin ${url}`)
+    systemClock.defer(() => {
+      steps.push(`end ${url}`)
+      response.end(url)
+    })
+  })
+  lead([await listening(server)])
+  const all = [ask('POST /1'), ask('GET /2', ...h2c), ask('GET /3'), ask('GET /4', ...offer)]
+  const received = await new Peer(port).send(all.join('')).all()
+  assert.equal(received.match(/(?<=\r\n)\/\d/g), ['/1', '/2', '/3', '/4'])
+  assert.equal(
+    steps,
+    [1, 2, 3, 4].flatMap((each) => [`begin /${each}`, `end /${each}`]),
+  )
+})
+
+test('an upgrade with a body passes, and each direction ends by itself', async () => {
+  const { next } = await instance()
+  const client = new Peer(port).send(`${ask('POST /', ...offer, 'Content-Length: 4')}bodyearly`)
+  const server = await next(/Upgrade: echo.*body$/s)
+  server.end(`${switching}hello`)
+  assert.match(await client.all(), /^HTTP\/1.1 101 .*hello$/s)
+  assert.ok(client.received.includes(fileName))
+  client.end(' and late')
+  assert.match(await server.all(), /bodyearly and late$/)
+})
+
+test('nothing follows a declined upgrade to the instance', async () => {
+  const { next } = await instance()
+  const client = new Peer(port).send(ask('GET /', ...offer) + ask('GET /hidden'))
+  const server = (await next()).send(ok('Content-Length: 3000000') + 'x'.repeat(3e6))
+  assert.is((await client.all()).split('\r\n\r\n')[1]?.length, 3e6)
+  assert.not.match(await server.all(), /hidden/)
+})
+
+test('upgrades wait for an instance, try another, are sticky, and time out', async () => {
+  const [one, two] = [await instance(), await instance()]
+  lead([])
+  const first = new Peer(port).send(ask('GET /', ...offer))
+  await until(() => timerOf(100), { what: 'the proxy to wait' })
+  lead([await freePort(), two.own], { sticky: true })
+  ;(await two.next()).send(switching)
+  const [, cookie] = /Set-Cookie: ([^;]+)/.exec(await first.gets(/ 101 .*\r\n\r\n/s)) ?? []
+  lead([one.own, two.own], { sticky: true })
+  for (let round = 0; round < 3; round++) {
+    const client = new Peer(port).send(ask('POST /', ...offer, `Cookie: ${cookie}`))
+    await two.next()
+    await expire(answerMs)
+    assert.match(await client.all(), /^HTTP\/1.1 504 /)
+  }
+})
+
+test('a client that resets its connection does not end the proxy', async () => {
+  const { next } = await instance()
+  const lost = new Peer(port).send(head('GET / HTTP/1.1', 'Host: nobody', ...offer))
+  await lost.gets(/^HTTP\/1.1 404 /)
+  lost.socket.resetAndDestroy()
+  for (const more of [[], offer]) {
+    const client = new Peer(port).send(ask('POST /', ...more))
+    const server = await next()
+    client.socket.resetAndDestroy()
+    await server.all()
+  }
+})
+
+test('TCP clients wait for an instance, and get all its bytes after closing their side', async () => {
+  const route = { kind: 'tcp', hosts: [], listen: await freePort() } as const
+  const { own, next } = await instance(route)
+  lead([], route)
+  const socket = await until(
+    async () => {
+      const attempt = connect({ port: route.listen, host: '127.0.0.1', allowHalfOpen: true })
+      return once(attempt, 'connect').then(() => attempt)
+    },
+    { what: 'the port' },
+  )
+  const client = new Peer(socket).end('question')
+  await until(() => timerOf(100), { what: 'the proxy to wait' })
+  lead([own], route)
+  const server = await next(/question/)
+  await server.all()
+  server.end('x'.repeat(30e6))
+  assert.is((await client.all()).length, 30e6)
+})
+
+test.run()
