@@ -3,9 +3,7 @@
  * decides which changes require an allocation run. It is supervised beside its master and holds
  * soft state only: after a restart the master must send everything again.
  */
-import { masterToAllocator } from '../../protocol/allocator.ts'
-import { Durations } from '../../src/durations.ts'
-import { type Context, type Handlers, type Pid, pid, table } from '../../src/runtime/index.ts'
+import { type Handlers, statechart } from '../../src/runtime/index.ts'
 import {
   addAgent,
   type NewAgent,
@@ -16,26 +14,17 @@ import {
   updateAgent,
   useShare,
 } from './agents.ts'
-import { ResourceNames } from './bundle.ts'
-import { newCluster, type Settings } from './cluster.ts'
 import { convertAvailable, convertHolding } from './conversions.ts'
 import { explain } from './explain.ts'
 import * as frameworks from './frameworks.ts'
+import { lifecycle, messages } from './machine.ts'
 import { endInverseOffers, planMaintenance } from './maintenance.ts'
 import { measure } from './metrics.ts'
 import { setQuotas } from './quota-accounts.ts'
-import { countAgents, type RecoveryOptions, recover } from './recovery.ts'
-import { type AllocatorState, awaitInterval, beginRun, RunAllocation, trigger } from './runs.ts'
+import { countAgents, recover } from './recovery.ts'
+import { beginRun, trigger } from './runs.ts'
+import type { AllocatorArgs, AllocatorState } from './state.ts'
 import { unsatisfiable } from './unsatisfiable.ts'
-
-export interface AllocatorArgs {
-  readonly settings: (names: ResourceNames) => Settings
-  readonly recovery: RecoveryOptions
-  /** Receives the allocations. Undefined: the actor `master` of the same node. */
-  readonly master: Pid | undefined
-}
-
-const messages = [...masterToAllocator, RunAllocation] as const
 
 const handlers: Handlers<AllocatorState, typeof messages> = {
   ADD_FRAMEWORK(state, { framework, active, used }, cx) {
@@ -146,25 +135,9 @@ const handlers: Handlers<AllocatorState, typeof messages> = {
   },
 }
 
-export const allocatorBehaviour = table<AllocatorState, typeof messages, AllocatorArgs>({
+export const allocatorBehaviour = statechart<AllocatorState, typeof messages, AllocatorArgs>({
   label: 'allocator',
   messages,
-  init({ settings, recovery, master }, cx: Context) {
-    const names = new ResourceNames()
-    const state: AllocatorState = {
-      cluster: newCluster(settings(names), names, cx.random),
-      master: master ?? pid('master', cx.node),
-      recovery,
-      awaited: undefined,
-      candidates: new Set(),
-      queuedMs: undefined,
-      intervalDue: false,
-      dueMs: cx.monotonic(),
-      current: undefined,
-      timings: { run: new Durations(), latency: new Durations() },
-    }
-    awaitInterval(state, cx)
-    return state
-  },
+  machine: lifecycle,
   handlers,
 })

@@ -11,12 +11,13 @@ import {
   resources,
 } from '../../src/resources/index.ts'
 import { type Bundle, bundleOf, EMPTY } from './bundle.ts'
-import { type Agent, type Cluster, NEVER, touch } from './cluster.ts'
+import { type Cluster, touch } from './cluster.ts'
 import { natureOf } from './eligibility.ts'
 import { refusalMs, refuse } from './filters.ts'
 import { refresh, requireClient, requireFramework } from './frameworks.ts'
 import { hold, release, releaseAll, use } from './ledger.ts'
 import { planMaintenance } from './maintenance.ts'
+import { type Agent, NEVER } from './model.ts'
 import { countTotal, setInService } from './quota-accounts.ts'
 import { clearOffered, removeOffered } from './requests.ts'
 

@@ -111,3 +111,6 @@ function traitsOf(resource: Resource): number {
     (resource.type === 'SCALAR' ? 0 : Trait.UNCOUNTED)
   )
 }
+
+/** Quantities that an offer must all contain: thousandths by number of the resource name. */
+export type Minimum = ReadonlyArray<readonly [number: number, millis: number]>

@@ -1,11 +1,9 @@
 /** Offer constraints: which agents may be offered to a framework. */
+
 import type { AttributeConstraint, OfferConstraints } from '../../protocol/v1/framework.ts'
 import type { Attribute } from '../../protocol/v1/resources.ts'
 import { compilePattern } from '../../src/regex/pattern.ts'
-import type { Agent } from './cluster.ts'
-
-/** Whether an agent meets the constraints. */
-export type Admission = (agent: Agent) => boolean
+import type { Admission, Agent } from './model.ts'
 
 /** The operand of a predicate: text, an absent attribute, or an attribute of another type. */
 type Value = string | typeof ABSENT | typeof NOT_TEXT

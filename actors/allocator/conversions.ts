@@ -15,8 +15,9 @@ import {
 } from '../../src/resources/index.ts'
 import { setTotal } from './agents.ts'
 import { bundleOf } from './bundle.ts'
-import type { Agent, Cluster } from './cluster.ts'
+import type { Cluster } from './cluster.ts'
 import { availableOf, holdingOf, replaceHolding } from './ledger.ts'
+import type { Agent } from './model.ts'
 
 /**
  * Converts resources that were offered to a client. Does nothing if the client or the agent no

@@ -2,6 +2,7 @@
  * Which resources a framework may be offered. Compares its capabilities with the properties of
  * agents and resources, and applies the minimum size of an offer.
  */
+
 import type { AgentCapabilityType } from '../../protocol/v1/agent.ts'
 import type { FrameworkCapabilityType, OfferFilters } from '../../protocol/v1/framework.ts'
 import {
@@ -15,8 +16,9 @@ import {
   isUnreserved,
   toMillis,
 } from '../../src/resources/index.ts'
+import type { Minimum } from './bundle.ts'
 import { type Bundle, bundleOf, type ResourceNames, Trait } from './bundle.ts'
-import type { Agent, Client, Settings } from './cluster.ts'
+import type { Agent, Client, Nature, Settings } from './model.ts'
 
 /**
  * Capabilities of frameworks that affect offers, as bits. The first three have the bits of the
@@ -42,16 +44,6 @@ export function capabilityMask(capabilities: readonly FrameworkCapabilityType[])
   return mask
 }
 
-/** The properties that determine which frameworks an agent suits. */
-export interface Nature {
-  /** Bits of `Capability` that a framework must have. */
-  readonly needs: number
-  /** Bits of `Capability` that it must not have. */
-  readonly bars: number
-  /** The agent does not support hierarchical roles. */
-  readonly flatRolesOnly: boolean
-}
-
 export function natureOf(
   { domain, capabilities }: Pick<Agent, 'domain' | 'capabilities'>,
   total: Bundle,
@@ -69,9 +61,6 @@ export function natureOf(
     flatRolesOnly: !knows('HIERARCHICAL_ROLE'),
   }
 }
-
-/** Quantities that an offer must all contain: thousandths by number of the resource name. */
-export type Minimum = ReadonlyArray<readonly [number: number, millis: number]>
 
 export function minimumOf(quantities: Iterable<readonly [string, number]>, names: ResourceNames) {
   return [...quantities].map(([name, millis]) => [names.number(name), millis] as const)

@@ -21,16 +21,17 @@ import {
 } from '../../src/resources/index.ts'
 import { type Bundle, bundleOf, EMPTY } from './bundle.ts'
 import { chop } from './chop.ts'
-import type { Agent, Client, Cluster, Holding } from './cluster.ts'
+import type { Cluster } from './cluster.ts'
 import { isWorthwhile, missingCapability, portionOf, shownTo } from './eligibility.ts'
 import { refusedUntil } from './filters.ts'
 import { addFramework, removeFramework } from './frameworks.ts'
 import { availableOf, holdingOf } from './ledger.ts'
+import type { Agent, Client, Holding, Requests } from './model.ts'
 import { formatNeed } from './need.ts'
 import { ALL, type Allowance, NOTHING } from './quota.ts'
-import type { Awaited } from './recovery.ts'
-import { type Requests, requestedOf } from './requests.ts'
+import { requestedOf } from './requests.ts'
 import { rivalry } from './rivalry.ts'
+import type { Awaited } from './state.ts'
 
 /** The agent and client in question. */
 interface Subject {

@@ -2,15 +2,10 @@
  * Refuse filters: resources that a framework has declined are not offered to it again for a while,
  * unless the agent has more to offer.
  */
+
 import { contains } from '../../src/resources/index.ts'
 import type { Bundle } from './bundle.ts'
-import type { Agent } from './cluster.ts'
-
-export interface Filter {
-  readonly refused: Bundle
-  /** Monotonic ms. The filter does not affect runs that were queued later. */
-  readonly untilMs: number
-}
+import type { Agent, Filter } from './model.ts'
 
 const REFUSE_SECONDS_DEFAULT = 5
 const REFUSE_SECONDS_MAX = 365 * 24 * 3600

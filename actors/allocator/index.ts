@@ -1,7 +1,8 @@
 /** The allocator decides which framework gets which offer. Its interface is protocol/allocator.ts. */
 import type { ChildSpec, Pid } from '../../src/runtime/index.ts'
-import { type AllocatorArgs, allocatorBehaviour } from './actor.ts'
+import { allocatorBehaviour } from './actor.ts'
 import { type AllocationOptions, recoveryOf, settingsOf } from './options.ts'
+import type { AllocatorArgs } from './state.ts'
 
 export type { AllocationOptions } from './options.ts'
 export { loadPolicy, type Policy } from './policies.ts'

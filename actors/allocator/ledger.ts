@@ -14,7 +14,8 @@ import {
   sum,
 } from '../../src/resources/index.ts'
 import { type Bundle, bundleOf, EMPTY, Trait } from './bundle.ts'
-import { type Agent, type Client, type Cluster, type Holding, touch } from './cluster.ts'
+import { type Cluster, touch } from './cluster.ts'
+import type { Agent, Client, Holding } from './model.ts'
 import { charge } from './quota-accounts.ts'
 import { NOWHERE } from './share-tree.ts'
 

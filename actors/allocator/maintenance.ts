@@ -5,16 +5,9 @@
 import type { InverseAllocation, UpdateInverseOffer } from '../../protocol/allocator.ts'
 import type { Payload } from '../../protocol/message.ts'
 import type { Unavailability } from '../../protocol/v1/ids.ts'
-import type { Agent, Cluster, Framework } from './cluster.ts'
+import type { Cluster } from './cluster.ts'
 import { refusalMs } from './filters.ts'
-
-export interface Maintenance {
-  readonly unavailability: Unavailability
-  /** Frameworks with pending inverse offers. */
-  readonly asked: Set<Framework>
-  /** Frameworks that must not be asked again before a time, monotonic ms. */
-  readonly refused: Map<Framework, number>
-}
+import type { Agent, Framework } from './model.ts'
 
 /** Sets or removes the maintenance window of an agent. This voids earlier answers. */
 export function planMaintenance(

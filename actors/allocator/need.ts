@@ -1,4 +1,5 @@
 /** Needs: the parsed requests of a framework, and how many of their tasks fit into a bundle. */
+
 import type { Request } from '../../protocol/v1/framework.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
 import {
@@ -10,38 +11,8 @@ import {
   quantityMillis,
 } from '../../src/resources/index.ts'
 import type { Bundle, ResourceNames } from './bundle.ts'
-import type { Agent } from './cluster.ts'
-import { type Admission, admissionTo } from './constraints.ts'
-
-/** Tasks of one kind that a framework wants to launch. */
-export interface Need {
-  /** The request without its count. Needs of the same kind want the same tasks. */
-  readonly kind: string
-  /**
-   * Number of tasks to make offers for. Infinity: every suitable agent is offered, so that the
-   * framework can choose.
-   */
-  readonly count: number
-  /** Number of tasks that must run at the same time. */
-  readonly atOnce: number
-  /** Resources of one task. */
-  readonly amounts: readonly Amount[]
-  /** Number of arbitrary ports for one task. */
-  readonly ports: number
-  /** Resources that one task needs exclusively: specific ports, persistent volumes, whole disks. */
-  readonly unique: readonly Resource[]
-  /** Undefined: any agent. */
-  readonly admits: Admission | undefined
-}
-
-export interface Amount {
-  readonly name: string
-  /** Number of the name, as an index into amounts. */
-  readonly number: number
-  readonly millis: number
-  /** Revocable resources are acceptable. */
-  readonly revocable: boolean
-}
+import { admissionTo } from './constraints.ts'
+import type { Agent, Need } from './model.ts'
 
 export function needOf(
   { count, together = false, ...request }: Request,

@@ -1,11 +1,11 @@
 /** The operator's options for allocation, with Mesos' defaults. */
 import { MesetaError } from '../../protocol/errors.ts'
 import { parseQuantities } from '../../src/resources/index.ts'
-import type { ResourceNames } from './bundle.ts'
-import type { Settings } from './cluster.ts'
-import { type Minimum, minimumOf } from './eligibility.ts'
+import type { Minimum, ResourceNames } from './bundle.ts'
+import { minimumOf } from './eligibility.ts'
+import type { Settings } from './model.ts'
 import { drf, type Policy } from './policies.ts'
-import type { RecoveryOptions } from './recovery.ts'
+import type { RecoveryOptions } from './state.ts'
 
 export interface AllocationOptions {
   /** The order in which clients are served; see `loadPolicy`. Default: weighted dominant resource fairness. */

@@ -5,7 +5,8 @@
 import type { QuotaConfig } from '../../protocol/v1/quota.ts'
 import { distinct, isReserved, quantityMillis, reservationRole } from '../../src/resources/index.ts'
 import { type Bundle, Trait } from './bundle.ts'
-import { type Agent, type Client, type Cluster, openToAll } from './cluster.ts'
+import { type Cluster, openToAll } from './cluster.ts'
+import type { Agent, Client } from './model.ts'
 
 /** Replaces the quotas of the named roles. Other roles keep theirs. */
 export function setQuotas(cluster: Cluster, configs: readonly QuotaConfig[]): void {

@@ -9,8 +9,7 @@
  */
 import type { QuotaConfig, ValueScalar } from '../../protocol/v1/index.ts'
 import { toMillis } from '../../src/resources/index.ts'
-import type { ResourceNames } from './bundle.ts'
-import type { Minimum } from './eligibility.ts'
+import type { Minimum, ResourceNames } from './bundle.ts'
 
 export interface Quota {
   readonly role: string

@@ -6,6 +6,7 @@
  * them. Answered offers do not, so the framework may be offered the same amount again. It must send
  * new requests when its needs change.
  */
+
 import type { Request } from '../../protocol/v1/framework.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
 import {
@@ -17,26 +18,9 @@ import {
   withScalar,
 } from '../../src/resources/index.ts'
 import { type Bundle, bundleOf, EMPTY, isPlain, type ResourceNames } from './bundle.ts'
-import { type Agent, type Client, type Cluster, open } from './cluster.ts'
-import { admits, type Need, needOf, provides, stockOf, tasksIn } from './need.ts'
-
-export interface Requests {
-  readonly needs: readonly Need[]
-  /**
-   * By need: the number of tasks that further offers may be made for. This is the need's count
-   * minus the tasks that pending offers have room for.
-   */
-  readonly left: number[]
-  readonly offered: Map<Agent, Offered>
-}
-
-/** The pending offers of one agent. */
-interface Offered {
-  /** Thousandths, indexed by the number of the name. */
-  readonly millis: Float64Array
-  /** By need: the number of tasks that these offers have room for. */
-  readonly tasks: readonly number[]
-}
+import { type Cluster, open } from './cluster.ts'
+import type { Agent, Client, Need, Requests } from './model.ts'
+import { admits, needOf, provides, stockOf, tasksIn } from './need.ts'
 
 /**
  * Replaces the requests of a client. Without any, its offers are not restricted. A new kind of task

@@ -2,7 +2,8 @@
  * Finds the point in the share tree at which two clients compete, to explain why one comes first.
  */
 import { formatScalar } from '../../src/resources/index.ts'
-import type { Client, Cluster } from './cluster.ts'
+import type { Cluster } from './cluster.ts'
+import type { Client } from './model.ts'
 
 /**
  * The current shares by which the policy orders the two.

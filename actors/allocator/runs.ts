@@ -7,47 +7,15 @@
 import Type from 'typebox'
 import { Allocation, InverseAllocation } from '../../protocol/allocator.ts'
 import { message } from '../../protocol/message.ts'
-import type { Context, Pid } from '../../src/runtime/index.ts'
-import type { Agent, Cluster } from './cluster.ts'
+import type { Context } from '../../src/runtime/index.ts'
 import { shuffle } from './draw.ts'
 import { askBack } from './maintenance.ts'
-import type { Timings } from './metrics.ts'
-import type { Awaited, RecoveryOptions } from './recovery.ts'
+import type { Agent } from './model.ts'
 import { Run } from './run.ts'
+import type { AllocatorState, RunUnderWay } from './state.ts'
 
 /** Sent to itself. One run covers everything that was triggered before the message is handled. */
 export const RunAllocation = message('RUN_ALLOCATION', 'Starts the requested run.', Type.Object({}))
-
-export interface AllocatorState {
-  readonly cluster: Cluster
-  /** Receives the allocations. */
-  readonly master: Pid
-  readonly recovery: RecoveryOptions
-  /** No offers are made until this condition is met. Undefined: no pause. */
-  awaited: Awaited | undefined
-  /** Agents that the next run covers. */
-  candidates: Set<Agent> | 'all'
-  /** Monotonic ms at which the next run was requested; undefined if none is. */
-  queuedMs: number | undefined
-  /** The next run is the periodic one over all agents. */
-  intervalDue: boolean
-  /** Monotonic ms at which the periodic run is or was due. */
-  dueMs: number
-  current: RunUnderWay | undefined
-  readonly timings: Timings
-}
-
-interface RunUnderWay {
-  readonly run: Run
-  readonly agents: Agent[]
-  /** Guarantees are satisfied on all agents before the second stage starts. */
-  stage: 'guarantees' | 'shares'
-  /** Number of agents that this stage has processed. */
-  done: number
-  /** Working time so far. */
-  ms: number
-  readonly ofInterval: boolean
-}
 
 /**
  * Limits of one slice: duration in ms, the number of agents between checks of the clock, and the

@@ -1,9 +1,10 @@
 /** Finds requests that no agent of the cluster can ever satisfy, with reasons for people. */
 import type { Request, UnsatisfiableRequest } from '../../protocol/v1/framework.ts'
 import { formatScalar } from '../../src/resources/index.ts'
-import type { Client, Cluster } from './cluster.ts'
+import type { Cluster } from './cluster.ts'
 import { portionOf, shownTo, suits } from './eligibility.ts'
-import { type Amount, admits, type Need, needOf, stockOf, tasksIn } from './need.ts'
+import type { Amount, Client, Need } from './model.ts'
+import { admits, needOf, stockOf, tasksIn } from './need.ts'
 
 /** Compares requests with the totals of agents, regardless of current use. */
 export function unsatisfiable(

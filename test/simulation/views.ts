@@ -1,6 +1,6 @@
 /** Reads the state of the nodes in a cluster, for rules only. */
 import type { AgentState } from '../../actors/agent/state.ts'
-import type { AllocatorState } from '../../actors/allocator/runs.ts'
+import type { AllocatorState } from '../../actors/allocator/state.ts'
 import type { ReplicaState } from '../../actors/log/state.ts'
 import type { MasterState } from '../../actors/master/state.ts'
 import { unpack } from '../../protocol/codec.ts'

@@ -1,0 +1,194 @@
+/** The plain objects of the allocator's model: agents, frameworks, and what connects them. */
+
+import type { AgentCapabilityType, DomainInfo } from '../../protocol/v1/agent.ts'
+import type { Unavailability } from '../../protocol/v1/ids.ts'
+import type { Attribute, Resource } from '../../protocol/v1/resources.ts'
+import type { Chain, ChainLink } from '../../src/chain.ts'
+import type { Bundle, Minimum } from './bundle.ts'
+import type { Policy } from './policies.ts'
+import type { Quota } from './quota.ts'
+
+/** The operator's settings for allocation. */
+export interface Settings {
+  readonly policy: Policy
+  /**
+   * Time between the end of one run over all agents and the next, ms. Filters last at least as
+   * long.
+   */
+  readonly allocationIntervalMs: number
+  /** An offer must contain at least one of these. Empty: no minimum. */
+  readonly minAllocatable: readonly Minimum[]
+  /** Agents with gpus are offered only to frameworks with the capability GPU_RESOURCES. */
+  readonly filterGpuResources: boolean
+  /** Resource names that do not count in shares. */
+  readonly fairSharingExcluded: readonly string[]
+  /**
+   * The master's region. Agents elsewhere are offered only to frameworks with the capability
+   * REGION_AWARE.
+   */
+  readonly region: string | undefined
+}
+
+export interface Agent {
+  readonly id: string
+  readonly hostname: string
+  readonly domain: DomainInfo | undefined
+  /** Undefined: all agents. */
+  capabilities: readonly AgentCapabilityType[] | undefined
+  attributes: readonly Attribute[]
+  active: boolean
+  /** Its host is on the whitelist, or there is no whitelist. */
+  listed: boolean
+  /** It was removed. Runs that still have it on their list skip it. */
+  gone: boolean
+  /** Determines which frameworks it suits. Derived from domain, capabilities and total. */
+  nature: Nature
+  total: Bundle
+  /** Holdings on the agent, offered or in use; one entry per client. */
+  readonly holdings: Holding[]
+  /** Free resources. Undefined: must be recomputed. */
+  available: Bundle | undefined
+  /**
+   * The free resources before one client took all of them. Restored if they come back and nothing
+   * else has changed.
+   */
+  emptied: Bundle | undefined
+  /** The value of `passedBy` at that time. */
+  emptiedPassedBy: number
+  /**
+   * The value of `Cluster.openings` when a run last found no client for the free resources, or
+   * `NEVER`. Runs can skip the agent until a client is opened afterwards or a filter ends.
+   */
+  passedBy: number
+  /** Monotonic ms at which the first filter that prevented an offer ends. */
+  passedByUntilMs: number
+  /** Number of the last run that found free resources. */
+  run: number
+  maintenance: Maintenance | undefined
+}
+
+/** Before all openings. */
+export const NEVER = -1
+
+export interface Holding {
+  readonly client: Client
+  /** Its agent's place in `client.agents`. */
+  readonly link: ChainLink<Agent>
+  bundle: Bundle
+  /**
+   * The bundle that was added last, and the number of the run that added it. 0: no run did, or it
+   * is in use.
+   */
+  latest: Bundle
+  run: number
+}
+
+export interface Framework {
+  readonly id: string
+  /** False while only agents have reported it. */
+  known: boolean
+  active: boolean
+  /** Bits of `Capability`. */
+  capabilities: number
+  /** By role: the subscribed roles, and the roles in which it still holds resources. */
+  readonly clients: Map<string, Client>
+}
+
+/** A framework in one of its roles. */
+export interface Client {
+  readonly framework: Framework
+  readonly role: string
+  /** Its leaf in the share tree, or `NOWHERE`. */
+  leaf: number
+  /** The quota of its top-level role. */
+  quota: Quota | undefined
+  /** The value of `Cluster.openings` when it last became eligible for more resources. */
+  opened: number
+  subscribed: boolean
+  suppressed: boolean
+  /** Overrides the cluster's minimums if present. */
+  minimums: readonly Minimum[] | undefined
+  /** Its offer constraints. Undefined: any agent. */
+  admits: Admission | undefined
+  /** Its requests. Undefined: offers are not restricted. */
+  requests: Requests | undefined
+  /** At most `FILTERS_MAX` for each agent. */
+  readonly filters: Map<Agent, Filter[]>
+  /** The agents on which it holds resources. */
+  readonly agents: Chain<Agent>
+}
+
+/** The properties that determine which frameworks an agent suits. */
+export interface Nature {
+  /** Bits of `Capability` that a framework must have. */
+  readonly needs: number
+  /** Bits of `Capability` that it must not have. */
+  readonly bars: number
+  /** The agent does not support hierarchical roles. */
+  readonly flatRolesOnly: boolean
+}
+
+export interface Maintenance {
+  readonly unavailability: Unavailability
+  /** Frameworks with pending inverse offers. */
+  readonly asked: Set<Framework>
+  /** Frameworks that must not be asked again before a time, monotonic ms. */
+  readonly refused: Map<Framework, number>
+}
+
+export interface Filter {
+  readonly refused: Bundle
+  /** Monotonic ms. The filter does not affect runs that were queued later. */
+  readonly untilMs: number
+}
+
+/** Whether an agent meets the constraints. */
+export type Admission = (agent: Agent) => boolean
+
+export interface Requests {
+  readonly needs: readonly Need[]
+  /**
+   * By need: the number of tasks that further offers may be made for. This is the need's count
+   * minus the tasks that pending offers have room for.
+   */
+  readonly left: number[]
+  readonly offered: Map<Agent, Offered>
+}
+
+/** The pending offers of one agent. */
+export interface Offered {
+  /** Thousandths, indexed by the number of the name. */
+  readonly millis: Float64Array
+  /** By need: the number of tasks that these offers have room for. */
+  readonly tasks: readonly number[]
+}
+
+/** Tasks of one kind that a framework wants to launch. */
+export interface Need {
+  /** The request without its count. Needs of the same kind want the same tasks. */
+  readonly kind: string
+  /**
+   * Number of tasks to make offers for. Infinity: every suitable agent is offered, so that the
+   * framework can choose.
+   */
+  readonly count: number
+  /** Number of tasks that must run at the same time. */
+  readonly atOnce: number
+  /** Resources of one task. */
+  readonly amounts: readonly Amount[]
+  /** Number of arbitrary ports for one task. */
+  readonly ports: number
+  /** Resources that one task needs exclusively: specific ports, persistent volumes, whole disks. */
+  readonly unique: readonly Resource[]
+  /** Undefined: any agent. */
+  readonly admits: Admission | undefined
+}
+
+export interface Amount {
+  readonly name: string
+  /** Number of the name, as an index into amounts. */
+  readonly number: number
+  readonly millis: number
+  /** Revocable resources are acceptable. */
+  readonly revocable: boolean
+}

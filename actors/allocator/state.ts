@@ -1,0 +1,79 @@
+/** The state of the allocator's actor: its model of the cluster, and the progress of its runs. */
+import { Durations } from '../../src/durations.ts'
+import { type Context, type Pid, pid } from '../../src/runtime/index.ts'
+import { ResourceNames } from './bundle.ts'
+import { type Cluster, newCluster } from './cluster.ts'
+import type { Timings } from './metrics.ts'
+import type { Agent, Settings } from './model.ts'
+import type { Run } from './run.ts'
+
+export interface AllocatorArgs {
+  readonly settings: (names: ResourceNames) => Settings
+  readonly recovery: RecoveryOptions
+  /** Receives the allocations. Undefined: the actor `master` of the same node. */
+  readonly master: Pid | undefined
+}
+
+export interface RecoveryOptions {
+  /** Fraction of the previous agents that must return. */
+  readonly factor: number
+  /** Maximum duration of the pause, ms. */
+  readonly timeoutMs: number
+}
+
+/** The end condition of the pause. */
+export interface Awaited {
+  readonly agents: number
+  /** Monotonic ms at which the pause ends in any case. */
+  readonly untilMs: number
+}
+
+export interface AllocatorState {
+  readonly cluster: Cluster
+  /** Receives the allocations. */
+  readonly master: Pid
+  readonly recovery: RecoveryOptions
+  /** No offers are made until this condition is met. Undefined: no pause. */
+  awaited: Awaited | undefined
+  /** Agents that the next run covers. */
+  candidates: Set<Agent> | 'all'
+  /** Monotonic ms at which the next run was requested; undefined if none is. */
+  queuedMs: number | undefined
+  /** The next run is the periodic one over all agents. */
+  intervalDue: boolean
+  /** Monotonic ms at which the periodic run is or was due. */
+  dueMs: number
+  current: RunUnderWay | undefined
+  readonly timings: Timings
+}
+
+export interface RunUnderWay {
+  readonly run: Run
+  readonly agents: Agent[]
+  /** Guarantees are satisfied on all agents before the second stage starts. */
+  stage: 'guarantees' | 'shares'
+  /** Number of agents that this stage has processed. */
+  done: number
+  /** Working time so far. */
+  ms: number
+  readonly ofInterval: boolean
+}
+
+export function newState(
+  { settings, recovery, master }: AllocatorArgs,
+  cx: Context,
+): AllocatorState {
+  const names = new ResourceNames()
+  return {
+    cluster: newCluster(settings(names), names, cx.random),
+    master: master ?? pid('master', cx.node),
+    recovery,
+    awaited: undefined,
+    candidates: new Set(),
+    queuedMs: undefined,
+    intervalDue: false,
+    dueMs: cx.monotonic(),
+    current: undefined,
+    timings: { run: new Durations(), latency: new Durations() },
+  }
+}
