@@ -1,22 +1,14 @@
-/**
- * The status-update manager: a durable stream of statuses for each task. Each status is on disk
- * before it is forwarded. It is repeated with back-off until the scheduler's acknowledgement with
- * its uuid is on disk, and only then comes the next one. So a scheduler gets every status at least
- * once and in order, and only the last one can be repeated. Supervised by the agent, which crashes
- * with it; both then recover from disk. A failed write ends both, because the content of the disk
- * is then unknown.
- */
+/** Stores statuses and acknowledgements, and forwards the first status of each stream. */
 import type { Payload } from '../../protocol/message.ts'
 import {
-  agentToUpdates,
+  type agentToUpdates,
   ForwardUpdate,
   StreamAcknowledged,
   StreamsRecovered,
   UpdateStored,
 } from '../../protocol/updates.ts'
 import { isTerminal } from '../../protocol/v1/status.ts'
-import type { ChildSpec, Context, Pid, Store, StoreOperation } from '../../src/runtime/index.ts'
-import { table } from '../../src/runtime/index.ts'
+import type { Context, Pid, Store, StoreOperation } from '../../src/runtime/index.ts'
 import { hex } from '../../src/uuid.ts'
 import * as streams from './streams.ts'
 
@@ -31,73 +23,41 @@ export interface UpdatesArgs {
   readonly forget: (framework: string, task: string) => readonly StoreOperation[]
 }
 
-interface State {
+export interface UpdatesState {
   readonly args: UpdatesArgs
   readonly streams: Map<string, streams.Stream>
-  /** While true, nothing is forwarded. True until the owner unpauses it. */
-  paused: boolean
+  /** Whether the statechart is in the state `running`. */
+  forwarding: boolean
   /** Messages that arrived before the disk was read. */
-  waiting: Array<() => void> | undefined
+  deferred: Array<() => void> | undefined
 }
 
-const behaviour = table<State, typeof agentToUpdates, UpdatesArgs>({
-  label: 'updates',
-  messages: agentToUpdates,
-  init(args, cx) {
-    const state: State = { args, streams: new Map(), paused: true, waiting: [] }
-    cx.job(
-      () => args.store.range(streams.range.from, streams.range.to),
-      (outcome) => {
-        if (!outcome.ok) throw outcome.error
-        recovered(state, streams.recover(outcome.value), cx)
-      },
-    )
-    return state
-  },
-  handlers: {
-    STORE_UPDATE(state, body, cx) {
-      whenRecovered(state, () => store(state, body, cx))
+/** Reads the streams from disk, reports them, and serves the messages that arrived meanwhile. */
+export function recover(state: UpdatesState, cx: Context): void {
+  const { owner, store } = state.args
+  cx.job(
+    () => store.range(streams.range.from, streams.range.to),
+    (outcome) => {
+      if (!outcome.ok) throw outcome.error
+      const found = streams.recover(outcome.value)
+      for (const [key, { stream }] of found) state.streams.set(key, stream)
+      const body = [...found.values()].map(({ stream, statuses }) => ({
+        framework_id: { value: stream.framework },
+        task_id: { value: stream.task },
+        statuses,
+        pending: stream.pending.length,
+      }))
+      cx.send(owner, StreamsRecovered, { streams: body })
+      cx.raise({ type: 'RECOVERED' })
+      const deferred = state.deferred ?? []
+      state.deferred = undefined
+      for (const serve of deferred) serve()
     },
-    ACKNOWLEDGE_STREAM(state, body, cx) {
-      whenRecovered(state, () => acknowledge(state, body, cx))
-    },
-    PAUSE_UPDATES(state) {
-      state.paused = true
-    },
-    RESUME_UPDATES(state, { framework_id }, cx) {
-      whenRecovered(state, () => resume(state, framework_id?.value, cx))
-    },
-    CLEAN_UP_STREAMS(state, { framework_id }, cx) {
-      whenRecovered(state, () => cleanUp(state, framework_id.value, cx))
-    },
-  },
-})
-
-function whenRecovered(state: State, run: () => void): void {
-  if (state.waiting === undefined) run()
-  else state.waiting.push(run)
+  )
 }
 
-function recovered(
-  state: State,
-  found: ReadonlyMap<string, streams.RecoveredStream>,
-  cx: Context,
-): void {
-  for (const [key, { stream }] of found) state.streams.set(key, stream)
-  const body = [...found.values()].map(({ stream, statuses }) => ({
-    framework_id: { value: stream.framework },
-    task_id: { value: stream.task },
-    statuses,
-    pending: stream.pending.length,
-  }))
-  cx.send(state.args.owner, StreamsRecovered, { streams: body })
-  const waiting = state.waiting ?? []
-  state.waiting = undefined
-  for (const run of waiting) run()
-}
-
-function store(
-  state: State,
+export function store(
+  state: UpdatesState,
   { framework_id, status }: Payload<(typeof agentToUpdates)[0]>,
   cx: Context,
 ): void {
@@ -128,8 +88,8 @@ function store(
   )
 }
 
-function acknowledge(
-  state: State,
+export function acknowledge(
+  state: UpdatesState,
   { framework_id, task_id, uuid }: Payload<(typeof agentToUpdates)[1]>,
   cx: Context,
 ): void {
@@ -164,14 +124,14 @@ function acknowledge(
   commit(state, operations, done, cx)
 }
 
-function resume(state: State, framework: string | undefined, cx: Context): void {
-  if (framework === undefined) state.paused = false
+/** Sends the first status of each stream again; without a framework, of all. */
+export function resend(state: UpdatesState, framework: string | undefined, cx: Context): void {
   for (const stream of state.streams.values()) {
     if (framework === undefined || stream.framework === framework) forwardFirst(state, stream, cx)
   }
 }
 
-function cleanUp(state: State, framework: string, cx: Context): void {
+export function cleanUp(state: UpdatesState, framework: string, cx: Context): void {
   const gone = [...state.streams].filter(([, stream]) => stream.framework === framework)
   for (const [key, stream] of gone) {
     cx.cancel(timerId(stream))
@@ -182,19 +142,19 @@ function cleanUp(state: State, framework: string, cx: Context): void {
 }
 
 /** Sends the first status of a stream and restarts its back-off. */
-function forwardFirst(state: State, stream: streams.Stream, cx: Context): void {
+function forwardFirst(state: UpdatesState, stream: streams.Stream, cx: Context): void {
   stream.intervalMs = state.args.retryMinMs
   forward(state, stream, cx)
 }
 
-function forward(state: State, stream: streams.Stream, cx: Context): void {
+function forward(state: UpdatesState, stream: streams.Stream, cx: Context): void {
   const first = stream.pending[0]
   // A stream may have been cleaned up while one of its writes was under way.
   if (first === undefined || state.streams.get(timerId(stream)) !== stream) {
     cx.cancel(timerId(stream))
     return
   }
-  if (state.paused) return
+  if (!state.forwarding) return
   const framework_id = { value: stream.framework }
   cx.send(state.args.owner, ForwardUpdate, { framework_id, status: first.status })
   cx.after(timerId(stream), stream.intervalMs, () => {
@@ -209,7 +169,7 @@ function timerId(stream: streams.Stream): string {
 
 /** Commits take effect in the order issued, and so do their `done`s. */
 function commit(
-  state: State,
+  state: UpdatesState,
   operations: readonly StoreOperation[],
   done: () => void,
   cx: Context,
@@ -221,9 +181,4 @@ function commit(
       done()
     },
   )
-}
-
-/** The status-update manager of `args.owner`, its parent. */
-export function updates(args: UpdatesArgs): ChildSpec<UpdatesArgs> {
-  return { id: 'updates', behaviour, args }
 }

@@ -65,6 +65,18 @@ function forwarded(probe: Probe): TaskState[] {
     .map(({ body }) => (body as { status: { state: TaskState } }).status.state)
 }
 
+test('its statechart shows whether it forwards', async () => {
+  const w = world()
+  const { node, probe } = await start(w)
+  const state = () => (node.cell('updates')?.snapshot as { value?: string } | undefined)?.value
+  assert.is(state(), 'paused')
+  await resume(w, probe)
+  assert.is(state(), 'running')
+  await probe.send(UPDATES, PauseUpdates, {})
+  assert.is(state(), 'paused')
+  await w.stop()
+})
+
 test('a status is written to disk before it is forwarded', async () => {
   const w = world()
   const { probe, store: disk } = await start(w)
