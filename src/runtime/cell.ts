@@ -26,8 +26,8 @@ export interface Failure {
 }
 
 /**
- * The parts of an XState actor that have no public name; `test/actors/runtime-statecharts` checks
- * that they exist.
+ * XState has no public way to defer the answer of an invoked actor (`_relay`), or to stop one whose
+ * machine threw (`_stop`). So its version is pinned, and `runtime-statecharts.test.ts` checks both.
  */
 interface ActorInternals {
   send(event: unknown): void

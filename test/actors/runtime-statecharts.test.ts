@@ -1,5 +1,5 @@
 import Type from 'typebox'
-import { fromPromise, setup } from 'xstate'
+import { fromCallback, fromPromise, setup } from 'xstate'
 import { message } from '../../protocol/message.ts'
 import {
   type ChildSpec,
@@ -191,6 +191,32 @@ test("a promise that settles after its actor's death does nothing", async () => 
   promised[0]?.resolve('mended')
   await w.advance(10_000)
   assert.equal(state.events, [])
+  await w.stop()
+})
+
+test('a machine that throws stops the actors that it has invoked', async () => {
+  const events: string[] = []
+  const machine = setup({
+    actors: { watch: fromCallback(() => () => void events.push('stopped')) },
+  }).createMachine({
+    context: ({ input }) => ({ cx: (input as { cx: Context }).cx, state: {} }),
+    invoke: { src: 'watch' },
+    meta: { accepts: ['BREAK'] },
+  })
+  const handlers = {
+    BREAK() {
+      throw new Error('broken')
+    },
+  }
+  const behaviour = statechart({ label: 'watcher', messages, machine, handlers })
+  const w = world()
+  const node = await w.start('n', {
+    children: [child({ id: 'watcher', behaviour, args: undefined })],
+  })
+  const probe = await w.probe(node)
+  assert.equal(events, [])
+  await probe.send(pid('watcher', 'n'), Break, { how: 'by force' })
+  assert.equal(events, ['stopped'])
   await w.stop()
 })
 
