@@ -13,41 +13,41 @@ channels:
       framework_id: {}
     messages:
       SUBSCRIBE:
-        "$ref": "#/components/messages/frameworkCall.SUBSCRIBE"
+        $ref: "#/components/messages/frameworkCall.SUBSCRIBE"
       TEARDOWN:
-        "$ref": "#/components/messages/frameworkCall.TEARDOWN"
+        $ref: "#/components/messages/frameworkCall.TEARDOWN"
       ACCEPT:
-        "$ref": "#/components/messages/frameworkCall.ACCEPT"
+        $ref: "#/components/messages/frameworkCall.ACCEPT"
       DECLINE:
-        "$ref": "#/components/messages/frameworkCall.DECLINE"
+        $ref: "#/components/messages/frameworkCall.DECLINE"
       ACCEPT_INVERSE_OFFERS:
-        "$ref": "#/components/messages/frameworkCall.ACCEPT_INVERSE_OFFERS"
+        $ref: "#/components/messages/frameworkCall.ACCEPT_INVERSE_OFFERS"
       DECLINE_INVERSE_OFFERS:
-        "$ref": "#/components/messages/frameworkCall.DECLINE_INVERSE_OFFERS"
+        $ref: "#/components/messages/frameworkCall.DECLINE_INVERSE_OFFERS"
       REVIVE:
-        "$ref": "#/components/messages/frameworkCall.REVIVE"
+        $ref: "#/components/messages/frameworkCall.REVIVE"
       SUPPRESS:
-        "$ref": "#/components/messages/frameworkCall.SUPPRESS"
+        $ref: "#/components/messages/frameworkCall.SUPPRESS"
       KILL:
-        "$ref": "#/components/messages/frameworkCall.KILL"
+        $ref: "#/components/messages/frameworkCall.KILL"
       SHUTDOWN:
-        "$ref": "#/components/messages/frameworkCall.SHUTDOWN"
+        $ref: "#/components/messages/frameworkCall.SHUTDOWN"
       ACKNOWLEDGE:
-        "$ref": "#/components/messages/frameworkCall.ACKNOWLEDGE"
+        $ref: "#/components/messages/frameworkCall.ACKNOWLEDGE"
       ACKNOWLEDGE_OPERATION_STATUS:
-        "$ref": "#/components/messages/frameworkCall.ACKNOWLEDGE_OPERATION_STATUS"
+        $ref: "#/components/messages/frameworkCall.ACKNOWLEDGE_OPERATION_STATUS"
       RECONCILE:
-        "$ref": "#/components/messages/frameworkCall.RECONCILE"
+        $ref: "#/components/messages/frameworkCall.RECONCILE"
       RECONCILE_OPERATIONS:
-        "$ref": "#/components/messages/frameworkCall.RECONCILE_OPERATIONS"
+        $ref: "#/components/messages/frameworkCall.RECONCILE_OPERATIONS"
       MESSAGE:
-        "$ref": "#/components/messages/frameworkCall.MESSAGE"
+        $ref: "#/components/messages/frameworkCall.MESSAGE"
       REQUEST:
-        "$ref": "#/components/messages/frameworkCall.REQUEST"
+        $ref: "#/components/messages/frameworkCall.REQUEST"
       UPDATE_FRAMEWORK:
-        "$ref": "#/components/messages/frameworkCall.UPDATE_FRAMEWORK"
+        $ref: "#/components/messages/frameworkCall.UPDATE_FRAMEWORK"
       DISCONNECT:
-        "$ref": "#/components/messages/frameworkCall.DISCONNECT"
+        $ref: "#/components/messages/frameworkCall.DISCONNECT"
   frameworkEvent:
     address: "{cluster}.framework.{framework_id}.event"
     description: "Events for a framework. The framework is connected while it subscribes to this subject."
@@ -56,27 +56,27 @@ channels:
       framework_id: {}
     messages:
       SUBSCRIBED:
-        "$ref": "#/components/messages/frameworkEvent.SUBSCRIBED"
+        $ref: "#/components/messages/frameworkEvent.SUBSCRIBED"
       OFFERS:
-        "$ref": "#/components/messages/frameworkEvent.OFFERS"
+        $ref: "#/components/messages/frameworkEvent.OFFERS"
       INVERSE_OFFERS:
-        "$ref": "#/components/messages/frameworkEvent.INVERSE_OFFERS"
+        $ref: "#/components/messages/frameworkEvent.INVERSE_OFFERS"
       RESCIND:
-        "$ref": "#/components/messages/frameworkEvent.RESCIND"
+        $ref: "#/components/messages/frameworkEvent.RESCIND"
       RESCIND_INVERSE_OFFER:
-        "$ref": "#/components/messages/frameworkEvent.RESCIND_INVERSE_OFFER"
+        $ref: "#/components/messages/frameworkEvent.RESCIND_INVERSE_OFFER"
       UPDATE:
-        "$ref": "#/components/messages/frameworkEvent.UPDATE"
+        $ref: "#/components/messages/frameworkEvent.UPDATE"
       UPDATE_OPERATION_STATUS:
-        "$ref": "#/components/messages/frameworkEvent.UPDATE_OPERATION_STATUS"
+        $ref: "#/components/messages/frameworkEvent.UPDATE_OPERATION_STATUS"
       MESSAGE:
-        "$ref": "#/components/messages/frameworkEvent.MESSAGE"
+        $ref: "#/components/messages/frameworkEvent.MESSAGE"
       FAILURE:
-        "$ref": "#/components/messages/frameworkEvent.FAILURE"
+        $ref: "#/components/messages/frameworkEvent.FAILURE"
       ERROR:
-        "$ref": "#/components/messages/frameworkEvent.ERROR"
+        $ref: "#/components/messages/frameworkEvent.ERROR"
       HEARTBEAT:
-        "$ref": "#/components/messages/frameworkEvent.HEARTBEAT"
+        $ref: "#/components/messages/frameworkEvent.HEARTBEAT"
   offerEvent:
     address: "{cluster}.offers.{framework_id}"
     description: "A framework's offers, published to operators while WATCH_OFFERS lasts."
@@ -85,9 +85,9 @@ channels:
       framework_id: {}
     messages:
       OFFERS:
-        "$ref": "#/components/messages/offerEvent.OFFERS"
+        $ref: "#/components/messages/offerEvent.OFFERS"
       RESCIND:
-        "$ref": "#/components/messages/offerEvent.RESCIND"
+        $ref: "#/components/messages/offerEvent.RESCIND"
   executorCall:
     address: "{cluster}.executor.{agent_id}.{framework_id}.{executor_id}.{container_id}.call"
     description: "Calls of an executor to its agent."
@@ -99,13 +99,13 @@ channels:
       container_id: {}
     messages:
       SUBSCRIBE:
-        "$ref": "#/components/messages/executorCall.SUBSCRIBE"
+        $ref: "#/components/messages/executorCall.SUBSCRIBE"
       UPDATE:
-        "$ref": "#/components/messages/executorCall.UPDATE"
+        $ref: "#/components/messages/executorCall.UPDATE"
       MESSAGE:
-        "$ref": "#/components/messages/executorCall.MESSAGE"
+        $ref: "#/components/messages/executorCall.MESSAGE"
       HEARTBEAT:
-        "$ref": "#/components/messages/executorCall.HEARTBEAT"
+        $ref: "#/components/messages/executorCall.HEARTBEAT"
   executorEvent:
     address: "{cluster}.executor.{agent_id}.{framework_id}.{executor_id}.{container_id}.event"
     description: "Events for an executor. The executor is connected while it subscribes to this subject."
@@ -117,23 +117,23 @@ channels:
       container_id: {}
     messages:
       SUBSCRIBED:
-        "$ref": "#/components/messages/executorEvent.SUBSCRIBED"
+        $ref: "#/components/messages/executorEvent.SUBSCRIBED"
       LAUNCH:
-        "$ref": "#/components/messages/executorEvent.LAUNCH"
+        $ref: "#/components/messages/executorEvent.LAUNCH"
       LAUNCH_GROUP:
-        "$ref": "#/components/messages/executorEvent.LAUNCH_GROUP"
+        $ref: "#/components/messages/executorEvent.LAUNCH_GROUP"
       KILL:
-        "$ref": "#/components/messages/executorEvent.KILL"
+        $ref: "#/components/messages/executorEvent.KILL"
       ACKNOWLEDGED:
-        "$ref": "#/components/messages/executorEvent.ACKNOWLEDGED"
+        $ref: "#/components/messages/executorEvent.ACKNOWLEDGED"
       MESSAGE:
-        "$ref": "#/components/messages/executorEvent.MESSAGE"
+        $ref: "#/components/messages/executorEvent.MESSAGE"
       SHUTDOWN:
-        "$ref": "#/components/messages/executorEvent.SHUTDOWN"
+        $ref: "#/components/messages/executorEvent.SHUTDOWN"
       ERROR:
-        "$ref": "#/components/messages/executorEvent.ERROR"
+        $ref: "#/components/messages/executorEvent.ERROR"
       HEARTBEAT:
-        "$ref": "#/components/messages/executorEvent.HEARTBEAT"
+        $ref: "#/components/messages/executorEvent.HEARTBEAT"
   masterCall:
     address: "{cluster}.master.call"
     description: "Calls of operators to the leading master."
@@ -141,81 +141,81 @@ channels:
       cluster: {}
     messages:
       GET_HEALTH:
-        "$ref": "#/components/messages/masterCall.GET_HEALTH"
+        $ref: "#/components/messages/masterCall.GET_HEALTH"
       GET_FLAGS:
-        "$ref": "#/components/messages/masterCall.GET_FLAGS"
+        $ref: "#/components/messages/masterCall.GET_FLAGS"
       GET_VERSION:
-        "$ref": "#/components/messages/masterCall.GET_VERSION"
+        $ref: "#/components/messages/masterCall.GET_VERSION"
       GET_METRICS:
-        "$ref": "#/components/messages/masterCall.GET_METRICS"
+        $ref: "#/components/messages/masterCall.GET_METRICS"
       GET_STATE:
-        "$ref": "#/components/messages/masterCall.GET_STATE"
+        $ref: "#/components/messages/masterCall.GET_STATE"
       GET_AGENTS:
-        "$ref": "#/components/messages/masterCall.GET_AGENTS"
+        $ref: "#/components/messages/masterCall.GET_AGENTS"
       GET_FRAMEWORKS:
-        "$ref": "#/components/messages/masterCall.GET_FRAMEWORKS"
+        $ref: "#/components/messages/masterCall.GET_FRAMEWORKS"
       GET_EXECUTORS:
-        "$ref": "#/components/messages/masterCall.GET_EXECUTORS"
+        $ref: "#/components/messages/masterCall.GET_EXECUTORS"
       GET_TASKS:
-        "$ref": "#/components/messages/masterCall.GET_TASKS"
+        $ref: "#/components/messages/masterCall.GET_TASKS"
       GET_ROLES:
-        "$ref": "#/components/messages/masterCall.GET_ROLES"
+        $ref: "#/components/messages/masterCall.GET_ROLES"
       GET_OFFERS:
-        "$ref": "#/components/messages/masterCall.GET_OFFERS"
+        $ref: "#/components/messages/masterCall.GET_OFFERS"
       RESCIND_OFFERS:
-        "$ref": "#/components/messages/masterCall.RESCIND_OFFERS"
+        $ref: "#/components/messages/masterCall.RESCIND_OFFERS"
       WATCH_OFFERS:
-        "$ref": "#/components/messages/masterCall.WATCH_OFFERS"
+        $ref: "#/components/messages/masterCall.WATCH_OFFERS"
       EXPLAIN_OFFERS:
-        "$ref": "#/components/messages/masterCall.EXPLAIN_OFFERS"
+        $ref: "#/components/messages/masterCall.EXPLAIN_OFFERS"
       GET_MASTER:
-        "$ref": "#/components/messages/masterCall.GET_MASTER"
+        $ref: "#/components/messages/masterCall.GET_MASTER"
       TEARDOWN:
-        "$ref": "#/components/messages/masterCall.TEARDOWN"
+        $ref: "#/components/messages/masterCall.TEARDOWN"
       KILL_TASK:
-        "$ref": "#/components/messages/masterCall.KILL_TASK"
+        $ref: "#/components/messages/masterCall.KILL_TASK"
       GET_OPERATIONS:
-        "$ref": "#/components/messages/masterCall.GET_OPERATIONS"
+        $ref: "#/components/messages/masterCall.GET_OPERATIONS"
       RESERVE_RESOURCES:
-        "$ref": "#/components/messages/masterCall.RESERVE_RESOURCES"
+        $ref: "#/components/messages/masterCall.RESERVE_RESOURCES"
       UNRESERVE_RESOURCES:
-        "$ref": "#/components/messages/masterCall.UNRESERVE_RESOURCES"
+        $ref: "#/components/messages/masterCall.UNRESERVE_RESOURCES"
       CREATE_VOLUMES:
-        "$ref": "#/components/messages/masterCall.CREATE_VOLUMES"
+        $ref: "#/components/messages/masterCall.CREATE_VOLUMES"
       DESTROY_VOLUMES:
-        "$ref": "#/components/messages/masterCall.DESTROY_VOLUMES"
+        $ref: "#/components/messages/masterCall.DESTROY_VOLUMES"
       GROW_VOLUME:
-        "$ref": "#/components/messages/masterCall.GROW_VOLUME"
+        $ref: "#/components/messages/masterCall.GROW_VOLUME"
       SHRINK_VOLUME:
-        "$ref": "#/components/messages/masterCall.SHRINK_VOLUME"
+        $ref: "#/components/messages/masterCall.SHRINK_VOLUME"
       DRAIN_AGENT:
-        "$ref": "#/components/messages/masterCall.DRAIN_AGENT"
+        $ref: "#/components/messages/masterCall.DRAIN_AGENT"
       DEACTIVATE_AGENT:
-        "$ref": "#/components/messages/masterCall.DEACTIVATE_AGENT"
+        $ref: "#/components/messages/masterCall.DEACTIVATE_AGENT"
       REACTIVATE_AGENT:
-        "$ref": "#/components/messages/masterCall.REACTIVATE_AGENT"
+        $ref: "#/components/messages/masterCall.REACTIVATE_AGENT"
       MARK_AGENT_GONE:
-        "$ref": "#/components/messages/masterCall.MARK_AGENT_GONE"
+        $ref: "#/components/messages/masterCall.MARK_AGENT_GONE"
       GET_MAINTENANCE_SCHEDULE:
-        "$ref": "#/components/messages/masterCall.GET_MAINTENANCE_SCHEDULE"
+        $ref: "#/components/messages/masterCall.GET_MAINTENANCE_SCHEDULE"
       GET_MAINTENANCE_STATUS:
-        "$ref": "#/components/messages/masterCall.GET_MAINTENANCE_STATUS"
+        $ref: "#/components/messages/masterCall.GET_MAINTENANCE_STATUS"
       UPDATE_MAINTENANCE_SCHEDULE:
-        "$ref": "#/components/messages/masterCall.UPDATE_MAINTENANCE_SCHEDULE"
+        $ref: "#/components/messages/masterCall.UPDATE_MAINTENANCE_SCHEDULE"
       START_MAINTENANCE:
-        "$ref": "#/components/messages/masterCall.START_MAINTENANCE"
+        $ref: "#/components/messages/masterCall.START_MAINTENANCE"
       STOP_MAINTENANCE:
-        "$ref": "#/components/messages/masterCall.STOP_MAINTENANCE"
+        $ref: "#/components/messages/masterCall.STOP_MAINTENANCE"
       GET_QUOTA:
-        "$ref": "#/components/messages/masterCall.GET_QUOTA"
+        $ref: "#/components/messages/masterCall.GET_QUOTA"
       UPDATE_QUOTA:
-        "$ref": "#/components/messages/masterCall.UPDATE_QUOTA"
+        $ref: "#/components/messages/masterCall.UPDATE_QUOTA"
       GET_WEIGHTS:
-        "$ref": "#/components/messages/masterCall.GET_WEIGHTS"
+        $ref: "#/components/messages/masterCall.GET_WEIGHTS"
       UPDATE_WEIGHTS:
-        "$ref": "#/components/messages/masterCall.UPDATE_WEIGHTS"
+        $ref: "#/components/messages/masterCall.UPDATE_WEIGHTS"
       REMOVE_WEIGHTS:
-        "$ref": "#/components/messages/masterCall.REMOVE_WEIGHTS"
+        $ref: "#/components/messages/masterCall.REMOVE_WEIGHTS"
   agentCall:
     address: "{cluster}.agent.{agent_id}.call"
     description: "Calls of operators to an agent."
@@ -224,57 +224,57 @@ channels:
       agent_id: {}
     messages:
       GET_HEALTH:
-        "$ref": "#/components/messages/agentCall.GET_HEALTH"
+        $ref: "#/components/messages/agentCall.GET_HEALTH"
       GET_FLAGS:
-        "$ref": "#/components/messages/agentCall.GET_FLAGS"
+        $ref: "#/components/messages/agentCall.GET_FLAGS"
       GET_VERSION:
-        "$ref": "#/components/messages/agentCall.GET_VERSION"
+        $ref: "#/components/messages/agentCall.GET_VERSION"
       GET_METRICS:
-        "$ref": "#/components/messages/agentCall.GET_METRICS"
+        $ref: "#/components/messages/agentCall.GET_METRICS"
       GET_STATE:
-        "$ref": "#/components/messages/agentCall.GET_STATE"
+        $ref: "#/components/messages/agentCall.GET_STATE"
       GET_AGENT:
-        "$ref": "#/components/messages/agentCall.GET_AGENT"
+        $ref: "#/components/messages/agentCall.GET_AGENT"
       GET_TASKS:
-        "$ref": "#/components/messages/agentCall.GET_TASKS"
+        $ref: "#/components/messages/agentCall.GET_TASKS"
       GET_EXECUTORS:
-        "$ref": "#/components/messages/agentCall.GET_EXECUTORS"
+        $ref: "#/components/messages/agentCall.GET_EXECUTORS"
       GET_FRAMEWORKS:
-        "$ref": "#/components/messages/agentCall.GET_FRAMEWORKS"
+        $ref: "#/components/messages/agentCall.GET_FRAMEWORKS"
       GET_CONTAINERS:
-        "$ref": "#/components/messages/agentCall.GET_CONTAINERS"
+        $ref: "#/components/messages/agentCall.GET_CONTAINERS"
       GET_OPERATIONS:
-        "$ref": "#/components/messages/agentCall.GET_OPERATIONS"
+        $ref: "#/components/messages/agentCall.GET_OPERATIONS"
       LIST_FILES:
-        "$ref": "#/components/messages/agentCall.LIST_FILES"
+        $ref: "#/components/messages/agentCall.LIST_FILES"
       READ_FILE:
-        "$ref": "#/components/messages/agentCall.READ_FILE"
+        $ref: "#/components/messages/agentCall.READ_FILE"
       FOLLOW_FILE:
-        "$ref": "#/components/messages/agentCall.FOLLOW_FILE"
+        $ref: "#/components/messages/agentCall.FOLLOW_FILE"
       OPEN_SESSION:
-        "$ref": "#/components/messages/agentCall.OPEN_SESSION"
+        $ref: "#/components/messages/agentCall.OPEN_SESSION"
       READ_SESSION:
-        "$ref": "#/components/messages/agentCall.READ_SESSION"
+        $ref: "#/components/messages/agentCall.READ_SESSION"
       WRITE_SESSION:
-        "$ref": "#/components/messages/agentCall.WRITE_SESSION"
+        $ref: "#/components/messages/agentCall.WRITE_SESSION"
       LAUNCH_CONTAINER:
-        "$ref": "#/components/messages/agentCall.LAUNCH_CONTAINER"
+        $ref: "#/components/messages/agentCall.LAUNCH_CONTAINER"
       WAIT_CONTAINER:
-        "$ref": "#/components/messages/agentCall.WAIT_CONTAINER"
+        $ref: "#/components/messages/agentCall.WAIT_CONTAINER"
       KILL_CONTAINER:
-        "$ref": "#/components/messages/agentCall.KILL_CONTAINER"
+        $ref: "#/components/messages/agentCall.KILL_CONTAINER"
       REMOVE_CONTAINER:
-        "$ref": "#/components/messages/agentCall.REMOVE_CONTAINER"
+        $ref: "#/components/messages/agentCall.REMOVE_CONTAINER"
       LAUNCH_NESTED_CONTAINER:
-        "$ref": "#/components/messages/agentCall.LAUNCH_NESTED_CONTAINER"
+        $ref: "#/components/messages/agentCall.LAUNCH_NESTED_CONTAINER"
       WAIT_NESTED_CONTAINER:
-        "$ref": "#/components/messages/agentCall.WAIT_NESTED_CONTAINER"
+        $ref: "#/components/messages/agentCall.WAIT_NESTED_CONTAINER"
       KILL_NESTED_CONTAINER:
-        "$ref": "#/components/messages/agentCall.KILL_NESTED_CONTAINER"
+        $ref: "#/components/messages/agentCall.KILL_NESTED_CONTAINER"
       REMOVE_NESTED_CONTAINER:
-        "$ref": "#/components/messages/agentCall.REMOVE_NESTED_CONTAINER"
+        $ref: "#/components/messages/agentCall.REMOVE_NESTED_CONTAINER"
       PRUNE_IMAGES:
-        "$ref": "#/components/messages/agentCall.PRUNE_IMAGES"
+        $ref: "#/components/messages/agentCall.PRUNE_IMAGES"
   clusterEvent:
     address: "{cluster}.events.{kind}.{id}"
     description: "Events of the cluster, for anyone. kind: task, agent, framework or leader."
@@ -284,35 +284,35 @@ channels:
       id: {}
     messages:
       TASK_ADDED:
-        "$ref": "#/components/messages/clusterEvent.TASK_ADDED"
+        $ref: "#/components/messages/clusterEvent.TASK_ADDED"
       TASK_UPDATED:
-        "$ref": "#/components/messages/clusterEvent.TASK_UPDATED"
+        $ref: "#/components/messages/clusterEvent.TASK_UPDATED"
       AGENT_ADDED:
-        "$ref": "#/components/messages/clusterEvent.AGENT_ADDED"
+        $ref: "#/components/messages/clusterEvent.AGENT_ADDED"
       AGENT_REMOVED:
-        "$ref": "#/components/messages/clusterEvent.AGENT_REMOVED"
+        $ref: "#/components/messages/clusterEvent.AGENT_REMOVED"
       AGENT_GONE:
-        "$ref": "#/components/messages/clusterEvent.AGENT_GONE"
+        $ref: "#/components/messages/clusterEvent.AGENT_GONE"
       AGENT_DRAINING:
-        "$ref": "#/components/messages/clusterEvent.AGENT_DRAINING"
+        $ref: "#/components/messages/clusterEvent.AGENT_DRAINING"
       AGENT_UPDATED:
-        "$ref": "#/components/messages/clusterEvent.AGENT_UPDATED"
+        $ref: "#/components/messages/clusterEvent.AGENT_UPDATED"
       AGENT_UNREACHABLE:
-        "$ref": "#/components/messages/clusterEvent.AGENT_UNREACHABLE"
+        $ref: "#/components/messages/clusterEvent.AGENT_UNREACHABLE"
       AGENT_DISCONNECTED:
-        "$ref": "#/components/messages/clusterEvent.AGENT_DISCONNECTED"
+        $ref: "#/components/messages/clusterEvent.AGENT_DISCONNECTED"
       AGENT_REREGISTERED:
-        "$ref": "#/components/messages/clusterEvent.AGENT_REREGISTERED"
+        $ref: "#/components/messages/clusterEvent.AGENT_REREGISTERED"
       FRAMEWORK_ADDED:
-        "$ref": "#/components/messages/clusterEvent.FRAMEWORK_ADDED"
+        $ref: "#/components/messages/clusterEvent.FRAMEWORK_ADDED"
       FRAMEWORK_UPDATED:
-        "$ref": "#/components/messages/clusterEvent.FRAMEWORK_UPDATED"
+        $ref: "#/components/messages/clusterEvent.FRAMEWORK_UPDATED"
       FRAMEWORK_DISCONNECTED:
-        "$ref": "#/components/messages/clusterEvent.FRAMEWORK_DISCONNECTED"
+        $ref: "#/components/messages/clusterEvent.FRAMEWORK_DISCONNECTED"
       FRAMEWORK_REMOVED:
-        "$ref": "#/components/messages/clusterEvent.FRAMEWORK_REMOVED"
+        $ref: "#/components/messages/clusterEvent.FRAMEWORK_REMOVED"
       LEADER_ELECTED:
-        "$ref": "#/components/messages/clusterEvent.LEADER_ELECTED"
+        $ref: "#/components/messages/clusterEvent.LEADER_ELECTED"
   leader:
     address: "{cluster}.leader"
     description: "Asks for the leading master. Any payload will do."
@@ -324,1570 +324,1570 @@ channels:
     description: "The reply subject that a request names."
     messages:
       ErrorReply:
-        "$ref": "#/components/messages/ErrorReply"
+        $ref: "#/components/messages/ErrorReply"
       frameworkCall.SUBSCRIBE.reply:
-        "$ref": "#/components/messages/frameworkCall.SUBSCRIBE.reply"
+        $ref: "#/components/messages/frameworkCall.SUBSCRIBE.reply"
       frameworkCall.TEARDOWN.reply:
-        "$ref": "#/components/messages/frameworkCall.TEARDOWN.reply"
+        $ref: "#/components/messages/frameworkCall.TEARDOWN.reply"
       frameworkCall.ACCEPT.reply:
-        "$ref": "#/components/messages/frameworkCall.ACCEPT.reply"
+        $ref: "#/components/messages/frameworkCall.ACCEPT.reply"
       frameworkCall.DECLINE.reply:
-        "$ref": "#/components/messages/frameworkCall.DECLINE.reply"
+        $ref: "#/components/messages/frameworkCall.DECLINE.reply"
       frameworkCall.ACCEPT_INVERSE_OFFERS.reply:
-        "$ref": "#/components/messages/frameworkCall.ACCEPT_INVERSE_OFFERS.reply"
+        $ref: "#/components/messages/frameworkCall.ACCEPT_INVERSE_OFFERS.reply"
       frameworkCall.DECLINE_INVERSE_OFFERS.reply:
-        "$ref": "#/components/messages/frameworkCall.DECLINE_INVERSE_OFFERS.reply"
+        $ref: "#/components/messages/frameworkCall.DECLINE_INVERSE_OFFERS.reply"
       frameworkCall.REVIVE.reply:
-        "$ref": "#/components/messages/frameworkCall.REVIVE.reply"
+        $ref: "#/components/messages/frameworkCall.REVIVE.reply"
       frameworkCall.SUPPRESS.reply:
-        "$ref": "#/components/messages/frameworkCall.SUPPRESS.reply"
+        $ref: "#/components/messages/frameworkCall.SUPPRESS.reply"
       frameworkCall.KILL.reply:
-        "$ref": "#/components/messages/frameworkCall.KILL.reply"
+        $ref: "#/components/messages/frameworkCall.KILL.reply"
       frameworkCall.SHUTDOWN.reply:
-        "$ref": "#/components/messages/frameworkCall.SHUTDOWN.reply"
+        $ref: "#/components/messages/frameworkCall.SHUTDOWN.reply"
       frameworkCall.ACKNOWLEDGE.reply:
-        "$ref": "#/components/messages/frameworkCall.ACKNOWLEDGE.reply"
+        $ref: "#/components/messages/frameworkCall.ACKNOWLEDGE.reply"
       frameworkCall.ACKNOWLEDGE_OPERATION_STATUS.reply:
-        "$ref": "#/components/messages/frameworkCall.ACKNOWLEDGE_OPERATION_STATUS.reply"
+        $ref: "#/components/messages/frameworkCall.ACKNOWLEDGE_OPERATION_STATUS.reply"
       frameworkCall.RECONCILE.reply:
-        "$ref": "#/components/messages/frameworkCall.RECONCILE.reply"
+        $ref: "#/components/messages/frameworkCall.RECONCILE.reply"
       frameworkCall.RECONCILE_OPERATIONS.reply:
-        "$ref": "#/components/messages/frameworkCall.RECONCILE_OPERATIONS.reply"
+        $ref: "#/components/messages/frameworkCall.RECONCILE_OPERATIONS.reply"
       frameworkCall.MESSAGE.reply:
-        "$ref": "#/components/messages/frameworkCall.MESSAGE.reply"
+        $ref: "#/components/messages/frameworkCall.MESSAGE.reply"
       frameworkCall.REQUEST.reply:
-        "$ref": "#/components/messages/frameworkCall.REQUEST.reply"
+        $ref: "#/components/messages/frameworkCall.REQUEST.reply"
       frameworkCall.UPDATE_FRAMEWORK.reply:
-        "$ref": "#/components/messages/frameworkCall.UPDATE_FRAMEWORK.reply"
+        $ref: "#/components/messages/frameworkCall.UPDATE_FRAMEWORK.reply"
       frameworkCall.DISCONNECT.reply:
-        "$ref": "#/components/messages/frameworkCall.DISCONNECT.reply"
+        $ref: "#/components/messages/frameworkCall.DISCONNECT.reply"
       executorCall.SUBSCRIBE.reply:
-        "$ref": "#/components/messages/executorCall.SUBSCRIBE.reply"
+        $ref: "#/components/messages/executorCall.SUBSCRIBE.reply"
       executorCall.UPDATE.reply:
-        "$ref": "#/components/messages/executorCall.UPDATE.reply"
+        $ref: "#/components/messages/executorCall.UPDATE.reply"
       executorCall.MESSAGE.reply:
-        "$ref": "#/components/messages/executorCall.MESSAGE.reply"
+        $ref: "#/components/messages/executorCall.MESSAGE.reply"
       executorCall.HEARTBEAT.reply:
-        "$ref": "#/components/messages/executorCall.HEARTBEAT.reply"
+        $ref: "#/components/messages/executorCall.HEARTBEAT.reply"
       masterCall.GET_HEALTH.reply:
-        "$ref": "#/components/messages/masterCall.GET_HEALTH.reply"
+        $ref: "#/components/messages/masterCall.GET_HEALTH.reply"
       masterCall.GET_FLAGS.reply:
-        "$ref": "#/components/messages/masterCall.GET_FLAGS.reply"
+        $ref: "#/components/messages/masterCall.GET_FLAGS.reply"
       masterCall.GET_VERSION.reply:
-        "$ref": "#/components/messages/masterCall.GET_VERSION.reply"
+        $ref: "#/components/messages/masterCall.GET_VERSION.reply"
       masterCall.GET_METRICS.reply:
-        "$ref": "#/components/messages/masterCall.GET_METRICS.reply"
+        $ref: "#/components/messages/masterCall.GET_METRICS.reply"
       masterCall.GET_STATE.reply:
-        "$ref": "#/components/messages/masterCall.GET_STATE.reply"
+        $ref: "#/components/messages/masterCall.GET_STATE.reply"
       masterCall.GET_AGENTS.reply:
-        "$ref": "#/components/messages/masterCall.GET_AGENTS.reply"
+        $ref: "#/components/messages/masterCall.GET_AGENTS.reply"
       masterCall.GET_FRAMEWORKS.reply:
-        "$ref": "#/components/messages/masterCall.GET_FRAMEWORKS.reply"
+        $ref: "#/components/messages/masterCall.GET_FRAMEWORKS.reply"
       masterCall.GET_EXECUTORS.reply:
-        "$ref": "#/components/messages/masterCall.GET_EXECUTORS.reply"
+        $ref: "#/components/messages/masterCall.GET_EXECUTORS.reply"
       masterCall.GET_TASKS.reply:
-        "$ref": "#/components/messages/masterCall.GET_TASKS.reply"
+        $ref: "#/components/messages/masterCall.GET_TASKS.reply"
       masterCall.GET_ROLES.reply:
-        "$ref": "#/components/messages/masterCall.GET_ROLES.reply"
+        $ref: "#/components/messages/masterCall.GET_ROLES.reply"
       masterCall.GET_OFFERS.reply:
-        "$ref": "#/components/messages/masterCall.GET_OFFERS.reply"
+        $ref: "#/components/messages/masterCall.GET_OFFERS.reply"
       masterCall.RESCIND_OFFERS.reply:
-        "$ref": "#/components/messages/masterCall.RESCIND_OFFERS.reply"
+        $ref: "#/components/messages/masterCall.RESCIND_OFFERS.reply"
       masterCall.WATCH_OFFERS.reply:
-        "$ref": "#/components/messages/masterCall.WATCH_OFFERS.reply"
+        $ref: "#/components/messages/masterCall.WATCH_OFFERS.reply"
       masterCall.EXPLAIN_OFFERS.reply:
-        "$ref": "#/components/messages/masterCall.EXPLAIN_OFFERS.reply"
+        $ref: "#/components/messages/masterCall.EXPLAIN_OFFERS.reply"
       masterCall.GET_MASTER.reply:
-        "$ref": "#/components/messages/masterCall.GET_MASTER.reply"
+        $ref: "#/components/messages/masterCall.GET_MASTER.reply"
       masterCall.TEARDOWN.reply:
-        "$ref": "#/components/messages/masterCall.TEARDOWN.reply"
+        $ref: "#/components/messages/masterCall.TEARDOWN.reply"
       masterCall.KILL_TASK.reply:
-        "$ref": "#/components/messages/masterCall.KILL_TASK.reply"
+        $ref: "#/components/messages/masterCall.KILL_TASK.reply"
       masterCall.GET_OPERATIONS.reply:
-        "$ref": "#/components/messages/masterCall.GET_OPERATIONS.reply"
+        $ref: "#/components/messages/masterCall.GET_OPERATIONS.reply"
       masterCall.RESERVE_RESOURCES.reply:
-        "$ref": "#/components/messages/masterCall.RESERVE_RESOURCES.reply"
+        $ref: "#/components/messages/masterCall.RESERVE_RESOURCES.reply"
       masterCall.UNRESERVE_RESOURCES.reply:
-        "$ref": "#/components/messages/masterCall.UNRESERVE_RESOURCES.reply"
+        $ref: "#/components/messages/masterCall.UNRESERVE_RESOURCES.reply"
       masterCall.CREATE_VOLUMES.reply:
-        "$ref": "#/components/messages/masterCall.CREATE_VOLUMES.reply"
+        $ref: "#/components/messages/masterCall.CREATE_VOLUMES.reply"
       masterCall.DESTROY_VOLUMES.reply:
-        "$ref": "#/components/messages/masterCall.DESTROY_VOLUMES.reply"
+        $ref: "#/components/messages/masterCall.DESTROY_VOLUMES.reply"
       masterCall.GROW_VOLUME.reply:
-        "$ref": "#/components/messages/masterCall.GROW_VOLUME.reply"
+        $ref: "#/components/messages/masterCall.GROW_VOLUME.reply"
       masterCall.SHRINK_VOLUME.reply:
-        "$ref": "#/components/messages/masterCall.SHRINK_VOLUME.reply"
+        $ref: "#/components/messages/masterCall.SHRINK_VOLUME.reply"
       masterCall.DRAIN_AGENT.reply:
-        "$ref": "#/components/messages/masterCall.DRAIN_AGENT.reply"
+        $ref: "#/components/messages/masterCall.DRAIN_AGENT.reply"
       masterCall.DEACTIVATE_AGENT.reply:
-        "$ref": "#/components/messages/masterCall.DEACTIVATE_AGENT.reply"
+        $ref: "#/components/messages/masterCall.DEACTIVATE_AGENT.reply"
       masterCall.REACTIVATE_AGENT.reply:
-        "$ref": "#/components/messages/masterCall.REACTIVATE_AGENT.reply"
+        $ref: "#/components/messages/masterCall.REACTIVATE_AGENT.reply"
       masterCall.MARK_AGENT_GONE.reply:
-        "$ref": "#/components/messages/masterCall.MARK_AGENT_GONE.reply"
+        $ref: "#/components/messages/masterCall.MARK_AGENT_GONE.reply"
       masterCall.GET_MAINTENANCE_SCHEDULE.reply:
-        "$ref": "#/components/messages/masterCall.GET_MAINTENANCE_SCHEDULE.reply"
+        $ref: "#/components/messages/masterCall.GET_MAINTENANCE_SCHEDULE.reply"
       masterCall.GET_MAINTENANCE_STATUS.reply:
-        "$ref": "#/components/messages/masterCall.GET_MAINTENANCE_STATUS.reply"
+        $ref: "#/components/messages/masterCall.GET_MAINTENANCE_STATUS.reply"
       masterCall.UPDATE_MAINTENANCE_SCHEDULE.reply:
-        "$ref": "#/components/messages/masterCall.UPDATE_MAINTENANCE_SCHEDULE.reply"
+        $ref: "#/components/messages/masterCall.UPDATE_MAINTENANCE_SCHEDULE.reply"
       masterCall.START_MAINTENANCE.reply:
-        "$ref": "#/components/messages/masterCall.START_MAINTENANCE.reply"
+        $ref: "#/components/messages/masterCall.START_MAINTENANCE.reply"
       masterCall.STOP_MAINTENANCE.reply:
-        "$ref": "#/components/messages/masterCall.STOP_MAINTENANCE.reply"
+        $ref: "#/components/messages/masterCall.STOP_MAINTENANCE.reply"
       masterCall.GET_QUOTA.reply:
-        "$ref": "#/components/messages/masterCall.GET_QUOTA.reply"
+        $ref: "#/components/messages/masterCall.GET_QUOTA.reply"
       masterCall.UPDATE_QUOTA.reply:
-        "$ref": "#/components/messages/masterCall.UPDATE_QUOTA.reply"
+        $ref: "#/components/messages/masterCall.UPDATE_QUOTA.reply"
       masterCall.GET_WEIGHTS.reply:
-        "$ref": "#/components/messages/masterCall.GET_WEIGHTS.reply"
+        $ref: "#/components/messages/masterCall.GET_WEIGHTS.reply"
       masterCall.UPDATE_WEIGHTS.reply:
-        "$ref": "#/components/messages/masterCall.UPDATE_WEIGHTS.reply"
+        $ref: "#/components/messages/masterCall.UPDATE_WEIGHTS.reply"
       masterCall.REMOVE_WEIGHTS.reply:
-        "$ref": "#/components/messages/masterCall.REMOVE_WEIGHTS.reply"
+        $ref: "#/components/messages/masterCall.REMOVE_WEIGHTS.reply"
       agentCall.GET_HEALTH.reply:
-        "$ref": "#/components/messages/agentCall.GET_HEALTH.reply"
+        $ref: "#/components/messages/agentCall.GET_HEALTH.reply"
       agentCall.GET_FLAGS.reply:
-        "$ref": "#/components/messages/agentCall.GET_FLAGS.reply"
+        $ref: "#/components/messages/agentCall.GET_FLAGS.reply"
       agentCall.GET_VERSION.reply:
-        "$ref": "#/components/messages/agentCall.GET_VERSION.reply"
+        $ref: "#/components/messages/agentCall.GET_VERSION.reply"
       agentCall.GET_METRICS.reply:
-        "$ref": "#/components/messages/agentCall.GET_METRICS.reply"
+        $ref: "#/components/messages/agentCall.GET_METRICS.reply"
       agentCall.GET_STATE.reply:
-        "$ref": "#/components/messages/agentCall.GET_STATE.reply"
+        $ref: "#/components/messages/agentCall.GET_STATE.reply"
       agentCall.GET_AGENT.reply:
-        "$ref": "#/components/messages/agentCall.GET_AGENT.reply"
+        $ref: "#/components/messages/agentCall.GET_AGENT.reply"
       agentCall.GET_TASKS.reply:
-        "$ref": "#/components/messages/agentCall.GET_TASKS.reply"
+        $ref: "#/components/messages/agentCall.GET_TASKS.reply"
       agentCall.GET_EXECUTORS.reply:
-        "$ref": "#/components/messages/agentCall.GET_EXECUTORS.reply"
+        $ref: "#/components/messages/agentCall.GET_EXECUTORS.reply"
       agentCall.GET_FRAMEWORKS.reply:
-        "$ref": "#/components/messages/agentCall.GET_FRAMEWORKS.reply"
+        $ref: "#/components/messages/agentCall.GET_FRAMEWORKS.reply"
       agentCall.GET_CONTAINERS.reply:
-        "$ref": "#/components/messages/agentCall.GET_CONTAINERS.reply"
+        $ref: "#/components/messages/agentCall.GET_CONTAINERS.reply"
       agentCall.GET_OPERATIONS.reply:
-        "$ref": "#/components/messages/agentCall.GET_OPERATIONS.reply"
+        $ref: "#/components/messages/agentCall.GET_OPERATIONS.reply"
       agentCall.LIST_FILES.reply:
-        "$ref": "#/components/messages/agentCall.LIST_FILES.reply"
+        $ref: "#/components/messages/agentCall.LIST_FILES.reply"
       agentCall.READ_FILE.reply:
-        "$ref": "#/components/messages/agentCall.READ_FILE.reply"
+        $ref: "#/components/messages/agentCall.READ_FILE.reply"
       agentCall.FOLLOW_FILE.reply:
-        "$ref": "#/components/messages/agentCall.FOLLOW_FILE.reply"
+        $ref: "#/components/messages/agentCall.FOLLOW_FILE.reply"
       agentCall.OPEN_SESSION.reply:
-        "$ref": "#/components/messages/agentCall.OPEN_SESSION.reply"
+        $ref: "#/components/messages/agentCall.OPEN_SESSION.reply"
       agentCall.READ_SESSION.reply:
-        "$ref": "#/components/messages/agentCall.READ_SESSION.reply"
+        $ref: "#/components/messages/agentCall.READ_SESSION.reply"
       agentCall.WRITE_SESSION.reply:
-        "$ref": "#/components/messages/agentCall.WRITE_SESSION.reply"
+        $ref: "#/components/messages/agentCall.WRITE_SESSION.reply"
       agentCall.LAUNCH_CONTAINER.reply:
-        "$ref": "#/components/messages/agentCall.LAUNCH_CONTAINER.reply"
+        $ref: "#/components/messages/agentCall.LAUNCH_CONTAINER.reply"
       agentCall.WAIT_CONTAINER.reply:
-        "$ref": "#/components/messages/agentCall.WAIT_CONTAINER.reply"
+        $ref: "#/components/messages/agentCall.WAIT_CONTAINER.reply"
       agentCall.KILL_CONTAINER.reply:
-        "$ref": "#/components/messages/agentCall.KILL_CONTAINER.reply"
+        $ref: "#/components/messages/agentCall.KILL_CONTAINER.reply"
       agentCall.REMOVE_CONTAINER.reply:
-        "$ref": "#/components/messages/agentCall.REMOVE_CONTAINER.reply"
+        $ref: "#/components/messages/agentCall.REMOVE_CONTAINER.reply"
       agentCall.LAUNCH_NESTED_CONTAINER.reply:
-        "$ref": "#/components/messages/agentCall.LAUNCH_NESTED_CONTAINER.reply"
+        $ref: "#/components/messages/agentCall.LAUNCH_NESTED_CONTAINER.reply"
       agentCall.WAIT_NESTED_CONTAINER.reply:
-        "$ref": "#/components/messages/agentCall.WAIT_NESTED_CONTAINER.reply"
+        $ref: "#/components/messages/agentCall.WAIT_NESTED_CONTAINER.reply"
       agentCall.KILL_NESTED_CONTAINER.reply:
-        "$ref": "#/components/messages/agentCall.KILL_NESTED_CONTAINER.reply"
+        $ref: "#/components/messages/agentCall.KILL_NESTED_CONTAINER.reply"
       agentCall.REMOVE_NESTED_CONTAINER.reply:
-        "$ref": "#/components/messages/agentCall.REMOVE_NESTED_CONTAINER.reply"
+        $ref: "#/components/messages/agentCall.REMOVE_NESTED_CONTAINER.reply"
       agentCall.PRUNE_IMAGES.reply:
-        "$ref": "#/components/messages/agentCall.PRUNE_IMAGES.reply"
+        $ref: "#/components/messages/agentCall.PRUNE_IMAGES.reply"
       leader.reply:
-        "$ref": "#/components/messages/leader.reply"
+        $ref: "#/components/messages/leader.reply"
 operations:
   frameworkCall.SUBSCRIBE:
     action: "receive"
     summary: "Registers a framework, or an instance that takes over from another one under its id."
     channel:
-      "$ref": "#/channels/frameworkCall"
+      $ref: "#/channels/frameworkCall"
     messages:
-      - "$ref": "#/channels/frameworkCall/messages/SUBSCRIBE"
+      - $ref: "#/channels/frameworkCall/messages/SUBSCRIBE"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/frameworkCall.SUBSCRIBE.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/frameworkCall.SUBSCRIBE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   frameworkCall.TEARDOWN:
     action: "receive"
     summary: "Ends the framework and kills its tasks."
     channel:
-      "$ref": "#/channels/frameworkCall"
+      $ref: "#/channels/frameworkCall"
     messages:
-      - "$ref": "#/channels/frameworkCall/messages/TEARDOWN"
+      - $ref: "#/channels/frameworkCall/messages/TEARDOWN"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/frameworkCall.TEARDOWN.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/frameworkCall.TEARDOWN.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   frameworkCall.ACCEPT:
     action: "receive"
     summary: "Uses offers of one agent to launch tasks, reserve resources or create volumes. Declines the rest."
     channel:
-      "$ref": "#/channels/frameworkCall"
+      $ref: "#/channels/frameworkCall"
     messages:
-      - "$ref": "#/channels/frameworkCall/messages/ACCEPT"
+      - $ref: "#/channels/frameworkCall/messages/ACCEPT"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/frameworkCall.ACCEPT.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/frameworkCall.ACCEPT.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   frameworkCall.DECLINE:
     action: "receive"
     summary: "Declines offers for a while."
     channel:
-      "$ref": "#/channels/frameworkCall"
+      $ref: "#/channels/frameworkCall"
     messages:
-      - "$ref": "#/channels/frameworkCall/messages/DECLINE"
+      - $ref: "#/channels/frameworkCall/messages/DECLINE"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/frameworkCall.DECLINE.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/frameworkCall.DECLINE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   frameworkCall.ACCEPT_INVERSE_OFFERS:
     action: "receive"
     summary: "Promises to leave the agents before their maintenance begins."
     channel:
-      "$ref": "#/channels/frameworkCall"
+      $ref: "#/channels/frameworkCall"
     messages:
-      - "$ref": "#/channels/frameworkCall/messages/ACCEPT_INVERSE_OFFERS"
+      - $ref: "#/channels/frameworkCall/messages/ACCEPT_INVERSE_OFFERS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/frameworkCall.ACCEPT_INVERSE_OFFERS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/frameworkCall.ACCEPT_INVERSE_OFFERS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   frameworkCall.DECLINE_INVERSE_OFFERS:
     action: "receive"
     summary: "Refuses to leave the agents."
     channel:
-      "$ref": "#/channels/frameworkCall"
+      $ref: "#/channels/frameworkCall"
     messages:
-      - "$ref": "#/channels/frameworkCall/messages/DECLINE_INVERSE_OFFERS"
+      - $ref: "#/channels/frameworkCall/messages/DECLINE_INVERSE_OFFERS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/frameworkCall.DECLINE_INVERSE_OFFERS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/frameworkCall.DECLINE_INVERSE_OFFERS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   frameworkCall.REVIVE:
     action: "receive"
     summary: "Clears the filters and the suppression of the named roles, or of all."
     channel:
-      "$ref": "#/channels/frameworkCall"
+      $ref: "#/channels/frameworkCall"
     messages:
-      - "$ref": "#/channels/frameworkCall/messages/REVIVE"
+      - $ref: "#/channels/frameworkCall/messages/REVIVE"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/frameworkCall.REVIVE.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/frameworkCall.REVIVE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   frameworkCall.SUPPRESS:
     action: "receive"
     summary: "Stops offers to the named roles (or to all) until REVIVE."
     channel:
-      "$ref": "#/channels/frameworkCall"
+      $ref: "#/channels/frameworkCall"
     messages:
-      - "$ref": "#/channels/frameworkCall/messages/SUPPRESS"
+      - $ref: "#/channels/frameworkCall/messages/SUPPRESS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/frameworkCall.SUPPRESS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/frameworkCall.SUPPRESS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   frameworkCall.KILL:
     action: "receive"
     summary: "Kills a task."
     channel:
-      "$ref": "#/channels/frameworkCall"
+      $ref: "#/channels/frameworkCall"
     messages:
-      - "$ref": "#/channels/frameworkCall/messages/KILL"
+      - $ref: "#/channels/frameworkCall/messages/KILL"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/frameworkCall.KILL.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/frameworkCall.KILL.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   frameworkCall.SHUTDOWN:
     action: "receive"
     summary: "Shuts an executor down."
     channel:
-      "$ref": "#/channels/frameworkCall"
+      $ref: "#/channels/frameworkCall"
     messages:
-      - "$ref": "#/channels/frameworkCall/messages/SHUTDOWN"
+      - $ref: "#/channels/frameworkCall/messages/SHUTDOWN"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/frameworkCall.SHUTDOWN.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/frameworkCall.SHUTDOWN.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   frameworkCall.ACKNOWLEDGE:
     action: "receive"
     summary: "Acknowledges a status update, which releases the task's next one."
     channel:
-      "$ref": "#/channels/frameworkCall"
+      $ref: "#/channels/frameworkCall"
     messages:
-      - "$ref": "#/channels/frameworkCall/messages/ACKNOWLEDGE"
+      - $ref: "#/channels/frameworkCall/messages/ACKNOWLEDGE"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/frameworkCall.ACKNOWLEDGE.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/frameworkCall.ACKNOWLEDGE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   frameworkCall.ACKNOWLEDGE_OPERATION_STATUS:
     action: "receive"
     summary: "Acknowledges the status of an operation."
     channel:
-      "$ref": "#/channels/frameworkCall"
+      $ref: "#/channels/frameworkCall"
     messages:
-      - "$ref": "#/channels/frameworkCall/messages/ACKNOWLEDGE_OPERATION_STATUS"
+      - $ref: "#/channels/frameworkCall/messages/ACKNOWLEDGE_OPERATION_STATUS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/frameworkCall.ACKNOWLEDGE_OPERATION_STATUS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/frameworkCall.ACKNOWLEDGE_OPERATION_STATUS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   frameworkCall.RECONCILE:
     action: "receive"
     summary: "Asks for the state of the named tasks, or of all known ones."
     channel:
-      "$ref": "#/channels/frameworkCall"
+      $ref: "#/channels/frameworkCall"
     messages:
-      - "$ref": "#/channels/frameworkCall/messages/RECONCILE"
+      - $ref: "#/channels/frameworkCall/messages/RECONCILE"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/frameworkCall.RECONCILE.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/frameworkCall.RECONCILE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   frameworkCall.RECONCILE_OPERATIONS:
     action: "receive"
     summary: "Asks for the status of the named operations, or of all known ones."
     channel:
-      "$ref": "#/channels/frameworkCall"
+      $ref: "#/channels/frameworkCall"
     messages:
-      - "$ref": "#/channels/frameworkCall/messages/RECONCILE_OPERATIONS"
+      - $ref: "#/channels/frameworkCall/messages/RECONCILE_OPERATIONS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/frameworkCall.RECONCILE_OPERATIONS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/frameworkCall.RECONCILE_OPERATIONS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   frameworkCall.MESSAGE:
     action: "receive"
     summary: "Sends data to an executor, delivered at most once."
     channel:
-      "$ref": "#/channels/frameworkCall"
+      $ref: "#/channels/frameworkCall"
     messages:
-      - "$ref": "#/channels/frameworkCall/messages/MESSAGE"
+      - $ref: "#/channels/frameworkCall/messages/MESSAGE"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/frameworkCall.MESSAGE.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/frameworkCall.MESSAGE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   frameworkCall.REQUEST:
     action: "receive"
     summary: "Describes the next tasks. The framework is offered only matching resources until its next REQUEST or subscription. An empty list removes the restriction."
     channel:
-      "$ref": "#/channels/frameworkCall"
+      $ref: "#/channels/frameworkCall"
     messages:
-      - "$ref": "#/channels/frameworkCall/messages/REQUEST"
+      - $ref: "#/channels/frameworkCall/messages/REQUEST"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/frameworkCall.REQUEST.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/frameworkCall.REQUEST.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   frameworkCall.UPDATE_FRAMEWORK:
     action: "receive"
     summary: "Changes the framework's description, roles and constraints."
     channel:
-      "$ref": "#/channels/frameworkCall"
+      $ref: "#/channels/frameworkCall"
     messages:
-      - "$ref": "#/channels/frameworkCall/messages/UPDATE_FRAMEWORK"
+      - $ref: "#/channels/frameworkCall/messages/UPDATE_FRAMEWORK"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/frameworkCall.UPDATE_FRAMEWORK.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/frameworkCall.UPDATE_FRAMEWORK.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   frameworkCall.DISCONNECT:
     action: "receive"
     summary: "Ends one subscription. The framework's failover time-out starts, and its tasks keep running."
     channel:
-      "$ref": "#/channels/frameworkCall"
+      $ref: "#/channels/frameworkCall"
     messages:
-      - "$ref": "#/channels/frameworkCall/messages/DISCONNECT"
+      - $ref: "#/channels/frameworkCall/messages/DISCONNECT"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/frameworkCall.DISCONNECT.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/frameworkCall.DISCONNECT.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   frameworkEvent.SUBSCRIBED:
     action: "send"
     summary: "The framework is subscribed."
     channel:
-      "$ref": "#/channels/frameworkEvent"
+      $ref: "#/channels/frameworkEvent"
     messages:
-      - "$ref": "#/channels/frameworkEvent/messages/SUBSCRIBED"
+      - $ref: "#/channels/frameworkEvent/messages/SUBSCRIBED"
   frameworkEvent.OFFERS:
     action: "send"
     summary: "Offers resources to the framework."
     channel:
-      "$ref": "#/channels/frameworkEvent"
+      $ref: "#/channels/frameworkEvent"
     messages:
-      - "$ref": "#/channels/frameworkEvent/messages/OFFERS"
+      - $ref: "#/channels/frameworkEvent/messages/OFFERS"
   frameworkEvent.INVERSE_OFFERS:
     action: "send"
     summary: "Requests to give back agents."
     channel:
-      "$ref": "#/channels/frameworkEvent"
+      $ref: "#/channels/frameworkEvent"
     messages:
-      - "$ref": "#/channels/frameworkEvent/messages/INVERSE_OFFERS"
+      - $ref: "#/channels/frameworkEvent/messages/INVERSE_OFFERS"
   frameworkEvent.RESCIND:
     action: "send"
     summary: "An offer is no longer valid."
     channel:
-      "$ref": "#/channels/frameworkEvent"
+      $ref: "#/channels/frameworkEvent"
     messages:
-      - "$ref": "#/channels/frameworkEvent/messages/RESCIND"
+      - $ref: "#/channels/frameworkEvent/messages/RESCIND"
   frameworkEvent.RESCIND_INVERSE_OFFER:
     action: "send"
     summary: "An inverse offer is no longer valid."
     channel:
-      "$ref": "#/channels/frameworkEvent"
+      $ref: "#/channels/frameworkEvent"
     messages:
-      - "$ref": "#/channels/frameworkEvent/messages/RESCIND_INVERSE_OFFER"
+      - $ref: "#/channels/frameworkEvent/messages/RESCIND_INVERSE_OFFER"
   frameworkEvent.UPDATE:
     action: "send"
     summary: "The status of a task. Acknowledge it exactly if it has a uuid."
     channel:
-      "$ref": "#/channels/frameworkEvent"
+      $ref: "#/channels/frameworkEvent"
     messages:
-      - "$ref": "#/channels/frameworkEvent/messages/UPDATE"
+      - $ref: "#/channels/frameworkEvent/messages/UPDATE"
   frameworkEvent.UPDATE_OPERATION_STATUS:
     action: "send"
     summary: "The status of an operation. Acknowledge it exactly if it has a uuid."
     channel:
-      "$ref": "#/channels/frameworkEvent"
+      $ref: "#/channels/frameworkEvent"
     messages:
-      - "$ref": "#/channels/frameworkEvent/messages/UPDATE_OPERATION_STATUS"
+      - $ref: "#/channels/frameworkEvent/messages/UPDATE_OPERATION_STATUS"
   frameworkEvent.MESSAGE:
     action: "send"
     summary: "Data from an executor, delivered at most once."
     channel:
-      "$ref": "#/channels/frameworkEvent"
+      $ref: "#/channels/frameworkEvent"
     messages:
-      - "$ref": "#/channels/frameworkEvent/messages/MESSAGE"
+      - $ref: "#/channels/frameworkEvent/messages/MESSAGE"
   frameworkEvent.FAILURE:
     action: "send"
     summary: "An executor ended (all three fields), or an agent was lost (agent_id alone)."
     channel:
-      "$ref": "#/channels/frameworkEvent"
+      $ref: "#/channels/frameworkEvent"
     messages:
-      - "$ref": "#/channels/frameworkEvent/messages/FAILURE"
+      - $ref: "#/channels/frameworkEvent/messages/FAILURE"
   frameworkEvent.ERROR:
     action: "send"
     summary: "The subscription has ended. This is the last event."
     channel:
-      "$ref": "#/channels/frameworkEvent"
+      $ref: "#/channels/frameworkEvent"
     messages:
-      - "$ref": "#/channels/frameworkEvent/messages/ERROR"
+      - $ref: "#/channels/frameworkEvent/messages/ERROR"
   frameworkEvent.HEARTBEAT:
     action: "send"
     summary: "Sent regularly, so that both sides notice a lost connection."
     channel:
-      "$ref": "#/channels/frameworkEvent"
+      $ref: "#/channels/frameworkEvent"
     messages:
-      - "$ref": "#/channels/frameworkEvent/messages/HEARTBEAT"
+      - $ref: "#/channels/frameworkEvent/messages/HEARTBEAT"
   offerEvent.OFFERS:
     action: "send"
     summary: "Offers resources to the framework."
     channel:
-      "$ref": "#/channels/offerEvent"
+      $ref: "#/channels/offerEvent"
     messages:
-      - "$ref": "#/channels/offerEvent/messages/OFFERS"
+      - $ref: "#/channels/offerEvent/messages/OFFERS"
   offerEvent.RESCIND:
     action: "send"
     summary: "An offer is no longer valid."
     channel:
-      "$ref": "#/channels/offerEvent"
+      $ref: "#/channels/offerEvent"
     messages:
-      - "$ref": "#/channels/offerEvent/messages/RESCIND"
+      - $ref: "#/channels/offerEvent/messages/RESCIND"
   executorCall.SUBSCRIBE:
     action: "receive"
     summary: "Registers an executor. After a reconnection the call includes everything that the agent has not acknowledged."
     channel:
-      "$ref": "#/channels/executorCall"
+      $ref: "#/channels/executorCall"
     messages:
-      - "$ref": "#/channels/executorCall/messages/SUBSCRIBE"
+      - $ref: "#/channels/executorCall/messages/SUBSCRIBE"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/executorCall.SUBSCRIBE.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/executorCall.SUBSCRIBE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   executorCall.UPDATE:
     action: "receive"
     summary: "Reports the status of a task. Repeat it until ACKNOWLEDGED arrives."
     channel:
-      "$ref": "#/channels/executorCall"
+      $ref: "#/channels/executorCall"
     messages:
-      - "$ref": "#/channels/executorCall/messages/UPDATE"
+      - $ref: "#/channels/executorCall/messages/UPDATE"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/executorCall.UPDATE.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/executorCall.UPDATE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   executorCall.MESSAGE:
     action: "receive"
     summary: "Sends data to the framework, delivered at most once."
     channel:
-      "$ref": "#/channels/executorCall"
+      $ref: "#/channels/executorCall"
     messages:
-      - "$ref": "#/channels/executorCall/messages/MESSAGE"
+      - $ref: "#/channels/executorCall/messages/MESSAGE"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/executorCall.MESSAGE.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/executorCall.MESSAGE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   executorCall.HEARTBEAT:
     action: "receive"
     summary: "Keeps the connection alive. Ids are ignored."
     channel:
-      "$ref": "#/channels/executorCall"
+      $ref: "#/channels/executorCall"
     messages:
-      - "$ref": "#/channels/executorCall/messages/HEARTBEAT"
+      - $ref: "#/channels/executorCall/messages/HEARTBEAT"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/executorCall.HEARTBEAT.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/executorCall.HEARTBEAT.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   executorEvent.SUBSCRIBED:
     action: "send"
     summary: "The executor is registered."
     channel:
-      "$ref": "#/channels/executorEvent"
+      $ref: "#/channels/executorEvent"
     messages:
-      - "$ref": "#/channels/executorEvent/messages/SUBSCRIBED"
+      - $ref: "#/channels/executorEvent/messages/SUBSCRIBED"
   executorEvent.LAUNCH:
     action: "send"
     summary: "Tells the executor to start a task."
     channel:
-      "$ref": "#/channels/executorEvent"
+      $ref: "#/channels/executorEvent"
     messages:
-      - "$ref": "#/channels/executorEvent/messages/LAUNCH"
+      - $ref: "#/channels/executorEvent/messages/LAUNCH"
   executorEvent.LAUNCH_GROUP:
     action: "send"
     summary: "Tells the executor to start a group of tasks."
     channel:
-      "$ref": "#/channels/executorEvent"
+      $ref: "#/channels/executorEvent"
     messages:
-      - "$ref": "#/channels/executorEvent/messages/LAUNCH_GROUP"
+      - $ref: "#/channels/executorEvent/messages/LAUNCH_GROUP"
   executorEvent.KILL:
     action: "send"
     summary: "Tells the executor to kill a task."
     channel:
-      "$ref": "#/channels/executorEvent"
+      $ref: "#/channels/executorEvent"
     messages:
-      - "$ref": "#/channels/executorEvent/messages/KILL"
+      - $ref: "#/channels/executorEvent/messages/KILL"
   executorEvent.ACKNOWLEDGED:
     action: "send"
     summary: "The agent has stored this update. The framework may not have received it yet."
     channel:
-      "$ref": "#/channels/executorEvent"
+      $ref: "#/channels/executorEvent"
     messages:
-      - "$ref": "#/channels/executorEvent/messages/ACKNOWLEDGED"
+      - $ref: "#/channels/executorEvent/messages/ACKNOWLEDGED"
   executorEvent.MESSAGE:
     action: "send"
     summary: "Data from the framework, delivered at most once."
     channel:
-      "$ref": "#/channels/executorEvent"
+      $ref: "#/channels/executorEvent"
     messages:
-      - "$ref": "#/channels/executorEvent/messages/MESSAGE"
+      - $ref: "#/channels/executorEvent/messages/MESSAGE"
   executorEvent.SHUTDOWN:
     action: "send"
     summary: "Tells the executor to end all tasks and exit. The container is destroyed after a grace period."
     channel:
-      "$ref": "#/channels/executorEvent"
+      $ref: "#/channels/executorEvent"
     messages:
-      - "$ref": "#/channels/executorEvent/messages/SHUTDOWN"
+      - $ref: "#/channels/executorEvent/messages/SHUTDOWN"
   executorEvent.ERROR:
     action: "send"
     summary: "Tells the executor to exit because of an error."
     channel:
-      "$ref": "#/channels/executorEvent"
+      $ref: "#/channels/executorEvent"
     messages:
-      - "$ref": "#/channels/executorEvent/messages/ERROR"
+      - $ref: "#/channels/executorEvent/messages/ERROR"
   executorEvent.HEARTBEAT:
     action: "send"
     summary: "Sent regularly, so that both sides notice a lost connection."
     channel:
-      "$ref": "#/channels/executorEvent"
+      $ref: "#/channels/executorEvent"
     messages:
-      - "$ref": "#/channels/executorEvent/messages/HEARTBEAT"
+      - $ref: "#/channels/executorEvent/messages/HEARTBEAT"
   masterCall.GET_HEALTH:
     action: "receive"
     summary: "Asks whether it is healthy."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/GET_HEALTH"
+      - $ref: "#/channels/masterCall/messages/GET_HEALTH"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.GET_HEALTH.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.GET_HEALTH.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.GET_FLAGS:
     action: "receive"
     summary: "Its settings."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/GET_FLAGS"
+      - $ref: "#/channels/masterCall/messages/GET_FLAGS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.GET_FLAGS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.GET_FLAGS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.GET_VERSION:
     action: "receive"
     summary: "Its version."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/GET_VERSION"
+      - $ref: "#/channels/masterCall/messages/GET_VERSION"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.GET_VERSION.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.GET_VERSION.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.GET_METRICS:
     action: "receive"
     summary: "All metrics by name."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/GET_METRICS"
+      - $ref: "#/channels/masterCall/messages/GET_METRICS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.GET_METRICS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.GET_METRICS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.GET_STATE:
     action: "receive"
     summary: "Agents, frameworks, executors and tasks in one answer."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/GET_STATE"
+      - $ref: "#/channels/masterCall/messages/GET_STATE"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.GET_STATE.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.GET_STATE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.GET_AGENTS:
     action: "receive"
     summary: "The agents and their resources."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/GET_AGENTS"
+      - $ref: "#/channels/masterCall/messages/GET_AGENTS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.GET_AGENTS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.GET_AGENTS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.GET_FRAMEWORKS:
     action: "receive"
     summary: "All frameworks, including ended ones."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/GET_FRAMEWORKS"
+      - $ref: "#/channels/masterCall/messages/GET_FRAMEWORKS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.GET_FRAMEWORKS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.GET_FRAMEWORKS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.GET_EXECUTORS:
     action: "receive"
     summary: "Executors other than those of plain commands."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/GET_EXECUTORS"
+      - $ref: "#/channels/masterCall/messages/GET_EXECUTORS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.GET_EXECUTORS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.GET_EXECUTORS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.GET_TASKS:
     action: "receive"
     summary: "The tasks: active, unreachable and completed."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/GET_TASKS"
+      - $ref: "#/channels/masterCall/messages/GET_TASKS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.GET_TASKS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.GET_TASKS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.GET_ROLES:
     action: "receive"
     summary: "Roles, their weights, frameworks and resources."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/GET_ROLES"
+      - $ref: "#/channels/masterCall/messages/GET_ROLES"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.GET_ROLES.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.GET_ROLES.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.GET_OFFERS:
     action: "receive"
     summary: "All pending offers."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/GET_OFFERS"
+      - $ref: "#/channels/masterCall/messages/GET_OFFERS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.GET_OFFERS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.GET_OFFERS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.RESCIND_OFFERS:
     action: "receive"
     summary: "Rescinds offers and frees their resources."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/RESCIND_OFFERS"
+      - $ref: "#/channels/masterCall/messages/RESCIND_OFFERS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.RESCIND_OFFERS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.RESCIND_OFFERS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.WATCH_OFFERS:
     action: "receive"
     summary: "Publishes the events OFFERS and RESCIND of all frameworks on another subject too."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/WATCH_OFFERS"
+      - $ref: "#/channels/masterCall/messages/WATCH_OFFERS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.WATCH_OFFERS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.WATCH_OFFERS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.EXPLAIN_OFFERS:
     action: "receive"
     summary: "Explains for each agent why it is or is not offered to a framework."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/EXPLAIN_OFFERS"
+      - $ref: "#/channels/masterCall/messages/EXPLAIN_OFFERS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.EXPLAIN_OFFERS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.EXPLAIN_OFFERS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.GET_MASTER:
     action: "receive"
     summary: "The leading master, and when it was elected."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/GET_MASTER"
+      - $ref: "#/channels/masterCall/messages/GET_MASTER"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.GET_MASTER.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.GET_MASTER.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.TEARDOWN:
     action: "receive"
     summary: "Ends a framework and kills its tasks."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/TEARDOWN"
+      - $ref: "#/channels/masterCall/messages/TEARDOWN"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.TEARDOWN.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.TEARDOWN.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.KILL_TASK:
     action: "receive"
     summary: "Kills a task as if its framework had done so."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/KILL_TASK"
+      - $ref: "#/channels/masterCall/messages/KILL_TASK"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.KILL_TASK.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.KILL_TASK.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.GET_OPERATIONS:
     action: "receive"
     summary: "Operations that are under way or not yet acknowledged."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/GET_OPERATIONS"
+      - $ref: "#/channels/masterCall/messages/GET_OPERATIONS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.GET_OPERATIONS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.GET_OPERATIONS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.RESERVE_RESOURCES:
     action: "receive"
     summary: "Reserves resources of an agent, and rescinds conflicting offers."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/RESERVE_RESOURCES"
+      - $ref: "#/channels/masterCall/messages/RESERVE_RESOURCES"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.RESERVE_RESOURCES.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.RESERVE_RESOURCES.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.UNRESERVE_RESOURCES:
     action: "receive"
     summary: "Removes the top reservation from unused resources."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/UNRESERVE_RESOURCES"
+      - $ref: "#/channels/masterCall/messages/UNRESERVE_RESOURCES"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.UNRESERVE_RESOURCES.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.UNRESERVE_RESOURCES.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.CREATE_VOLUMES:
     action: "receive"
     summary: "Creates persistent volumes from reserved disk space."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/CREATE_VOLUMES"
+      - $ref: "#/channels/masterCall/messages/CREATE_VOLUMES"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.CREATE_VOLUMES.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.CREATE_VOLUMES.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.DESTROY_VOLUMES:
     action: "receive"
     summary: "Destroys unused persistent volumes and their data. The disk space stays reserved."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/DESTROY_VOLUMES"
+      - $ref: "#/channels/masterCall/messages/DESTROY_VOLUMES"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.DESTROY_VOLUMES.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.DESTROY_VOLUMES.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.GROW_VOLUME:
     action: "receive"
     summary: "Adds reserved disk space to an unused volume."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/GROW_VOLUME"
+      - $ref: "#/channels/masterCall/messages/GROW_VOLUME"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.GROW_VOLUME.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.GROW_VOLUME.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.SHRINK_VOLUME:
     action: "receive"
     summary: "Removes disk space from an unused volume."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/SHRINK_VOLUME"
+      - $ref: "#/channels/masterCall/messages/SHRINK_VOLUME"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.SHRINK_VOLUME.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.SHRINK_VOLUME.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.DRAIN_AGENT:
     action: "receive"
     summary: "Ends the tasks of an agent, and launches no more there until it is reactivated."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/DRAIN_AGENT"
+      - $ref: "#/channels/masterCall/messages/DRAIN_AGENT"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.DRAIN_AGENT.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.DRAIN_AGENT.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.DEACTIVATE_AGENT:
     action: "receive"
     summary: "Stops offers from an agent. Its tasks continue."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/DEACTIVATE_AGENT"
+      - $ref: "#/channels/masterCall/messages/DEACTIVATE_AGENT"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.DEACTIVATE_AGENT.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.DEACTIVATE_AGENT.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.REACTIVATE_AGENT:
     action: "receive"
     summary: "Offers the resources of a deactivated or drained agent again."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/REACTIVATE_AGENT"
+      - $ref: "#/channels/masterCall/messages/REACTIVATE_AGENT"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.REACTIVATE_AGENT.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.REACTIVATE_AGENT.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.MARK_AGENT_GONE:
     action: "receive"
     summary: "Marks an agent as gone for good, together with its tasks."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/MARK_AGENT_GONE"
+      - $ref: "#/channels/masterCall/messages/MARK_AGENT_GONE"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.MARK_AGENT_GONE.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.MARK_AGENT_GONE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.GET_MAINTENANCE_SCHEDULE:
     action: "receive"
     summary: "Planned and current maintenance."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/GET_MAINTENANCE_SCHEDULE"
+      - $ref: "#/channels/masterCall/messages/GET_MAINTENANCE_SCHEDULE"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.GET_MAINTENANCE_SCHEDULE.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.GET_MAINTENANCE_SCHEDULE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.GET_MAINTENANCE_STATUS:
     action: "receive"
     summary: "Machines that are draining or down, and the frameworks' answers."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/GET_MAINTENANCE_STATUS"
+      - $ref: "#/channels/masterCall/messages/GET_MAINTENANCE_STATUS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.GET_MAINTENANCE_STATUS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.GET_MAINTENANCE_STATUS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.UPDATE_MAINTENANCE_SCHEDULE:
     action: "receive"
     summary: "Replaces the schedule; frameworks are asked to give the agents back."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/UPDATE_MAINTENANCE_SCHEDULE"
+      - $ref: "#/channels/masterCall/messages/UPDATE_MAINTENANCE_SCHEDULE"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.UPDATE_MAINTENANCE_SCHEDULE.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.UPDATE_MAINTENANCE_SCHEDULE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.START_MAINTENANCE:
     action: "receive"
     summary: "Begins the maintenance of scheduled machines: their agents are removed, and cannot register."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/START_MAINTENANCE"
+      - $ref: "#/channels/masterCall/messages/START_MAINTENANCE"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.START_MAINTENANCE.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.START_MAINTENANCE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.STOP_MAINTENANCE:
     action: "receive"
     summary: "Ends the maintenance of machines: their agents may register again."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/STOP_MAINTENANCE"
+      - $ref: "#/channels/masterCall/messages/STOP_MAINTENANCE"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.STOP_MAINTENANCE.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.STOP_MAINTENANCE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.GET_QUOTA:
     action: "receive"
     summary: "The quotas of roles, and what is charged to them."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/GET_QUOTA"
+      - $ref: "#/channels/masterCall/messages/GET_QUOTA"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.GET_QUOTA.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.GET_QUOTA.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.UPDATE_QUOTA:
     action: "receive"
     summary: "Sets the quotas of the named roles, all of them or none."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/UPDATE_QUOTA"
+      - $ref: "#/channels/masterCall/messages/UPDATE_QUOTA"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.UPDATE_QUOTA.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.UPDATE_QUOTA.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.GET_WEIGHTS:
     action: "receive"
     summary: "The weights that are set for roles."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/GET_WEIGHTS"
+      - $ref: "#/channels/masterCall/messages/GET_WEIGHTS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.GET_WEIGHTS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.GET_WEIGHTS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.UPDATE_WEIGHTS:
     action: "receive"
     summary: "Sets the weights of the named roles. Rescinds offers if a role is in use."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/UPDATE_WEIGHTS"
+      - $ref: "#/channels/masterCall/messages/UPDATE_WEIGHTS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.UPDATE_WEIGHTS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.UPDATE_WEIGHTS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.REMOVE_WEIGHTS:
     action: "receive"
     summary: "Resets the weights of roles to those of the option --weights, or to 1."
     channel:
-      "$ref": "#/channels/masterCall"
+      $ref: "#/channels/masterCall"
     messages:
-      - "$ref": "#/channels/masterCall/messages/REMOVE_WEIGHTS"
+      - $ref: "#/channels/masterCall/messages/REMOVE_WEIGHTS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/masterCall.REMOVE_WEIGHTS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/masterCall.REMOVE_WEIGHTS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.GET_HEALTH:
     action: "receive"
     summary: "Asks whether it is healthy."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/GET_HEALTH"
+      - $ref: "#/channels/agentCall/messages/GET_HEALTH"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.GET_HEALTH.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.GET_HEALTH.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.GET_FLAGS:
     action: "receive"
     summary: "Its settings."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/GET_FLAGS"
+      - $ref: "#/channels/agentCall/messages/GET_FLAGS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.GET_FLAGS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.GET_FLAGS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.GET_VERSION:
     action: "receive"
     summary: "Its version."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/GET_VERSION"
+      - $ref: "#/channels/agentCall/messages/GET_VERSION"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.GET_VERSION.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.GET_VERSION.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.GET_METRICS:
     action: "receive"
     summary: "All metrics by name."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/GET_METRICS"
+      - $ref: "#/channels/agentCall/messages/GET_METRICS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.GET_METRICS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.GET_METRICS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.GET_STATE:
     action: "receive"
     summary: "Frameworks, executors and tasks of the agent."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/GET_STATE"
+      - $ref: "#/channels/agentCall/messages/GET_STATE"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.GET_STATE.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.GET_STATE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.GET_AGENT:
     action: "receive"
     summary: "The agent's description of itself."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/GET_AGENT"
+      - $ref: "#/channels/agentCall/messages/GET_AGENT"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.GET_AGENT.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.GET_AGENT.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.GET_TASKS:
     action: "receive"
     summary: "The tasks of the agent."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/GET_TASKS"
+      - $ref: "#/channels/agentCall/messages/GET_TASKS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.GET_TASKS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.GET_TASKS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.GET_EXECUTORS:
     action: "receive"
     summary: "The executors of the agent."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/GET_EXECUTORS"
+      - $ref: "#/channels/agentCall/messages/GET_EXECUTORS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.GET_EXECUTORS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.GET_EXECUTORS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.GET_FRAMEWORKS:
     action: "receive"
     summary: "The frameworks on the agent."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/GET_FRAMEWORKS"
+      - $ref: "#/channels/agentCall/messages/GET_FRAMEWORKS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.GET_FRAMEWORKS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.GET_FRAMEWORKS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.GET_CONTAINERS:
     action: "receive"
     summary: "The containers of the agent and their resource usage."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/GET_CONTAINERS"
+      - $ref: "#/channels/agentCall/messages/GET_CONTAINERS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.GET_CONTAINERS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.GET_CONTAINERS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.GET_OPERATIONS:
     action: "receive"
     summary: "Operations that are under way or not yet acknowledged."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/GET_OPERATIONS"
+      - $ref: "#/channels/agentCall/messages/GET_OPERATIONS"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.GET_OPERATIONS.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.GET_OPERATIONS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.LIST_FILES:
     action: "receive"
     summary: "The files of a directory of a sandbox: /frameworks/FRAMEWORK/executors/EXECUTOR/runs/latest, or below it. A command task is its own executor. Each answer has the paths for further calls and for READ_FILE."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/LIST_FILES"
+      - $ref: "#/channels/agentCall/messages/LIST_FILES"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.LIST_FILES.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.LIST_FILES.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.READ_FILE:
     action: "receive"
     summary: "Bytes of a file of a sandbox, at most 65536 at a time."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/READ_FILE"
+      - $ref: "#/channels/agentCall/messages/READ_FILE"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.READ_FILE.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.READ_FILE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.FOLLOW_FILE:
     action: "receive"
     summary: "Bytes of a file of a sandbox, at most 1000000 at a time. At the end of the file, the answer comes when more was written, when the task has ended, or after `wait_ms`. Ask for several parts at once to read a large file fast."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/FOLLOW_FILE"
+      - $ref: "#/channels/agentCall/messages/FOLLOW_FILE"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.FOLLOW_FILE.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.FOLLOW_FILE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.OPEN_SESSION:
     action: "receive"
     summary: "Runs a command beside a task: in its container, as its user, with its variables."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/OPEN_SESSION"
+      - $ref: "#/channels/agentCall/messages/OPEN_SESSION"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.OPEN_SESSION.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.OPEN_SESSION.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.READ_SESSION:
     action: "receive"
     summary: "Returns the output of the command from these offsets on, and discards earlier output."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/READ_SESSION"
+      - $ref: "#/channels/agentCall/messages/READ_SESSION"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.READ_SESSION.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.READ_SESSION.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.WRITE_SESSION:
     action: "receive"
     summary: "Sends input to the command. Each call has one kind of input."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/WRITE_SESSION"
+      - $ref: "#/channels/agentCall/messages/WRITE_SESSION"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.WRITE_SESSION.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.WRITE_SESSION.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.LAUNCH_CONTAINER:
     action: "receive"
     summary: "Starts a standalone container or, with a `parent`, a nested one. Answered when it runs or has failed to start."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/LAUNCH_CONTAINER"
+      - $ref: "#/channels/agentCall/messages/LAUNCH_CONTAINER"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.LAUNCH_CONTAINER.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.LAUNCH_CONTAINER.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.WAIT_CONTAINER:
     action: "receive"
     summary: "Waits for the end of a container and returns its exit status."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/WAIT_CONTAINER"
+      - $ref: "#/channels/agentCall/messages/WAIT_CONTAINER"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.WAIT_CONTAINER.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.WAIT_CONTAINER.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.KILL_CONTAINER:
     action: "receive"
     summary: "Sends a signal, by default SIGKILL, to the first process of a container."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/KILL_CONTAINER"
+      - $ref: "#/channels/agentCall/messages/KILL_CONTAINER"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.KILL_CONTAINER.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.KILL_CONTAINER.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.REMOVE_CONTAINER:
     action: "receive"
     summary: "Removes an ended container and its sandbox."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/REMOVE_CONTAINER"
+      - $ref: "#/channels/agentCall/messages/REMOVE_CONTAINER"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.REMOVE_CONTAINER.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.REMOVE_CONTAINER.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.LAUNCH_NESTED_CONTAINER:
     action: "receive"
     summary: "Like LAUNCH_CONTAINER, for a nested container."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/LAUNCH_NESTED_CONTAINER"
+      - $ref: "#/channels/agentCall/messages/LAUNCH_NESTED_CONTAINER"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.LAUNCH_NESTED_CONTAINER.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.LAUNCH_NESTED_CONTAINER.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.WAIT_NESTED_CONTAINER:
     action: "receive"
     summary: "As WAIT_CONTAINER."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/WAIT_NESTED_CONTAINER"
+      - $ref: "#/channels/agentCall/messages/WAIT_NESTED_CONTAINER"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.WAIT_NESTED_CONTAINER.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.WAIT_NESTED_CONTAINER.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.KILL_NESTED_CONTAINER:
     action: "receive"
     summary: "As KILL_CONTAINER."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/KILL_NESTED_CONTAINER"
+      - $ref: "#/channels/agentCall/messages/KILL_NESTED_CONTAINER"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.KILL_NESTED_CONTAINER.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.KILL_NESTED_CONTAINER.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.REMOVE_NESTED_CONTAINER:
     action: "receive"
     summary: "As REMOVE_CONTAINER."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/REMOVE_NESTED_CONTAINER"
+      - $ref: "#/channels/agentCall/messages/REMOVE_NESTED_CONTAINER"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.REMOVE_NESTED_CONTAINER.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.REMOVE_NESTED_CONTAINER.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.PRUNE_IMAGES:
     action: "receive"
     summary: "Removes the images that no container uses, other than the excluded ones."
     channel:
-      "$ref": "#/channels/agentCall"
+      $ref: "#/channels/agentCall"
     messages:
-      - "$ref": "#/channels/agentCall/messages/PRUNE_IMAGES"
+      - $ref: "#/channels/agentCall/messages/PRUNE_IMAGES"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/agentCall.PRUNE_IMAGES.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/agentCall.PRUNE_IMAGES.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   clusterEvent.TASK_ADDED:
     action: "send"
     summary: "A task was accepted, or its agent reported it."
     channel:
-      "$ref": "#/channels/clusterEvent"
+      $ref: "#/channels/clusterEvent"
     messages:
-      - "$ref": "#/channels/clusterEvent/messages/TASK_ADDED"
+      - $ref: "#/channels/clusterEvent/messages/TASK_ADDED"
   clusterEvent.TASK_UPDATED:
     action: "send"
     summary: "The state of a task, a check or its health changed."
     channel:
-      "$ref": "#/channels/clusterEvent"
+      $ref: "#/channels/clusterEvent"
     messages:
-      - "$ref": "#/channels/clusterEvent/messages/TASK_UPDATED"
+      - $ref: "#/channels/clusterEvent/messages/TASK_UPDATED"
   clusterEvent.AGENT_ADDED:
     action: "send"
     summary: "An agent registered. Follows the events of its tasks."
     channel:
-      "$ref": "#/channels/clusterEvent"
+      $ref: "#/channels/clusterEvent"
     messages:
-      - "$ref": "#/channels/clusterEvent/messages/AGENT_ADDED"
+      - $ref: "#/channels/clusterEvent/messages/AGENT_ADDED"
   clusterEvent.AGENT_REMOVED:
     action: "send"
     summary: "An agent was removed."
     channel:
-      "$ref": "#/channels/clusterEvent"
+      $ref: "#/channels/clusterEvent"
     messages:
-      - "$ref": "#/channels/clusterEvent/messages/AGENT_REMOVED"
+      - $ref: "#/channels/clusterEvent/messages/AGENT_REMOVED"
   clusterEvent.AGENT_GONE:
     action: "send"
     summary: "An operator marked an agent as gone."
     channel:
-      "$ref": "#/channels/clusterEvent"
+      $ref: "#/channels/clusterEvent"
     messages:
-      - "$ref": "#/channels/clusterEvent/messages/AGENT_GONE"
+      - $ref: "#/channels/clusterEvent/messages/AGENT_GONE"
   clusterEvent.AGENT_DRAINING:
     action: "send"
     summary: "An agent started or finished draining."
     channel:
-      "$ref": "#/channels/clusterEvent"
+      $ref: "#/channels/clusterEvent"
     messages:
-      - "$ref": "#/channels/clusterEvent/messages/AGENT_DRAINING"
+      - $ref: "#/channels/clusterEvent/messages/AGENT_DRAINING"
   clusterEvent.AGENT_UPDATED:
     action: "send"
     summary: "An agent was deactivated or reactivated."
     channel:
-      "$ref": "#/channels/clusterEvent"
+      $ref: "#/channels/clusterEvent"
     messages:
-      - "$ref": "#/channels/clusterEvent/messages/AGENT_UPDATED"
+      - $ref: "#/channels/clusterEvent/messages/AGENT_UPDATED"
   clusterEvent.AGENT_UNREACHABLE:
     action: "send"
     summary: "An agent no longer answers."
     channel:
-      "$ref": "#/channels/clusterEvent"
+      $ref: "#/channels/clusterEvent"
     messages:
-      - "$ref": "#/channels/clusterEvent/messages/AGENT_UNREACHABLE"
+      - $ref: "#/channels/clusterEvent/messages/AGENT_UNREACHABLE"
   clusterEvent.AGENT_DISCONNECTED:
     action: "send"
     summary: "An agent disconnected, and has some time to return."
     channel:
-      "$ref": "#/channels/clusterEvent"
+      $ref: "#/channels/clusterEvent"
     messages:
-      - "$ref": "#/channels/clusterEvent/messages/AGENT_DISCONNECTED"
+      - $ref: "#/channels/clusterEvent/messages/AGENT_DISCONNECTED"
   clusterEvent.AGENT_REREGISTERED:
     action: "send"
     summary: "A disconnected agent has returned."
     channel:
-      "$ref": "#/channels/clusterEvent"
+      $ref: "#/channels/clusterEvent"
     messages:
-      - "$ref": "#/channels/clusterEvent/messages/AGENT_REREGISTERED"
+      - $ref: "#/channels/clusterEvent/messages/AGENT_REREGISTERED"
   clusterEvent.FRAMEWORK_ADDED:
     action: "send"
     summary: "A framework subscribed, or an agent reported it."
     channel:
-      "$ref": "#/channels/clusterEvent"
+      $ref: "#/channels/clusterEvent"
     messages:
-      - "$ref": "#/channels/clusterEvent/messages/FRAMEWORK_ADDED"
+      - $ref: "#/channels/clusterEvent/messages/FRAMEWORK_ADDED"
   clusterEvent.FRAMEWORK_UPDATED:
     action: "send"
     summary: "A framework subscribed again or changed."
     channel:
-      "$ref": "#/channels/clusterEvent"
+      $ref: "#/channels/clusterEvent"
     messages:
-      - "$ref": "#/channels/clusterEvent/messages/FRAMEWORK_UPDATED"
+      - $ref: "#/channels/clusterEvent/messages/FRAMEWORK_UPDATED"
   clusterEvent.FRAMEWORK_DISCONNECTED:
     action: "send"
     summary: "A framework disconnected, and its failover time-out started."
     channel:
-      "$ref": "#/channels/clusterEvent"
+      $ref: "#/channels/clusterEvent"
     messages:
-      - "$ref": "#/channels/clusterEvent/messages/FRAMEWORK_DISCONNECTED"
+      - $ref: "#/channels/clusterEvent/messages/FRAMEWORK_DISCONNECTED"
   clusterEvent.FRAMEWORK_REMOVED:
     action: "send"
     summary: "A framework ended."
     channel:
-      "$ref": "#/channels/clusterEvent"
+      $ref: "#/channels/clusterEvent"
     messages:
-      - "$ref": "#/channels/clusterEvent/messages/FRAMEWORK_REMOVED"
+      - $ref: "#/channels/clusterEvent/messages/FRAMEWORK_REMOVED"
   clusterEvent.LEADER_ELECTED:
     action: "send"
     summary: "A master leads. Repeated after events may have been lost."
     channel:
-      "$ref": "#/channels/clusterEvent"
+      $ref: "#/channels/clusterEvent"
     messages:
-      - "$ref": "#/channels/clusterEvent/messages/LEADER_ELECTED"
+      - $ref: "#/channels/clusterEvent/messages/LEADER_ELECTED"
   leader:
     action: "receive"
     summary: "Asks for the leading master."
     channel:
-      "$ref": "#/channels/leader"
+      $ref: "#/channels/leader"
     reply:
       channel:
-        "$ref": "#/channels/replies"
+        $ref: "#/channels/replies"
       messages:
-        - "$ref": "#/channels/replies/messages/leader.reply"
-        - "$ref": "#/channels/replies/messages/ErrorReply"
+        - $ref: "#/channels/replies/messages/leader.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
 components:
   messages:
     ErrorReply:
@@ -1929,7 +1929,7 @@ components:
             type: "integer"
             minimum: 1
           master_info:
-            "$ref": "#/components/schemas/MasterInfo"
+            $ref: "#/components/schemas/MasterInfo"
           registration_spread_ms:
             type: "number"
             minimum: 0
@@ -1946,29 +1946,29 @@ components:
             type: "string"
             const: "SUBSCRIBE"
           framework_id:
-            "$ref": "#/components/schemas/FrameworkID"
+            $ref: "#/components/schemas/FrameworkID"
           subscribe:
             type: "object"
             required:
               - "framework_info"
             properties:
               framework_info:
-                "$ref": "#/components/schemas/FrameworkInfo"
+                $ref: "#/components/schemas/FrameworkInfo"
               suppressed_roles:
                 type: "array"
                 items:
                   type: "string"
               offer_constraints:
-                "$ref": "#/components/schemas/OfferConstraints"
+                $ref: "#/components/schemas/OfferConstraints"
               requests:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/Request"
+                  $ref: "#/components/schemas/Request"
     frameworkCall.SUBSCRIBE.reply:
       name: "SUBSCRIBE reply"
       summary: "Answers SUBSCRIBE."
       payload:
-        "$ref": "#/components/schemas/SubscribeReply"
+        $ref: "#/components/schemas/SubscribeReply"
     frameworkCall.TEARDOWN:
       name: "TEARDOWN"
       summary: "Ends the framework and kills its tasks."
@@ -1982,14 +1982,14 @@ components:
             type: "string"
             const: "TEARDOWN"
           framework_id:
-            "$ref": "#/components/schemas/FrameworkID"
+            $ref: "#/components/schemas/FrameworkID"
           stream_id:
             type: "string"
     frameworkCall.TEARDOWN.reply:
       name: "TEARDOWN reply"
       summary: "Answers TEARDOWN."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     frameworkCall.ACCEPT:
       name: "ACCEPT"
       summary: "Uses offers of one agent to launch tasks, reserve resources or create volumes. Declines the rest."
@@ -2004,7 +2004,7 @@ components:
             type: "string"
             const: "ACCEPT"
           framework_id:
-            "$ref": "#/components/schemas/FrameworkID"
+            $ref: "#/components/schemas/FrameworkID"
           stream_id:
             type: "string"
           accept:
@@ -2013,18 +2013,18 @@ components:
               offer_ids:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/OfferID"
+                  $ref: "#/components/schemas/OfferID"
               filters:
-                "$ref": "#/components/schemas/Filters"
+                $ref: "#/components/schemas/Filters"
               operations:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/Offer.Operation"
+                  $ref: "#/components/schemas/Offer.Operation"
     frameworkCall.ACCEPT.reply:
       name: "ACCEPT reply"
       summary: "Answers ACCEPT."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     frameworkCall.DECLINE:
       name: "DECLINE"
       summary: "Declines offers for a while."
@@ -2039,7 +2039,7 @@ components:
             type: "string"
             const: "DECLINE"
           framework_id:
-            "$ref": "#/components/schemas/FrameworkID"
+            $ref: "#/components/schemas/FrameworkID"
           stream_id:
             type: "string"
           decline:
@@ -2048,14 +2048,14 @@ components:
               offer_ids:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/OfferID"
+                  $ref: "#/components/schemas/OfferID"
               filters:
-                "$ref": "#/components/schemas/Filters"
+                $ref: "#/components/schemas/Filters"
     frameworkCall.DECLINE.reply:
       name: "DECLINE reply"
       summary: "Answers DECLINE."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     frameworkCall.ACCEPT_INVERSE_OFFERS:
       name: "ACCEPT_INVERSE_OFFERS"
       summary: "Promises to leave the agents before their maintenance begins."
@@ -2070,7 +2070,7 @@ components:
             type: "string"
             const: "ACCEPT_INVERSE_OFFERS"
           framework_id:
-            "$ref": "#/components/schemas/FrameworkID"
+            $ref: "#/components/schemas/FrameworkID"
           stream_id:
             type: "string"
           accept_inverse_offers:
@@ -2079,14 +2079,14 @@ components:
               inverse_offer_ids:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/OfferID"
+                  $ref: "#/components/schemas/OfferID"
               filters:
-                "$ref": "#/components/schemas/Filters"
+                $ref: "#/components/schemas/Filters"
     frameworkCall.ACCEPT_INVERSE_OFFERS.reply:
       name: "ACCEPT_INVERSE_OFFERS reply"
       summary: "Answers ACCEPT_INVERSE_OFFERS."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     frameworkCall.DECLINE_INVERSE_OFFERS:
       name: "DECLINE_INVERSE_OFFERS"
       summary: "Refuses to leave the agents."
@@ -2101,7 +2101,7 @@ components:
             type: "string"
             const: "DECLINE_INVERSE_OFFERS"
           framework_id:
-            "$ref": "#/components/schemas/FrameworkID"
+            $ref: "#/components/schemas/FrameworkID"
           stream_id:
             type: "string"
           decline_inverse_offers:
@@ -2110,14 +2110,14 @@ components:
               inverse_offer_ids:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/OfferID"
+                  $ref: "#/components/schemas/OfferID"
               filters:
-                "$ref": "#/components/schemas/Filters"
+                $ref: "#/components/schemas/Filters"
     frameworkCall.DECLINE_INVERSE_OFFERS.reply:
       name: "DECLINE_INVERSE_OFFERS reply"
       summary: "Answers DECLINE_INVERSE_OFFERS."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     frameworkCall.REVIVE:
       name: "REVIVE"
       summary: "Clears the filters and the suppression of the named roles, or of all."
@@ -2131,7 +2131,7 @@ components:
             type: "string"
             const: "REVIVE"
           framework_id:
-            "$ref": "#/components/schemas/FrameworkID"
+            $ref: "#/components/schemas/FrameworkID"
           stream_id:
             type: "string"
           revive:
@@ -2145,7 +2145,7 @@ components:
       name: "REVIVE reply"
       summary: "Answers REVIVE."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     frameworkCall.SUPPRESS:
       name: "SUPPRESS"
       summary: "Stops offers to the named roles (or to all) until REVIVE."
@@ -2159,7 +2159,7 @@ components:
             type: "string"
             const: "SUPPRESS"
           framework_id:
-            "$ref": "#/components/schemas/FrameworkID"
+            $ref: "#/components/schemas/FrameworkID"
           stream_id:
             type: "string"
           suppress:
@@ -2173,7 +2173,7 @@ components:
       name: "SUPPRESS reply"
       summary: "Answers SUPPRESS."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     frameworkCall.KILL:
       name: "KILL"
       summary: "Kills a task."
@@ -2188,7 +2188,7 @@ components:
             type: "string"
             const: "KILL"
           framework_id:
-            "$ref": "#/components/schemas/FrameworkID"
+            $ref: "#/components/schemas/FrameworkID"
           stream_id:
             type: "string"
           kill:
@@ -2197,16 +2197,16 @@ components:
               - "task_id"
             properties:
               task_id:
-                "$ref": "#/components/schemas/TaskID"
+                $ref: "#/components/schemas/TaskID"
               agent_id:
-                "$ref": "#/components/schemas/AgentID"
+                $ref: "#/components/schemas/AgentID"
               kill_policy:
-                "$ref": "#/components/schemas/KillPolicy"
+                $ref: "#/components/schemas/KillPolicy"
     frameworkCall.KILL.reply:
       name: "KILL reply"
       summary: "Answers KILL."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     frameworkCall.SHUTDOWN:
       name: "SHUTDOWN"
       summary: "Shuts an executor down."
@@ -2221,7 +2221,7 @@ components:
             type: "string"
             const: "SHUTDOWN"
           framework_id:
-            "$ref": "#/components/schemas/FrameworkID"
+            $ref: "#/components/schemas/FrameworkID"
           stream_id:
             type: "string"
           shutdown:
@@ -2231,14 +2231,14 @@ components:
               - "agent_id"
             properties:
               executor_id:
-                "$ref": "#/components/schemas/ExecutorID"
+                $ref: "#/components/schemas/ExecutorID"
               agent_id:
-                "$ref": "#/components/schemas/AgentID"
+                $ref: "#/components/schemas/AgentID"
     frameworkCall.SHUTDOWN.reply:
       name: "SHUTDOWN reply"
       summary: "Answers SHUTDOWN."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     frameworkCall.ACKNOWLEDGE:
       name: "ACKNOWLEDGE"
       summary: "Acknowledges a status update, which releases the task's next one."
@@ -2253,7 +2253,7 @@ components:
             type: "string"
             const: "ACKNOWLEDGE"
           framework_id:
-            "$ref": "#/components/schemas/FrameworkID"
+            $ref: "#/components/schemas/FrameworkID"
           stream_id:
             type: "string"
           acknowledge:
@@ -2264,9 +2264,9 @@ components:
               - "uuid"
             properties:
               agent_id:
-                "$ref": "#/components/schemas/AgentID"
+                $ref: "#/components/schemas/AgentID"
               task_id:
-                "$ref": "#/components/schemas/TaskID"
+                $ref: "#/components/schemas/TaskID"
               uuid:
                 type: "string"
                 contentEncoding: "base64"
@@ -2274,7 +2274,7 @@ components:
       name: "ACKNOWLEDGE reply"
       summary: "Answers ACKNOWLEDGE."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     frameworkCall.ACKNOWLEDGE_OPERATION_STATUS:
       name: "ACKNOWLEDGE_OPERATION_STATUS"
       summary: "Acknowledges the status of an operation."
@@ -2289,7 +2289,7 @@ components:
             type: "string"
             const: "ACKNOWLEDGE_OPERATION_STATUS"
           framework_id:
-            "$ref": "#/components/schemas/FrameworkID"
+            $ref: "#/components/schemas/FrameworkID"
           stream_id:
             type: "string"
           acknowledge_operation_status:
@@ -2299,19 +2299,19 @@ components:
               - "operation_id"
             properties:
               agent_id:
-                "$ref": "#/components/schemas/AgentID"
+                $ref: "#/components/schemas/AgentID"
               resource_provider_id:
-                "$ref": "#/components/schemas/ResourceProviderID"
+                $ref: "#/components/schemas/ResourceProviderID"
               uuid:
                 type: "string"
                 contentEncoding: "base64"
               operation_id:
-                "$ref": "#/components/schemas/OperationID"
+                $ref: "#/components/schemas/OperationID"
     frameworkCall.ACKNOWLEDGE_OPERATION_STATUS.reply:
       name: "ACKNOWLEDGE_OPERATION_STATUS reply"
       summary: "Answers ACKNOWLEDGE_OPERATION_STATUS."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     frameworkCall.RECONCILE:
       name: "RECONCILE"
       summary: "Asks for the state of the named tasks, or of all known ones."
@@ -2326,7 +2326,7 @@ components:
             type: "string"
             const: "RECONCILE"
           framework_id:
-            "$ref": "#/components/schemas/FrameworkID"
+            $ref: "#/components/schemas/FrameworkID"
           stream_id:
             type: "string"
           reconcile:
@@ -2340,14 +2340,14 @@ components:
                     - "task_id"
                   properties:
                     task_id:
-                      "$ref": "#/components/schemas/TaskID"
+                      $ref: "#/components/schemas/TaskID"
                     agent_id:
-                      "$ref": "#/components/schemas/AgentID"
+                      $ref: "#/components/schemas/AgentID"
     frameworkCall.RECONCILE.reply:
       name: "RECONCILE reply"
       summary: "Answers RECONCILE."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     frameworkCall.RECONCILE_OPERATIONS:
       name: "RECONCILE_OPERATIONS"
       summary: "Asks for the status of the named operations, or of all known ones."
@@ -2362,7 +2362,7 @@ components:
             type: "string"
             const: "RECONCILE_OPERATIONS"
           framework_id:
-            "$ref": "#/components/schemas/FrameworkID"
+            $ref: "#/components/schemas/FrameworkID"
           stream_id:
             type: "string"
           reconcile_operations:
@@ -2376,16 +2376,16 @@ components:
                     - "operation_id"
                   properties:
                     operation_id:
-                      "$ref": "#/components/schemas/OperationID"
+                      $ref: "#/components/schemas/OperationID"
                     agent_id:
-                      "$ref": "#/components/schemas/AgentID"
+                      $ref: "#/components/schemas/AgentID"
                     resource_provider_id:
-                      "$ref": "#/components/schemas/ResourceProviderID"
+                      $ref: "#/components/schemas/ResourceProviderID"
     frameworkCall.RECONCILE_OPERATIONS.reply:
       name: "RECONCILE_OPERATIONS reply"
       summary: "Answers RECONCILE_OPERATIONS."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     frameworkCall.MESSAGE:
       name: "MESSAGE"
       summary: "Sends data to an executor, delivered at most once."
@@ -2400,7 +2400,7 @@ components:
             type: "string"
             const: "MESSAGE"
           framework_id:
-            "$ref": "#/components/schemas/FrameworkID"
+            $ref: "#/components/schemas/FrameworkID"
           stream_id:
             type: "string"
           message:
@@ -2411,9 +2411,9 @@ components:
               - "data"
             properties:
               agent_id:
-                "$ref": "#/components/schemas/AgentID"
+                $ref: "#/components/schemas/AgentID"
               executor_id:
-                "$ref": "#/components/schemas/ExecutorID"
+                $ref: "#/components/schemas/ExecutorID"
               data:
                 type: "string"
                 contentEncoding: "base64"
@@ -2421,7 +2421,7 @@ components:
       name: "MESSAGE reply"
       summary: "Answers MESSAGE."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     frameworkCall.REQUEST:
       name: "REQUEST"
       summary: "Describes the next tasks. The framework is offered only matching resources until its next REQUEST or subscription. An empty list removes the restriction."
@@ -2436,7 +2436,7 @@ components:
             type: "string"
             const: "REQUEST"
           framework_id:
-            "$ref": "#/components/schemas/FrameworkID"
+            $ref: "#/components/schemas/FrameworkID"
           stream_id:
             type: "string"
           request:
@@ -2445,14 +2445,14 @@ components:
               requests:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/Request"
+                  $ref: "#/components/schemas/Request"
               dry_run:
                 type: "boolean"
     frameworkCall.REQUEST.reply:
       name: "REQUEST reply"
       summary: "Answers REQUEST."
       payload:
-        "$ref": "#/components/schemas/RequestReply"
+        $ref: "#/components/schemas/RequestReply"
     frameworkCall.UPDATE_FRAMEWORK:
       name: "UPDATE_FRAMEWORK"
       summary: "Changes the framework's description, roles and constraints."
@@ -2467,7 +2467,7 @@ components:
             type: "string"
             const: "UPDATE_FRAMEWORK"
           framework_id:
-            "$ref": "#/components/schemas/FrameworkID"
+            $ref: "#/components/schemas/FrameworkID"
           stream_id:
             type: "string"
           update_framework:
@@ -2476,18 +2476,18 @@ components:
               - "framework_info"
             properties:
               framework_info:
-                "$ref": "#/components/schemas/FrameworkInfo"
+                $ref: "#/components/schemas/FrameworkInfo"
               suppressed_roles:
                 type: "array"
                 items:
                   type: "string"
               offer_constraints:
-                "$ref": "#/components/schemas/OfferConstraints"
+                $ref: "#/components/schemas/OfferConstraints"
     frameworkCall.UPDATE_FRAMEWORK.reply:
       name: "UPDATE_FRAMEWORK reply"
       summary: "Answers UPDATE_FRAMEWORK."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     frameworkCall.DISCONNECT:
       name: "DISCONNECT"
       summary: "Ends one subscription. The framework's failover time-out starts, and its tasks keep running."
@@ -2502,14 +2502,14 @@ components:
             type: "string"
             const: "DISCONNECT"
           framework_id:
-            "$ref": "#/components/schemas/FrameworkID"
+            $ref: "#/components/schemas/FrameworkID"
           stream_id:
             type: "string"
     frameworkCall.DISCONNECT.reply:
       name: "DISCONNECT reply"
       summary: "Answers DISCONNECT."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     frameworkEvent.SUBSCRIBED:
       name: "SUBSCRIBED"
       summary: "The framework is subscribed."
@@ -2534,11 +2534,11 @@ components:
               - "framework_id"
             properties:
               framework_id:
-                "$ref": "#/components/schemas/FrameworkID"
+                $ref: "#/components/schemas/FrameworkID"
               heartbeat_interval_seconds:
                 type: "number"
               master_info:
-                "$ref": "#/components/schemas/MasterInfo"
+                $ref: "#/components/schemas/MasterInfo"
     frameworkEvent.OFFERS:
       name: "OFFERS"
       summary: "Offers resources to the framework."
@@ -2563,7 +2563,7 @@ components:
               offers:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/Offer"
+                  $ref: "#/components/schemas/Offer"
     frameworkEvent.INVERSE_OFFERS:
       name: "INVERSE_OFFERS"
       summary: "Requests to give back agents."
@@ -2588,7 +2588,7 @@ components:
               inverse_offers:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/InverseOffer"
+                  $ref: "#/components/schemas/InverseOffer"
     frameworkEvent.RESCIND:
       name: "RESCIND"
       summary: "An offer is no longer valid."
@@ -2613,7 +2613,7 @@ components:
               - "offer_id"
             properties:
               offer_id:
-                "$ref": "#/components/schemas/OfferID"
+                $ref: "#/components/schemas/OfferID"
     frameworkEvent.RESCIND_INVERSE_OFFER:
       name: "RESCIND_INVERSE_OFFER"
       summary: "An inverse offer is no longer valid."
@@ -2638,7 +2638,7 @@ components:
               - "inverse_offer_id"
             properties:
               inverse_offer_id:
-                "$ref": "#/components/schemas/OfferID"
+                $ref: "#/components/schemas/OfferID"
     frameworkEvent.UPDATE:
       name: "UPDATE"
       summary: "The status of a task. Acknowledge it exactly if it has a uuid."
@@ -2663,7 +2663,7 @@ components:
               - "status"
             properties:
               status:
-                "$ref": "#/components/schemas/TaskStatus"
+                $ref: "#/components/schemas/TaskStatus"
     frameworkEvent.UPDATE_OPERATION_STATUS:
       name: "UPDATE_OPERATION_STATUS"
       summary: "The status of an operation. Acknowledge it exactly if it has a uuid."
@@ -2688,7 +2688,7 @@ components:
               - "status"
             properties:
               status:
-                "$ref": "#/components/schemas/OperationStatus"
+                $ref: "#/components/schemas/OperationStatus"
     frameworkEvent.MESSAGE:
       name: "MESSAGE"
       summary: "Data from an executor, delivered at most once."
@@ -2715,9 +2715,9 @@ components:
               - "data"
             properties:
               agent_id:
-                "$ref": "#/components/schemas/AgentID"
+                $ref: "#/components/schemas/AgentID"
               executor_id:
-                "$ref": "#/components/schemas/ExecutorID"
+                $ref: "#/components/schemas/ExecutorID"
               data:
                 type: "string"
                 contentEncoding: "base64"
@@ -2743,9 +2743,9 @@ components:
             type: "object"
             properties:
               agent_id:
-                "$ref": "#/components/schemas/AgentID"
+                $ref: "#/components/schemas/AgentID"
               executor_id:
-                "$ref": "#/components/schemas/ExecutorID"
+                $ref: "#/components/schemas/ExecutorID"
               status:
                 type: "integer"
                 minimum: -2147483648
@@ -2818,7 +2818,7 @@ components:
               offers:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/Offer"
+                  $ref: "#/components/schemas/Offer"
     offerEvent.RESCIND:
       name: "RESCIND"
       summary: "An offer is no longer valid."
@@ -2843,7 +2843,7 @@ components:
               - "offer_id"
             properties:
               offer_id:
-                "$ref": "#/components/schemas/OfferID"
+                $ref: "#/components/schemas/OfferID"
     executorCall.SUBSCRIBE:
       name: "SUBSCRIBE"
       summary: "Registers an executor. After a reconnection the call includes everything that the agent has not acknowledged."
@@ -2859,16 +2859,16 @@ components:
             type: "string"
             const: "SUBSCRIBE"
           executor_id:
-            "$ref": "#/components/schemas/ExecutorID"
+            $ref: "#/components/schemas/ExecutorID"
           framework_id:
-            "$ref": "#/components/schemas/FrameworkID"
+            $ref: "#/components/schemas/FrameworkID"
           subscribe:
             type: "object"
             properties:
               unacknowledged_tasks:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/TaskInfo"
+                  $ref: "#/components/schemas/TaskInfo"
               unacknowledged_updates:
                 type: "array"
                 items:
@@ -2877,7 +2877,7 @@ components:
                     - "status"
                   properties:
                     status:
-                      "$ref": "#/components/schemas/TaskStatus"
+                      $ref: "#/components/schemas/TaskStatus"
               mark:
                 type: "string"
                 description: "The agent's position when it sent an event. SUBSCRIBE repeats the mark of the last event that the executor received, or omits it if there was none."
@@ -2885,7 +2885,7 @@ components:
       name: "SUBSCRIBE reply"
       summary: "Answers SUBSCRIBE."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     executorCall.UPDATE:
       name: "UPDATE"
       summary: "Reports the status of a task. Repeat it until ACKNOWLEDGED arrives."
@@ -2901,21 +2901,21 @@ components:
             type: "string"
             const: "UPDATE"
           executor_id:
-            "$ref": "#/components/schemas/ExecutorID"
+            $ref: "#/components/schemas/ExecutorID"
           framework_id:
-            "$ref": "#/components/schemas/FrameworkID"
+            $ref: "#/components/schemas/FrameworkID"
           update:
             type: "object"
             required:
               - "status"
             properties:
               status:
-                "$ref": "#/components/schemas/TaskStatus"
+                $ref: "#/components/schemas/TaskStatus"
     executorCall.UPDATE.reply:
       name: "UPDATE reply"
       summary: "Answers UPDATE."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     executorCall.MESSAGE:
       name: "MESSAGE"
       summary: "Sends data to the framework, delivered at most once."
@@ -2931,9 +2931,9 @@ components:
             type: "string"
             const: "MESSAGE"
           executor_id:
-            "$ref": "#/components/schemas/ExecutorID"
+            $ref: "#/components/schemas/ExecutorID"
           framework_id:
-            "$ref": "#/components/schemas/FrameworkID"
+            $ref: "#/components/schemas/FrameworkID"
           message:
             type: "object"
             required:
@@ -2946,7 +2946,7 @@ components:
       name: "MESSAGE reply"
       summary: "Answers MESSAGE."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     executorCall.HEARTBEAT:
       name: "HEARTBEAT"
       summary: "Keeps the connection alive. Ids are ignored."
@@ -2961,14 +2961,14 @@ components:
             type: "string"
             const: "HEARTBEAT"
           executor_id:
-            "$ref": "#/components/schemas/ExecutorID"
+            $ref: "#/components/schemas/ExecutorID"
           framework_id:
-            "$ref": "#/components/schemas/FrameworkID"
+            $ref: "#/components/schemas/FrameworkID"
     executorCall.HEARTBEAT.reply:
       name: "HEARTBEAT reply"
       summary: "Answers HEARTBEAT."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     executorEvent.SUBSCRIBED:
       name: "SUBSCRIBED"
       summary: "The executor is registered."
@@ -2992,13 +2992,13 @@ components:
               - "agent_info"
             properties:
               executor_info:
-                "$ref": "#/components/schemas/ExecutorInfo"
+                $ref: "#/components/schemas/ExecutorInfo"
               framework_info:
-                "$ref": "#/components/schemas/FrameworkInfo"
+                $ref: "#/components/schemas/FrameworkInfo"
               agent_info:
-                "$ref": "#/components/schemas/AgentInfo"
+                $ref: "#/components/schemas/AgentInfo"
               container_id:
-                "$ref": "#/components/schemas/ContainerID"
+                $ref: "#/components/schemas/ContainerID"
     executorEvent.LAUNCH:
       name: "LAUNCH"
       summary: "Tells the executor to start a task."
@@ -3020,7 +3020,7 @@ components:
               - "task"
             properties:
               task:
-                "$ref": "#/components/schemas/TaskInfo"
+                $ref: "#/components/schemas/TaskInfo"
     executorEvent.LAUNCH_GROUP:
       name: "LAUNCH_GROUP"
       summary: "Tells the executor to start a group of tasks."
@@ -3042,7 +3042,7 @@ components:
               - "task_group"
             properties:
               task_group:
-                "$ref": "#/components/schemas/TaskGroupInfo"
+                $ref: "#/components/schemas/TaskGroupInfo"
     executorEvent.KILL:
       name: "KILL"
       summary: "Tells the executor to kill a task."
@@ -3064,9 +3064,9 @@ components:
               - "task_id"
             properties:
               task_id:
-                "$ref": "#/components/schemas/TaskID"
+                $ref: "#/components/schemas/TaskID"
               kill_policy:
-                "$ref": "#/components/schemas/KillPolicy"
+                $ref: "#/components/schemas/KillPolicy"
     executorEvent.ACKNOWLEDGED:
       name: "ACKNOWLEDGED"
       summary: "The agent has stored this update. The framework may not have received it yet."
@@ -3089,7 +3089,7 @@ components:
               - "uuid"
             properties:
               task_id:
-                "$ref": "#/components/schemas/TaskID"
+                $ref: "#/components/schemas/TaskID"
               uuid:
                 type: "string"
                 contentEncoding: "base64"
@@ -3229,7 +3229,7 @@ components:
               flags:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/Flag"
+                  $ref: "#/components/schemas/Flag"
     masterCall.GET_VERSION:
       name: "GET_VERSION"
       summary: "Its version."
@@ -3259,7 +3259,7 @@ components:
               - "version_info"
             properties:
               version_info:
-                "$ref": "#/components/schemas/VersionInfo"
+                $ref: "#/components/schemas/VersionInfo"
     masterCall.GET_METRICS:
       name: "GET_METRICS"
       summary: "All metrics by name."
@@ -3275,7 +3275,7 @@ components:
             type: "object"
             properties:
               timeout:
-                "$ref": "#/components/schemas/DurationInfo"
+                $ref: "#/components/schemas/DurationInfo"
           page_size:
             type: "integer"
             minimum: 1
@@ -3302,7 +3302,7 @@ components:
               metrics:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/Metric"
+                  $ref: "#/components/schemas/Metric"
           next_page_token:
             type: "string"
     masterCall.GET_STATE:
@@ -3335,7 +3335,7 @@ components:
             type: "string"
             const: "GET_STATE"
           get_state:
-            "$ref": "#/components/schemas/Master.GetState"
+            $ref: "#/components/schemas/Master.GetState"
           last_event:
             type: "object"
             required:
@@ -3382,7 +3382,7 @@ components:
             type: "string"
             const: "GET_AGENTS"
           get_agents:
-            "$ref": "#/components/schemas/Master.GetAgents"
+            $ref: "#/components/schemas/Master.GetAgents"
           next_page_token:
             type: "string"
     masterCall.GET_FRAMEWORKS:
@@ -3415,7 +3415,7 @@ components:
             type: "string"
             const: "GET_FRAMEWORKS"
           get_frameworks:
-            "$ref": "#/components/schemas/Master.GetFrameworks"
+            $ref: "#/components/schemas/Master.GetFrameworks"
           next_page_token:
             type: "string"
     masterCall.GET_EXECUTORS:
@@ -3448,7 +3448,7 @@ components:
             type: "string"
             const: "GET_EXECUTORS"
           get_executors:
-            "$ref": "#/components/schemas/Master.GetExecutors"
+            $ref: "#/components/schemas/Master.GetExecutors"
           next_page_token:
             type: "string"
     masterCall.GET_TASKS:
@@ -3481,7 +3481,7 @@ components:
             type: "string"
             const: "GET_TASKS"
           get_tasks:
-            "$ref": "#/components/schemas/Master.GetTasks"
+            $ref: "#/components/schemas/Master.GetTasks"
           next_page_token:
             type: "string"
     masterCall.GET_ROLES:
@@ -3519,7 +3519,7 @@ components:
               roles:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/Role"
+                  $ref: "#/components/schemas/Role"
           next_page_token:
             type: "string"
     masterCall.GET_OFFERS:
@@ -3559,7 +3559,7 @@ components:
               offers:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/Offer"
+                  $ref: "#/components/schemas/Offer"
           next_page_token:
             type: "string"
     masterCall.RESCIND_OFFERS:
@@ -3580,11 +3580,11 @@ components:
               offer_ids:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/OfferID"
+                  $ref: "#/components/schemas/OfferID"
               framework_id:
-                "$ref": "#/components/schemas/FrameworkID"
+                $ref: "#/components/schemas/FrameworkID"
               agent_id:
-                "$ref": "#/components/schemas/AgentID"
+                $ref: "#/components/schemas/AgentID"
               all:
                 type: "boolean"
     masterCall.RESCIND_OFFERS.reply:
@@ -3655,11 +3655,11 @@ components:
             type: "object"
             properties:
               framework_id:
-                "$ref": "#/components/schemas/FrameworkID"
+                $ref: "#/components/schemas/FrameworkID"
               framework_info:
-                "$ref": "#/components/schemas/FrameworkInfo"
+                $ref: "#/components/schemas/FrameworkInfo"
               agent_id:
-                "$ref": "#/components/schemas/AgentID"
+                $ref: "#/components/schemas/AgentID"
           page_size:
             type: "integer"
             minimum: 1
@@ -3686,7 +3686,7 @@ components:
               explanations:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/OfferExplanation"
+                  $ref: "#/components/schemas/OfferExplanation"
           next_page_token:
             type: "string"
     masterCall.GET_MASTER:
@@ -3716,7 +3716,7 @@ components:
             type: "object"
             properties:
               master_info:
-                "$ref": "#/components/schemas/MasterInfo"
+                $ref: "#/components/schemas/MasterInfo"
               start_time:
                 type: "number"
               elected_time:
@@ -3745,12 +3745,12 @@ components:
               - "framework_id"
             properties:
               framework_id:
-                "$ref": "#/components/schemas/FrameworkID"
+                $ref: "#/components/schemas/FrameworkID"
     masterCall.TEARDOWN.reply:
       name: "TEARDOWN reply"
       summary: "Answers TEARDOWN."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     masterCall.KILL_TASK:
       name: "KILL_TASK"
       summary: "Kills a task as if its framework had done so."
@@ -3769,16 +3769,16 @@ components:
               - "task_id"
             properties:
               framework_id:
-                "$ref": "#/components/schemas/FrameworkID"
+                $ref: "#/components/schemas/FrameworkID"
               task_id:
-                "$ref": "#/components/schemas/TaskID"
+                $ref: "#/components/schemas/TaskID"
               kill_policy:
-                "$ref": "#/components/schemas/KillPolicy"
+                $ref: "#/components/schemas/KillPolicy"
     masterCall.KILL_TASK.reply:
       name: "KILL_TASK reply"
       summary: "Answers KILL_TASK."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     masterCall.GET_OPERATIONS:
       name: "GET_OPERATIONS"
       summary: "Operations that are under way or not yet acknowledged."
@@ -3816,7 +3816,7 @@ components:
               operations:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/Operation"
+                  $ref: "#/components/schemas/Operation"
           next_page_token:
             type: "string"
     masterCall.RESERVE_RESOURCES:
@@ -3838,20 +3838,20 @@ components:
               - "resources"
             properties:
               agent_id:
-                "$ref": "#/components/schemas/AgentID"
+                $ref: "#/components/schemas/AgentID"
               source:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/Resource"
+                  $ref: "#/components/schemas/Resource"
               resources:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/Resource"
+                  $ref: "#/components/schemas/Resource"
     masterCall.RESERVE_RESOURCES.reply:
       name: "RESERVE_RESOURCES reply"
       summary: "Answers RESERVE_RESOURCES."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     masterCall.UNRESERVE_RESOURCES:
       name: "UNRESERVE_RESOURCES"
       summary: "Removes the top reservation from unused resources."
@@ -3871,16 +3871,16 @@ components:
               - "resources"
             properties:
               agent_id:
-                "$ref": "#/components/schemas/AgentID"
+                $ref: "#/components/schemas/AgentID"
               resources:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/Resource"
+                  $ref: "#/components/schemas/Resource"
     masterCall.UNRESERVE_RESOURCES.reply:
       name: "UNRESERVE_RESOURCES reply"
       summary: "Answers UNRESERVE_RESOURCES."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     masterCall.CREATE_VOLUMES:
       name: "CREATE_VOLUMES"
       summary: "Creates persistent volumes from reserved disk space."
@@ -3900,16 +3900,16 @@ components:
               - "volumes"
             properties:
               agent_id:
-                "$ref": "#/components/schemas/AgentID"
+                $ref: "#/components/schemas/AgentID"
               volumes:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/Resource"
+                  $ref: "#/components/schemas/Resource"
     masterCall.CREATE_VOLUMES.reply:
       name: "CREATE_VOLUMES reply"
       summary: "Answers CREATE_VOLUMES."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     masterCall.DESTROY_VOLUMES:
       name: "DESTROY_VOLUMES"
       summary: "Destroys unused persistent volumes and their data. The disk space stays reserved."
@@ -3929,16 +3929,16 @@ components:
               - "volumes"
             properties:
               agent_id:
-                "$ref": "#/components/schemas/AgentID"
+                $ref: "#/components/schemas/AgentID"
               volumes:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/Resource"
+                  $ref: "#/components/schemas/Resource"
     masterCall.DESTROY_VOLUMES.reply:
       name: "DESTROY_VOLUMES reply"
       summary: "Answers DESTROY_VOLUMES."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     masterCall.GROW_VOLUME:
       name: "GROW_VOLUME"
       summary: "Adds reserved disk space to an unused volume."
@@ -3959,16 +3959,16 @@ components:
               - "addition"
             properties:
               agent_id:
-                "$ref": "#/components/schemas/AgentID"
+                $ref: "#/components/schemas/AgentID"
               volume:
-                "$ref": "#/components/schemas/Resource"
+                $ref: "#/components/schemas/Resource"
               addition:
-                "$ref": "#/components/schemas/Resource"
+                $ref: "#/components/schemas/Resource"
     masterCall.GROW_VOLUME.reply:
       name: "GROW_VOLUME reply"
       summary: "Answers GROW_VOLUME."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     masterCall.SHRINK_VOLUME:
       name: "SHRINK_VOLUME"
       summary: "Removes disk space from an unused volume."
@@ -3989,16 +3989,16 @@ components:
               - "subtract"
             properties:
               agent_id:
-                "$ref": "#/components/schemas/AgentID"
+                $ref: "#/components/schemas/AgentID"
               volume:
-                "$ref": "#/components/schemas/Resource"
+                $ref: "#/components/schemas/Resource"
               subtract:
-                "$ref": "#/components/schemas/Value.Scalar"
+                $ref: "#/components/schemas/Value.Scalar"
     masterCall.SHRINK_VOLUME.reply:
       name: "SHRINK_VOLUME reply"
       summary: "Answers SHRINK_VOLUME."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     masterCall.DRAIN_AGENT:
       name: "DRAIN_AGENT"
       summary: "Ends the tasks of an agent, and launches no more there until it is reactivated."
@@ -4017,7 +4017,7 @@ components:
               - "agent_id"
             properties:
               agent_id:
-                "$ref": "#/components/schemas/AgentID"
+                $ref: "#/components/schemas/AgentID"
               max_grace_period:
                 type: "object"
                 required:
@@ -4038,7 +4038,7 @@ components:
       name: "DRAIN_AGENT reply"
       summary: "Answers DRAIN_AGENT."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     masterCall.DEACTIVATE_AGENT:
       name: "DEACTIVATE_AGENT"
       summary: "Stops offers from an agent. Its tasks continue."
@@ -4057,12 +4057,12 @@ components:
               - "agent_id"
             properties:
               agent_id:
-                "$ref": "#/components/schemas/AgentID"
+                $ref: "#/components/schemas/AgentID"
     masterCall.DEACTIVATE_AGENT.reply:
       name: "DEACTIVATE_AGENT reply"
       summary: "Answers DEACTIVATE_AGENT."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     masterCall.REACTIVATE_AGENT:
       name: "REACTIVATE_AGENT"
       summary: "Offers the resources of a deactivated or drained agent again."
@@ -4081,12 +4081,12 @@ components:
               - "agent_id"
             properties:
               agent_id:
-                "$ref": "#/components/schemas/AgentID"
+                $ref: "#/components/schemas/AgentID"
     masterCall.REACTIVATE_AGENT.reply:
       name: "REACTIVATE_AGENT reply"
       summary: "Answers REACTIVATE_AGENT."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     masterCall.MARK_AGENT_GONE:
       name: "MARK_AGENT_GONE"
       summary: "Marks an agent as gone for good, together with its tasks."
@@ -4105,12 +4105,12 @@ components:
               - "agent_id"
             properties:
               agent_id:
-                "$ref": "#/components/schemas/AgentID"
+                $ref: "#/components/schemas/AgentID"
     masterCall.MARK_AGENT_GONE.reply:
       name: "MARK_AGENT_GONE reply"
       summary: "Answers MARK_AGENT_GONE."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     masterCall.GET_MAINTENANCE_SCHEDULE:
       name: "GET_MAINTENANCE_SCHEDULE"
       summary: "Planned and current maintenance."
@@ -4146,7 +4146,7 @@ components:
               - "schedule"
             properties:
               schedule:
-                "$ref": "#/components/schemas/maintenance.Schedule"
+                $ref: "#/components/schemas/maintenance.Schedule"
           next_page_token:
             type: "string"
     masterCall.GET_MAINTENANCE_STATUS:
@@ -4184,7 +4184,7 @@ components:
               - "status"
             properties:
               status:
-                "$ref": "#/components/schemas/maintenance.ClusterStatus"
+                $ref: "#/components/schemas/maintenance.ClusterStatus"
           next_page_token:
             type: "string"
     masterCall.UPDATE_MAINTENANCE_SCHEDULE:
@@ -4205,12 +4205,12 @@ components:
               - "schedule"
             properties:
               schedule:
-                "$ref": "#/components/schemas/maintenance.Schedule"
+                $ref: "#/components/schemas/maintenance.Schedule"
     masterCall.UPDATE_MAINTENANCE_SCHEDULE.reply:
       name: "UPDATE_MAINTENANCE_SCHEDULE reply"
       summary: "Answers UPDATE_MAINTENANCE_SCHEDULE."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     masterCall.START_MAINTENANCE:
       name: "START_MAINTENANCE"
       summary: "Begins the maintenance of scheduled machines: their agents are removed, and cannot register."
@@ -4231,12 +4231,12 @@ components:
               machines:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/MachineID"
+                  $ref: "#/components/schemas/MachineID"
     masterCall.START_MAINTENANCE.reply:
       name: "START_MAINTENANCE reply"
       summary: "Answers START_MAINTENANCE."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     masterCall.STOP_MAINTENANCE:
       name: "STOP_MAINTENANCE"
       summary: "Ends the maintenance of machines: their agents may register again."
@@ -4257,12 +4257,12 @@ components:
               machines:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/MachineID"
+                  $ref: "#/components/schemas/MachineID"
     masterCall.STOP_MAINTENANCE.reply:
       name: "STOP_MAINTENANCE reply"
       summary: "Answers STOP_MAINTENANCE."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     masterCall.GET_QUOTA:
       name: "GET_QUOTA"
       summary: "The quotas of roles, and what is charged to them."
@@ -4305,7 +4305,7 @@ components:
                   configs:
                     type: "array"
                     items:
-                      "$ref": "#/components/schemas/quota.QuotaState"
+                      $ref: "#/components/schemas/quota.QuotaState"
           next_page_token:
             type: "string"
     masterCall.UPDATE_QUOTA:
@@ -4331,12 +4331,12 @@ components:
               quota_configs:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/quota.QuotaConfig"
+                  $ref: "#/components/schemas/quota.QuotaConfig"
     masterCall.UPDATE_QUOTA.reply:
       name: "UPDATE_QUOTA reply"
       summary: "Answers UPDATE_QUOTA."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     masterCall.GET_WEIGHTS:
       name: "GET_WEIGHTS"
       summary: "The weights that are set for roles."
@@ -4374,7 +4374,7 @@ components:
               weight_infos:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/WeightInfo"
+                  $ref: "#/components/schemas/WeightInfo"
           next_page_token:
             type: "string"
     masterCall.UPDATE_WEIGHTS:
@@ -4397,12 +4397,12 @@ components:
               weight_infos:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/WeightInfo"
+                  $ref: "#/components/schemas/WeightInfo"
     masterCall.UPDATE_WEIGHTS.reply:
       name: "UPDATE_WEIGHTS reply"
       summary: "Answers UPDATE_WEIGHTS."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     masterCall.REMOVE_WEIGHTS:
       name: "REMOVE_WEIGHTS"
       summary: "Resets the weights of roles to those of the option --weights, or to 1."
@@ -4428,7 +4428,7 @@ components:
       name: "REMOVE_WEIGHTS reply"
       summary: "Answers REMOVE_WEIGHTS."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     agentCall.GET_HEALTH:
       name: "GET_HEALTH"
       summary: "Asks whether it is healthy."
@@ -4488,7 +4488,7 @@ components:
               flags:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/Flag"
+                  $ref: "#/components/schemas/Flag"
     agentCall.GET_VERSION:
       name: "GET_VERSION"
       summary: "Its version."
@@ -4518,7 +4518,7 @@ components:
               - "version_info"
             properties:
               version_info:
-                "$ref": "#/components/schemas/VersionInfo"
+                $ref: "#/components/schemas/VersionInfo"
     agentCall.GET_METRICS:
       name: "GET_METRICS"
       summary: "All metrics by name."
@@ -4534,7 +4534,7 @@ components:
             type: "object"
             properties:
               timeout:
-                "$ref": "#/components/schemas/DurationInfo"
+                $ref: "#/components/schemas/DurationInfo"
           page_size:
             type: "integer"
             minimum: 1
@@ -4561,7 +4561,7 @@ components:
               metrics:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/Metric"
+                  $ref: "#/components/schemas/Metric"
           next_page_token:
             type: "string"
     agentCall.GET_STATE:
@@ -4601,11 +4601,11 @@ components:
               - "get_frameworks"
             properties:
               get_tasks:
-                "$ref": "#/components/schemas/Agent.GetTasks"
+                $ref: "#/components/schemas/Agent.GetTasks"
               get_executors:
-                "$ref": "#/components/schemas/Agent.GetExecutors"
+                $ref: "#/components/schemas/Agent.GetExecutors"
               get_frameworks:
-                "$ref": "#/components/schemas/Agent.GetFrameworks"
+                $ref: "#/components/schemas/Agent.GetFrameworks"
           next_page_token:
             type: "string"
     agentCall.GET_AGENT:
@@ -4635,11 +4635,11 @@ components:
             type: "object"
             properties:
               agent_info:
-                "$ref": "#/components/schemas/AgentInfo"
+                $ref: "#/components/schemas/AgentInfo"
               drain_config:
-                "$ref": "#/components/schemas/DrainConfig"
+                $ref: "#/components/schemas/DrainConfig"
               estimated_drain_start_time:
-                "$ref": "#/components/schemas/TimeInfo"
+                $ref: "#/components/schemas/TimeInfo"
     agentCall.GET_TASKS:
       name: "GET_TASKS"
       summary: "The tasks of the agent."
@@ -4670,7 +4670,7 @@ components:
             type: "string"
             const: "GET_TASKS"
           get_tasks:
-            "$ref": "#/components/schemas/Agent.GetTasks"
+            $ref: "#/components/schemas/Agent.GetTasks"
           next_page_token:
             type: "string"
     agentCall.GET_EXECUTORS:
@@ -4703,7 +4703,7 @@ components:
             type: "string"
             const: "GET_EXECUTORS"
           get_executors:
-            "$ref": "#/components/schemas/Agent.GetExecutors"
+            $ref: "#/components/schemas/Agent.GetExecutors"
           next_page_token:
             type: "string"
     agentCall.GET_FRAMEWORKS:
@@ -4736,7 +4736,7 @@ components:
             type: "string"
             const: "GET_FRAMEWORKS"
           get_frameworks:
-            "$ref": "#/components/schemas/Agent.GetFrameworks"
+            $ref: "#/components/schemas/Agent.GetFrameworks"
           next_page_token:
             type: "string"
     agentCall.GET_CONTAINERS:
@@ -4783,7 +4783,7 @@ components:
               containers:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/GetContainers.Container"
+                  $ref: "#/components/schemas/GetContainers.Container"
           next_page_token:
             type: "string"
     agentCall.GET_OPERATIONS:
@@ -4823,7 +4823,7 @@ components:
               operations:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/Operation"
+                  $ref: "#/components/schemas/Operation"
           next_page_token:
             type: "string"
     agentCall.LIST_FILES:
@@ -4869,7 +4869,7 @@ components:
               file_infos:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/FileInfo"
+                  $ref: "#/components/schemas/FileInfo"
           next_page_token:
             type: "string"
     agentCall.READ_FILE:
@@ -4958,7 +4958,7 @@ components:
                 minimum: 0
                 maximum: 30000
               task_id:
-                "$ref": "#/components/schemas/TaskID"
+                $ref: "#/components/schemas/TaskID"
               since:
                 type: "number"
     agentCall.FOLLOW_FILE.reply:
@@ -5013,16 +5013,16 @@ components:
               - "command"
             properties:
               container_id:
-                "$ref": "#/components/schemas/ContainerID"
+                $ref: "#/components/schemas/ContainerID"
               command:
-                "$ref": "#/components/schemas/CommandInfo"
+                $ref: "#/components/schemas/CommandInfo"
               tty_info:
-                "$ref": "#/components/schemas/TTYInfo"
+                $ref: "#/components/schemas/TTYInfo"
     agentCall.OPEN_SESSION.reply:
       name: "OPEN_SESSION reply"
       summary: "Answers OPEN_SESSION."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     agentCall.READ_SESSION:
       name: "READ_SESSION"
       summary: "Returns the output of the command from these offsets on, and discards earlier output."
@@ -5043,7 +5043,7 @@ components:
               - "stderr"
             properties:
               container_id:
-                "$ref": "#/components/schemas/ContainerID"
+                $ref: "#/components/schemas/ContainerID"
               stdout:
                 type: "integer"
                 minimum: 0
@@ -5100,7 +5100,7 @@ components:
               - "container_id"
             properties:
               container_id:
-                "$ref": "#/components/schemas/ContainerID"
+                $ref: "#/components/schemas/ContainerID"
               piece:
                 type: "integer"
                 minimum: 0
@@ -5111,7 +5111,7 @@ components:
               close:
                 type: "boolean"
               tty_info:
-                "$ref": "#/components/schemas/TTYInfo"
+                $ref: "#/components/schemas/TTYInfo"
               signal:
                 enum:
                   - "INT"
@@ -5160,24 +5160,24 @@ components:
               - "container_id"
             properties:
               container_id:
-                "$ref": "#/components/schemas/ContainerID"
+                $ref: "#/components/schemas/ContainerID"
               command:
-                "$ref": "#/components/schemas/CommandInfo"
+                $ref: "#/components/schemas/CommandInfo"
               container:
-                "$ref": "#/components/schemas/ContainerInfo"
+                $ref: "#/components/schemas/ContainerInfo"
               resources:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/Resource"
+                  $ref: "#/components/schemas/Resource"
               limits:
                 type: "object"
                 additionalProperties:
-                  "$ref": "#/components/schemas/Value.Scalar"
+                  $ref: "#/components/schemas/Value.Scalar"
     agentCall.LAUNCH_CONTAINER.reply:
       name: "LAUNCH_CONTAINER reply"
       summary: "Answers LAUNCH_CONTAINER."
       payload:
-        "$ref": "#/components/schemas/Container.Launched"
+        $ref: "#/components/schemas/Container.Launched"
     agentCall.WAIT_CONTAINER:
       name: "WAIT_CONTAINER"
       summary: "Waits for the end of a container and returns its exit status."
@@ -5196,7 +5196,7 @@ components:
               - "container_id"
             properties:
               container_id:
-                "$ref": "#/components/schemas/ContainerID"
+                $ref: "#/components/schemas/ContainerID"
               wait_ms:
                 type: "integer"
                 minimum: 0
@@ -5214,7 +5214,7 @@ components:
             type: "string"
             const: "WAIT_CONTAINER"
           wait_container:
-            "$ref": "#/components/schemas/Container.Ended"
+            $ref: "#/components/schemas/Container.Ended"
     agentCall.KILL_CONTAINER:
       name: "KILL_CONTAINER"
       summary: "Sends a signal, by default SIGKILL, to the first process of a container."
@@ -5233,7 +5233,7 @@ components:
               - "container_id"
             properties:
               container_id:
-                "$ref": "#/components/schemas/ContainerID"
+                $ref: "#/components/schemas/ContainerID"
               signal:
                 type: "integer"
                 minimum: -2147483648
@@ -5242,7 +5242,7 @@ components:
       name: "KILL_CONTAINER reply"
       summary: "Answers KILL_CONTAINER."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     agentCall.REMOVE_CONTAINER:
       name: "REMOVE_CONTAINER"
       summary: "Removes an ended container and its sandbox."
@@ -5261,12 +5261,12 @@ components:
               - "container_id"
             properties:
               container_id:
-                "$ref": "#/components/schemas/ContainerID"
+                $ref: "#/components/schemas/ContainerID"
     agentCall.REMOVE_CONTAINER.reply:
       name: "REMOVE_CONTAINER reply"
       summary: "Answers REMOVE_CONTAINER."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     agentCall.LAUNCH_NESTED_CONTAINER:
       name: "LAUNCH_NESTED_CONTAINER"
       summary: "Like LAUNCH_CONTAINER, for a nested container."
@@ -5285,16 +5285,16 @@ components:
               - "container_id"
             properties:
               container_id:
-                "$ref": "#/components/schemas/ContainerID"
+                $ref: "#/components/schemas/ContainerID"
               command:
-                "$ref": "#/components/schemas/CommandInfo"
+                $ref: "#/components/schemas/CommandInfo"
               container:
-                "$ref": "#/components/schemas/ContainerInfo"
+                $ref: "#/components/schemas/ContainerInfo"
     agentCall.LAUNCH_NESTED_CONTAINER.reply:
       name: "LAUNCH_NESTED_CONTAINER reply"
       summary: "Answers LAUNCH_NESTED_CONTAINER."
       payload:
-        "$ref": "#/components/schemas/Container.Launched"
+        $ref: "#/components/schemas/Container.Launched"
     agentCall.WAIT_NESTED_CONTAINER:
       name: "WAIT_NESTED_CONTAINER"
       summary: "As WAIT_CONTAINER."
@@ -5313,7 +5313,7 @@ components:
               - "container_id"
             properties:
               container_id:
-                "$ref": "#/components/schemas/ContainerID"
+                $ref: "#/components/schemas/ContainerID"
               wait_ms:
                 type: "integer"
                 minimum: 0
@@ -5331,7 +5331,7 @@ components:
             type: "string"
             const: "WAIT_NESTED_CONTAINER"
           wait_nested_container:
-            "$ref": "#/components/schemas/Container.Ended"
+            $ref: "#/components/schemas/Container.Ended"
     agentCall.KILL_NESTED_CONTAINER:
       name: "KILL_NESTED_CONTAINER"
       summary: "As KILL_CONTAINER."
@@ -5350,7 +5350,7 @@ components:
               - "container_id"
             properties:
               container_id:
-                "$ref": "#/components/schemas/ContainerID"
+                $ref: "#/components/schemas/ContainerID"
               signal:
                 type: "integer"
                 minimum: -2147483648
@@ -5359,7 +5359,7 @@ components:
       name: "KILL_NESTED_CONTAINER reply"
       summary: "Answers KILL_NESTED_CONTAINER."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     agentCall.REMOVE_NESTED_CONTAINER:
       name: "REMOVE_NESTED_CONTAINER"
       summary: "As REMOVE_CONTAINER."
@@ -5378,12 +5378,12 @@ components:
               - "container_id"
             properties:
               container_id:
-                "$ref": "#/components/schemas/ContainerID"
+                $ref: "#/components/schemas/ContainerID"
     agentCall.REMOVE_NESTED_CONTAINER.reply:
       name: "REMOVE_NESTED_CONTAINER reply"
       summary: "Answers REMOVE_NESTED_CONTAINER."
       payload:
-        "$ref": "#/components/schemas/Accepted"
+        $ref: "#/components/schemas/Accepted"
     agentCall.PRUNE_IMAGES:
       name: "PRUNE_IMAGES"
       summary: "Removes the images that no container uses, other than the excluded ones."
@@ -5401,12 +5401,12 @@ components:
               excluded_images:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/Image"
+                  $ref: "#/components/schemas/Image"
     agentCall.PRUNE_IMAGES.reply:
       name: "PRUNE_IMAGES reply"
       summary: "Answers PRUNE_IMAGES."
       payload:
-        "$ref": "#/components/schemas/Images.Pruned"
+        $ref: "#/components/schemas/Images.Pruned"
     clusterEvent.TASK_ADDED:
       name: "TASK_ADDED"
       summary: "A task was accepted, or its agent reported it."
@@ -5435,7 +5435,7 @@ components:
               - "task"
             properties:
               task:
-                "$ref": "#/components/schemas/Task"
+                $ref: "#/components/schemas/Task"
     clusterEvent.TASK_UPDATED:
       name: "TASK_UPDATED"
       summary: "The state of a task, a check or its health changed."
@@ -5466,11 +5466,11 @@ components:
               - "state"
             properties:
               framework_id:
-                "$ref": "#/components/schemas/FrameworkID"
+                $ref: "#/components/schemas/FrameworkID"
               status:
-                "$ref": "#/components/schemas/TaskStatus"
+                $ref: "#/components/schemas/TaskStatus"
               state:
-                "$ref": "#/components/schemas/TaskState"
+                $ref: "#/components/schemas/TaskState"
     clusterEvent.AGENT_ADDED:
       name: "AGENT_ADDED"
       summary: "An agent registered. Follows the events of its tasks."
@@ -5499,7 +5499,7 @@ components:
               - "agent"
             properties:
               agent:
-                "$ref": "#/components/schemas/GetAgents.Agent"
+                $ref: "#/components/schemas/GetAgents.Agent"
     clusterEvent.AGENT_REMOVED:
       name: "AGENT_REMOVED"
       summary: "An agent was removed."
@@ -5528,7 +5528,7 @@ components:
               - "agent_id"
             properties:
               agent_id:
-                "$ref": "#/components/schemas/AgentID"
+                $ref: "#/components/schemas/AgentID"
     clusterEvent.AGENT_GONE:
       name: "AGENT_GONE"
       summary: "An operator marked an agent as gone."
@@ -5557,7 +5557,7 @@ components:
               - "agent_id"
             properties:
               agent_id:
-                "$ref": "#/components/schemas/AgentID"
+                $ref: "#/components/schemas/AgentID"
     clusterEvent.AGENT_DRAINING:
       name: "AGENT_DRAINING"
       summary: "An agent started or finished draining."
@@ -5587,9 +5587,9 @@ components:
               - "drain_info"
             properties:
               agent_id:
-                "$ref": "#/components/schemas/AgentID"
+                $ref: "#/components/schemas/AgentID"
               drain_info:
-                "$ref": "#/components/schemas/DrainInfo"
+                $ref: "#/components/schemas/DrainInfo"
     clusterEvent.AGENT_UPDATED:
       name: "AGENT_UPDATED"
       summary: "An agent was deactivated or reactivated."
@@ -5618,7 +5618,7 @@ components:
               - "agent"
             properties:
               agent:
-                "$ref": "#/components/schemas/GetAgents.Agent"
+                $ref: "#/components/schemas/GetAgents.Agent"
     clusterEvent.AGENT_UNREACHABLE:
       name: "AGENT_UNREACHABLE"
       summary: "An agent no longer answers."
@@ -5648,9 +5648,9 @@ components:
               - "unreachable_time"
             properties:
               agent_id:
-                "$ref": "#/components/schemas/AgentID"
+                $ref: "#/components/schemas/AgentID"
               unreachable_time:
-                "$ref": "#/components/schemas/TimeInfo"
+                $ref: "#/components/schemas/TimeInfo"
     clusterEvent.AGENT_DISCONNECTED:
       name: "AGENT_DISCONNECTED"
       summary: "An agent disconnected, and has some time to return."
@@ -5679,7 +5679,7 @@ components:
               - "agent_id"
             properties:
               agent_id:
-                "$ref": "#/components/schemas/AgentID"
+                $ref: "#/components/schemas/AgentID"
     clusterEvent.AGENT_REREGISTERED:
       name: "AGENT_REREGISTERED"
       summary: "A disconnected agent has returned."
@@ -5708,7 +5708,7 @@ components:
               - "agent_info"
             properties:
               agent_info:
-                "$ref": "#/components/schemas/AgentInfo"
+                $ref: "#/components/schemas/AgentInfo"
     clusterEvent.FRAMEWORK_ADDED:
       name: "FRAMEWORK_ADDED"
       summary: "A framework subscribed, or an agent reported it."
@@ -5737,7 +5737,7 @@ components:
               - "framework"
             properties:
               framework:
-                "$ref": "#/components/schemas/GetFrameworks.Framework"
+                $ref: "#/components/schemas/GetFrameworks.Framework"
     clusterEvent.FRAMEWORK_UPDATED:
       name: "FRAMEWORK_UPDATED"
       summary: "A framework subscribed again or changed."
@@ -5766,7 +5766,7 @@ components:
               - "framework"
             properties:
               framework:
-                "$ref": "#/components/schemas/GetFrameworks.Framework"
+                $ref: "#/components/schemas/GetFrameworks.Framework"
     clusterEvent.FRAMEWORK_DISCONNECTED:
       name: "FRAMEWORK_DISCONNECTED"
       summary: "A framework disconnected, and its failover time-out started."
@@ -5795,7 +5795,7 @@ components:
               - "framework_id"
             properties:
               framework_id:
-                "$ref": "#/components/schemas/FrameworkID"
+                $ref: "#/components/schemas/FrameworkID"
     clusterEvent.FRAMEWORK_REMOVED:
       name: "FRAMEWORK_REMOVED"
       summary: "A framework ended."
@@ -5824,7 +5824,7 @@ components:
               - "framework_info"
             properties:
               framework_info:
-                "$ref": "#/components/schemas/FrameworkInfo"
+                $ref: "#/components/schemas/FrameworkInfo"
     clusterEvent.LEADER_ELECTED:
       name: "LEADER_ELECTED"
       summary: "A master leads. Repeated after events may have been lost."
@@ -5853,7 +5853,7 @@ components:
               - "master_info"
             properties:
               master_info:
-                "$ref": "#/components/schemas/MasterInfo"
+                $ref: "#/components/schemas/MasterInfo"
   schemas:
     Accepted:
       type: "object"
@@ -5885,7 +5885,7 @@ components:
               - "executor_info"
             properties:
               executor_info:
-                "$ref": "#/components/schemas/ExecutorInfo"
+                $ref: "#/components/schemas/ExecutorInfo"
         completed_executors:
           type: "array"
           items:
@@ -5894,7 +5894,7 @@ components:
               - "executor_info"
             properties:
               executor_info:
-                "$ref": "#/components/schemas/ExecutorInfo"
+                $ref: "#/components/schemas/ExecutorInfo"
     Agent.GetFrameworks:
       type: "object"
       required:
@@ -5909,7 +5909,7 @@ components:
               - "framework_info"
             properties:
               framework_info:
-                "$ref": "#/components/schemas/FrameworkInfo"
+                $ref: "#/components/schemas/FrameworkInfo"
         completed_frameworks:
           type: "array"
           items:
@@ -5918,7 +5918,7 @@ components:
               - "framework_info"
             properties:
               framework_info:
-                "$ref": "#/components/schemas/FrameworkInfo"
+                $ref: "#/components/schemas/FrameworkInfo"
     Agent.GetTasks:
       type: "object"
       required:
@@ -5931,23 +5931,23 @@ components:
         pending_tasks:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Task"
+            $ref: "#/components/schemas/Task"
         queued_tasks:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Task"
+            $ref: "#/components/schemas/Task"
         launched_tasks:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Task"
+            $ref: "#/components/schemas/Task"
         terminated_tasks:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Task"
+            $ref: "#/components/schemas/Task"
         completed_tasks:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Task"
+            $ref: "#/components/schemas/Task"
     AgentCapabilityType:
       enum:
         - "UNKNOWN"
@@ -5983,15 +5983,15 @@ components:
         resources:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Resource"
+            $ref: "#/components/schemas/Resource"
         attributes:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Attribute"
+            $ref: "#/components/schemas/Attribute"
         id:
-          "$ref": "#/components/schemas/AgentID"
+          $ref: "#/components/schemas/AgentID"
         domain:
-          "$ref": "#/components/schemas/DomainInfo"
+          $ref: "#/components/schemas/DomainInfo"
         features:
           type: "array"
           items:
@@ -6007,7 +6007,7 @@ components:
       type: "object"
       properties:
         type:
-          "$ref": "#/components/schemas/AgentCapabilityType"
+          $ref: "#/components/schemas/AgentCapabilityType"
     Attribute:
       type: "object"
       required:
@@ -6017,15 +6017,15 @@ components:
         name:
           type: "string"
         type:
-          "$ref": "#/components/schemas/ValueType"
+          $ref: "#/components/schemas/ValueType"
         scalar:
-          "$ref": "#/components/schemas/Value.Scalar"
+          $ref: "#/components/schemas/Value.Scalar"
         ranges:
-          "$ref": "#/components/schemas/Value.Ranges"
+          $ref: "#/components/schemas/Value.Ranges"
         set:
-          "$ref": "#/components/schemas/Value.Set"
+          $ref: "#/components/schemas/Value.Set"
         text:
-          "$ref": "#/components/schemas/Value.Text"
+          $ref: "#/components/schemas/Value.Text"
     AttributeConstraint:
       type: "object"
       required:
@@ -6086,19 +6086,19 @@ components:
         capabilities:
           type: "array"
           items:
-            "$ref": "#/components/schemas/LinuxCapability"
+            $ref: "#/components/schemas/LinuxCapability"
     CheckInfo:
       type: "object"
       properties:
         type:
-          "$ref": "#/components/schemas/CheckType"
+          $ref: "#/components/schemas/CheckType"
         command:
           type: "object"
           required:
             - "command"
           properties:
             command:
-              "$ref": "#/components/schemas/CommandInfo"
+              $ref: "#/components/schemas/CommandInfo"
         http:
           type: "object"
           required:
@@ -6132,7 +6132,7 @@ components:
       type: "object"
       properties:
         type:
-          "$ref": "#/components/schemas/CheckType"
+          $ref: "#/components/schemas/CheckType"
         command:
           type: "object"
           properties:
@@ -6164,9 +6164,9 @@ components:
         uris:
           type: "array"
           items:
-            "$ref": "#/components/schemas/CommandInfo.URI"
+            $ref: "#/components/schemas/CommandInfo.URI"
         environment:
-          "$ref": "#/components/schemas/Environment"
+          $ref: "#/components/schemas/Environment"
         shell:
           type: "boolean"
           default: true
@@ -6202,16 +6202,16 @@ components:
           minimum: -2147483648
           maximum: 2147483647
         state:
-          "$ref": "#/components/schemas/TaskState"
+          $ref: "#/components/schemas/TaskState"
         reason:
-          "$ref": "#/components/schemas/TaskStatusReason"
+          $ref: "#/components/schemas/TaskStatusReason"
         limitation:
           type: "object"
           properties:
             resources:
               type: "array"
               items:
-                "$ref": "#/components/schemas/Resource"
+                $ref: "#/components/schemas/Resource"
         message:
           type: "string"
         running:
@@ -6231,7 +6231,7 @@ components:
         value:
           type: "string"
         parent:
-          "$ref": "#/components/schemas/ContainerID"
+          $ref: "#/components/schemas/ContainerID"
     ContainerInfo:
       type: "object"
       required:
@@ -6244,26 +6244,26 @@ components:
         volumes:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Volume"
+            $ref: "#/components/schemas/Volume"
         hostname:
           type: "string"
         docker:
-          "$ref": "#/components/schemas/ContainerInfo.DockerInfo"
+          $ref: "#/components/schemas/ContainerInfo.DockerInfo"
         mesos:
           type: "object"
           properties:
             image:
-              "$ref": "#/components/schemas/Image"
+              $ref: "#/components/schemas/Image"
         network_infos:
           type: "array"
           items:
-            "$ref": "#/components/schemas/NetworkInfo"
+            $ref: "#/components/schemas/NetworkInfo"
         linux_info:
-          "$ref": "#/components/schemas/LinuxInfo"
+          $ref: "#/components/schemas/LinuxInfo"
         rlimit_info:
-          "$ref": "#/components/schemas/RLimitInfo"
+          $ref: "#/components/schemas/RLimitInfo"
         tty_info:
-          "$ref": "#/components/schemas/TTYInfo"
+          $ref: "#/components/schemas/TTYInfo"
         stdin:
           type: "boolean"
     ContainerInfo.DockerInfo:
@@ -6283,14 +6283,14 @@ components:
         port_mappings:
           type: "array"
           items:
-            "$ref": "#/components/schemas/NetworkInfo.PortMapping"
+            $ref: "#/components/schemas/NetworkInfo.PortMapping"
         privileged:
           type: "boolean"
           default: false
         parameters:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Parameter"
+            $ref: "#/components/schemas/Parameter"
         force_pull_image:
           type: "boolean"
         volume_driver:
@@ -6299,11 +6299,11 @@ components:
       type: "object"
       properties:
         container_id:
-          "$ref": "#/components/schemas/ContainerID"
+          $ref: "#/components/schemas/ContainerID"
         network_infos:
           type: "array"
           items:
-            "$ref": "#/components/schemas/NetworkInfo"
+            $ref: "#/components/schemas/NetworkInfo"
         cgroup_info:
           type: "object"
           properties:
@@ -6351,9 +6351,9 @@ components:
             ports:
               type: "array"
               items:
-                "$ref": "#/components/schemas/Port"
+                $ref: "#/components/schemas/Port"
         labels:
-          "$ref": "#/components/schemas/Labels"
+          $ref: "#/components/schemas/Labels"
     DiskSourceType:
       enum:
         - "UNKNOWN"
@@ -6388,7 +6388,7 @@ components:
       type: "object"
       properties:
         max_grace_period:
-          "$ref": "#/components/schemas/DurationInfo"
+          $ref: "#/components/schemas/DurationInfo"
         mark_gone:
           type: "boolean"
           default: false
@@ -6404,7 +6404,7 @@ components:
             - "DRAINING"
             - "DRAINED"
         config:
-          "$ref": "#/components/schemas/DrainConfig"
+          $ref: "#/components/schemas/DrainConfig"
     DurationInfo:
       type: "object"
       required:
@@ -6420,7 +6420,7 @@ components:
         variables:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Environment.Variable"
+            $ref: "#/components/schemas/Environment.Variable"
     Environment.Variable:
       type: "object"
       required:
@@ -6437,7 +6437,7 @@ components:
         value:
           type: "string"
         secret:
-          "$ref": "#/components/schemas/Secret"
+          $ref: "#/components/schemas/Secret"
     ExecutorID:
       type: "object"
       required:
@@ -6456,17 +6456,17 @@ components:
             - "DEFAULT"
             - "CUSTOM"
         executor_id:
-          "$ref": "#/components/schemas/ExecutorID"
+          $ref: "#/components/schemas/ExecutorID"
         framework_id:
-          "$ref": "#/components/schemas/FrameworkID"
+          $ref: "#/components/schemas/FrameworkID"
         command:
-          "$ref": "#/components/schemas/CommandInfo"
+          $ref: "#/components/schemas/CommandInfo"
         container:
-          "$ref": "#/components/schemas/ContainerInfo"
+          $ref: "#/components/schemas/ContainerInfo"
         resources:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Resource"
+            $ref: "#/components/schemas/Resource"
         name:
           type: "string"
         source:
@@ -6475,11 +6475,11 @@ components:
           type: "string"
           contentEncoding: "base64"
         discovery:
-          "$ref": "#/components/schemas/DiscoveryInfo"
+          $ref: "#/components/schemas/DiscoveryInfo"
         shutdown_grace_period:
-          "$ref": "#/components/schemas/DurationInfo"
+          $ref: "#/components/schemas/DurationInfo"
         labels:
-          "$ref": "#/components/schemas/Labels"
+          $ref: "#/components/schemas/Labels"
     FileInfo:
       type: "object"
       required:
@@ -6496,7 +6496,7 @@ components:
           minimum: 0
           maximum: 9007199254740991
         mtime:
-          "$ref": "#/components/schemas/TimeInfo"
+          $ref: "#/components/schemas/TimeInfo"
         mode:
           type: "integer"
           minimum: 0
@@ -6549,7 +6549,7 @@ components:
         name:
           type: "string"
         id:
-          "$ref": "#/components/schemas/FrameworkID"
+          $ref: "#/components/schemas/FrameworkID"
         failover_timeout:
           type: "number"
           default: 0
@@ -6575,13 +6575,13 @@ components:
             type: "object"
             properties:
               type:
-                "$ref": "#/components/schemas/FrameworkCapabilityType"
+                $ref: "#/components/schemas/FrameworkCapabilityType"
         labels:
-          "$ref": "#/components/schemas/Labels"
+          $ref: "#/components/schemas/Labels"
         offer_filters:
           type: "object"
           additionalProperties:
-            "$ref": "#/components/schemas/OfferFilters"
+            $ref: "#/components/schemas/OfferFilters"
     GetAgents.Agent:
       type: "object"
       required:
@@ -6590,7 +6590,7 @@ components:
         - "version"
       properties:
         agent_info:
-          "$ref": "#/components/schemas/AgentInfo"
+          $ref: "#/components/schemas/AgentInfo"
         active:
           type: "boolean"
         deactivated:
@@ -6600,46 +6600,46 @@ components:
         pid:
           type: "string"
         registered_time:
-          "$ref": "#/components/schemas/TimeInfo"
+          $ref: "#/components/schemas/TimeInfo"
         reregistered_time:
-          "$ref": "#/components/schemas/TimeInfo"
+          $ref: "#/components/schemas/TimeInfo"
         total_resources:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Resource"
+            $ref: "#/components/schemas/Resource"
         allocated_resources:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Resource"
+            $ref: "#/components/schemas/Resource"
         offered_resources:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Resource"
+            $ref: "#/components/schemas/Resource"
         capabilities:
           type: "array"
           items:
-            "$ref": "#/components/schemas/AgentInfo.Capability"
+            $ref: "#/components/schemas/AgentInfo.Capability"
         drain_info:
-          "$ref": "#/components/schemas/DrainInfo"
+          $ref: "#/components/schemas/DrainInfo"
         estimated_drain_start_time:
-          "$ref": "#/components/schemas/TimeInfo"
+          $ref: "#/components/schemas/TimeInfo"
     GetContainers.Container:
       type: "object"
       required:
         - "container_id"
       properties:
         framework_id:
-          "$ref": "#/components/schemas/FrameworkID"
+          $ref: "#/components/schemas/FrameworkID"
         executor_id:
-          "$ref": "#/components/schemas/ExecutorID"
+          $ref: "#/components/schemas/ExecutorID"
         executor_name:
           type: "string"
         container_id:
-          "$ref": "#/components/schemas/ContainerID"
+          $ref: "#/components/schemas/ContainerID"
         container_status:
-          "$ref": "#/components/schemas/ContainerStatus"
+          $ref: "#/components/schemas/ContainerStatus"
         resource_statistics:
-          "$ref": "#/components/schemas/ResourceStatistics"
+          $ref: "#/components/schemas/ResourceStatistics"
     GetExecutors.Executor:
       type: "object"
       required:
@@ -6647,9 +6647,9 @@ components:
         - "agent_id"
       properties:
         executor_info:
-          "$ref": "#/components/schemas/ExecutorInfo"
+          $ref: "#/components/schemas/ExecutorInfo"
         agent_id:
-          "$ref": "#/components/schemas/AgentID"
+          $ref: "#/components/schemas/AgentID"
     GetFrameworks.Framework:
       type: "object"
       required:
@@ -6659,7 +6659,7 @@ components:
         - "recovered"
       properties:
         framework_info:
-          "$ref": "#/components/schemas/FrameworkInfo"
+          $ref: "#/components/schemas/FrameworkInfo"
         active:
           type: "boolean"
         connected:
@@ -6667,29 +6667,29 @@ components:
         recovered:
           type: "boolean"
         registered_time:
-          "$ref": "#/components/schemas/TimeInfo"
+          $ref: "#/components/schemas/TimeInfo"
         reregistered_time:
-          "$ref": "#/components/schemas/TimeInfo"
+          $ref: "#/components/schemas/TimeInfo"
         unregistered_time:
-          "$ref": "#/components/schemas/TimeInfo"
+          $ref: "#/components/schemas/TimeInfo"
         offers:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Offer"
+            $ref: "#/components/schemas/Offer"
         inverse_offers:
           type: "array"
           items:
-            "$ref": "#/components/schemas/InverseOffer"
+            $ref: "#/components/schemas/InverseOffer"
         allocated_resources:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Resource"
+            $ref: "#/components/schemas/Resource"
         offered_resources:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Resource"
+            $ref: "#/components/schemas/Resource"
         offer_constraints:
-          "$ref": "#/components/schemas/OfferConstraints"
+          $ref: "#/components/schemas/OfferConstraints"
     HealthCheck:
       type: "object"
       properties:
@@ -6711,16 +6711,16 @@ components:
           type: "number"
           default: 10
         type:
-          "$ref": "#/components/schemas/CheckType"
+          $ref: "#/components/schemas/CheckType"
         command:
-          "$ref": "#/components/schemas/CommandInfo"
+          $ref: "#/components/schemas/CommandInfo"
         http:
           type: "object"
           required:
             - "port"
           properties:
             protocol:
-              "$ref": "#/components/schemas/NetworkProtocol"
+              $ref: "#/components/schemas/NetworkProtocol"
             scheme:
               type: "string"
             port:
@@ -6741,7 +6741,7 @@ components:
             - "port"
           properties:
             protocol:
-              "$ref": "#/components/schemas/NetworkProtocol"
+              $ref: "#/components/schemas/NetworkProtocol"
             port:
               type: "integer"
               minimum: 0
@@ -6765,7 +6765,7 @@ components:
             id:
               type: "string"
             labels:
-              "$ref": "#/components/schemas/Labels"
+              $ref: "#/components/schemas/Labels"
         docker:
           type: "object"
           required:
@@ -6774,9 +6774,9 @@ components:
             name:
               type: "string"
             credential:
-              "$ref": "#/components/schemas/Credential"
+              $ref: "#/components/schemas/Credential"
             config:
-              "$ref": "#/components/schemas/Secret"
+              $ref: "#/components/schemas/Secret"
         cached:
           type: "boolean"
     Images.Pruned:
@@ -6796,26 +6796,26 @@ components:
         - "unavailability"
       properties:
         id:
-          "$ref": "#/components/schemas/OfferID"
+          $ref: "#/components/schemas/OfferID"
         url:
-          "$ref": "#/components/schemas/URL"
+          $ref: "#/components/schemas/URL"
         framework_id:
-          "$ref": "#/components/schemas/FrameworkID"
+          $ref: "#/components/schemas/FrameworkID"
         agent_id:
-          "$ref": "#/components/schemas/AgentID"
+          $ref: "#/components/schemas/AgentID"
         unavailability:
-          "$ref": "#/components/schemas/Unavailability"
+          $ref: "#/components/schemas/Unavailability"
         resources:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Resource"
+            $ref: "#/components/schemas/Resource"
     KillPolicy:
       type: "object"
       properties:
         grace_period:
-          "$ref": "#/components/schemas/DurationInfo"
+          $ref: "#/components/schemas/DurationInfo"
         drain_delay:
-          "$ref": "#/components/schemas/DurationInfo"
+          $ref: "#/components/schemas/DurationInfo"
     Label:
       type: "object"
       required:
@@ -6831,7 +6831,7 @@ components:
         labels:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Label"
+            $ref: "#/components/schemas/Label"
     LinuxCapability:
       enum:
         - "UNKNOWN"
@@ -6880,11 +6880,11 @@ components:
       type: "object"
       properties:
         capability_info:
-          "$ref": "#/components/schemas/CapabilityInfo"
+          $ref: "#/components/schemas/CapabilityInfo"
         bounding_capabilities:
-          "$ref": "#/components/schemas/CapabilityInfo"
+          $ref: "#/components/schemas/CapabilityInfo"
         effective_capabilities:
-          "$ref": "#/components/schemas/CapabilityInfo"
+          $ref: "#/components/schemas/CapabilityInfo"
         share_pid_namespace:
           type: "boolean"
         seccomp:
@@ -6922,11 +6922,11 @@ components:
         agents:
           type: "array"
           items:
-            "$ref": "#/components/schemas/GetAgents.Agent"
+            $ref: "#/components/schemas/GetAgents.Agent"
         recovered_agents:
           type: "array"
           items:
-            "$ref": "#/components/schemas/AgentInfo"
+            $ref: "#/components/schemas/AgentInfo"
     Master.GetExecutors:
       type: "object"
       required:
@@ -6935,7 +6935,7 @@ components:
         executors:
           type: "array"
           items:
-            "$ref": "#/components/schemas/GetExecutors.Executor"
+            $ref: "#/components/schemas/GetExecutors.Executor"
     Master.GetFrameworks:
       type: "object"
       required:
@@ -6945,11 +6945,11 @@ components:
         frameworks:
           type: "array"
           items:
-            "$ref": "#/components/schemas/GetFrameworks.Framework"
+            $ref: "#/components/schemas/GetFrameworks.Framework"
         completed_frameworks:
           type: "array"
           items:
-            "$ref": "#/components/schemas/GetFrameworks.Framework"
+            $ref: "#/components/schemas/GetFrameworks.Framework"
     Master.GetState:
       type: "object"
       required:
@@ -6959,13 +6959,13 @@ components:
         - "get_agents"
       properties:
         get_tasks:
-          "$ref": "#/components/schemas/Master.GetTasks"
+          $ref: "#/components/schemas/Master.GetTasks"
         get_executors:
-          "$ref": "#/components/schemas/Master.GetExecutors"
+          $ref: "#/components/schemas/Master.GetExecutors"
         get_frameworks:
-          "$ref": "#/components/schemas/Master.GetFrameworks"
+          $ref: "#/components/schemas/Master.GetFrameworks"
         get_agents:
-          "$ref": "#/components/schemas/Master.GetAgents"
+          $ref: "#/components/schemas/Master.GetAgents"
     Master.GetTasks:
       type: "object"
       required:
@@ -6976,15 +6976,15 @@ components:
         tasks:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Task"
+            $ref: "#/components/schemas/Task"
         unreachable_tasks:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Task"
+            $ref: "#/components/schemas/Task"
         completed_tasks:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Task"
+            $ref: "#/components/schemas/Task"
     MasterCapabilityType:
       enum:
         - "UNKNOWN"
@@ -7015,16 +7015,16 @@ components:
         version:
           type: "string"
         address:
-          "$ref": "#/components/schemas/Address"
+          $ref: "#/components/schemas/Address"
         domain:
-          "$ref": "#/components/schemas/DomainInfo"
+          $ref: "#/components/schemas/DomainInfo"
         capabilities:
           type: "array"
           items:
             type: "object"
             properties:
               type:
-                "$ref": "#/components/schemas/MasterCapabilityType"
+                $ref: "#/components/schemas/MasterCapabilityType"
     Metric:
       type: "object"
       required:
@@ -7051,7 +7051,7 @@ components:
             type: "object"
             properties:
               protocol:
-                "$ref": "#/components/schemas/NetworkProtocol"
+                $ref: "#/components/schemas/NetworkProtocol"
               ip_address:
                 type: "string"
         name:
@@ -7061,11 +7061,11 @@ components:
           items:
             type: "string"
         labels:
-          "$ref": "#/components/schemas/Labels"
+          $ref: "#/components/schemas/Labels"
         port_mappings:
           type: "array"
           items:
-            "$ref": "#/components/schemas/NetworkInfo.PortMapping"
+            $ref: "#/components/schemas/NetworkInfo.PortMapping"
     NetworkInfo.PortMapping:
       type: "object"
       required:
@@ -7096,47 +7096,47 @@ components:
         - "hostname"
       properties:
         id:
-          "$ref": "#/components/schemas/OfferID"
+          $ref: "#/components/schemas/OfferID"
         framework_id:
-          "$ref": "#/components/schemas/FrameworkID"
+          $ref: "#/components/schemas/FrameworkID"
         agent_id:
-          "$ref": "#/components/schemas/AgentID"
+          $ref: "#/components/schemas/AgentID"
         hostname:
           type: "string"
         url:
-          "$ref": "#/components/schemas/URL"
+          $ref: "#/components/schemas/URL"
         domain:
-          "$ref": "#/components/schemas/DomainInfo"
+          $ref: "#/components/schemas/DomainInfo"
         resources:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Resource"
+            $ref: "#/components/schemas/Resource"
         attributes:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Attribute"
+            $ref: "#/components/schemas/Attribute"
         executor_ids:
           type: "array"
           items:
-            "$ref": "#/components/schemas/ExecutorID"
+            $ref: "#/components/schemas/ExecutorID"
         unavailability:
-          "$ref": "#/components/schemas/Unavailability"
+          $ref: "#/components/schemas/Unavailability"
         allocation_info:
-          "$ref": "#/components/schemas/Resource.AllocationInfo"
+          $ref: "#/components/schemas/Resource.AllocationInfo"
     Offer.Operation:
       type: "object"
       properties:
         type:
-          "$ref": "#/components/schemas/OperationType"
+          $ref: "#/components/schemas/OperationType"
         id:
-          "$ref": "#/components/schemas/OperationID"
+          $ref: "#/components/schemas/OperationID"
         launch:
           type: "object"
           properties:
             task_infos:
               type: "array"
               items:
-                "$ref": "#/components/schemas/TaskInfo"
+                $ref: "#/components/schemas/TaskInfo"
         launch_group:
           type: "object"
           required:
@@ -7144,41 +7144,41 @@ components:
             - "task_group"
           properties:
             executor:
-              "$ref": "#/components/schemas/ExecutorInfo"
+              $ref: "#/components/schemas/ExecutorInfo"
             task_group:
-              "$ref": "#/components/schemas/TaskGroupInfo"
+              $ref: "#/components/schemas/TaskGroupInfo"
         reserve:
           type: "object"
           properties:
             source:
               type: "array"
               items:
-                "$ref": "#/components/schemas/Resource"
+                $ref: "#/components/schemas/Resource"
             resources:
               type: "array"
               items:
-                "$ref": "#/components/schemas/Resource"
+                $ref: "#/components/schemas/Resource"
         unreserve:
           type: "object"
           properties:
             resources:
               type: "array"
               items:
-                "$ref": "#/components/schemas/Resource"
+                $ref: "#/components/schemas/Resource"
         create:
           type: "object"
           properties:
             volumes:
               type: "array"
               items:
-                "$ref": "#/components/schemas/Resource"
+                $ref: "#/components/schemas/Resource"
         destroy:
           type: "object"
           properties:
             volumes:
               type: "array"
               items:
-                "$ref": "#/components/schemas/Resource"
+                $ref: "#/components/schemas/Resource"
         grow_volume:
           type: "object"
           required:
@@ -7186,9 +7186,9 @@ components:
             - "addition"
           properties:
             volume:
-              "$ref": "#/components/schemas/Resource"
+              $ref: "#/components/schemas/Resource"
             addition:
-              "$ref": "#/components/schemas/Resource"
+              $ref: "#/components/schemas/Resource"
         shrink_volume:
           type: "object"
           required:
@@ -7196,9 +7196,9 @@ components:
             - "subtract"
           properties:
             volume:
-              "$ref": "#/components/schemas/Resource"
+              $ref: "#/components/schemas/Resource"
             subtract:
-              "$ref": "#/components/schemas/Value.Scalar"
+              $ref: "#/components/schemas/Value.Scalar"
         create_disk:
           type: "object"
           required:
@@ -7206,9 +7206,9 @@ components:
             - "target_type"
           properties:
             source:
-              "$ref": "#/components/schemas/Resource"
+              $ref: "#/components/schemas/Resource"
             target_type:
-              "$ref": "#/components/schemas/DiskSourceType"
+              $ref: "#/components/schemas/DiskSourceType"
             target_profile:
               type: "string"
         destroy_disk:
@@ -7217,7 +7217,7 @@ components:
             - "source"
           properties:
             source:
-              "$ref": "#/components/schemas/Resource"
+              $ref: "#/components/schemas/Resource"
     OfferConstraints:
       type: "object"
       properties:
@@ -7234,7 +7234,7 @@ components:
                     attribute_constraints:
                       type: "array"
                       items:
-                        "$ref": "#/components/schemas/AttributeConstraint"
+                        $ref: "#/components/schemas/AttributeConstraint"
     OfferExplanation:
       type: "object"
       required:
@@ -7245,7 +7245,7 @@ components:
         - "message"
       properties:
         agent_id:
-          "$ref": "#/components/schemas/AgentID"
+          $ref: "#/components/schemas/AgentID"
         hostname:
           type: "string"
         role:
@@ -7272,11 +7272,11 @@ components:
         message:
           type: "string"
         until:
-          "$ref": "#/components/schemas/TimeInfo"
+          $ref: "#/components/schemas/TimeInfo"
         offer_ids:
           type: "array"
           items:
-            "$ref": "#/components/schemas/OfferID"
+            $ref: "#/components/schemas/OfferID"
     OfferFilters:
       type: "object"
       properties:
@@ -7291,7 +7291,7 @@ components:
                   quantities:
                     type: "object"
                     additionalProperties:
-                      "$ref": "#/components/schemas/Value.Scalar"
+                      $ref: "#/components/schemas/Value.Scalar"
     OfferID:
       type: "object"
       required:
@@ -7307,19 +7307,19 @@ components:
         - "uuid"
       properties:
         framework_id:
-          "$ref": "#/components/schemas/FrameworkID"
+          $ref: "#/components/schemas/FrameworkID"
         agent_id:
-          "$ref": "#/components/schemas/AgentID"
+          $ref: "#/components/schemas/AgentID"
         info:
-          "$ref": "#/components/schemas/Offer.Operation"
+          $ref: "#/components/schemas/Offer.Operation"
         latest_status:
-          "$ref": "#/components/schemas/OperationStatus"
+          $ref: "#/components/schemas/OperationStatus"
         statuses:
           type: "array"
           items:
-            "$ref": "#/components/schemas/OperationStatus"
+            $ref: "#/components/schemas/OperationStatus"
         uuid:
-          "$ref": "#/components/schemas/UUID"
+          $ref: "#/components/schemas/UUID"
     OperationID:
       type: "object"
       required:
@@ -7345,21 +7345,21 @@ components:
         - "state"
       properties:
         operation_id:
-          "$ref": "#/components/schemas/OperationID"
+          $ref: "#/components/schemas/OperationID"
         state:
-          "$ref": "#/components/schemas/OperationState"
+          $ref: "#/components/schemas/OperationState"
         message:
           type: "string"
         converted_resources:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Resource"
+            $ref: "#/components/schemas/Resource"
         uuid:
-          "$ref": "#/components/schemas/UUID"
+          $ref: "#/components/schemas/UUID"
         agent_id:
-          "$ref": "#/components/schemas/AgentID"
+          $ref: "#/components/schemas/AgentID"
         resource_provider_id:
-          "$ref": "#/components/schemas/ResourceProviderID"
+          $ref: "#/components/schemas/ResourceProviderID"
     OperationType:
       enum:
         - "UNKNOWN"
@@ -7389,7 +7389,7 @@ components:
         parameter:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Parameter"
+            $ref: "#/components/schemas/Parameter"
     Port:
       type: "object"
       required:
@@ -7409,7 +7409,7 @@ components:
             - "CLUSTER"
             - "EXTERNAL"
         labels:
-          "$ref": "#/components/schemas/Labels"
+          $ref: "#/components/schemas/Labels"
     RLimitInfo:
       type: "object"
       properties:
@@ -7449,11 +7449,11 @@ components:
       type: "object"
       properties:
         agent_id:
-          "$ref": "#/components/schemas/AgentID"
+          $ref: "#/components/schemas/AgentID"
         resources:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Resource"
+            $ref: "#/components/schemas/Resource"
         count:
           type: "integer"
           minimum: 1
@@ -7462,7 +7462,7 @@ components:
         attribute_constraints:
           type: "array"
           items:
-            "$ref": "#/components/schemas/AttributeConstraint"
+            $ref: "#/components/schemas/AttributeConstraint"
         together:
           type: "boolean"
     RequestReply:
@@ -7471,7 +7471,7 @@ components:
         unsatisfiable:
           type: "array"
           items:
-            "$ref": "#/components/schemas/UnsatisfiableRequest"
+            $ref: "#/components/schemas/UnsatisfiableRequest"
     Resource:
       type: "object"
       required:
@@ -7479,33 +7479,33 @@ components:
         - "type"
       properties:
         provider_id:
-          "$ref": "#/components/schemas/ResourceProviderID"
+          $ref: "#/components/schemas/ResourceProviderID"
         name:
           type: "string"
         type:
-          "$ref": "#/components/schemas/ValueType"
+          $ref: "#/components/schemas/ValueType"
         scalar:
-          "$ref": "#/components/schemas/Value.Scalar"
+          $ref: "#/components/schemas/Value.Scalar"
         ranges:
-          "$ref": "#/components/schemas/Value.Ranges"
+          $ref: "#/components/schemas/Value.Ranges"
         set:
-          "$ref": "#/components/schemas/Value.Set"
+          $ref: "#/components/schemas/Value.Set"
         role:
           type: "string"
         allocation_info:
-          "$ref": "#/components/schemas/Resource.AllocationInfo"
+          $ref: "#/components/schemas/Resource.AllocationInfo"
         reservation:
-          "$ref": "#/components/schemas/Resource.ReservationInfo"
+          $ref: "#/components/schemas/Resource.ReservationInfo"
         reservations:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Resource.ReservationInfo"
+            $ref: "#/components/schemas/Resource.ReservationInfo"
         disk:
-          "$ref": "#/components/schemas/Resource.DiskInfo"
+          $ref: "#/components/schemas/Resource.DiskInfo"
         revocable:
-          "$ref": "#/components/schemas/Resource.RevocableInfo"
+          $ref: "#/components/schemas/Resource.RevocableInfo"
         shared:
-          "$ref": "#/components/schemas/Resource.SharedInfo"
+          $ref: "#/components/schemas/Resource.SharedInfo"
     Resource.AllocationInfo:
       type: "object"
       properties:
@@ -7515,11 +7515,11 @@ components:
       type: "object"
       properties:
         persistence:
-          "$ref": "#/components/schemas/Resource.DiskInfo.Persistence"
+          $ref: "#/components/schemas/Resource.DiskInfo.Persistence"
         volume:
-          "$ref": "#/components/schemas/Volume"
+          $ref: "#/components/schemas/Volume"
         source:
-          "$ref": "#/components/schemas/Resource.DiskInfo.Source"
+          $ref: "#/components/schemas/Resource.DiskInfo.Source"
     Resource.DiskInfo.Persistence:
       type: "object"
       required:
@@ -7535,7 +7535,7 @@ components:
         - "type"
       properties:
         type:
-          "$ref": "#/components/schemas/DiskSourceType"
+          $ref: "#/components/schemas/DiskSourceType"
         path:
           type: "object"
           properties:
@@ -7551,7 +7551,7 @@ components:
         id:
           type: "string"
         metadata:
-          "$ref": "#/components/schemas/Labels"
+          $ref: "#/components/schemas/Labels"
         profile:
           type: "string"
     Resource.ReservationInfo:
@@ -7567,7 +7567,7 @@ components:
         principal:
           type: "string"
         labels:
-          "$ref": "#/components/schemas/Labels"
+          $ref: "#/components/schemas/Labels"
     Resource.RevocableInfo:
       type: "object"
       properties: {}
@@ -7703,29 +7703,29 @@ components:
         frameworks:
           type: "array"
           items:
-            "$ref": "#/components/schemas/FrameworkID"
+            $ref: "#/components/schemas/FrameworkID"
         resources:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Resource"
+            $ref: "#/components/schemas/Resource"
         allocated:
           type: "object"
           additionalProperties:
-            "$ref": "#/components/schemas/Value.Scalar"
+            $ref: "#/components/schemas/Value.Scalar"
         offered:
           type: "object"
           additionalProperties:
-            "$ref": "#/components/schemas/Value.Scalar"
+            $ref: "#/components/schemas/Value.Scalar"
         reserved:
           type: "object"
           additionalProperties:
-            "$ref": "#/components/schemas/Value.Scalar"
+            $ref: "#/components/schemas/Value.Scalar"
         consumed:
           type: "object"
           additionalProperties:
-            "$ref": "#/components/schemas/Value.Scalar"
+            $ref: "#/components/schemas/Value.Scalar"
         quota:
-          "$ref": "#/components/schemas/quota.QuotaState"
+          $ref: "#/components/schemas/quota.QuotaState"
     Secret:
       type: "object"
       properties:
@@ -7759,7 +7759,7 @@ components:
         - "event_subject"
       properties:
         framework_id:
-          "$ref": "#/components/schemas/FrameworkID"
+          $ref: "#/components/schemas/FrameworkID"
         stream_id:
           type: "string"
         call_subject:
@@ -7799,38 +7799,38 @@ components:
         name:
           type: "string"
         task_id:
-          "$ref": "#/components/schemas/TaskID"
+          $ref: "#/components/schemas/TaskID"
         framework_id:
-          "$ref": "#/components/schemas/FrameworkID"
+          $ref: "#/components/schemas/FrameworkID"
         executor_id:
-          "$ref": "#/components/schemas/ExecutorID"
+          $ref: "#/components/schemas/ExecutorID"
         agent_id:
-          "$ref": "#/components/schemas/AgentID"
+          $ref: "#/components/schemas/AgentID"
         state:
-          "$ref": "#/components/schemas/TaskState"
+          $ref: "#/components/schemas/TaskState"
         resources:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Resource"
+            $ref: "#/components/schemas/Resource"
         statuses:
           type: "array"
           items:
-            "$ref": "#/components/schemas/TaskStatus"
+            $ref: "#/components/schemas/TaskStatus"
         status_update_state:
-          "$ref": "#/components/schemas/TaskState"
+          $ref: "#/components/schemas/TaskState"
         status_update_uuid:
           type: "string"
           contentEncoding: "base64"
         labels:
-          "$ref": "#/components/schemas/Labels"
+          $ref: "#/components/schemas/Labels"
         discovery:
-          "$ref": "#/components/schemas/DiscoveryInfo"
+          $ref: "#/components/schemas/DiscoveryInfo"
         container:
-          "$ref": "#/components/schemas/ContainerInfo"
+          $ref: "#/components/schemas/ContainerInfo"
         health_check:
-          "$ref": "#/components/schemas/HealthCheck"
+          $ref: "#/components/schemas/HealthCheck"
         kill_policy:
-          "$ref": "#/components/schemas/KillPolicy"
+          $ref: "#/components/schemas/KillPolicy"
         user:
           type: "string"
         limits:
@@ -7851,7 +7851,7 @@ components:
         tasks:
           type: "array"
           items:
-            "$ref": "#/components/schemas/TaskInfo"
+            $ref: "#/components/schemas/TaskInfo"
     TaskID:
       type: "object"
       required:
@@ -7869,34 +7869,34 @@ components:
         name:
           type: "string"
         task_id:
-          "$ref": "#/components/schemas/TaskID"
+          $ref: "#/components/schemas/TaskID"
         agent_id:
-          "$ref": "#/components/schemas/AgentID"
+          $ref: "#/components/schemas/AgentID"
         resources:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Resource"
+            $ref: "#/components/schemas/Resource"
         executor:
-          "$ref": "#/components/schemas/ExecutorInfo"
+          $ref: "#/components/schemas/ExecutorInfo"
         command:
-          "$ref": "#/components/schemas/CommandInfo"
+          $ref: "#/components/schemas/CommandInfo"
         container:
-          "$ref": "#/components/schemas/ContainerInfo"
+          $ref: "#/components/schemas/ContainerInfo"
         health_check:
-          "$ref": "#/components/schemas/HealthCheck"
+          $ref: "#/components/schemas/HealthCheck"
         check:
-          "$ref": "#/components/schemas/CheckInfo"
+          $ref: "#/components/schemas/CheckInfo"
         kill_policy:
-          "$ref": "#/components/schemas/KillPolicy"
+          $ref: "#/components/schemas/KillPolicy"
         data:
           type: "string"
           contentEncoding: "base64"
         labels:
-          "$ref": "#/components/schemas/Labels"
+          $ref: "#/components/schemas/Labels"
         discovery:
-          "$ref": "#/components/schemas/DiscoveryInfo"
+          $ref: "#/components/schemas/DiscoveryInfo"
         max_completion_time:
-          "$ref": "#/components/schemas/DurationInfo"
+          $ref: "#/components/schemas/DurationInfo"
         limits:
           type: "object"
           additionalProperties:
@@ -7932,22 +7932,22 @@ components:
         - "state"
       properties:
         task_id:
-          "$ref": "#/components/schemas/TaskID"
+          $ref: "#/components/schemas/TaskID"
         state:
-          "$ref": "#/components/schemas/TaskState"
+          $ref: "#/components/schemas/TaskState"
         message:
           type: "string"
         source:
-          "$ref": "#/components/schemas/TaskStatusSource"
+          $ref: "#/components/schemas/TaskStatusSource"
         reason:
-          "$ref": "#/components/schemas/TaskStatusReason"
+          $ref: "#/components/schemas/TaskStatusReason"
         data:
           type: "string"
           contentEncoding: "base64"
         agent_id:
-          "$ref": "#/components/schemas/AgentID"
+          $ref: "#/components/schemas/AgentID"
         executor_id:
-          "$ref": "#/components/schemas/ExecutorID"
+          $ref: "#/components/schemas/ExecutorID"
         timestamp:
           type: "number"
         uuid:
@@ -7956,20 +7956,20 @@ components:
         healthy:
           type: "boolean"
         check_status:
-          "$ref": "#/components/schemas/CheckStatusInfo"
+          $ref: "#/components/schemas/CheckStatusInfo"
         labels:
-          "$ref": "#/components/schemas/Labels"
+          $ref: "#/components/schemas/Labels"
         container_status:
-          "$ref": "#/components/schemas/ContainerStatus"
+          $ref: "#/components/schemas/ContainerStatus"
         unreachable_time:
-          "$ref": "#/components/schemas/TimeInfo"
+          $ref: "#/components/schemas/TimeInfo"
         limitation:
           type: "object"
           properties:
             resources:
               type: "array"
               items:
-                "$ref": "#/components/schemas/Resource"
+                $ref: "#/components/schemas/Resource"
     TaskStatusReason:
       enum:
         - "REASON_COMMAND_EXECUTOR_FAILED"
@@ -8030,13 +8030,13 @@ components:
         scheme:
           type: "string"
         address:
-          "$ref": "#/components/schemas/Address"
+          $ref: "#/components/schemas/Address"
         path:
           type: "string"
         query:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Parameter"
+            $ref: "#/components/schemas/Parameter"
         fragment:
           type: "string"
     UUID:
@@ -8053,9 +8053,9 @@ components:
         - "start"
       properties:
         start:
-          "$ref": "#/components/schemas/TimeInfo"
+          $ref: "#/components/schemas/TimeInfo"
         duration:
-          "$ref": "#/components/schemas/DurationInfo"
+          $ref: "#/components/schemas/DurationInfo"
     UnsatisfiableRequest:
       type: "object"
       required:
@@ -8087,7 +8087,7 @@ components:
         range:
           type: "array"
           items:
-            "$ref": "#/components/schemas/Value.Range"
+            $ref: "#/components/schemas/Value.Range"
     Value.Scalar:
       type: "object"
       required:
@@ -8149,9 +8149,9 @@ components:
         host_path:
           type: "string"
         image:
-          "$ref": "#/components/schemas/Image"
+          $ref: "#/components/schemas/Image"
         source:
-          "$ref": "#/components/schemas/Volume.Source"
+          $ref: "#/components/schemas/Volume.Source"
     Volume.Source:
       type: "object"
       properties:
@@ -8173,7 +8173,7 @@ components:
             name:
               type: "string"
             driver_options:
-              "$ref": "#/components/schemas/Parameters"
+              $ref: "#/components/schemas/Parameters"
         host_path:
           type: "object"
           required:
@@ -8182,7 +8182,7 @@ components:
             path:
               type: "string"
             mount_propagation:
-              "$ref": "#/components/schemas/MountPropagation"
+              $ref: "#/components/schemas/MountPropagation"
         sandbox_path:
           type: "object"
           required:
@@ -8196,9 +8196,9 @@ components:
             path:
               type: "string"
         secret:
-          "$ref": "#/components/schemas/Secret"
+          $ref: "#/components/schemas/Secret"
         csi_volume:
-          "$ref": "#/components/schemas/Volume.Source.CSIVolume"
+          $ref: "#/components/schemas/Volume.Source.CSIVolume"
     Volume.Source.CSIVolume:
       type: "object"
       required:
@@ -8215,15 +8215,15 @@ components:
             volume_id:
               type: "string"
             volume_capability:
-              "$ref": "#/components/schemas/Volume.Source.CSIVolume.VolumeCapability"
+              $ref: "#/components/schemas/Volume.Source.CSIVolume.VolumeCapability"
             node_stage_secrets:
               type: "object"
               additionalProperties:
-                "$ref": "#/components/schemas/Secret"
+                $ref: "#/components/schemas/Secret"
             node_publish_secrets:
               type: "object"
               additionalProperties:
-                "$ref": "#/components/schemas/Secret"
+                $ref: "#/components/schemas/Secret"
             volume_context:
               type: "object"
               additionalProperties:
@@ -8280,9 +8280,9 @@ components:
             - "ACCEPT"
             - "DECLINE"
         framework_id:
-          "$ref": "#/components/schemas/FrameworkID"
+          $ref: "#/components/schemas/FrameworkID"
         timestamp:
-          "$ref": "#/components/schemas/TimeInfo"
+          $ref: "#/components/schemas/TimeInfo"
     maintenance.ClusterStatus:
       type: "object"
       properties:
@@ -8294,22 +8294,22 @@ components:
               - "id"
             properties:
               id:
-                "$ref": "#/components/schemas/MachineID"
+                $ref: "#/components/schemas/MachineID"
               statuses:
                 type: "array"
                 items:
-                  "$ref": "#/components/schemas/allocator.InverseOfferStatus"
+                  $ref: "#/components/schemas/allocator.InverseOfferStatus"
         down_machines:
           type: "array"
           items:
-            "$ref": "#/components/schemas/MachineID"
+            $ref: "#/components/schemas/MachineID"
     maintenance.Schedule:
       type: "object"
       properties:
         windows:
           type: "array"
           items:
-            "$ref": "#/components/schemas/maintenance.Window"
+            $ref: "#/components/schemas/maintenance.Window"
     maintenance.Window:
       type: "object"
       required:
@@ -8319,9 +8319,9 @@ components:
         machine_ids:
           type: "array"
           items:
-            "$ref": "#/components/schemas/MachineID"
+            $ref: "#/components/schemas/MachineID"
         unavailability:
-          "$ref": "#/components/schemas/Unavailability"
+          $ref: "#/components/schemas/Unavailability"
     quota.QuotaConfig:
       type: "object"
       required:
@@ -8332,11 +8332,11 @@ components:
         guarantees:
           type: "object"
           additionalProperties:
-            "$ref": "#/components/schemas/Value.Scalar"
+            $ref: "#/components/schemas/Value.Scalar"
         limits:
           type: "object"
           additionalProperties:
-            "$ref": "#/components/schemas/Value.Scalar"
+            $ref: "#/components/schemas/Value.Scalar"
     quota.QuotaState:
       type: "object"
       required:
@@ -8347,12 +8347,12 @@ components:
         guarantees:
           type: "object"
           additionalProperties:
-            "$ref": "#/components/schemas/Value.Scalar"
+            $ref: "#/components/schemas/Value.Scalar"
         limits:
           type: "object"
           additionalProperties:
-            "$ref": "#/components/schemas/Value.Scalar"
+            $ref: "#/components/schemas/Value.Scalar"
         consumed:
           type: "object"
           additionalProperties:
-            "$ref": "#/components/schemas/Value.Scalar"
+            $ref: "#/components/schemas/Value.Scalar"

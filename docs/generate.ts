@@ -6,9 +6,20 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
+import { stringify } from 'yaml'
 import { asyncApiDocument } from '../protocol/asyncapi.ts'
 import { errorPage } from '../protocol/errors.ts'
 import { commandPage } from './command-page.ts'
+import { statechartPage } from './statechart-page.ts'
+
+/** Simple tools read it too, so it has no anchors, no folded lines, and its text is JSON. */
+const yamlOptions = {
+  aliasDuplicateObjects: false,
+  lineWidth: 0,
+  defaultKeyType: 'PLAIN',
+  defaultStringType: 'QUOTE_DOUBLE',
+  doubleQuotedAsJSON: true,
+} as const
 
 /** A generated page; `path` is relative to this folder. */
 export interface Page {
@@ -19,44 +30,16 @@ export interface Page {
 /** All generated pages in their current form. */
 export async function pages(): Promise<Page[]> {
   return [
-    { path: 'asyncapi.yaml', content: yaml(asyncApiDocument()) },
+    { path: 'asyncapi.yaml', content: stringify(asyncApiDocument(), yamlOptions) },
     { path: 'command.md', content: await commandPage() },
     { path: 'errors.md', content: errorPage() },
+    { path: 'internals/statecharts.md', content: statechartPage() },
   ]
 }
 
 /** Paths of pages that are missing or outdated. */
 export async function outdated(): Promise<string[]> {
   return (await pages()).filter((page) => read(page.path) !== page.content).map((page) => page.path)
-}
-
-/**
- * Plain data as YAML: blocks for collections, and JSON notation (which is valid YAML) for scalars.
- */
-export function yaml(value: unknown): string {
-  return `${lines(value).join('\n')}\n`
-}
-
-function lines(value: unknown): string[] {
-  if (Array.isArray(value) && value.length > 0) {
-    return value.flatMap((item) => {
-      const [first, ...rest] = lines(item)
-      return [`- ${first}`, ...rest.map((line) => `  ${line}`)]
-    })
-  }
-  if (hasMembers(value)) {
-    return Object.entries(value).flatMap(([name, member]) => {
-      const label = /^[A-Za-z][\w.]*$/.test(name) ? name : JSON.stringify(name)
-      const inner = lines(member)
-      if (!hasMembers(member)) return [`${label}: ${inner[0]}`]
-      return [`${label}:`, ...inner.map((line) => `  ${line}`)]
-    })
-  }
-  return [JSON.stringify(value)]
-}
-
-function hasMembers(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && Object.keys(value).length > 0
 }
 
 function locate(path: string): URL {

@@ -1,11 +1,4 @@
-/**
- * The life cycle of a candidate: it contends until it wins, and dies when it loses the leadership.
- *
- *     contending --WON--> leading        DEMOTED, or the writer's end: the actor dies
- *        |  ^
- * LOST v  | after a while
- *      waiting
- */
+/** The life cycle of a candidate: it contends until it wins, and dies when it loses the leadership. */
 import { assertEvent, setup } from 'xstate'
 import type { Context } from '../../src/runtime/index.ts'
 import { contend, die, type ElectionArgs, type ElectionState, newState } from './contending.ts'

@@ -103,7 +103,7 @@ type MachineEvent =
   | { type: 'FATAL'; error: CallError }
   | { type: 'TORN_DOWN' }
 
-const machine = setup({
+export const lifecycle = setup({
   types: {} as {
     context: MachineContext
     events: MachineEvent
@@ -182,7 +182,7 @@ const machine = setup({
 const behaviour = statechart<SchedulerState, readonly [], Args>({
   label: 'scheduler',
   messages: [],
-  machine,
+  machine: lifecycle,
   handlers: {},
 })
 

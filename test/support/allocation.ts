@@ -10,8 +10,9 @@ import {
   removeAgent,
 } from '../../actors/allocator/agents.ts'
 import { ResourceNames } from '../../actors/allocator/bundle.ts'
-import { type Agent, type Cluster, newCluster } from '../../actors/allocator/cluster.ts'
+import { type Cluster, newCluster } from '../../actors/allocator/cluster.ts'
 import { addFramework } from '../../actors/allocator/frameworks.ts'
+import type { Agent } from '../../actors/allocator/model.ts'
 import { type AllocationOptions, settingsOf } from '../../actors/allocator/options.ts'
 import { setQuotas } from '../../actors/allocator/quota-accounts.ts'
 import { Run } from '../../actors/allocator/run.ts'

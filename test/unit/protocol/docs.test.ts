@@ -1,5 +1,7 @@
 /** The generated pages of the documentation. */
-import { outdated, yaml } from '../../../docs/generate.ts'
+import { readFileSync } from 'node:fs'
+import { parse } from 'yaml'
+import { outdated } from '../../../docs/generate.ts'
 import { asyncApiDocument } from '../../../protocol/asyncapi.ts'
 import { assert, suite } from '../../support/suite.ts'
 
@@ -45,12 +47,9 @@ test('each call and event has its schema, summary and, where there is one, its r
   assert.not.ok('reply' in operations!['frameworkEvent.OFFERS']!)
 })
 
-test('YAML blocks hold members, scalars are quoted as JSON', () => {
-  const value = { a: 1, 'b c': ['x', { d: null, e: {} }, []], f: { g: 'yes: "no"' } }
-  assert.is(
-    yaml(value),
-    'a: 1\n"b c":\n  - "x"\n  - d: null\n    e: {}\n  - []\nf:\n  g: "yes: \\"no\\""\n',
-  )
+test('the page in YAML reads back as the AsyncAPI document', () => {
+  const page = readFileSync(new URL('../../../docs/asyncapi.yaml', import.meta.url), 'utf8')
+  assert.equal(parse(page), JSON.parse(JSON.stringify(asyncApiDocument())))
 })
 
 test.run()
