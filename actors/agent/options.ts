@@ -13,6 +13,7 @@ export const AgentOptions = Type.Object({
     default: '',
     description:
       'resources to offer, as in cpus:4;mem:8192;ports:[31000-32000], or the path of a file with them; those left out are detected',
+    path: 'or-text',
   }),
   default_role: Type.String({
     default: '*',
@@ -71,6 +72,7 @@ export const AgentOptions = Type.Object({
     description:
       "access to tasks on this agent: Mesos' ACL document as JSON, or the path of a file with it; default: no rules",
     placeholder: 'JSON|FILE',
+    path: 'or-json',
   }),
   nats_url: Type.String({
     default: '',

@@ -22,6 +22,7 @@ export const containerOptions = {
     default: '/usr/share/containers',
     description: "directory of seccomp profiles for tasks with an image, in docker's format",
     placeholder: 'DIR',
+    path: true,
   }),
   seccomp_profile_name: Type.String({
     default: '',
@@ -67,38 +68,47 @@ export const containerOptions = {
     default: '/var/run/docker.sock',
     description: 'socket of docker, or of a compatible daemon, for containers of type DOCKER',
     placeholder: 'PATH',
+    path: true,
   }),
   docker_config: Type.String({
     default: '',
     description: "logins for image registries: the path of docker's config.json",
     placeholder: 'FILE',
+    path: true,
   }),
   executor_environment_variables: Type.String({
     default: '',
     description:
       'variables for all tasks, as a JSON object such as {"LANG": "C.UTF-8"}, or the path of a file with it; a task can override them',
     placeholder: 'JSON',
+    path: 'or-json',
   }),
   secrets_dir: Type.String({
     default: '/etc/meseta/secrets',
     description:
       'directory of secrets for tasks: files that tasks refer to by name; those in a subdirectory ROLE are for tasks of that role',
     placeholder: 'DIR',
+    path: true,
   }),
   network_cni_config_dir: Type.String({
     default: '/etc/cni/net.d',
     description: 'directory of CNI network configurations',
     placeholder: 'DIR',
+    path: true,
   }),
   network_cni_plugins_dir: Type.String({
     default: '/usr/lib/cni:/opt/cni/bin',
     description: 'directories of CNI plugins, separated by colons',
     placeholder: 'DIR',
+    path: true,
+    separator: ':',
   }),
   gpu_devices: Type.String({
     default: '',
     description: "devices of this host's GPUs, separated by commas; default: all NVIDIA devices",
     placeholder: 'PATH,...',
+    path: true,
+    separator: ',',
   }),
   fetcher_stall_timeout_ms: Type.Integer({
     minimum: 1,

@@ -27,23 +27,27 @@ export const GatewayOptions = Type.Object({
     description:
       'credentials for HTTP: a file of "meseta security token", or Mesos\' credentials in JSON (default: no login required)',
     placeholder: 'FILE',
+    path: true,
   }),
   acls: Type.String({
     default: '',
     description:
       "access of logins: Mesos' ACL document as JSON, or the path of a file with it; default: that of the leading master",
     placeholder: 'JSON|FILE',
+    path: 'or-json',
   }),
   tls_cert: Type.String({
     default: '',
     description:
       'serve HTTPS with this certificate chain in PEM; a renewed file is used within seconds',
     placeholder: 'FILE',
+    path: true,
   }),
   tls_key: Type.String({
     default: '',
     description: 'private key of the certificate, in PEM',
     placeholder: 'FILE',
+    path: true,
   }),
   agents: Type.Array(Type.String(), {
     default: [],

@@ -7,13 +7,10 @@
  * schedulers. All of them except the election run only while this node holds the lease. The
  * replicated log beside them keeps running.
  */
-import { resolve } from 'node:path'
+import { join } from 'node:path'
 import { agentToMaster } from '../../protocol/agent.ts'
 import { allocatorToMaster } from '../../protocol/allocator.ts'
 import { Elected } from '../../protocol/election.ts'
-import type { Reply } from '../../protocol/message.ts'
-import type { GetMaster } from '../../protocol/operator.ts'
-import { subjects } from '../../protocol/subjects.ts'
 import { readAccess } from '../../src/acls/index.ts'
 import {
   type ChildSpec,
@@ -40,6 +37,7 @@ import type { MasterArgs } from './books/new-state.ts'
 import { oversubscribedUpdated, resourcesUpdated } from './books/reports.ts'
 import type { Agent, MasterState } from './books/state.ts'
 import { serveCall } from './calls.ts'
+import { foreignLeader, strongerLeader } from './exclusive.ts'
 import { callsDropped } from './intake/dropped.ts'
 import { CONTROL, isIntake } from './intake/intake.ts'
 import { Calls, CallsDropped } from './intake/messages.ts'
@@ -122,7 +120,7 @@ const behaviour = statechart<MasterState, typeof messages, MasterArgs>({
 })
 
 function logDirectory({ work_dir, log_dir }: MasterOptions): string {
-  return resolve(log_dir || `${work_dir}/log`)
+  return log_dir || join(work_dir, 'log')
 }
 
 /** The region that agents are compared with, for the allocator. */
@@ -142,21 +140,10 @@ export default nodeModule({
   vouched: 'hears',
   // Likewise for the simultaneous return of all agents.
   near: (options, node) => logOptions(options, node).replicas.filter((name) => name !== node),
-  /**
-   * It would elect itself from a separate log, and take the agents away from the cluster's master.
-   */
-  async objection({ log_auto_initialize }, { cluster, node, ask }) {
-    // The operator decides when the log is initialized.
-    if (!log_auto_initialize) return undefined
-    const answer = await ask(subjects(cluster).masterCall, { type: 'GET_MASTER' })
-    const { get_master } = (answer ?? {}) as Partial<Reply<typeof GetMaster>>
-    const masters = get_master?.masters ?? [node]
-    if (masters.includes(node)) return undefined
-    return (
-      `the cluster ${cluster} is led by ${masters.join(', ')}, which does not know a master called ${node}: ` +
-      'choose another --cluster, or start it under the --name of a master that it replaces'
-    )
-  },
+  // Without automatic initialization, the operator decides when a new log begins.
+  objection: async ({ log_auto_initialize }, view) =>
+    log_auto_initialize ? foreignLeader(view) : undefined,
+  rival: strongerLeader,
   async children(options, { node, ports }) {
     configuredWeights(options)
     removalIntervalMs(options.agent_removal_rate_limit)
@@ -183,7 +170,7 @@ export default nodeModule({
       allocator: pid('allocator', node),
     }
     const behindFence = [
-      registrar({ node, backupDir: options.backup_dir && resolve(options.backup_dir) }),
+      registrar({ node, backupDir: options.backup_dir }),
       child(allocations),
       master(args),
     ]

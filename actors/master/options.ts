@@ -25,6 +25,7 @@ export const MasterOptions = Type.Object({
       'directory for backups of the registry: one file a day, the last 14 are kept; default: none',
     default: '',
     placeholder: 'DIR',
+    path: true,
   }),
   ...logSettings,
   lease_ms: milliseconds(
@@ -64,6 +65,7 @@ export const MasterOptions = Type.Object({
       'file that lists the hosts whose agents are offered, one per line, read every 5 seconds; default: all hosts',
     default: '',
     placeholder: 'FILE',
+    path: true,
   }),
   allocator_agent_recovery_factor: Type.Number({
     description:
@@ -114,6 +116,7 @@ export const MasterOptions = Type.Object({
       "calls per second allowed for frameworks, by principal: Mesos' JSON document, or the path of a file with it; default: no limits",
     default: '',
     placeholder: 'JSON|FILE',
+    path: 'or-json',
   }),
   authenticate: Type.Boolean({
     description:
@@ -125,6 +128,7 @@ export const MasterOptions = Type.Object({
       "access rules: Mesos' ACL document as JSON, or the path of a file with it; default: no rules",
     default: '',
     placeholder: 'JSON|FILE',
+    path: 'or-json',
   }),
   heartbeat_interval_ms: milliseconds('time between heartbeats to a framework', 15_000),
   max_completed_frameworks: count('completed frameworks kept in memory', 50),

@@ -59,15 +59,16 @@ export default nodeModule({
       leader: pid(LEADER_ID, node),
       fence: FENCE,
     })
+    const scheduling = supervisor(
+      'scheduling',
+      [candidate, child({ ...leader(args), fence: FENCE })],
+      { strategy: 'one_for_all', intensity: 10, periodMs: 60_000 },
+    )
     return [
       log({ ...replicas, id: ELECTION_LOG, path: `${work_dir}/election`, leaseMs }),
       log({ ...replicas, id: STATE_LOG, path: `${work_dir}/log` }),
       state({ node, log: STATE_LOG, id: STATE_ID }),
-      supervisor('scheduling', [candidate, child({ ...leader(args), fence: FENCE })], {
-        strategy: 'one_for_all',
-        intensity: 10,
-        periodMs: 60_000,
-      }),
+      { ...scheduling, restart: 'transient', significant: true },
     ]
   },
 })

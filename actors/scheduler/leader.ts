@@ -3,14 +3,22 @@
  * that it gets the existing tasks. From then on everything happens in the SDK's actor, whose
  * callbacks call the desk.
  *
- * It is supervised together with its election: if one of them fails, both start again.
+ * It is supervised together with its election: if one of them fails, both start again. If the
+ * cluster has an unrelated scheduler, it may end, and its node with it (exclusive.ts).
  */
 import { Elected } from '../../protocol/election.ts'
 import { type Driver, type SchedulerCallbacks, scheduler } from '../../src/framework/index.ts'
-import { type ChildSpec, type Context, child, type Pid, table } from '../../src/runtime/index.ts'
+import {
+  type ChildSpec,
+  type Context,
+  child,
+  describe,
+  type Pid,
+  table,
+} from '../../src/runtime/index.ts'
 import { serve } from './calls.ts'
 import { type Desk, enter, lookSoon, maintenanceMs, newDesk, updated } from './desk.ts'
-import { Exclusive } from './exclusive.ts'
+import { Exclusive, whenAlone } from './exclusive.ts'
 import type { Job } from './job.ts'
 import { JobWork, jobPrefix } from './jobs.ts'
 import { look } from './looking.ts'
@@ -44,10 +52,12 @@ interface FrameworkRecord {
 /** Tasks survive a week without a scheduler. */
 const FAILOVER_SECONDS = 7 * 86_400
 
+const workPrefixes = [servicePrefix, jobPrefix, storagePrefix]
+
 export const LEADER_ID = 'scheduler-leader'
 
 export function leader(args: LeaderArgs): ChildSpec {
-  return child({ id: LEADER_ID, behaviour, args, restart: 'permanent' })
+  return child({ id: LEADER_ID, behaviour, args, restart: 'transient', significant: true })
 }
 
 const behaviour = table<LeaderArgs, readonly [typeof Elected], LeaderArgs>({
@@ -57,8 +67,17 @@ const behaviour = table<LeaderArgs, readonly [typeof Elected], LeaderArgs>({
   handlers: {
     ELECTED(args, _elected, cx) {
       cx.log('info', 'became the leading scheduler')
-      load(cx, args.state, (loaded) => identified(args, loaded, cx))
+      load(cx, args.state, (loaded) => {
+        const hasWork = loaded.some(({ name }) =>
+          workPrefixes.some((each) => name.startsWith(each)),
+        )
+        whenAlone({ hasWork, isNew: loaded.length === 0 }, cx, () => identified(args, loaded, cx))
+      })
     },
+  },
+  exited(_args, { pid, reason }, cx) {
+    if (!reason.lasting) throw new Error(`${pid} ended: ${describe(reason)}`)
+    cx.stop(undefined, reason)
   },
 })
 
@@ -158,7 +177,8 @@ function subscribe(
     }
     for (const service of services) enter(made, new ServiceWork(service, isServed(made)))
     for (const job of jobs) enter(made, new JobWork(job, made))
-    serve(made)
+    serve(made, args.user)
+    exclusive.check()
     scaleAll(made)
   }
   cx.spawn({ ...scheduler(options, begin), restart: 'temporary' })
@@ -168,6 +188,8 @@ function callbacks(desk: () => Desk): SchedulerCallbacks {
   return {
     subscribed({ masterInfo }) {
       desk().region = masterInfo?.domain?.fault_domain?.region.name
+      // It may have been cut off while another scheduler started.
+      desk().exclusive.check()
       desk().offers.clear()
       desk().asks.clear()
       lookSoon(desk())

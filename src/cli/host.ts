@@ -15,6 +15,7 @@ import {
 } from '../runtime/index.ts'
 import { type Transport, TransportError } from '../runtime/ports.ts'
 import { CommandError, codeOf, usage } from './errors.ts'
+import { directoryKeys } from './path-settings.ts'
 
 export interface HostOptions {
   readonly module: NodeModule
@@ -65,7 +66,7 @@ export async function childrenOf({
  */
 export function requireDirectories(module: NodeModule, options: Static<TObject>): void {
   const settings = options as Record<string, unknown>
-  for (const key of ['work_dir', 'log_dir']) {
+  for (const key of directoryKeys) {
     const path = settings[key]
     if (typeof path === 'string' && path !== '') {
       requireWritable(path, `use another one with --${key.replace('_', '-')}`)

@@ -55,14 +55,14 @@ async function discover({ connection, subjects }: ClusterClient): Promise<string
 }
 
 /**
- * Names of the nodes that have an actor with this id.
+ * The nodes that have an actor with this id.
  * @throws CommandError NOT_FOUND if there is none
  */
-export async function nodesWith(client: ClusterClient, actor: string): Promise<string[]> {
+export async function nodesWith(client: ClusterClient, actor: string): Promise<NodeInfo[]> {
   const nodes = (await nodesOf(client)).filter(({ actors }) =>
     actors.some(({ id }) => id === actor),
   )
-  if (nodes.length > 0) return nodes.map(({ node }) => node)
+  if (nodes.length > 0) return nodes
   throw new CommandError(
     'NOT_FOUND',
     `no node of the cluster ${client.subjects.cluster} has an actor called ${actor}`,

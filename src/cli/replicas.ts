@@ -3,7 +3,7 @@ import { Canvass, Positions, type Status } from '../../protocol/log.ts'
 import type { Ask } from '../framework/asking.ts'
 import { pid } from '../runtime/index.ts'
 import type { ClusterClient } from './connection.ts'
-import { CommandError } from './errors.ts'
+import { CommandError, usage } from './errors.ts'
 import { nodesWith } from './nodes.ts'
 
 export interface Replica {
@@ -20,7 +20,7 @@ export interface Replica {
 
 /** @throws CommandError NOT_FOUND if no replica answers */
 export async function replicasOf(client: ClusterClient, ask: Ask, log: string): Promise<Replica[]> {
-  const nodes = await nodesWith(client, log)
+  const nodes = (await nodesWith(client, log)).map(({ node }) => node)
   const answers = await Promise.all(nodes.map((node) => look(ask, log, node)))
   const all = new Set(answers.flatMap(({ replicas = [] }) => replicas))
   const absent = [...all].filter((node) => !nodes.includes(node))
@@ -28,6 +28,27 @@ export async function replicasOf(client: ClusterClient, ask: Ask, log: string): 
     ...answers.map(({ replica }) => replica),
     ...absent.map((node) => ({ node, status: 'no answer' as const })),
   ].sort((a, b) => (a.node < b.node ? -1 : 1))
+}
+
+/**
+ * Nodes that were started without the same `--replicas` keep separate data under one name. A command
+ * must not pick one of them by chance.
+ * @param logs the id of the log on each node
+ * @throws CommandError USAGE
+ */
+export async function requireOneLog(
+  ask: Ask,
+  logs: ReadonlyMap<string, string>,
+  what: string,
+): Promise<void> {
+  if (logs.size < 2) return
+  const answers = await Promise.all([...logs].map(([node, log]) => look(ask, log, node)))
+  const lists = new Set(answers.flatMap(({ replicas }) => replicas?.toSorted().join(',') ?? []))
+  if (lists.size < 2) return
+  throw usage(
+    `the cluster has unrelated ${what}: on ${[...lists].sort().join(' and on ')}`,
+    'Choose one with --node. Nodes share their data only if they have the same --replicas.',
+  )
 }
 
 interface Answer {

@@ -23,6 +23,13 @@ export interface SettingKeywords {
   readonly placeholder?: string
   /** The resource that a number is an amount of: `mem` also accepts `512m` and `1GB`. */
   readonly amount?: string
+  /**
+   * For options of modules: the value is a path, which the module gets as an absolute one.
+   * `or-json`: unless it is a JSON object. `or-text`: if it names a file, or begins like a path.
+   */
+  readonly path?: boolean | 'or-json' | 'or-text'
+  /** What stands between several paths in one text. */
+  readonly separator?: string
 }
 
 interface SettingSchema extends SettingKeywords {

@@ -31,6 +31,12 @@ export interface ClusterView {
   readonly ask: (subject: string, request: object) => Promise<unknown>
 }
 
+/** What a module can ask the cluster while its node runs. */
+export interface RunningView extends Omit<ClusterView, 'ask'> {
+  /** Sends a request. Resolves with the decoded answers of all who listen. */
+  readonly askAll: (subject: string, request: object) => Promise<readonly unknown[]>
+}
+
 export interface NodeModule<Options extends TObject = TObject> {
   /** Its name in commands, with which the node's name begins. */
   readonly name: string
@@ -38,7 +44,8 @@ export interface NodeModule<Options extends TObject = TObject> {
   /**
    * Every property is a string, number, integer, boolean or array of strings, in snake_case, with a
    * `description` and, unless required, a `default`. `work_dir` becomes `--work-dir`,
-   * `MESETA_<NAME>_WORK_DIR` and the key `work_dir` of the section `<name>`.
+   * `MESETA_<NAME>_WORK_DIR` and the key `work_dir` of the section `<name>`. `work_dir`, `log_dir`
+   * and options with `path: true` reach the module as absolute paths.
    */
   readonly options: Options
   /**
@@ -60,6 +67,11 @@ export interface NodeModule<Options extends TObject = TObject> {
    * broker is reached, before anything starts.
    */
   readonly objection?: (options: Static<Options>, view: ClusterView) => Promise<string | undefined>
+  /**
+   * Returns a sentence if another node does the same job, and this one must end. Called every few
+   * seconds while the node runs.
+   */
+  readonly rival?: (view: RunningView) => Promise<string | undefined>
   readonly supervision?: Partial<SupervisorOptions>
   /** See `NodeOptions`. */
   readonly lanes?: readonly string[]

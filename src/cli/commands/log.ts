@@ -17,7 +17,7 @@ import { type ClusterClient, withCluster } from '../connection.ts'
 import { CommandError } from '../errors.ts'
 import { asNode } from '../nodes.ts'
 import { type Listing, printOrWatch, renderJson, renderListing } from '../output.ts'
-import { type Replica, replicasOf } from '../replicas.ts'
+import { type Replica, replicasOf, requireOneLog } from '../replicas.ts'
 import { connectionSettings, outputSettings, watchSettings } from '../shared-settings.ts'
 
 const logSetting = {
@@ -180,7 +180,10 @@ function stateText({ node, status }: Replica): string {
 }
 
 async function voterOf(client: ClusterClient, ask: Ask, log: string): Promise<string> {
-  const voter = (await replicasOf(client, ask, log)).find(({ status }) => status === 'VOTING')
+  const replicas = await replicasOf(client, ask, log)
+  const present = replicas.filter(({ status }) => status !== 'no answer')
+  await requireOneLog(ask, new Map(present.map(({ node }) => [node, log])), `logs called ${log}`)
+  const voter = present.find(({ status }) => status === 'VOTING')
   if (voter !== undefined) return voter.node
   throw new CommandError(
     'NO_QUORUM',

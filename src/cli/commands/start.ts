@@ -36,8 +36,10 @@ import {
 } from '../host.ts'
 import { withExample } from '../mistakes.ts'
 import { builtInModules, loadModule } from '../modules.ts'
+import { moduleOptions } from '../path-settings.ts'
+import { watchRivals } from '../rivals.ts'
 import { serviceManager } from '../service-manager.ts'
-import { resolveSettings, section } from '../settings.ts'
+import { section } from '../settings.ts'
 import { configSetting, connectionSettings, logSettings } from '../shared-settings.ts'
 import type { Terminal } from '../terminal.ts'
 
@@ -84,7 +86,7 @@ export const startCommand: CliCommand = command({
       )
       const sections = [...invocation.sections, own]
       if (sources.file !== undefined) checkKeys(sources.file, sections, builtInModules)
-      return await serve(module, resolveSettings(own, { ...sources, flags }), options)
+      return await serve(module, moduleOptions(module, { ...sources, flags }), options)
     } catch (error) {
       throw withExample(parser, [], error)
     }
@@ -174,7 +176,12 @@ async function serve(
   log.write('info', `${name} is up`, { module: module.name, cluster, pid: process.pid })
   process.send?.({ type: 'ready' })
   systemd.ready(`${name} is up in the cluster ${cluster}`)
-  const failure = await Promise.race([hosted.failed, ending.then(() => undefined)])
+  const watching = new AbortController()
+  const replaced = watchRivals(hosting, once!, watching.signal).then((problem) =>
+    problem === undefined ? undefined : { problem, isLasting: true },
+  )
+  const failure = await Promise.race([hosted.failed, replaced, ending.then(() => undefined)])
+  watching.abort()
   if (failure === undefined) log.write('info', `${name} stops`, { why: await ending })
   const told = systemd.stopping()
   await hosted.node.stop()

@@ -1,6 +1,7 @@
 /** `meseta store`: named variables in a replicated log. */
 import { readFileSync } from 'node:fs'
 import Type from 'typebox'
+import type { NodeInfo } from '../../../protocol/node.ts'
 import {
   ExpungeVariable,
   FetchVariable,
@@ -15,12 +16,13 @@ import { type ConnectionOptions, withCluster } from '../connection.ts'
 import { CommandError, commandError } from '../errors.ts'
 import { asNode, nodesWith } from '../nodes.ts'
 import { type Listing, renderJson, renderListing } from '../output.ts'
+import { requireOneLog } from '../replicas.ts'
 import { connectionSettings, outputSettings } from '../shared-settings.ts'
 
 const stateSettings = {
   state: Type.String({ description: 'id of the state', default: 'state', placeholder: 'ID' }),
   node: Type.String({
-    description: 'node of the state to use (default: the first one found)',
+    description: 'node of the state to use (default: any, if all are replicas of one state)',
     default: '',
     placeholder: 'NAME',
   }),
@@ -54,9 +56,24 @@ function withState<T>(
   use: (ask: Ask, state: Pid) => Promise<T>,
 ): Promise<T> {
   return withCluster(options, async (client) => {
-    const node = options.node || ((await nodesWith(client, options.state))[0] ?? '')
-    return asNode(options, (ask) => use(patient(ask), pid(options.state, node)))
+    const nodes = options.node === '' ? await nodesWith(client, options.state) : []
+    const node = options.node || (nodes[0]?.node ?? '')
+    return asNode(options, async (ask) => {
+      await requireOneLog(ask, logsOf(nodes, options.state), `states called ${options.state}`)
+      return use(patient(ask), pid(options.state, node))
+    })
   })
+}
+
+/** The log of a state on each node: the one named after it, or the node's only one. */
+function logsOf(nodes: readonly NodeInfo[], state: string): Map<string, string> {
+  const logs = new Map<string, string>()
+  for (const { node, actors } of nodes) {
+    const ids = actors.filter(({ label }) => label === 'log replica').map(({ id }) => id)
+    const log = ids.length === 1 ? ids[0] : ids.find((id) => id === `${state}-log`)
+    if (log !== undefined) logs.set(node, log)
+  }
+  return logs
 }
 
 /**

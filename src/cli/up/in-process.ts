@@ -13,7 +13,7 @@ import { memoryBroker } from '../../transport/memory.ts'
 import { type ClusterClient, connectCluster } from '../connection.ts'
 import { childrenOf, hostModule } from '../host.ts'
 import { loadModule } from '../modules.ts'
-import { resolveSettings, section } from '../settings.ts'
+import { moduleOptions } from '../path-settings.ts'
 import type { ClusterOptions } from './cluster.ts'
 import { killProcessesIn } from './leftovers.ts'
 import { freePort } from './occupied.ts'
@@ -77,7 +77,7 @@ export class InProcessCluster {
   ): Promise<void> {
     const { cluster, workDirectory } = this.#options
     const module = await loadModule(moduleName)
-    const options = resolveSettings(section(module.name, module.options), {
+    const options = moduleOptions(module, {
       flags: new Map([['--work-dir', join(workDirectory, name)], ...flags]),
       env: {},
       file: undefined,
