@@ -1,7 +1,8 @@
 /** What an operator who has the keys of the cluster should renew. */
-import { existsSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { existsSync, readFileSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
 import { Authority, type Issued } from '../security/authority.ts'
+import { claimsOf, sharesInbox } from '../security/tokens.ts'
 import type { Finding } from './finding.ts'
 
 /** How long before their end credentials are to be renewed. */
@@ -11,15 +12,53 @@ const dayMs = 86_400_000
 const namesMax = 10
 
 /**
- * Looks at the authority that issued these credentials, if they lie in its directory.
+ * The authority that issued these credentials, if they lie in its directory.
  * @param credentials path of a `.creds` file; may be empty
  */
+export function authorityOf(credentials: string): Authority | undefined {
+  const directory = directoryOf(credentials)
+  if (credentials === '' || !existsSync(join(directory, 'authority.json'))) return undefined
+  return Authority.open(directory)
+}
+
+const directoryOf = (credentials: string) => dirname(dirname(resolve(credentials)))
+
+/** Looks at that authority, or at the credentials alone if it is elsewhere. */
 export function checkAuthority(credentials: string, nowMs: number): Finding[] {
-  const directory = dirname(dirname(credentials))
-  if (credentials === '' || !existsSync(join(directory, 'authority.json'))) return []
-  const authority = Authority.open(directory)
-  if (authority === undefined) return []
-  return [...judgeOutdated(authority, directory), ...judgeEnds(authority.issued, directory, nowMs)]
+  const authority = authorityOf(credentials)
+  if (authority === undefined) return judgeLogin(credentials)
+  const directory = directoryOf(credentials)
+  return [
+    ...judgeOutdated(authority, directory),
+    ...judgeEnds(authority.issued, directory, nowMs),
+    ...authority.dueCertificates(new Date(nowMs)).map(
+      (what): Finding => ({
+        check: 'certificates',
+        level: 'warn',
+        what,
+        next: `Renew it, without downtime: meseta security renew --dir ${directory}`,
+      }),
+    ),
+  ]
+}
+
+function judgeLogin(path: string): Finding[] {
+  let credentials: string
+  try {
+    credentials = readFileSync(path, 'utf8')
+  } catch {
+    // There are none, or the attempt to connect will report the problem.
+    return []
+  }
+  if (!sharesInbox(credentials)) return []
+  return [
+    {
+      check: 'credentials',
+      level: 'warn',
+      what: `the credentials of ${claimsOf(credentials).name} have a key from an older release: other logins can receive their answers`,
+      next: 'Rotate them on the machine with the authority: meseta security rotate ROLE',
+    },
+  ]
 }
 
 function judgeOutdated({ outdated, issued }: Authority, directory: string): Finding[] {

@@ -1,5 +1,8 @@
 /** The keys of a cluster, and the accounts and users that they sign. */
+
 import { nkeys } from '../transport/nats-keys.ts'
+import { privateInboxTag } from '../transport/user-token.ts'
+import type { Tokens } from './brokers.ts'
 import { keyOf, seedOf } from './keys.ts'
 import {
   exportedSubjects,
@@ -91,14 +94,15 @@ export function loginOf(
   now: Date,
 ): { readonly key: string; readonly sections: readonly string[] } {
   const place = placeOf(keys, role)
+  const isolation = place === 'own' ? 'own-account' : privateInboxTag
   const key = keyOf(seedOf(nkeys().createUser()))
   const user = {
     name,
     key,
     account: place === 'own' ? account! : keyOf(keys.accounts[place]).getPublicKey(),
     expiresMs: expires === undefined ? undefined : Date.parse(expires),
-    hasPrivateInbox: place === 'nodes' && isIsolated(keys, role),
-  }
+    isolation: isIsolated(keys, role) ? isolation : undefined,
+  } as const
   const sections = [
     section('NATS USER JWT', userToken(keyOf(keys.roles[role]), user, now.getTime())),
     section('USER NKEY SEED', seedOf(key)),
@@ -116,17 +120,16 @@ export function revisionLogin({ account, key: signer }: Revision, now: Date): st
 }
 
 /** The signed tokens from which brokers learn the operator and, by public key, the accounts. */
-export function tokensOf(
-  keys: Keys,
-  now: Date,
-): { readonly operator: string; readonly accounts: Record<string, string> } {
+export function tokensOf(keys: Keys): Tokens {
+  // A fixed date, so that a reload leaves alone the accounts that have not changed.
+  const createdMs = Date.parse(keys.created)
   const operator = keyOf(keys.operator)
   const tokens = accountsOf(keys).map((account) => [
     account.key,
-    accountToken(operator, account, now.getTime()),
+    accountToken(operator, account, createdMs),
   ])
   return {
-    operator: operatorToken(operator, keys.cluster, Date.parse(keys.created)),
+    operator: operatorToken(operator, keys.cluster, createdMs),
     accounts: Object.fromEntries(tokens),
   }
 }

@@ -10,7 +10,7 @@
  * | `credentials/NAME.creds` | secret: the login of one user |
  * | `credentials/NAME.toml` | configuration of the command for this user |
  */
-import { chmodSync, mkdirSync, readFileSync } from 'node:fs'
+import { chmodSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { nkeys } from '../transport/nats-keys.ts'
 import {
@@ -24,12 +24,20 @@ import {
   revisionLogin,
   tokensOf,
 } from './accounts.ts'
-import { type Broker, brokerFiles } from './brokers.ts'
-import { isCertified, makeAuthority, makeCertificate } from './certificates.ts'
-import { configurationOf, type Member } from './configuration.ts'
+import { accountsConf, type Broker, hasRoutes, natsConf } from './brokers.ts'
+import {
+  isCertified,
+  isForeign,
+  makeAuthority,
+  makeCertificate,
+  renewAuthority,
+  renewalReason,
+  withAuthority,
+} from './certificates.ts'
+import { configurationOf, type Member, readConfiguration } from './configuration.ts'
 import { seedOf } from './keys.ts'
 import { type Role, roleNames } from './roles.ts'
-import { changeState, type Files, readState, writeWhole } from './store.ts'
+import { changeState, type Files, readState } from './store.ts'
 
 export type { Issued }
 
@@ -95,6 +103,10 @@ export class Authority {
     return authority
   }
 
+  get directory(): string {
+    return this.#directory
+  }
+
   get cluster(): string {
     return this.#keys.cluster
   }
@@ -129,6 +141,11 @@ export class Authority {
   revision(now: Date): { readonly change: string; readonly credentials: string } | undefined {
     const { revision } = this.#keys
     return revision && { change: revision.change, credentials: revisionLogin(revision, now) }
+  }
+
+  /** The certificate of the authority, for clients. */
+  get certificatePath(): string {
+    return this.#certificates.certificate
   }
 
   credentialsPath(name: string): string {
@@ -184,29 +201,62 @@ export class Authority {
     )
   }
 
-  /** Replaces the lists of masters and brokers, and renews certificates that expire soon. */
-  reshape({ masters, brokers }: Pick<NewAuthority, 'masters' | 'brokers'>, now: Date): void {
-    for (const broker of brokers) {
-      if (!isCertified(this.#certificatesOf(broker), broker.host, now)) this.#certify(broker)
-    }
-    this.#change(() => {
-      this.#keys = revised({ ...this.#keys, masters, brokers }, 'the new masters and brokers')
-      // Before the new state is saved: after a crash, the same command writes all of them again.
-      for (const { name, role, revoked } of this.issued) {
-        if (revoked !== undefined) continue
-        const configuration = configurationOf(this.memberOf(role, name), this.credentialsPath(name))
-        writeWhole(this.configurationPath(name), configuration, 0o644)
+  /** A sentence for each certificate that needs a renewal. */
+  dueCertificates(now: Date): string[] {
+    const all = [
+      ['the authority', this.#certificates] as const,
+      ...this.brokers.map(
+        (each) => [`the broker ${each.name}`, this.#certificatesOf(each)] as const,
+      ),
+    ]
+    return all.flatMap(([owner, files]) => {
+      const reason = renewalReason(files, now)
+      return reason === undefined ? [] : [`the certificate of ${owner} ${reason}`]
+    })
+  }
+
+  /** Renews all certificates. Copies of the earlier ones, as in credentials, stay valid. */
+  renew(now: Date): void {
+    this.#change((files) => {
+      renewAuthority(this.#certificates)
+      for (const broker of this.brokers) {
+        if (!isForeign(this.#certificatesOf(broker), this.#certificates)) this.#certify(broker)
+      }
+      this.#keys = revised(this.#keys, 'the renewal of the certificates')
+      const authority = readFileSync(this.certificatePath, 'utf8')
+      for (const { name } of this.#holders) {
+        const path = `credentials/${name}.creds`
+        const present = this.#read(path)
+        if (present !== '') files[path] = withAuthority(present, authority)
       }
       return []
     }, now)
+  }
+
+  /**
+   * Replaces the lists of masters and brokers, and renews certificates that expire soon.
+   * @returns the brokers that need a restart, because a reload cannot apply their new file
+   */
+  reshape({ masters, brokers }: Pick<NewAuthority, 'masters' | 'brokers'>, now: Date): Broker[] {
+    const confOf = ({ name }: Broker) => this.#read(`brokers/${name}/nats.conf`)
+    const single = brokers.filter((each) => confOf(each) !== '' && !hasRoutes(confOf(each)))
+    for (const broker of brokers) {
+      if (!isCertified(this.#certificatesOf(broker), broker.host, now)) this.#certify(broker)
+    }
+    this.#change((files) => {
+      this.#keys = revised({ ...this.#keys, masters, brokers }, 'the last "security init"')
+      for (const { name, role } of this.#holders)
+        Object.assign(files, this.#configuration(role, name))
+      return []
+    }, now)
+    return single.filter((each) => hasRoutes(confOf(each)))
   }
 
   /** Replaces a role's signing key and the credentials of all its users. Returns their names. */
   rotate(role: Role, now: Date): string[] {
     const names: string[] = []
     this.#change(() => {
-      const former = this.issued.filter((each) => each.role === role && each.revoked === undefined)
-      const latest = new Map(former.map((each) => [each.name, each]))
+      const holders = this.#holders.filter((each) => each.role === role)
       const { roles, isolated = [], ...keys } = this.#keys
       const rotated = {
         ...keys,
@@ -214,11 +264,11 @@ export class Authority {
         isolated: [...new Set([...isolated, role])],
         // Part of the agents' credentials, so it leaks with them.
         ...(role === 'agent' && { runs: newSeed() }),
-        issued: this.issued.filter((each) => !former.includes(each)),
+        issued: this.issued.filter((each) => each.role !== role || each.revoked !== undefined),
       }
       this.#keys = revised(rotated, `the rotation of the role ${role}`)
-      names.push(...latest.keys())
-      return [...latest.values()].map(({ name, account, expires }) => ({
+      names.push(...holders.map(({ name }) => name))
+      return holders.map(({ name, account, expires }) => ({
         role,
         name,
         account,
@@ -231,18 +281,34 @@ export class Authority {
   /**
    * Changes the directory atomically. Starts from its current contents, because another command
    * may have changed them.
-   * @param edit changes the keys, and returns who gets credentials
+   * @param edit changes the keys, may add files to write, and returns who gets credentials
    */
-  #change(edit: () => readonly Holder[], now: Date): void {
+  #change(edit: (files: Record<string, string>) => readonly Holder[], now: Date): void {
     const created = this.#keys
     this.#keys = changeState<State>(this.#directory, (state = created) => {
       this.#keys = { runs: newSeed(), ...state }
-      const credentials = edit().map((user) => this.#credentialsOf(user, now))
-      return {
-        state: this.#keys,
-        files: Object.assign(this.#brokerFiles(now), ...credentials) as Files,
-      }
+      const files = {}
+      for (const holder of edit(files)) Object.assign(files, this.#credentialsOf(holder, now))
+      return { state: this.#keys, files: { ...this.#brokerFiles(state.brokers), ...files } }
     })
+  }
+
+  /** One entry for each name that is not revoked. */
+  get #holders(): Issued[] {
+    const valid = this.issued.filter(({ revoked }) => revoked === undefined)
+    return [...new Map(valid.map((each) => [each.name, each])).values()]
+  }
+
+  /** Empty if the directory has no such file. */
+  #read(path: string): string {
+    const file = join(this.#directory, path)
+    return existsSync(file) ? readFileSync(file, 'utf8') : ''
+  }
+
+  #configuration(role: Role, name: string): Files {
+    const present = readConfiguration(this.configurationPath(name))
+    const text = configurationOf(this.memberOf(role, name), this.credentialsPath(name), present)
+    return { [`credentials/${name}.toml`]: text }
   }
 
   /** The account of a name: the one that it has, or the oldest spare one. */
@@ -267,10 +333,7 @@ export class Authority {
     const authority = readFileSync(this.#certificates.certificate, 'utf8')
     return {
       [`credentials/${name}.creds`]: [...sections, authority].join('\n'),
-      [`credentials/${name}.toml`]: configurationOf(
-        this.memberOf(role, name),
-        this.credentialsPath(name),
-      ),
+      ...this.#configuration(role, name),
     }
   }
 
@@ -296,15 +359,21 @@ export class Authority {
     makeCertificate(this.#certificates, this.#certificatesOf(broker), hosts)
   }
 
-  #brokerFiles(now: Date): Files {
-    const accounts = tokensOf(this.#keys, now)
-    const authority = readFileSync(this.#certificates.certificate, 'utf8')
-    const files = this.brokers.flatMap((broker) => {
-      const directory = this.brokerDirectory(broker)
-      const own = brokerFiles(broker, { brokers: this.brokers, directory, ...accounts })
-      return Object.entries({ ...own, 'ca.pem': authority }).map(
-        ([file, content]) => [`brokers/${broker.name}/${file}`, content] as const,
-      )
+  #brokerFiles(former: readonly Broker[]): Files {
+    const { brokers } = this
+    const tokens = tokensOf(this.#keys)
+    const authority = readFileSync(this.certificatePath, 'utf8')
+    const files = brokers.flatMap((broker) => {
+      const surroundings = { brokers, former, directory: this.brokerDirectory(broker) }
+      const edits = {
+        'nats.conf': (text: string) => natsConf(broker, surroundings, text),
+        'accounts.conf': (text: string) => accountsConf(tokens, text),
+        'ca.pem': (text: string) => withAuthority(text, authority),
+      }
+      return Object.entries(edits).map(([file, edit]) => {
+        const path = `brokers/${broker.name}/${file}`
+        return [path, edit(this.#read(path))] as const
+      })
     })
     return Object.fromEntries(files)
   }

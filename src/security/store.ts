@@ -5,12 +5,18 @@
  */
 import {
   closeSync,
+  existsSync,
+  fchmodSync,
+  fchownSync,
   fsyncSync,
   mkdirSync,
   openSync,
   readFileSync,
+  realpathSync,
   renameSync,
   rmSync,
+  type Stats,
+  statSync,
   writeFileSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -49,7 +55,8 @@ export function changeState<State extends object>(
     save(directory, { ...state, unwritten: all })
     for (const [path, text] of Object.entries(all)) {
       mkdirSync(dirname(join(directory, path)), { recursive: true, mode: 0o700 })
-      writeWhole(join(directory, path), text, path.endsWith('.creds') ? 0o600 : 0o644)
+      if (path.endsWith('.creds')) writeWhole(join(directory, path), text, 0o600)
+      else rewrite(join(directory, path), text)
     }
     save(directory, state)
     return state
@@ -71,13 +78,27 @@ function save(directory: string, state: object): void {
   writeWhole(join(directory, stateFile), `${JSON.stringify(state, undefined, 2)}\n`, 0o600)
 }
 
-/** Others can never read a secret file, and a power failure leaves the old file or the new one. */
-export function writeWhole(path: string, text: string, mode: number): void {
+/**
+ * Writes a file that an operator may have given an owner, a mode or a link, and keeps these.
+ * @param mode of a new file
+ */
+export function rewrite(path: string, text: string, mode = 0o644): void {
+  if (!existsSync(path)) writeWhole(path, text, mode)
+  else if (readFileSync(path, 'utf8') !== text)
+    writeWhole(realpathSync(path), text, 0o600, statSync(path))
+}
+
+/**
+ * Others can never read a secret file, and a power failure leaves the old file or the new one.
+ * @param like a file whose owner and mode it gets in the end
+ */
+export function writeWhole(path: string, text: string, mode: number, like?: Stats): void {
   const unfinished = `${path}.new`
   rmSync(unfinished, { force: true })
   const file = openSync(unfinished, 'wx', mode)
   try {
     writeFileSync(file, text)
+    if (like !== undefined) copyAccess(like, file)
     fsyncSync(file)
   } finally {
     closeSync(file)
@@ -90,6 +111,16 @@ export function writeWhole(path: string, text: string, mode: number): void {
   } finally {
     closeSync(directory)
   }
+}
+
+function copyAccess({ uid, gid, mode }: Stats, file: number): void {
+  try {
+    fchownSync(file, uid, gid)
+  } catch (error) {
+    // Only root may give files away.
+    if (codeOf(error) !== 'EPERM') throw error
+  }
+  fchmodSync(file, mode)
 }
 
 /**

@@ -4,8 +4,8 @@
  * users. The key that signs a user also determines its permissions.
  */
 import { createHash } from 'node:crypto'
-import { privateInboxTag } from '../transport/inboxes.ts'
 import type { KeyPair } from '../transport/nats-client.ts'
+import { issuedTag, privateInboxTag } from '../transport/user-token.ts'
 import { base32 } from './keys.ts'
 
 /** The permissions of a role. `{{name()}}` is replaced by the name of the user. */
@@ -88,6 +88,9 @@ function scopeOf({ role, key, permissions }: SigningKey): object {
   return { kind: 'user_scope', key: key.getPublicKey(), role, template }
 }
 
+const isolations = [privateInboxTag, 'own-account'] as const
+type Isolation = (typeof isolations)[number]
+
 export interface User {
   readonly name: string
   readonly key: KeyPair
@@ -95,25 +98,32 @@ export interface User {
   readonly account: string
   /** Undefined: it does not expire. */
   readonly expiresMs: number | undefined
-  readonly hasPrivateInbox?: boolean
+  /** What keeps its answers from other users, if anything. */
+  readonly isolation?: Isolation | undefined
 }
 
 /** @param signer the signing key of its role */
 export function userToken(signer: KeyPair, user: User, nowMs: number): string {
-  const { name, key, account, expiresMs, hasPrivateInbox } = user
+  const { name, key, account, expiresMs, isolation } = user
   const exp = expiresMs === undefined ? {} : { exp: Math.floor(expiresMs / 1000) }
   const claims = { name, sub: key.getPublicKey(), ...exp }
-  const tags = hasPrivateInbox ? [issued, privateInboxTag] : [issued]
+  const tags = isolation === undefined ? [issuedTag] : [issuedTag, isolation]
   return sign(signer, claims, { type: 'user', issuer_account: account, tags }, nowMs)
 }
 
-/** Tags the tokens that Meseta issues, whose permissions are those of roles.ts. */
-const issued = 'meseta'
-
 /** Whether Meseta issued a `.creds` file. */
 export function isIssued(credentials: string): boolean {
+  return tagsOf(credentials).includes(issuedTag)
+}
+
+/** Whether Meseta issued it with a key from version 0.2, whose users share their inboxes. */
+export function sharesInbox(credentials: string): boolean {
+  return isIssued(credentials) && !isolations.some((tag) => tagsOf(credentials).includes(tag))
+}
+
+function tagsOf(credentials: string): readonly unknown[] {
   const { nats } = claimsOf(credentials) as { readonly nats?: { readonly tags?: unknown } }
-  return Array.isArray(nats?.tags) && nats.tags.includes(issued)
+  return Array.isArray(nats?.tags) ? nats.tags : []
 }
 
 /** A section of a `.creds` file, in the format of all NATS clients. */

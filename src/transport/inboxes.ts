@@ -7,11 +7,10 @@
  * replaced while a node runs, so the prefix can change with each login.
  */
 import { SubjectTree } from './subject-tree.ts'
+import { privateInboxTag, type UserToken } from './user-token.ts'
 
 /** The first token of private inboxes. The name of the login follows. */
 export const privateInbox = '_REPLY'
-/** The tag of user tokens whose permissions include a private inbox. */
-export const privateInboxTag = 'private-inbox'
 
 const usual = '_INBOX.'
 
@@ -23,10 +22,8 @@ export class Inboxes {
   #prefix = usual
   readonly #subscribed = new SubjectTree<number>()
 
-  /** @param jwt the token with which the connection logs in */
-  logIn(jwt: string): void {
-    const name = ownerOfInbox(jwt)
-    this.#prefix = name === undefined ? usual : `${privateInbox}.${name}.`
+  logIn({ name, tags }: UserToken): void {
+    this.#prefix = tags.includes(privateInboxTag) ? `${privateInbox}.${name}.` : usual
   }
 
   add(pattern: string, id: number): void {
@@ -58,16 +55,5 @@ export class Inboxes {
 
   #isMoved(subject: string): boolean {
     return this.#prefix !== usual && isInbox(subject)
-  }
-}
-
-/** Undefined if the token has no private inbox. */
-function ownerOfInbox(jwt: string): string | undefined {
-  try {
-    const { name, nats } = JSON.parse(Buffer.from(jwt.split('.')[1] ?? '', 'base64url').toString())
-    return nats.tags.includes(privateInboxTag) ? name : undefined
-  } catch {
-    // It has no tags, or is not a token, which the broker will report.
-    return undefined
   }
 }

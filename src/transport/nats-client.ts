@@ -30,6 +30,7 @@ import type { Delivery } from '../runtime/ports.ts'
 import { Inboxes, isInbox } from './inboxes.ts'
 import { NatsReader } from './nats-reader.ts'
 import { NatsWriter } from './nats-writer.ts'
+import { issuedTag, readUserToken } from './user-token.ts'
 
 export {
   credsAuthenticator,
@@ -349,8 +350,13 @@ function libraryOptions(options: NatsClientOptions, inboxes: Inboxes): Connectio
     ignoreClusterUpdates: options.ignoreClusterUpdates,
     authenticator(nonce) {
       const login = authenticate(nonce)
-      if (login && 'jwt' in login) inboxes.logIn(login.jwt)
-      return login
+      if (!login || !('jwt' in login)) return login
+      const token = readUserToken(login.jwt)
+      inboxes.logIn(token)
+      // The library also names the key. At each reload, a broker would look for it among the users
+      // in its file, and end the connection. Brokers for other tokens may need it.
+      const { nkey: _, ...withoutKey } = login
+      return token.tags.includes(issuedTag) ? withoutKey : login
     },
     // The library's own resolver uses only name servers, and ignores /etc/hosts.
     resolve: false,

@@ -113,6 +113,24 @@ test('logins of an older release work, and a rotation separates them while they 
   assert.is(rotation(), undefined)
 })
 
+test('calls and events still cross between accounts after a revocation, without a new login', async () => {
+  const { secured, address, own } = await cluster()
+  const [operator, master] = [await own('operator-1'), await own('master-1')]
+  const events: string[] = []
+  operator.onStatus(({ type }) => events.push(type))
+  operator.subscribe('meseta.events.>', ({ subject }) => events.push(subject))
+  const ask = asker(operator)
+  assert.is(await ask('operator'), 'operator')
+  for (const name of ['agent-2', 'operator-2']) {
+    await secured.security('revoke', name, '--yes')
+    assert.ok(await secured.reload(address))
+    master.publish(`meseta.events.agent.${name}`, new Uint8Array())
+    await master.flush()
+    assert.is(await ask('operator'), 'operator')
+  }
+  assert.equal(events, ['meseta.events.agent.agent-2', 'meseta.events.agent.operator-2'])
+})
+
 test('a name keeps its account, and the command says when the spare accounts are used up', async () => {
   const { secured, address, plain } = await cluster()
   const authority = Authority.open(secured.directory)!

@@ -208,7 +208,7 @@ test('an agent can neither vote nor speak as another agent', async () => {
 
 test('an executor has credentials for its own subjects, and for no others', async () => {
   const value =
-    'cat $MESETA_NATS_CREDENTIALS > copy.new && mv copy.new copy; echo $MESETA_EXECUTOR_CALL; exec sleep 600'
+    'echo $MESETA_EXECUTOR_CALL > call; cat $MESETA_NATS_CREDENTIALS > copy.new && mv copy.new copy; exec sleep 600'
   const resources = [{ name: 'cpus', type: 'SCALAR', scalar: { value: 0.1 } } as const]
   await security('issue', 'framework', 'kiosk')
   const kiosk = await connectScheduler({
@@ -233,7 +233,7 @@ test('an executor has credentials for its own subjects, and for no others', asyn
     },
   )
   const credentialsFile = join(directory, copy)
-  const call = readFileSync(join(directory, copy, '../stdout'), 'utf8').trim()
+  const call = readFileSync(join(directory, copy, '../call'), 'utf8').trim()
   const connection = await natsTransport({ servers, credentialsFile }).connect({ name: 'executor' })
   const denied: string[] = []
   connection.onStatus((status: ConnectionStatus) => {

@@ -3,7 +3,8 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { GetAgents, GetMaster, GetVersion } from '../../../protocol/operator.ts'
 import type { AgentState } from '../../../protocol/v1/index.ts'
-import { checkAuthority, renewDays } from '../../doctor/authority.ts'
+import { authorityOf, checkAuthority, renewDays } from '../../doctor/authority.ts'
+import { checkBrokers } from '../../doctor/brokers.ts'
 import type { Finding } from '../../doctor/finding.ts'
 import { checkDisk, checkSecrecy, checkService, stateDirectories } from '../../doctor/host.ts'
 import { checkMasters, checkVersions } from '../../doctor/masters.ts'
@@ -45,7 +46,7 @@ export const doctorCommand = command({
     const findings: Finding[] = []
     for await (const finding of examine(options, terminal.env)) {
       findings.push(finding)
-      if (options.output !== 'json') show(finding, terminal)
+      if (options.output !== 'json') showFinding(finding, terminal)
     }
     if (options.output === 'json') terminal.out(renderJson(findings))
     return findings.some(({ level }) => level === 'bad') ? exitCodes.failure : exitCodes.ok
@@ -58,6 +59,8 @@ export async function* examine(
   env: Terminal['env'],
 ): AsyncGenerator<Finding> {
   yield* checkHost(options, env)
+  const authority = authorityOf(credentialsFileOf(options.nats_credentials))
+  if (authority !== undefined) yield* await checkBrokers(authority, new Date())
   try {
     const client = await connectCluster(options)
     try {
@@ -208,7 +211,7 @@ export function* checkFeatures(agents: readonly AgentState[]): Generator<Finding
   }
 }
 
-function show({ level, what, next }: Finding, { out, color }: Terminal): void {
+export function showFinding({ level, what, next }: Finding, { out, color }: Terminal): void {
   const marks = {
     ok: color.green('ok  '),
     info: color.dim('info'),

@@ -1,14 +1,15 @@
 /** `meseta join`: sets up a host for a secured cluster. */
 import { spawnSync } from 'node:child_process'
-import { chownSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
-import { parse } from 'smol-toml'
+import { chownSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
 import Type from 'typebox'
-import { configurationOf } from '../../security/configuration.ts'
+import { configurationOf, readConfiguration, settingIn } from '../../security/configuration.ts'
+import { rewrite } from '../../security/store.ts'
 import { command } from '../command.ts'
 import { systemConfigDirectory, userConfigDirectory } from '../config-file.ts'
-import { codeOf, usage } from '../errors.ts'
+import { usage } from '../errors.ts'
 import { type Invitation, readInvitation } from '../invitation.ts'
+import type { Terminal } from '../terminal.ts'
 
 export const joinCommand = command({
   name: 'join',
@@ -16,7 +17,8 @@ export const joinCommand = command({
   summary: 'Set up this host with the token from "meseta security issue --join".',
   about:
     'Writes the credentials and a configuration file that refers to them: as root for the whole host, in ' +
-    '/etc/meseta, otherwise for the current user, in ~/.config/meseta. "-" reads the token from standard input.',
+    '/etc/meseta, otherwise for the current user, in ~/.config/meseta. Other settings in that file stay. ' +
+    '"-" reads the token from standard input.',
   examples: [
     ['meseta join meseta1.eyJuYW1lI...', 'then: meseta start agent'],
     ['meseta security issue agent host7 --join | ssh host7 meseta join -', 'from another host'],
@@ -40,10 +42,10 @@ export const joinCommand = command({
     const directory = resolve(options.dir || usual)
     mkdirSync(directory, { recursive: true })
     const nats_credentials = join(directory, `${name}.creds`)
+    const { config, present, mode } = placeFor(invitation.value, nats_credentials, terminal)
     writeFileSync(nats_credentials, credentials, { mode: 0o600 })
     if (role === 'master' || role === 'node') giveToService(nats_credentials)
-    const config = placeFor(name, directory)
-    writeFileSync(config, configurationOf(invitation.value, nats_credentials))
+    rewrite(config, configurationOf(invitation.value, nats_credentials, present), mode)
     const isFound = options.dir === '' && config.endsWith('config.toml')
     const unit = unitOf(invitation.value)
     const next =
@@ -70,21 +72,41 @@ function giveToService(path: string): void {
   if (process.getuid?.() === 0 && status === 0) chownSync(path, Number(stdout), 0)
 }
 
+interface Place {
+  readonly config: string
+  /** The settings to keep. */
+  readonly present: string
+  /** Of the file that they come from, which may hold secrets. */
+  readonly mode?: number
+}
+
 /**
- * The place for the configuration: the default file, unless it has settings of another cluster or
- * node. The file in the package contains only comments.
+ * The place for the configuration: the default file if it has no settings, like the one in the
+ * package, or those of this login. Otherwise a file of its own, which starts with the settings of
+ * the host, unless they are for another node or cluster.
  */
-function placeFor(name: string, directory: string): string {
-  const usual = join(directory, 'config.toml')
-  let present: Readonly<Record<string, unknown>> = {}
+function placeFor({ name, cluster }: Invitation, credentials: string, { note }: Terminal): Place {
+  const usual = join(dirname(credentials), 'config.toml')
+  const own = join(dirname(credentials), `${name}.toml`)
+  const ownPlace = () => ({ config: own, present: readConfiguration(own) })
+  let present: string
   try {
-    present = parse(readFileSync(usual, 'utf8'))
+    present = readConfiguration(usual)
   } catch (error) {
-    if (codeOf(error) !== 'ENOENT') return join(directory, `${name}.toml`)
+    note(`Not using ${usual}: ${(error as Error).message}`)
+    return ownPlace()
   }
-  const { start } = present as { readonly start?: { readonly name?: unknown } }
-  const isFree = Object.keys(present).length === 0 || start?.name === name
-  return isFree ? usual : join(directory, `${name}.toml`)
+  const node = settingIn(present, 'start', 'name')
+  const login = settingIn(present, undefined, 'nats_credentials')
+  const isEmpty = !/^\s*[^#\s]/m.test(present)
+  if (node === name || login === credentials || (isEmpty && !existsSync(own)))
+    return { config: usual, present }
+  const isOfAnother =
+    (node ?? login) !== undefined ||
+    (settingIn(present, undefined, 'cluster') ?? cluster) !== cluster
+  if (isOfAnother || existsSync(own)) return ownPlace()
+  note(`${own} starts with a copy of the settings in ${usual}.`)
+  return { config: own, present, mode: statSync(usual).mode }
 }
 
 /** What the user does next. */

@@ -4,6 +4,7 @@ import { resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import Type from 'typebox'
 import { defaultCluster } from '../../../protocol/subjects.ts'
+import { checkBrokers } from '../../doctor/brokers.ts'
 import { Authority, type Issued, type NewAuthority } from '../../security/authority.ts'
 import type { Broker } from '../../security/brokers.ts'
 import {
@@ -16,12 +17,13 @@ import {
 import { hostOf } from '../../transport/address.ts'
 import { command, noun } from '../command.ts'
 import { checkCluster } from '../connection.ts'
-import { CommandError, commandError, usage } from '../errors.ts'
+import { CommandError, commandError, exitCodes, usage } from '../errors.ts'
 import { invitationOf } from '../invitation.ts'
 import { withOpenssl } from '../openssl.ts'
 import { type Listing, renderJson, renderListing } from '../output.ts'
 import { confirmed, outputSettings, yesSetting } from '../shared-settings.ts'
 import { parseDuration, timestamp } from '../times.ts'
+import { showFinding } from './doctor.ts'
 import { canCommand } from './security-can.ts'
 import { tokenCommand } from './security-token.ts'
 
@@ -108,10 +110,10 @@ const init = command({
       ...agents.map((name) => ({ role: 'agent', name }) as const),
       { role: 'admin', name: 'admin' } as const,
     ]
-    const authority = await withOpenssl(async () =>
+    const { authority, notes } = await withOpenssl(async () =>
       present === undefined
-        ? Authority.create(directory, given, users, new Date())
-        : reshaped(present, given, options),
+        ? { authority: Authority.create(directory, given, users, new Date()), notes: [] }
+        : { authority: present, notes: reshape(present, given, options) },
     )
     for (const user of users)
       if (authority.find(user.name) === undefined) authority.issue(user, new Date())
@@ -119,26 +121,43 @@ const init = command({
       `The authority of ${options.name} is in ${directory}. Keep this directory secret.\n\n`,
     )
     terminal.out(brokers.every(isHere) ? stepsHere(authority, agents) : stepsOnHosts(authority))
+    for (const note of notes) terminal.note(note)
   },
 })
 
-/** Typed once more, the command tells how to go on, renews certificates, and takes other masters or brokers. */
-function reshaped(
+/**
+ * Typed once more, the command tells how to go on, renews certificates, and takes other masters or
+ * brokers. Returns what to do with the brokers that run.
+ */
+function reshape(
   authority: Authority,
   given: NewAuthority,
   options: { readonly yes: boolean },
-): Authority {
+): string[] {
   const { cluster, masters, brokers } = authority
   const now = new Date()
   const isSame = isDeepStrictEqual({ cluster, masters, brokers }, given)
   if (!isSame) {
     const text = ({ masters, brokers }: Omit<NewAuthority, 'cluster'>) =>
-      `masters ${masters.join(',')}, brokers ${brokers.map(({ host, port }) => `${host}:${port}`).join(',')}`
+      `masters ${masters.join(',')}, brokers ${brokers.map(addressOf).join(',')}`
     confirmed(options, `this replaces ${text(authority)} by ${text(given)}`)
   }
-  if (!isSame || authority.needsCertificates(now)) authority.reshape(given, now)
-  return authority
+  if (isSame && !authority.needsCertificates(now)) return []
+  const restarting = authority.reshape(given, now).map(addressOf)
+  const staying = given.brokers.map(addressOf)
+  return [
+    ...brokers.map(addressOf).map((address) => {
+      if (!staying.includes(address))
+        return `Stop the broker ${address}: it gets no more revocations.`
+      return restarting.includes(address)
+        ? `Restart the broker ${address} with its new files. A reload cannot open its port for other brokers, and every reload fails until then.`
+        : `Reload the broker ${address} with its new files: nats-server --signal reload`
+    }),
+    checkLine(authority),
+  ]
 }
+
+const addressOf = ({ host, port }: Broker) => `${host}:${port}`
 
 const isHere = ({ host }: Broker) => host === 'localhost' || host.startsWith('127.')
 
@@ -177,10 +196,7 @@ function stepsOnHosts(authority: Authority): string {
     `meseta security issue ${role} ${name} --join | ssh ${host} sudo meseta join -`
   return steps([
     ['Copy the files of the brokers', copies],
-    [
-      'Start each broker on its host. If it runs, "nats-server --signal reload" is enough',
-      [`nats-server -c ${brokers[0]!.directory}/nats.conf`],
-    ],
+    ['Start each broker on its host', [`nats-server -c ${brokers[0]!.directory}/nats.conf`]],
     [
       'Set up the hosts of the masters, then run "meseta start master" there',
       masters.map((name) => join('master', name, `HOST-OF-${name}`)),
@@ -321,13 +337,18 @@ const revoke = command({
     const authority = open(options.dir)
     const user = authority.find(name) ?? authority.issued.find((each) => each.name === name)
     if (user === undefined) throw commandError('NOT_FOUND', { kind: 'user', id: name })
-    // Printed again if already revoked, because the brokers may not have been reloaded.
-    if (user.revoked === undefined) {
+    const isRepeated = user.revoked !== undefined && authority.revision(new Date()) !== undefined
+    if (user.revoked === undefined)
       confirmed(options, `${name} loses its connection and cannot reconnect`)
-      authority.revoke(name, new Date())
-    }
+    if (!isRepeated) authority.revoke(name, new Date())
     terminal.out(`${name} is revoked\n`)
-    terminal.note(reloadLine(authority))
+    if (isRepeated) {
+      for (const { what, next = '' } of await checkBrokers(authority, new Date()))
+        terminal.note(`${what}. ${next}`.trim())
+    } else {
+      terminal.note(`The brokers have not applied this yet, so ${name} can still log in.`)
+      terminal.note(reloadLine(authority))
+    }
     if (user.role === 'agent')
       terminal.note(
         'If its credentials may have been stolen, also replace the key with which agents admit executors: meseta security rotate agent',
@@ -340,8 +361,54 @@ function reloadLine(authority: Authority): string {
   const places = authority.brokers.map(
     (broker) => `${authority.brokerDirectory(broker)}/accounts.conf`,
   )
-  return `Copy accounts.conf to each broker that does not use the local file, and reload the brokers with "nats-server --signal reload":\n  ${places.join('\n  ')}`
+  return `Copy accounts.conf to each broker that does not use the local file, and reload the brokers with "nats-server --signal reload":\n  ${places.join('\n  ')}\n${checkLine(authority)}`
 }
+
+function checkLine({ directory }: Authority): string {
+  return `Then check that all have applied it: meseta security status --dir ${directory}`
+}
+
+const status = command({
+  name: 'status',
+  section: 'security_status',
+  summary: 'Check that every broker has applied the last revocation or other change.',
+  about: 'Logs in to each broker. Exits with 1 if one has not applied it, or does not answer.',
+  examples: [['meseta security status', 'after a reload of the brokers']],
+  shared: { ...outputSettings },
+  own: { ...directorySetting },
+  async run({ options, terminal }) {
+    const findings = await checkBrokers(open(options.dir), new Date())
+    if (findings.length === 0)
+      throw new CommandError(
+        'NOT_FOUND',
+        'an older release made the last change, and left nothing by which to check the brokers',
+        'Repeat the last "meseta security revoke", and reload the brokers.',
+      )
+    if (options.output === 'json') terminal.out(renderJson(findings))
+    else for (const finding of findings) showFinding(finding, terminal)
+    return findings.every(({ level }) => level === 'ok') ? exitCodes.ok : exitCodes.failure
+  },
+})
+
+const renew = command({
+  name: 'renew',
+  section: 'security_renew',
+  summary: 'Renew the certificates of the authority and the brokers.',
+  about:
+    'The keys stay the same, so all credentials stay valid and the cluster keeps running. Needs the program openssl.',
+  examples: [['meseta security renew', 'when "meseta doctor" says that it is due']],
+  shared: {},
+  own: { ...directorySetting },
+  async run({ options, terminal }) {
+    const authority = open(options.dir)
+    await withOpenssl(async () => authority.renew(new Date()))
+    terminal.out(`${authority.certificatePath}\n`)
+    const places = authority.brokers.map((broker) => `\n  ${authority.brokerDirectory(broker)}`)
+    terminal.note(
+      `Give this file to clients that check certificates strictly. Copy cert.pem, ca.pem and accounts.conf to each broker that does not use the local files, and reload the brokers with "nats-server --signal reload":${places.join('')}\n${checkLine(authority)}`,
+    )
+  },
+})
 
 const rotate = command({
   name: 'rotate',
@@ -400,5 +467,5 @@ function validity({ expires, revoked }: Issued): string {
 export const securityCommand = noun(
   'security',
   'Manage credentials, certificates and the configuration of brokers.',
-  [init, issue, revoke, rotate, ls, tokenCommand, canCommand],
+  [init, issue, revoke, rotate, renew, status, ls, tokenCommand, canCommand],
 )
