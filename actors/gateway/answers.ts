@@ -16,6 +16,14 @@ export class CallRefused extends Error {
   }
 }
 
+/** For `catch`. Mesos leaves out of its state what the login may not see. */
+export function ifDenied<T>(instead: T): (error: unknown) => T {
+  return (error) => {
+    if (error instanceof CallRefused && error.code === 'DENIED') return instead
+    throw error
+  }
+}
+
 /** A document in the format that the client accepts. */
 export function answerOf(message: TopMessage, document: object, wire: Wire): Response {
   const body =

@@ -102,7 +102,9 @@ export function wishOf({ url, method, headers }: Request): Wish {
   return ['GET', 'HEAD'].includes(method) ? 'read' : 'write'
 }
 
-const reading = /^(?:(?:GET|EXPLAIN|LIST|READ|WATCH)_\w+|SUBSCRIBE)$/
+/** Not READ_SESSION, which takes the output away from the user of the session. */
+const reading =
+  /^(?:(?:GET|EXPLAIN|LIST|WATCH)_\w+|(?:READ|FOLLOW)_FILE|ATTACH_CONTAINER_OUTPUT|SUBSCRIBE)$/
 
 /** The refusal of a change for a read-only login. */
 export function callRefusal(

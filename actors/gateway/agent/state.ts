@@ -18,6 +18,7 @@ import type {
   Task,
 } from '../../../protocol/v1/index.ts'
 import { agentAddress } from '../addresses.ts'
+import { ifDenied } from '../answers.ts'
 import type { Document } from '../documents.ts'
 import type { Services } from '../services.ts'
 import { agentInfoObject, amounts, fullReservations, names, reservations } from '../v0/agents.ts'
@@ -41,7 +42,7 @@ export async function agentStateDocument(agent: string, services: Services): Pro
     { get_containers },
   ] = await Promise.all([
     read(GetAgent),
-    read(GetFlags),
+    read(GetFlags).catch(ifDenied({ get_flags: { flags: [] } })),
     read(GetVersion),
     read(GetMetrics),
     read(GetAgentState),
@@ -60,7 +61,8 @@ export async function agentStateDocument(agent: string, services: Services): Pro
     tasks: get_state.get_tasks,
     infos: get_state.get_executors.executors.map(({ executor_info }) => executor_info),
     containers: get_containers.containers,
-    sandboxes: `${flags.work_dir}/slaves/${agent}`,
+    // Agents also accept paths without this part.
+    sandboxes: flags.work_dir === undefined ? '' : `${flags.work_dir}/slaves/${agent}`,
   })
   const framework = ({ framework_info }: { framework_info: FrameworkInfo }) => {
     const own = executors.get(framework_info.id?.value ?? '') ?? []

@@ -12,7 +12,7 @@ import {
   GetWeights,
 } from '../../../protocol/operator.ts'
 import type { Role, ValueScalar } from '../../../protocol/v1/index.ts'
-import { CallRefused } from '../answers.ts'
+import { ifDenied } from '../answers.ts'
 import { type Document, operatorDocument } from '../documents.ts'
 import type { Query } from '../query.ts'
 import type { Services } from '../services.ts'
@@ -36,7 +36,7 @@ export const reads: Readonly<Record<string, Read>> = {
       reads.read(GetOffers),
       reads.read(GetMaster),
       reads.read(GetVersion),
-      flagsDocument(services).catch(hidden),
+      flagsDocument(services).catch(ifDenied({})),
       reads.read(GetMetrics),
     ])
     const unreachable = ({ name }: { name: string }) => name === 'master/slaves_unreachable'
@@ -92,12 +92,6 @@ export const reads: Readonly<Record<string, Read>> = {
   async '/flags'(services) {
     return { flags: await flagsDocument(services) }
   },
-}
-
-/** Mesos removes from its state what the login may not see. */
-function hidden(error: unknown): Document {
-  if (error instanceof CallRefused && error.code === 'DENIED') return {}
-  throw error
 }
 
 async function flagsDocument({ reads }: Services): Promise<Document> {
