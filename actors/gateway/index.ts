@@ -89,7 +89,9 @@ function listen(state: State, detectorPid: Pid, cx: Context): void {
   const ways = { cluster, subjects: subjects(cx.cluster) }
   const history = new History()
   cx.spawn(recorder({ history }))
-  const ofMasters = options.acls.trim() === '' ? masterAcls(ways) : undefined
+  const { rules, permissive } = options.rules
+  const hasAcls = options.acls.trim() !== '' || rules.size > 0 || permissive !== undefined
+  const ofMasters = hasAcls ? undefined : masterAcls(ways)
   const services: Services = {
     options,
     ...ways,

@@ -1,7 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { type Failure, fail } from '../../protocol/errors.ts'
+import { ok, type Result } from '../../protocol/result.ts'
 import type { Action } from '../../src/acls/actions.ts'
-import { actions, decide, parseAcls } from '../../src/acls/index.ts'
+import { actions, decide, MasterAcls, noAcls, parseAcls } from '../../src/acls/index.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('ACLs')
@@ -71,6 +73,31 @@ test('every action of Mesos, and that for host paths, has its own rules', () => 
       assert.is(decide(acls, 'foo', each, undefined)?.allowed, each === action || undefined, each)
     }
   }
+})
+
+test('who may not run tasks as a user may not run other commands as that user, unless a rule says so', () => {
+  const action = 'launch_nested_container_sessions_as_user'
+  const run_tasks = [{ principals: some('dev', 'ops'), users: { type: 'NONE' } }]
+  const acls = aclsOf({ run_tasks, [action]: [{ principals: some('ops'), users: any }] })
+  assert.equal(decide(acls, 'dev', action, 'root'), { allowed: false, rule: 0, of: 'run_tasks' })
+  assert.equal(decide(acls, 'ops', action, 'root'), { allowed: true, rule: 0 })
+  assert.is(decide(acls, 'dev', 'access_sandboxes', 'root'), undefined)
+})
+
+test('the ACLs of masters of neighbouring releases can be used', () => {
+  const readFrom = (answer: Result<object, Failure>) => {
+    const results: unknown[] = []
+    const master = new MasterAcls(
+      (then) => then(answer as never),
+      () => 0,
+    )
+    master.read((acls) => results.push(acls))
+    return results
+  }
+  const unknownCall = fail('INVALID_MESSAGE', { problem: 'type: must be one of GET_HEALTH' })
+  assert.equal(readFrom(unknownCall), [ok(noAcls)])
+  const newer = { permissive: false, open_doors: [] }
+  assert.equal(readFrom(ok({ get_acls: { acls: newer } })), [ok(aclsOf({ permissive: false }))])
 })
 
 test('the rules in the guide do what it says', () => {
