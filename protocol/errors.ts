@@ -152,7 +152,8 @@ export const errors = {
   },
   INCOMPATIBLE_AGENT: {
     message: 'The agent cannot continue as {agent_id}: {difference}.',
-    advice: 'Start it with its previous settings, or as a new agent with an empty work directory.',
+    advice: 
+      'Start it with its previous settings. To change them and keep its volumes, mark it gone while it runs, or reboot the host. An empty work directory has no volumes.',
   },
   STALE_EPOCH: {
     message: 'The sender was the leader in epoch {epoch}; the current epoch is {current}.',
