@@ -53,6 +53,16 @@ test('requests last until the next subscription', async () => {
   await m.stop()
 })
 
+test('a request without resources, as Mesos allows it, restricts no offers', async () => {
+  const m = await masterWorld()
+  const framework = await m.framework()
+  const requests = [{ resources: [scalar('cpus', 1)] }, { agent_id: { value: 'x' } }]
+  assert.equal(await framework.call('REQUEST', { request: { requests } }), {})
+  await m.agent('a')
+  assert.equal(amounts(await framework.offer()), { cpus: 4, mem: 1024 })
+  await m.stop()
+})
+
 test('a request that cannot be read is refused by its field', async () => {
   const m = await masterWorld()
   const framework = await m.framework()
@@ -62,7 +72,10 @@ test('a request that cannot be read is refused by its field', async () => {
     await problem({ role: 'x' }),
     "requests[0].role: the framework is not subscribed to role 'x'",
   )
-  assert.match(await problem({ resources: [] }), 'requests[0].resources: must not be empty')
+  assert.match(
+    await problem({ resources: [], count: 2 }),
+    'requests[0].resources: must not be empty',
+  )
   assert.match(await problem({ resources: [scalar('cpus', -1)] }), 'requests[0].resources')
   assert.match(await problem({ count: 0 }), 'requests')
   const selector = { attribute_name: 'rack' }

@@ -18,10 +18,11 @@ const REQUESTS_MAX = 100
 export function requestResources(
   state: MasterState,
   framework: Framework,
-  { request: { requests = [], dry_run = false } }: CallOf<'REQUEST'>,
+  { request: { requests: given = [], dry_run = false } }: CallOf<'REQUEST'>,
   answer: Answer,
   cx: Context,
 ): undefined {
+  const requests = given.some(isOpenEnded) ? [] : given
   const problem = requestsProblem(framework.roles, requests)
   if (problem !== undefined) {
     return answer(fail('INVALID_MESSAGE', { problem: `request.${problem}` }))
@@ -35,6 +36,11 @@ export function requestResources(
     const reply: RequestReply = isCertain ? { unsatisfiable } : {}
     return answer(ok(reply))
   })
+}
+
+/** Mesos allows a request without resources. It describes no task, so any offer may be of use. */
+function isOpenEnded({ agent_id: _, resources = [], ...own }: Request): boolean {
+  return resources.length === 0 && Object.keys(own).length === 0
 }
 
 /** Why these requests are invalid for a framework with these roles. */

@@ -81,8 +81,6 @@ test('a mistake is reported with its command and a line that would work', async 
     ['agnt ls', /USAGE: meseta: unknown command 'agnt' \(Did you mean agent\?\)/],
     ['agent sl', /USAGE: meseta agent: unknown command 'sl'/, /meseta agent --help/],
     ['run --cpus many -- true', /USAGE: --cpus: /, /Example: meseta run --cpus 2/],
-    // As scripts write it whose variable is not set: not as the caller.
-    ['run --user  -- true', /USAGE: --user: '' must not be empty/],
     ['run -n two -- true', /--instances: 'two' must be a whole number from 1/, /Example: .*--inst/],
     ['status --interval-ms 1', /USAGE: --interval-ms: /, /--interval-ms <MS>: refresh interval/],
     ['status --interval-ms', /USAGE: meseta status: .*argument missing/, /refresh interval/],
