@@ -4,6 +4,7 @@ import { parse as parseToml, TomlError } from 'smol-toml'
 import type { Node } from 'yaml'
 import { err, ok, type Result } from '../../protocol/result.ts'
 import { decodeText } from '../input/file-text.ts'
+import { strictJson } from '../input/json-text.ts'
 import type { Fault } from './fields.ts'
 import { isTable, Literal } from './literal.ts'
 
@@ -26,7 +27,7 @@ export function readFile(name: string, bytes: Uint8Array): Result<DocumentFile> 
   if (!text.ok) return text
   const isToml =
     /\.toml$/i.test(name) || (!/\.(ya?ml|json)$/i.test(name) && looksLikeToml(text.value))
-  return isToml ? readToml(text.value) : readYaml(text.value)
+  return isToml ? readToml(text.value) : readYaml(strictJson(text.value) ?? text.value)
 }
 
 /** The first line with content is a table or an assignment. */
@@ -35,13 +36,19 @@ function looksLikeToml(text: string): boolean {
   return /^(?:\[[^\]{]+\]\s*(?:#.*)?$|[\w."-]+\s*=)/.test(first)
 }
 
+/** Text from a web page may contain spaces that look right and are not. */
+function syntaxError(text: string, line: number, problem: string): Result<never> {
+  const hint = text.split('\n')[line - 1]?.includes('\u00a0') ? ' (it has a no-break space)' : ''
+  return err(`line ${line}${hint}: ${problem}`)
+}
+
 /** In place of messages that speak of the parser's options. */
 const yamlProblems: Readonly<Record<string, string>> = {
   MULTIPLE_DOCS: 'a second document begins; give each a file of its own',
   NON_STRING_KEY: 'a key must be text; put values that begin with { or [ in quotes',
 }
 
-/** JSON is YAML too. */
+/** JSON without comments is YAML too. */
 function readYaml(text: string): Result<DocumentFile> {
   const { LineCounter, parseDocument, visit } = yaml()
   const lines = new LineCounter()
@@ -53,7 +60,7 @@ function readYaml(text: string): Result<DocumentFile> {
   const [problem] = document.errors
   if (problem !== undefined) {
     const { line } = lines.linePos(problem.pos[0])
-    return err(`line ${line}: ${yamlProblems[problem.code] ?? problem.message}`)
+    return syntaxError(text, line, yamlProblems[problem.code] ?? problem.message)
   }
   visit(document, {
     Scalar(_, node) {
@@ -62,7 +69,7 @@ function readYaml(text: string): Result<DocumentFile> {
   })
   let content: unknown
   try {
-    content = document.toJS()
+    content = document.toJS() ?? {}
   } catch (error) {
     // Invalid or excessive aliases.
     return err(`line 1: ${(error as Error).message}`)
@@ -109,7 +116,7 @@ function readToml(text: string): Result<DocumentFile> {
     const advice = /invalid (value|date)|numeric|leading zero|underscore|end-of-line/.test(problem)
       ? '; put text in quotes'
       : ''
-    return err(`line ${error.line}: ${problem}${advice}`)
+    return syntaxError(text, error.line, problem + advice)
   }
 }
 

@@ -9,8 +9,25 @@ const TRAILING_COMMA = new RegExp(String.raw`${STRING}|,(?=\s*[\]}])`, 'g')
 
 /** @throws SyntaxError as `JSON.parse` does */
 export function parseJsonText(text: string): unknown {
-  const marked = text.replace(/^\ufeff/, ' ')
-  return JSON.parse(marked.replace(COMMENT, blank).replace(TRAILING_COMMA, blank))
+  return JSON.parse(blanked(text))
+}
+
+/** The text as strict JSON, with everything in its place; undefined if it is not JSON. */
+export function strictJson(text: string): string | undefined {
+  const strict = blanked(text)
+  try {
+    JSON.parse(strict)
+    return strict
+  } catch {
+    return undefined
+  }
+}
+
+function blanked(text: string): string {
+  return text
+    .replace(/^\ufeff/, ' ')
+    .replace(COMMENT, blank)
+    .replace(TRAILING_COMMA, blank)
 }
 
 function blank(found: string): string {

@@ -126,6 +126,16 @@ test('variables and arguments may be empty, but not the program', () => {
   )
 })
 
+test('a comment in JSON is not part of a value', () => {
+  const text = '// Jobs\n{"job": {"a": {"command": "ls //x", "env": {"V": 1.10 // why\n}}}}'
+  const { command, env } = read(work, 'a.json', text).job.a!
+  assert.equal([command, env], ['ls //x', { V: '1.10' }])
+})
+
+test('a no-break space is named as a possible cause of an error', () => {
+  assert.throws(() => contentOf('a.toml', '[job.a]\ncount =\u00a03'), /^line 2 .*no-break space/)
+})
+
 test('only the first line decides the format of standard input', () => {
   const script = 'job:\n  a:\n    command: |\n      V=1.10\n      [ -d x ]\n'
   assert.is(read(work, '-', script).job.a?.command, 'V=1.10\n[ -d x ]\n')

@@ -1,4 +1,3 @@
-import fc from 'fast-check'
 import {
   addScalars,
   coalesce,
@@ -20,6 +19,7 @@ import {
   unionRanges,
   unionSets,
 } from '../../../src/resources/index.ts'
+import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { anyRanges } from './support.ts'
 
