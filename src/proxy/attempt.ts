@@ -303,6 +303,8 @@ function beginAnswer(exchange: Exchange, target: RouteTarget, answer: IncomingMe
   if (status < 200) return false
   const mayChunk = request.httpVersion === '1.1' && status !== 204 && status !== 304
   const headers = answerHeaders(exchange, target, answer)
+  // Upgrade Required must name the protocol.
+  if (status === 426 && answer.headers.upgrade) headers.push('Upgrade', answer.headers.upgrade)
   headers.push(...framing(answer, mayChunk))
   try {
     response.writeHead(status, statusMessage, headers)

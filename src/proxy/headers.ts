@@ -65,7 +65,7 @@ export function framing({ headers }: IncomingMessage, mayChunk: boolean): string
   if (codings === undefined) return length === undefined ? [] : ['Content-Length', length]
   if (!mayChunk) return []
   // Node has removed only the chunks, so other codings still apply.
-  const others = tokensOf(codings).filter((coding) => coding !== 'chunked')
+  const others = tokensOf(codings).filter((coding) => coding !== 'chunked' && coding !== 'identity')
   const announced = trailer === undefined ? [] : ['Trailer', trailer]
   return [...announced, 'Transfer-Encoding', [...others, 'chunked'].join(', ')]
 }
@@ -145,7 +145,7 @@ function pairsOf(list: readonly string[]): Array<[string, string]> {
   return list.flatMap((name, index) => (index % 2 === 0 ? [[name, list[index + 1] ?? '']] : []))
 }
 
-export function tokensOf(value: string | undefined): string[] {
+function tokensOf(value: string | undefined): string[] {
   return value ? value.toLowerCase().split(/\s*,\s*/) : []
 }
 

@@ -7,7 +7,7 @@ import { createServer as createTcpServer, type Socket, type Server as TcpServer 
 import type { Route } from '../../protocol/routes.ts'
 import type { Clock } from '../runtime/ports.ts'
 import { CLIENT_MS, HEADER_BYTES_MAX, refuse, type Upgrade } from './attempt.ts'
-import { type Resource, requestHeaders, resourceOf } from './headers.ts'
+import { hasBody, type Resource, requestHeaders, resourceOf } from './headers.ts'
 import { forward } from './http.ts'
 import { ProxiedService } from './service.ts'
 import { forwardConnection } from './streams.ts'
@@ -173,8 +173,9 @@ export class ProxyServer {
       requestTimeout: 0,
       headersTimeout: CLIENT_MS,
       maxHeaderSize: HEADER_BYTES_MAX,
-      // Node 20 lacks this option, and reports every offer.
-      shouldUpgradeCallback: passesOffer,
+      // Node 26 parses the body of an offer, which then cannot be read again. Node 20 lacks the option.
+      shouldUpgradeCallback: (request: IncomingMessage) =>
+        !hasBody(request) || passesOffer(request),
     }
     const answer = (request: IncomingMessage, response: ServerResponse, upgrade?: Upgrade) => {
       const resource = resourceOf(request)

@@ -225,6 +225,7 @@ test('answers are adapted to what the client can read, and invalid ones give 502
       /^\S+ 103 Hints\r\nLink: <\/a>.* 200 /s,
     ],
     [post, `${ok(chunked)}2\r\nok\r\n`, /ok\r\n$|^$/],
+    [post, head('HTTP/1.1 426 Upgrade Required', ...offer), /\r\nUpgrade: echo\r\n/],
     [post, head('HTTP/1.1 099 Low'), /^HTTP\/1.1 502 /],
     [post, head('HTTP/1.1 200 \x01'), /^HTTP\/1.1 502 /],
     [post, ok('X: \x7f'), /^HTTP\/1.1 502 /],
