@@ -1,15 +1,109 @@
-/** Generates the page of the command from its help texts. */
+/** Generates the command reference from the help texts: an overview, and a page for each group. */
 import { Command, Option } from 'commander'
 import { addOptions, describe } from '../src/cli/command.ts'
 import { builtInModules, loadModule } from '../src/cli/modules.ts'
 import { allCommands, buildProgram } from '../src/cli/program.ts'
 import { section } from '../src/cli/settings.ts'
 import { systemTerminal } from '../src/cli/terminal.ts'
+import type { Page } from './generate.ts'
 
 const width = 100
 
-/** `docs/command.md`. */
-export async function commandPage(): Promise<string> {
+/** The page of a group is `commands/NAME.md`. */
+const groups = [
+  { name: 'cluster', title: 'Starting a cluster', commands: ['up', 'start', 'wait'] },
+  { name: 'services', title: 'Services', commands: ['service', 'apply', 'plan'] },
+  { name: 'jobs', title: 'Jobs', commands: ['job'] },
+  { name: 'tasks', title: 'Tasks and containers', commands: ['run', 'mpi', 'task', 'container'] },
+  { name: 'agents', title: 'Agents and maintenance', commands: ['agent', 'maintenance'] },
+  { name: 'frameworks', title: 'Frameworks and offers', commands: ['framework', 'offer'] },
+  {
+    name: 'resources',
+    title: 'Sharing resources',
+    commands: ['role', 'quota', 'weight', 'reservation', 'volume'],
+  },
+  { name: 'security', title: 'Security', commands: ['security', 'join'] },
+  { name: 'data', title: 'Replicated data', commands: ['registry', 'log', 'store'] },
+  {
+    name: 'diagnostics',
+    title: 'Status and diagnostics',
+    commands: ['status', 'top', 'events', 'leader', 'node', 'actor', 'doctor', 'debug'],
+  },
+  { name: 'shell', title: 'Completion and version', commands: ['completion', 'version'] },
+]
+
+/** A command without subcommands. */
+interface Entry {
+  /** As typed: `meseta task ls`. */
+  readonly name: string
+  readonly summary: string
+  readonly help: string
+  readonly sharedFlags: readonly string[]
+}
+
+/** `command.md` and the pages in `commands/`. */
+export async function commandPages(): Promise<Page[]> {
+  const { entries, sharedHelp } = await readHelp()
+  const missing = entries.find(
+    (entry) => !groups.some(({ commands }) => commands.includes(firstWord(entry))),
+  )
+  if (missing) throw new Error(`add "${firstWord(missing)}" to a group in docs/command-page.ts`)
+  const filled = groups.map(({ name, title, commands }) => ({
+    path: `commands/${name}.md`,
+    title,
+    commands,
+    entries: commands.flatMap((word) => entries.filter((entry) => firstWord(entry) === word)),
+  }))
+  const contents = filled.map(({ path, title, commands, entries }) => {
+    const links = commands.map((word) => {
+      const first = entries.find((entry) => firstWord(entry) === word)!
+      return `[\`${word}\`](${path}#${anchorOf(first)})`
+    })
+    return `| [${title}](${path}) | ${links.join(', ')} |`
+  })
+  const overview = [
+    intro,
+    ['| group | commands |', '| --- | --- |', ...contents].join('\n'),
+    settings,
+    '## Shared options',
+    block(sharedHelp),
+    exitCodes,
+  ]
+  return [
+    { path: 'command.md', content: paragraphs(overview) },
+    ...filled.map(({ path, title, entries }) => ({ path, content: groupPage(title, entries) })),
+  ]
+}
+
+function groupPage(title: string, entries: readonly Entry[]): string {
+  const contents = entries.map(
+    (entry) => `| [\`${entry.name}\`](#${anchorOf(entry)}) | ${entry.summary} |`,
+  )
+  const sections = entries.flatMap(({ name, help, sharedFlags }) => [
+    `## ${name}`,
+    block(help),
+    ...(sharedFlags.length > 0
+      ? [`[Shared options](../command.md#shared-options): ${sharedFlags.join(', ')}`]
+      : []),
+  ])
+  return paragraphs([
+    `# Commands: ${title.toLowerCase()}`,
+    'Part of the [command reference](../command.md), which is generated from `meseta <command> --help`.',
+    ['| command | purpose |', '| --- | --- |', ...contents].join('\n'),
+    ...sections,
+  ])
+}
+
+/** The word after `meseta`. */
+function firstWord({ name }: Entry): string {
+  return name.split(' ')[1]!
+}
+
+function anchorOf({ name }: Entry): string {
+  return name.replaceAll(' ', '-')
+}
+
+async function readHelp(): Promise<{ entries: Entry[]; sharedHelp: string }> {
   let printed = ''
   const print = (text: string | Uint8Array) => {
     printed += text
@@ -23,30 +117,27 @@ export async function commandPage(): Promise<string> {
     return printed.trim()
   }
   const shared = new Command()
-  const parts: string[] = []
+  const entries: Entry[] = []
+  const add = (name: string, command: Command, sharedFlags: string[] = []) => {
+    const summary = command.summary() || command.description()
+    entries.push({ name, summary, help: helpOf(command), sharedFlags })
+  }
   const visit = (command: Command, path: string) => {
     for (const each of command.commands) {
       const name = `${path} ${each.name()}`
       if (each.commands.length > 0) visit(each, name)
-      else if (each.name() !== 'help') {
-        const flags = moveShared(each, shared)
-        parts.push(`## ${name}`, block(helpOf(each)))
-        if (flags.length > 0) parts.push(`[Shared options](#shared-options): ${flags.join(', ')}`)
-      }
+      else if (each.name() !== 'help') add(name, each, moveShared(each, shared))
     }
   }
-  const program = async () => buildProgram({ terminal, exit() {} }, await allCommands())
-  visit(await program(), 'meseta')
+  visit(buildProgram({ terminal, exit() {} }, await allCommands()), 'meseta')
   for (const name of builtInModules) {
     const module = await loadModule(name)
     const command = new Command(`meseta start ${name}`)
     describe(command, { summary: module.summary, examples: [] })
     addOptions(command, section(module.name, module.options).settings, 'Options of the module:')
-    parts.push(`## meseta start ${name}`, block(helpOf(command)))
+    add(command.name(), command)
   }
-  const overview = [intro, block(helpOf(await program()))]
-  const options = helpOf(shared.helpOption(false)).replace(/^Usage.*\n+/, '')
-  return `${[...overview, '## Shared options', block(options), ...parts].join('\n\n')}\n`
+  return { entries, sharedHelp: helpOf(shared.helpOption(false)).replace(/^Usage.*\n+/, '') }
 }
 
 /** Moves options that many commands share from their help to `shared`. Returns their flags. */
@@ -66,17 +157,29 @@ function moveShared(command: Command, shared: Command): string[] {
 
 const intro = `# Command reference
 
-This page is generated from the command's own help: \`meseta <command> --help\` prints the same.
+These pages are generated from the command's own help: \`meseta <command> --help\` prints the same. This page also
+explains [settings](#settings), [shared options](#shared-options) and [exit codes](#exit-codes).
 
-## Settings
+## Commands`
+
+const settings = `## Settings
 
 Every option is also an environment variable, named in the help, and a key of the configuration file. The first of
 these that is set wins:
 
 1. the option on the command line
 2. the environment variable
-3. the configuration file: \`--config\`, else \`./meseta.toml\`, else \`~/.config/meseta/config.toml\`
+3. the configuration file
 4. the default
+
+The command reads only one configuration file, the first of these. Files are not merged.
+
+1. the file named by \`--config\` or \`MESETA_CONFIG\`, which must exist
+2. \`./meseta.toml\`
+3. \`~/.config/meseta/config.toml\`, or \`$XDG_CONFIG_HOME/meseta/config.toml\` if that variable is set
+4. \`/etc/meseta/config.toml\`
+
+An unknown key is an error. If one of the last three files is unreadable, the command warns and tries the next.
 
 A key of the file is the variable's name without \`MESETA_\`, in lower case. Variables of a single command or module, such
 as \`MESETA_AGENT_...\` and \`MESETA_RUN_...\`, are in a section with its name:
@@ -98,9 +201,25 @@ Values have the same format in all three places, and in files that options name:
 - Attributes: \`rack:r7;site:Bad Homburg\`. Only the first colon of each counts.
 - Paths, including those in a file, are relative to the directory where the command is started; \`~/\` is the home directory.
 - Sections and keys may use hyphens instead of underscores; \`[task.ls]\` is \`[task_ls]\`.
-- JSON may have comments and trailing commas. Any file may be UTF-8 or UTF-16.
+- JSON may have comments and trailing commas. Any file may be UTF-8 or UTF-16.`
 
-## Commands`
+const exitCodes = `## Exit codes
+
+| code | meaning |
+| --- | --- |
+| 0 | success |
+| 1 | failure |
+| 2 | wrong usage |
+| 3 | not found |
+| 4 | no leader |
+| 5 | denied |
+| 78 | a node found stored data that only an operator can repair |
+
+\`meseta run\` exits with the exit code of its task. [Errors](errors.md) lists the codes in error messages.`
+
+function paragraphs(all: readonly string[]): string {
+  return `${all.join('\n\n')}\n`
+}
 
 function block(text: string): string {
   return `\`\`\`\n${text}\n\`\`\``

@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url'
 import { stringify } from 'yaml'
 import { asyncApiDocument } from '../protocol/asyncapi.ts'
 import { errorPage } from '../protocol/errors.ts'
-import { commandPage } from './command-page.ts'
+import { commandPages } from './command-page.ts'
 import { statechartPage } from './statechart-page.ts'
 
 /** Simple tools read it too, so it has no anchors, no folded lines, and its text is JSON. */
@@ -31,7 +31,7 @@ export interface Page {
 export async function pages(): Promise<Page[]> {
   return [
     { path: 'asyncapi.yaml', content: stringify(asyncApiDocument(), yamlOptions) },
-    { path: 'command.md', content: await commandPage() },
+    ...(await commandPages()),
     { path: 'errors.md', content: errorPage() },
     { path: 'internals/statecharts.md', content: statechartPage() },
   ]
