@@ -2,13 +2,14 @@
 import { execFile } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { mesetaCommand, userEnvironment } from '../support/cluster.ts'
+import { userEnvironment } from '../support/cluster.ts'
 import { copiedExamples } from '../support/examples.ts'
 import { RunningUp } from '../support/meseta.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('the tutorial')
 const root = resolve(import.meta.dirname, '..', '..')
+const command = join(root, 'dist', 'src', 'cli', 'main.js')
 const page = readFileSync(join(root, 'docs', 'tutorial.md'), 'utf8')
 const [first, ...blocks] = [...page.matchAll(/(?:`([\w.]+)`:\n\n)?^```(\w+)\n(.*?)^```/gms)].map(
   ([, file, language, text = '']) => ({ file, language, text }),
@@ -31,8 +32,7 @@ test.after(async () => {
 
 /** Runs commands in a shell, with a function in place of the page's alias. */
 function shell(commands: string): Promise<{ code: unknown; output: string }> {
-  const meseta = [process.execPath, ...mesetaCommand()].map((word) => `'${word}'`).join(' ')
-  const script = `exec 2>&1; meseta() { ${meseta} "$@"; }\n${commands}`
+  const script = `exec 2>&1; meseta() { '${process.execPath}' '${command}' "$@"; }\n${commands}`
   const env = { ...userEnvironment(), MESETA_NATS_URL: up.file.nats }
   return new Promise((done) => {
     execFile('sh', ['-ec', script], { cwd: directory, env }, (error, output) =>
