@@ -89,7 +89,7 @@ type Tell = (outcome: Result<object, Failure>) => void
  * Answers operators until the desk's actor ends.
  * @param defaultUser the user of tasks that do not name one
  */
-export function serve(desk: Desk, defaultUser = 'root'): void {
+export function serve(desk: Desk, defaultUser: string): void {
   const { cx, lists } = desk
   const rules = masterAcls(cx)
   cx.subscribe(subjects(cx.cluster).workCall, ({ data, reply, caller: login }) => {
