@@ -6,14 +6,19 @@ import type { Offer } from '../../protocol/v1/index.ts'
 import { changed, type Desk, updated } from './desk.ts'
 import { askAgent } from './hosts.ts'
 import { ServiceWork } from './services.ts'
-import { type Home, holdsVolumes } from './storage.ts'
+import { type Home, holdsVolumes, isVolume } from './storage.ts'
 
 /** Looks in the offers for the volumes of waiting instances. */
-export function followVolumes(desk: Desk, offers: readonly Offer[]): void {
+export function followVolumes(desk: Desk, all: readonly Offer[]): void {
+  const offers = all.filter(({ resources = [] }) => resources.some(isVolume))
+  if (offers.length === 0) return
   for (const { groups } of desk.todo.values()) {
-    for (const { record, wants } of groups) {
+    for (const { record, name, wants } of groups) {
       for (const { index, home } of wants) {
-        if (home === undefined) continue
+        if (home === undefined) {
+          warnOfOrphans(desk, `${name}-${index}-`, offers)
+          continue
+        }
         const offer = offers.find(
           (each) => each.agent_id.value !== home.agent_id && holdsVolumes(each, home),
         )
@@ -23,6 +28,21 @@ export function followVolumes(desk: Desk, offers: readonly Offer[]): void {
           if (info === undefined) move(desk, record, index, home, offer)
         })
       }
+    }
+  }
+}
+
+/**
+ * A scheduler that replaces a lost one has no records of its volumes. They stay untouched, because
+ * they may also be left from data that was given up.
+ */
+function warnOfOrphans({ cx }: Desk, prefix: string, offers: readonly Offer[]): void {
+  for (const { hostname, resources = [] } of offers) {
+    for (const { disk } of resources) {
+      const volume = disk?.persistence?.id
+      if (!volume?.startsWith(prefix) || !/^\w{8}-/.test(volume.slice(prefix.length))) continue
+      const message = 'an instance starts without data, although an earlier one left a volume'
+      cx.log('warn', message, { volume, hostname })
     }
   }
 }

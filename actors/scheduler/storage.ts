@@ -177,7 +177,7 @@ function missingAmounts(template: Template, own: readonly Resource[]) {
   }
 }
 
-function isVolume({ disk }: Resource): boolean {
+export function isVolume({ disk }: Resource): boolean {
   return disk?.persistence !== undefined
 }
 

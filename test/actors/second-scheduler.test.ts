@@ -71,6 +71,24 @@ test('it replaces a lost one, which is refused if it returns after all', async (
   await w.stop()
 })
 
+test('a replacement warns of the volumes of the lost one, and leaves them alone', async () => {
+  const db = { service: { db: { command: 'sleep infinity', storage: '10MB' } } }
+  const w = await WorkWorld.start({ agents: 1 })
+  await w.apply(db)
+  await w.reaches('db', 'running')
+  await w.call({ type: 'REMOVE_SERVICE', remove_service: { name: 'db' } })
+  await w.until(async () => w.running().length === 0)
+  await w.crash('s1')
+  await unrelated(w, 'other')
+  await w.until(async () => w.leaders().includes('other'))
+  await w.apply(db)
+  await w.reaches('db', 'running')
+  assert.match(JSON.stringify(w.world.troubles('other')), /left a volume.*db-0-/)
+  const volumes = await w.world.run(w.world.ports('a1').disk.list('/a/volumes/roles/services'))
+  assert.is(volumes.length, 2)
+  await w.stop()
+})
+
 test('it ends when a partition heals that hid the first one', async () => {
   const w = await withService()
   w.world.broker.disconnect('s1')
