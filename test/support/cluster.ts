@@ -36,6 +36,8 @@ export interface ClusterOptions {
    * none.
    */
   readonly launcher?: (name: string) => readonly string[]
+  /** With TLS and logins. Default: only if MESETA_TEST_SECURED is set. */
+  readonly secured?: boolean
   /** For all members. Default `info`. */
   readonly logLevel?: string
   /** Arguments of Node that run the members' command. Default: `mesetaCommand()`. */
@@ -125,7 +127,7 @@ const root = resolve(import.meta.dirname, '..', '..')
  * With this setting clusters have TLS and least permissions, and a violation of these fails the
  * test.
  */
-const secured = process.env.MESETA_TEST_SECURED !== undefined
+const allSecured = process.env.MESETA_TEST_SECURED !== undefined
 /** Limits for hanging starts, since one takes seconds on a slow and busy machine. */
 const readyMs = 60_000
 const stopMs = 30_000
@@ -173,7 +175,7 @@ class Processes implements TestCluster {
   }
 
   async open(): Promise<void> {
-    const { agents = 1, brokers = 1, brokerHost: host } = this.#options
+    const { agents = 1, brokers = 1, brokerHost: host, secured = allSecured } = this.#options
     if (secured) await this.#secure(agents)
     this.#brokers = await startNatsCluster({
       count: brokers,
