@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto'
 import { basename, isAbsolute, join } from 'node:path'
 import { type Disk, DiskError } from '../runtime/index.ts'
 import type { UnpackedImage, UnpackJob } from './job.ts'
-import { lastUse, userFile } from './room.ts'
+import { checked, lastUse, userFile } from './room.ts'
 
 /** @param path `docker://NAME`, or a path on the host */
 export async function knownFile(store: string, path: string, disk: Disk): Promise<string> {
@@ -22,18 +22,16 @@ async function stampOf(path: string, disk: Disk): Promise<string> {
   return found === undefined ? '' : `${found.size} ${found.mtimeMs}`
 }
 
-/** The image, which stays in the store for the container; undefined if a part is missing. */
+/** The image, which stays in the store for the container; undefined if it must be unpacked. */
 export async function recall(
   { known, store, container }: Pick<UnpackJob, 'known' | 'store' | 'container'>,
   disk: Disk,
 ): Promise<UnpackedImage | undefined> {
   const image = await readKnown(known, disk)
   if (image === undefined) return undefined
-  await write(
-    userFile(store, container),
-    image.layers.map((layer) => basename(layer)).join('\n'),
-    disk,
-  )
+  const ids = image.layers.map((layer) => basename(layer))
+  if (!ids.every((id) => id.startsWith(checked))) return undefined
+  await write(userFile(store, container), ids.join('\n'), disk)
   for (const layer of image.layers) {
     if ((await disk.stat(layer)) === undefined) return undefined
     // When the store is full, the least recently used layers are removed first.

@@ -3,9 +3,10 @@
  * Initiative. Every file is opened with the rights of the task's user, who must be allowed to read
  * its contents.
  */
-import { type FileHandle, stat } from 'node:fs/promises'
-import { join, normalize } from 'node:path'
-import { run } from './run.ts'
+import { type FileHandle, stat, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { check, ImageError, isDigest } from './digests.ts'
+import { bytesOf, run, runInto } from './run.ts'
 
 export interface ImageConfig {
   readonly config?: {
@@ -17,20 +18,25 @@ export interface ImageConfig {
   readonly rootfs?: { readonly diff_ids?: readonly string[] }
 }
 
-/** An image that can be unpacked. Layers are named by the hash of their contents. */
+/** An image whose manifest and configuration match their digests. */
 export interface Layout {
   readonly config: ImageConfig
-  readonly layers: ReadonlyArray<{
-    readonly id: string
-    /** Unpacks the archive of the layer into an empty folder. */
-    readonly unpack: (folder: string) => Promise<void>
-  }>
+  readonly layers: readonly Layer[]
+}
+
+/** A layer that has not been checked yet. */
+export interface Layer {
+  /** For messages. */
+  readonly name: string
+  /** Digest of its archive as the image stores it, if the image has one. */
+  readonly digest: string | undefined
+  /** Digest of its archive without compression. */
+  readonly diffId: string
+  /** Copies its archive to a new file. */
+  readonly copyTo: (path: string) => Promise<void>
 }
 
 export type Opener = (path: string) => Promise<FileHandle>
-
-/** A message for the user. */
-export class ImageError extends Error {}
 
 export async function readLayout(path: string, opener: Opener): Promise<Layout> {
   const found = await stat(path).catch(() => undefined)
@@ -45,62 +51,85 @@ interface Entry {
 
 async function readArchive(path: string, opener: Opener): Promise<Layout> {
   const file = await opener(path)
-  const member = async (name: string) => run('tar', ['-xOf', '/dev/fd/3', name], file.fd)
+  const extracting = (name: string) => ['-xOf', '/dev/fd/3', '--', name]
+  const member = (name: string) => bytesOf('tar', extracting(name), file.fd)
   const wrong = () => new ImageError(`${path} is not an archive of "docker save"`)
-  const text = await member('manifest.json').catch(() => {
+  const manifest = await member('manifest.json').catch(() => {
     throw wrong()
   })
-  const [entry] = JSON.parse(text) as Entry[]
+  const [entry] = JSON.parse(manifest.toString()) as Entry[]
   if (entry === undefined) throw wrong()
-  const config = JSON.parse(await member(entry.Config)) as ImageConfig
-  return {
-    config,
-    layers: entry.Layers.map((name, index) => ({
-      id: idOf(config, index),
-      unpack: async (folder) => {
-        const script = 'tar -xOf /dev/fd/3 "$1" | tar -xf - -C "$2" --numeric-owner'
-        await run('sh', ['-c', script, 'sh', name, folder], file.fd)
-      },
-    })),
+  const bytes = await member(entry.Config)
+  const digest = digestIn(entry.Config)
+  if (digest !== undefined) await check([bytes], digest, 'the configuration')
+  const copy = async (name: string, to: string) => {
+    await runInto(to, 'tar', extracting(name), file.fd)
+    if ((await stat(to)).size > 0) return
+    // Docker saves a repeated layer as a link to the first one.
+    const listed = await run('tar', ['-tvf', '/dev/fd/3', '--', name], file.fd)
+    const [, target] = / -> (.+)$/m.exec(listed) ?? []
+    if (target) await runInto(to, 'tar', extracting(join(dirname(name), target)), file.fd)
   }
+  return layoutOf(
+    JSON.parse(bytes.toString()),
+    entry.Layers.map((name) => ({ digest: digestIn(name), copyTo: (to) => copy(name, to) })),
+  )
+}
+
+/** The manifest of an archive has no digests, but tools name the files after them. */
+function digestIn(name: string): string | undefined {
+  const [, blob, config] = /^(?:blobs\/sha256\/|sha256:)(\w{64})$|^(\w{64})\.json$/.exec(name) ?? []
+  const digest = `sha256:${blob ?? config}`
+  return isDigest(digest) ? digest : undefined
 }
 
 interface Descriptor {
   readonly digest: string
-  readonly mediaType?: string
 }
 
 async function readFolder(path: string, opener: Opener): Promise<Layout> {
   const read = async (name: string) => {
-    const file = await opener(join(path, normalize(`/${name}`)))
-    const text = await file.readFile('utf8')
-    await file.close()
-    return JSON.parse(text)
+    const file = await opener(join(path, name))
+    return file.readFile().finally(() => file.close())
   }
-  const blob = ({ digest }: Descriptor) => {
-    if (!/^\w+:\w+$/.test(digest)) throw new ImageError(`${path} has a damaged index`)
+  const blob = (digest: string) => {
+    if (!isDigest(digest)) throw new ImageError(`${path} has a damaged index`)
     return `blobs/${digest.replace(':', '/')}`
   }
-  const { manifests } = (await read('index.json')) as { manifests: Descriptor[] }
-  const [first] = manifests
+  const readChecked = async ({ digest }: Descriptor, what: string) => {
+    const bytes = await read(blob(digest))
+    await check([bytes], digest, what)
+    return JSON.parse(bytes.toString())
+  }
+  const index = JSON.parse((await read('index.json')).toString()) as { manifests: Descriptor[] }
+  const [first] = index.manifests
   if (first === undefined) throw new ImageError(`${path} contains no image`)
-  const manifest = await read(blob(first))
-  const config = (await read(blob(manifest.config))) as ImageConfig
-  return {
-    config,
-    layers: (manifest.layers as Descriptor[]).map((layer, index) => ({
-      id: idOf(config, index),
-      unpack: async (folder) => {
-        const file = await opener(join(path, blob(layer)))
-        await run('tar', ['-xf', '/dev/fd/3', '-C', folder, '--numeric-owner'], file.fd)
-        await file.close()
+  const manifest = await readChecked(first, 'the manifest')
+  return layoutOf(
+    await readChecked(manifest.config, 'the configuration'),
+    (manifest.layers as Descriptor[]).map(({ digest }) => ({
+      digest,
+      async copyTo(to) {
+        const file = await opener(join(path, blob(digest)))
+        await writeFile(to, file.createReadStream(), { mode: 0o600 })
       },
     })),
-  }
+  )
 }
 
-function idOf({ rootfs }: ImageConfig, index: number): string {
-  const id = /^sha256:([0-9a-f]{64})$/.exec(rootfs?.diff_ids?.[index] ?? '')?.[1]
-  if (id === undefined) throw new ImageError('the image does not list its layers')
-  return id
+function layoutOf(
+  config: ImageConfig,
+  stored: ReadonlyArray<Pick<Layer, 'digest' | 'copyTo'>>,
+): Layout {
+  const diffIds = config.rootfs?.diff_ids ?? []
+  if (diffIds.length !== stored.length || !diffIds.every(isDigest))
+    throw new ImageError('the image is damaged: its configuration does not list its layers')
+  return {
+    config,
+    layers: stored.map((layer, index) => ({
+      ...layer,
+      name: `layer ${index + 1}`,
+      diffId: diffIds[index]!,
+    })),
+  }
 }

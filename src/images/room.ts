@@ -7,7 +7,13 @@ import { join } from 'node:path'
 import type { Disk } from '../runtime/index.ts'
 import { run } from './run.ts'
 
-const layer = /^[0-9a-f]{64}$/
+/**
+ * Begins the name of each layer that matched its digest. Layers without it come from releases that
+ * did not check them. They stay for the containers that use them, and no other gets them.
+ */
+export const checked = 'checked-'
+
+const layer = new RegExp(`^(${checked})?[0-9a-f]{64}$`)
 const size = '.size'
 export const lastUse = '.used'
 const going = '.going'

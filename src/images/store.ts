@@ -2,13 +2,15 @@
  * The unpacked layers of images, each in its own directory, as overlayfs needs them. A directory
  * gets its name only when it is complete, so several programs may fill the store at the same time.
  */
+import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { lstat, mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { systemDisk } from '../storage/disk.ts'
 import type { UnpackJob } from './job.ts'
-import type { Layout } from './layout.ts'
-import { lastUse, makeRoom, measure, staging, use } from './room.ts'
+import { unpackLayer } from './layer.ts'
+import type { Layer, Layout } from './layout.ts'
+import { checked, lastUse, makeRoom, measure, staging, use } from './room.ts'
 import { run } from './run.ts'
 
 /** Marks files that a layer removes from those below it. */
@@ -21,19 +23,16 @@ export async function unpackLayers(
   { layers }: Layout,
 ): Promise<string[]> {
   await mkdir(staging(store, container), { recursive: true, mode: 0o755 })
-  await use(
-    store,
-    container,
-    layers.map(({ id }) => id),
-  )
+  const ids = idsOf(layers)
+  await use(store, container, ids)
   let isNew = false
   const folders: string[] = []
-  for (const { id, unpack } of layers) {
-    const folder = join(store, id)
+  for (const [index, layer] of layers.entries()) {
+    const folder = join(store, ids[index]!)
     if (!existsSync(folder)) {
       const place = await mkdtemp(join(staging(store, container), 'layer-'))
       try {
-        await unpack(place)
+        await unpackLayer(layer, place)
         await translate(place, folders)
         await run('chmod', ['755', place])
         await rename(place, folder)
@@ -51,6 +50,15 @@ export async function unpackLayers(
   }
   if (isNew) await makeRoom(store, bytesMax, systemDisk)
   return folders
+}
+
+/**
+ * The directory of a layer depends on the layers below it (see `hideAll`). So its name does too, or
+ * one image could change what another one sees.
+ */
+function idsOf(layers: readonly Layer[]): string[] {
+  const hash = createHash('sha256')
+  return layers.map(({ diffId }) => checked + hash.update(`${diffId}\n`).copy().digest('hex'))
 }
 
 /** Converts the marks in image archives for overlayfs, where a device 0:0 hides a name. */

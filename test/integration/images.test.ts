@@ -92,7 +92,7 @@ withImages('tasks of one image share its layers, not what they write', slow, asy
     assert.is(state, 'TASK_FINISHED', `${message}: ${output(task, 'stderr')}`)
     assert.is(output(task), 'by itself\n')
   }
-  const layers = readdirSync(join(lab.directory, 'images')).filter((name) => /^\w{64}$/.test(name))
+  const layers = readdirSync(join(lab.directory, 'images')).filter((name) => /-\w{64}$/.test(name))
   assert.is(layers.length, 1)
 })
 
@@ -120,7 +120,7 @@ withImages('the store lets go of layers that nothing uses when it is full', slow
     const { state, message } = await task.ended()
     assert.is(state, 'TASK_FINISHED', `${message}: ${output(task, 'stderr')}`)
   }
-  const layers = readdirSync(join(lab.directory, 'images')).filter((name) => /^\w{64}$/.test(name))
+  const layers = readdirSync(join(lab.directory, 'images')).filter((name) => /-\w{64}$/.test(name))
   // The base is shared, the first image's own layer is gone.
   assert.is(layers.length, 2)
 })

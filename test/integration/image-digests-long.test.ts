@@ -1,0 +1,145 @@
+/** Only layers that match their digests enter an agent's store. The real program unpacks them. */
+import { execFileSync, spawnSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { dirname, join } from 'node:path'
+import { gzipSync } from 'node:zlib'
+import { filesOf, knownFile, pruneImages, recall, unpackCommand } from '../../src/images/index.ts'
+import { systemDisk } from '../../src/storage/disk.ts'
+import { assert, suite } from '../support/suite.ts'
+import { temporaryDirectory } from '../support/temp.ts'
+
+const test = suite('digests of images')
+const slow = { timeoutMs: 120_000 }
+
+const hex = (data) => createHash('sha256').update(data).digest('hex')
+const digest = (data) => `sha256:${hex(data)}`
+const blobName = (data) => `blobs/sha256/${hex(data)}`
+
+function folderWith(files, folder = temporaryDirectory('image')) {
+  for (const [name, data] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true })
+    writeFileSync(join(folder, name), data)
+  }
+  return folder
+}
+
+const tar = (folder) => execFileSync('tar', ['-cf', '-', '-C', folder, ...readdirSync(folder)])
+const archiveOf = (folder) => join(folderWith({ 'image.tar': tar(folder) }), 'image.tar')
+const [good, forged] = ['true', 'forged'].map((word) => tar(folderWith({ word })))
+const configOf = (contents) => JSON.stringify({ rootfs: { diff_ids: contents.map(digest) } })
+
+/**
+ * The files of an image in both formats, as docker 25 saves it.
+ * @param contents what its configuration says that the layers contain
+ */
+function image(layers, contents = layers) {
+  const config = configOf(contents)
+  const manifest = JSON.stringify({
+    config: { digest: digest(config) },
+    layers: layers.map((layer) => ({ digest: digest(layer) })),
+  })
+  const files = {
+    ...Object.fromEntries([config, manifest, ...layers].map((data) => [blobName(data), data])),
+    'index.json': JSON.stringify({ manifests: [{ digest: digest(manifest) }] }),
+    'manifest.json': JSON.stringify([{ Config: blobName(config), Layers: layers.map(blobName) }]),
+  }
+  return { files, config, manifest }
+}
+
+/** The directories of the layers, or the reason for a refusal. */
+async function unpack(path, store) {
+  const known = await knownFile(store, path, systemDisk)
+  const job = { path, known, store, fresh: false, logins: '', bytesMax: 1e9, container: 'new' }
+  const { command, args, ...options } = unpackCommand(job, {})
+  const { status, stdout } = spawnSync(command, args, { ...options, encoding: 'utf8' })
+  return status === 0 ? JSON.parse(stdout).layers : stdout
+}
+
+const wordIn = (layer) => readFileSync(join(layer, 'word'), 'utf8')
+
+const formats = { "OCI's layout": folderWith, 'an archive': (all) => archiveOf(folderWith(all)) }
+
+for (const [format, write] of Object.entries(formats)) {
+  test(`${format}: a false layer is refused, and does not replace the true one`, slow, async () => {
+    const store = temporaryDirectory('store')
+    const packed = gzipSync(good)
+    const { files } = image([packed], [good])
+    const damaged = [
+      [{ ...files, [blobName(packed)]: gzipSync(forged) }, `layer 1 should have the digest`],
+      [image([gzipSync(forged)], [good]).files, `layer 1 should have the digest ${digest(good)}`],
+      [image([forged], [good]).files, `layer 1 should have the digest ${digest(good)}`],
+    ]
+    for (const [all, reason] of damaged) assert.match(await unpack(write(all), store), reason)
+    assert.equal(readdirSync(store).sort(), ['known', 'staging', 'users'])
+    assert.equal(readdirSync(join(store, 'staging/new')), [])
+    assert.equal((await unpack(write(files), store)).map(wordIn), ['true'])
+  })
+
+  test(`${format}: a changed configuration is refused`, slow, async () => {
+    const { files, config } = image([good])
+    const path = write({ ...files, [blobName(config)]: `${config} ` })
+    assert.match(await unpack(path, temporaryDirectory('store')), 'the configuration should have')
+  })
+}
+
+test('a changed manifest is refused', slow, async () => {
+  const { files, manifest } = image([good])
+  const other = image([forged])
+  const path = folderWith({ ...other.files, ...files, [blobName(manifest)]: other.manifest })
+  assert.match(await unpack(path, temporaryDirectory('store')), 'the manifest should have')
+})
+
+test('an archive may have a repeated layer as a link', slow, async () => {
+  const folder = folderWith({
+    'a/layer.tar': good,
+    'b/VERSION': '1.0',
+    'config.json': configOf([good, good]),
+    'manifest.json': '[{"Config": "config.json", "Layers": ["a/layer.tar", "b/layer.tar"]}]',
+  })
+  symlinkSync('../a/layer.tar', join(folder, 'b/layer.tar'))
+  const layers = await unpack(archiveOf(folder), temporaryDirectory('store'))
+  assert.equal(layers.map(wordIn), ['true', 'true'])
+})
+
+test('images share a layer only if they share those below it', slow, async () => {
+  const store = temporaryDirectory('store')
+  const top = tar(folderWith({ top: '' }))
+  const [, first] = await unpack(folderWith(image([good, top]).files), store)
+  const [, same] = await unpack(folderWith(image([good, top, forged]).files), store)
+  const [, other] = await unpack(folderWith(image([forged, top]).files), store)
+  assert.equal([same === first, other === first], [true, false])
+})
+
+test(
+  'an unchecked layer of 0.2.0 stays for its container, and no other gets it',
+  slow,
+  async () => {
+    const store = temporaryDirectory('store')
+    const path = folderWith(image([good]).files)
+    const known = await knownFile(store, path, systemDisk)
+    const old = join(store, hex(good))
+    const [user] = filesOf(store, 'old')
+    const files = { [`${old}/word`]: 'forged', [`${old}.size`]: '10', [user]: hex(good) }
+    folderWith({ ...files, [known]: `${JSON.stringify({ layers: [old] })}\n` }, '/')
+
+    assert.is(await recall({ known, store, container: 'new' }, systemDisk), undefined)
+    assert.equal((await unpack(path, store)).map(wordIn), ['true'])
+    const recalled = await recall({ known, store, container: 'new' }, systemDisk)
+    assert.equal(recalled?.layers.map(wordIn), ['true'])
+    await pruneImages(store, [], systemDisk)
+    assert.is(wordIn(old), 'forged')
+    await systemDisk.removeTree(user)
+    await pruneImages(store, [], systemDisk)
+    assert.not(existsSync(old))
+  },
+)
+
+test.run()
