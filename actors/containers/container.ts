@@ -38,7 +38,7 @@ import {
   retryMs,
   statusOf,
 } from './record.ts'
-import { type Program, type Run, spawnOptions } from './run.ts'
+import { type Program, type Run, recordedOutput, spawnOptions } from './run.ts'
 import type { Additions, Limitation, Wants } from './step.ts'
 import { networksOf } from './steps/network.ts'
 import { runsAs } from './user.ts'
@@ -197,7 +197,8 @@ export function recover(
   const { run } = container
   cx.job(
     async () => {
-      const [found, plan] = [await find(run.control, cx.ports), await readPlan(run, cx.ports)]
+      const found = await find(run.control, cx.ports, recordedOutput(run))
+      const plan = await readPlan(run, cx.ports)
       // The agent may have died while it wrote or removed the plan.
       const isOver = typeof found === 'string' || 'status' in found
       if (isOver && plan.length === 0) await removeSetup(run, cx.ports)

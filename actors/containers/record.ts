@@ -6,6 +6,7 @@ import {
   type ProcessHandle,
   parseExit,
   parseIdentity,
+  type RecordedOutput,
   recordSuffixes as suffixes,
 } from '../../src/runtime/index.ts'
 
@@ -19,11 +20,14 @@ const exitRetriesMax = 50
 
 export type Found = ProcessHandle | { readonly status: number } | 'NEVER_STARTED' | 'LOST'
 
-/** @param record prefix of its files */
-export async function find(record: string, ports: Ports): Promise<Found> {
+/**
+ * @param record prefix of its files
+ * @param output for a process that writes to pipes
+ */
+export async function find(record: string, ports: Ports, output?: RecordedOutput): Promise<Found> {
   const shim = await claim(record, ports)
   if (shim === undefined) return 'NEVER_STARTED'
-  const handle = await ports.processes.adopt(shim.pid, shim.startTime)
+  const handle = await ports.processes.adopt(shim.pid, shim.startTime, output)
   if (handle !== undefined) return handle
   const status = await statusOf(record, ports)
   return status === undefined ? 'LOST' : { status }

@@ -2,7 +2,7 @@
  * The files of a container, and how its command is started: as a recorded process, which outlives
  * the agent. So `kill -9` of the agent loses neither a task nor an exit status.
  */
-import type { SpawnOptions } from '../../src/runtime/index.ts'
+import type { RecordedOutput, SpawnOptions } from '../../src/runtime/index.ts'
 import { held, type Streams } from '../../src/sessions/input.ts'
 import type { Wants } from './step.ts'
 import type { RunsAs, Wish } from './user.ts'
@@ -39,12 +39,16 @@ export function spawnOptions(
     ...holdStreams({ command, args }, streams),
     cwd: run.sandbox,
     env: { ...user.variables, ...env },
-    stdoutPath: `${run.sandbox}/stdout`,
-    stderrPath: `${run.sandbox}/stderr`,
+    ...recordedOutput(run),
+    // The program that rotates the files needs them itself, and gives pipes to the command.
+    pipesOutput: !streams?.outputBytesMax,
     detached: true,
-    record: run.control,
     ...user.ids,
   }
+}
+
+export function recordedOutput({ sandbox, control }: Run): RecordedOutput {
+  return { record: control, stdoutPath: `${sandbox}/stdout`, stderrPath: `${sandbox}/stderr` }
 }
 
 /** Wraps a command with the program that holds its streams. */

@@ -280,6 +280,12 @@ export interface SpawnOptions {
   /** Files to which standard output and error are appended; absent = discarded. */
   readonly stdoutPath?: string
   readonly stderrPath?: string
+  /**
+   * The process writes to pipes, and its launcher appends to the files. On Linux, a process that has
+   * the file itself erases it when it opens `/dev/stdout`. The files are complete when its end is
+   * reported. Only with `record`.
+   */
+  readonly pipesOutput?: boolean
   /** Makes it the leader of a new session (and process group), which outlives this process. */
   readonly detached: boolean
   /**
@@ -322,6 +328,11 @@ export interface SpawnOptions {
   readonly rights?: Rights
 }
 
+/** Where the output of a process with `pipesOutput` goes. */
+export interface RecordedOutput extends Pick<SpawnOptions, 'stdoutPath' | 'stderrPath'> {
+  readonly record: string
+}
+
 /** What a process may do and use, besides the permissions of its user. */
 export interface Rights {
   /** Capabilities of Linux, such as `NET_RAW`. Needs root. */
@@ -361,8 +372,11 @@ export type ProcessSignal = keyof typeof processSignals
 export interface Processes {
   /** Rejects with ProcessError if the program cannot be started. */
   spawn(options: SpawnOptions): Promise<ProcessHandle>
-  /** Finds a live process again; undefined if it has ended, or its pid belongs to another. */
-  adopt(pid: number, startTime: string): Promise<ProcessHandle | undefined>
+  /**
+   * Finds a live process again; undefined if it has ended, or its pid belongs to another.
+   * @param output to copy if its launcher is killed
+   */
+  adopt(pid: number, startTime: string, output?: RecordedOutput): Promise<ProcessHandle | undefined>
   /**
    * Sends a signal to a process or, with `group`, to its whole process group. Returns false if
    * there is none.

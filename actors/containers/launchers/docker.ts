@@ -99,6 +99,8 @@ export async function dockerLaunch(
   const { gid: _, groups: __, ...rest } = plain
   return {
     ...rest,
+    // The container writes to docker's pipes.
+    pipesOutput: false,
     command: '/usr/bin/perl',
     args: ['-e', dockerProgram, '--', part.socket, nameOf(run), setupPath(run)],
     env: {},

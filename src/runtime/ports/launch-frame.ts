@@ -2,7 +2,7 @@
  * What a launcher is asked: frames of a length (4 bytes, big endian) and fields with NUL between. These are an
  * id, directory, record, files of standard output and error (or empty), user (`UID:GID,GROUP,...`, or empty),
  * control groups to begin in (with spaces between, or empty), files of control groups with their content (a line for
- * each, or empty), the number of arguments, program and arguments,
+ * each, or empty), whether output goes through pipes (`1` or empty), the number of arguments, program and arguments,
  * variables.
  *
  * It answers in lines: `ready contained` or `ready loose`, whether what a command leaves behind ends with it; `ID started PID STARTTIME`;
@@ -18,7 +18,7 @@ export function encodeLaunch(id: number, options: SpawnOptions): Buffer | undefi
   const user = uid === undefined ? '' : `${uid}:${[gid ?? uid, ...groups].join(',')}`
   const fields = [String(id), cwd, record, stdoutPath, stderrPath, user, cgroups.join(' ')]
   fields.push(limits.map(([path, text]) => `${path} ${text}`).join('\n'))
-  fields.push(String(args.length + 1), command, ...args)
+  fields.push(options.pipesOutput ? '1' : '', String(args.length + 1), command, ...args)
   for (const [name, value] of Object.entries(env)) fields.push(`${name}=${value}`)
   if (fields.some((field) => field.includes('\0'))) return undefined
   const payload = Buffer.from(fields.join('\0'))
@@ -37,8 +37,8 @@ export interface Launch {
 export function decodeLaunch(payload: Buffer): Launch {
   const fields = payload.toString().split('\0')
   const take = () => fields.shift() ?? ''
-  const own = Array.from({ length: 8 }, take)
-  const [id, cwd, record, stdoutPath, stderrPath, user, cgroups, limits] = own
+  const own = Array.from({ length: 9 }, take)
+  const [id, cwd, record, stdoutPath, stderrPath, user, cgroups, limits, pipes] = own
   const [command = '', ...args] = fields.splice(0, Number(take()))
   const [uid, gid, ...groups] = user === '' ? [] : (user ?? '').split(/[:,]/).map(Number)
   const options = {
@@ -46,6 +46,7 @@ export function decodeLaunch(payload: Buffer): Launch {
     env: Object.fromEntries(fields.map((pair) => splitPair(pair))),
     ...(stdoutPath && { stdoutPath }),
     ...(stderrPath && { stderrPath }),
+    ...(pipes && { pipesOutput: true }),
     ...(uid !== undefined && gid !== undefined && { uid, gid, groups }),
     ...(cgroups && { cgroups: cgroups.split(' ') }),
     ...(limits && { limits: limits.split('\n').map((line) => splitPair(line, ' ')) }),

@@ -16,6 +16,8 @@ import { constants } from 'node:os'
 import type { ProcessHandle, SpawnOptions } from '../ports.ts'
 import { clearGroup, inGroups, makeGroup, setLimits, usableFolder } from './cgroups.ts'
 import { decodeLaunch, type Launch, readFrames } from './launch-frame.ts'
+import { copyOutput, makePipes, removePipes } from './output-pipes.ts'
+import { hasProc } from './process-table.ts'
 import { formatIdentity, suffixes } from './record.ts'
 import { type Exit, start } from './start-process.ts'
 import { giveOutput } from './surroundings.ts'
@@ -69,6 +71,11 @@ async function begin(
   const shim = `${record}${suffixes.shim}`
   closeSync(openSync(shim, 'wx', 0o644))
   let handle: ProcessHandle
+  let stopCopying: (() => void) | undefined
+  const endOutput = () => {
+    stopCopying?.()
+    removePipes(record)
+  }
   try {
     setLimits(limits, cgroups)
     let command: SpawnOptions = { ...rest, cwd }
@@ -79,15 +86,21 @@ async function begin(
     }
     if (group !== undefined)
       command = { ...command, ...inGroups(command, [group, ...cgroups.slice(1)]) }
+    // Without /proc, opening /dev/stdout duplicates the descriptor, and erases nothing.
+    if (options.pipesOutput && hasProc) {
+      command = { ...command, ...makePipes(options) }
+      stopCopying = copyOutput(options)
+    }
     handle = await start(command).catch((error: Error) => start(complaint(command, error)))
   } catch (error) {
+    endOutput()
     // Gives the claim back.
     unlinkSync(shim)
     throw error
   }
   writeFileSync(shim, formatIdentity(handle, group))
   linkSync(shim, `${record}${suffixes.pid}`)
-  return handle
+  return { ...handle, exited: handle.exited.finally(endOutput) }
 }
 
 /**

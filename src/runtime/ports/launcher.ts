@@ -1,22 +1,27 @@
 /**
- * The launcher of recorded processes: a small program that starts commands, watches them, and
- * writes their records. It outlives its owner until the last command has ended, so that no exit
+ * The launcher of recorded processes: a small program that starts commands, watches them,
+ * copies their output, and writes their records. It outlives its owner until the last command has ended, so that no exit
  * status is lost. It also saves time, because a fork copies the page tables of the forking process,
  * which would block a large agent.
  *
  * There is a version in Perl, which Debian and most other systems include, and one in Node for the
- * rest. If the launcher is killed, its commands run on. This process then watches them, and they
- * end without a known exit status. What it had not started yet, the next launcher does.
+ * rest. If the launcher is killed, its commands run on. This process then watches them and copies
+ * their output, and they end without a known exit status. What it had not started yet, the next launcher does.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
-import { ProcessError, type ProcessHandle, type SpawnOptions } from '../ports.ts'
+import {
+  ProcessError,
+  type ProcessHandle,
+  type RecordedOutput,
+  type SpawnOptions,
+} from '../ports.ts'
 import { encodeLaunch } from './launch-frame.ts'
 import type { Exit } from './start-process.ts'
 
 /** What a launcher needs from the watcher of processes that are not its children. */
 export interface Watcher {
   /** Reports the end of a process that is not a child of this one. */
-  readonly awaitEnd: (pid: number, startTime: string) => Promise<Exit>
+  readonly awaitEnd: (pid: number, startTime: string, output: RecordedOutput) => Promise<Exit>
   /** Called at the end of a process whose launcher does not end what it left behind. */
   readonly endRemains: (record: string) => void
 }
@@ -32,7 +37,7 @@ interface Starting {
 interface Running {
   readonly pid: number
   readonly startTime: string
-  readonly record: string
+  readonly output: RecordedOutput
   readonly ended: (exit: Exit | Promise<Exit>) => void
 }
 
@@ -144,9 +149,10 @@ export class Launcher {
     const starting = this.#starting.get(id)
     if (starting === undefined) return
     this.#starting.delete(id)
-    const { record = '' } = starting.options
+    const { record = '', stdoutPath = '', stderrPath = '' } = starting.options
+    const output = { record, stdoutPath, stderrPath }
     const exited = new Promise<Exit>((ended) =>
-      this.#running.set(id, { pid, startTime, record, ended }),
+      this.#running.set(id, { pid, startTime, output, ended }),
     )
     starting.resolve({ pid, startTime, exited })
   }
@@ -155,7 +161,7 @@ export class Launcher {
     const running = this.#running.get(id)
     if (running === undefined) return
     this.#running.delete(id)
-    if (!this.#contained) this.#watcher.endRemains(running.record)
+    if (!this.#contained) this.#watcher.endRemains(running.output.record)
     running.ended({ code, signal: null })
   }
 
@@ -183,10 +189,10 @@ export class Launcher {
       this.#broken = true
       for (const { options, resolve } of starting) resolve(this.#instead.start(options))
     }
-    for (const { pid, startTime, record, ended } of this.#running.values()) {
-      const end = this.#watcher.awaitEnd(pid, startTime)
+    for (const { pid, startTime, output, ended } of this.#running.values()) {
+      const end = this.#watcher.awaitEnd(pid, startTime, output)
       ended(end)
-      void end.then(() => this.#watcher.endRemains(record))
+      void end.then(() => this.#watcher.endRemains(output.record))
     }
     this.#running.clear()
   }

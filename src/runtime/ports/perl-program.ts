@@ -5,15 +5,16 @@
  * with `perl -c`.
  *
  * A command needs one fork and one exec. In version 2 it is created directly in its group, because
- * moving it would block every fork and exit on the machine for a millisecond.
+ * moving it would block every fork and exit on the machine for a millisecond. This one
+ * process copies the output of all commands, through pipes as output-pipes.ts describes them.
  */
-import { suffixes } from './record.ts'
+import { pipeSuffixes, suffixes } from './record.ts'
 
 export const perlProgram = String.raw`
 use strict;
 use POSIX ();
 use Fcntl;
-use Errno qw(EEXIST EINTR ENOENT);
+use Errno qw(EAGAIN EEXIST EINTR ENOENT);
 $0 = 'meseta-launcher';
 chdir '/';
 my ($input, $output, $owned, %running, @full) = ('', '', 1);
@@ -22,6 +23,8 @@ my $clones = eval { pack 'Q', $cloneIntoCgroup };
 pipe my $woken, my $wake or die;
 $SIG{PIPE} = 'IGNORE';
 $SIG{CHLD} = sub { syswrite $wake, 'x' };
+# An owner that does not read must not hold up the output of the commands.
+fcntl STDOUT, F_SETFL, O_NONBLOCK;
 
 sub answer { $output .= join(' ', @_) . "\n" }
 
@@ -34,6 +37,50 @@ sub out {
   my ($path) = @_;
   sysopen my $file, $path eq '' ? '/dev/null' : $path, O_WRONLY | O_CREAT | O_APPEND, 0644 or return;
   return $file;
+}
+
+# ---- output
+
+# The file of each pipe. Bare descriptors, because Perl flushes all of its handles at each fork and exec.
+my %files;
+my $pipes = '';
+my ($closeOnExec, $duplicate) = (02000000, 1030);
+my $pipesMax = (POSIX::sysconf(POSIX::_SC_OPEN_MAX()) - 32) / 2;
+
+# Without a pipe the command gets the file itself, which is better than not to start.
+sub open_pipe {
+  my ($path, $file, $user) = @_;
+  keys %files < $pipesMax and -f $file or return;
+  my @owner = $user ne '' ? (split /[:,]/, $user)[0, 1] : (stat _)[4, 5];
+  POSIX::mkfifo($path, 0600) or return;
+  chown @owner, $path if $owner[0] != $>;
+  my $pipe = POSIX::open($path, O_RDWR | O_NONBLOCK | $closeOnExec) // return;
+  $files{$pipe} = 0 + fcntl $file, $duplicate, 3;
+  vec($pipes, $pipe, 1) = 1;
+  return [$path, $pipe];
+}
+
+# One read empties a pipe. What cannot be written is dropped, or the command would wait for ever.
+my $data;
+sub copy {
+  my ($pipe) = @_;
+  my $size = POSIX::read($pipe, $data, 1 << 20) // return 0;
+  while (length $data) {
+    my $written = POSIX::write($files{$pipe}, $data, length $data);
+    if (defined $written) { substr $data, 0, $written, '' }
+    elsif ($! != EINTR) { last }
+  }
+  return $size;
+}
+
+sub close_pipes {
+  for (grep { defined } @_) {
+    my ($path, $pipe) = @$_;
+    copy($pipe);
+    unlink $path;
+    vec($pipes, $pipe, 1) = 0;
+    POSIX::close($_) for $pipe, delete $files{$pipe};
+  }
 }
 
 # ---- control groups
@@ -121,7 +168,7 @@ sub clear {
 # ---- commands
 
 sub begin {
-  my ($id, $directory, $record, $stdout, $stderr, $user, $into, $limits, $count, @rest) = @_;
+  my ($id, $directory, $record, $stdout, $stderr, $user, $into, $limits, $isPiped, $count, @rest) = @_;
   my @command = splice @rest, 0, $count;
   -d $directory or return answer($id, 'failed', 2, "working directory $directory does not exist");
   my $out = out($stdout) or return answer($id, 'failed', $! + 0, "cannot open output $stdout: $!");
@@ -129,9 +176,11 @@ sub begin {
   sysopen my $claim, "$record${suffixes.shim}", O_WRONLY | O_CREAT | O_EXCL, 0644
     or return answer($id, 'failed', $! + 0, "cannot claim $record${suffixes.shim}: $!");
   my ($group, @more) = split / /, $into;
+  my @pipes;
   # Gives the claim back.
   my $refuse = sub {
     my ($error, $why) = ($! + 0, @_);
+    close_pipes(@pipes);
     rmdir $group if defined $group;
     unlink "$record${suffixes.shim}";
     answer($id, 'failed', $error, $why);
@@ -144,18 +193,22 @@ sub begin {
     $group = make_group($groups, "$name.$$.$id")
       or return $refuse->("cannot make a control group in $groups: $!");
   }
+  if ($isPiped) {
+    $pipes[0] = open_pipe("$record${pipeSuffixes.stdoutPath}", $out, $user);
+    $pipes[1] = open_pipe("$record${pipeSuffixes.stderrPath}", $err, $user);
+  }
   # Here, because whatever the child changes costs it a copy of the page.
   %ENV = map { split /=/, $_, 2 } @rest;
   my $pid = begin_in($group);
   defined $pid or return $refuse->("cannot fork: $!");
-  become($directory, $record, $claim, $out, $err, $group, \@more, $user, \@command) if $pid == 0;
+  become($directory, $record, $claim, $out, $err, \@pipes, $group, \@more, $user, \@command) if $pid == 0;
   my @stat = split ' ', (stat_of($pid) =~ /.*\) (.*)/)[0] // '';
-  $running{$pid} = [$id, $record, $group];
+  $running{$pid} = [$id, $record, $group, @pipes];
   answer($id, 'started', $pid, $stat[19] // 0);
 }
 
 sub become {
-  my ($directory, $record, $claim, $out, $err, $group, $more, $user, $command) = @_;
+  my ($directory, $record, $claim, $out, $err, $pipes, $group, $more, $user, $command) = @_;
   POSIX::setsid();
   $SIG{PIPE} = $SIG{CHLD} = 'DEFAULT';
   POSIX::dup2(fileno $err, 2);
@@ -164,9 +217,14 @@ sub become {
   $who =~ s/\n/ cgroup=$group\n/ if defined $group;
   syswrite $claim, $who and link "$record${suffixes.shim}", "$record${suffixes.pid}"
     and chdir $directory or print STDERR "cannot begin: $!\n" and POSIX::_exit(126);
+  POSIX::dup2(fileno $out, 1);
+  for my $number (1, 2) {
+    # Opened again, because the command's writes must block.
+    my ($path) = @{ $$pipes[$number - 1] // next };
+    POSIX::dup2(POSIX::open($path, O_RDWR | $closeOnExec) // next, $number);
+  }
   switch($user, $out, $err) if $user ne '';
   open STDIN, '<', '/dev/null';
-  POSIX::dup2(fileno $out, 1);
   { no warnings; exec { $$command[0] } @$command }
   my $missing = $! == ENOENT;
   print STDERR "$$command[0]: $!\n";
@@ -189,9 +247,10 @@ sub switch {
 
 sub ended {
   my ($pid, $status) = @_;
-  my ($id, $record, $group) = @{ delete $running{$pid} // return };
+  my ($id, $record, $group, @pipes) = @{ delete $running{$pid} // return };
   kill 'KILL', -$pid;
   push @full, $group if defined $group && !clear($group);
+  close_pipes(@pipes);
   my $signal = $status & 127;
   my $code = $signal ? 128 + $signal : $status >> 8;
   if (open my $file, '>', "$record${suffixes.exit}") { print $file "$code\n" }
@@ -199,17 +258,29 @@ sub ended {
 }
 
 answer('ready', defined $groups ? 'contained' : 'loose');
+my $isTrickle;
 while ($owned || %running || @full) {
   while (length $output) {
     my $written = syswrite STDOUT, $output;
     if (defined $written) { substr($output, 0, $written) = '' }
+    elsif ($! == EAGAIN) { last }
     elsif ($! != EINTR) { $output = '' }
   }
-  my $ready = '';
+  # After small pieces of output more may gather, so that each line does not cost a round.
+  my $ready = $isTrickle ? '' : $pipes;
+  my $wait = $isTrickle ? 0.002 : @full ? 0.02 : %running ? 0.25 : undef;
+  $isTrickle = 0;
+  vec(my $writable = '', 1, 1) = length $output ? 1 : 0;
   vec($ready, fileno $woken, 1) = 1;
   vec($ready, 0, 1) = 1 if $owned;
   # A signal may come just before the wait begins, which it then does not end.
-  if (select($ready, undef, undef, @full ? 0.02 : %running ? 0.25 : undef) > 0) {
+  if (select($ready, $writable, undef, $wait) > 0) {
+    my ($bits, $most) = (unpack('b*', $ready & $pipes), 0);
+    while ($bits =~ /1/g) {
+      my $size = copy(pos($bits) - 1);
+      $most = $size if $size > $most;
+    }
+    $isTrickle = $most > 0 && $most < 4096;
     sysread $woken, my $drained, 4096 if vec($ready, fileno $woken, 1);
     if ($owned && vec($ready, 0, 1)) {
       my $read = sysread STDIN, $input, 65536, length $input;

@@ -44,6 +44,15 @@ export function readProcEnvironment(pid: number): string {
   }
 }
 
+/** The first 15 characters of its name; empty if it cannot be read. */
+export function readProcName(pid: number): string {
+  try {
+    return readFileSync(`/proc/${pid}/comm`, 'utf8').trimEnd()
+  } catch {
+    return ''
+  }
+}
+
 /** Its working directory; empty if it cannot be read. */
 export function readProcDirectory(pid: number): string {
   try {

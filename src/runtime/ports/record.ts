@@ -19,6 +19,9 @@ export const suffixes = {
   setup: '.setup',
 } as const
 
+/** The named pipes for its output, which exist only while it runs (output-pipes.ts). */
+export const pipeSuffixes = { stdoutPath: '.stdout', stderrPath: '.stderr' } as const
+
 /** A process as described by /proc/PID/stat: its pid, and its start time in ticks (field 22). */
 export interface Identity {
   readonly pid: number

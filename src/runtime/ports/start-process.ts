@@ -1,9 +1,9 @@
 /**
- * Starts one process with Node, as the `Processes` port requires: without pipes, with output
- * straight to files.
+ * Starts one process with Node, as the `Processes` port requires: its output goes to paths, so it
+ * does not depend on this process.
  */
 import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process'
-import { closeSync, existsSync, openSync } from 'node:fs'
+import { closeSync, existsSync, openSync, statSync } from 'node:fs'
 import { ProcessError, type ProcessHandle, type SpawnOptions } from '../ports.ts'
 import { lookAt } from './process-table.ts'
 
@@ -46,7 +46,9 @@ export async function start(options: SpawnOptions): Promise<ProcessHandle> {
 
 function output(path: string | undefined, opened: number[]): number | 'ignore' {
   if (path === undefined) return 'ignore'
-  const file = openSync(path, 'a', 0o644)
+  // See output-pipes.ts.
+  const isPipe = statSync(path, { throwIfNoEntry: false })?.isFIFO()
+  const file = openSync(path, isPipe ? 'r+' : 'a', 0o644)
   opened.push(file)
   return file
 }
@@ -54,7 +56,7 @@ function output(path: string | undefined, opened: number[]): number | 'ignore' {
 function spawnError(error: unknown, options: SpawnOptions): ProcessError {
   const { code, message, syscall } = error as NodeJS.ErrnoException
   const { command, cwd } = options
-  if (syscall === 'open')
+  if (syscall === 'open' || syscall === 'stat')
     return new ProcessError('SPAWN_FAILED', `cannot open output: ${message}`, { cause: error })
   if (code === 'EACCES' || code === 'EPERM')
     return new ProcessError('DENIED', `cannot start ${command}: ${message}`, { cause: error })

@@ -8,10 +8,12 @@
  */
 import { accessSync, constants } from 'node:fs'
 import { installedFile } from '../../installed.ts'
-import { type Clock, ProcessError, type Processes } from '../ports.ts'
+import { type Clock, ProcessError, type Processes, type RecordedOutput } from '../ports.ts'
 import { clearGroup, groupFolders } from './cgroups.ts'
 import { Launcher } from './launcher.ts'
+import { copyOutput, removePipes } from './output-pipes.ts'
 import { perlProgram } from './perl-program.ts'
+import { readProcName } from './proc-stat.ts'
 import { hasProc, isRunning, lookAt, someRunningInGroup } from './process-table.ts'
 import { Remains } from './remains.ts'
 import { type Exit, start } from './start-process.ts'
@@ -62,6 +64,9 @@ interface Adopted {
   readonly pid: number
   readonly startTime: string
   readonly ended: () => void
+  readonly output: RecordedOutput | undefined
+  /** When it was last checked. */
+  parent?: number
 }
 
 export function systemProcesses(options: SystemProcessesOptions): SystemProcesses {
@@ -70,7 +75,8 @@ export function systemProcesses(options: SystemProcessesOptions): SystemProcesse
   const adopted = new Set<Adopted>()
   let pollTimer: unknown
   const remains = new Remains(clock)
-  const endRemains = (record: string) => remains.end(record)
+  /** What stops the copying of output that a killed launcher has left, by record. */
+  const copying = new Map<string, () => void>()
   const watcher = { awaitEnd, endRemains }
   // The launcher needs the same module loader, but not the other options of this process, such as a
   // profiler.
@@ -91,11 +97,34 @@ export function systemProcesses(options: SystemProcessesOptions): SystemProcesse
     pollTimer = undefined
     for (const process of adopted) {
       const stat = lookAt(process.pid)
-      if (isRunning(stat) && stat.startTime === process.startTime) continue
+      if (isRunning(stat) && stat.startTime === process.startTime) {
+        keepOutput(process, stat.parent)
+        continue
+      }
       adopted.delete(process)
+      if (process.output !== undefined) stopCopying(process.output.record)
       process.ended()
     }
     watch()
+  }
+
+  /** Without its launcher, a process would have to wait as soon as a pipe is full. */
+  function keepOutput(process: Adopted, parent: number | undefined): void {
+    const { output } = process
+    if (output === undefined || parent === undefined || parent === process.parent) return
+    process.parent = parent
+    if (readProcName(parent) !== 'meseta-launcher' && !copying.has(output.record))
+      copying.set(output.record, copyOutput(output))
+  }
+
+  function stopCopying(record: string): void {
+    copying.get(record)?.()
+    copying.delete(record)
+  }
+
+  function endRemains(record: string): void {
+    remains.end(record)
+    removePipes(record)
   }
 
   function watch(): void {
@@ -103,10 +132,12 @@ export function systemProcesses(options: SystemProcessesOptions): SystemProcesse
   }
 
   /** Resolves when a process that is not a child of this one has ended. */
-  function awaitEnd(pid: number, startTime: string): Promise<Exit> {
+  function awaitEnd(pid: number, startTime: string, output?: RecordedOutput): Promise<Exit> {
     return new Promise((resolve) => {
       const ended = (): void => resolve({ code: null, signal: null })
-      adopted.add({ pid, startTime, ended })
+      const process = { pid, startTime, ended, output }
+      adopted.add(process)
+      if (output !== undefined) keepOutput(process, lookAt(pid)?.parent)
       watch()
     })
   }
@@ -126,10 +157,10 @@ export function systemProcesses(options: SystemProcessesOptions): SystemProcesse
         if (waiting.length === 1) clock.defer(startSome)
       })
     },
-    async adopt(pid, startTime) {
+    async adopt(pid, startTime, output) {
       const stat = lookAt(pid)
       if (!isRunning(stat) || stat.startTime !== startTime) return undefined
-      return { pid, startTime, exited: awaitEnd(pid, startTime) }
+      return { pid, startTime, exited: awaitEnd(pid, startTime, output) }
     },
     kill(pid, signal, group) {
       requirePid(pid)
@@ -149,6 +180,7 @@ export function systemProcesses(options: SystemProcessesOptions): SystemProcesse
       launcher.close()
       remains.close()
       adopted.clear()
+      for (const record of copying.keys()) stopCopying(record)
       clock.clearTimeout(pollTimer)
       pollTimer = undefined
     },

@@ -1,0 +1,59 @@
+/** Scripts open /dev/stdout and /dev/stderr by name, in every kind of container. */
+import { chmodSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { ContainerLab } from '../support/container-lab.ts'
+import { dockerArchive, hasImages } from '../support/image.ts'
+import { assert, suite } from '../support/suite.ts'
+
+const test = suite('outputs by name')
+const slow = { timeoutMs: 180_000 }
+/** Needs root, crun and skopeo. */
+const withImages = hasImages ? test : test.skip
+
+const value = 'echo 1; echo 2 > /dev/stdout; echo 3; echo a >&2; echo b > /dev/stderr; echo c >&2'
+
+let lab: ContainerLab
+test.before.each(async () => {
+  lab = await ContainerLab.start()
+  lab.switchUser = true
+  chmodSync(lab.directory, 0o755)
+})
+test.after.each(() => lab.stop())
+
+async function assertWhole(task) {
+  const { state, message } = await task.ended()
+  const said = ['stdout', 'stderr'].map((name) => readFileSync(join(task.sandbox, name), 'utf8'))
+  assert.equal([state, ...said], ['TASK_FINISHED', '1\n2\n3\n', 'a\nb\nc\n'], message)
+}
+
+const containers = {
+  'a plain task': () => ({}),
+  'a task with mounts': () => ({
+    volumes: [{ mode: 'RO', container_path: 'etc', host_path: '/etc' }],
+  }),
+  'a task with an open input': () => ({ stdin: true }),
+  'a task in an image': () => ({
+    mesos: { image: { type: 'DOCKER', docker: { name: dockerArchive({}) } } },
+  }),
+}
+
+for (const [what, containerOf] of Object.entries(containers)) {
+  withImages(`${what} loses nothing, as any user, with and without rotation`, slow, async () => {
+    const container = { type: 'MESOS', ...containerOf() }
+    for (const user of ['root', 'nobody']) {
+      for (const bytes of [0, 1e6]) {
+        lab.outputBytesMax = bytes
+        const more = { container, command: { value, user } }
+        await assertWhole(await lab.run(`${user}-${bytes}`, '', more))
+      }
+    }
+  })
+}
+
+test('the tasks of a group lose nothing', slow, async () => {
+  lab.switchUser = false
+  for (const task of lab.group('group', { type: 'MESOS' }, { a: value, b: value }))
+    await assertWhole(task)
+})
+
+test.run()
