@@ -13,6 +13,8 @@ export interface CgroupTree {
    * in version 2.
    */
   readonly folders: Readonly<Partial<Record<Controller | 'freezer' | 'unified', string>>>
+  /** Whether the kernel counts the swap of each group, and can limit it. */
+  readonly countsSwap?: boolean
 }
 
 /** In version 2 one tree has all requested controllers. */
@@ -50,7 +52,8 @@ export async function openTree(
       await tryGroup(folders[each], ports)
     }
     if (folders.cpu !== undefined) await weigh(`${folders.cpu}/cpu.shares`, 1024, 262_144, ports)
-    return ok({ version: 1, folders })
+    const countsSwap = await hasFile(folders.memory, 'memory.memsw.limit_in_bytes', disk)
+    return ok({ version: 1, folders, countsSwap })
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
     // Without the path, which differs each time.
@@ -119,7 +122,12 @@ async function openUnified(
   }
   await enable(folder, wanted, disk)
   if (controllers.includes('cpu')) await weigh(`${folder}/cpu.weight`, 100, 10_000, ports)
-  return ok({ version: 2, folders: { unified: folder } })
+  const countsSwap = await hasFile(folder, 'memory.swap.max', disk)
+  return ok({ version: 2, folders: { unified: folder }, countsSwap })
+}
+
+async function hasFile(group: string | undefined, name: string, disk: Disk): Promise<boolean> {
+  return group !== undefined && (await disk.stat(`${group}/${name}`)) !== undefined
 }
 
 /**

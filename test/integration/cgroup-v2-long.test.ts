@@ -1,10 +1,11 @@
 /**
  * Limits with control groups of version 2 and quotas of XFS, in a separate kernel: user-mode Linux
  * runs the tests of limits as root in a unit of systemd, then those of disk quotas, then those of
- * limits again as a user who owns a part of the tree.
+ * limits again as a user who owns a part of the tree. A host with swap gets tests of its own, with
+ * both versions of control groups.
  */
 import { spawn } from 'node:child_process'
-import { existsSync, writeFileSync } from 'node:fs'
+import { existsSync, truncateSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { build } from 'esbuild'
 import { assert, suite } from '../support/suite.ts'
@@ -21,15 +22,17 @@ const bootable = process.getuid?.() === 0 && existsSync(kernel) ? test : test.sk
 const bootMs = 480_000
 
 /** The host's files are those of this kernel, too: it writes to its own memory alone. */
-const script = (program: string, quotas: string) => `#!/bin/sh
+const prelude = `#!/bin/sh
 export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin TMPDIR=/run/tmp
 mount -t proc proc /proc
 mount -t sysfs sysfs /sys
-mount -t cgroup2 cgroup2 /sys/fs/cgroup
 mount -t tmpfs tmpfs /run
 mkdir -m 1777 /run/tmp
 ip link set lo up
-tree=/sys/fs/cgroup
+tree=/sys/fs/cgroup`
+
+const script = (program: string, quotas: string) => `${prelude}
+mount -t cgroup2 cgroup2 $tree
 for slice in system.slice user.slice; do
   echo "+cpu +memory +pids" > $tree/cgroup.subtree_control
   mkdir $tree/$slice
@@ -54,30 +57,66 @@ echo "as another user: $?"
 poweroff -f
 `
 
+/** The kernel passes arguments that it does not know, such as `version`, as variables. */
+const swapScript = (program: string) => `${prelude}
+busybox insmod /usr/lib/uml/modules/$(uname -r)/kernel/fs/overlayfs/overlay.ko
+[ -e /dev/fd ] || ln -s /proc/self/fd /dev/fd
+mkswap /dev/ubda && swapon /dev/ubda
+if [ $version = 1 ]; then
+  mount -t tmpfs tmpfs $tree
+  for controllers in cpu,cpuacct memory pids freezer; do
+    mkdir $tree/$controllers
+    mount -t cgroup -o $controllers cgroup $tree/$controllers
+  done
+else
+  mount -t cgroup2 cgroup2 $tree
+fi
+${process.execPath} ${program}
+echo "with swap: $?"
+poweroff -f
+`
+
+/**
+ * Returns the path of the program, in a place where it finds its packages.
+ * @param name below a `src`, where programs look for each other
+ */
+async function bundled(source: string, name = basename(source)): Promise<string> {
+  const outfile = join(root, 'build/kernel/src', `${name}.mjs`)
+  const options = { bundle: true, platform: 'node', format: 'esm', packages: 'external' } as const
+  await build({ entryPoints: [join(root, `${source}.ts`)], outfile, ...options })
+  return outfile
+}
+
 bootable('tasks are kept to their limits and disk quotas', { timeoutMs: 2 * bootMs }, async () => {
-  const folder = temporaryDirectory('kernel')
-  // Where they find their packages.
-  const programs = ['limits.test', 'kernel/disk-quota'].map((name) => ({
-    source: join(root, `test/integration/${name}.ts`),
-    program: join(root, 'build', `${basename(name)}.mjs`),
-  }))
-  for (const { source, program } of programs) {
-    const bundle = { bundle: true, platform: 'node', format: 'esm', packages: 'external' } as const
-    await build({ entryPoints: [source], outfile: program, ...bundle })
-  }
-  const [limits = '', quotas = ''] = programs.map(({ program }) => program)
-  const init = join(folder, 'init')
-  writeFileSync(init, script(limits, quotas), { mode: 0o755 })
-  const said = await boot(init)
+  const limits = await bundled('test/integration/limits.test')
+  const said = await boot(script(limits, await bundled('test/integration/kernel/disk-quota')))
   assert.match(said, 'as root: 0', said)
   assert.match(said, 'disk quotas: 0', said)
   assert.match(said, 'as another user: 0', said)
 })
 
+for (const version of [1, 2]) {
+  bootable(
+    `version ${version}: limits hold with swap, and images see them`,
+    { timeoutMs: 2 * bootMs },
+    async () => {
+      const swap = join(temporaryDirectory('kernel'), 'swap')
+      writeFileSync(swap, '')
+      truncateSync(swap, 512 * 2 ** 20)
+      await bundled('src/images/main', 'images/main')
+      const init = swapScript(await bundled('test/integration/kernel/memory'))
+      const said = await boot(init, `ubd0=${swap}`, `version=${version}`)
+      assert.match(said, 'with swap: 0', said)
+    },
+  )
+}
+
 /** Resolves with all that the console says. */
-async function boot(init: string): Promise<string> {
+async function boot(text: string, ...more: string[]): Promise<string> {
+  const init = join(temporaryDirectory('kernel'), 'init')
+  writeFileSync(init, text, { mode: 0o755 })
   const args = ['mem=1G', 'root=/dev/root', 'rootfstype=hostfs', 'rootflags=/', 'rw', 'quiet']
-  args.push('con=null', 'con0=fd:0,fd:1', `init=${init}`)
+  args.push('con=null', 'con0=fd:0,fd:1', `init=${init}`, ...more)
   const machine = spawn(kernel, args, {
     stdio: ['ignore', 'pipe', 'ignore'],
     timeout: bootMs,

@@ -107,6 +107,16 @@ withDocker(
   },
 )
 
+withDocker('its memory limit includes swap, and /dev/stdout erases nothing', slow, async () => {
+  const lab = await start()
+  const resources = [scalar('cpus', 0.1), scalar('mem', 64)]
+  const script = 'echo one; echo two > /dev/stdout; exec sleep 600'
+  const task = await lab.run('t', script, { ...inDocker(), resources })
+  await until(() => output(task) === 'one\ntwo\n', { what: 'its output' })
+  const limit = daemon.call('inspect', '--format={{.HostConfig.MemorySwap}}', 'meseta-t')
+  assert.is(Number(limit), 64 * 2 ** 20)
+})
+
 withDocker('a kill is a wish first, and ends everything in the end', slow, async () => {
   const lab = await start()
   const polite = 'trap "echo bye; exit 0" TERM; echo up; while :; do sleep 0.05; done'

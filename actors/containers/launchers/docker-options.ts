@@ -63,7 +63,7 @@ export function createOptions(
   return ok([
     ...options,
     ...network.value,
-    ...limitOptions(list, limits),
+    ...limitOptions(list, limits, docker.parameters),
     ...(hostname === undefined ? [] : [`--hostname=${hostname}`]),
     ...(docker.privileged ? ['--privileged'] : []),
     ...(docker.volume_driver === undefined ? [] : [`--volume-driver=${docker.volume_driver}`]),
@@ -107,8 +107,12 @@ function networkOptions(
   return ok(options)
 }
 
-/** Mesos' values. Docker always enforces the memory limit. */
-function limitOptions(list: Wants['resources'], limits: NonNullable<Wants['limits']>): string[] {
+/** Mesos' values. Docker always enforces the memory limit. The task's parameters override them. */
+function limitOptions(
+  list: Wants['resources'],
+  limits: NonNullable<Wants['limits']>,
+  parameters: ReadonlyArray<{ readonly key: string; readonly value: string }> = [],
+): string[] {
   const given = resources(list)
   const cpus = (scalarMillis(given, 'cpus') ?? 0) / 1000
   const memMb = (scalarMillis(given, 'mem') ?? 0) / 1000
@@ -116,12 +120,15 @@ function limitOptions(list: Wants['resources'], limits: NonNullable<Wants['limit
   const bytes = (mb: number) => Math.round(Math.max(memoryMinMb, mb) * 2 ** 20)
   const cap = Number(limits.cpus?.value ?? Number.POSITIVE_INFINITY)
   const pids = Number(limits.pids?.value ?? Number.POSITIVE_INFINITY)
+  const isBound = most > 0 && Number.isFinite(most)
+  const chosen = parameters.findLast(({ key }) => key === 'memory')?.value
   return [
     ...(cpus > 0 ? [`--cpu-shares=${Math.max(2, Math.round(1024 * cpus))}`] : []),
     ...(Number.isFinite(cap)
       ? [`--cpu-period=${periodUs}`, `--cpu-quota=${Math.max(1000, Math.round(periodUs * cap))}`]
       : []),
-    ...(most > 0 && Number.isFinite(most) ? [`--memory=${bytes(most)}`] : []),
+    // The second is the sum of memory and swap. By default docker allows twice the memory.
+    ...(isBound ? [`--memory=${bytes(most)}`, `--memory-swap=${chosen ?? bytes(most)}`] : []),
     ...(memMb > 0 && most > memMb ? [`--memory-reservation=${bytes(memMb)}`] : []),
     ...(Number.isFinite(pids) ? [`--pids-limit=${pids}`] : []),
   ]

@@ -32,12 +32,13 @@ const masked = [
   '/sys/firmware',
 ]
 const readonly = ['bus', 'fs', 'irq', 'sys', 'sysrq-trigger'].map((name) => `/proc/${name}`)
+const onlyToRead = ['nosuid', 'noexec', 'nodev', 'ro']
 
 export function bundleConfig(options: BundleOptions): object {
   const { argv, env, directory, user, sandbox, mounts, network, hostname } = options
   const { window, rights = {}, linux = {} } = options
   const sharesMemory = linux.ipc_mode === 'SHARE_PARENT'
-  const apart = ['mount', ...(linux.share_pid_namespace ? [] : ['pid'])]
+  const apart = ['mount', 'cgroup', ...(linux.share_pid_namespace ? [] : ['pid'])]
   if (!sharesMemory) apart.push('ipc')
   if (hostname !== undefined) apart.push('uts')
   return {
@@ -73,7 +74,10 @@ export function bundleConfig(options: BundleOptions): object {
             ...['nosuid', 'noexec', 'nodev', 'mode=1777'],
             ...(linux.shm_size === undefined ? [] : [`size=${linux.shm_size}m`]),
           ]),
-      bind('/sys', '/sys', true),
+      // Not the host's /sys, because the mounts below it would stay writable.
+      { destination: '/sys', type: 'sysfs', source: 'sysfs', options: onlyToRead },
+      // In the container's cgroup namespace, its own groups are the roots of these trees.
+      { destination: '/sys/fs/cgroup', type: 'cgroup', source: 'cgroup', options: onlyToRead },
       bind('/etc/resolv.conf', '/etc/resolv.conf', true),
       bind('/etc/hosts', '/etc/hosts', true),
       bind(sandbox, sandboxPath, false),

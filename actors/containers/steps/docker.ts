@@ -52,7 +52,10 @@ export const docker: Step<DockerPart> = {
     const { image = '', force_pull_image: fresh = false } = container.docker ?? {}
     const limit = options.value.find((option) => option.startsWith('--memory='))
     const memory = Number(limit?.split('=')[1] ?? 0) / 2 ** 20
-    return ok({ ...means.docker, image, fresh, options: options.value, memory })
+    const { version, countsSwap } = means.limits?.tree ?? {}
+    // Docker ignores its limit for swap if the kernel does not count it.
+    const noSwap = memory > 0 && version === 1 && !countsSwap ? ['--memory-swappiness=0'] : []
+    return ok({ ...means.docker, image, fresh, options: [...noSwap, ...options.value], memory })
   },
   async prepare(part, { run, ports, signal, means }) {
     const { image, fresh } = part

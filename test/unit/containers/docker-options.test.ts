@@ -28,8 +28,13 @@ const always = ['--name=meseta-id', '--volume=/w/id:/mnt/mesos/sandbox']
 
 test('a container has the network of its host, its sandbox, and limits by its resources', () => {
   const found = options({}, {}, [scalar('cpus', 0.5), scalar('mem', 16)])
-  const limits = ['--cpu-shares=512', `--memory=${32 * 2 ** 20}`]
+  const limits = ['--cpu-shares=512', `--memory=${32 * 2 ** 20}`, `--memory-swap=${32 * 2 ** 20}`]
   assert.equal(found, { ok: true, value: [...always, '--network=host', ...limits] })
+})
+
+test('a memory limit in the parameters includes swap, too', () => {
+  const found = options({ parameters: [{ key: 'memory', value: '2g' }] }, {}, [scalar('mem', 64)])
+  assert.equal(found.value.slice(-2), ['--memory-swap=2g', '--memory=2g'])
 })
 
 test('ports, rights, volumes and further options are in the words of docker', () => {

@@ -9,8 +9,9 @@ const all = { cpu: true, cap: true, memory: true, processes: 50 }
 const old = {
   version: 1,
   folders: { freezer: '/f', cpu: '/c', memory: '/m', pids: '/p' },
+  countsSwap: true,
 } as const
-const unified = { version: 2, folders: { unified: '/u' } } as const
+const unified = { version: 2, folders: { unified: '/u' }, countsSwap: true } as const
 const files = (part: LimitsPart | undefined) => Object.fromEntries(part?.files ?? [])
 
 test('version 1: shares, quota, and the requested memory', () => {
@@ -21,6 +22,7 @@ test('version 1: shares, quota, and the requested memory', () => {
     '/c/id/cpu.cfs_quota_us': '50000',
     '/m/id/memory.soft_limit_in_bytes': String(64 * 2 ** 20),
     '/m/id/memory.limit_in_bytes': String(64 * 2 ** 20),
+    '/m/id/memory.memsw.limit_in_bytes': String(64 * 2 ** 20),
     '/p/id/pids.max': '50',
   })
   assert.equal(part?.enter, ['/f/id', '/c/id', '/m/id', '/p/id'])
@@ -34,9 +36,19 @@ test('version 2: limits apply to the group around that of the processes', () => 
     '/u/id/memory.low': String(64 * 2 ** 20),
     '/u/id/memory.max': String(64 * 2 ** 20),
     '/u/id/memory.oom.group': '1',
+    '/u/id/memory.swap.max': '0',
     '/u/id/pids.max': '50',
   })
   assert.equal([part?.groups, part?.enter], [['/u/id', '/u/id/task'], ['/u/id/task']])
+})
+
+test('a kernel that does not count swap gets no limit for it', () => {
+  const [first, second] = [old, unified].map((tree) =>
+    partOf({ ...all, tree: { ...tree, countsSwap: false } }, [scalar('mem', 64)], 'id'),
+  )
+  const aboutSwap = (part) => part.files.filter(([path]) => /swap|memsw/.test(path))
+  assert.equal(aboutSwap(first), [['/m/id/memory.swappiness', '0']])
+  assert.equal([aboutSwap(second), second.measured], [[], '/u/id/task'])
 })
 
 test('a small task gets at least 32 MB and a millisecond, and one on revocable cpus a low weight', () => {
@@ -56,6 +68,7 @@ test('explicit limits win, and without any there is nothing to do', () => {
     '/c/id/cpu.shares': '512',
     '/m/id/memory.soft_limit_in_bytes': String(64 * 2 ** 20),
     '/m/id/memory.limit_in_bytes': String(128 * 2 ** 20),
+    '/m/id/memory.memsw.limit_in_bytes': String(128 * 2 ** 20),
   })
 })
 
@@ -69,6 +82,7 @@ test('the memory limit of a running container rises, but never falls', () => {
     Number(files(part)['/m/id/memory.soft_limit_in_bytes']) / 2 ** 20
   const ended = after(64, 1088, 128)
   assert.equal([hard(ended), soft(ended), ended.memory?.limitMb], [1088, 128, 1088])
+  assert.is(files(ended)['/m/id/memory.memsw.limit_in_bytes'], String(1088 * 2 ** 20))
   assert.is(hard(after(64, 1088, 128, 192)), 1088)
   assert.is(hard(after(64, 1088, 128, 2048)), 2048)
 })
