@@ -144,7 +144,7 @@ async function userOf({ wish }: Program, { host }: Ports) {
 function start(
   container: Container,
   program: Program,
-  { image, docker, networks, seccomp, env, ...added }: Additions,
+  { image, relativeMounts = [], docker, networks, seccomp, env, ...added }: Additions,
   cx: Context,
   events: ContainerEvents,
 ): void {
@@ -165,7 +165,7 @@ function start(
       if (image === undefined) return ports.processes.spawn(plain)
       const launch = await ociLaunch(
         plain,
-        { ...image, ...(seccomp && { seccomp }), ...(networks && { networks }) },
+        { ...image, relativeMounts, ...(seccomp && { seccomp }), ...(networks && { networks }) },
         program,
         container.run,
         ports.disk,

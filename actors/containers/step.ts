@@ -15,6 +15,7 @@ import type { TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import type { UnpackedImage } from '../../src/images/index.ts'
 import type { Ports, SpawnOptions } from '../../src/runtime/index.ts'
+import type { RelativeMount } from './launchers/working-directory.ts'
 import type { Means } from './means.ts'
 import type { Run } from './run.ts'
 import type { DockerPart } from './steps/docker.ts'
@@ -48,6 +49,8 @@ export interface Work {
 export interface Additions extends Partial<SpawnOptions> {
   /** The image to run in. */
   readonly image?: UnpackedImage
+  /** Volumes that also belong in the working directory of that image. */
+  readonly relativeMounts?: readonly RelativeMount[]
   /** Set if docker runs it. */
   readonly docker?: DockerPart
   /** Filter of system calls for a container with an image. */

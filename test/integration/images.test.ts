@@ -1,11 +1,20 @@
 /** Tasks with images, on a real runtime. */
-import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
+import { homeLabel } from '../../protocol/work.ts'
 import { ContainerLab, type LabTask } from '../support/container-lab.ts'
 import { dockerArchive, hasImages } from '../support/image.ts'
 import { registryWith } from '../support/registry.ts'
 import { assert, suite } from '../support/suite.ts'
+import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('images')
@@ -202,5 +211,42 @@ withImages(
     )
   },
 )
+
+/** A persistent volume of the task `id`, linked as the agent does it. */
+function persistent(lab: ContainerLab, id: string, container_path: string, more = {}) {
+  const folder = join(lab.directory, `volume-${container_path}`)
+  const link = join(lab.directory, 'runs', id, container_path)
+  for (const each of [folder, dirname(link)]) mkdirSync(each, { recursive: true })
+  symlinkSync(relative(dirname(link), folder), link)
+  const disk = { persistence: { id: 'v' }, volume: { mode: 'RW', container_path } }
+  return { name: 'disk', type: 'SCALAR', scalar: { value: 1 }, disk, ...more }
+}
+
+withImages('volumes and secrets are in the working directory of an image', slow, async () => {
+  const secrets_dir = temporaryDirectory('secrets')
+  writeFileSync(join(secrets_dir, 'db'), 'sesame\n')
+  const lab = await start({ secrets_dir })
+  const labels = { labels: [{ key: homeLabel, value: 'home' }] }
+  const storage = { reservations: [{ type: 'DYNAMIC', role: 'services', labels }] }
+  const resources = [
+    persistent(lab, 't', 'data', storage),
+    ...['free', 'code'].map((name) => persistent(lab, 't', name)),
+    persistent(lab, 't', 'chosen', storage),
+  ]
+  const secret = { type: 'REFERENCE', reference: { name: 'db' } }
+  const volumes = [
+    { mode: 'RO', container_path: 'keys/db', source: { type: 'SECRET', secret } },
+    { mode: 'RO', container_path: '/app/chosen', host_path: join(lab.directory, 'runs') },
+  ]
+  const archive = dockerArchive({ WorkingDir: '/app' }, { 'app/data/a': '', 'app/code/b': '' })
+  const script =
+    'echo row > data/rows; echo row > free/rows; cat keys/db $MESOS_SANDBOX/data/rows; ls code; ls -d chosen/t'
+  const task = await lab.run('t', script, { ...inImage(archive, { volumes }), resources })
+  const { state, message } = await task.ended()
+  assert.is(state, 'TASK_FINISHED', `${message}: ${output(task, 'stderr')}`)
+  assert.is(output(task), 'sesame\nrow\nb\nchosen/t\n')
+  for (const name of ['data', 'free'])
+    assert.is(readFileSync(join(lab.directory, `volume-${name}/rows`), 'utf8'), 'row\n')
+})
 
 test.run()

@@ -36,10 +36,13 @@ export function copyPrograms(names: readonly string[], folder: string): void {
   }
 }
 
-/** Files of the other layers, by path; `.wh.` hides one. Returns the path of the archive. */
+/**
+ * Returns the path of the archive.
+ * @param layers above the programs: each a folder, or files by path, where `.wh.` hides one
+ */
 export function dockerArchive(
   config: object,
-  ...layers: ReadonlyArray<Record<string, string>>
+  ...layers: ReadonlyArray<string | Record<string, string>>
 ): string {
   const folder = temporaryDirectory('image')
   chmodSync(folder, 0o755)
@@ -49,6 +52,10 @@ export function dockerArchive(
   copyPrograms(programs, base)
   const folders = [base]
   for (const [index, files] of layers.entries()) {
+    if (typeof files === 'string') {
+      folders.push(files)
+      continue
+    }
     const layer = join(folder, `layer-${index}`)
     for (const [path, text] of Object.entries(files)) {
       mkdirSync(join(layer, path, '..'), { recursive: true })

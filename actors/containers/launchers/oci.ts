@@ -14,6 +14,7 @@ import { setupPath } from '../paths.ts'
 import { holdStreams, type Program, type Run } from '../run.ts'
 import type { Additions } from '../step.ts'
 import { bundleConfig, sandboxPath, terminalOf } from './oci-config.ts'
+import { inWorkingDirectory, workingDirectory } from './working-directory.ts'
 
 const crun = `
 # It refuses a host that has both versions of control groups, though it is to leave them alone.
@@ -30,7 +31,7 @@ const folders = ['layers', 'upper', 'work', 'rootfs', 'state']
 /** @param options as for a plain process */
 export async function ociLaunch(
   options: SpawnOptions,
-  image: UnpackedImage & Pick<Additions, 'seccomp' | 'networks'>,
+  image: UnpackedImage & Pick<Additions, 'relativeMounts' | 'seccomp' | 'networks'>,
   program: Program,
   run: Run,
   disk: Disk,
@@ -56,10 +57,14 @@ export async function ociLaunch(
   const config = bundleConfig({
     argv: argv.value,
     env: imageVariables({ ...env, MESOS_SANDBOX: sandboxPath }, image, program.env.PATH ?? ''),
-    directory: image.directory || sandboxPath,
+    directory: workingDirectory(image),
     user: { uid, gid, groups },
     sandbox: run.sandbox,
-    mounts: hostname === undefined ? mounts : [...mounts, await ownNames(hostname)],
+    mounts: [
+      ...(await inWorkingDirectory(image.relativeMounts ?? [], image, mounts, disk)),
+      ...mounts,
+      ...(hostname === undefined ? [] : [await ownNames(hostname)]),
+    ],
     window: program.streams?.window,
     ...(namespaces?.net !== undefined && { network: namespaces.net }),
     ...{ rights, linux: linux_info ?? {} },

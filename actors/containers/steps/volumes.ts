@@ -5,11 +5,13 @@
  */
 import { posix } from 'node:path'
 import { err, ok, type Result } from '../../../protocol/result.ts'
-import type { Volume } from '../../../protocol/v1/resources.ts'
+import type { Resource, Volume } from '../../../protocol/v1/resources.ts'
+import { homeLabel } from '../../../protocol/work.ts'
 import { isPersistentVolume } from '../../../src/resources/index.ts'
 import { type Disk, DiskError, type Mount } from '../../../src/runtime/index.ts'
 import { makeInside, type SandboxFolders, statInside } from '../folders.ts'
 import { sandboxPath } from '../launchers/oci-config.ts'
+import type { RelativeMount } from '../launchers/working-directory.ts'
 import type { Run } from '../run.ts'
 import type { Step, Wants } from '../step.ts'
 import { withSecretFile } from './secrets.ts'
@@ -24,6 +26,8 @@ interface Place {
   readonly own?: boolean
   /** Whether the source is the link that the agent has created for a persistent volume. */
   readonly persistent?: boolean
+  /** Set if a relative path also leads to it from the working directory of an image. */
+  readonly relative?: Pick<RelativeMount, 'mayHide'>
 }
 
 export type VolumesPart = readonly Place[]
@@ -39,15 +43,21 @@ export const volumes: Step<VolumesPart> = {
       if (volume.image !== undefined) continue
       const place = placeOf(withSecretFile(volume, index, run), sandbox, hasImage)
       if (!place.ok) return err(`the volume '${volume.container_path}' ${place.error}`)
-      places.push(place.value)
+      const isProvided = volume.source?.type === 'SECRET' || isShared(place.value.source, sandbox)
+      places.push({
+        ...place.value,
+        ...(hasImage && isProvided && { relative: { mayHide: false } }),
+      })
     }
-    for (const { disk } of resources.filter(isPersistentVolume)) {
+    for (const resource of resources.filter(isPersistentVolume)) {
+      const { disk } = resource
       const isReadOnly = disk?.volume?.mode === 'RO'
       if (!isReadOnly && !hasImage) continue
       const path = disk?.volume?.container_path ?? ''
       const source = posix.join(sandbox, path)
       const target = posix.isAbsolute(path) ? posix.normalize(path) : source
-      places.push({ source, target, how: isReadOnly ? 'ro' : 'rw', persistent: true })
+      const relative = hasImage && { relative: { mayHide: isStorage(resource) } }
+      places.push({ source, target, how: isReadOnly ? 'ro' : 'rw', persistent: true, ...relative })
     }
     const mounted = places.find(({ how }) => how !== 'link')
     if (mounted !== undefined && missing.mounts !== undefined) {
@@ -64,7 +74,14 @@ export const volumes: Step<VolumesPart> = {
     const links = persistentLinks(wants.resources, run)
     const folders = { disk, sandbox, owner: user.ids, links }
     const mounts: Mount[] = []
-    for (const { source, target, how, own, persistent } of places) {
+    const relativeMounts: RelativeMount[] = []
+    for (const { source, target, how, own, persistent, relative } of places) {
+      const mount = (from: string, to: string) => {
+        const shared = { source: from, readOnly: how === 'ro' }
+        mounts.push({ ...shared, target: to })
+        if (relative !== undefined && target.startsWith(`${sandbox}/`))
+          relativeMounts.push({ ...shared, ...relative, target: posix.relative(sandbox, target) })
+      }
       const name = `the volume '${shown(target, sandbox)}'`
       if (own && (await statInside(folders, source)) === undefined)
         await makeInside(folders, source)
@@ -76,8 +93,7 @@ export const volumes: Step<VolumesPart> = {
         // The same link leads elsewhere in an image, and the volume must be there.
         const inImage = posix.join(sandboxPath, posix.relative(sandbox, source))
         const seen = hasImage ? posix.resolve(posix.dirname(inImage), link) : volume
-        const place = target === source ? seen : target
-        mounts.push({ source: volume, target: place, readOnly: how === 'ro' })
+        mount(volume, target === source ? seen : target)
         continue
       }
       if (how === 'link') {
@@ -89,10 +105,15 @@ export const volumes: Step<VolumesPart> = {
         continue
       }
       await makeTarget(target, found === 'directory', folders, hasImage)
-      mounts.push({ source, target, readOnly: how === 'ro' })
+      mount(source, target)
     }
-    return mounts.length === 0 ? {} : { mounts }
+    return mounts.length === 0 ? {} : { mounts, relativeMounts }
   },
+}
+
+/** Whether it is the `storage` of a service's instance. */
+function isStorage({ reservations = [] }: Resource): boolean {
+  return reservations.at(-1)?.labels?.labels?.some(({ key }) => key === homeLabel) ?? false
 }
 
 /** Full paths of a task's volumes that are links in its sandbox. */
@@ -165,13 +186,14 @@ function placeOf(volume: Volume, sandbox: string, hasImage: boolean): Result<Pla
   return ok({ source: own, target, how: mode === 'RO' ? 'ro' : 'rw', own: true })
 }
 
-/**
- * Tasks of a group share a directory of their executor. A relative path also works where the task's
- * user cannot enter the directories above the agent's.
- */
+/** Tasks of a group share a directory of their executor. */
+function isShared(source: string, sandbox: string): boolean {
+  return source.startsWith(`${posix.dirname(posix.dirname(sandbox))}/`)
+}
+
+/** A relative path also works where the task's user cannot enter the directories above the agent's. */
 function linkTo(source: string, target: string, sandbox: string): string {
-  const group = posix.dirname(posix.dirname(sandbox))
-  return source.startsWith(`${group}/`) ? posix.relative(posix.dirname(target), source) : source
+  return isShared(source, sandbox) ? posix.relative(posix.dirname(target), source) : source
 }
 
 function shown(target: string, sandbox: string): string {

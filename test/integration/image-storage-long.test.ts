@@ -1,0 +1,88 @@
+/** PostgreSQL in an image with a working directory of its own, as a service with storage. */
+import { execFile, execFileSync } from 'node:child_process'
+import { copyFileSync, cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { promisify } from 'node:util'
+import { clusterFor } from '../support/cluster.ts'
+import { dockerArchive, hasImages } from '../support/image.ts'
+import { Running } from '../support/meseta.ts'
+import { assert, suite } from '../support/suite.ts'
+import { temporaryDirectory } from '../support/temp.ts'
+import { until } from '../support/wait.ts'
+
+const test = suite('storage in an image')
+const servers = '/usr/lib/postgresql'
+/** Needs root, crun, skopeo and the Debian package `postgresql`. */
+const withServer = hasImages && existsSync(servers) ? test : test.skip
+
+const directory = temporaryDirectory('image-storage')
+writeFileSync(join(directory, 'password'), 'sesame\n')
+const cluster = clusterFor(test, { agents: 1, agentFlags: { 'secrets-dir': directory } })
+const begin = (...args) => new Running(args, { MESETA_NATS_URL: cluster().natsUrl })
+
+async function meseta(...args) {
+  const { code, stdout, stderr } = await begin(...args).ended
+  assert.is(code, 0, stderr)
+  return stdout
+}
+
+/** Like the official image, it starts as root, and has a user that the host does not know. */
+function postgresImage() {
+  const version = readdirSync(servers).at(-1)
+  const [bin, lib] = ['bin', 'lib'].map((name) => `${servers}/${version}/${name}`)
+  const programs = [`${bin}/initdb`, `${bin}/postgres`, '/bin/chown', '/bin/setpriv']
+  programs.push(`${lib}/plpgsql.so`, `${lib}/dict_snowball.so`)
+  const libraries = execFileSync('ldd', programs, { encoding: 'utf8' }).match(/\/\S+(?= \()/g)
+  const layer = temporaryDirectory('layer')
+  for (const path of new Set([...programs, ...libraries])) {
+    mkdirSync(dirname(layer + path), { recursive: true })
+    copyFileSync(path, layer + path)
+  }
+  for (const path of [`/usr/share/postgresql/${version}`, '/usr/share/zoneinfo/Etc'])
+    cpSync(path, layer + path, { recursive: true })
+  const script = `
+    chown 5432 data
+    set -- setpriv --reuid=5432 --regid=5432 --clear-groups
+    if [ ! -s data/PG_VERSION ]; then
+      cat keys/password > /password
+      "$@" initdb -D data -A scram-sha-256 --pwfile=/password --no-locale --no-sync || exit 1
+    fi
+    exec "$@" postgres -D data -p $PORT -c listen_addresses=127.0.0.1 -c unix_socket_directories=`
+  const config = { WorkingDir: '/srv/db', Env: [`PATH=/bin:${bin}`], Cmd: ['sh', '-c', script] }
+  return dockerArchive(config, layer, { 'etc/passwd': 'postgres:x:5432:5432::/:/bin/sh\n' })
+}
+
+/** Waits until that version of the service answers. */
+function ask(version, statement) {
+  return until(
+    async () => {
+      const [instance] = JSON.parse(await meseta('service', 'info', 'db', '-o', 'json')).instances
+      if (instance?.version !== version) return undefined
+      const server = `postgresql://postgres:sesame@127.0.0.1:${instance.ports.db}`
+      return (await promisify(execFile)('psql', [server, '-Atc', statement])).stdout.trim()
+    },
+    { what: `an answer of version ${version}`, timeoutMs: 120_000, intervalMs: 500 },
+  )
+}
+
+withServer('it keeps its rows through a restart', { timeoutMs: 400_000 }, async () => {
+  const scheduler = begin('start', 'scheduler', '--work-dir', join(directory, 'scheduler'))
+  try {
+    await scheduler.says(/became the leading scheduler/)
+    const db = {
+      ...{ image: postgresImage(), storage: '200MB', mem: '256MB', ports: ['db'] },
+      ...{ secrets: { 'keys/password': 'password' }, update: { healthy_after: '1s' } },
+    }
+    writeFileSync(join(directory, 'db.json'), JSON.stringify({ service: { db } }))
+    await meseta('apply', '-f', join(directory, 'db.json'))
+    await ask(1, "create table words as select 'kept'")
+    await meseta('service', 'restart', 'db')
+    assert.is(await ask(2, 'table words'), 'kept')
+    await meseta('service', 'rm', 'db')
+  } finally {
+    scheduler.child.kill('SIGTERM')
+    await scheduler.ended
+  }
+})
+
+test.run()
