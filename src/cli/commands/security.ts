@@ -425,6 +425,8 @@ const rotate = command({
     const chosen = [...new Set(operands.map(roleOf))]
     const authority = open(options.dir)
     const what = `${chosen.length === 1 ? 'role' : 'roles'} ${chosen.join(', ')}`
+    if (authority.outdated.some((role) => chosen.includes(role) && /master|agent/.test(role)))
+      terminal.note('Masters and agents of release 0.2.0 cannot use the new credentials.')
     confirmed(options, `all credentials of the ${what} become invalid`)
     const names = chosen.flatMap((role) => authority.rotate(role, new Date()))
     terminal.out(names.map((name) => `${authority.credentialsPath(name)}\n`).join(''))

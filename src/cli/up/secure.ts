@@ -2,7 +2,8 @@
 import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { Authority } from '../../security/authority.ts'
-import type { Role } from '../../security/roles.ts'
+import { type Role, reservedClusterNames } from '../../security/roles.ts'
+import { usage } from '../errors.ts'
 import { Brokers, type BrokersOptions } from './brokers.ts'
 import { freePort } from './occupied.ts'
 
@@ -41,6 +42,8 @@ export function makeSecurity(
   { cluster, directory: parent, masters, agents }: Nodes,
   port: number,
 ): Security & { readonly config: string } {
+  if (reservedClusterNames.includes(cluster))
+    throw usage(`--cluster: ${cluster} is reserved for the subjects of answers`)
   const directory = join(parent, 'security')
   rmSync(directory, { recursive: true, force: true })
   const broker = { name: 'broker', host: '127.0.0.1', port }

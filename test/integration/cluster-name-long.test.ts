@@ -1,0 +1,98 @@
+/** A cluster with logins whose name is not the default one. */
+import { userInfo } from 'node:os'
+import { join } from 'node:path'
+import { connectScheduler } from '../../src/framework/index.ts'
+import { meseta, RunningUp } from '../support/meseta.ts'
+import { assert, suite } from '../support/suite.ts'
+import { until } from '../support/wait.ts'
+
+const test = suite('a secured cluster of another name')
+const cluster = 'Prod_eu-1'
+let up: RunningUp
+const authority = () => join(up.directory, 'security')
+const login = (file: string) => join(authority(), 'credentials', file)
+
+test.before(async () => {
+  const size = ['--agents', '1', '--resources', 'cpus:2;mem:512']
+  up = await new RunningUp(['--secure', '--cluster', cluster, ...size]).ready()
+})
+
+test.after(async () => {
+  up.child.kill('SIGTERM')
+  await up.ended
+})
+
+test('an operator who has joined runs a command', async () => {
+  const issued = await meseta([
+    'security',
+    'issue',
+    'operator',
+    'ops',
+    '--join',
+    '--dir',
+    authority(),
+  ])
+  const host = join(up.directory, 'host')
+  await meseta(['join', issued.stdout, '--dir', host])
+  const ran = await meseta(['run', '--', 'echo', 'hello'], {
+    MESETA_CONFIG: join(host, 'config.toml'),
+  })
+  assert.is(ran.stdout, 'hello\n', ran.stderr)
+})
+
+test('custom executors log in with credentials from their agent, or of the role executor', async () => {
+  const issued = await meseta(['security', 'issue', 'executor', 'shared', '--dir', authority()])
+  assert.match(issued.stderr, `MESETA_CLUSTER=${cluster} `)
+  const example = join(import.meta.dirname, '../../examples/custom-executor.mts')
+  const value = `exec ${process.execPath} --import ${import.meta.resolve('tsx')} ${example}`
+  const variables = [{ name: 'MESETA_NATS_CREDENTIALS', value: login('shared.creds') }]
+  const commands = { single: { value }, shared: { value, environment: { variables } } }
+  const resources = [{ name: 'cpus', type: 'SCALAR', scalar: { value: 0.1 } } as const]
+  const states: Record<string, string> = {}
+  const { driver, ended } = await connectScheduler({
+    ...{ servers: [up.file.nats], cluster, credentialsFile: login('operator.creds') },
+    framework: { name: 'executors', user: userInfo().username },
+    callbacks: {
+      offers([offer], driver) {
+        if (offer === undefined || 'single' in states) return
+        const tasks = Object.entries(commands).map(([name, command]) => {
+          states[name] = 'TASK_STAGING'
+          const executor = { executor_id: { value: name }, resources, command }
+          const ids = { task_id: { value: name }, agent_id: offer.agent_id }
+          return { name, ...ids, resources, executor, data: Buffer.from('1') }
+        })
+        driver.launch([offer], tasks)
+      },
+      update({ task_id, state }) {
+        states[task_id.value] = state
+      },
+    },
+  })
+  try {
+    const hasEnded = (name: string) => /FINISHED|FAILED|ERROR|LOST/.test(`${states[name]}`)
+    await until(() => Object.keys(commands).every(hasEnded), {
+      what: 'both tasks to end',
+      timeoutMs: 60_000,
+    })
+    assert.equal(states, { single: 'TASK_FINISHED', shared: 'TASK_FINISHED' })
+  } finally {
+    driver.teardown()
+    await ended
+  }
+})
+
+test('a name that answers begin with is refused', async () => {
+  const directory = join(up.directory, 'other')
+  const { code, stderr } = await meseta([
+    'security',
+    'init',
+    '--cluster-name',
+    '_INBOX',
+    '--dir',
+    directory,
+  ])
+  assert.is(code, 2)
+  assert.match(stderr, '_INBOX is reserved')
+})
+
+test.run()
