@@ -14,6 +14,7 @@ import {
   startNode,
 } from '../runtime/index.ts'
 import { type Transport, TransportError } from '../runtime/ports.ts'
+import { isCorrupt } from '../storage/sealed-store.ts'
 import { CommandError, codeOf, usage } from './errors.ts'
 import { directoryKeys } from './path-settings.ts'
 
@@ -153,6 +154,14 @@ function startFailed(name: string, error: unknown): CommandError {
     return new CommandError(code, error.message, advice(code))
   }
   const reason = error instanceof Error ? error.message : String(error)
+  if (error instanceof Error && isCorrupt(error.cause)) {
+    return new CommandError(
+      'NEEDS_OPERATOR',
+      `${name} could not start: ${reason}`,
+      'Keep the damaged files, and start the node on an empty work directory.',
+      { cause: error },
+    )
+  }
   return new CommandError(
     'START_FAILED',
     `${name} could not start: ${reason}`,
