@@ -33,6 +33,12 @@ export async function cached(
       await pause(lookMs)
       continue
     }
+    // The fetcher that had the claim may have finished since the first look.
+    const meanwhile = await openUsed(entry)
+    if (meanwhile !== undefined) {
+      await rm(`${entry}${partial}`, { force: true })
+      return meanwhile
+    }
     try {
       await load(`${entry}${partial}`)
       await rename(`${entry}${partial}`, entry)
