@@ -277,8 +277,12 @@ while ($owned || %running || @full) {
   if (select($ready, $writable, undef, $wait) > 0) {
     my ($bits, $most) = (unpack('b*', $ready & $pipes), 0);
     while ($bits =~ /1/g) {
-      my $size = copy(pos($bits) - 1);
-      $most = $size if $size > $most;
+      # A round examines every pipe, so a busy one gets several turns.
+      for (1 .. 16) {
+        my $size = copy(pos($bits) - 1);
+        $most = $size if $size > $most;
+        last if $size < 4096;
+      }
     }
     $isTrickle = $most > 0 && $most < 4096;
     sysread $woken, my $drained, 4096 if vec($ready, fileno $woken, 1);
