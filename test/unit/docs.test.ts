@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { scheduler } from '../../protocol/index.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -7,7 +7,8 @@ const test = suite('docs')
 const root = resolve(import.meta.dirname, '..', '..')
 const pages = [
   'README.md',
-  ...readdirSync(join(root, 'docs'))
+  'benchmarks/README.md',
+  ...readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.md'))
     .map((name) => `docs/${name}`),
 ]
@@ -18,6 +19,28 @@ function blocks(page: string, language: string): string[] {
   return [...text.matchAll(/^```(\w*)\n(.*?)^```/gms)]
     .filter(([, tag]) => tag === language)
     .map(([, , body]) => body ?? '')
+}
+
+/** The page without its fenced blocks. */
+function prose(page: string): string {
+  return readFileSync(join(root, page), 'utf8').replaceAll(/^ *```.*?^ *```/gms, '')
+}
+
+/** The targets of the page's links within the repository. */
+function links(page: string): Array<{ path: string; anchor: string | undefined }> {
+  return [...prose(page).matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]*))?\)/g)].map(
+    ([, file, anchor]) => ({ path: file ? join(page, '..', file) : page, anchor }),
+  )
+}
+
+/** The anchors of the page's headings, as GitHub derives them. */
+function anchors(page: string): string[] {
+  return [...prose(page).matchAll(/^#+ (.*)/gm)].map(([, heading = '']) =>
+    heading
+      .toLowerCase()
+      .replaceAll(/[^\w -]/g, '')
+      .replaceAll(' ', '-'),
+  )
 }
 
 test('a master accepts every JSON call in the guides', () => {
@@ -45,15 +68,39 @@ test('the TypeScript of the guide to frameworks comes from a tested example', ()
   }
 })
 
-test('every link between pages leads to a file', () => {
-  for (const page of pages) {
-    const text = readFileSync(join(root, page), 'utf8')
-    for (const [, target = ''] of text.matchAll(/\]\(([^)#]+)(?:#[^)]*)?\)/g)) {
-      if (/^https?:/.test(target)) continue
-      const path = join(root, page, '..', target)
-      assert.not.throws(() => readFileSync(path), `${page} links to ${target}`)
-    }
-  }
+test('every link leads to a file, and to a heading in it', () => {
+  const broken = pages.flatMap((page) =>
+    links(page)
+      .filter(
+        ({ path, anchor }) =>
+          !existsSync(join(root, path)) ||
+          (anchor !== undefined && !anchors(path).includes(anchor)),
+      )
+      .map(({ path, anchor = '' }) => `${page} links to ${path}#${anchor}`),
+  )
+  assert.equal(broken, [])
+})
+
+test('the README lists every page of the manual', () => {
+  const listed = links('README.md').map(({ path }) => path)
+  assert.equal(
+    pages.filter((page) => /^docs\/[^/]+$/.test(page) && !listed.includes(page)),
+    [],
+  )
+})
+
+test('every row of a table has as many cells as its head, because Markdown drops the others', () => {
+  const cells = (row: string) => row.split(/(?<!\\)\|/).length
+  const broken = pages.flatMap((page) =>
+    [...prose(page).matchAll(/(?:^\|.*\n)+/gm)].flatMap(([table]) => {
+      const [head = '', rule = '', ...rows] = table.trimEnd().split('\n')
+      const wrong = [rule, ...rows].filter((row) => cells(row) !== cells(head))
+      // A blank line within a table leaves rows without a head.
+      if (!/^\|[-:| ]+$/.test(rule)) wrong.push(head)
+      return wrong.map((row) => `${page}: ${row}`)
+    }),
+  )
+  assert.equal(broken, [])
 })
 
 test('every folder and example named on a page exists', () => {
