@@ -1,7 +1,7 @@
 /** The registry outlives all masters: in a file, and in new masters of another number. */
-import { mkdirSync, readdirSync, rmSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { GetAgents } from '../../protocol/operator.ts'
+import { GetAgents, GetMaster } from '../../protocol/operator.ts'
 import { clusterFor } from '../support/cluster.ts'
 import { meseta } from '../support/meseta.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -49,6 +49,9 @@ test('after the permanent loss of a majority, new masters take over from the sur
   await cluster().agentsActive(1)
   assert.match(await run('quota', 'ls'), /web/)
   assert.equal(await agentIds(), agents)
+  const { saved } = JSON.parse(readFileSync(file, 'utf8'))
+  const { get_master } = await cluster().client.master(GetMaster)
+  assert.ok((get_master.epoch ?? 0) > Date.parse(saved), 'epochs continue from the time')
 })
 
 test('a registry in use is replaced only by force', async () => {

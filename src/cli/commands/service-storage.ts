@@ -1,10 +1,10 @@
 /** `meseta service storage` and `wipe`: data that outlives its instance. */
-import { DestroyVolumes, UnreserveResources } from '../../../protocol/operator.ts'
+import { DestroyVolumes, GetHealth, UnreserveResources } from '../../../protocol/operator.ts'
 import { ForgetStorage, GetStorage, homeLabel, type WorkHome } from '../../../protocol/work.ts'
 import { sizeText } from '../amounts.ts'
 import { command } from '../command.ts'
 import { type ClusterClient, withCluster } from '../connection.ts'
-import { usage } from '../errors.ts'
+import { codeOf, usage } from '../errors.ts'
 import { type Listing, renderListing } from '../output.ts'
 import { agentIdOf, partOf, reservationsOf, volumesOf } from '../reserved.ts'
 import { callScheduler } from '../scheduler/client.ts'
@@ -76,7 +76,7 @@ async function destroy(client: ClusterClient, home: WorkHome, terminal: Terminal
   const agent =
     all.find((each) => agentIdOf(each) === home.agent_id) ??
     volumesOf(all).find((volume) => volume.id in home.volumes)?.agent
-  if (agent === undefined) {
+  if (agent === undefined || !(await isListening(client, agentIdOf(agent)))) {
     terminal.note(
       `${hostname} is unreachable: when it is back, delete the data with "meseta volume rm ${Object.keys(home.volumes).join(' ')}"`,
     )
@@ -98,6 +98,14 @@ async function destroy(client: ClusterClient, home: WorkHome, terminal: Terminal
       await client.master(UnreserveResources, { unreserve_resources: { agent_id, resources } })
   }
   terminal.out(`deleted the data of instance ${index} on ${agent.agent_info.hostname}\n`)
+}
+
+/** The master accepts operations for an agent that does not know its id yet, which drops them. */
+function isListening(client: ClusterClient, agent: string): Promise<boolean> {
+  return client.agent(agent, GetHealth).then(
+    () => true,
+    (error) => !['NO_RESPONDERS', 'TIMEOUT'].includes(codeOf(error) ?? ''),
+  )
 }
 
 const listing: Listing<WorkHome> = {

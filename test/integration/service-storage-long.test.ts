@@ -1,0 +1,64 @@
+/** The data of a service, while its agent leaves and returns under new ids. */
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { GetAgents, GetHealth } from '../../protocol/operator.ts'
+import { clusterFor } from '../support/cluster.ts'
+import { meseta, Running } from '../support/meseta.ts'
+import { assert, suite } from '../support/suite.ts'
+import { temporaryDirectory } from '../support/temp.ts'
+import { until } from '../support/wait.ts'
+
+const test = suite('storage and new agent ids')
+const directory = temporaryDirectory('storage')
+const cluster = clusterFor(test)
+let scheduler: Running | undefined
+
+test.before(async () => {
+  const args = ['start', 'scheduler', '--work-dir', join(directory, 'scheduler')]
+  scheduler = new Running(args, { MESETA_NATS_URL: cluster().natsUrl })
+  await scheduler.says(/became the leading scheduler/)
+})
+test.after(async () => {
+  scheduler?.child.kill('SIGTERM')
+  await scheduler?.ended
+})
+
+async function run(...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await meseta(args, { MESETA_NATS_URL: cluster().natsUrl })
+  assert.is(code, 0, stderr)
+  return stdout
+}
+
+async function maintain(): Promise<void> {
+  await run('maintenance', 'schedule', 'agent-1', '--in', '2h', '--for', '30m')
+  await run('maintenance', 'start', 'agent-1', '--yes')
+  await cluster().ended('agent-1')
+  await run('maintenance', 'stop', 'agent-1')
+  await cluster().start('agent-1')
+  const { client } = cluster()
+  const answers = async () => {
+    const [agent] = (await client.master(GetAgents)).get_agents.agents
+    return client.agent(agent?.agent_info.id?.value ?? '', GetHealth)
+  }
+  await until(answers, { what: 'the agent to answer under its new id' })
+}
+
+test('an instance finds its data after maintenance, and so does wipe', async () => {
+  const [file, seen] = [join(directory, 'db.toml'), join(directory, 'seen')]
+  const command = `echo start >>data/starts; cp data/starts ${seen}; exec sleep 300`
+  const hasSeen = (text: string) =>
+    until(() => readFileSync(seen, 'utf8') === text, { what: text, timeoutMs: 60_000 })
+  writeFileSync(file, `[service.db]\nstorage = "10MB"\ncommand = "${command}"\n`)
+  await run('apply', '-f', file)
+  await hasSeen('start\n')
+  await maintain()
+  await hasSeen('start\nstart\n')
+
+  await run('service', 'rm', 'db')
+  await maintain()
+  assert.match(await run('service', 'wipe', 'db', '--yes'), 'deleted the data of instance 0')
+  const volumes = join(cluster().directory, 'agent-1/volumes/roles/services')
+  await until(() => readdirSync(volumes).length === 0, { what: 'the volume to be deleted' })
+})
+
+test.run()
