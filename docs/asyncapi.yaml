@@ -170,6 +170,8 @@ channels:
         $ref: "#/components/messages/masterCall.EXPLAIN_OFFERS"
       GET_MASTER:
         $ref: "#/components/messages/masterCall.GET_MASTER"
+      GET_ACLS:
+        $ref: "#/components/messages/masterCall.GET_ACLS"
       TEARDOWN:
         $ref: "#/components/messages/masterCall.TEARDOWN"
       KILL_TASK:
@@ -399,6 +401,8 @@ channels:
         $ref: "#/components/messages/masterCall.EXPLAIN_OFFERS.reply"
       masterCall.GET_MASTER.reply:
         $ref: "#/components/messages/masterCall.GET_MASTER.reply"
+      masterCall.GET_ACLS.reply:
+        $ref: "#/components/messages/masterCall.GET_ACLS.reply"
       masterCall.TEARDOWN.reply:
         $ref: "#/components/messages/masterCall.TEARDOWN.reply"
       masterCall.KILL_TASK.reply:
@@ -1134,6 +1138,19 @@ operations:
         $ref: "#/channels/replies"
       messages:
         - $ref: "#/channels/replies/messages/masterCall.GET_MASTER.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  masterCall.GET_ACLS:
+    action: "receive"
+    summary: "The ACL document of the leading master."
+    channel:
+      $ref: "#/channels/masterCall"
+    messages:
+      - $ref: "#/channels/masterCall/messages/GET_ACLS"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/masterCall.GET_ACLS.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.TEARDOWN:
     action: "receive"
@@ -3727,6 +3744,38 @@ components:
                 type: "array"
                 items:
                   type: "string"
+    masterCall.GET_ACLS:
+      name: "GET_ACLS"
+      summary: "The ACL document of the leading master."
+      payload:
+        type: "object"
+        required:
+          - "type"
+        properties:
+          type:
+            type: "string"
+            const: "GET_ACLS"
+    masterCall.GET_ACLS.reply:
+      name: "GET_ACLS reply"
+      summary: "Answers GET_ACLS."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_acls"
+        properties:
+          type:
+            type: "string"
+            const: "GET_ACLS"
+          get_acls:
+            type: "object"
+            required:
+              - "acls"
+            properties:
+              acls:
+                type: "object"
+                properties: {}
+                additionalProperties: true
     masterCall.TEARDOWN:
       name: "TEARDOWN"
       summary: "Ends a framework and kills its tasks."
