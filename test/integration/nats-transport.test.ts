@@ -133,7 +133,7 @@ test('credentials in an address are used, and never appear in a refusal', async 
 test('an invalid server address is refused without showing its password', async () => {
   for (const [address, sentence] of [
     ['ws://127.0.0.1:4222', 'is a WebSocket address'],
-    ['http://127.0.0.1:4222', 'begins with nats:// or tls://'],
+    ['https://127.0.0.1:4222', 'begins with nats:// or tls://'],
     ['nats://agent:sec', 'write host:port'],
   ] as const) {
     const error = await connectFailure([address], { connectTimeoutMs: 60_000 })
