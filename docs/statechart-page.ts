@@ -7,6 +7,7 @@ import { commandMachine } from '../actors/executor/command-machine.ts'
 import { customMachine } from '../actors/executor/custom-machine.ts'
 import { lifecycle as replica } from '../actors/log/machine.ts'
 import { lifecycle as master } from '../actors/master/machine.ts'
+import { lifecycle as registrar } from '../actors/registrar/machine.ts'
 import { lifecycle as updates } from '../actors/updates/machine.ts'
 import { lifecycle as framework } from '../src/framework/scheduler.ts'
 
@@ -16,6 +17,7 @@ const noActions = {} as never
 const charts: ReadonlyArray<readonly [title: string, file: string, machine: AnyStateMachine]> = [
   ['Master', 'actors/master/machine.ts', master],
   ['Allocator', 'actors/allocator/machine.ts', allocator],
+  ['Registrar', 'actors/registrar/machine.ts', registrar],
   ['Election', 'actors/election/machine.ts', election],
   ['Log replica', 'actors/log/machine.ts', replica],
   ['Agent', 'actors/agent/machine.ts', agentMachine(noActions)],

@@ -28,12 +28,13 @@ import {
   child,
   pid,
   type ReplyTo,
-  table,
+  statechart,
 } from '../../src/runtime/index.ts'
 import { backUpChanges, backUpDaily } from './backup.ts'
 import { capabilityProblem, settleCapabilities } from './capabilities.ts'
 import { shorten } from './compaction.ts'
-import { APPEND_TIMEOUT_MS, newState, type RegistrarState } from './state.ts'
+import { lifecycle } from './machine.ts'
+import { APPEND_TIMEOUT_MS, type RegistrarArgs, type RegistrarState } from './state.ts'
 
 export interface RegistrarOptions {
   readonly node: string
@@ -52,19 +53,16 @@ export function registrar({ node, log = 'log', backupDir = '' }: RegistrarOption
   return child({ id: 'registrar', behaviour, args, restart: 'permanent' })
 }
 
-const behaviour = table<
-  RegistrarState,
-  typeof registrarMessages,
-  Pick<RegistrarState, 'replica' | 'writer' | 'backupDir'>
->({
+const behaviour = statechart<RegistrarState, typeof registrarMessages, RegistrarArgs>({
   label: 'registrar',
   messages: registrarMessages,
-  init: newState,
+  machine: lifecycle,
+  refused: (_state, _type, cx) => cx.refuse(failure('NOT_LEADING')),
   handlers: {
     RECOVER_REGISTRY(state, { epoch, position }, cx) {
       const held = cx.hold()
       state.master = cx.from
-      state.ready = false
+      cx.raise({ type: 'RECOVER' })
       state.contents = emptyContents()
       state.written = 0
       const problems: Problems = new Map()
@@ -75,6 +73,7 @@ const behaviour = table<
           const missing = capabilityProblem(state.contents)
           if (missing !== undefined) {
             cx.deny(held, missing)
+            cx.raise({ type: 'REFUSED' })
             return
           }
           refuseProblems(problems)
@@ -84,7 +83,7 @@ const behaviour = table<
     },
 
     APPLY_REGISTRY(state, { operations }, cx) {
-      if (!state.ready || cx.from !== state.master) {
+      if (cx.from !== state.master) {
         cx.refuse(failure('NOT_LEADING'))
         return
       }
@@ -102,10 +101,6 @@ const behaviour = table<
     },
 
     RESTORE_REGISTRY(state, { registry, force = false }, cx) {
-      if (!state.ready || state.restoring) {
-        cx.refuse(failure('NOT_LEADING'))
-        return
-      }
       const occupied = occupiedBy(state.contents)
       if (occupied !== undefined && !force) {
         const problem = `the registry of this cluster is in use: it contains records of ${occupied}`
@@ -115,7 +110,7 @@ const behaviour = table<
       const held = cx.hold()
       const changes = restore(state.contents, fromRegistry(registry))
       commit(state.contents, changes)
-      state.restoring = true
+      cx.raise({ type: 'RESTORE' })
       append(state, [...changes, ...settleCapabilities(state.contents)], cx, () =>
         passLostEpochs(state, registry.epoch, cx, () => {
           cx.answer(held, { changes: changes.length })
@@ -184,7 +179,7 @@ function refuseProblems(problems: Problems): void {
 function begin(state: RegistrarState, epoch: number, held: ReplyTo | undefined, cx: Context): void {
   state.contents.epoch = epoch
   append(state, settleCapabilities(state.contents), cx, () => {
-    state.ready = true
+    cx.raise({ type: 'RECOVERED' })
     backUpDaily(state, cx)
     cx.answer(held, toRegistry(state.contents))
   })

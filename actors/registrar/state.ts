@@ -10,8 +10,6 @@ export interface RegistrarState {
   readonly backupDir: string
   /** The contents of the log, including changes that are still being written. */
   contents: Contents
-  /** Whether a master has recovered. */
-  ready: boolean
   /** A restored registry is being written. The registrar ends after that. */
   restoring: boolean
   /** The exact address of the master that recovered last. */
@@ -28,13 +26,12 @@ export interface RegistrarState {
 /** Longer than the writer waits for a quorum, because the writer knows why there is none. */
 export const APPEND_TIMEOUT_MS = 30_000
 
-export function newState(
-  args: Pick<RegistrarState, 'replica' | 'writer' | 'backupDir'>,
-): RegistrarState {
+export type RegistrarArgs = Pick<RegistrarState, 'replica' | 'writer' | 'backupDir'>
+
+export function newState(args: RegistrarArgs): RegistrarState {
   return {
     ...args,
     contents: emptyContents(),
-    ready: false,
     restoring: false,
     master: undefined,
     written: 0,

@@ -23,6 +23,11 @@ export function stateOf<State>(host: SimulatedHost, id: string): State | undefin
   return snapshot?.context?.state
 }
 
+/** Whether the statechart of an actor is in this state. */
+export function isIn(host: SimulatedHost, id: string, state: string): boolean {
+  return (host.node?.cell(id)?.snapshot as { value?: unknown } | undefined)?.value === state
+}
+
 /** Whether it holds its lease, by its own clock. */
 export function holdsLease({ node, clock }: SimulatedHost): boolean {
   const untilMs = node?.fences.get(fence) ?? 0

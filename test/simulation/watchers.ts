@@ -24,7 +24,7 @@ import { type Settings, settingsOf } from './pace.ts'
 import { RegistryHistory } from './registry-rules.ts'
 import { ReignHistory } from './reign-rules.ts'
 import { UpdateHistory } from './update-rules.ts'
-import { agentStateOf, stateOf } from './views.ts'
+import { agentStateOf, isIn, stateOf } from './views.ts'
 
 /** Longer than any run, s. */
 const dayS = 86_400
@@ -75,7 +75,7 @@ function registryWatchers(
       (host, { from, body }) => {
         const state = stateOf<RegistrarState>(host, 'registrar')
         // The master refuses agents that are not in the registry, and changes nothing.
-        if (state === undefined || !state.ready || state.master !== from) return undefined
+        if (state?.master !== from || !isIn(host, 'registrar', 'running')) return undefined
         const { epoch } = state.contents
         const { operations } = body as Payload<typeof ApplyRegistry>
         const write = registry.asked(epoch, operations)
