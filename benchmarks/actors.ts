@@ -10,6 +10,10 @@ import { once } from 'node:events'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { connect, type NatsConnection } from 'nats'
+import { systemClock, systemPorts } from '../src/adapters/index.ts'
+import { memoryBroker } from '../src/adapters/memory/memory-broker.ts'
+import { natsTransport } from '../src/adapters/nats/nats.ts'
+import { startNatsServer } from '../src/adapters/nats/nats-server.ts'
 import { installedFile } from '../src/installed.ts'
 import {
   type ChildSpec,
@@ -20,10 +24,6 @@ import {
   startNode,
   table,
 } from '../src/runtime/index.ts'
-import { systemClock, systemPorts } from '../src/runtime/ports/index.ts'
-import { memoryBroker } from '../src/transport/memory.ts'
-import { natsTransport } from '../src/transport/nats.ts'
-import { startNatsServer } from '../src/transport/nats-server.ts'
 import { asker, Enough, Flood, sink, source } from './support/actor-load.ts'
 import { rawThroughput } from './support/raw-nats.ts'
 import { inWindows, median, spread } from './support/statistics.ts'

@@ -13,8 +13,8 @@ import { writeFileSync } from 'node:fs'
 import { get, type IncomingMessage } from 'node:http'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
-import { wires } from '../actors/gateway/protobuf/index.ts'
-import { freePort } from '../src/cli/up/occupied.ts'
+import { wires } from '../actors/gateway/v1/protobuf/index.ts'
+import { freePort } from '../src/cli/commands/up/occupied.ts'
 import { installedFile } from '../src/installed.ts'
 import {
   agentsAdded,

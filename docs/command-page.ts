@@ -1,10 +1,10 @@
 /** Generates the command reference from the help texts: an overview, and a page for each group. */
 import { Command, Option } from 'commander'
-import { addOptions, describe } from '../src/cli/command.ts'
-import { builtInModules, loadModule } from '../src/cli/modules.ts'
+import { builtInModules, loadModule } from '../src/cli/commands/start/modules.ts'
+import { addOptions, describe } from '../src/cli/options/command.ts'
+import { section } from '../src/cli/options/settings.ts'
+import { systemTerminal } from '../src/cli/output/terminal.ts'
 import { allCommands, buildProgram } from '../src/cli/program.ts'
-import { section } from '../src/cli/settings.ts'
-import { systemTerminal } from '../src/cli/terminal.ts'
 import type { Page } from './generate.ts'
 
 const width = 100

@@ -152,7 +152,7 @@ export const errors = {
   },
   INCOMPATIBLE_AGENT: {
     message: 'The agent cannot continue as {agent_id}: {difference}.',
-    advice: 
+    advice:
       'Start it with its previous settings. To change them and keep its volumes, mark it gone while it runs, or reboot the host. An empty work directory has no volumes.',
   },
   STALE_EPOCH: {

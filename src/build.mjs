@@ -113,7 +113,7 @@ function buildTime() {
 
 /** The web pages: one script and one style sheet that include everything they need, and the terminal, loaded on demand. */
 async function bundlePages(esbuild) {
-  const folder = join('actors', 'gateway', 'pages', 'browser')
+  const folder = join('src', 'ui')
   const terminal = {
     entryPoints: [join(folder, 'terminal', 'xterm.mjs')],
     format: 'esm',
@@ -167,9 +167,9 @@ function entryPoints() {
     ...['agent', 'gateway', 'master', 'proxy', 'scheduler', 'state'].map(
       (component) => `actors/${component}/index.ts`,
     ),
-    'src/fetcher/main.ts',
-    'src/images/main.ts',
-    'src/runtime/ports/launcher-main.ts',
+    'src/containers/fetcher/main.ts',
+    'src/containers/images/main.ts',
+    'src/adapters/processes/launcher-main.ts',
     ...drivers
       .flatMap((folder) => below(join(root, folder)))
       .filter((path) => /[\\/]benchmarks[\\/].*\.ts$|\.test\.ts$/.test(path) || isProgram(path)),

@@ -13,9 +13,11 @@ import {
   type ProcessHandle,
   recordSuffixes,
 } from '../../src/runtime/index.ts'
+import type { Means } from './host/support.ts'
+import type { Additions, Limitation, Wants } from './isolator.ts'
+import { networksOf } from './isolators/network.ts'
 import { dockerBegun, dockerLaunch, dockerNetworks, dockerState } from './launchers/docker.ts'
 import { ociLaunch } from './launchers/oci.ts'
-import type { Means } from './means.ts'
 import {
   boundsOf,
   changed,
@@ -39,8 +41,6 @@ import {
   statusOf,
 } from './record.ts'
 import { type Program, type Run, recordedOutput, spawnOptions } from './run.ts'
-import type { Additions, Limitation, Wants } from './step.ts'
-import { networksOf } from './steps/network.ts'
 import { runsAs } from './user.ts'
 
 export interface Container {

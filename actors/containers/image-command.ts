@@ -4,7 +4,7 @@
  */
 import { err, ok, type Result } from '../../protocol/result.ts'
 import type { CommandInfo } from '../../protocol/v1/command.ts'
-import type { UnpackedImage } from '../../src/images/index.ts'
+import type { UnpackedImage } from '../../src/containers/images/index.ts'
 
 /** Program and arguments. */
 export function imageArgv(

@@ -3,10 +3,10 @@
  * dies.
  */
 import { type Ports, recordSuffixes } from '../../src/runtime/index.ts'
+import type { Work } from './isolator.ts'
 import { setupPath } from './paths.ts'
 import { destroyRecord, type ExitStatus, readText, statusOf } from './record.ts'
 import type { Run } from './run.ts'
-import type { Work } from './step.ts'
 
 interface OwnProgram {
   readonly command: string

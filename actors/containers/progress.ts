@@ -1,5 +1,5 @@
 /** What a container is waiting for before it starts, for people. */
-import { progressIn } from '../../src/fetcher/index.ts'
+import { progressIn } from '../../src/containers/fetcher/index.ts'
 import { type Ports, recordSuffixes } from '../../src/runtime/index.ts'
 import { setupPath } from './paths.ts'
 import { readText } from './record.ts'

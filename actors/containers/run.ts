@@ -2,9 +2,10 @@
  * The files of a container, and how its command is started: as a recorded process, which outlives
  * the agent. So `kill -9` of the agent loses neither a task nor an exit status.
  */
+
+import { held, type Streams } from '../../src/containers/exec/input.ts'
 import type { RecordedOutput, SpawnOptions } from '../../src/runtime/index.ts'
-import { held, type Streams } from '../../src/sessions/input.ts'
-import type { Wants } from './step.ts'
+import type { Wants } from './isolator.ts'
 import type { RunsAs, Wish } from './user.ts'
 
 /** The files of one container. */

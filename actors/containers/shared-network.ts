@@ -1,12 +1,12 @@
 /** The shared network of a task group. An empty container holds it while the group lives. */
 import type { ContainerInfo } from '../../protocol/v1/container.ts'
 import type { Ports } from '../../src/runtime/index.ts'
-import type { Means } from './means.ts'
+import type { Means } from './host/support.ts'
+import type { Wants } from './isolator.ts'
+import { hasNetwork } from './isolators/network.ts'
 import { setupPath } from './paths.ts'
 import { planOf, prepare, problemOf, readPlan, undo } from './pipeline.ts'
 import type { Run } from './run.ts'
-import type { Wants } from './step.ts'
-import { hasNetwork } from './steps/network.ts'
 
 /**
  * The container with the network.

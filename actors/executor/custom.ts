@@ -31,7 +31,7 @@ import { isTerminal } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import type { ChildSpec, Context, Delivery } from '../../src/runtime/index.ts'
 import { statechart } from '../../src/runtime/index.ts'
-import { hasLost, unseal } from '../../src/secrets/index.ts'
+import { hasLost, unseal } from '../../src/security/secrets/index.ts'
 import {
   type ContainerEvents,
   launch,

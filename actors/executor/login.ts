@@ -3,10 +3,10 @@
  * which are a secret of its container.
  */
 import type { Volume } from '../../protocol/v1/resources.ts'
+import { parseAddress } from '../../src/adapters/nats/address.ts'
 import type { Ports } from '../../src/runtime/index.ts'
-import { seal } from '../../src/secrets/index.ts'
-import { runCredentials } from '../../src/security/runs.ts'
-import { parseAddress } from '../../src/transport/address.ts'
+import { runCredentials } from '../../src/security/broker/runs.ts'
+import { seal } from '../../src/security/secrets/index.ts'
 import { replaceSecretFile, sandboxPath } from '../containers/index.ts'
 import type { CustomArgs } from './custom-state.ts'
 

@@ -8,7 +8,6 @@ import { detectorToOwner } from '../../protocol/detector.ts'
 import { MesetaError } from '../../protocol/errors.ts'
 import type { Leader } from '../../protocol/leader.ts'
 import { subjects } from '../../protocol/subjects.ts'
-import { type Acls, noAcls, readAccess } from '../../src/acls/index.ts'
 import {
   type ChildSpec,
   type Context,
@@ -25,23 +24,24 @@ import {
   type HttpListener,
   type HttpTls,
 } from '../../src/runtime/ports.ts'
+import { type Acls, noAcls, readAccess } from '../../src/security/acl/index.ts'
 import { detector } from '../detector/index.ts'
 import { accessOf, masterAcls, readLogins } from './access/index.ts'
 import { inNameOf } from './access/viewers.ts'
-import { agentFace } from './agent/face.ts'
+import { agentFace } from './agent/listener.ts'
 import { gatewayApp } from './app.ts'
-import { askMaster } from './ask-master.ts'
-import { OwnCluster } from './cluster.ts'
-import type { MasterAddress } from './documents.ts'
-import { JointDeployments } from './marathon/joint.ts'
+import { askMaster } from './cluster/ask-master.ts'
+import { OwnCluster } from './cluster/client.ts'
+import { SharedReads } from './cluster/read-cache.ts'
+import type { Services } from './context.ts'
+import type { Handler } from './http/middleware.ts'
+import { readTls, renewTls } from './http/tls.ts'
+import { JointDeployments } from './marathon/group-deployments.ts'
 import { mirrorFeed } from './mirror/feed.ts'
 import { Mirror } from './mirror/index.ts'
 import { type Address, GatewayOptions, parseFaces, parseListen } from './options.ts'
-import { History, pages, recorder } from './pages/index.ts'
-import { SharedReads } from './reads.ts'
-import type { Services } from './services.ts'
-import type { Handler } from './serving.ts'
-import { readTls, renewTls } from './tls.ts'
+import { History, pages, recorder } from './ui/index.ts'
+import type { MasterAddress } from './v1/documents.ts'
 
 /** How long pending requests may take when the gateway stops. */
 const graceMs = 2000

@@ -3,8 +3,9 @@
  * Requests that arrive during a commit share the next one (group commit). A failed commit ends the
  * actor, because the content of the disk is then unknown.
  */
+
+import { isCorrupt, type SealedStore } from '../../src/adapters/storage/checksummed-store.ts'
 import type { Context, StoreOperation } from '../../src/runtime/index.ts'
-import { isCorrupt, type SealedStore } from '../../src/storage/sealed-store.ts'
 import { condemnation, removal, takeOperations } from './records.ts'
 import { type LogArgs, type ReplicaState, timing } from './state.ts'
 

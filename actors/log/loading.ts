@@ -2,8 +2,9 @@
  * Starts a replica: opens its store and reads it completely. Its status then determines how to
  * continue. A damaged store is moved aside, and the other replicas fill a new one.
  */
+
+import { isCorrupt, SealedStore } from '../../src/adapters/storage/checksummed-store.ts'
 import { type Context, DiskError, type Storage } from '../../src/runtime/index.ts'
-import { isCorrupt, SealedStore } from '../../src/storage/sealed-store.ts'
 import { endDamaged, isOnly } from './journal.ts'
 import { waitForForgotten } from './leasing.ts'
 import { PositionSeals } from './position-seals.ts'

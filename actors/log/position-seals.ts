@@ -1,8 +1,8 @@
 /**
  * The seals of a log's records: four bytes per position. Seals of other keys are kept separately
- * (src/storage/sealed-store.ts).
+ * (src/adapters/storage/checksummed-store.ts).
  */
-import type { Seals } from '../../src/storage/sealed-store.ts'
+import type { Seals } from '../../src/adapters/storage/checksummed-store.ts'
 import { positionOf } from './records.ts'
 
 /** Positions that share a table. A log grows at one end and is cut at the other. */

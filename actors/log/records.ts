@@ -12,8 +12,8 @@
 import { pack, unpack } from '../../protocol/codec.ts'
 import type { Body, Generations, Status, Votes } from '../../protocol/log.ts'
 import { err, ok, type Result } from '../../protocol/result.ts'
+import type { SealedStore } from '../../src/adapters/storage/checksummed-store.ts'
 import type { Store, StoreOperation } from '../../src/runtime/index.ts'
-import type { SealedStore } from '../../src/storage/sealed-store.ts'
 import { Intervals, type Range } from './intervals.ts'
 import { emptyReplica, type OpenRecord, type Replica } from './replica.ts'
 

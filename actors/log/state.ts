@@ -2,9 +2,10 @@
  * The state of a replica's actor besides the replica itself, and the time limits of all actors of a
  * log.
  */
+
+import type { SealedStore } from '../../src/adapters/storage/checksummed-store.ts'
 import type { Pid } from '../../src/runtime/index.ts'
 import { pid } from '../../src/runtime/index.ts'
-import type { SealedStore } from '../../src/storage/sealed-store.ts'
 import { type HeldLease, noLease } from './lease.ts'
 import type { Ensemble } from './quorum.ts'
 import { emptyReplica, type Replica } from './replica.ts'

@@ -11,7 +11,6 @@ import { join } from 'node:path'
 import { agentToMaster } from '../../protocol/agent.ts'
 import { allocatorToMaster } from '../../protocol/allocator.ts'
 import { Elected } from '../../protocol/election.ts'
-import { readAccess } from '../../src/acls/index.ts'
 import {
   type ChildSpec,
   type Context,
@@ -23,6 +22,7 @@ import {
   statechart,
   supervisor,
 } from '../../src/runtime/index.ts'
+import { readAccess } from '../../src/security/acl/index.ts'
 import { allocator, loadPolicy } from '../allocator/index.ts'
 import { election } from '../election/index.ts'
 import { log, logOptions } from '../log/index.ts'

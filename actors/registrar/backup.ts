@@ -2,7 +2,7 @@
  * Backups that the leader writes: one file a day, with the registry as of the operators' last
  * change. Old files are deleted. If the directory is not writable, the only effect is a warning.
  */
-import { backupOf, backupText } from '../../src/backup/registry.ts'
+import { backupOf, backupText } from '../../src/registry/backup.ts'
 import type { Change, Kind } from '../../src/registry/index.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import type { RegistrarState } from './state.ts'

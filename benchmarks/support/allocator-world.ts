@@ -22,9 +22,9 @@ import {
 } from '../../protocol/allocator.ts'
 import type { Message, Payload } from '../../protocol/message.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
+import { systemClock, systemPorts } from '../../src/adapters/index.ts'
+import { memoryBroker } from '../../src/adapters/memory/memory-broker.ts'
 import { type Context, child, type Node, pid, startNode, table } from '../../src/runtime/index.ts'
-import { systemClock, systemPorts } from '../../src/runtime/ports/index.ts'
-import { memoryBroker } from '../../src/transport/memory.ts'
 import { threadCpuMs } from './thread-cpu.ts'
 
 export type NewAgent = Payload<typeof AddAgents>['agents'][number]

@@ -3,12 +3,12 @@
  * limits, writes the same files, runs `true` in them and removes them, over and over.
  */
 import { spawn } from 'node:child_process'
-import { openTree } from '../../actors/containers/cgroup-tree.ts'
-import { partOf } from '../../actors/containers/steps/limits.ts'
+import { openTree } from '../../actors/containers/host/cgroup-tree.ts'
+import { partOf } from '../../actors/containers/isolators/limits.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
-import { systemClock, systemPorts } from '../../src/runtime/ports/index.ts'
-import { memoryBroker } from '../../src/transport/memory.ts'
+import { systemClock, systemPorts } from '../../src/adapters/index.ts'
+import { memoryBroker } from '../../src/adapters/memory/memory-broker.ts'
 
 /** Arguments: how many at a time, groups, files with their content; ID stands for a new name. */
 const program = String.raw`

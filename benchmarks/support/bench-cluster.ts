@@ -8,10 +8,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect, credsAuthenticator, type NatsConnection } from 'nats'
 import { subjects } from '../../protocol/subjects.ts'
-import { freePort } from '../../src/cli/up/occupied.ts'
-import { makeSecurity } from '../../src/cli/up/secure.ts'
+import { type NatsServer, startNatsServer } from '../../src/adapters/nats/nats-server.ts'
+import { freePort } from '../../src/cli/commands/up/occupied.ts'
+import { makeSecurity } from '../../src/cli/commands/up/secure.ts'
 import { installedFile } from '../../src/installed.ts'
-import { type NatsServer, startNatsServer } from '../../src/transport/nats-server.ts'
 import type { Turn } from './turn-probe.ts'
 
 const command = installedFile('src/cli/main')

@@ -8,7 +8,7 @@ import {
   type TopMessage,
   toProtobuf,
   type Wire,
-} from '../../actors/gateway/protobuf/index.ts'
+} from '../../actors/gateway/v1/protobuf/index.ts'
 
 interface Event {
   readonly type: string

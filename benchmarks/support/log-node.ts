@@ -3,9 +3,9 @@
  * the store's directory, and the nodes of all replicas.
  */
 import { log } from '../../actors/log/index.ts'
+import { systemPorts } from '../../src/adapters/index.ts'
+import { natsTransport } from '../../src/adapters/nats/nats.ts'
 import { startNode } from '../../src/runtime/index.ts'
-import { systemPorts } from '../../src/runtime/ports/index.ts'
-import { natsTransport } from '../../src/transport/nats.ts'
 
 const [url = '', name = '', path = '', ...replicas] = process.argv.slice(2)
 // Ends with its parent, for whatever reason.

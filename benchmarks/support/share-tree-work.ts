@@ -2,7 +2,7 @@
 import { ResourceNames } from '../../actors/allocator/bundle.ts'
 import { drf } from '../../actors/allocator/policies.ts'
 import { NEXT, ROOT, ShareTree, type Visitor } from '../../actors/allocator/share-tree.ts'
-import { stream } from '../../src/runtime/ports/index.ts'
+import { stream } from '../../src/adapters/index.ts'
 import { timed } from './allocator-world.ts'
 import type { Line } from './bookkeeping-cases.ts'
 

@@ -2,7 +2,7 @@
  * Loaded into a process of a benchmark (`--import`). On each request over the channel it reports
  * the longest turns of its actors since the last request.
  */
-import { Cell } from '../../src/runtime/cell.ts'
+import { Cell } from '../../src/runtime/actor/cell.ts'
 import { threadCpuMs } from './thread-cpu.ts'
 
 /** The longest turn of an actor with one kind of message, including its effects. */

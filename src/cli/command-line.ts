@@ -1,8 +1,8 @@
 /** Runs one command line, from its arguments to its exit code. */
 import { CommanderError } from 'commander'
 import { CommandError, codeOf, describeError, exitCodeFor, exitCodes } from './errors.ts'
+import { systemTerminal, type Terminal } from './output/terminal.ts'
 import { buildProgram, commandsFor } from './program.ts'
-import { systemTerminal, type Terminal } from './terminal.ts'
 
 /** Runs it, and resolves with the exit code once all output has been written. */
 export async function runCommandLine(argv: readonly string[]): Promise<number> {

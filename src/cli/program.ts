@@ -1,27 +1,27 @@
 /** The program: its commands and its help. */
 import { type Argument, Command } from 'commander'
 import { version } from '../version.ts'
-import { type CliCommand, type Host, takeSharedOptions } from './command.ts'
-import { type Environment, hasConfigFile } from './config-file.ts'
+import { type CliCommand, type Host, takeSharedOptions } from './options/command.ts'
+import { type Environment, hasConfigFile } from './options/config-file.ts'
 
 /** In the order of the help. Loading all of them takes longer than most of them run. */
 const commands: Readonly<Record<string, () => Promise<CliCommand>>> = {
-  up: async () => (await import('./commands/up.ts')).upCommand,
-  start: async () => (await import('./commands/start.ts')).startCommand,
-  run: async () => (await import('./commands/run.ts')).runCommand,
-  service: async () => (await import('./commands/service.ts')).serviceCommand,
+  up: async () => (await import('./commands/up/index.ts')).upCommand,
+  start: async () => (await import('./commands/start/index.ts')).startCommand,
+  run: async () => (await import('./commands/run/index.ts')).runCommand,
+  service: async () => (await import('./commands/service/index.ts')).serviceCommand,
   job: async () => (await import('./commands/job.ts')).jobCommand,
-  mpi: async () => (await import('./commands/mpi.ts')).mpiCommand,
+  mpi: async () => (await import('./commands/mpi/index.ts')).mpiCommand,
   apply: async () => (await import('./commands/apply.ts')).applyCommand,
   plan: async () => (await import('./commands/apply.ts')).planCommand,
   status: async () => (await import('./commands/status.ts')).statusCommand,
   top: async () => (await import('./commands/top.ts')).topCommand,
   events: async () => (await import('./commands/events.ts')).eventsCommand,
-  agent: async () => (await import('./commands/agent.ts')).agentCommand,
+  agent: async () => (await import('./commands/agent/index.ts')).agentCommand,
   framework: async () => (await import('./commands/framework.ts')).frameworkCommand,
-  task: async () => (await import('./commands/task.ts')).taskCommand,
+  task: async () => (await import('./commands/task/index.ts')).taskCommand,
   container: async () => (await import('./commands/container.ts')).containerCommand,
-  offer: async () => (await import('./commands/offer.ts')).offerCommand,
+  offer: async () => (await import('./commands/offer/index.ts')).offerCommand,
   role: async () => (await import('./commands/role.ts')).roleCommand,
   reservation: async () => (await import('./commands/reservation.ts')).reservationCommand,
   volume: async () => (await import('./commands/volume.ts')).volumeCommand,
@@ -34,7 +34,7 @@ const commands: Readonly<Record<string, () => Promise<CliCommand>>> = {
   log: async () => (await import('./commands/log.ts')).logCommand,
   registry: async () => (await import('./commands/registry.ts')).registryCommand,
   store: async () => (await import('./commands/store.ts')).storeCommand,
-  security: async () => (await import('./commands/security.ts')).securityCommand,
+  security: async () => (await import('./commands/security/index.ts')).securityCommand,
   join: async () => (await import('./commands/join.ts')).joinCommand,
   wait: async () => (await import('./commands/wait.ts')).waitCommand,
   doctor: async () => (await import('./commands/doctor.ts')).doctorCommand,

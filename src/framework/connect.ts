@@ -1,9 +1,9 @@
 /** Runs a scheduler on its own node: everything that a framework's program needs. */
 import { defaultCluster } from '../../protocol/subjects.ts'
+import { systemPorts } from '../adapters/index.ts'
+import { splitAddresses } from '../adapters/nats/address.ts'
+import { natsTransport } from '../adapters/nats/nats.ts'
 import { type Ports, startNode } from '../runtime/index.ts'
-import { systemPorts } from '../runtime/ports/index.ts'
-import { splitAddresses } from '../transport/address.ts'
-import { natsTransport } from '../transport/nats.ts'
 import { CallError, type Driver } from './driver.ts'
 import {
   SCHEDULER_ID,

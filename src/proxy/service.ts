@@ -4,7 +4,7 @@
 import { createHash } from 'node:crypto'
 import { Agent } from 'node:http'
 import type { Route, RouteTarget } from '../../protocol/routes.ts'
-import { compilePattern, type Pattern } from '../regex/pattern.ts'
+import { compilePattern, type Pattern } from '../input/regex.ts'
 import type { Clock } from '../runtime/ports.ts'
 import { Balancer, type Wish } from './balancer.ts'
 import { Tally } from './tally.ts'

@@ -11,7 +11,7 @@ export {
   statechart,
   type TableOptions,
   table,
-} from './behaviour.ts'
+} from './actor/behaviour.ts'
 export type {
   AskOptions,
   Context,
@@ -19,9 +19,8 @@ export type {
   RawPublish,
   RawSubscribe,
   ReplyTo,
-} from './context.ts'
-export type { DeadLetter } from './dead-letters.ts'
-export type { AskError, Outcome } from './envelope.ts'
+} from './actor/context.ts'
+export type { AskError, Outcome } from './actor/envelope.ts'
 export {
   type DownNotice,
   describe,
@@ -29,26 +28,27 @@ export {
   type ExitNotice,
   type ExitReason,
   isOrderly,
-} from './exit.ts'
-export { deepFreeze } from './freeze.ts'
-export { type ClusterView, type HostContext, type NodeModule, nodeModule } from './module.ts'
-export { type Interceptor, Node, type NodeOptions, startNode } from './node.ts'
-export { isPid, isToken, nameOf, type ParsedPid, type Pid, parsePid, pid } from './pid.ts'
-export { ownCgroups } from './ports/cgroup-folders.ts'
-export {
-  type Identity,
-  parseExit,
-  parseGroup,
-  parseIdentity,
-  suffixes as recordSuffixes,
-} from './ports/record.ts'
-export * from './ports.ts'
-export { Ring } from './ring.ts'
-export { inSlices } from './slices.ts'
+} from './actor/exit.ts'
+export { deepFreeze } from './actor/freeze.ts'
+export { Ring } from './actor/ring.ts'
+export { inSlices } from './actor/slices.ts'
 export {
   StartChild,
   StopChild,
   type Strategy,
   type SupervisorOptions,
   supervisor,
-} from './supervisor.ts'
+} from './actor/supervisor.ts'
+export { ownCgroups } from './cgroup-folders.ts'
+export type { DeadLetter } from './inspect/dead-letters.ts'
+export { type ClusterView, type HostContext, type NodeModule, nodeModule } from './module.ts'
+export { type Interceptor, Node, type NodeOptions, startNode } from './node.ts'
+export { isPid, isToken, nameOf, type ParsedPid, type Pid, parsePid, pid } from './pid.ts'
+export * from './ports.ts'
+export {
+  type Identity,
+  parseExit,
+  parseGroup,
+  parseIdentity,
+  suffixes as recordSuffixes,
+} from './process-record.ts'

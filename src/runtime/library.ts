@@ -3,13 +3,17 @@
  * the world. Code that only declares actors imports `index.ts` and loads neither a broker client nor storage.
  */
 export { Type } from 'typebox'
-export { type MemoryBroker, type MemoryBrokerOptions, memoryBroker } from '../transport/memory.ts'
-export { type NatsTransportOptions, natsTransport } from '../transport/nats.ts'
-export * from './index.ts'
 export {
   type PinoLogOptions,
   type SystemPorts,
   type SystemPortsOptions,
   systemClock,
   systemPorts,
-} from './ports/index.ts'
+} from '../adapters/index.ts'
+export {
+  type MemoryBroker,
+  type MemoryBrokerOptions,
+  memoryBroker,
+} from '../adapters/memory/memory-broker.ts'
+export { type NatsTransportOptions, natsTransport } from '../adapters/nats/nats.ts'
+export * from './index.ts'

@@ -11,10 +11,10 @@
  * })
  */
 import type { Static, TObject } from 'typebox'
-import type { ChildSpec } from './behaviour.ts'
+import type { ChildSpec } from './actor/behaviour.ts'
+import type { SupervisorOptions } from './actor/supervisor.ts'
 import type { Vouched } from './node.ts'
 import type { Ports } from './ports.ts'
-import type { SupervisorOptions } from './supervisor.ts'
 
 export interface HostContext {
   readonly ports: Ports

@@ -4,16 +4,16 @@
  */
 import type { Subjects } from '../../protocol/subjects.ts'
 import { subjects as subjectsOf } from '../../protocol/subjects.ts'
-import type { ChildSpec } from './behaviour.ts'
-import { BrokerNews } from './broker-news.ts'
-import type { Cell } from './cell.ts'
-import { type ConnectionOptions, Connections } from './connections.ts'
-import { DeadLetters } from './dead-letters.ts'
-import { call } from './envelope.ts'
-import { describe, type ExitReason, isOrderly, SHUTDOWN } from './exit.ts'
-import { Inlet } from './inlet.ts'
-import { openLogService } from './log-service.ts'
-import { Peers } from './peers.ts'
+import type { ChildSpec } from './actor/behaviour.ts'
+import type { Cell } from './actor/cell.ts'
+import { call } from './actor/envelope.ts'
+import { describe, type ExitReason, isOrderly, SHUTDOWN } from './actor/exit.ts'
+import { Registry } from './actor/registry.ts'
+import { rootSpec, type SupervisorOptions } from './actor/supervisor.ts'
+import { type Interceptor, Turns } from './actor/turns.ts'
+import { DeadLetters } from './inspect/dead-letters.ts'
+import { openLogService } from './inspect/log-service.ts'
+import { openService } from './inspect/micro-service.ts'
 import { isToken, type Pid } from './pid.ts'
 import {
   type Delivery,
@@ -23,13 +23,13 @@ import {
   type TimerHandle,
   TransportError,
 } from './ports.ts'
-import { Post } from './post.ts'
-import { denied } from './refusals.ts'
-import { Registry } from './registry.ts'
-import { Requests } from './requests.ts'
-import { openService } from './service.ts'
-import { rootSpec, type SupervisorOptions } from './supervisor.ts'
-import { type Interceptor, Turns } from './turns.ts'
+import { BrokerNews } from './remote/connection-events.ts'
+import { type ConnectionOptions, Connections } from './remote/connections.ts'
+import { Inlet } from './remote/frame-receiver.ts'
+import { Peers } from './remote/peers.ts'
+import { denied } from './remote/refusals.ts'
+import { Requests } from './remote/requests.ts'
+import { Post } from './remote/router.ts'
 
 export type { Interceptor }
 

@@ -7,17 +7,17 @@ export {
   type Seed,
   type VirtualClock,
   virtualClock,
-} from '../runtime/ports/index.ts'
-export type { LogLine } from '../runtime/ports/memory-log.ts'
-export type { Fault, Passing, PassingFilter } from '../transport/faults.ts'
+} from '../adapters/index.ts'
+export type { Fault, Passing, PassingFilter } from '../adapters/memory/faults.ts'
 export {
   type Denial,
   type MemoryBroker,
   type MemoryBrokerOptions,
   type MemoryBrokerStats,
   memoryBroker,
-} from '../transport/memory.ts'
-export { subjectMatches } from '../transport/subject-tree.ts'
+} from '../adapters/memory/memory-broker.ts'
+export type { LogLine } from '../adapters/memory/memory-log.ts'
+export { subjectMatches } from '../adapters/memory/subject-tree.ts'
 export {
   type Probe,
   type Received,

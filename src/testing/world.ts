@@ -10,8 +10,6 @@
  * await w.stop()
  */
 import type { Message, Payload, Reply } from '../../protocol/message.ts'
-import type { Behaviour, Context, Outcome } from '../runtime/index.ts'
-import { type Node, type NodeOptions, type Pid, pid, startNode } from '../runtime/index.ts'
 import {
   type MemoryPorts,
   type MemoryPortsOptions,
@@ -19,9 +17,15 @@ import {
   type Seed,
   type VirtualClock,
   virtualClock,
-} from '../runtime/ports/index.ts'
-import type { LogLine } from '../runtime/ports/memory-log.ts'
-import { type MemoryBroker, type MemoryBrokerOptions, memoryBroker } from '../transport/memory.ts'
+} from '../adapters/index.ts'
+import {
+  type MemoryBroker,
+  type MemoryBrokerOptions,
+  memoryBroker,
+} from '../adapters/memory/memory-broker.ts'
+import type { LogLine } from '../adapters/memory/memory-log.ts'
+import type { Behaviour, Context, Outcome } from '../runtime/index.ts'
+import { type Node, type NodeOptions, type Pid, pid, startNode } from '../runtime/index.ts'
 
 export interface WorldOptions {
   /** Determines all randomness. Default 1. */

@@ -1,5 +1,5 @@
 /** An agent whose disk does not hold what was written. */
-import { stream } from '../../src/runtime/ports/index.ts'
+import { stream } from '../../src/adapters/index.ts'
 import { AgentLab } from '../support/agent-lab.ts'
 import { commandTask } from '../support/scripted-master.ts'
 import { assert, suite } from '../support/suite.ts'

@@ -1,17 +1,17 @@
 /** Marathon's REST API on a whole cluster in memory, asked as its users' scripts ask. */
 
-import { CallRefused } from '../../actors/gateway/answers.ts'
-import { JointDeployments } from '../../actors/gateway/marathon/joint.ts'
-import { marathonAnswer } from '../../actors/gateway/marathon/page.ts'
+import type { Services } from '../../actors/gateway/context.ts'
+import { routeOf } from '../../actors/gateway/http/paths.ts'
+import { CallRefused } from '../../actors/gateway/http/responses.ts'
+import { JointDeployments } from '../../actors/gateway/marathon/group-deployments.ts'
+import { marathonAnswer } from '../../actors/gateway/marathon/handler.ts'
 import { Traffic } from '../../actors/gateway/metrics/traffic.ts'
-import { routeOf } from '../../actors/gateway/routes.ts'
-import type { Services } from '../../actors/gateway/services.ts'
 import { decode } from '../../protocol/codec.ts'
 import { failure } from '../../protocol/errors.ts'
 import type { ClusterEvent } from '../../protocol/events.ts'
 import { subjects } from '../../protocol/subjects.ts'
+import { stream } from '../../src/adapters/index.ts'
 import { SchedulerCalls } from '../../src/client/scheduler-calls.ts'
-import { stream } from '../../src/runtime/ports/index.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'
 

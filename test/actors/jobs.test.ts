@@ -1,8 +1,8 @@
 /** Jobs on a whole cluster in memory. */
 import { workFamilies } from '../../actors/gateway/metrics/work-families.ts'
 import type { RunState } from '../../protocol/work.ts'
+import { stream } from '../../src/adapters/index.ts'
 import { exposition } from '../../src/exposition.ts'
-import { stream } from '../../src/runtime/ports/index.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'
 

@@ -1,9 +1,9 @@
 import { log } from '../../actors/log/index.ts'
 import { recordKey } from '../../actors/log/records.ts'
 import { CatchUp, Initialize, Positions, PromiseRequest, Read } from '../../protocol/log.ts'
+import { stream } from '../../src/adapters/index.ts'
+import type { MemoryStorage } from '../../src/adapters/memory/memory-store.ts'
 import { DiskError, type Ports, pid, type StoreOperation } from '../../src/runtime/index.ts'
-import { stream } from '../../src/runtime/ports/index.ts'
-import type { MemoryStorage } from '../../src/storage/memory-store.ts'
 import {
   append,
   appendAll,

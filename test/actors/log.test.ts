@@ -8,8 +8,8 @@ import {
   Truncate,
   WriteRequest,
 } from '../../protocol/log.ts'
+import { subjectMatches } from '../../src/adapters/memory/subject-tree.ts'
 import { pid } from '../../src/runtime/index.ts'
-import { subjectMatches } from '../../src/transport/subject-tree.ts'
 import {
   append,
   appendAll,

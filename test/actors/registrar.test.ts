@@ -10,7 +10,7 @@ import {
   type RegistryOperation,
   RestoreRegistry,
 } from '../../protocol/registrar.ts'
-import { parseBackup } from '../../src/backup/registry.ts'
+import { parseBackup } from '../../src/registry/backup.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { type Probe, type World, world } from '../support/nodes.ts'
 import { assert, suite } from '../support/suite.ts'

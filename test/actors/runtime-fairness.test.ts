@@ -1,6 +1,6 @@
+import { systemClock, systemPorts } from '../../src/adapters/index.ts'
+import { memoryBroker } from '../../src/adapters/memory/memory-broker.ts'
 import { type ChildSpec, child, pid, startNode, table } from '../../src/runtime/index.ts'
-import { systemClock, systemPorts } from '../../src/runtime/ports/index.ts'
-import { memoryBroker } from '../../src/transport/memory.ts'
 import { Echo, Note } from '../support/actors.ts'
 import { assert, suite } from '../support/suite.ts'
 

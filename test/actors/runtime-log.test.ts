@@ -2,7 +2,7 @@ import { openSync } from 'node:fs'
 import { decode, encode } from '../../protocol/codec.ts'
 import type { Payload, Reply } from '../../protocol/message.ts'
 import type { ReadLog } from '../../protocol/node.ts'
-import { pinoLog } from '../../src/runtime/ports/pino-log.ts'
+import { pinoLog } from '../../src/adapters/system/pino-log.ts'
 import { world } from '../support/nodes.ts'
 import { assert, suite } from '../support/suite.ts'
 

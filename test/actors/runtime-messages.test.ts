@@ -1,5 +1,5 @@
+import { stream } from '../../src/adapters/index.ts'
 import { type Context, type Pid, pid } from '../../src/runtime/index.ts'
-import { stream } from '../../src/runtime/ports/index.ts'
 import { Bytes, Crash, Echo, journal, Mute, Note, worker } from '../support/actors.ts'
 import { world } from '../support/nodes.ts'
 import { fc } from '../support/property.ts'
@@ -247,7 +247,7 @@ test('forged frames have no effect', async () => {
     }),
     { numRuns: 50 },
   )
-  const { encodeFrame } = await import('../../src/runtime/wire.ts')
+  const { encodeFrame } = await import('../../src/runtime/remote/wire.ts')
   const { encode } = await import('../../protocol/codec.ts')
   const base = { node: 'evil', incarnation: 'i', toIncarnation: '', stream: 0, seen: 0, kind: 0 }
   const types = [

@@ -9,8 +9,8 @@ import {
   StoreVariable,
   VALUE_BYTES_MAX,
 } from '../../protocol/state.ts'
+import { stream } from '../../src/adapters/index.ts'
 import { pid } from '../../src/runtime/index.ts'
-import { stream } from '../../src/runtime/ports/index.ts'
 import { isLinearizable } from '../support/linearizability.ts'
 import { bytes, type Cluster, cluster, contents, elect, text } from '../support/log-cluster.ts'
 import type { Probe } from '../support/nodes.ts'

@@ -3,7 +3,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { GetAgents } from '../../protocol/operator.ts'
-import type { ClusterClient } from '../../src/cli/connection.ts'
+import type { ClusterClient } from '../../src/cli/cluster/connection.ts'
 import type { TaskRecord } from './workload.ts'
 
 export interface TaskAudit {

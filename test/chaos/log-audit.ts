@@ -4,9 +4,9 @@
  */
 import { CatchUp, Positions, Read } from '../../protocol/log.ts'
 import type { Message, Payload, Reply } from '../../protocol/message.ts'
+import { systemPorts } from '../../src/adapters/index.ts'
+import { natsTransport } from '../../src/adapters/nats/nats.ts'
 import { type Context, child, pid, startNode, table } from '../../src/runtime/index.ts'
-import { systemPorts } from '../../src/runtime/ports/index.ts'
-import { natsTransport } from '../../src/transport/nats.ts'
 
 export interface LogAudit {
   /** Number of positions that at least two replicas have learned. */

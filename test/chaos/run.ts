@@ -5,7 +5,7 @@
  */
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { stream } from '../../src/runtime/ports/seeded-random.ts'
+import { stream } from '../../src/adapters/memory/seeded-random.ts'
 import { startCluster, type TestCluster } from '../support/cluster.ts'
 import { type Host, hubAddress, Network } from '../support/network.ts'
 import { until } from '../support/wait.ts'

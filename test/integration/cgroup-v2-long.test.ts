@@ -103,7 +103,7 @@ for (const version of [1, 2]) {
       const swap = join(temporaryDirectory('kernel'), 'swap')
       writeFileSync(swap, '')
       truncateSync(swap, 512 * 2 ** 20)
-      await bundled('src/images/main', 'images/main')
+      await bundled('src/containers/images/main', 'images/main')
       const init = swapScript(await bundled('test/integration/kernel/memory'))
       const said = await boot(init, `ubd0=${swap}`, `version=${version}`)
       assert.match(said, 'with swap: 0', said)

@@ -1,5 +1,5 @@
 /** What the permissions of a broker's user forbid is told at once, by name, wherever it comes to light. */
-import { startNatsServer } from '../../src/transport/nats-server.ts'
+import { startNatsServer } from '../../src/adapters/nats/nats-server.ts'
 import { meseta } from '../support/meseta.ts'
 import { assert, suite } from '../support/suite.ts'
 

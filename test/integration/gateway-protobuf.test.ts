@@ -1,5 +1,9 @@
 /** Clients that speak protobuf, as those in Java, C++ and Go do. */
-import { fromProtobuf, type TopMessage, toProtobuf } from '../../actors/gateway/protobuf/index.ts'
+import {
+  fromProtobuf,
+  type TopMessage,
+  toProtobuf,
+} from '../../actors/gateway/v1/protobuf/index.ts'
 import { clusterFor } from '../support/cluster.ts'
 import { gatewayFor } from '../support/gateway.ts'
 import { assert, suite } from '../support/suite.ts'

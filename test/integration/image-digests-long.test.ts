@@ -11,8 +11,14 @@ import {
 } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import { filesOf, knownFile, pruneImages, recall, unpackCommand } from '../../src/images/index.ts'
-import { systemDisk } from '../../src/storage/disk.ts'
+import { systemDisk } from '../../src/adapters/storage/disk.ts'
+import {
+  filesOf,
+  knownFile,
+  pruneImages,
+  recall,
+  unpackCommand,
+} from '../../src/containers/images/index.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 

@@ -1,10 +1,11 @@
 /** Who receives the answers to a login, on a real broker. */
-import { checkAuthority } from '../../src/doctor/authority.ts'
-import { systemClock } from '../../src/runtime/ports/index.ts'
+
+import { systemClock } from '../../src/adapters/index.ts'
+import { checkAuthority } from '../../src/cli/doctor/authority.ts'
 import type { Connection } from '../../src/runtime/ports.ts'
-import { Requests } from '../../src/runtime/requests.ts'
-import { Authority } from '../../src/security/authority.ts'
-import { type Role, roleNames } from '../../src/security/roles.ts'
+import { Requests } from '../../src/runtime/remote/requests.ts'
+import { Authority } from '../../src/security/broker/authority.ts'
+import { type Role, roleNames } from '../../src/security/broker/roles.ts'
 import { brokerAddress, Secured } from '../support/secured.ts'
 import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'

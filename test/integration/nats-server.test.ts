@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs'
-import { natsTransport } from '../../src/transport/nats.ts'
+import { natsTransport } from '../../src/adapters/nats/nats.ts'
 import {
   findNatsServer,
   NatsServerError,
   startNatsServer,
-} from '../../src/transport/nats-server.ts'
+} from '../../src/adapters/nats/nats-server.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('nats-server')

@@ -3,9 +3,9 @@ import { writeFileSync } from 'node:fs'
 import { createServer, type Server, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { nkeys } from 'nats'
+import { type NatsTransportOptions, natsTransport } from '../../src/adapters/nats/nats.ts'
+import { type NatsServerOptions, startNatsServer } from '../../src/adapters/nats/nats-server.ts'
 import { type ConnectionStatus, type Delivery, TransportError } from '../../src/runtime/ports.ts'
-import { type NatsTransportOptions, natsTransport } from '../../src/transport/nats.ts'
-import { type NatsServerOptions, startNatsServer } from '../../src/transport/nats-server.ts'
 import { isRunning, pause } from '../support/process.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
@@ -329,7 +329,7 @@ test('close does not wait for ever for a silent broker', async () => {
 // Elsewhere there is no way to bind a process to its parent.
 const onLinux = process.platform === 'linux' ? test : test.skip
 onLinux('a server does not outlive the process that started it', async () => {
-  const module = join(import.meta.dirname, '../../src/transport/nats-server.ts')
+  const module = join(import.meta.dirname, '../../src/adapters/nats/nats-server.ts')
   const script = `
     const { startNatsServer } = await import(${JSON.stringify(module)})
     const server = await startNatsServer()

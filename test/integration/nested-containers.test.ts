@@ -8,7 +8,7 @@ import {
   WaitContainer,
   WaitNestedContainer,
 } from '../../protocol/operator-containers.ts'
-import { processesIn } from '../../src/cli/up/leftovers.ts'
+import { processesIn } from '../../src/cli/commands/up/leftovers.ts'
 import { clusterFor } from '../support/cluster.ts'
 import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'

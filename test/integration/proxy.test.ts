@@ -3,9 +3,9 @@ import { createServer, request as open, type RequestListener, type Server } from
 import { type AddressInfo, connect, createServer as createTcpServer } from 'node:net'
 import { proxyFamilies } from '../../actors/proxy/metrics.ts'
 import type { Route, RouteTarget } from '../../protocol/routes.ts'
+import { systemClock } from '../../src/adapters/index.ts'
 import { exposition } from '../../src/exposition.ts'
 import { ProxyServer } from '../../src/proxy/server.ts'
-import { systemClock } from '../../src/runtime/ports/index.ts'
 import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'
 

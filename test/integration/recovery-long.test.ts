@@ -1,6 +1,6 @@
 /** Containers survive the deaths of their agent: none is lost, starts twice, or leaves something. */
 import type { TaskInfo } from '../../protocol/v1/task.ts'
-import { stream } from '../../src/runtime/ports/seeded-random.ts'
+import { stream } from '../../src/adapters/memory/seeded-random.ts'
 import { dockerArchive, hasImages } from '../support/image.ts'
 import { natsServerFor } from '../support/nats.ts'
 import { testSeed } from '../support/seed.ts'

@@ -2,6 +2,10 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { connect } from 'nats'
+import { systemPorts } from '../../src/adapters/index.ts'
+import { natsTransport } from '../../src/adapters/nats/nats.ts'
+import { startNatsCluster } from '../../src/adapters/nats/nats-cluster.ts'
+import { startNatsServer } from '../../src/adapters/nats/nats-server.ts'
 import {
   type Context,
   child,
@@ -12,10 +16,6 @@ import {
   startNode,
   table,
 } from '../../src/runtime/index.ts'
-import { systemPorts } from '../../src/runtime/ports/index.ts'
-import { natsTransport } from '../../src/transport/nats.ts'
-import { startNatsCluster } from '../../src/transport/nats-cluster.ts'
-import { startNatsServer } from '../../src/transport/nats-server.ts'
 import { Bytes, Echo, journal, Note, worker } from '../support/actors.ts'
 import { natsServerFor } from '../support/nats.ts'
 import { programArgs } from '../support/program.ts'

@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
-import { seal } from '../../src/secrets/index.ts'
+import { seal } from '../../src/security/secrets/index.ts'
 import { ContainerLab, type LabTask } from '../support/container-lab.ts'
 import { dockerArchive, hasImages } from '../support/image.ts'
 import { assert, suite } from '../support/suite.ts'

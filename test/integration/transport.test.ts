@@ -1,5 +1,5 @@
-import { natsTransport } from '../../src/transport/nats.ts'
-import { type NatsServer, startNatsServer } from '../../src/transport/nats-server.ts'
+import { natsTransport } from '../../src/adapters/nats/nats.ts'
+import { type NatsServer, startNatsServer } from '../../src/adapters/nats/nats-server.ts'
 import { transportContract } from '../support/contracts/transport.ts'
 import { suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'

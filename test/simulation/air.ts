@@ -2,10 +2,10 @@
  * The network between the hosts: how long messages take, and which are lost, duplicated or
  * reordered.
  */
-import { stream } from '../../src/runtime/ports/index.ts'
+import { stream } from '../../src/adapters/index.ts'
+import type { Fault, Passing } from '../../src/adapters/memory/faults.ts'
+import type { MemoryBroker } from '../../src/adapters/memory/memory-broker.ts'
 import type { Clock, Random } from '../../src/runtime/ports.ts'
-import type { Fault, Passing } from '../../src/transport/faults.ts'
-import type { MemoryBroker } from '../../src/transport/memory.ts'
 import type { Plan, Way } from './plan.ts'
 
 /** Owner of the operators' connection. */

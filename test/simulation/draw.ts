@@ -2,7 +2,7 @@
  * Turns a seed into a plan. Each subject is drawn from its own stream, and each kind of disturbance
  * may be absent, because some bugs only show in calm conditions.
  */
-import { stream } from '../../src/runtime/ports/index.ts'
+import { stream } from '../../src/adapters/index.ts'
 import type { Random } from '../../src/runtime/ports.ts'
 import { pick, someOf, spread } from './chance.ts'
 import { drawFaults, drawVictims } from './draw-faults.ts'

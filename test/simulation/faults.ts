@@ -1,5 +1,5 @@
 /** Carries out the faults of a plan. */
-import { stream } from '../../src/runtime/ports/index.ts'
+import { stream } from '../../src/adapters/index.ts'
 import type { Clock, Random } from '../../src/runtime/ports.ts'
 import type { Cluster } from './cluster.ts'
 import { Violation } from './history.ts'

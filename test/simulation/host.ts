@@ -2,6 +2,14 @@
  * One simulated host with one program: its ports obey the seed, and a keeper restarts the program
  * when it has died, like an init system.
  */
+
+import { stream } from '../../src/adapters/index.ts'
+import type { MemoryBroker } from '../../src/adapters/memory/memory-broker.ts'
+import { memoryDisk } from '../../src/adapters/memory/memory-disk.ts'
+import { memoryHost } from '../../src/adapters/memory/memory-host.ts'
+import { memoryProcesses } from '../../src/adapters/memory/memory-processes.ts'
+import { type Backup, memoryStorage } from '../../src/adapters/memory/memory-store.ts'
+import type { SupervisorOptions } from '../../src/runtime/actor/supervisor.ts'
 import {
   type ChildSpec,
   type Node,
@@ -9,14 +17,7 @@ import {
   recordSuffixes,
   startNode,
 } from '../../src/runtime/index.ts'
-import { stream } from '../../src/runtime/ports/index.ts'
-import { memoryHost } from '../../src/runtime/ports/memory-host.ts'
-import { memoryProcesses } from '../../src/runtime/ports/memory-processes.ts'
 import type { Clock, Log, Ports } from '../../src/runtime/ports.ts'
-import type { SupervisorOptions } from '../../src/runtime/supervisor.ts'
-import { memoryDisk } from '../../src/storage/memory-disk.ts'
-import { type Backup, memoryStorage } from '../../src/storage/memory-store.ts'
-import type { MemoryBroker } from '../../src/transport/memory.ts'
 import { type HostClock, hostClock } from './host-clock.ts'
 import { type HostPower, hostTransport } from './host-transport.ts'
 

@@ -2,7 +2,7 @@
 import { recordKey, type StoredRecord } from '../../actors/log/records.ts'
 import { unpack } from '../../protocol/codec.ts'
 import type { Generations, Status, Votes } from '../../protocol/log.ts'
-import { unseal } from '../../src/storage/sealed-store.ts'
+import { unseal } from '../../src/adapters/storage/checksummed-store.ts'
 
 export type Contents = ReadonlyMap<string, Uint8Array>
 

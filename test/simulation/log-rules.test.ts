@@ -2,7 +2,7 @@
 import { recordKey } from '../../actors/log/records.ts'
 import { emptyReplica } from '../../actors/log/replica.ts'
 import { encode } from '../../protocol/codec.ts'
-import { seal } from '../../src/storage/sealed-store.ts'
+import { seal } from '../../src/adapters/storage/checksummed-store.ts'
 import { assert, suite } from '../support/suite.ts'
 import { broken } from './broken.ts'
 import { LogHistory } from './log-rules.ts'

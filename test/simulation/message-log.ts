@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import { encode, unpack } from '../../protocol/codec.ts'
-import { type Envelope, type Outcome, REPLY } from '../../src/runtime/envelope.ts'
+import { type Envelope, type Outcome, REPLY } from '../../src/runtime/actor/envelope.ts'
 import type { Cluster } from './cluster.ts'
 import { Violation } from './history.ts'
 import type { SimulatedHost } from './host.ts'

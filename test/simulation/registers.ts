@@ -5,6 +5,7 @@
 import { log, logOptions } from '../../actors/log/index.ts'
 import { state } from '../../actors/state/index.ts'
 import { ExpungeVariable, FetchVariable, StoreVariable } from '../../protocol/state.ts'
+import { stream } from '../../src/adapters/index.ts'
 import {
   type ChildSpec,
   type Context,
@@ -15,7 +16,6 @@ import {
   supervisor,
   table,
 } from '../../src/runtime/index.ts'
-import { stream } from '../../src/runtime/ports/index.ts'
 import type { Random } from '../../src/runtime/ports.ts'
 import { isLinearizable } from '../support/linearizability.ts'
 import { type Change, type Input, type Output, variable } from '../support/state-model.ts'

@@ -4,10 +4,10 @@
  */
 import type { Offer } from '../../protocol/v1/offer.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
+import { stream } from '../../src/adapters/index.ts'
 import type { RunInTurn } from '../../src/framework/driver.ts'
 import { type Driver, Room, type SchedulerCallbacks, scheduler } from '../../src/framework/index.ts'
 import type { ChildSpec } from '../../src/runtime/index.ts'
-import { stream } from '../../src/runtime/ports/index.ts'
 import type { Clock, Random, TimerHandle } from '../../src/runtime/ports.ts'
 import { Abuser } from './abuse.ts'
 import { Executors, executorShare } from './executors.ts'

@@ -1,6 +1,6 @@
 /** The faults and members of a simulation exist: their effects are visible. */
-import { virtualClock } from '../../src/runtime/ports/index.ts'
-import { memoryBroker } from '../../src/transport/memory.ts'
+import { virtualClock } from '../../src/adapters/index.ts'
+import { memoryBroker } from '../../src/adapters/memory/memory-broker.ts'
 import { assert, suite } from '../support/suite.ts'
 import { Air } from './air.ts'
 import { drawPlan } from './draw.ts'

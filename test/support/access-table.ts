@@ -3,7 +3,7 @@
  * with each login, and fails if the product declares a call, a route or a subject that has no row.
  */
 import { subjects } from '../../protocol/subjects.ts'
-import type { Role } from '../../src/security/roles.ts'
+import type { Role } from '../../src/security/broker/roles.ts'
 
 /** The name of a running service of another login. It appears in whatever shows its task. */
 export const confidential = 'payroll'

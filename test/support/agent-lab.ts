@@ -10,9 +10,9 @@ import {
 import type { Payload } from '../../protocol/message.ts'
 import type { OfferOperation } from '../../protocol/v1/offer.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
+import { sumKey } from '../../src/adapters/storage/checksummed-store.ts'
 import { formatResources, resources } from '../../src/resources/index.ts'
 import type { Node } from '../../src/runtime/index.ts'
-import { sumKey } from '../../src/storage/sealed-store.ts'
 import { type World, type WorldOptions, world } from './nodes.ts'
 import { type ScriptedMaster, scriptedMaster } from './scripted-master.ts'
 

@@ -4,9 +4,9 @@
  */
 import Value from 'typebox/value'
 import agent from '../../actors/agent/index.ts'
+import { systemPorts } from '../../src/adapters/index.ts'
+import { natsTransport } from '../../src/adapters/nats/nats.ts'
 import { startNode } from '../../src/runtime/index.ts'
-import { systemPorts } from '../../src/runtime/ports/index.ts'
-import { natsTransport } from '../../src/transport/nats.ts'
 
 const [url = '', name = '', json = '{}'] = process.argv.slice(2)
 const ports = systemPorts({

@@ -19,6 +19,7 @@ import { Run } from '../../actors/allocator/run.ts'
 import type { FrameworkOptions, Share } from '../../protocol/allocator.ts'
 import type { QuotaConfig, ValueScalar } from '../../protocol/v1/index.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
+import { stream } from '../../src/adapters/memory/seeded-random.ts'
 import {
   formatScalar,
   fromMillis,
@@ -26,7 +27,6 @@ import {
   parseResources,
   scalarMillis,
 } from '../../src/resources/index.ts'
-import { stream } from '../../src/runtime/ports/seeded-random.ts'
 
 /** `cpus:2;mem:1024` as documents. */
 export function documents(text: string): Resource[] {

@@ -1,2 +1,2 @@
 /** What tests load into processes that are killed while they change an authority. */
-export { Authority } from '../../src/security/authority.ts'
+export { Authority } from '../../src/security/broker/authority.ts'

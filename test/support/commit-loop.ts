@@ -2,7 +2,7 @@
  * A program that commits numbered entries to the store at `argv[2]` for ever, several at a time,
  * and prints each number once its commit is acknowledged. Tests kill it.
  */
-import { levelStorage } from '../../src/storage/level-store.ts'
+import { levelStorage } from '../../src/adapters/storage/level-store.ts'
 
 const store = await levelStorage.open(process.argv[2]!)
 let next = 0

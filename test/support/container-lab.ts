@@ -19,6 +19,8 @@ import type { ContainerInfo } from '../../protocol/v1/container.ts'
 import type { TaskStatus } from '../../protocol/v1/status.ts'
 import { isTerminal } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
+import { type SystemPorts, systemClock, systemPorts } from '../../src/adapters/index.ts'
+import { memoryBroker } from '../../src/adapters/memory/memory-broker.ts'
 import {
   type Context,
   child,
@@ -28,8 +30,6 @@ import {
   startNode,
   table,
 } from '../../src/runtime/index.ts'
-import { type SystemPorts, systemClock, systemPorts } from '../../src/runtime/ports/index.ts'
-import { memoryBroker } from '../../src/transport/memory.ts'
 import { commandTask, testFramework } from './scripted-master.ts'
 import { temporaryDirectory } from './temp.ts'
 import { until } from './wait.ts'

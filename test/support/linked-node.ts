@@ -2,9 +2,10 @@
  * A node in its own process, with one actor `worker`, for tests that kill it. Arguments: the
  * broker's URL and the node's name. Prints `ready` when it runs.
  */
+
+import { systemPorts } from '../../src/adapters/index.ts'
+import { natsTransport } from '../../src/adapters/nats/nats.ts'
 import { startNode } from '../../src/runtime/index.ts'
-import { systemPorts } from '../../src/runtime/ports/index.ts'
-import { natsTransport } from '../../src/transport/nats.ts'
 import { worker } from './actors.ts'
 
 const [url = '', name = ''] = process.argv.slice(2)

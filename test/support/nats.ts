@@ -3,7 +3,7 @@ import {
   type NatsServer,
   type NatsServerOptions,
   startNatsServer,
-} from '../../src/transport/nats-server.ts'
+} from '../../src/adapters/nats/nats-server.ts'
 import type { Suite } from './suite.ts'
 
 /**

@@ -2,11 +2,12 @@
  * The web pages on top of a simulated cluster with any number of agents and tasks, without a
  * broker. pages-server.ts serves one to look at.
  */
+
+import type { Services } from '../../actors/gateway/context.ts'
 import { Contents } from '../../actors/gateway/mirror/contents.ts'
 import { Mirror } from '../../actors/gateway/mirror/index.ts'
 import type { GatewayOptions } from '../../actors/gateway/options.ts'
-import { History, pages } from '../../actors/gateway/pages/index.ts'
-import type { Services } from '../../actors/gateway/services.ts'
+import { History, pages } from '../../actors/gateway/ui/index.ts'
 import { encode } from '../../protocol/codec.ts'
 import type { MasterState } from '../../protocol/operator.ts'
 import { subjects } from '../../protocol/subjects.ts'
@@ -18,9 +19,9 @@ import type {
   TaskState,
   TaskStatus,
 } from '../../protocol/v1/index.ts'
+import { systemPorts } from '../../src/adapters/index.ts'
+import { stream } from '../../src/adapters/memory/seeded-random.ts'
 import { SchedulerCalls } from '../../src/client/scheduler-calls.ts'
-import { systemPorts } from '../../src/runtime/ports/index.ts'
-import { stream } from '../../src/runtime/ports/seeded-random.ts'
 import { nodeAnswers } from './pages-node.ts'
 import { workAnswers } from './pages-work.ts'
 

@@ -16,7 +16,7 @@ import { encode, type Message, type Payload, subjects } from '../../protocol/ind
 import type { FrameworkInfo } from '../../protocol/v1/framework.ts'
 import type { TaskState, TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
-import type { Cell } from '../../src/runtime/cell.ts'
+import type { Cell } from '../../src/runtime/actor/cell.ts'
 import {
   type ChildSpec,
   child,

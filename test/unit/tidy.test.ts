@@ -83,9 +83,7 @@ test('every import leads to a file', () => {
 })
 
 test('actors and the runtime reach the world through ports only', () => {
-  const files = below('actors', 'src/runtime', 'src/resources', 'src/framework', 'protocol').filter(
-    ({ path }) => !/^src\/runtime\/ports|^actors\/gateway\/pages\/browser\//.test(path),
-  )
+  const files = below('actors', 'src/runtime', 'src/resources', 'src/framework', 'protocol')
   const forbidden =
     /\bDate\.now\(|\bnew Date\(\)|\bMath\.random\(|(?<![.\w])set(?:Timeout|Interval|Immediate)\(|\bperformance\.now\(|\bprocess\.(?:env|hrtime|nextTick)\b|from ['"](?:node:)?(?:fs|fs\/promises|net|http|child_process|dgram|os|worker_threads|timers)['"]/
   assert.equal(offenders(files, forbidden), [])
@@ -93,7 +91,7 @@ test('actors and the runtime reach the world through ports only', () => {
 
 test('one file knows the NATS client', () => {
   const files = sources.filter(({ path }) => !/^(?:test|examples|benchmarks)\//.test(path))
-  assert.equal(offenders(files, /from ['"]nats['"/]/), ['src/transport/nats-client.ts'])
+  assert.equal(offenders(files, /from ['"]nats['"/]/), ['src/adapters/nats/nats-client.ts'])
 })
 
 test('files are named in kebab-case, and not after catch-alls', () => {

@@ -1,7 +1,7 @@
 /** Removes the entries of lists that their caller may not see. */
 import type { ExecutorInfo } from '../../../protocol/v1/command.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/framework.ts'
-import { type Action, mayOf } from '../../../src/acls/index.ts'
+import { type Action, mayOf } from '../../../src/security/acl/index.ts'
 import type { AgentState } from '../state.ts'
 import { askerOf, userOfFramework } from './users.ts'
 

@@ -1,5 +1,5 @@
 /** The users that tasks on an agent run, or ran, as. */
-import type { Asker } from '../../../src/acls/index.ts'
+import type { Asker } from '../../../src/security/acl/index.ts'
 import { locateIn } from '../operator/files.ts'
 import type { AgentState } from '../state.ts'
 

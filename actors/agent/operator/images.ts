@@ -3,7 +3,7 @@ import { type Failure, fail } from '../../../protocol/errors.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import type { ImagesPruned, PruneImages } from '../../../protocol/operator-images.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
-import { pruneImages } from '../../../src/images/index.ts'
+import { pruneImages } from '../../../src/containers/images/index.ts'
 import type { Disk } from '../../../src/runtime/index.ts'
 import type { AgentState } from '../state.ts'
 

@@ -1,6 +1,6 @@
 /**
  * Calls about sessions: commands that users run beside tasks, and their input (see
- * actors/sessions).
+ * actors/containers/exec).
  */
 import { containerPath } from '../../../protocol/container-names.ts'
 import { type Failure, fail } from '../../../protocol/errors.ts'
@@ -14,8 +14,8 @@ import type {
   WriteSession,
 } from '../../../protocol/sessions.ts'
 import { type ContainerId, idProblem } from '../../../protocol/v1/ids.ts'
+import { windowOf } from '../../../src/containers/exec/input.ts'
 import type { Context, ProcessSignal } from '../../../src/runtime/index.ts'
-import { windowOf } from '../../../src/sessions/input.ts'
 import {
   exitCodeOf,
   findInput,
@@ -28,7 +28,7 @@ import {
   type Session,
   wake,
   writeSession,
-} from '../../sessions/index.ts'
+} from '../../containers/exec/session.ts'
 import type { AgentState, Executor } from '../state.ts'
 import { containerOf, parentOf, programIn } from './find-container.ts'
 

@@ -7,7 +7,8 @@ import { IsIPv4, IsIPv6 } from 'typebox/format'
 import { MesetaError } from '../../../protocol/errors.ts'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
 import type { Attribute, Resource } from '../../../protocol/v1/resources.ts'
-import { type Access, readAccess } from '../../../src/acls/index.ts'
+import { openSealed } from '../../../src/adapters/storage/checksummed-store.ts'
+import { makeDurableDirectory } from '../../../src/adapters/storage/durable-directory.ts'
 import { decodeText } from '../../../src/input/file-text.ts'
 import {
   agentResources,
@@ -26,8 +27,7 @@ import {
   upgrade,
 } from '../../../src/resources/index.ts'
 import { type Disk, DiskError, type Ports } from '../../../src/runtime/index.ts'
-import { makeDurableDirectory } from '../../../src/storage/durable-directory.ts'
-import { openSealed } from '../../../src/storage/sealed-store.ts'
+import { type Access, readAccess } from '../../../src/security/acl/index.ts'
 import {
   featureDocuments,
   findMeans,

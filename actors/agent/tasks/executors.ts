@@ -9,8 +9,8 @@ import type {
 import type { Payload } from '../../../protocol/message.ts'
 import type { ExecutorId } from '../../../protocol/v1/ids.ts'
 import { isTerminal } from '../../../protocol/v1/status.ts'
+import { withoutCredentials } from '../../../src/adapters/nats/address.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
-import { withoutCredentials } from '../../../src/transport/address.ts'
 import {
   commandExecutor,
   customExecutor,

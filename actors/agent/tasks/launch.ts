@@ -13,7 +13,7 @@ import {
   DiskError,
   type StoreOperation,
 } from '../../../src/runtime/index.ts'
-import { seal } from '../../../src/secrets/index.ts'
+import { seal } from '../../../src/security/secrets/index.ts'
 import { runsAs } from '../../executor/index.ts'
 import { addExecutor, addTask, frameworkOf, moveExecutor, moveTask } from '../books.ts'
 import { putExecutor, putFramework, putTask } from '../disk/checkpoints.ts'

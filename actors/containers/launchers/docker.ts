@@ -12,7 +12,7 @@ import {
   type ProcessHandle,
   type SpawnOptions,
 } from '../../../src/runtime/index.ts'
-import { has } from '../mounting.ts'
+import { has } from '../host/mounting.ts'
 import type { MeansOptions } from '../options.ts'
 import { setupPath } from '../paths.ts'
 import { outputOf } from '../programs.ts'

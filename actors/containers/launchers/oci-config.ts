@@ -1,8 +1,8 @@
 /** The configuration with which an OCI runtime starts a container. Pure. */
 import type { LinuxInfo } from '../../../protocol/v1/container.ts'
-import { imageCapabilities } from '../../../src/images/index.ts'
+import type { WindowSize } from '../../../src/containers/exec/input.ts'
+import { imageCapabilities } from '../../../src/containers/images/index.ts'
 import type { Mount, Rights } from '../../../src/runtime/index.ts'
-import type { WindowSize } from '../../../src/sessions/input.ts'
 
 /** Path of the sandbox for a task with an image: Mesos' default. */
 export const sandboxPath = '/mnt/mesos/sandbox'

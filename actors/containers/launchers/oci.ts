@@ -5,14 +5,14 @@
  */
 import { basename } from 'node:path'
 import { err, ok, type Result } from '../../../protocol/result.ts'
-import type { UnpackedImage } from '../../../src/images/index.ts'
+import type { Streams } from '../../../src/containers/exec/input.ts'
+import type { UnpackedImage } from '../../../src/containers/images/index.ts'
 import type { Disk, Mount, Rights, SpawnOptions } from '../../../src/runtime/index.ts'
-import type { Streams } from '../../../src/sessions/input.ts'
-import { write } from '../cgroup-tree.ts'
+import { write } from '../host/cgroup-tree.ts'
 import { imageArgv, imageVariables } from '../image-command.ts'
+import type { Additions } from '../isolator.ts'
 import { setupPath } from '../paths.ts'
 import { holdStreams, type Program, type Run } from '../run.ts'
-import type { Additions } from '../step.ts'
 import { bundleConfig, sandboxPath, terminalOf } from './oci-config.ts'
 import { inWorkingDirectory, workingDirectory } from './working-directory.ts'
 

@@ -4,7 +4,7 @@
  * or the task would write its data into the image, and lose it.
  */
 import { posix } from 'node:path'
-import type { UnpackedImage } from '../../../src/images/index.ts'
+import type { UnpackedImage } from '../../../src/containers/images/index.ts'
 import type { Disk, DiskError, Mount } from '../../../src/runtime/index.ts'
 import { sandboxPath } from './oci-config.ts'
 

@@ -7,8 +7,9 @@ import { type Failure, MesetaError } from '../../../protocol/errors.ts'
 import type { Reply } from '../../../protocol/message.ts'
 import { GetAcls } from '../../../protocol/operator.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
-import { type Acls, aclsTimeoutMs, MasterAcls } from '../../../src/acls/index.ts'
 import { readJsonSetting } from '../../../src/input/json-setting.ts'
+import type { Context, Disk } from '../../../src/runtime/index.ts'
+import { type Acls, aclsTimeoutMs, MasterAcls } from '../../../src/security/acl/index.ts'
 import {
   HttpAccess,
   Logins,
@@ -16,12 +17,11 @@ import {
   parseCredentials,
   type Wish,
   writeRefusal,
-} from '../../../src/logins/index.ts'
-import type { Context, Disk } from '../../../src/runtime/index.ts'
-import { CallRefused } from '../answers.ts'
-import { type TopMessage, wires } from '../protobuf/index.ts'
-import { pageOf, routeOf } from '../routes.ts'
-import type { Services } from '../services.ts'
+} from '../../../src/security/http/index.ts'
+import type { Services } from '../context.ts'
+import { pageOf, routeOf } from '../http/paths.ts'
+import { CallRefused } from '../http/responses.ts'
+import { type TopMessage, wires } from '../v1/protobuf/index.ts'
 
 /**
  * Undefined: no login is required.

@@ -4,16 +4,22 @@
  */
 import { LRUCache } from 'lru-cache'
 import { failure } from '../../../protocol/errors.ts'
-import { type Access, type Acls, type Action, mayOf, noAcls } from '../../../src/acls/index.ts'
-import { loginOf } from '../../../src/logins/index.ts'
-import { CallRefused } from '../answers.ts'
-import { askMaster } from '../ask-master.ts'
-import { speaking } from '../cluster.ts'
-import { JointDeployments } from '../marathon/joint.ts'
+import {
+  type Access,
+  type Acls,
+  type Action,
+  mayOf,
+  noAcls,
+} from '../../../src/security/acl/index.ts'
+import { loginOf } from '../../../src/security/http/index.ts'
+import { askMaster } from '../cluster/ask-master.ts'
+import { speaking } from '../cluster/client.ts'
+import { SharedReads } from '../cluster/read-cache.ts'
+import type { Services } from '../context.ts'
+import { pageOf, type Route } from '../http/paths.ts'
+import { CallRefused } from '../http/responses.ts'
+import { JointDeployments } from '../marathon/group-deployments.ts'
 import { SeenMirror } from '../mirror/seen.ts'
-import { SharedReads } from '../reads.ts'
-import { pageOf, type Route } from '../routes.ts'
-import type { Services } from '../services.ts'
 
 /** Number of logins whose results are cached. */
 const viewersMax = 100

@@ -7,9 +7,9 @@ import { failure } from '../../../protocol/errors.ts'
 import { WriteSession } from '../../../protocol/sessions.ts'
 import type { ContainerId } from '../../../protocol/v1/ids.ts'
 import { type Input, type SessionCall, writeSession } from '../../../src/client/session.ts'
-import { CallRefused, empty, text } from '../answers.ts'
-import { fromProtobuf, type Wire, wires } from '../protobuf/index.ts'
-import { readRecords } from '../records.ts'
+import { readRecords } from '../http/recordio.ts'
+import { CallRefused, empty, text } from '../http/responses.ts'
+import { fromProtobuf, type Wire, wires } from '../v1/protobuf/index.ts'
 import { type InputRecord, validateInput } from './container-messages.ts'
 
 /**

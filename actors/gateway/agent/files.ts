@@ -1,8 +1,8 @@
 /** The files of an agent: its sandboxes and its log. */
 import type { Reply } from '../../../protocol/message.ts'
 import type { ListFiles } from '../../../protocol/operator.ts'
-import type { Files, Piece } from '../files/pages.ts'
-import type { Services } from '../services.ts'
+import type { Services } from '../context.ts'
+import type { Files, Piece } from '../files/handlers.ts'
 import { askAgent } from './calls.ts'
 import { agentLog, agentLogFiles } from './log.ts'
 

@@ -1,10 +1,10 @@
 /** The log of an agent's node. */
 import { failure } from '../../../protocol/errors.ts'
 import { GetAgents } from '../../../protocol/operator.ts'
-import { CallRefused } from '../answers.ts'
+import type { Services } from '../context.ts'
+import type { Files } from '../files/handlers.ts'
 import { logFiles } from '../files/logs.ts'
-import type { Files } from '../files/pages.ts'
-import type { Services } from '../services.ts'
+import { CallRefused } from '../http/responses.ts'
 
 /** Its path among the agent's files in Mesos. */
 export const agentLog = '/slave/log'

@@ -1,8 +1,8 @@
 /** `ProcessIO` streams: the output of a command, as fast as the client reads. */
 import type { Clock } from '../../../src/runtime/ports.ts'
-import { stream } from '../answers.ts'
-import { record } from '../records.ts'
-import type { StreamWire } from '../requests.ts'
+import { record } from '../http/recordio.ts'
+import { stream } from '../http/responses.ts'
+import type { StreamWire } from '../v1/requests.ts'
 
 /** As in Mesos. Proxies close idle connections. */
 const heartbeatMs = 30_000

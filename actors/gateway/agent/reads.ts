@@ -1,7 +1,7 @@
 /** Typed read calls to one agent. */
 import type { Message, Reply } from '../../../protocol/message.ts'
 import type { AgentCall } from '../../../protocol/operator.ts'
-import type { Services } from '../services.ts'
+import type { Services } from '../context.ts'
 import { askAgent } from './calls.ts'
 
 /** Sends calls without fields to an agent. They reject with CallRefused. */

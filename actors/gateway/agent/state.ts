@@ -17,14 +17,14 @@ import type {
   Resource,
   Task,
 } from '../../../protocol/v1/index.ts'
-import { agentAddress } from '../addresses.ts'
-import { ifDenied } from '../answers.ts'
-import type { Document } from '../documents.ts'
-import type { Services } from '../services.ts'
+import { agentAddress } from '../cluster/addresses.ts'
+import type { Services } from '../context.ts'
+import { ifDenied } from '../http/responses.ts'
 import { agentInfoObject, amounts, fullReservations, names, reservations } from '../v0/agents.ts'
 import { buildObject } from '../v0/state.ts'
 import { executorInfoObject, taskObject } from '../v0/tasks.ts'
 import { seconds } from '../v0/times.ts'
+import type { Document } from '../v1/documents.ts'
 import { agentLog } from './log.ts'
 import { reader } from './reads.ts'
 

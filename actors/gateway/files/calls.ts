@@ -1,8 +1,8 @@
 /** LIST_FILES and READ_FILE for files outside of sandboxes. */
 import { validator } from '../../../protocol/family.ts'
 import { ListFiles, ReadFile, readFileBytesMax } from '../../../protocol/operator.ts'
-import { CallRefused } from '../answers.ts'
-import type { Files } from './pages.ts'
+import { CallRefused } from '../http/responses.ts'
+import type { Files } from './handlers.ts'
 
 const validate = validator([ListFiles, ReadFile], { noun: 'call' })
 

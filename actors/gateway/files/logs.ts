@@ -10,9 +10,9 @@ import type { ReadLog } from '../../../protocol/node.ts'
 import { readFileBytesMax } from '../../../protocol/operator.ts'
 import { parsePid } from '../../../src/runtime/index.ts'
 import { demand } from '../access/viewers.ts'
-import { CallRefused } from '../answers.ts'
-import type { Services } from '../services.ts'
-import type { Files, Piece } from './pages.ts'
+import type { Services } from '../context.ts'
+import { CallRefused } from '../http/responses.ts'
+import type { Files, Piece } from './handlers.ts'
 
 type Ways = Pick<Services, 'cluster' | 'subjects' | 'acls' | 'principal'>
 type Lines = Reply<typeof ReadLog>['lines']

@@ -1,5 +1,5 @@
 /** Answers in Marathon's format. */
-import { withBody } from '../answers.ts'
+import { withBody } from '../http/responses.ts'
 
 /** Ends a request with a status and a message. */
 export class Refused extends Error {

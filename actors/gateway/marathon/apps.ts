@@ -3,16 +3,11 @@
  * scheduler.
  */
 import { ApplyWork, RemoveService, ScaleService } from '../../../protocol/work.ts'
-import { nameOf } from '../../../src/documents/marathon.ts'
+import { nameOf } from '../../../src/workloads/import/marathon.ts'
 import { answer, Refused } from './answers.ts'
-import { type App, absolute, appOf, idOf, type Service, versionOf } from './app.ts'
+import { type App, absolute, appOf, idOf, type Service, versionOf } from './app-definition.ts'
 import { checked, notValid } from './checked.ts'
 import { documentFrom, mergedDocument, stamped, without, withPort } from './definitions.ts'
-import { appFields, newId } from './fields.ts'
-import { selects } from './labels.ts'
-import type { Asked } from './requests.ts'
-import { tasksOf } from './tasks.ts'
-import { goBack } from './versions.ts'
 import {
   allServices,
   appNamed,
@@ -24,7 +19,12 @@ import {
   serviceNamed,
   serviceOf,
   type Ways,
-} from './ways.ts'
+} from './dependencies.ts'
+import { appFields, newId } from './fields.ts'
+import { selects } from './labels.ts'
+import type { Asked } from './requests.ts'
+import { tasksOf } from './tasks.ts'
+import { goBack } from './versions.ts'
 
 export async function listApps({ query, ways }: Asked): Promise<Response> {
   const services = await allServices(ways)

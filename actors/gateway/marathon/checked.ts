@@ -1,6 +1,6 @@
 /** Checks the body of a request. */
 import { Refused } from './answers.ts'
-import { absolute } from './app.ts'
+import { absolute } from './app-definition.ts'
 import { isTable, type Problem, type Rule } from './rules.ts'
 
 export interface Checked {

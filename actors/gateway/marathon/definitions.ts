@@ -1,8 +1,8 @@
 /** Turns definitions of apps into documents for the scheduler. */
 import { isDeepStrictEqual } from 'node:util'
-import { type App, documentOf, type Service, versionOf } from './app.ts'
+import { type App, documentOf, type Service, versionOf } from './app-definition.ts'
 import { notValid } from './checked.ts'
-import { timeOf, type Ways } from './ways.ts'
+import { timeOf, type Ways } from './dependencies.ts'
 
 /** As in Marathon, an app without ports has one. */
 export function withPort(app: App): App {

@@ -4,9 +4,9 @@
  * or a failure.
  */
 import { GetServices, type ServiceState } from '../../../protocol/work.ts'
-import { appOf, idOf } from './app.ts'
+import { appOf, idOf } from './app-definition.ts'
+import { deploymentOf, isDeploying, serviceNamed, type Ways } from './dependencies.ts'
 import { deploymentDocument } from './deployments.ts'
-import { deploymentOf, isDeploying, serviceNamed, type Ways } from './ways.ts'
 
 export const deploymentEvents = [
   'api_post_event',

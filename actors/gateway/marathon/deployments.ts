@@ -4,9 +4,8 @@
  */
 import { RetryService, RevertService, type ServiceState } from '../../../protocol/work.ts'
 import { answer, Refused } from './answers.ts'
-import { appOf, idOf, type Service, versionOf } from './app.ts'
+import { appOf, idOf, type Service, versionOf } from './app-definition.ts'
 import { notValid } from './checked.ts'
-import type { Asked } from './requests.ts'
 import {
   allServices,
   deployed,
@@ -15,7 +14,8 @@ import {
   pathsOf,
   presentService,
   serviceNamed,
-} from './ways.ts'
+} from './dependencies.ts'
+import type { Asked } from './requests.ts'
 
 export async function listDeployments({ ways }: Asked): Promise<Response> {
   const services = await allServices(ways)

@@ -5,12 +5,12 @@
  */
 import type { ClusterEvent } from '../../../protocol/events.ts'
 import { isTerminal } from '../../../protocol/v1/status.ts'
-import { stream } from '../answers.ts'
+import { stream } from '../http/responses.ts'
 import { Refused } from './answers.ts'
-import { idOf, type Service, versionOf } from './app.ts'
+import { idOf, type Service, versionOf } from './app-definition.ts'
+import { allServices, serviceNamed, timeOf, type Ways } from './dependencies.ts'
 import { deploymentEvents, watchDeployments } from './deployment-events.ts'
 import type { Asked } from './requests.ts'
-import { allServices, serviceNamed, timeOf, type Ways } from './ways.ts'
 
 /** Proxies and clients close connections that are silent for longer. */
 const beatMs = 15_000

@@ -1,5 +1,5 @@
 /** The fields of Marathon's app, and which of them services support. */
-import { type Constraint, placeFrom } from '../../../src/documents/constraints.ts'
+import { type Constraint, placeFrom } from '../../../src/workloads/import/constraints.ts'
 import {
   flag,
   leftOut,

@@ -1,5 +1,5 @@
 /** What a change of a group does to the apps below it. Pure. */
-import { type App, idOf, type Service } from './app.ts'
+import { type App, idOf, type Service } from './app-definition.ts'
 import { notValid, withoutNulls } from './checked.ts'
 import { appFields } from './fields.ts'
 import { fullPath, isBelow, parentOf } from './paths.ts'

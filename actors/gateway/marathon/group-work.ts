@@ -1,14 +1,14 @@
 /** Applies changes of groups. All apps are checked before any is changed. */
 import { ApplyWork, RemoveService, type WorkChange } from '../../../protocol/work.ts'
-import { nameOf } from '../../../src/documents/marathon.ts'
+import { nameOf } from '../../../src/workloads/import/marathon.ts'
 import { Refused } from './answers.ts'
-import { type App, appOf, idOf, type Service } from './app.ts'
+import { type App, appOf, idOf, type Service } from './app-definition.ts'
 import { notValid } from './checked.ts'
 import { documentFrom, mergedDocument, stamped, withPort } from './definitions.ts'
+import { pathsOf, type Ways } from './dependencies.ts'
 import { newId } from './fields.ts'
 import type { GroupPlan } from './group-plan.ts'
 import { isBelow } from './paths.ts'
-import { pathsOf, type Ways } from './ways.ts'
 
 type Documents = Record<string, Record<string, unknown>>
 

@@ -1,15 +1,15 @@
 /** `/v2/groups`: the tree that the paths of apps form. A group exists as long as it has an app. */
 import { ScaleService } from '../../../protocol/work.ts'
 import { answer, Refused } from './answers.ts'
-import { absolute, appOf, idOf, type Service, versionOf } from './app.ts'
+import { absolute, appOf, idOf, type Service, versionOf } from './app-definition.ts'
 import { embedded, lifeOf } from './apps.ts'
 import { checked, notValid } from './checked.ts'
+import { allServices, deployed, deploymentOf, pathsOf, timeOf, type Ways } from './dependencies.ts'
 import { type GroupUpdate, groupFields, planGroup } from './group-plan.ts'
 import { applyGroup, removeAll, stepsOf } from './group-work.ts'
 import { fullPath, isBelow, parentOf } from './paths.ts'
 import type { Asked } from './requests.ts'
 import { tasksOf } from './tasks.ts'
-import { allServices, deployed, deploymentOf, pathsOf, timeOf, type Ways } from './ways.ts'
 
 export async function showGroup({ parts: [path = '/'], query, ways }: Asked): Promise<Response> {
   const id = absolute(path)

@@ -4,7 +4,7 @@
  */
 import { GetServices } from '../../../protocol/work.ts'
 import { version } from '../../../src/version.ts'
-import { BadQuery, Query } from '../query.ts'
+import { BadQuery, Query } from '../http/query.ts'
 import { answer, Refused, refusal } from './answers.ts'
 import {
   createApp,
@@ -17,6 +17,7 @@ import {
   restartApp,
   showApp,
 } from './apps.ts'
+import type { Ways } from './dependencies.ts'
 import { endDelay, listDeployments, revertDeployment, showQueue } from './deployments.ts'
 import { streamEvents } from './events.ts'
 import {
@@ -32,9 +33,8 @@ import {
 import type { Asked } from './requests.ts'
 import { killAppTask, killAppTasks, killTasks, listAppTasks, listTasks } from './tasks.ts'
 import { listVersions, showVersion } from './versions.ts'
-import type { Ways } from './ways.ts'
 
-export type { Ways } from './ways.ts'
+export type { Ways } from './dependencies.ts'
 
 type Page = (asked: Asked) => Promise<Response>
 

@@ -1,6 +1,6 @@
 /** The parts of a request that a route gets. */
-import type { Query } from '../query.ts'
-import type { Ways } from './ways.ts'
+import type { Query } from '../http/query.ts'
+import type { Ways } from './dependencies.ts'
 
 export interface Asked {
   readonly ways: Ways

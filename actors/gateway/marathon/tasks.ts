@@ -1,10 +1,10 @@
 /** Tasks of apps: `/v2/apps/ID/tasks` and `/v2/tasks`. */
 import { ScaleService, type WorkTask } from '../../../protocol/work.ts'
-import type { Query } from '../query.ts'
+import type { Query } from '../http/query.ts'
 import { answer, Refused } from './answers.ts'
-import { idOf, type Service, versionOf } from './app.ts'
+import { idOf, type Service, versionOf } from './app-definition.ts'
+import { allServices, deployed, deploymentOf, presentService, type Ways } from './dependencies.ts'
 import type { Asked } from './requests.ts'
-import { allServices, deployed, deploymentOf, presentService, type Ways } from './ways.ts'
 
 const states: Readonly<Record<WorkTask['state'], string>> = {
   starting: 'TASK_STAGING',

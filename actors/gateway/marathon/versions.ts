@@ -1,9 +1,9 @@
 /** `/v2/apps/ID/versions`: earlier versions of an app, and how to return to them. */
 import { GetVersions, RevertService, type WorkVersion } from '../../../protocol/work.ts'
 import { answer, Refused } from './answers.ts'
-import { appOf, type Service, versionOf } from './app.ts'
+import { appOf, type Service, versionOf } from './app-definition.ts'
+import { presentService, type Ways } from './dependencies.ts'
 import type { Asked } from './requests.ts'
-import { presentService, type Ways } from './ways.ts'
 
 /** Newest first, as scripts expect that look for the previous one. */
 export async function listVersions({ parts: [id = ''], ways }: Asked): Promise<Response> {

@@ -2,9 +2,9 @@
 
 import { byLabel, type Family, single } from '../../../src/exposition.ts'
 import { type HttpListener, httpRefusals } from '../../../src/runtime/ports.ts'
-import { CallRefused, refusal } from '../answers.ts'
-import { Outlet } from '../outlet.ts'
-import { operatorStatus } from '../statuses.ts'
+import { Outlet } from '../http/response-stream.ts'
+import { CallRefused, refusal } from '../http/responses.ts'
+import { operatorStatus } from '../http/status-codes.ts'
 
 /** Who an answer or a stream is for. */
 export type Api = 'scheduler' | 'executor' | 'operator' | 'documents' | 'metrics' | 'other'

@@ -12,7 +12,7 @@
  * Roles, quota and the like are read with `services.reads`.
  */
 import type { ClusterEvent } from '../../../protocol/events.ts'
-import type { CallRefused } from '../answers.ts'
+import type { CallRefused } from '../http/responses.ts'
 import { Contents } from './contents.ts'
 
 export type { Contents } from './contents.ts'

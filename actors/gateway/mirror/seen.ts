@@ -4,7 +4,7 @@
  */
 import type { ClusterEvent } from '../../../protocol/events.ts'
 import type { AgentState, ExecutorState, FrameworkState } from '../../../protocol/v1/index.ts'
-import { type May, seenAgent, seenInfo } from '../../../src/acls/index.ts'
+import { type May, seenAgent, seenInfo } from '../../../src/security/acl/index.ts'
 import { Contents } from './contents.ts'
 import { Mirror } from './index.ts'
 

@@ -8,9 +8,9 @@ import {
   resourcesToV0,
   toWire,
 } from '../../../src/resources/index.ts'
-import { agentAddress } from '../addresses.ts'
-import { type Document, mesosVersion } from '../documents.ts'
-import { mesosDocument } from '../protobuf/json.ts'
+import { agentAddress } from '../cluster/addresses.ts'
+import { type Document, mesosVersion } from '../v1/documents.ts'
+import { mesosDocument } from '../v1/protobuf/json.ts'
 import { seconds } from './times.ts'
 
 /** The agents' descriptions of themselves, the only data about recovered ones. */

@@ -1,8 +1,8 @@
 /** Answers of the older endpoints: JSON, or JSONP. */
 import type { Clock } from '../../../src/runtime/ports.ts'
-import { text, withBody } from '../answers.ts'
-import { acceptsGzip, compressedStream, markCompressed } from '../compression.ts'
-import { jsonPieces } from '../lazy-json.ts'
+import { acceptsGzip, compressedStream, markCompressed } from '../http/compression.ts'
+import { jsonPieces } from '../http/lazy-json.ts'
+import { text, withBody } from '../http/responses.ts'
 
 /** Longer answers are created while they are sent. */
 const wholeLengthMax = 1024 * 1024

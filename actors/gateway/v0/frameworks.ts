@@ -1,6 +1,6 @@
 /** Frameworks in the format of Mesos' older endpoints. */
 import type { FrameworkState } from '../../../protocol/v1/index.ts'
-import type { Document } from '../documents.ts'
+import type { Document } from '../v1/documents.ts'
 import { amounts, names } from './agents.ts'
 import { labelList } from './tasks.ts'
 import { seconds } from './times.ts'

@@ -12,10 +12,10 @@ import {
   GetWeights,
 } from '../../../protocol/operator.ts'
 import type { Role, ValueScalar } from '../../../protocol/v1/index.ts'
-import { ifDenied } from '../answers.ts'
-import { type Document, operatorDocument } from '../documents.ts'
-import type { Query } from '../query.ts'
-import type { Services } from '../services.ts'
+import type { Services } from '../context.ts'
+import type { Query } from '../http/query.ts'
+import { ifDenied } from '../http/responses.ts'
+import { type Document, operatorDocument } from '../v1/documents.ts'
 import { amounts } from './agents.ts'
 import {
   frameworksDocument,

@@ -3,12 +3,17 @@
 import type { Reply } from '../../../protocol/message.ts'
 import type { GetMaster, GetOffers } from '../../../protocol/operator.ts'
 import type { FrameworkState, VersionInfo } from '../../../protocol/v1/index.ts'
-import { type Document, type MasterAddress, masterCapabilities, mesosBuild } from '../documents.ts'
-import { masterLog } from '../files/pages.ts'
+import { masterLog } from '../files/handlers.ts'
 import { grouped } from '../grouped.ts'
-import { lazily } from '../lazy-json.ts'
+import { lazily } from '../http/lazy-json.ts'
+import type { Query } from '../http/query.ts'
 import type { Contents, TaskPlace, TaskRow } from '../mirror/index.ts'
-import type { Query } from '../query.ts'
+import {
+  type Document,
+  type MasterAddress,
+  masterCapabilities,
+  mesosBuild,
+} from '../v1/documents.ts'
 import { agentInfoObject, agentObject, fullAgentObject } from './agents.ts'
 import { frameworkObject, frameworkSummary } from './frameworks.ts'
 import { executorObject, offerObject, taskObject } from './tasks.ts'

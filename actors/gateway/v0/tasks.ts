@@ -10,8 +10,8 @@ import type {
   Task,
   TaskStatus,
 } from '../../../protocol/v1/index.ts'
-import type { Document } from '../documents.ts'
-import { mesosDocument } from '../protobuf/json.ts'
+import type { Document } from '../v1/documents.ts'
+import { mesosDocument } from '../v1/protobuf/json.ts'
 import { amounts } from './agents.ts'
 
 export function taskObject(task: Task): Document {

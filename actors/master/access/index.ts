@@ -1,5 +1,5 @@
 /** The identity of a caller, for the ACLs. */
-import type { Asker } from '../../../src/acls/index.ts'
+import type { Asker } from '../../../src/security/acl/index.ts'
 import type { Framework } from '../books/state.ts'
 
 export {
@@ -13,7 +13,7 @@ export {
   refusalOf,
   seenAgent,
   seenInfo,
-} from '../../../src/acls/index.ts'
+} from '../../../src/security/acl/index.ts'
 
 /**
  * The broker restricts the login of a framework to its own name. Others call as operators, as

@@ -1,7 +1,7 @@
 /** Validates the description of a framework in SUBSCRIBE. */
 import type { AttributeConstraint } from '../../../protocol/v1/framework.ts'
 import type { FrameworkInfo, OfferConstraints } from '../../../protocol/v1/index.ts'
-import { compilePattern } from '../../../src/regex/pattern.ts'
+import { compilePattern } from '../../../src/input/regex.ts'
 import { roleNameError } from '../../../src/resources/index.ts'
 
 /** The content of SUBSCRIBE and UPDATE_FRAMEWORK. */

@@ -7,7 +7,7 @@ import type {
   TaskInfo,
   TaskStatusReason,
 } from '../../../protocol/v1/index.ts'
-import { seal } from '../../../src/secrets/index.ts'
+import { seal } from '../../../src/security/secrets/index.ts'
 import { sendStatus } from '../books/events.ts'
 import { addExecutor, hasExecutor } from '../books/executors.ts'
 import type { Framework } from '../books/state.ts'

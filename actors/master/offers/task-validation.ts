@@ -21,7 +21,7 @@ import {
   type Resources,
   transform,
 } from '../../../src/resources/index.ts'
-import { seal } from '../../../src/secrets/index.ts'
+import { seal } from '../../../src/security/secrets/index.ts'
 import { oncePerDocument } from '../books/interning.ts'
 import { withoutAllocation } from '../books/state.ts'
 import {

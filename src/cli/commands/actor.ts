@@ -1,12 +1,18 @@
 /** `meseta actor`: the actors of every node, as reported by the nodes. */
 import type { ActorInfo, NodeInfo } from '../../../protocol/node.ts'
-import { command, noun } from '../command.ts'
-import { withCluster } from '../connection.ts'
-import { resolveId } from '../ids.ts'
-import { nodesOf } from '../nodes.ts'
-import { type Listing, printOrWatch, renderFacts, renderJson, renderListing } from '../output.ts'
-import { connectionSettings, outputSettings, watchSettings } from '../shared-settings.ts'
-import { age } from '../times.ts'
+import { withCluster } from '../cluster/connection.ts'
+import { resolveId } from '../cluster/ids.ts'
+import { nodesOf } from '../cluster/nodes.ts'
+import { command, noun } from '../options/command.ts'
+import { connectionSettings, outputSettings, watchSettings } from '../options/shared-settings.ts'
+import {
+  type Listing,
+  printOrWatch,
+  renderFacts,
+  renderJson,
+  renderListing,
+} from '../output/listing.ts'
+import { age } from '../output/times.ts'
 
 const tree = command({
   name: 'tree',

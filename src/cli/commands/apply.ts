@@ -1,10 +1,10 @@
 /** `meseta apply` and `meseta plan`: services and jobs from files. */
 import Type from 'typebox'
-import { command } from '../command.ts'
-import { withCluster } from '../connection.ts'
+import { withCluster } from '../cluster/connection.ts'
 import { usage } from '../errors.ts'
-import { applyWork, readWork, renderChanges } from '../scheduler/applying.ts'
-import { connectionSettings, outputSettings } from '../shared-settings.ts'
+import { command } from '../options/command.ts'
+import { connectionSettings, outputSettings } from '../options/shared-settings.ts'
+import { applyWork, readWork, renderChanges } from '../workloads/applying.ts'
 
 const own = {
   file: Type.Array(Type.String(), {

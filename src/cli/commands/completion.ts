@@ -1,7 +1,8 @@
 /** `meseta completion`: scripts with which shells complete command lines. */
-import { command } from '../command.ts'
-import { completionScript, shells, wordsOf } from '../completion.ts'
+
 import { usage } from '../errors.ts'
+import { command } from '../options/command.ts'
+import { completionScript, shells, wordsOf } from '../options/completion.ts'
 
 export const completionCommand = command({
   name: 'completion',

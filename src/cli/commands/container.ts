@@ -10,16 +10,16 @@ import {
   RemoveContainer,
 } from '../../../protocol/operator-containers.ts'
 import type { AgentState, ContainerState } from '../../../protocol/v1/state.ts'
-import { command, noun } from '../command.ts'
-import { type ClusterClient, withCluster } from '../connection.ts'
-import { agentFor, endOf, findContainer, showOutput } from '../containers.ts'
+import { type ClusterClient, withCluster } from '../cluster/connection.ts'
+import { agentFor, endOf, findContainer, showOutput } from '../cluster/containers.ts'
 import { CommandError, exitCodes, usage } from '../errors.ts'
-import { type Listing, renderListing } from '../output.ts'
-import { containerOf, isHostVolume } from '../run/container.ts'
-import { withShortMounts } from '../run/mounts.ts'
-import { connectionSettings, outputSettings } from '../shared-settings.ts'
-import { agentsOf, idOf } from './agent.ts'
-import { runSettings } from './run.ts'
+import { command, noun } from '../options/command.ts'
+import { connectionSettings, outputSettings } from '../options/shared-settings.ts'
+import { type Listing, renderListing } from '../output/listing.ts'
+import { agentsOf, idOf } from './agent/index.ts'
+import { containerOf, isHostVolume } from './run/container.ts'
+import { runSettings } from './run/index.ts'
+import { withShortMounts } from './run/mounts.ts'
 
 const agentSetting = {
   agent: Type.String({

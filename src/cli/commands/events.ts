@@ -3,12 +3,12 @@ import Type from 'typebox'
 import { decode } from '../../../protocol/codec.ts'
 import { type ClusterEvent, validateClusterEvent } from '../../../protocol/events.ts'
 import { toJson } from '../../../protocol/json.ts'
-import { command } from '../command.ts'
-import { withCluster } from '../connection.ts'
-import { connectionSettings, outputSettings } from '../shared-settings.ts'
-import { paintState } from '../states.ts'
-import type { Terminal } from '../terminal.ts'
-import { timestamp } from '../times.ts'
+import { withCluster } from '../cluster/connection.ts'
+import { command } from '../options/command.ts'
+import { connectionSettings, outputSettings } from '../options/shared-settings.ts'
+import { paintState } from '../output/states.ts'
+import type { Terminal } from '../output/terminal.ts'
+import { timestamp } from '../output/times.ts'
 
 export const eventsCommand = command({
   name: 'events',

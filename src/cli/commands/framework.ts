@@ -8,21 +8,27 @@ import {
   Teardown,
 } from '../../../protocol/operator.ts'
 import type { FrameworkState } from '../../../protocol/v1/state.ts'
-import { amountsOf, amountsText, number } from '../amounts.ts'
-import { command, noun } from '../command.ts'
-import { type ClusterClient, withCluster } from '../connection.ts'
+import { type ClusterClient, withCluster } from '../cluster/connection.ts'
+import { type Candidate, resolveId, resolveToEnd } from '../cluster/ids.ts'
 import { CommandError } from '../errors.ts'
-import { type Candidate, resolveId, resolveToEnd } from '../ids.ts'
-import { type Listing, printOrWatch, renderFacts, renderJson, renderListing } from '../output.ts'
+import { command, noun } from '../options/command.ts'
 import {
   connectionSettings,
   outputSettings,
   watchSettings,
   yesSetting,
-} from '../shared-settings.ts'
-import type { Terminal } from '../terminal.ts'
-import { age, timeMs, timestamp } from '../times.ts'
-import { findAgent } from './agent.ts'
+} from '../options/shared-settings.ts'
+import { amountsOf, amountsText, number } from '../output/amounts.ts'
+import {
+  type Listing,
+  printOrWatch,
+  renderFacts,
+  renderJson,
+  renderListing,
+} from '../output/listing.ts'
+import type { Terminal } from '../output/terminal.ts'
+import { age, timeMs, timestamp } from '../output/times.ts'
+import { findAgent } from './agent/index.ts'
 
 /** A framework, and whether it has ended. */
 interface Row {

@@ -10,23 +10,29 @@ import {
   StartJob,
   StopRun,
 } from '../../../protocol/work.ts'
-import { job as jobField } from '../../documents/work.ts'
-import { command, noun } from '../command.ts'
-import { type ClusterClient, withCluster } from '../connection.ts'
+import { job as jobField } from '../../workloads/spec.ts'
+import { type ClusterClient, withCluster } from '../cluster/connection.ts'
+import { notFound, resolveId, resolveToEnd } from '../cluster/ids.ts'
 import { usage } from '../errors.ts'
-import { notFound, resolveId, resolveToEnd } from '../ids.ts'
-import { type Listing, printOrWatch, renderFacts, renderJson, renderListing } from '../output.ts'
-import { applyWork, readWork, renderChanges } from '../scheduler/applying.ts'
-import { callScheduler } from '../scheduler/client.ts'
-import { followSettings, followTask } from '../scheduler/output.ts'
-import { commandFields, variableSettings, variablesOf, wordsOf } from '../scheduler/variables.ts'
+import { command, noun } from '../options/command.ts'
 import {
   connectionSettings,
   outputSettings,
   watchSettings,
   yesSetting,
-} from '../shared-settings.ts'
-import { age, timestamp, timestampWithZone } from '../times.ts'
+} from '../options/shared-settings.ts'
+import {
+  type Listing,
+  printOrWatch,
+  renderFacts,
+  renderJson,
+  renderListing,
+} from '../output/listing.ts'
+import { age, timestamp, timestampWithZone } from '../output/times.ts'
+import { applyWork, readWork, renderChanges } from '../workloads/applying.ts'
+import { callScheduler } from '../workloads/client.ts'
+import { followSettings, followTask } from '../workloads/output.ts'
+import { commandFields, variableSettings, variablesOf, wordsOf } from '../workloads/variables.ts'
 
 const shared = { ...connectionSettings, ...outputSettings }
 

@@ -3,13 +3,17 @@ import { spawnSync } from 'node:child_process'
 import { chownSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import Type from 'typebox'
-import { configurationOf, readConfiguration, settingIn } from '../../security/configuration.ts'
-import { rewrite } from '../../security/store.ts'
-import { command } from '../command.ts'
-import { systemConfigDirectory, userConfigDirectory } from '../config-file.ts'
+import {
+  configurationOf,
+  readConfiguration,
+  settingIn,
+} from '../../security/broker/configuration.ts'
+import { rewrite } from '../../security/broker/store.ts'
 import { usage } from '../errors.ts'
-import { type Invitation, readInvitation } from '../invitation.ts'
-import type { Terminal } from '../terminal.ts'
+import { command } from '../options/command.ts'
+import { systemConfigDirectory, userConfigDirectory } from '../options/config-file.ts'
+import type { Terminal } from '../output/terminal.ts'
+import { type Invitation, readInvitation } from './security/join-token.ts'
 
 export const joinCommand = command({
   name: 'join',

@@ -1,10 +1,10 @@
 /** `meseta leader`: shows the leading master. */
 import { GetMaster } from '../../../protocol/operator.ts'
-import { command } from '../command.ts'
-import { withCluster } from '../connection.ts'
-import { renderFacts, renderJson } from '../output.ts'
-import { connectionSettings, outputSettings } from '../shared-settings.ts'
-import { timestamp } from '../times.ts'
+import { withCluster } from '../cluster/connection.ts'
+import { command } from '../options/command.ts'
+import { connectionSettings, outputSettings } from '../options/shared-settings.ts'
+import { renderFacts, renderJson } from '../output/listing.ts'
+import { timestamp } from '../output/times.ts'
 
 export const leaderCommand = command({
   name: 'leader',

@@ -12,13 +12,13 @@ import {
 } from '../../../protocol/log.ts'
 import type { Ask } from '../../framework/asking.ts'
 import { pid } from '../../runtime/index.ts'
-import { command, noun } from '../command.ts'
-import { type ClusterClient, withCluster } from '../connection.ts'
+import { type ClusterClient, withCluster } from '../cluster/connection.ts'
+import { asNode } from '../cluster/nodes.ts'
+import { type Replica, replicasOf, requireOneLog } from '../cluster/replicas.ts'
 import { CommandError } from '../errors.ts'
-import { asNode } from '../nodes.ts'
-import { type Listing, printOrWatch, renderJson, renderListing } from '../output.ts'
-import { type Replica, replicasOf, requireOneLog } from '../replicas.ts'
-import { connectionSettings, outputSettings, watchSettings } from '../shared-settings.ts'
+import { command, noun } from '../options/command.ts'
+import { connectionSettings, outputSettings, watchSettings } from '../options/shared-settings.ts'
+import { type Listing, printOrWatch, renderJson, renderListing } from '../output/listing.ts'
 
 const logSetting = {
   log: Type.String({

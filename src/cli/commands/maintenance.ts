@@ -14,21 +14,21 @@ import {
   type MaintenanceWindow,
   machineKey,
 } from '../../../protocol/v1/maintenance.ts'
-import { command, noun } from '../command.ts'
-import { type ClusterClient, withCluster } from '../connection.ts'
+import { nearest } from '../../input/suggestions.ts'
+import { type ClusterClient, withCluster } from '../cluster/connection.ts'
+import { namesIn } from '../cluster/ids.ts'
 import { commandError } from '../errors.ts'
-import { namesIn } from '../ids.ts'
-import { nearest } from '../nearest.ts'
-import { type Listing, printOrWatch, renderListing } from '../output.ts'
+import { command, noun } from '../options/command.ts'
 import {
   confirmed,
   connectionSettings,
   outputSettings,
   watchSettings,
   yesSetting,
-} from '../shared-settings.ts'
-import type { Terminal } from '../terminal.ts'
-import { age, parseDuration, timeMs, timestamp } from '../times.ts'
+} from '../options/shared-settings.ts'
+import { type Listing, printOrWatch, renderListing } from '../output/listing.ts'
+import type { Terminal } from '../output/terminal.ts'
+import { age, parseDuration, timeMs, timestamp } from '../output/times.ts'
 
 const status = command({
   name: 'status',

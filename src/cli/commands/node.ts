@@ -2,11 +2,11 @@
 import Type from 'typebox'
 import type { Payload, Reply } from '../../../protocol/message.ts'
 import type { ReadLog } from '../../../protocol/node.ts'
-import { command, noun } from '../command.ts'
-import { withCluster } from '../connection.ts'
+import { withCluster } from '../cluster/connection.ts'
 import { CommandError, usage } from '../errors.ts'
-import { connectionSettings } from '../shared-settings.ts'
-import { parseDuration, timestamp } from '../times.ts'
+import { command, noun } from '../options/command.ts'
+import { connectionSettings } from '../options/shared-settings.ts'
+import { parseDuration, timestamp } from '../output/times.ts'
 
 type Line = Reply<typeof ReadLog>['lines'][number]
 

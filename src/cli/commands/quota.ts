@@ -2,6 +2,7 @@
 import Type from 'typebox'
 import { GetQuota, UpdateQuota } from '../../../protocol/operator.ts'
 import type { QuotaConfig, QuotaState } from '../../../protocol/v1/quota.ts'
+import { nearest } from '../../input/suggestions.ts'
 import {
   formatFault,
   fromMillis,
@@ -9,16 +10,15 @@ import {
   parseQuantities,
   parseResources,
 } from '../../resources/index.ts'
-import { amountsOf, scalarsText } from '../amounts.ts'
-import { command, noun } from '../command.ts'
-import { type ClusterClient, withCluster } from '../connection.ts'
+import { type ClusterClient, withCluster } from '../cluster/connection.ts'
+import { namesIn } from '../cluster/ids.ts'
 import { usage } from '../errors.ts'
-import { namesIn } from '../ids.ts'
-import { nearest } from '../nearest.ts'
-import { type Listing, printOrWatch, renderListing } from '../output.ts'
-import { connectionSettings, outputSettings, watchSettings } from '../shared-settings.ts'
-import type { Terminal } from '../terminal.ts'
-import { agentsOf } from './agent.ts'
+import { command, noun } from '../options/command.ts'
+import { connectionSettings, outputSettings, watchSettings } from '../options/shared-settings.ts'
+import { amountsOf, scalarsText } from '../output/amounts.ts'
+import { type Listing, printOrWatch, renderListing } from '../output/listing.ts'
+import type { Terminal } from '../output/terminal.ts'
+import { agentsOf } from './agent/index.ts'
 
 type Amounts = NonNullable<QuotaConfig['limits']>
 

@@ -3,21 +3,21 @@ import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import Type from 'typebox'
 import type { Leader } from '../../../protocol/leader.ts'
 import { RestoreRegistry } from '../../../protocol/registrar.ts'
+import { decodeText } from '../../input/file-text.ts'
 import {
   backupText,
   parseBackup,
   type RegistryBackup,
   readRegistry,
-} from '../../backup/registry.ts'
-import { decodeText } from '../../input/file-text.ts'
+} from '../../registry/backup.ts'
 import { parsePid, pid } from '../../runtime/index.ts'
-import { command, noun } from '../command.ts'
-import { type ClusterClient, withCluster } from '../connection.ts'
+import { type ClusterClient, withCluster } from '../cluster/connection.ts'
+import { asNode } from '../cluster/nodes.ts'
 import { CommandError, codeOf, commandError, usage } from '../errors.ts'
-import { asNode } from '../nodes.ts'
-import { renderFacts, renderJson } from '../output.ts'
-import { connectionSettings, outputSettings } from '../shared-settings.ts'
-import { timestamp } from '../times.ts'
+import { command, noun } from '../options/command.ts'
+import { connectionSettings, outputSettings } from '../options/shared-settings.ts'
+import { renderFacts, renderJson } from '../output/listing.ts'
+import { timestamp } from '../output/times.ts'
 
 /** A large registry is written in one go. */
 const restoreMs = 60_000

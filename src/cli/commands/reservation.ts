@@ -3,26 +3,26 @@ import Type from 'typebox'
 import { ReserveResources, UnreserveResources } from '../../../protocol/operator.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { formatFault, parseResources } from '../../resources/index.ts'
-import { amountsText } from '../amounts.ts'
-import { command, noun } from '../command.ts'
-import { type ClusterClient, withCluster } from '../connection.ts'
-import { usage } from '../errors.ts'
-import { resolveId, resolveToEnd } from '../ids.ts'
-import { type Listing, printOrWatch, renderListing } from '../output.ts'
+import { type ClusterClient, withCluster } from '../cluster/connection.ts'
+import { resolveId, resolveToEnd } from '../cluster/ids.ts'
 import {
   agentIdOf,
   partOf,
   type Reservation,
   reservationsOf,
   withReservation,
-} from '../reserved.ts'
+} from '../cluster/reserved.ts'
+import { usage } from '../errors.ts'
+import { command, noun } from '../options/command.ts'
 import {
   connectionSettings,
   outputSettings,
   watchSettings,
   yesSetting,
-} from '../shared-settings.ts'
-import { agentsOf, findAgent } from './agent.ts'
+} from '../options/shared-settings.ts'
+import { amountsText } from '../output/amounts.ts'
+import { type Listing, printOrWatch, renderListing } from '../output/listing.ts'
+import { agentsOf, findAgent } from './agent/index.ts'
 import { roleFilter } from './role.ts'
 
 const ls = command({

@@ -1,14 +1,20 @@
 /** `meseta role`: the roles that share the cluster. */
 import { GetFrameworks, GetRoles } from '../../../protocol/operator.ts'
 import type { Role } from '../../../protocol/v1/state.ts'
-import { scalarsText } from '../amounts.ts'
-import { command, noun } from '../command.ts'
-import { type ClusterClient, withCluster } from '../connection.ts'
-import { resolveId } from '../ids.ts'
-import { nearest } from '../nearest.ts'
-import { type Listing, printOrWatch, renderFacts, renderJson, renderListing } from '../output.ts'
-import { connectionSettings, outputSettings, watchSettings } from '../shared-settings.ts'
-import type { Terminal } from '../terminal.ts'
+import { nearest } from '../../input/suggestions.ts'
+import { type ClusterClient, withCluster } from '../cluster/connection.ts'
+import { resolveId } from '../cluster/ids.ts'
+import { command, noun } from '../options/command.ts'
+import { connectionSettings, outputSettings, watchSettings } from '../options/shared-settings.ts'
+import { scalarsText } from '../output/amounts.ts'
+import {
+  type Listing,
+  printOrWatch,
+  renderFacts,
+  renderJson,
+  renderListing,
+} from '../output/listing.ts'
+import type { Terminal } from '../output/terminal.ts'
 
 const ls = command({
   name: 'ls',

@@ -2,13 +2,13 @@
 import { GetMaster, GetState, type MasterState } from '../../../protocol/operator.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { isTerminal } from '../../../protocol/v1/status.ts'
-import { amountsOf, number, sumAmounts } from '../amounts.ts'
-import { command } from '../command.ts'
-import { type ClusterClient, withCluster } from '../connection.ts'
-import { printOrWatch, renderFacts, renderJson, renderTable } from '../output.ts'
-import { connectionSettings, outputSettings, watchSettings } from '../shared-settings.ts'
-import type { Terminal } from '../terminal.ts'
-import { age } from '../times.ts'
+import { type ClusterClient, withCluster } from '../cluster/connection.ts'
+import { command } from '../options/command.ts'
+import { connectionSettings, outputSettings, watchSettings } from '../options/shared-settings.ts'
+import { amountsOf, number, sumAmounts } from '../output/amounts.ts'
+import { printOrWatch, renderFacts, renderJson, renderTable } from '../output/listing.ts'
+import type { Terminal } from '../output/terminal.ts'
+import { age } from '../output/times.ts'
 
 /** Shown first, in this order; other names follow. */
 const usualNames = ['cpus', 'mem', 'disk', 'ports', 'gpus']

@@ -11,13 +11,13 @@ import {
 import type { Ask } from '../../framework/asking.ts'
 import { CallError } from '../../framework/driver.ts'
 import { type Pid, pid } from '../../runtime/index.ts'
-import { command, noun } from '../command.ts'
-import { type ConnectionOptions, withCluster } from '../connection.ts'
+import { type ConnectionOptions, withCluster } from '../cluster/connection.ts'
+import { asNode, nodesWith } from '../cluster/nodes.ts'
+import { requireOneLog } from '../cluster/replicas.ts'
 import { CommandError, commandError } from '../errors.ts'
-import { asNode, nodesWith } from '../nodes.ts'
-import { type Listing, renderJson, renderListing } from '../output.ts'
-import { requireOneLog } from '../replicas.ts'
-import { connectionSettings, outputSettings } from '../shared-settings.ts'
+import { command, noun } from '../options/command.ts'
+import { connectionSettings, outputSettings } from '../options/shared-settings.ts'
+import { type Listing, renderJson, renderListing } from '../output/listing.ts'
 
 const stateSettings = {
   state: Type.String({ description: 'id of the state', default: 'state', placeholder: 'ID' }),

@@ -1,5 +1,5 @@
 import { versionLine } from '../../version.ts'
-import { command } from '../command.ts'
+import { command } from '../options/command.ts'
 
 /** `meseta version` */
 export const versionCommand = command({

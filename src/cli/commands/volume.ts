@@ -8,20 +8,20 @@ import {
 } from '../../../protocol/operator.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { parseAmount, stripVolume } from '../../resources/index.ts'
-import { sizeText } from '../amounts.ts'
-import { command, noun } from '../command.ts'
-import { type ClusterClient, withCluster } from '../connection.ts'
+import { type ClusterClient, withCluster } from '../cluster/connection.ts'
+import { resolveAllToEnd, resolveId } from '../cluster/ids.ts'
+import { agentIdOf, kindOf, spaceFor, type VolumeEntry, volumesOf } from '../cluster/reserved.ts'
 import { usage } from '../errors.ts'
-import { resolveAllToEnd, resolveId } from '../ids.ts'
-import { type Listing, printOrWatch, renderListing } from '../output.ts'
-import { agentIdOf, kindOf, spaceFor, type VolumeEntry, volumesOf } from '../reserved.ts'
+import { command, noun } from '../options/command.ts'
 import {
   connectionSettings,
   outputSettings,
   watchSettings,
   yesSetting,
-} from '../shared-settings.ts'
-import { agentsOf, findAgent } from './agent.ts'
+} from '../options/shared-settings.ts'
+import { sizeText } from '../output/amounts.ts'
+import { type Listing, printOrWatch, renderListing } from '../output/listing.ts'
+import { agentsOf, findAgent } from './agent/index.ts'
 import { roleFilter } from './role.ts'
 
 const ls = command({

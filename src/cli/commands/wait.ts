@@ -1,12 +1,12 @@
 /** `meseta wait`: for scripts that restart nodes one by one. */
 import Type from 'typebox'
 import type { NodeInfo } from '../../../protocol/node.ts'
-import { command } from '../command.ts'
-import { type ClusterClient, withCluster } from '../connection.ts'
+import { type ClusterClient, withCluster } from '../cluster/connection.ts'
+import { nodesOf } from '../cluster/nodes.ts'
 import { codeOf, exitCodes } from '../errors.ts'
-import { nodesOf } from '../nodes.ts'
-import { connectionSettings } from '../shared-settings.ts'
-import { durationText } from '../times.ts'
+import { command } from '../options/command.ts'
+import { connectionSettings } from '../options/shared-settings.ts'
+import { durationText } from '../output/times.ts'
 
 /** By actor, the state in which its node is ready: a replica votes, an agent is registered. */
 const readyStates: Readonly<Record<string, string>> = { log: 'voting', agent: 'running' }

@@ -7,12 +7,12 @@ import {
   type WeightInfo,
 } from '../../../protocol/operator.ts'
 import { parseWeights } from '../../resources/weights.ts'
-import { command, noun } from '../command.ts'
-import { withCluster } from '../connection.ts'
+import { withCluster } from '../cluster/connection.ts'
+import { namesIn, notFound } from '../cluster/ids.ts'
 import { usage } from '../errors.ts'
-import { namesIn, notFound } from '../ids.ts'
-import { type Listing, printOrWatch, renderListing } from '../output.ts'
-import { connectionSettings, outputSettings, watchSettings } from '../shared-settings.ts'
+import { command, noun } from '../options/command.ts'
+import { connectionSettings, outputSettings, watchSettings } from '../options/shared-settings.ts'
+import { type Listing, printOrWatch, renderListing } from '../output/listing.ts'
 
 const ls = command({
   name: 'ls',

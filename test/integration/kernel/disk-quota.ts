@@ -1,9 +1,9 @@
 /** Disk limits by XFS. cgroup-v2-long.test.ts runs this in a kernel that has such quotas. */
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { quota } from '../../../actors/containers/steps/quota.ts'
-import { systemClock, systemPorts } from '../../../src/runtime/ports/index.ts'
-import { memoryBroker } from '../../../src/transport/memory.ts'
+import { quota } from '../../../actors/containers/isolators/quota.ts'
+import { systemClock, systemPorts } from '../../../src/adapters/index.ts'
+import { memoryBroker } from '../../../src/adapters/memory/memory-broker.ts'
 import { ContainerLab } from '../../support/container-lab.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { until } from '../../support/wait.ts'

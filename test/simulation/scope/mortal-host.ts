@@ -4,11 +4,16 @@
  * whose commits survive as LevelDB permits. Nothing between two interactions can be observed later,
  * so these are all relevant moments.
  */
+
+import { stream, type VirtualClock } from '../../../src/adapters/index.ts'
+import type { MemoryBroker } from '../../../src/adapters/memory/memory-broker.ts'
+import { memoryDisk } from '../../../src/adapters/memory/memory-disk.ts'
+import { memoryHost } from '../../../src/adapters/memory/memory-host.ts'
+import { memoryLog } from '../../../src/adapters/memory/memory-log.ts'
+import { memoryProcesses } from '../../../src/adapters/memory/memory-processes.ts'
+import { memoryStorage } from '../../../src/adapters/memory/memory-store.ts'
+import { makeDurableDirectory } from '../../../src/adapters/storage/durable-directory.ts'
 import { type ChildSpec, type Node, startNode } from '../../../src/runtime/index.ts'
-import { stream, type VirtualClock } from '../../../src/runtime/ports/index.ts'
-import { memoryHost } from '../../../src/runtime/ports/memory-host.ts'
-import { memoryLog } from '../../../src/runtime/ports/memory-log.ts'
-import { memoryProcesses } from '../../../src/runtime/ports/memory-processes.ts'
 import type {
   Connection,
   Disk,
@@ -18,10 +23,6 @@ import type {
   Random,
   Transport,
 } from '../../../src/runtime/ports.ts'
-import { makeDurableDirectory } from '../../../src/storage/durable-directory.ts'
-import { memoryDisk } from '../../../src/storage/memory-disk.ts'
-import { memoryStorage } from '../../../src/storage/memory-store.ts'
-import type { MemoryBroker } from '../../../src/transport/memory.ts'
 import { hostClock } from '../host-clock.ts'
 import type { Choose } from './explore.ts'
 

@@ -1,4 +1,4 @@
-/** The contract of every `Disk` (src/runtime/ports.ts, src/storage/disk.ts). */
+/** The contract of every `Disk` (src/runtime/ports.ts, src/adapters/storage/disk.ts). */
 import { type Disk, DiskError, type DiskErrorCode } from '../../../src/runtime/ports.ts'
 import { assert, type Suite } from '../suite.ts'
 

@@ -3,13 +3,13 @@
  * know.
  */
 
-import { parseExit, parseIdentity } from '../../../src/runtime/ports/record.ts'
 import {
   type Disk,
   ProcessError,
   type Processes,
   type SpawnOptions,
 } from '../../../src/runtime/ports.ts'
+import { parseExit, parseIdentity } from '../../../src/runtime/process-record.ts'
 import { assert, type Suite } from '../suite.ts'
 import { until } from '../wait.ts'
 import { text } from './disk.ts'

@@ -2,6 +2,8 @@
  * The contract of every transport. It runs on the in-memory network and on a real broker, so that
  * tests on the former are meaningful for the latter.
  */
+
+import { subjectBytesMax } from '../../../src/adapters/nats/subject.ts'
 import {
   type Connection,
   type ConnectionStatus,
@@ -9,7 +11,6 @@ import {
   TransportError,
   type TransportErrorCode,
 } from '../../../src/runtime/ports.ts'
-import { subjectBytesMax } from '../../../src/transport/subject.ts'
 import { assert, type Suite } from '../suite.ts'
 
 /** A broker for one suite, created by the caller's hooks. */

@@ -1,5 +1,5 @@
 import { Owners } from '../../../actors/agent/operator/owners.ts'
-import { memoryHost } from '../../../src/runtime/ports/memory-host.ts'
+import { memoryHost } from '../../../src/adapters/memory/memory-host.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('owners of files')

@@ -1,6 +1,6 @@
 /** As whom tasks run. */
 import { runsAs } from '../../../actors/executor/index.ts'
-import { memoryHost } from '../../../src/runtime/ports/memory-host.ts'
+import { memoryHost } from '../../../src/adapters/memory/memory-host.ts'
 import type { User } from '../../../src/runtime/ports.ts'
 import { assert, suite } from '../../support/suite.ts'
 

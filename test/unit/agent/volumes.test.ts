@@ -8,8 +8,8 @@ import {
   volumeProblem,
 } from '../../../actors/agent/resources/volumes.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
-import { virtualClock } from '../../../src/runtime/ports/index.ts'
-import { memoryDisk } from '../../../src/storage/memory-disk.ts'
+import { virtualClock } from '../../../src/adapters/index.ts'
+import { memoryDisk } from '../../../src/adapters/memory/memory-disk.ts'
 import { volume } from '../../support/operations.ts'
 import { assert, suite } from '../../support/suite.ts'
 

@@ -1,7 +1,7 @@
 /** Drawing lots in proportion to weights. */
 
 import { Urn } from '../../../actors/allocator/draw.ts'
-import { stream } from '../../../src/runtime/ports/seeded-random.ts'
+import { stream } from '../../../src/adapters/memory/seeded-random.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 

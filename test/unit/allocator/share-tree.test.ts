@@ -5,7 +5,7 @@ import { drf, type Policy, priority, random } from '../../../actors/allocator/po
 import { Quotas } from '../../../actors/allocator/quota.ts'
 import { Roles } from '../../../actors/allocator/roles.ts'
 import { LEAVE, NEXT, ShareTree } from '../../../actors/allocator/share-tree.ts'
-import { stream } from '../../../src/runtime/ports/seeded-random.ts'
+import { stream } from '../../../src/adapters/memory/seeded-random.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 

@@ -1,7 +1,7 @@
 /** The checks of a chaos run find what they are for. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { stream } from '../../../src/runtime/ports/seeded-random.ts'
+import { stream } from '../../../src/adapters/memory/seeded-random.ts'
 import { auditEpochs, auditRegistry, auditTasks } from '../../chaos/audit.ts'
 import { faultNames, schedule } from '../../chaos/faults.ts'
 import { compareReplicas } from '../../chaos/log-audit.ts'

@@ -1,7 +1,7 @@
 /** What a plan says of services and jobs that can run nowhere. */
-import { misfits } from '../../../src/cli/scheduler/fitting.ts'
-import { work } from '../../../src/documents/work.ts'
+import { misfits } from '../../../src/cli/workloads/fitting.ts'
 import { parseResources } from '../../../src/resources/index.ts'
+import { work } from '../../../src/workloads/spec.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('plans that fit nowhere')

@@ -1,5 +1,4 @@
-import type { ClusterClient } from '../../../src/cli/connection.ts'
-import { CommandError, exitCodeFor } from '../../../src/cli/errors.ts'
+import type { ClusterClient } from '../../../src/cli/cluster/connection.ts'
 import {
   type Candidate,
   idFilter,
@@ -7,9 +6,10 @@ import {
   namesIn,
   resolveId,
   resolveToEnd,
-} from '../../../src/cli/ids.ts'
-import { nearest } from '../../../src/cli/nearest.ts'
-import { findRunningTask } from '../../../src/cli/tasks.ts'
+} from '../../../src/cli/cluster/ids.ts'
+import { findRunningTask } from '../../../src/cli/cluster/tasks.ts'
+import { CommandError, exitCodeFor } from '../../../src/cli/errors.ts'
+import { nearest } from '../../../src/input/suggestions.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('ids')

@@ -1,7 +1,7 @@
 import { Command } from 'commander'
 import { createColors } from 'picocolors'
 import Type from 'typebox'
-import { command } from '../../../src/cli/command.ts'
+import { command } from '../../../src/cli/options/command.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('options after a name')

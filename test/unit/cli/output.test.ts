@@ -1,5 +1,10 @@
 import { createColors } from 'picocolors'
-import { type Listing, renderFacts, renderJson, renderListing } from '../../../src/cli/output.ts'
+import {
+  type Listing,
+  renderFacts,
+  renderJson,
+  renderListing,
+} from '../../../src/cli/output/listing.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('output')

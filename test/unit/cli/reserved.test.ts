@@ -1,15 +1,15 @@
 /** Reservations and volumes as people name them. */
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import type { AgentState } from '../../../protocol/v1/state.ts'
-import { amountsOf, amountsText, share } from '../../../src/cli/amounts.ts'
-import type { CommandError } from '../../../src/cli/errors.ts'
 import {
   partOf,
   reservationsOf,
   spaceFor,
   volumesOf,
   withReservation,
-} from '../../../src/cli/reserved.ts'
+} from '../../../src/cli/cluster/reserved.ts'
+import type { CommandError } from '../../../src/cli/errors.ts'
+import { amountsOf, amountsText, share } from '../../../src/cli/output/amounts.ts'
 import { formatResources, resources } from '../../../src/resources/index.ts'
 import { reserved, volume } from '../../support/operations.ts'
 import { assert, suite } from '../../support/suite.ts'

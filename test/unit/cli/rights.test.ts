@@ -1,5 +1,5 @@
+import { rightsOf } from '../../../src/cli/commands/run/rights.ts'
 import type { CommandError } from '../../../src/cli/errors.ts'
-import { rightsOf } from '../../../src/cli/run/rights.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('rights')

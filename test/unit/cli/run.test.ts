@@ -1,13 +1,18 @@
 import type { AgentState } from '../../../protocol/v1/state.ts'
 import type { TaskStatus } from '../../../protocol/v1/status.ts'
-import { sizeText } from '../../../src/cli/amounts.ts'
+import { exitCodeOf, exitStatusOf } from '../../../src/cli/commands/run/exit-status.ts'
+import { hintFor } from '../../../src/cli/commands/run/hints.ts'
+import { linesOf } from '../../../src/cli/commands/run/lines.ts'
+import { hasAttribute, judge } from '../../../src/cli/commands/run/plan.ts'
+import { agentShare } from '../../../src/cli/commands/up/shares.ts'
 import { CommandError, describeError, exitCodeFor } from '../../../src/cli/errors.ts'
-import { exitCodeOf, exitStatusOf } from '../../../src/cli/exit-status.ts'
-import { hasAttribute, judge } from '../../../src/cli/plan.ts'
-import { hintFor } from '../../../src/cli/run/hints.ts'
-import { linesOf } from '../../../src/cli/run/lines.ts'
-import { age, durationText, parseDuration, timestampWithZone } from '../../../src/cli/times.ts'
-import { agentShare } from '../../../src/cli/up/shares.ts'
+import { sizeText } from '../../../src/cli/output/amounts.ts'
+import {
+  age,
+  durationText,
+  parseDuration,
+  timestampWithZone,
+} from '../../../src/cli/output/times.ts'
 import type { TaskProgress } from '../../../src/framework/index.ts'
 import { parseAttributes, parseResources } from '../../../src/resources/index.ts'
 import { assert, suite } from '../../support/suite.ts'

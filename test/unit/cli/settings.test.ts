@@ -1,9 +1,9 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import Type from 'typebox'
-import { type ConfigFile, checkKeys, readConfigFile } from '../../../src/cli/config-file.ts'
 import { CommandError } from '../../../src/cli/errors.ts'
-import { resolveSettings, type Sources, section } from '../../../src/cli/settings.ts'
+import { type ConfigFile, checkKeys, readConfigFile } from '../../../src/cli/options/config-file.ts'
+import { resolveSettings, type Sources, section } from '../../../src/cli/options/settings.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
 

@@ -1,5 +1,5 @@
+import { stream, virtualClock } from '../../../src/adapters/index.ts'
 import { SchedulerCalls } from '../../../src/client/scheduler-calls.ts'
-import { stream, virtualClock } from '../../../src/runtime/ports/index.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('calls to the scheduler')

@@ -1,5 +1,5 @@
 /** The numbers that a container is kept to, in the files of both versions of control groups. */
-import { type LimitsPart, limits, partOf } from '../../../actors/containers/steps/limits.ts'
+import { type LimitsPart, limits, partOf } from '../../../actors/containers/isolators/limits.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('limits')

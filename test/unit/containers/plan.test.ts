@@ -1,7 +1,7 @@
 import { readPlan } from '../../../actors/containers/pipeline.ts'
+import { memoryDisk } from '../../../src/adapters/memory/memory-disk.ts'
+import { virtualClock } from '../../../src/adapters/memory/virtual-clock.ts'
 import type { Ports } from '../../../src/runtime/index.ts'
-import { virtualClock } from '../../../src/runtime/ports/virtual-clock.ts'
-import { memoryDisk } from '../../../src/storage/memory-disk.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('plans of containers')

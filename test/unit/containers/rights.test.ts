@@ -1,5 +1,5 @@
 /** What tasks may ask for, and what an agent refuses. */
-import { type OwnRights, rights } from '../../../actors/containers/steps/rights.ts'
+import { type OwnRights, rights } from '../../../actors/containers/isolators/privileges.ts'
 import type { ContainerInfo } from '../../../protocol/v1/container.ts'
 import { assert, suite } from '../../support/suite.ts'
 

@@ -1,11 +1,11 @@
 /** Which requests need a login, and which of them change something. */
 import { callRefusal, wishOf } from '../../../actors/gateway/access/index.ts'
 import { demandPage } from '../../../actors/gateway/access/viewers.ts'
-import type { CallRefused } from '../../../actors/gateway/answers.ts'
-import { routeOf } from '../../../actors/gateway/routes.ts'
-import type { Services } from '../../../actors/gateway/services.ts'
-import { parseAcls } from '../../../src/acls/index.ts'
-import { HttpAccess, Logins } from '../../../src/logins/index.ts'
+import type { Services } from '../../../actors/gateway/context.ts'
+import { routeOf } from '../../../actors/gateway/http/paths.ts'
+import type { CallRefused } from '../../../actors/gateway/http/responses.ts'
+import { parseAcls } from '../../../src/security/acl/index.ts'
+import { HttpAccess, Logins } from '../../../src/security/http/index.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('gateway: access')

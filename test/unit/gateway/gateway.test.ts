@@ -1,19 +1,19 @@
-import { acceptsGzip } from '../../../actors/gateway/compression.ts'
+import { acceptsGzip } from '../../../actors/gateway/http/compression.ts'
+import { jsonPieces, lazily } from '../../../actors/gateway/http/lazy-json.ts'
+import { embeddingProblem, guardProblem } from '../../../actors/gateway/http/origin-check.ts'
+import { isKnown, routeOf } from '../../../actors/gateway/http/paths.ts'
+import { jsonRecord, readRecords } from '../../../actors/gateway/http/recordio.ts'
+import { Outlet } from '../../../actors/gateway/http/response-stream.ts'
+import { operatorStatus, schedulerStatus } from '../../../actors/gateway/http/status-codes.ts'
 import {
   addressNumber,
   masterInfo,
   mesosBuild,
   mesosVersion,
   operatorDocument,
-} from '../../../actors/gateway/documents.ts'
-import { embeddingProblem, guardProblem } from '../../../actors/gateway/guard.ts'
-import { jsonPieces, lazily } from '../../../actors/gateway/lazy-json.ts'
-import { Outlet } from '../../../actors/gateway/outlet.ts'
-import { jsonRecord, readRecords } from '../../../actors/gateway/records.ts'
-import { accepts, streamWire } from '../../../actors/gateway/requests.ts'
-import { isKnown, routeOf } from '../../../actors/gateway/routes.ts'
-import { operatorStatus, schedulerStatus } from '../../../actors/gateway/statuses.ts'
-import { fromUuid, toUuid } from '../../../actors/gateway/stream-id.ts'
+} from '../../../actors/gateway/v1/documents.ts'
+import { accepts, streamWire } from '../../../actors/gateway/v1/requests.ts'
+import { fromUuid, toUuid } from '../../../actors/gateway/v1/stream-id.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('gateway, pure parts')

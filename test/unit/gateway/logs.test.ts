@@ -1,7 +1,7 @@
 /** The logs of nodes as files that grow. */
 
+import type { Services } from '../../../actors/gateway/context.ts'
 import { logFiles } from '../../../actors/gateway/files/logs.ts'
-import type { Services } from '../../../actors/gateway/services.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import { assert, suite } from '../../support/suite.ts'
 

@@ -1,6 +1,10 @@
-import { fromProtobuf, messageTypes, toProtobuf } from '../../../actors/gateway/protobuf/index.ts'
-import { mesosDocument, toMesosJson } from '../../../actors/gateway/protobuf/json.ts'
-import type { FieldType, MessageType } from '../../../actors/gateway/protobuf/notation.ts'
+import {
+  fromProtobuf,
+  messageTypes,
+  toProtobuf,
+} from '../../../actors/gateway/v1/protobuf/index.ts'
+import { mesosDocument, toMesosJson } from '../../../actors/gateway/v1/protobuf/json.ts'
+import type { FieldType, MessageType } from '../../../actors/gateway/v1/protobuf/notation.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('gateway, protobuf')

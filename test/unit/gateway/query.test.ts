@@ -1,5 +1,5 @@
 /** Parameters of requests, as people and client libraries spell them. */
-import { Query } from '../../../actors/gateway/query.ts'
+import { Query } from '../../../actors/gateway/http/query.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('gateway, parameters')

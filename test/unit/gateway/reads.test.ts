@@ -1,12 +1,13 @@
 /** How the gateway reads of the master: long lists, many readers, calls that have to wait. */
-import { CallRefused } from '../../../actors/gateway/answers.ts'
-import { askMaster } from '../../../actors/gateway/ask-master.ts'
-import type { Cluster } from '../../../actors/gateway/cluster.ts'
-import { SharedReads } from '../../../actors/gateway/reads.ts'
-import { Repeats } from '../../../actors/gateway/repeats.ts'
+
+import { askMaster } from '../../../actors/gateway/cluster/ask-master.ts'
+import type { Cluster } from '../../../actors/gateway/cluster/client.ts'
+import { SharedReads } from '../../../actors/gateway/cluster/read-cache.ts'
+import { Repeats } from '../../../actors/gateway/cluster/retries.ts'
+import { CallRefused } from '../../../actors/gateway/http/responses.ts'
 import { subjects } from '../../../protocol/index.ts'
 import { GetRoles } from '../../../protocol/operator.ts'
-import { virtualClock } from '../../../src/runtime/ports/virtual-clock.ts'
+import { virtualClock } from '../../../src/adapters/memory/virtual-clock.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('gateway, reading')

@@ -4,7 +4,7 @@ import { Mirror } from '../../../actors/gateway/mirror/index.ts'
 import { SeenMirror } from '../../../actors/gateway/mirror/seen.ts'
 import type { ClusterEvent } from '../../../protocol/events.ts'
 import type { FrameworkState, Task } from '../../../protocol/v1/index.ts'
-import { mayOf, parseAcls } from '../../../src/acls/index.ts'
+import { mayOf, parseAcls } from '../../../src/security/acl/index.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('gateway, what logins see')

@@ -1,6 +1,7 @@
 /** The store of a replica without actors. */
+
+import { compareKeys } from '../../../src/adapters/storage/key-order.ts'
 import type { Store, StoreOperation } from '../../../src/runtime/index.ts'
-import { compareKeys } from '../../../src/storage/key-order.ts'
 
 /** A disk that commits at once. */
 export class Disk implements Store {

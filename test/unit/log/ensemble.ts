@@ -10,7 +10,7 @@ import { condemnation, load, readBody, takeOperations } from '../../../actors/lo
 import { decide } from '../../../actors/log/recovery.ts'
 import * as replicas from '../../../actors/log/replica.ts'
 import type { Body, Entry, PromiseReply, RecoverReply, WriteReply } from '../../../protocol/log.ts'
-import { stream } from '../../../src/runtime/ports/index.ts'
+import { stream } from '../../../src/adapters/index.ts'
 import { assert } from '../../support/suite.ts'
 import { Disk } from './disk.ts'
 

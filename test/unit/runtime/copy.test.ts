@@ -1,5 +1,5 @@
 import { decode, encode } from '../../../protocol/codec.ts'
-import { copy } from '../../../src/runtime/copy.ts'
+import { copy } from '../../../src/runtime/actor/copy.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 

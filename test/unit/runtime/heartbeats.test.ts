@@ -1,8 +1,8 @@
 /** Heartbeats of a node with very many peers. */
-import type { Cell } from '../../../src/runtime/cell.ts'
+import type { Cell } from '../../../src/runtime/actor/cell.ts'
 import type { Node } from '../../../src/runtime/node.ts'
-import { Peers } from '../../../src/runtime/peers.ts'
 import { pid } from '../../../src/runtime/pid.ts'
+import { Peers } from '../../../src/runtime/remote/peers.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('heartbeats')

@@ -1,4 +1,4 @@
-import { Meter } from '../../../src/runtime/meter.ts'
+import { Meter } from '../../../src/runtime/inspect/meter.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('meter')

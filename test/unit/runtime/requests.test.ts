@@ -1,7 +1,7 @@
-import type { Outcome } from '../../../src/runtime/envelope.ts'
-import { virtualClock } from '../../../src/runtime/ports/virtual-clock.ts'
-import { Requests } from '../../../src/runtime/requests.ts'
-import { memoryBroker } from '../../../src/transport/memory.ts'
+import { memoryBroker } from '../../../src/adapters/memory/memory-broker.ts'
+import { virtualClock } from '../../../src/adapters/memory/virtual-clock.ts'
+import type { Outcome } from '../../../src/runtime/actor/envelope.ts'
+import { Requests } from '../../../src/runtime/remote/requests.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('requests on raw subjects')

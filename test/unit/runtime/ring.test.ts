@@ -1,4 +1,4 @@
-import { Ring } from '../../../src/runtime/ring.ts'
+import { Ring } from '../../../src/runtime/actor/ring.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 

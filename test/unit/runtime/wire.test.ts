@@ -1,5 +1,5 @@
-import { Assemblies } from '../../../src/runtime/assemblies.ts'
 import { exactPid, pid } from '../../../src/runtime/pid.ts'
+import { Assemblies } from '../../../src/runtime/remote/reassembly.ts'
 import {
   decodeFrame,
   EnvelopeReader,
@@ -10,7 +10,7 @@ import {
   KIND_ENVELOPES,
   KIND_PIECE,
   readPiece,
-} from '../../../src/runtime/wire.ts'
+} from '../../../src/runtime/remote/wire.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 

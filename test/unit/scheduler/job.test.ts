@@ -1,12 +1,12 @@
 /** A year of schedules. What the clocks of the zones show comes from the runtime's own tables. */
 
-import { decide, type Job, settle, taskEnded } from '../../../actors/scheduler/job.ts'
-import { applyJob, scheduleOf } from '../../../actors/scheduler/jobs.ts'
+import { decide, type Job, settle, taskEnded } from '../../../actors/scheduler/jobs/reconciler.ts'
+import { applyJob, scheduleOf } from '../../../actors/scheduler/jobs/workload.ts'
 import { pack, unpack } from '../../../protocol/codec.ts'
-import { readSchedule } from '../../../src/documents/times.ts'
-import { job as field } from '../../../src/documents/work.ts'
-import { wallAt } from '../../../src/documents/zones.ts'
-import { stream } from '../../../src/runtime/ports/index.ts'
+import { stream } from '../../../src/adapters/index.ts'
+import { readSchedule } from '../../../src/workloads/schedule.ts'
+import { job as field } from '../../../src/workloads/spec.ts'
+import { wallAt } from '../../../src/workloads/zones.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('schedules')

@@ -1,8 +1,9 @@
 /** Where tasks of services and jobs go. */
-import { type Placed, place, Space } from '../../../actors/scheduler/placement.ts'
-import { Counts, Rules } from '../../../actors/scheduler/rules.ts'
-import { service as field } from '../../../src/documents/work.ts'
+
+import { Counts, Rules } from '../../../actors/scheduler/placement/constraints.ts'
+import { type Placed, place, Space } from '../../../actors/scheduler/placement/fit.ts'
 import { parseResources } from '../../../src/resources/index.ts'
+import { service as field } from '../../../src/workloads/spec.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('placement')

@@ -1,7 +1,12 @@
-import type { Member } from '../../../actors/scheduler/members.ts'
-import { decide, isAvailable, type Service, settle } from '../../../actors/scheduler/service.ts'
-import { applyDocument, restart } from '../../../actors/scheduler/services.ts'
-import { service as field, type ServiceDocument } from '../../../src/documents/work.ts'
+import {
+  decide,
+  isAvailable,
+  type Service,
+  settle,
+} from '../../../actors/scheduler/services/reconciler.ts'
+import { applyDocument, restart } from '../../../actors/scheduler/services/workload.ts'
+import type { Member } from '../../../actors/scheduler/task-records.ts'
+import { service as field, type ServiceDocument } from '../../../src/workloads/spec.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 

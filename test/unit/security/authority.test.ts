@@ -1,7 +1,7 @@
 /** What may change in an authority after years. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { Authority } from '../../../src/security/authority.ts'
+import { Authority } from '../../../src/security/broker/authority.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
 

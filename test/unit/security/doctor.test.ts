@@ -3,11 +3,16 @@ import { join } from 'node:path'
 import { nkeys } from 'nats'
 import { withoutSecrets } from '../../../src/cli/commands/debug.ts'
 import { checkExpiry, checkLogin } from '../../../src/cli/commands/doctor.ts'
-import { checkAuthority } from '../../../src/doctor/authority.ts'
-import { checkSecrecy, judgeKillMode, judgeNotifying, judgeSync } from '../../../src/doctor/host.ts'
-import { checkMasters, checkVersions } from '../../../src/doctor/masters.ts'
-import { Authority } from '../../../src/security/authority.ts'
-import { userToken } from '../../../src/security/tokens.ts'
+import { checkAuthority } from '../../../src/cli/doctor/authority.ts'
+import {
+  checkSecrecy,
+  judgeKillMode,
+  judgeNotifying,
+  judgeSync,
+} from '../../../src/cli/doctor/host.ts'
+import { checkMasters, checkVersions } from '../../../src/cli/doctor/masters.ts'
+import { Authority } from '../../../src/security/broker/authority.ts'
+import { userToken } from '../../../src/security/broker/tokens.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
 

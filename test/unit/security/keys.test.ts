@@ -1,5 +1,5 @@
 import { nkeys } from 'nats'
-import { keyOf, seedOf } from '../../../src/security/keys.ts'
+import { keyOf, seedOf } from '../../../src/security/broker/keys.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('keys')

@@ -1,5 +1,10 @@
-import { permissionsOf, type Role, roles, sharedSubjects } from '../../../src/security/roles.ts'
-import { subjectMatches } from '../../../src/transport/subject-tree.ts'
+import { subjectMatches } from '../../../src/adapters/memory/subject-tree.ts'
+import {
+  permissionsOf,
+  type Role,
+  roles,
+  sharedSubjects,
+} from '../../../src/security/broker/roles.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('roles on the broker')

@@ -5,12 +5,12 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { build } from 'esbuild'
-import { readState } from '../../../src/security/store.ts'
+import { readState } from '../../../src/security/broker/store.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
 
 const test = suite('store')
-const store = join(import.meta.dirname, '../../../src/security/store.ts')
+const store = join(import.meta.dirname, '../../../src/security/broker/store.ts')
 const commands = 4
 const rounds = 40
 

@@ -1,0 +1,40 @@
+/** Runs a health check's command beside its task. */
+import type { Ports, SpawnOptions } from '../../../src/runtime/index.ts'
+import { forgetProgram } from '../programs.ts'
+import type { Program, Run } from '../run.ts'
+import { companion } from './nested-process.ts'
+
+/** Resolves with its exit status. Rejects if there is none, or the signal aborts. */
+export function runCheck(
+  run: Run,
+  name: string,
+  program: Program,
+  ports: Ports,
+  signal: AbortSignal,
+): Promise<number> {
+  return runBeside(run, name, () => companion(run, name, program, ports), ports, signal)
+}
+
+/** @param read called at its end, before its files are removed */
+export async function runBeside(
+  run: Run,
+  name: string,
+  options: () => Promise<SpawnOptions>,
+  ports: Ports,
+  signal: AbortSignal,
+  read?: () => Promise<void>,
+): Promise<number> {
+  // One from before the agent restarted may still run.
+  await forgetProgram(name, run, ports)
+  const { pid, exited } = await ports.processes.spawn(await options())
+  const kill = () => ports.processes.kill(pid, 'SIGKILL', true)
+  if (signal.aborted) kill()
+  signal.addEventListener('abort', kill)
+  const { code } = await exited
+  signal.removeEventListener('abort', kill)
+  await read?.()
+  await forgetProgram(name, run, ports)
+  signal.throwIfAborted()
+  if (code === null) throw new Error('its exit status was lost')
+  return code
+}

@@ -1,0 +1,69 @@
+/**
+ * Asks a server of a task that has its own network. The server may listen only on loopback there, and
+ * the host may have no way to the network.
+ */
+import type { Ports } from '../../../src/runtime/index.ts'
+import { namespaceFor } from '../isolators/network.ts'
+import { partOf, readPlan } from '../pipeline.ts'
+import { recordOf } from '../programs.ts'
+import { readText } from '../record.ts'
+import type { Run } from '../run.ts'
+import { runBeside } from './check.ts'
+
+/** Part of every Debian installation, unlike programs for HTTP. */
+const program = `
+use IO::Socket::IP;
+my ($port, $path, @addresses) = @ARGV;
+for my $address (@addresses) {
+  my $server = IO::Socket::IP->new(PeerHost => $address, PeerPort => $port) or next;
+  exit 0 if $path eq '';
+  print $server "GET $path HTTP/1.0\\r\\nHost: localhost:$port\\r\\n\\r\\n";
+  print $1 if (<$server> // '') =~ m{^HTTP/\\S+ (\\d+)};
+  exit 0;
+}
+exit 1;`
+
+export interface Probe {
+  readonly port: number
+  /** For HTTP. Absent: only connects. */
+  readonly path?: string
+  /** The task's own address. */
+  readonly address: string | undefined
+}
+
+/**
+ * Resolves with the HTTP status, or 0 after a mere connection. Undefined: the task shares the network of
+ * the host. Rejects if nobody answers.
+ */
+export async function probe(
+  run: Run,
+  name: string,
+  { port, path = '', address }: Probe,
+  ports: Ports,
+  signal: AbortSignal,
+): Promise<number | undefined> {
+  const namespace = namespaceFor(partOf(await readPlan(run, ports), 'network'), run)
+  if (namespace === undefined) return undefined
+  const record = recordOf(run, name)
+  const addresses = ['127.0.0.1', '::1', ...(address === undefined ? [] : [address])]
+  const options = {
+    command: 'nsenter',
+    args: [`--net=${namespace}`, 'perl', '-e', program, '--', String(port), path, ...addresses],
+    ...{ cwd: '/', env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' }, detached: true },
+    ...{ record, stdoutPath: `${record}.log` },
+  }
+  let said = ''
+  const code = await runBeside(
+    run,
+    name,
+    async () => options,
+    ports,
+    signal,
+    async () => {
+      said = await readText(options.stdoutPath, ports)
+    },
+  )
+  if (code !== 0 || (path !== '' && said === ''))
+    throw new Error(`no server answers at port ${port}`)
+  return Number(said)
+}

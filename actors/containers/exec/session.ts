@@ -1,0 +1,199 @@
+/**
+ * Sessions: commands that run beside a task, with input and output for a client. Their streams are
+ * files, and a small program (program.ts) monitors each session. So a session survives a restart of
+ * the agent, and ends without the agent's help when the client or the task is gone.
+ */
+
+import { perl, type Streams, type WindowSize } from '../../../src/containers/exec/input.ts'
+import { type Piece, readOutput, writePiece } from '../../../src/containers/exec/streams.ts'
+import {
+  type Disk,
+  DiskError,
+  type Ports,
+  type ProcessHandle,
+  parseExit,
+  parseIdentity,
+  recordSuffixes,
+  type SpawnOptions,
+} from '../../../src/runtime/index.ts'
+import { companion, forgetProgram, type Program, type Run, runsAs } from '../index.ts'
+
+export type { Piece } from '../../../src/containers/exec/streams.ts'
+
+export interface Session {
+  readonly run: Run
+  /** Name of the record of its process. */
+  readonly name: string
+  /** Directory of its streams. */
+  readonly directory: string
+  readonly process: ProcessHandle
+}
+
+/** Starts a command in the container of a task. */
+export async function openSession(
+  run: Run,
+  id: string,
+  program: Program,
+  window: WindowSize | undefined,
+  ports: Ports,
+): Promise<Session> {
+  const { disk, processes } = ports
+  const [name, directory] = placeOf(run, id)
+  await checkPerl(disk)
+  const owner = parseIdentity(await textOf(`${run.control}${recordSuffixes.pid}`, disk))
+  if (owner === undefined) throw new Error('the container is not running')
+  const streams = { directory, window, owner: owner.pid }
+  const options = await companion(run, name, { ...program, streams }, ports)
+  await makeStreams(directory, options, disk)
+  const process = await processes.spawn({
+    ...options,
+    // Receives the reason if the command cannot start.
+    stderrPath: `${directory}/stderr.0`,
+  })
+  return { run, name, directory, process }
+}
+
+/** Finds a session that was started before the agent restarted, if it still runs. */
+export async function findSession(
+  run: Run,
+  id: string,
+  ports: Ports,
+): Promise<Session | undefined> {
+  const [name, directory] = placeOf(run, id)
+  const found = parseIdentity(
+    await textOf(`${recordOf(run, name)}${recordSuffixes.pid}`, ports.disk),
+  )
+  const process = found && (await ports.processes.adopt(found.pid, found.startTime))
+  return process && { run, name, directory, process }
+}
+
+/** Reads the output from the given offsets on, at most `bytesMax` bytes of each stream. */
+export async function readSession(
+  { directory }: Session,
+  offsets: { readonly stdout: number; readonly stderr: number },
+  bytesMax: number,
+  { disk }: Ports,
+): Promise<{ readonly stdout: Uint8Array; readonly stderr: Uint8Array }> {
+  const [stdout, stderr] = await Promise.all(
+    (['stdout', 'stderr'] as const).map((output) =>
+      readOutput(disk, directory, output, offsets[output], bytesMax),
+    ),
+  )
+  return { stdout: stdout!, stderr: stderr! }
+}
+
+/** Where input is written, and the process that reads it. */
+export interface Inlet {
+  readonly directory: string
+  readonly process: { readonly pid: number }
+}
+
+/** Tells the process that its client is alive, and that there may be new input. */
+export function wake({ process }: Pick<Inlet, 'process'>, { processes }: Ports): void {
+  processes.kill(process.pid, 'SIGCONT', false)
+}
+
+/**
+ * Writes input. Returns false if the command has not consumed the previous piece yet.
+ * @param number larger than for any earlier piece
+ * @param id given by the client, which may send the piece again
+ */
+export async function writeSession(
+  inlet: Inlet,
+  piece: Piece,
+  number: number,
+  ports: Ports,
+  id?: number,
+): Promise<boolean> {
+  const isTaken = await writePiece(ports.disk, inlet.directory, piece, number, id)
+  wake(inlet, ports)
+  return isTaken
+}
+
+/** The exit code once the command has ended; -1 if it was lost. */
+export async function exitCodeOf({ run, name, process }: Session, ports: Ports): Promise<number> {
+  const { code } = await process.exited
+  return (
+    code ??
+    parseExit(await textOf(`${recordOf(run, name)}${recordSuffixes.exit}`, ports.disk)) ??
+    -1
+  )
+}
+
+/** Ends the command if necessary, and removes its files. */
+export async function forgetSession(
+  { run, name, directory }: Session,
+  ports: Ports,
+): Promise<void> {
+  await forgetProgram(name, run, ports)
+  await ports.disk.removeTree(directory)
+}
+
+function placeOf(run: Run, id: string): [name: string, directory: string] {
+  const name = `session-${id}`
+  return [name, `${recordOf(run, name)}.io`]
+}
+
+function recordOf({ control }: Run, name: string): string {
+  return `${control}${recordSuffixes.setup}/${name}`
+}
+
+/**
+ * For a task whose input is open, or whose output files have a size limit. A program in an image is
+ * started by root, who then holds its streams too.
+ */
+export async function withStreams(
+  run: Run,
+  program: Program,
+  input: Pick<Streams, 'window'> | undefined,
+  outputBytesMax: number,
+  { disk, host }: Ports,
+): Promise<Program> {
+  await checkPerl(disk)
+  const directory = input === undefined ? '' : inputOf(run)
+  const hasImage = program.wants.container?.mesos?.image !== undefined
+  if (input !== undefined) {
+    const user = await runsAs(program.wish, host)
+    if (!user.ok) throw new Error(user.error)
+    await makeStreams(directory, (!hasImage && user.value.ids) || {}, disk)
+  }
+  const streams = { directory, window: input?.window, outputBytesMax }
+  return { ...program, streams }
+}
+
+/** Where to write input for a task's own command; undefined if its input is not open. */
+export async function findInput(run: Run, { disk }: Ports): Promise<Inlet | undefined> {
+  const directory = inputOf(run)
+  const process = parseIdentity(await textOf(`${run.control}${recordSuffixes.pid}`, disk))
+  const isOpen = process !== undefined && (await disk.stat(directory)) !== undefined
+  return isOpen ? { directory, process } : undefined
+}
+
+function inputOf({ control }: Run): string {
+  return `${control}${recordSuffixes.setup}/input`
+}
+
+async function checkPerl(disk: Disk): Promise<void> {
+  if ((await disk.stat(perl)) === undefined)
+    throw new Error(`streams of commands need ${perl}, which this host does not have`)
+}
+
+/** Their directory belongs to the user that holds them. */
+async function makeStreams(
+  directory: string,
+  { uid, gid = uid }: Pick<SpawnOptions, 'uid' | 'gid'>,
+  disk: Disk,
+): Promise<void> {
+  await disk.makeDirectory(directory)
+  if (uid !== undefined && gid !== undefined) await disk.giveTo(directory, { uid, gid })
+}
+
+/** Empty if the file does not exist. */
+async function textOf(path: string, disk: Disk): Promise<string> {
+  try {
+    return new TextDecoder().decode(await disk.readFile(path))
+  } catch (error) {
+    if (error instanceof DiskError && error.code === 'NOT_FOUND') return ''
+    throw error
+  }
+}

@@ -1,0 +1,21 @@
+/** Optional features for tasks, and why an agent lacks some of them. */
+import { agentFeatures } from '../../../protocol/v1/agent.ts'
+
+export type Feature = keyof typeof agentFeatures
+
+/** A sentence for each missing feature that says what it requires. */
+export type Missing = Readonly<Partial<Record<Feature, string>>>
+
+/** The form in which an agent registers them. */
+export function featureDocuments(missing: Missing) {
+  return (Object.keys(agentFeatures) as Feature[]).map((name) => {
+    const reason = missing[name]
+    return reason === undefined ? { name } : { name, missing: reason }
+  })
+}
+
+/** The refusal of a task that needs the feature. */
+export function refusal(feature: Feature, missing: Missing): string | undefined {
+  const reason = missing[feature]
+  return reason && `this agent does not support ${agentFeatures[feature]}: ${reason}`
+}

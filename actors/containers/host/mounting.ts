@@ -1,0 +1,29 @@
+/** Whether an agent can mount something for a single task, and which programs its host has. */
+import type { Ports } from '../../../src/runtime/index.ts'
+import { readText } from '../record.ts'
+
+const folders = ['/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin']
+/** CAP_SYS_ADMIN, which even root may lack in a container. */
+const administration = 21n
+
+/** The reason why it cannot; undefined if it can. */
+export async function mountingProblem({ disk }: Ports): Promise<string | undefined> {
+  const rights = /^CapEff:\s*([0-9a-f]+)$/m.exec(await readText('/proc/self/status', { disk }))?.[1]
+  if (rights === undefined) return 'it does not run on Linux'
+  if (!((BigInt(`0x${rights}`) >> administration) & 1n)) return 'it does not run as root'
+  for (const program of ['unshare', 'mount']) {
+    if (!(await has(program, { disk })))
+      return `it needs the program ${program} (Debian: apt-get install util-linux mount)`
+  }
+  return undefined
+}
+
+/** Whether the host has a program. */
+export async function has(
+  program: string,
+  { disk }: Pick<Ports, 'disk'>,
+  places: readonly string[] = folders,
+): Promise<boolean> {
+  const found = await Promise.all(places.map((folder) => disk.stat(`${folder}/${program}`)))
+  return found.some((each) => each !== undefined)
+}

@@ -1,0 +1,18 @@
+/**
+ * Check commands of a task: prepares a directory for their records, and ends those that still run.
+ */
+import { ok } from '../../../protocol/result.ts'
+import type { Ports } from '../../../src/runtime/index.ts'
+import type { Step } from '../isolator.ts'
+import { destroyProgram } from '../programs.ts'
+
+type ChecksPart = { readonly names: readonly string[] }
+
+export const checks: Step<ChecksPart> = {
+  name: 'checks',
+  plan: ({ checks: names = [] }) => ok(names.length === 0 ? undefined : { names }),
+  prepare: async () => ({}),
+  async destroy({ names }, run, ports: Ports) {
+    for (const name of names) await destroyProgram(name, run, ports)
+  },
+}

@@ -1,0 +1,76 @@
+/** Ends a container whose sandbox and image changes exceed its disk limit. */
+import { ok } from '../../../protocol/result.ts'
+import { resources, scalarMillis } from '../../../src/resources/index.ts'
+import type { Ports } from '../../../src/runtime/index.ts'
+import type { DiskBound } from '../host/support.ts'
+import type { Step, Wants } from '../isolator.ts'
+import { setupPath } from '../paths.ts'
+import { destroyProgram, forgetProgram, outputOf } from '../programs.ts'
+import { readText } from '../record.ts'
+import type { Run } from '../run.ts'
+
+interface DiskPart {
+  readonly limitMb: number
+  readonly watchMs: number
+}
+
+const mebibyte = 2 ** 20
+const program = 'du'
+
+export const disk: Step<DiskPart> = {
+  name: 'disk',
+  plan(wants, { disk }) {
+    const limitMb = disk.quotas ? undefined : limitMbOf(wants, disk)
+    return ok(limitMb === undefined ? undefined : { limitMb, watchMs: disk.watchMs })
+  },
+  prepare: async () => ({}),
+  bound: {
+    everyMs: ({ watchMs }) => watchMs,
+    atEnd: false,
+    async exceeded({ limitMb }, run, ports) {
+      const usedMb = Math.ceil((await measure(run, ports)) / mebibyte)
+      if (usedMb <= limitMb) return undefined
+      return {
+        reason: 'REASON_CONTAINER_LIMITATION_DISK',
+        message: `Disk limit exceeded: limit ${limitMb} MB, used ${usedMb} MB`,
+        limitation: { resources: [{ name: 'disk', type: 'SCALAR', scalar: { value: usedMb } }] },
+      }
+    },
+  },
+  async usage({ limitMb }, run, ports) {
+    const used = usedIn(await readText(`${setupPath(run)}/${program}.log`, ports))
+    return { disk_limit_bytes: limitMb * mebibyte, ...(used > 0 && { disk_used_bytes: used }) }
+  },
+  destroy: (_part, run, ports) => destroyProgram(program, run, ports),
+}
+
+/** Undefined: unlimited. */
+export function limitMbOf(
+  { resources: list, limits = {} }: Wants,
+  { isBound }: DiskBound,
+): number | undefined {
+  const given = isBound ? (scalarMillis(resources(list), 'disk') ?? 0) / 1000 : 0
+  const limitMb = Number(limits.disk?.value ?? given)
+  return limitMb > 0 && Number.isFinite(limitMb) ? limitMb : undefined
+}
+
+/** In bytes. Volumes are elsewhere and do not count. */
+async function measure(run: Run, ports: Ports): Promise<number> {
+  await forgetProgram(program, run, ports)
+  const written = `${setupPath(run)}/upper`
+  const hasImage = (await ports.disk.stat(written)) !== undefined
+  const command = {
+    command: 'du',
+    args: ['-skx', run.sandbox, ...(hasImage ? [written] : [])],
+    env: { PATH: '/usr/bin:/bin' },
+    cwd: '/',
+  }
+  // Files that disappear during the measurement cause an error, but hardly change the result.
+  const signal = new AbortController().signal
+  return usedIn((await outputOf(program, command, { run, ports, signal })).said)
+}
+
+function usedIn(said: string): number {
+  const sizes = said.split('\n').map((line) => /^(\d+)\t/.exec(line)?.[1])
+  return sizes.reduce((sum, size) => sum + Number(size ?? 0), 0) * 1024
+}

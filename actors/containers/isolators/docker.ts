@@ -1,0 +1,126 @@
+/**
+ * Containers of docker: fetches the image before the start, and removes everything afterwards.
+ * Docker enforces the limits itself.
+ */
+import { err, ok } from '../../../protocol/result.ts'
+import { type Disk, ownCgroups, type Ports } from '../../../src/runtime/index.ts'
+import { groupUsage } from '../group-usage.ts'
+import { refusal } from '../host/features.ts'
+import type { Step } from '../isolator.ts'
+import { callDocker, type Docker, dockerState, reasonIn } from '../launchers/docker.ts'
+import { createOptions, nameOf } from '../launchers/docker-options.ts'
+import { setupPath } from '../paths.ts'
+import { destroyProgram, forgetProgram, recordOf } from '../programs.ts'
+import { find, pause, readText } from '../record.ts'
+import type { Run } from '../run.ts'
+
+export interface DockerPart extends Docker {
+  readonly image: string
+  /** Whether to pull the image again. */
+  readonly fresh: boolean
+  readonly options: readonly string[]
+  /** MB. */
+  readonly memory: number
+}
+
+/** The logins that the task has fetched into its sandbox, else the agent's. */
+async function loginsFor(run: Run, own: string, disk: Disk): Promise<Record<string, string>> {
+  const given = `${run.sandbox}/.docker`
+  if ((await disk.stat(`${given}/config.json`)) !== undefined) return { DOCKER_CONFIG: given }
+  if (own === '') return {}
+  // Docker wants a directory with a file of this name.
+  const folder = `${setupPath(run)}/logins`
+  await disk.makeDirectory(folder)
+  await disk.removeTree(`${folder}/config.json`)
+  await disk.symlink(own, `${folder}/config.json`)
+  return { DOCKER_CONFIG: folder }
+}
+
+/** How long to wait for an unresponsive daemon when a container must be removed, ms. */
+const removalMaxMs = 600_000
+const removalPauseMs = 1000
+
+export const docker: Step<DockerPart> = {
+  name: 'docker',
+  plan(wants, means, run) {
+    const { container } = wants
+    if (container?.type !== 'DOCKER') return ok(undefined)
+    const reason = refusal('docker', means.missing)
+    if (reason !== undefined || means.docker === undefined) return err(reason ?? 'no docker')
+    const options = createOptions(wants, run)
+    if (!options.ok) return options
+    const { image = '', force_pull_image: fresh = false } = container.docker ?? {}
+    const limit = options.value.find((option) => option.startsWith('--memory='))
+    const memory = Number(limit?.split('=')[1] ?? 0) / 2 ** 20
+    const { version, countsSwap } = means.limits?.tree ?? {}
+    // Docker ignores its limit for swap if the kernel does not count it.
+    const noSwap = memory > 0 && version === 1 && !countsSwap ? ['--memory-swappiness=0'] : []
+    return ok({ ...means.docker, image, fresh, options: [...noSwap, ...options.value], memory })
+  },
+  async prepare(part, { run, ports, signal, means }) {
+    const { image, fresh } = part
+    const known = () =>
+      callDocker('docker', part, ['image', 'inspect', image], run, ports, { signal })
+    if (fresh || (await known()).status !== 0) {
+      await forgetProgram('docker', run, ports)
+      const env = await loginsFor(run, means.images.logins, ports.disk)
+      const pull = ['pull', '--', image]
+      const got = await callDocker('docker', part, pull, run, ports, { signal, env })
+      if (got.status !== 0)
+        throw new Error(`cannot fetch the image ${image}: ${reasonIn(got.said)}`)
+    }
+    return { docker: part }
+  },
+  bound: {
+    everyMs: () => removalMaxMs,
+    atEnd: true,
+    async exceeded({ memory }, run, ports) {
+      if ((await dockerState(run, ports))?.State.OOMKilled !== true) return undefined
+      return {
+        reason: 'REASON_CONTAINER_LIMITATION_MEMORY',
+        message: `Memory limit exceeded: limit ${memory} MB`,
+        limitation: { resources: [{ name: 'mem', type: 'SCALAR', scalar: { value: memory } }] },
+      }
+    },
+  },
+  async usage({ memory }, run, ports) {
+    const pid = (await dockerState(run, ports))?.State.Pid
+    if (!pid) return {}
+    const texts = ['/proc/self/mountinfo', `/proc/${pid}/cgroup`].map((path) =>
+      readText(path, ports),
+    )
+    const [mounts = '', own = ''] = await Promise.all(texts)
+    const groups = ownCgroups(mounts, own)
+    const version = groups.has('memory') ? 1 : 2
+    const folder = groups.get('memory') ?? groups.get('')
+    if (folder === undefined) return {}
+    const cpu = groups.get('cpu') ?? folder
+    const files = [[`${cpu}/cpu.stat`, ''] as const]
+    return groupUsage({ files, memory: { folder, version, limitMb: memory } }, ports)
+  },
+  async destroy(part, run, ports) {
+    await destroyProgram('docker', run, ports)
+    await awaitCreation(run, ports)
+    const { clock } = ports
+    const deadline = clock.monotonic() + removalMaxMs
+    const hasEnded = (await dockerState(run, ports))?.State.Pid === 0
+    const call = async (...args: readonly string[]) => {
+      await forgetProgram('docker', run, ports)
+      return callDocker('docker', part, [...args, nameOf(run)], run, ports)
+    }
+    for (;;) {
+      // Podman would forget a container that is being stopped, and leave its processes.
+      if (!hasEnded) await call('kill')
+      const { status, said } = await call('rm', '--force', '--volumes')
+      if (status === 0 || /no such container/i.test(said)) return
+      if (clock.monotonic() > deadline) throw new Error(reasonIn(said))
+      await pause(ports, removalPauseMs)
+    }
+  },
+}
+
+/** Otherwise docker would continue with it after the command has ended, and after the removal. */
+async function awaitCreation(run: Run, ports: Ports): Promise<void> {
+  const found = await find(recordOf(run, 'docker-create'), ports)
+  if (typeof found === 'object' && 'exited' in found) await found.exited
+}

@@ -1,0 +1,238 @@
+/**
+ * Enforces limits: a cpu weight, optionally a cpu cap, a memory limit beyond which the kernel ends
+ * the container, and a maximum number of processes. The control groups contain everything that the
+ * container starts, so nothing survives it. The values are those of Mesos. Swap counts as
+ * memory, or a task could exceed its limit by all the swap of its host.
+ */
+import { basename, dirname } from 'node:path'
+import { err, ok } from '../../../protocol/result.ts'
+import { isRevocable, resources, scalarMillis } from '../../../src/resources/index.ts'
+import type { Disk, Ports } from '../../../src/runtime/index.ts'
+import { groupUsage } from '../group-usage.ts'
+import { write } from '../host/cgroup-tree.ts'
+import { refusal } from '../host/features.ts'
+import type { Limits } from '../host/support.ts'
+import type { Limitation, Step, Wants } from '../isolator.ts'
+import { pause, readText } from '../record.ts'
+
+export interface LimitsPart {
+  /** The folders to create, parents first. */
+  readonly groups: readonly string[]
+  /** The groups in which the process starts; the first contains all of its processes. */
+  readonly enter: readonly string[]
+  /** Paths and contents of the files to write, in order. */
+  readonly files: ReadonlyArray<readonly [path: string, text: string]>
+  /** File in which the kernel counts out-of-memory kills, and the limit in MB. */
+  readonly memory?: { readonly folder: string; readonly version: 1 | 2; readonly limitMb: number }
+  /** The group whose swap the agent measures, because the kernel cannot limit it. */
+  readonly measured?: string
+}
+
+const periodUs = 100_000
+const quotaMinUs = 1000
+const memoryMinMb = 32
+const mebibyte = 2 ** 20
+const hardMemory = /\/memory\.(max|limit_in_bytes|memsw\.limit_in_bytes)$/
+/** Version 1 limits the sum of memory and swap. */
+const withSwap = 'memory.memsw.limit_in_bytes'
+
+const watchMs = 1000
+
+/** Maximum time for the processes of a group to end, ms. */
+const clearingMaxMs = 60_000
+
+export const limits: Step<LimitsPart> = {
+  name: 'limits',
+  isFileless: true,
+  plan({ container, resources: list, limits: asked = {} }, { limits, missing }, run) {
+    for (const name of ['cpus', 'mem', 'pids'] as const) {
+      const reason = asked[name] && refusal(name, missing)
+      if (reason !== undefined) return err(reason)
+    }
+    const part = limits && partOf(limits, list, basename(run.sandbox), asked)
+    const isHidden = limits?.tree.version === 2 && container?.mesos?.image !== undefined
+    return ok(part && isHidden ? repeatedInside(part) : part)
+  },
+  prepare: async ({ enter, files }) => ({ cgroups: enter, limits: files }),
+  change(part, next) {
+    const { memory } = part
+    if (memory === undefined || (next.memory?.limitMb ?? 0) >= memory.limitMb) return next
+    // Otherwise running processes could be killed for memory that they were allowed to use.
+    const files = next.files.map(
+      ([path, text]) => [path, hardMemory.test(path) ? bytes(memory.limitMb) : text] as const,
+    )
+    return { ...next, files, memory }
+  },
+  async update({ files }, _run, { disk }) {
+    // The kernel keeps the limit of the sum at or above that of memory. So it must rise first, and
+    // is refused here if it falls.
+    const sum = files.find(([path]) => basename(path) === withSwap)
+    if (sum !== undefined) await write(disk, ...sum).catch(() => undefined)
+    for (const [path, text] of files) await write(disk, path, text)
+  },
+  bound: {
+    everyMs: () => watchMs,
+    atEnd: true,
+    async exceeded({ memory, measured }, _run, ports) {
+      if (memory === undefined) return undefined
+      const killed = await memoryLimitation(memory, ports)
+      if (killed !== undefined || measured === undefined) return killed
+      const usedMb = await swappingMb(measured, ports)
+      return usedMb > memory.limitMb ? limitation(memory.limitMb, Math.ceil(usedMb)) : undefined
+    },
+  },
+  usage: (part, _run, ports) => groupUsage(part, ports),
+  async destroy({ groups }, _run, ports) {
+    const { processes, clock } = ports
+    const deadline = clock.monotonic() + clearingMaxMs
+    for (const group of groups) {
+      while (!processes.clearGroup(group)) {
+        if (clock.monotonic() > deadline) throw new Error(`cannot end the processes in ${group}`)
+        await pause(ports)
+      }
+    }
+  },
+}
+
+/** Groups for another process with the same limits that can end without the container. */
+export async function groupsBeside(
+  { groups, enter }: LimitsPart,
+  name: string,
+  disk: Disk,
+): Promise<string[]> {
+  const own = `${groups[0]}/${name}`
+  await disk.makeDirectory(own)
+  return [own, ...enter.slice(1)]
+}
+
+/** The values to write for a container with this id; undefined if it has no limits. */
+export function partOf(
+  { tree, ...always }: Limits,
+  list: Wants['resources'],
+  id: string,
+  asked: NonNullable<Wants['limits']> = {},
+): LimitsPart | undefined {
+  const { version, folders, countsSwap } = tree
+  const given = resources(list)
+  const cpus = (scalarMillis(given, 'cpus') ?? 0) / 1000
+  const memMb = (scalarMillis(given, 'mem') ?? 0) / 1000
+  const isLent = given.some((each) => each.name === 'cpus' && isRevocable(each))
+  const [cpusMax, memMaxMb, pidsMax] = [
+    amountOf(asked.cpus) ?? (always.cap ? cpus : undefined),
+    amountOf(asked.mem) ?? (always.memory ? memMb : undefined),
+    amountOf(asked.pids) ?? (always.processes || undefined),
+  ]
+  const weighs = always.cpu || asked.cpus !== undefined
+  const quota = String(Math.max(quotaMinUs, Math.round(periodUs * (cpusMax ?? 0))))
+  const isCapped = cpusMax !== undefined && Number.isFinite(cpusMax)
+  const isBound = memMaxMb !== undefined && Number.isFinite(memMaxMb)
+  const isCounted = pidsMax !== undefined && Number.isFinite(pidsMax)
+  const files: Array<readonly [string, string]> = []
+  const counted = (folder: string) =>
+    isBound && { memory: { folder, version, limitMb: Math.max(memoryMinMb, memMaxMb) } }
+  if (version === 2) {
+    const group = `${folders.unified}/${id}`
+    // Limits apply to the groups below, so that the counters survive them.
+    const task = `${group}/task`
+    if (weighs) files.push([`${group}/cpu.weight`, weight(cpus, isLent ? 1 : 100, 1, 10_000)])
+    if (isCapped) files.push([`${group}/cpu.max`, `${quota} ${periodUs}`])
+    if (memMaxMb !== undefined) files.push([`${group}/memory.low`, bytes(memMb)])
+    if (isBound) {
+      files.push([`${group}/memory.max`, bytes(memMaxMb)])
+      files.push([`${group}/memory.oom.group`, '1'])
+      if (countsSwap) files.push([`${group}/memory.swap.max`, '0'])
+    }
+    if (isCounted) files.push([`${group}/pids.max`, String(pidsMax)])
+    if (files.length === 0) return undefined
+    const measured = isBound && !countsSwap && { measured: task }
+    return { groups: [group, task], enter: [task], files, ...counted(group), ...measured }
+  }
+  const at = (controller: keyof typeof folders) => `${folders[controller]}/${id}`
+  if (weighs) files.push([`${at('cpu')}/cpu.shares`, weight(cpus, isLent ? 10 : 1024, 2, 262_144)])
+  if (isCapped) {
+    files.push([`${at('cpu')}/cpu.cfs_period_us`, String(periodUs)])
+    files.push([`${at('cpu')}/cpu.cfs_quota_us`, quota])
+  }
+  if (memMaxMb !== undefined)
+    files.push([`${at('memory')}/memory.soft_limit_in_bytes`, bytes(memMb)])
+  if (isBound) {
+    files.push([`${at('memory')}/memory.limit_in_bytes`, bytes(memMaxMb)])
+    if (countsSwap) files.push([`${at('memory')}/${withSwap}`, bytes(memMaxMb)])
+    // A group at its limit then runs out of memory instead of swapping.
+    else files.push([`${at('memory')}/memory.swappiness`, '0'])
+  }
+  if (isCounted) files.push([`${at('pids')}/pids.max`, String(pidsMax)])
+  if (files.length === 0) return undefined
+  const used = (['cpu', 'memory', 'pids'] as const)
+    .map(at)
+    .filter((group) => files.some(([path]) => path.startsWith(`${group}/`)))
+  const groups = [at('freezer'), ...used]
+  return { groups, enter: groups, files, ...counted(at('memory')) }
+}
+
+/**
+ * In version 2 the limits are on the group above that of the processes, which a task in an image
+ * cannot see. Runtimes such as Java's size their heaps by what they find in their own group.
+ */
+function repeatedInside(part: LimitsPart): LimitsPart {
+  const [task = ''] = part.enter
+  const controllers = new Set(part.files.map(([path]) => `+${basename(path).split('.')[0]}`))
+  const files: LimitsPart['files'] = [
+    ...part.files,
+    [`${dirname(task)}/cgroup.subtree_control`, [...controllers].join(' ')],
+    ...part.files.map(([path, text]) => [`${task}/${basename(path)}`, text] as const),
+  ]
+  return { ...part, files }
+}
+
+function bytes(mb: number): string {
+  return String(Math.round(Math.max(memoryMinMb, mb) * mebibyte))
+}
+
+function amountOf(limit: { readonly value: number | 'Infinity' } | undefined): number | undefined {
+  return limit && Number(limit.value)
+}
+
+function weight(cpus: number, perCpu: number, min: number, max: number): string {
+  return String(Math.min(max, Math.max(min, Math.round(cpus * perCpu))))
+}
+
+/** If the kernel has killed one process, the others may wait for it for ever, so all are ended. */
+async function memoryLimitation(
+  { folder, version, limitMb }: NonNullable<LimitsPart['memory']>,
+  ports: Ports,
+): Promise<Limitation | undefined> {
+  const [counts, peaks] =
+    version === 2
+      ? ['memory.events', 'memory.peak']
+      : ['memory.oom_control', 'memory.max_usage_in_bytes']
+  const killed = /^oom_kill (\d+)$/m.exec(await readText(`${folder}/${counts}`, ports))?.[1]
+  if (killed === undefined || killed === '0') return undefined
+  const peak = Number(await readText(`${folder}/${peaks}`, ports))
+  return limitation(limitMb, peak > 0 ? Math.round(peak / mebibyte) : limitMb)
+}
+
+/**
+ * The memory that the processes of a group have allocated, in RAM and in swap. A page that several
+ * of them share counts once.
+ */
+async function swappingMb(group: string, ports: Ports): Promise<number> {
+  // Without swap the kernel's limit is enough, and the processes need not be examined.
+  if (!/^SwapTotal: +[1-9]/m.test(await readText('/proc/meminfo', ports))) return 0
+  let kilobytes = 0
+  for (const pid of (await readText(`${group}/cgroup.procs`, ports)).match(/\d+/g) ?? []) {
+    // It may have ended in the meantime.
+    const text = await readText(`/proc/${pid}/smaps_rollup`, ports).catch(() => '')
+    for (const [, amount] of text.matchAll(/^(?:Pss_Anon|SwapPss): +(\d+)/gm))
+      kilobytes += Number(amount)
+  }
+  return kilobytes / 1024
+}
+
+function limitation(limitMb: number, usedMb: number): Limitation {
+  return {
+    reason: 'REASON_CONTAINER_LIMITATION_MEMORY',
+    message: `Memory limit exceeded: limit ${limitMb} MB, peak ${usedMb} MB`,
+    limitation: { resources: [{ name: 'mem', type: 'SCALAR', scalar: { value: usedMb } }] },
+  }
+}

@@ -1,0 +1,140 @@
+/**
+ * Keeps a container within its disk limit by a project quota of XFS: the kernel counts what it
+ * writes in its sandbox and its image, and writes beyond the limit fail. Other containers measure
+ * from time to time instead (disk.ts).
+ */
+import { err, ok, type Result } from '../../../protocol/result.ts'
+import type { Ports } from '../../../src/runtime/index.ts'
+import { claim, claimed, release } from '../host/claims.ts'
+import type { Step, Work } from '../isolator.ts'
+import { imageChanges } from '../paths.ts'
+import { destroyProgram, forgetProgram, outputOf, runProgram } from '../programs.ts'
+import { readText } from '../record.ts'
+import type { Run } from '../run.ts'
+import { limitMbOf } from './disk.ts'
+
+/** Where quotas can be set. */
+export interface Quotas {
+  /** Mount point of the file system. */
+  readonly place: string
+  /** Numbers for the projects, one for each container. */
+  readonly first: number
+  readonly last: number
+  /** Directory that records which container has which number. */
+  readonly claims: string
+}
+
+interface QuotaPart extends Quotas {
+  readonly limitMb: number
+  /**
+   * The folders that count: its sandbox and its changes to an image. The agent must be able to write
+   * its own records of a container that is full.
+   */
+  readonly folders: readonly string[]
+}
+
+const program = 'quota'
+const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' }
+
+export const quota: Step<QuotaPart> = {
+  name: program,
+  plan(wants, { disk }, run) {
+    const limitMb = disk.quotas && limitMbOf(wants, disk)
+    if (disk.quotas === undefined || limitMb === undefined) return ok(undefined)
+    const hasImage = wants.container?.mesos?.image !== undefined
+    const folders = [run.sandbox, ...(hasImage ? imageChanges(run) : [])]
+    return ok({ ...disk.quotas, limitMb, folders })
+  },
+  async prepare({ place, first, last, claims, limitMb, folders }, work) {
+    const { run, ports } = work
+    const numbers = Array.from({ length: last - first + 1 }, (_, index) => String(first + index))
+    const [project] = await claim(numbers, 1, claims, run, ports.disk)
+    if (project === undefined)
+      throw new Error(`all ${numbers.length} project numbers for disk quotas are in use`)
+    // What is created there later belongs to the same project.
+    const begin = `
+      xfs_quota -x -c "$2" "$3" || exit
+      project=$1; shift 3
+      mkdir -p "$@" && chattr -p "$project" +P "$@"`
+    const args = ['-c', begin, 'sh', project, limitCommand(project, limitMb), place, ...folders]
+    await runProgram(program, { command: '/bin/sh', args, env, cwd: '/' }, work)
+    return {}
+  },
+  async update({ place, claims, limitMb }, run, ports) {
+    const [project] = await claimed(claims, run, ports.disk)
+    if (project === undefined) return
+    await forgetProgram(program, run, ports)
+    const args = ['-x', '-c', limitCommand(project, limitMb), place]
+    await runProgram(program, { command: 'xfs_quota', args, env, cwd: '/' }, still(run, ports))
+  },
+  async usage({ limitMb, place, claims }, run, ports) {
+    const [project] = await claimed(claims, run, ports.disk)
+    if (project === undefined) return {}
+    await forgetProgram(program, run, ports)
+    const args = ['-x', '-c', `quota -p -N -b -v ${project}`, place]
+    const { said } = await outputOf(
+      program,
+      { command: 'xfs_quota', args, env, cwd: '/' },
+      still(run, ports),
+    )
+    const used = Number(/^\S+\s+(\d+)\s/.exec(said)?.[1] ?? 0)
+    return {
+      disk_limit_bytes: limitMb * 2 ** 20,
+      ...(used > 0 && { disk_used_bytes: used * 1024 }),
+    }
+  },
+  async destroy({ place, claims, folders }, run, ports) {
+    await destroyProgram(program, run, ports)
+    const [project] = await claimed(claims, run, ports.disk)
+    if (project === undefined) return
+    // The sandbox stays for a while, and must not count for the next container with this number.
+    const end = `
+      xfs_quota -x -c "$1" "$2" || exit
+      shift 2
+      for folder in "$@"; do
+        [ -d "$folder" ] || continue
+        find "$folder" -xdev -type d -exec chattr -p 0 -P {} + -o -type f -exec chattr -p 0 {} + || exit
+      done`
+    await forgetProgram(program, run, ports)
+    const args = ['-c', end, 'sh', limitCommand(project, 0), place, ...folders]
+    await runProgram(program, { command: '/bin/sh', args, env, cwd: '/' }, still(run, ports))
+    await release(claims, run, ports.disk)
+  },
+}
+
+/** 0: unlimited. */
+function limitCommand(project: string, limitMb: number): string {
+  return `limit -p bhard=${Math.ceil(limitMb)}m ${project}`
+}
+
+/** For what cannot be aborted. */
+function still(run: Run, ports: Ports): Pick<Work, 'run' | 'ports' | 'signal'> {
+  return { run, ports, signal: new AbortController().signal }
+}
+
+/** Finds the quotas for a work directory, or says what they lack. */
+export async function findQuotas(
+  directory: string,
+  range: string,
+  ports: Ports,
+): Promise<Result<Quotas>> {
+  const [, first, last] = /^\s*\[?\s*(\d+)\s*-\s*(\d+)\s*\]?\s*$/.exec(range) ?? []
+  if (first === undefined || Number(first) < 1 || Number(last) < Number(first))
+    return err(`xfs_project_range: '${range}' must be a range of numbers, as in 5000-10000`)
+  const mounts = (await readText('/proc/self/mountinfo', ports)).split('\n').flatMap((line) => {
+    const [, place, kind, options] = /^(?:\S+ ){4}(\S+) .* - (\S+) \S+ (\S+)$/.exec(line) ?? []
+    return place === undefined ? [] : [{ place, kind, options: options?.split(',') ?? [] }]
+  })
+  const around = mounts.filter(({ place }) =>
+    `${directory}/`.startsWith(place.replace(/\/?$/, '/')),
+  )
+  // Of several at one place, only the last can be seen.
+  const found = around.reduce<(typeof mounts)[number] | undefined>(
+    (longest, each) => (each.place.length >= (longest?.place.length ?? 0) ? each : longest),
+    undefined,
+  )
+  if (found?.kind !== 'xfs' || !found.options.some((each) => /^(prjquota|pquota)$/.test(each)))
+    return err('disk/xfs needs a work directory on XFS that is mounted with the option prjquota')
+  const claims = `${directory}/projects`
+  return ok({ place: found.place, first: Number(first), last: Number(last), claims })
+}

@@ -1,0 +1,163 @@
+/**
+ * Secrets of a task, as variables and files. They are read at the launch, kept only in memory, and
+ * removed with the container. `secrets` in the setup directory links to their directory, whose
+ * random name is secret until then:
+ *
+ * | path | content | owner |
+ * | --- | --- | --- |
+ * | `agent/variables` | variables of the command, for checks and sessions | the agent |
+ * | `agent/state`, `agent/config.json` | the launcher's files, with variables | the agent |
+ * | `files/N` | content of the volume with that number | the task's user |
+ */
+import { err, ok } from '../../../protocol/result.ts'
+import type { Secret, Volume } from '../../../protocol/v1/resources.ts'
+import { type Disk, DiskError } from '../../../src/runtime/index.ts'
+import {
+  openValue,
+  readSecret,
+  referenceProblem,
+  textOf,
+} from '../../../src/security/secrets/index.ts'
+import type { Step, Wants, Work } from '../isolator.ts'
+import { setupPath } from '../paths.ts'
+import { readText } from '../record.ts'
+import type { Run } from '../run.ts'
+
+/** Only their numbers, because others can read the plan. */
+export interface SecretsPart {
+  readonly variables: number
+  readonly files: number
+}
+
+/** An in-memory file system of every Linux. */
+const memory = '/dev/shm'
+
+export const secrets: Step<SecretsPart> = {
+  name: 'secrets',
+  plan(wants) {
+    const [variables, files] = [variablesOf(wants), filesOf(wants)]
+    for (const [what, secret] of [...variables, ...files]) {
+      const problem = problemOf(secret)
+      if (problem !== undefined) return err(`the secret for ${what}: ${problem}`)
+    }
+    const count = { variables: variables.length, files: files.length }
+    return ok(count.variables + count.files === 0 ? undefined : count)
+  },
+  async prepare(_part, work) {
+    const { run, wants, user, ports } = work
+    const { disk, random } = ports
+    if ((await disk.stat(memory)) === undefined)
+      throw new Error(`this agent cannot keep secrets: its host has no ${memory}`)
+    const place = `${memory}/meseta-${random.uuid()}`
+    await disk.makeDirectory(`${setupPath(run)}/private`, 0o700)
+    await disk.symlink(place, privateLink(run))
+    // The task's user must be able to reach its files.
+    await disk.makeDirectory(place, 0o711)
+    await disk.symlink(place, placeOf(run))
+    await disk.makeDirectory(`${place}/agent/state`, 0o700)
+    await disk.makeDirectory(`${place}/files`, 0o700)
+    for (const [name, secret, number] of filesOf(wants)) {
+      const file = `${place}/files/${number}`
+      await disk.writeFile(file, await contentOf(name, secret, work))
+      if (user.ids !== undefined) await disk.giveTo(file, user.ids)
+    }
+    if (user.ids !== undefined) await disk.giveTo(`${place}/files`, user.ids)
+    const env: Record<string, string> = {}
+    for (const [name, secret] of variablesOf(wants))
+      env[name] = await variableOf(name, secret, work)
+    await disk.writeFile(`${place}/agent/variables`, new TextEncoder().encode(JSON.stringify(env)))
+    if (wants.container?.mesos?.image !== undefined) {
+      for (const name of ['state', 'config.json'])
+        await disk.symlink(`${place}/agent/${name}`, `${setupPath(run)}/${name}`)
+    }
+    return { env }
+  },
+  async destroy(_part, run, { disk }) {
+    const place = await disk.readlink(privateLink(run)).catch((error: unknown) => {
+      if (!(error instanceof DiskError && error.code === 'NOT_FOUND')) throw error
+    })
+    if (place !== undefined) await disk.removeTree(place)
+  },
+}
+
+function placeOf(run: Run): string {
+  return `${setupPath(run)}/secrets`
+}
+
+/** Created first, so that everything made later can be found again. */
+function privateLink(run: Run): string {
+  return `${setupPath(run)}/private/secrets`
+}
+
+type Named = readonly [name: string, secret: Secret, number: number]
+
+function variablesOf({ command }: Wants): Named[] {
+  return (command?.environment?.variables ?? []).flatMap(({ name, secret }, index) =>
+    secret === undefined ? [] : [[name, secret, index] as const],
+  )
+}
+
+function filesOf({ container }: Wants): Named[] {
+  return (container?.volumes ?? []).flatMap(({ container_path, source }, index) =>
+    source?.type === 'SECRET' ? [[container_path, source.secret ?? {}, index] as const] : [],
+  )
+}
+
+/** For the step that mounts volumes: a secret is a file on the host, created by this step. */
+export function withSecretFile(volume: Volume, number: number, run: Run): Volume {
+  const { source, ...rest } = volume
+  if (source?.type !== 'SECRET') return volume
+  // A read-only volume would need a mount, and only this task uses the file.
+  return { ...rest, mode: 'RW', host_path: `${placeOf(run)}/files/${number}` }
+}
+
+/** For a running container. */
+export async function replaceSecretFile(
+  run: Run,
+  number: number,
+  content: Uint8Array,
+  disk: Disk,
+): Promise<void> {
+  const file = `${placeOf(run)}/files/${number}`
+  if ((await disk.stat(file)) !== undefined) await disk.writeFile(file, content)
+}
+
+/** The secret variables for a process beside the command. */
+export async function knownVariables(run: Run, disk: Disk): Promise<Record<string, string>> {
+  return JSON.parse((await readText(`${placeOf(run)}/agent/variables`, { disk })) || '{}')
+}
+
+function problemOf({ reference, value }: Secret): string | undefined {
+  if (reference !== undefined) return referenceProblem(reference)
+  return value === undefined ? 'it has neither a reference nor a value' : undefined
+}
+
+async function contentOf(
+  what: string,
+  { reference, value }: Secret,
+  { wants, means, ports }: Work,
+): Promise<Uint8Array> {
+  if (value !== undefined) {
+    const content = openValue(value)
+    if (content !== undefined) return content
+    throw new Error(`the secret for ${what} was lost when the agent restarted`)
+  }
+  const role = wants.resources.find((each) => each.allocation_info?.role)?.allocation_info?.role
+  const place = { directory: means.secretsDirectory, role: role ?? '*' }
+  return readSecret(reference ?? { name: '' }, place, ports.disk)
+}
+
+async function variableOf(name: string, secret: Secret, work: Work): Promise<string> {
+  const content = await contentOf(name, secret, work)
+  const text = secret.value === undefined ? textOf(content) : exactText(content)
+  if (text !== undefined && !text.includes('\0')) return text
+  throw new Error(`the secret for the variable ${name} is not text`)
+}
+
+function exactText(content: Uint8Array): string | undefined {
+  try {
+    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(content)
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,212 @@
+/**
+ * Directories and files of the host in the sandbox or elsewhere. A writable one below the sandbox
+ * is a symbolic link, which any agent can create. All others are mounted for the task alone, which
+ * requires root on Linux.
+ */
+import { posix } from 'node:path'
+import { err, ok, type Result } from '../../../protocol/result.ts'
+import type { Resource, Volume } from '../../../protocol/v1/resources.ts'
+import { homeLabel } from '../../../protocol/work.ts'
+import { isPersistentVolume } from '../../../src/resources/index.ts'
+import { type Disk, DiskError, type Mount } from '../../../src/runtime/index.ts'
+import { makeInside, type SandboxFolders, statInside } from '../folders.ts'
+import type { Step, Wants } from '../isolator.ts'
+import { sandboxPath } from '../launchers/oci-config.ts'
+import type { RelativeMount } from '../launchers/working-directory.ts'
+import type { Run } from '../run.ts'
+import { withSecretFile } from './secrets.ts'
+
+interface Place {
+  /** Path on the host. */
+  readonly source: string
+  /** Full path in the container. */
+  readonly target: string
+  readonly how: 'link' | 'rw' | 'ro'
+  /** Whether the source belongs to the task, and is created if it does not exist. */
+  readonly own?: boolean
+  /** Whether the source is the link that the agent has created for a persistent volume. */
+  readonly persistent?: boolean
+  /** Set if a relative path also leads to it from the working directory of an image. */
+  readonly relative?: Pick<RelativeMount, 'mayHide'>
+}
+
+export type VolumesPart = readonly Place[]
+
+export const volumes: Step<VolumesPart> = {
+  name: 'volumes',
+  plan({ container, resources }, { missing }, run) {
+    const { sandbox } = run
+    const places: Place[] = []
+    const hasImage = container?.mesos?.image !== undefined
+    for (const [index, volume] of (container?.volumes ?? []).entries()) {
+      // See image-volumes.ts.
+      if (volume.image !== undefined) continue
+      const place = placeOf(withSecretFile(volume, index, run), sandbox, hasImage)
+      if (!place.ok) return err(`the volume '${volume.container_path}' ${place.error}`)
+      const isProvided = volume.source?.type === 'SECRET' || isShared(place.value.source, sandbox)
+      places.push({
+        ...place.value,
+        ...(hasImage && isProvided && { relative: { mayHide: false } }),
+      })
+    }
+    for (const resource of resources.filter(isPersistentVolume)) {
+      const { disk } = resource
+      const isReadOnly = disk?.volume?.mode === 'RO'
+      if (!isReadOnly && !hasImage) continue
+      const path = disk?.volume?.container_path ?? ''
+      const source = posix.join(sandbox, path)
+      const target = posix.isAbsolute(path) ? posix.normalize(path) : source
+      const relative = hasImage && { relative: { mayHide: isStorage(resource) } }
+      places.push({ source, target, how: isReadOnly ? 'ro' : 'rw', persistent: true, ...relative })
+    }
+    const mounted = places.find(({ how }) => how !== 'link')
+    if (mounted !== undefined && missing.mounts !== undefined) {
+      const what = mounted.how === 'ro' ? 'is read-only' : 'is outside the sandbox'
+      return err(
+        `the volume '${shown(mounted.target, sandbox)}' ${what}, which this agent cannot do: ${missing.mounts}`,
+      )
+    }
+    return ok(places.length === 0 ? undefined : places)
+  },
+  async prepare(places, { run, wants, user, ports: { disk } }) {
+    const { sandbox } = run
+    const hasImage = wants.container?.mesos?.image !== undefined
+    const links = persistentLinks(wants.resources, run)
+    const folders = { disk, sandbox, owner: user.ids, links }
+    const mounts: Mount[] = []
+    const relativeMounts: RelativeMount[] = []
+    for (const { source, target, how, own, persistent, relative } of places) {
+      const mount = (from: string, to: string) => {
+        const shared = { source: from, readOnly: how === 'ro' }
+        mounts.push({ ...shared, target: to })
+        if (relative !== undefined && target.startsWith(`${sandbox}/`))
+          relativeMounts.push({ ...shared, ...relative, target: posix.relative(sandbox, target) })
+      }
+      const name = `the volume '${shown(target, sandbox)}'`
+      if (own && (await statInside(folders, source)) === undefined)
+        await makeInside(folders, source)
+      const found = await kindOf(disk, source)
+      if (found === undefined) throw new Error(`${name}: there is no ${source} on this host`)
+      if (persistent) {
+        const link = hasImage ? await disk.readlink(source) : source
+        const volume = posix.resolve(posix.dirname(source), link)
+        // The same link leads elsewhere in an image, and the volume must be there.
+        const inImage = posix.join(sandboxPath, posix.relative(sandbox, source))
+        const seen = hasImage ? posix.resolve(posix.dirname(inImage), link) : volume
+        mount(volume, target === source ? seen : target)
+        continue
+      }
+      if (how === 'link') {
+        await makeInside(folders, posix.dirname(target))
+        // An earlier task may have left it in another volume.
+        if ((await disk.stat(target))?.kind === 'symlink') await disk.unlink(target)
+        await disk.symlink(linkTo(source, target, sandbox), target)
+        links.push(target)
+        continue
+      }
+      await makeTarget(target, found === 'directory', folders, hasImage)
+      mount(source, target)
+    }
+    return mounts.length === 0 ? {} : { mounts, relativeMounts }
+  },
+}
+
+/** Whether it is the `storage` of a service's instance. */
+function isStorage({ reservations = [] }: Resource): boolean {
+  return reservations.at(-1)?.labels?.labels?.some(({ key }) => key === homeLabel) ?? false
+}
+
+/** Full paths of a task's volumes that are links in its sandbox. */
+export function linksOf({ container, resources }: Wants, run: Run): string[] {
+  const hasImage = container?.mesos?.image !== undefined
+  const links = (container?.volumes ?? []).flatMap((volume, index) => {
+    const place = placeOf(withSecretFile(volume, index, run), run.sandbox, hasImage)
+    return place.ok && place.value.how === 'link' ? [place.value.target] : []
+  })
+  return [...links, ...persistentLinks(resources, run)]
+}
+
+/** The agent has created them. */
+function persistentLinks(resources: Wants['resources'], { sandbox }: Run): string[] {
+  return resources
+    .filter(isPersistentVolume)
+    .map(({ disk }) => posix.join(sandbox, disk?.volume?.container_path ?? ''))
+}
+
+/** The place of a mount. In an image, the runtime creates it. */
+export async function makeTarget(
+  target: string,
+  isDirectory: boolean,
+  folders: SandboxFolders,
+  hasImage: boolean,
+): Promise<void> {
+  const { disk, sandbox } = folders
+  const isInside = target.startsWith(`${sandbox}/`)
+  if (!isInside && hasImage) return
+  const found = isInside ? await statInside(folders, target) : await disk.stat(target)
+  if (found !== undefined) return
+  if (!isInside) {
+    const name = `the volume '${shown(target, sandbox)}'`
+    throw new Error(`${name}: there is no such place on this host to mount it at`)
+  }
+  if (isDirectory) await disk.makeDirectory(target)
+  else await disk.writeFile(target, new Uint8Array())
+}
+
+/** Full path of a volume in the container. */
+export function targetOf({ container_path }: Volume, sandbox: string): Result<string> {
+  if (posix.isAbsolute(container_path)) return ok(posix.normalize(container_path))
+  const target = posix.join(sandbox, posix.normalize(container_path))
+  return target.startsWith(`${sandbox}/`) ? ok(target) : err('must be inside the sandbox')
+}
+
+function placeOf(volume: Volume, sandbox: string, hasImage: boolean): Result<Place> {
+  const { container_path, host_path, mode, source } = volume
+  const isAbsolute = posix.isAbsolute(container_path)
+  const place = targetOf(volume, sandbox)
+  if (!place.ok) return place
+  const target = place.value
+  const from = source?.host_path?.path ?? host_path
+  const type = source?.type ?? (from === undefined ? 'UNKNOWN' : 'HOST_PATH')
+  if (type === 'HOST_PATH') {
+    const { mode: passing } = source?.host_path?.mount_propagation ?? {}
+    if (passing === 'BIDIRECTIONAL' || (passing === 'HOST_TO_CONTAINER' && hasImage))
+      return err(`needs the mount propagation ${passing}, which this agent does not have`)
+    if (from === undefined || !posix.isAbsolute(from)) return err('needs the full path on the host')
+    // A link would point to a path that does not exist in the image.
+    const how = mode === 'RO' ? 'ro' : isAbsolute || hasImage ? 'rw' : 'link'
+    return ok({ source: posix.normalize(from), target, how })
+  }
+  if (type !== 'SANDBOX_PATH') return err(`has the source ${type}, which this agent does not have`)
+  const { type: whose = 'SELF', path = '' } = source?.sandbox_path ?? {}
+  if (whose === 'PARENT') return err('is in the sandbox of a parent, which this task does not have')
+  const own = posix.join(sandbox, posix.normalize(path))
+  if (!own.startsWith(`${sandbox}/`)) return err('must come from inside the sandbox')
+  if (!isAbsolute) return err('is in the sandbox already; a full path shows it elsewhere')
+  return ok({ source: own, target, how: mode === 'RO' ? 'ro' : 'rw', own: true })
+}
+
+/** Tasks of a group share a directory of their executor. */
+function isShared(source: string, sandbox: string): boolean {
+  return source.startsWith(`${posix.dirname(posix.dirname(sandbox))}/`)
+}
+
+/** A relative path also works where the task's user cannot enter the directories above the agent's. */
+function linkTo(source: string, target: string, sandbox: string): string {
+  return isShared(source, sandbox) ? posix.relative(posix.dirname(target), source) : source
+}
+
+function shown(target: string, sandbox: string): string {
+  return target.startsWith(`${sandbox}/`) ? target.slice(sandbox.length + 1) : target
+}
+
+/** The target of a path. */
+async function kindOf(disk: Disk, path: string): Promise<'directory' | 'other' | undefined> {
+  try {
+    await disk.list(path)
+    return 'directory'
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error
+    return error.code === 'NOT_FOUND' ? undefined : 'other'
+  }
+}

@@ -1,0 +1,47 @@
+/** Sends operator calls to the leading master. Lists are returned whole, however long. */
+import type { Reply } from '../../../protocol/message.ts'
+import { type GetOffers, isList, type MasterCall, masterCalls } from '../../../protocol/operator.ts'
+import { speakingFor } from '../../../protocol/speaker.ts'
+import type { FrameworkInfo, Offer } from '../../../protocol/v1/index.ts'
+import { readList } from '../../../src/paging/reading.ts'
+import type { Services } from '../context.ts'
+import { grouped } from '../grouped.ts'
+import { CallRefused } from '../http/responses.ts'
+import { type Document, each, inside } from '../v1/documents.ts'
+
+const lists: ReadonlySet<string> = new Set(masterCalls.filter(isList).map(({ name }) => name))
+
+/** The whole answer of the leading master. Rejects with CallRefused. */
+export async function askMaster(
+  call: MasterCall,
+  { cluster, subjects, principal }: Pick<Services, 'cluster' | 'subjects' | 'principal'>,
+): Promise<Record<string, unknown>> {
+  const send = (document: object) =>
+    cluster.call(subjects.masterCall, speakingFor(document, principal))
+  if (!lists.has(call.type)) return send(call)
+  const { page_size: _, page_token: __, ...whole } = call as MasterCall & Record<string, unknown>
+  try {
+    return await send(whole)
+  } catch (error) {
+    if (!(error instanceof CallRefused) || error.code !== 'TOO_LARGE') throw error
+  }
+  // With pages the answer may have any length.
+  const inPages = (document: object) => readList((paging) => send({ ...document, ...paging }))
+  const answer = await inPages(whole)
+  if (call.type !== 'GET_FRAMEWORKS' && call.type !== 'GET_STATE') return answer
+  const { get_offers } = (await inPages({ type: 'GET_OFFERS' })) as Reply<typeof GetOffers>
+  return withOffers(answer, get_offers.offers)
+}
+
+/** Pages contain frameworks without their offers. */
+function withOffers(answer: Document, offers: readonly Offer[]): Record<string, unknown> {
+  const own = grouped(offers, (offer) => offer.framework_id.value)
+  const join = (body: Document) =>
+    each(body, 'frameworks', (framework) => {
+      const { id } = framework.framework_info as FrameworkInfo
+      return { ...framework, offers: own.get(id?.value ?? '') ?? [] }
+    })
+  return inside(inside(answer, 'get_frameworks', join), 'get_state', (state) =>
+    inside(state, 'get_frameworks', join),
+  )
+}

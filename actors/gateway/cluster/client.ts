@@ -1,0 +1,146 @@
+/**
+ * Connects HTTP requests, which are not actors, with the cluster. Each step runs as a turn of the
+ * gateway's actor, so that its subscriptions and requests end with that actor. All waiting requests
+ * are then refused.
+ */
+import { decode, encode } from '../../../protocol/codec.ts'
+import { failure } from '../../../protocol/errors.ts'
+import { speakingFor } from '../../../protocol/speaker.ts'
+import { subjects } from '../../../protocol/subjects.ts'
+import { SchedulerCalls } from '../../../src/client/scheduler-calls.ts'
+import type { Context, Pid } from '../../../src/runtime/index.ts'
+import type { Clock } from '../../../src/runtime/ports.ts'
+import { CallRefused } from '../http/responses.ts'
+import { Traffic } from '../metrics/traffic.ts'
+import { AgentAddresses } from './addresses.ts'
+import { doubtLeader } from './redetect-leader.ts'
+import { Repeats } from './retries.ts'
+
+/** The sources of answers: access to the cluster in the name of the gateway, or of a login. */
+export type Cluster = Pick<OwnCluster, keyof OwnCluster>
+
+/** The same access, with the login in all calls. */
+export function speaking(cluster: Cluster, principal: string): Cluster {
+  const { traffic, agents, repeats, scheduler, clock } = cluster
+  return {
+    ...{ traffic, agents, repeats, scheduler, clock },
+    get underWay() {
+      return cluster.underWay
+    },
+    turn: (step) => cluster.turn(step),
+    call: (subject, call, timeoutMs) =>
+      cluster.call(subject, speakingFor(call, principal), timeoutMs),
+  }
+}
+
+export class OwnCluster {
+  /** For the gateway's own work. */
+  readonly traffic = new Traffic()
+  readonly agents = new AgentAddresses()
+  readonly repeats: Repeats
+  readonly scheduler: SchedulerCalls
+  readonly clock: Clock
+  readonly #cx: Context
+  readonly #timeoutMs: number
+  readonly #detector: Pid
+  /** Maximum number of steps that wait for a turn. */
+  #steps: Array<() => void> = []
+  #wake: () => void = () => {}
+  readonly #waiting = new Set<(error: CallRefused) => void>()
+  #ended = false
+
+  constructor(cx: Context, timeoutMs: number, detector: Pid) {
+    this.#cx = cx
+    this.#timeoutMs = timeoutMs
+    this.#detector = detector
+    this.clock = cx.ports.clock
+    this.repeats = new Repeats(this.clock)
+    this.scheduler = new SchedulerCalls(this.clock, cx.random, 0)
+    cx.subscribe(subjects(cx.cluster).events('agent'), ({ data }) => this.agents.hear(data))
+    cx.job(async (signal) => signal.addEventListener('abort', () => this.#end()))
+    this.#serve()
+  }
+
+  /** Maximum number of calls that wait for an answer. */
+  get underWay(): number {
+    return this.#waiting.size
+  }
+
+  /** Runs `step` in a turn. Rejects with CallRefused if the actor ends before `settle` is called. */
+  turn<T>(
+    step: (cx: Context, settle: (value: T) => void, refuse: (error: CallRefused) => void) => void,
+  ): Promise<T> {
+    return new Promise<T>((resolve, reject) => {
+      if (this.#ended) {
+        reject(ended())
+        return
+      }
+      const refuse = (error: CallRefused) => {
+        this.#waiting.delete(refuse)
+        reject(error)
+      }
+      const settle = (value: T) => {
+        this.#waiting.delete(refuse)
+        resolve(value)
+      }
+      this.#waiting.add(refuse)
+      this.#steps.push(() => step(this.#cx, settle, refuse))
+      this.#wake()
+    })
+  }
+
+  /** Sends a call. Resolves with the answer; rejects with CallRefused. */
+  call(
+    subject: string,
+    call: object,
+    timeoutMs = this.#timeoutMs,
+  ): Promise<Record<string, unknown>> {
+    return this.turn((cx, settle, refuse) => {
+      const data = encode(call)
+      if (data.length > cx.maxPayload) {
+        refuse(new CallRefused(failure('TOO_LARGE', { size: data.length, limit: cx.maxPayload })))
+        return
+      }
+      cx.request(subject, data, { timeoutMs }, (outcome) => {
+        if (!outcome.ok) {
+          if (subject === subjects(cx.cluster).masterCall)
+            doubtLeader(this.#detector, outcome.error, cx)
+          refuse(new CallRefused(outcome.error))
+          return
+        }
+        const decoded = decode(outcome.value)
+        if (!decoded.ok) {
+          refuse(new CallRefused(failure('INVALID_REPLY', { problem: decoded.error })))
+          return
+        }
+        const answer = decoded.value.value as Record<string, unknown>
+        if (answer.error === undefined) settle(answer)
+        else refuse(new CallRefused(answer.error as ConstructorParameters<typeof CallRefused>[0]))
+      })
+    })
+  }
+
+  /** One job waits for steps, and runs all waiting ones in one turn. */
+  #serve(): void {
+    const begun = () =>
+      new Promise<void>((resolve) => {
+        this.#wake = resolve
+        if (this.#steps.length > 0) resolve()
+      })
+    this.#cx.job(begun, () => {
+      const steps = this.#steps
+      this.#steps = []
+      for (const step of steps) step()
+      this.#serve()
+    })
+  }
+
+  #end(): void {
+    this.#ended = true
+    for (const refuse of [...this.#waiting]) refuse(ended())
+  }
+}
+
+function ended(): CallRefused {
+  return new CallRefused({ code: 'CONNECTION_CLOSED', message: 'The gateway is stopping.' })
+}

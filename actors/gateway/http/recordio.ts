@@ -1,0 +1,63 @@
+/** RecordIO, the framing of Mesos' streams: the length in bytes, a line feed, and the bytes. */
+import { failure } from '../../../protocol/errors.ts'
+import { type TopMessage, toProtobuf, type Wire } from '../v1/protobuf/index.ts'
+import { toMesosJson } from '../v1/protobuf/json.ts'
+import { CallRefused } from './responses.ts'
+
+const textEncoder = new TextEncoder()
+const textDecoder = new TextDecoder()
+const lineFeed = 10
+/** Number of digits of the largest 64-bit number. */
+const lengthDigitsMax = 20
+// biome-ignore lint/suspicious/noControlCharactersInRegex: all that is not ASCII
+const beyondAscii = /[^\x00-\x7f]/
+
+export function record(wire: Wire, message: TopMessage, event: object): Uint8Array {
+  if (wire === 'application/json') return jsonRecord(toMesosJson(message, event))
+  const bytes = toProtobuf(message, event)
+  return Buffer.concat([textEncoder.encode(`${bytes.length}\n`), bytes])
+}
+
+/**
+ * One event as a JSON record. It is pure ASCII, because JavaScript clients treat the length as a
+ * number of characters.
+ */
+export function jsonRecord(text: string): Uint8Array {
+  const ascii = beyondAscii.test(text) ? escaped(text) : text
+  return textEncoder.encode(`${ascii.length}\n${ascii}`)
+}
+
+/** Characters beyond the basic plane become two escapes, as in JSON. */
+function escaped(text: string): string {
+  return text.replaceAll(/[\u0080-\uffff]/g, (character) => {
+    return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
+  })
+}
+
+/** The records of a body, each as soon as it is complete. Rejects with CallRefused. */
+export async function* readRecords(
+  body: AsyncIterable<Uint8Array> | null,
+  bytesMax: number,
+): AsyncGenerator<Uint8Array, void> {
+  let rest: Uint8Array = new Uint8Array()
+  for await (const chunk of body ?? []) {
+    rest = rest.length === 0 ? chunk : Buffer.concat([rest, chunk])
+    for (;;) {
+      const head = rest.indexOf(lineFeed)
+      const digits = textDecoder.decode(rest.subarray(0, head < 0 ? lengthDigitsMax + 1 : head))
+      const length = Number(digits)
+      if (digits.length > lengthDigitsMax || !(head < 0 ? /^\d*$/ : /^\d+$/).test(digits))
+        throw malformed('each record must begin with its length and a line feed')
+      if (length > bytesMax) throw malformed(`a record has at most ${bytesMax} bytes`)
+      const end = head + 1 + length
+      if (head < 0 || rest.length < end) break
+      yield rest.subarray(head + 1, end)
+      rest = rest.subarray(end)
+    }
+  }
+  if (rest.length > 0) throw malformed('the last record is incomplete')
+}
+
+function malformed(problem: string): CallRefused {
+  return new CallRefused(failure('INVALID_MESSAGE', { problem }))
+}

@@ -1,0 +1,92 @@
+/** HTTP answers exactly as Mesos clients expect them. */
+import { encode } from '../../../protocol/codec.ts'
+import { advice, type Details } from '../../../protocol/errors.ts'
+import { type TopMessage, toProtobuf, type Wire } from '../v1/protobuf/index.ts'
+import { toMesosJson } from '../v1/protobuf/json.ts'
+
+/** A refusal of the cluster, or of the gateway itself. */
+export class CallRefused extends Error {
+  readonly code: string
+  readonly details: Details | undefined
+  constructor({ code, message, details }: { code: string; message: string; details?: unknown }) {
+    super(message)
+    this.name = 'CallRefused'
+    this.code = code
+    this.details = details as Details | undefined
+  }
+}
+
+/** For `catch`. Mesos leaves out of its state what the login may not see. */
+export function ifDenied<T>(instead: T): (error: unknown) => T {
+  return (error) => {
+    if (error instanceof CallRefused && error.code === 'DENIED') return instead
+    throw error
+  }
+}
+
+/** A document in the format that the client accepts. */
+export function answerOf(message: TopMessage, document: object, wire: Wire): Response {
+  const body =
+    wire === 'application/json'
+      ? new TextEncoder().encode(toMesosJson(message, document))
+      : toProtobuf(message, document)
+  return withBody(200, body, { 'content-type': wire })
+}
+
+export function json(document: unknown): Response {
+  const bytes = encode(document, 'json')
+  return withBody(200, bytes, { 'content-type': 'application/json' })
+}
+
+/** Plain text. */
+export function text(
+  status: number,
+  lines: string,
+  headers: Record<string, string> = {},
+): Response {
+  const type = { 'content-type': 'text/plain; charset=utf-8' }
+  return withBody(status, new TextEncoder().encode(`${lines}\n`), { ...type, ...headers })
+}
+
+/** Records as they arrive. */
+export function stream(
+  body: ReadableStream<Uint8Array>,
+  headers: { readonly 'content-type': string } & Readonly<Record<string, string>>,
+): Response {
+  return new Response(body, {
+    headers: {
+      'transfer-encoding': 'chunked',
+      // Tells proxies not to buffer.
+      'cache-control': 'no-cache',
+      'x-accel-buffering': 'no',
+      ...headers,
+    },
+  })
+}
+
+/** Without an explicit length the answer would be chunked, which looks like a stream. */
+export function empty(status: number): Response {
+  return new Response(null, { status, headers: { 'content-length': '0' } })
+}
+
+/** The error, advice, and the code for programs. Only 503 means "try again". */
+export function refusal(error: CallRefused, status: number): Response {
+  const hint = advice(error.code, error.details)
+  return text(status, hint === '' ? error.message : `${error.message}\n${hint}`, {
+    'meseta-error': error.code,
+    ...([429, 503].includes(status) && { 'retry-after': '1' }),
+  })
+}
+
+/** An answer with a length. Without one it would look like a stream of events. */
+export function withBody(
+  status: number,
+  body: Uint8Array,
+  headers: Record<string, string>,
+): Response {
+  const length = { 'content-length': String(body.length) }
+  return new Response(body as Uint8Array<ArrayBuffer>, {
+    status,
+    headers: { ...headers, ...length },
+  })
+}

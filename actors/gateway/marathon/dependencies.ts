@@ -1,0 +1,108 @@
+/** The routes' access to the cluster. */
+import type { ClusterEvent } from '../../../protocol/events.ts'
+import type { Message, Payload, Reply } from '../../../protocol/message.ts'
+import { GetInstances, GetService, GetServices, type ServiceState } from '../../../protocol/work.ts'
+import type { Clock } from '../../../src/runtime/ports.ts'
+import { nameOf } from '../../../src/workloads/import/marathon.ts'
+import type { ServiceDocument } from '../../../src/workloads/spec.ts'
+import { answer, Refused } from './answers.ts'
+import { type App, appOf, idOf, type Service } from './app-definition.ts'
+import type { JointDeployments } from './group-deployments.ts'
+
+export interface Ways {
+  /**
+   * Calls the scheduler of services. Rejects with an error whose `code` is in protocol/errors.ts.
+   */
+  ask<M extends Message>(call: M, fields: Omit<Payload<M>, 'type'>): Promise<Reply<M>>
+  /** Kills a task, as an operator does. Rejects like `ask`. */
+  kill(taskId: string): Promise<void>
+  /**
+   * Receives the events of the cluster from now on. Calls `missed` when some may have got lost.
+   * Returns a function that stops this.
+   */
+  listen(listener: (event: ClusterEvent) => void, missed: () => void): () => void
+  readonly clock: Pick<Clock, 'now' | 'setTimeout' | 'clearTimeout'>
+  readonly joint: JointDeployments
+  /** Address of this API: host and port. */
+  readonly address: string
+}
+
+/** Number of services that are read at the same time. */
+const READ_AT_ONCE = 32
+
+export async function allServices(ways: Ways): Promise<Service[]> {
+  const { services } = (await ways.ask(GetServices, {})).get_services
+  const found: Array<Service | undefined> = []
+  for (let begin = 0; begin < services.length; begin += READ_AT_ONCE) {
+    const some = services.slice(begin, begin + READ_AT_ONCE)
+    found.push(...(await Promise.all(some.map(({ name }) => serviceNamed(name, ways)))))
+  }
+  return found.filter((each) => each !== undefined)
+}
+
+/** Undefined if there is none. */
+export async function serviceNamed(name: string, { ask }: Ways): Promise<Service | undefined> {
+  try {
+    const [{ get_service }, { get_instances }] = await Promise.all([
+      ask(GetService, { get_service: { name } }),
+      ask(GetInstances, { get_instances: { name } }),
+    ])
+    const document = get_service.document as unknown as ServiceDocument
+    return { state: get_service.service, document, instances: get_instances.instances }
+  } catch (error) {
+    if ((error as { code?: unknown }).code === 'NOT_FOUND') return undefined
+    throw error
+  }
+}
+
+/** The service for the app with this path. */
+export async function serviceOf(id: string, ways: Ways): Promise<Service | undefined> {
+  const names = new Set([nameOf(id), id.slice(1)])
+  for (const name of names) {
+    if (!/^[\w-]{1,64}$/.test(name)) continue
+    const service = await serviceNamed(name, ways)
+    if (service !== undefined && idOf(service) === id) return service
+  }
+  return undefined
+}
+
+export async function presentService(id: string, ways: Ways): Promise<Service> {
+  const service = await serviceOf(id, ways)
+  if (service === undefined) throw new Refused(404, `App '${id}' does not exist`)
+  return service
+}
+
+/** The app of one service. Looks up the paths of its dependencies. */
+export async function appNamed(service: Service, ways: Ways): Promise<App> {
+  const others = await Promise.all(service.document.after.map((name) => serviceNamed(name, ways)))
+  return appOf(service, pathsOf(others.filter((each) => each !== undefined)))
+}
+
+export function pathsOf(services: readonly Service[]): (name: string) => string {
+  const paths = new Map(services.map((service) => [service.state.name, idOf(service)]))
+  return (name) => paths.get(name) ?? `/${name}`
+}
+
+/** The current deployment, if there is one. It keeps its id as long as the version is the same. */
+export function deploymentOf({ name, version }: Pick<ServiceState, 'name' | 'version'>): string {
+  return `${name}.${version}`
+}
+
+export function isDeploying({ state }: ServiceState): boolean {
+  return state !== 'running' && state !== 'stopped'
+}
+
+/** Marathon's answer to all changes. */
+export function deployed(
+  deploymentId: string,
+  ways: Ways,
+  status = 200,
+  headers: Readonly<Record<string, string>> = {},
+): Response {
+  const deployment = { 'marathon-deployment-id': deploymentId }
+  return answer(status, { version: timeOf(ways), deploymentId }, { ...headers, ...deployment })
+}
+
+export function timeOf(ways: Ways): string {
+  return new Date(ways.clock.now()).toISOString()
+}

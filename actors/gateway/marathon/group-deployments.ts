@@ -1,0 +1,32 @@
+/**
+ * Deployments that change several services at once. The scheduler does not know them: each lasts
+ * as long as that of any of its services.
+ */
+import type { ServiceState } from '../../../protocol/work.ts'
+import { deploymentOf, isDeploying } from './dependencies.ts'
+
+/** The oldest are forgotten first. */
+const deploymentsMax = 1000
+
+export interface Joint {
+  readonly id: string
+  readonly version: string
+  readonly apps: readonly string[]
+  /** The deployments of its services. */
+  readonly parts: ReadonlySet<string>
+}
+
+export class JointDeployments {
+  #all: Joint[] = []
+
+  add(joint: Joint): void {
+    this.#all = [...this.#all, joint].slice(-deploymentsMax)
+  }
+
+  /** Those that have not ended. */
+  current(services: readonly ServiceState[]): readonly Joint[] {
+    const going = new Set(services.filter(isDeploying).map(deploymentOf))
+    this.#all = this.#all.filter(({ parts }) => [...parts].some((part) => going.has(part)))
+    return this.#all
+  }
+}

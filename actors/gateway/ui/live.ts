@@ -1,0 +1,77 @@
+/** One stream for each tab: the content of the current page, sent again after each change. */
+import type { Clock } from '../../../src/runtime/ports.ts'
+import { Outlet } from '../http/response-stream.ts'
+import type { Mirror } from '../mirror/index.ts'
+import type { PageMaker } from './view-cache.ts'
+
+/** Pause between two checks, and the longer one for data without events. */
+const pauseMs = 500
+const refreshMs = 2000
+/** After this much silence the page considers the connection lost. */
+const beatMs = 5000
+
+const encoder = new TextEncoder()
+
+export interface LiveOptions {
+  readonly address: string
+  readonly maker: PageMaker
+  readonly mirror: Mirror
+  readonly clock: Clock
+  readonly fault: (error: unknown) => void
+}
+
+export function liveStream(options: LiveOptions): Response {
+  const outlet = new Outlet()
+  const ended = new AbortController()
+  outlet.left.then(() => ended.abort())
+  send(options, outlet, ended.signal).catch((error: unknown) => {
+    options.fault(error)
+    outlet.end()
+  })
+  return new Response(outlet.body, {
+    headers: {
+      'content-type': 'text/event-stream',
+      'cache-control': 'no-cache',
+      'x-accel-buffering': 'no',
+    },
+  })
+}
+
+async function send(
+  { address, maker, mirror, clock }: LiveOptions,
+  outlet: Outlet,
+  signal: AbortSignal,
+): Promise<void> {
+  let [frame, view, sentMs] = ['', '', Number.NEGATIVE_INFINITY]
+  while (!signal.aborted) {
+    const { version } = mirror
+    const made = await maker.make(address)
+    const parts = [`"now":${Math.round(clock.now())}`]
+    if (made.frame !== frame) parts.push(`"frame":${made.frame}`)
+    if (made.view !== view) parts.push(`"view":${made.view}`)
+    if (parts.length > 1 || clock.monotonic() - sentMs > beatMs) {
+      if (!outlet.write(encoder.encode(`data: {${parts.join()}}\n\n`))) return
+      sentMs = clock.monotonic()
+    }
+    frame = made.frame
+    view = made.view
+    await pause(clock, pauseMs)
+    await changedOrLate(mirror, version, clock, signal)
+  }
+}
+
+function pause(clock: Clock, ms: number): Promise<void> {
+  return new Promise((resolve) => clock.setTimeout(resolve, ms))
+}
+
+async function changedOrLate(
+  mirror: Mirror,
+  version: number,
+  clock: Clock,
+  signal: AbortSignal,
+): Promise<void> {
+  const late = new AbortController()
+  const timer = clock.setTimeout(() => late.abort(), refreshMs - pauseMs)
+  await mirror.changed(version, AbortSignal.any([late.signal, signal]))
+  clock.clearTimeout(timer)
+}

@@ -1,0 +1,41 @@
+/** Names of the cluster's nodes, as they announce themselves. */
+import { encode } from '../../../protocol/codec.ts'
+import { nodeServiceName } from '../../../protocol/node.ts'
+import type { Cluster } from '../cluster/client.ts'
+import { byText } from './pagination.ts'
+
+/** How long to wait for answers, and how long to cache them. */
+const answerMs = 400
+const keptMs = 15_000
+const nodesMax = 500
+
+const answers = new WeakMap<Cluster, { readonly at: number; readonly names: Promise<string[]> }>()
+
+export function nodeNames(cluster: Cluster, name: string, now: () => number): Promise<string[]> {
+  const known = answers.get(cluster)
+  if (known !== undefined && now() - known.at < keptMs) return known.names
+  const names = discover(cluster, name)
+  answers.set(cluster, { at: now(), names })
+  return names
+}
+
+function discover(cluster: Cluster, clusterName: string): Promise<string[]> {
+  return cluster.turn((cx, settle) => {
+    const inbox = `_INBOX.actor.${cx.newId()}`
+    const names = new Set<string>()
+    cx.subscribe(inbox, ({ data, noResponders }) => {
+      if (noResponders || names.size >= nodesMax) return
+      const { metadata } = JSON.parse(new TextDecoder().decode(data)) as {
+        metadata?: { cluster?: string; node?: string }
+      }
+      if (metadata?.cluster === clusterName && metadata.node !== undefined) names.add(metadata.node)
+    })
+    cx.publish(`$SRV.PING.${nodeServiceName}`, encode({}, 'json'), { reply: inbox })
+    cx.after(inbox, answerMs, () => {
+      cx.unsubscribe(inbox)
+      // Masters first, because they are the most interesting.
+      const rank = (node: string) => (node.startsWith('master') ? 0 : 1)
+      settle([...names].sort((left, right) => rank(left) - rank(right) || byText(left, right)))
+    })
+  })
+}

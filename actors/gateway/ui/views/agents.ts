@@ -1,0 +1,293 @@
+/** The list of agents, their map, and one agent. */
+import type { AgentState } from '../../../../protocol/v1/state.ts'
+import type {
+  AgentCondition,
+  AgentRow,
+  AgentsView,
+  AgentView,
+  Fact,
+  MapView,
+  MissingView,
+} from '../../../../src/ui/view-models.ts'
+import type { Contents } from '../../mirror/index.ts'
+import type { Place } from '../location.ts'
+import {
+  byText,
+  countedValues,
+  entryOf,
+  fromOf,
+  increase,
+  partOf,
+  partSize,
+  textFilter,
+} from '../pagination.ts'
+import { agentRow, agentSums, conditionOf, frameworkName, known, msOf, rounded } from '../rows.ts'
+import { agentBars } from './agent-bars.ts'
+import type { Sources } from './sources.ts'
+import { latestTasks } from './tasks.ts'
+
+/** Problems first. */
+const ranks: readonly AgentCondition[] = [
+  'unreachable',
+  'disconnected',
+  'recovering',
+  'draining',
+  'drained',
+  'deactivated',
+  'active',
+]
+
+/** An agent in the list: from the master's list, or an unreachable one. */
+interface Entry {
+  readonly host: string
+  readonly condition: AgentCondition
+  readonly agent?: AgentState
+  readonly row: () => AgentRow
+}
+
+function entriesOf(contents: Contents, { history }: Sources): Entry[] {
+  const entries: Entry[] = []
+  for (const agent of contents.agents.values()) {
+    const { hostname } = agent.agent_info
+    const row = () => agentRow(agent, contents)
+    entries.push({ host: hostname, condition: conditionOf(agent), agent, row })
+  }
+  const absent = (id: string, host: string, condition: AgentCondition, since?: number) => {
+    const tasks = contents.tasks.countsOfAgent(id).TASK_UNREACHABLE ?? 0
+    const row = { id, host, condition, tasks, amounts: [], ...known({ since }) }
+    entries.push({ host, condition, row: () => row })
+  }
+  for (const { id, hostname } of contents.recoveredAgents) {
+    absent(id?.value ?? '', hostname, 'recovering')
+  }
+  for (const { id, host, at } of history.lostAgents.values()) {
+    if (!contents.agents.has(id)) absent(id, host, 'unreachable', at)
+  }
+  return entries
+}
+
+export function agentConditions(contents: Contents, sources: Sources) {
+  const counts = new Map<string, number>()
+  for (const agent of contents.agents.values()) increase(counts, conditionOf(agent))
+  if (contents.recoveredAgents.length > 0) counts.set('recovering', contents.recoveredAgents.length)
+  for (const { id } of sources.history.lostAgents.values()) {
+    if (!contents.agents.has(id)) increase(counts, 'unreachable')
+  }
+  return counts
+}
+
+/** Attributes that distinguish agents, as filters of the list. */
+const facetsMax = 4
+
+export function agentsView(place: Place, contents: Contents, sources: Sources): AgentsView {
+  const { query } = place
+  const matches = textFilter(place)
+  const all = entriesOf(contents, sources)
+  const conditions = new Map<string, number>()
+  const attributes = new Map<string, Map<string, number>>()
+  const wanted = [...query].filter(([name]) => name.startsWith('a.'))
+  const condition = query.get('state') ?? ''
+  const rows = all.filter(({ agent, host, condition: own }) => {
+    const values = agent === undefined ? [] : placesOf(agent)
+    if (
+      matches !== undefined &&
+      !matches(host, agent?.agent_info.id?.value ?? '', ...values.map(([, value]) => value))
+    )
+      return false
+    if (
+      !wanted.every(([name, value]) =>
+        values.some((each) => `a.${each[0]}` === name && each[1] === value),
+      )
+    )
+      return false
+    increase(conditions, own)
+    if (condition !== '' && condition !== own) return false
+    for (const [name, value] of values) {
+      increase(
+        entryOf(attributes, name, () => new Map()),
+        value,
+      )
+    }
+    return true
+  })
+  const from = Math.min(fromOf(place), Math.max(0, rows.length - 1))
+  const order = orders[query.get('sort') ?? ''] ?? orders.trouble!
+  return {
+    page: 'agents',
+    total: all.length,
+    matching: rows.length,
+    from,
+    size: partSize,
+    facets: [
+      { field: 'state', title: 'State', values: countedValues(conditions) },
+      ...[...attributes]
+        // An attribute that is unique to each agent is useless as a filter.
+        .filter(([, counts]) => counts.size > 1 && counts.size <= Math.max(20, rows.length / 3))
+        .slice(0, facetsMax)
+        .map(([name, counts]) => ({
+          field: `a.${name}`,
+          title: name,
+          values: countedValues(counts),
+        })),
+    ],
+    rows: partOf(rows, from, order).map(({ row }) => row()),
+  }
+}
+
+const allocatedShare = (name: 'cpus' | 'mem') => (left: Entry, right: Entry) =>
+  shareOf(right, name) - shareOf(left, name) || byText(left.host, right.host)
+
+const orders: Readonly<Record<string, (left: Entry, right: Entry) => number>> = {
+  trouble: (left, right) =>
+    ranks.indexOf(left.condition) - ranks.indexOf(right.condition) || byText(left.host, right.host),
+  host: (left, right) => byText(left.host, right.host),
+  cpus: allocatedShare('cpus'),
+  mem: allocatedShare('mem'),
+}
+
+function shareOf({ agent }: Entry, name: 'cpus' | 'mem' | 'disk' | 'gpus'): number {
+  if (agent === undefined) return 0
+  const { total, allocated } = agentSums(agent)
+  return total[name] > 0 ? allocated[name] / total[name] : 0
+}
+
+/** Region, zone and text attributes. */
+function placesOf({ agent_info }: AgentState): Array<readonly [string, string]> {
+  const { fault_domain } = agent_info.domain ?? {}
+  const places: Array<readonly [string, string]> = []
+  if (fault_domain !== undefined) {
+    places.push(['region', fault_domain.region.name], ['zone', fault_domain.zone.name])
+  }
+  for (const { name, text } of agent_info.attributes ?? []) {
+    if (text !== undefined) places.push([name, text.value])
+  }
+  return places
+}
+
+/** Maximum number of groups on the map; the others are combined. */
+const groupsMax = 200
+const frameworksLit = 12
+const steps = 6
+
+/** `/agents/map?by=rack&shade=mem&framework=ID` */
+export function mapView(place: Place, contents: Contents, sources: Sources): MapView {
+  const { query } = place
+  const shade =
+    (['mem', 'disk', 'gpus'] as const).find((name) => name === query.get('shade')) ?? 'cpus'
+  const entries = entriesOf(contents, sources)
+  const by = query.get('by') ?? commonPlace(entries)
+  const lit = query.get('framework') ?? ''
+  const agentsOf = new Map<string, Set<string>>()
+  for (const { framework, agent, place: list } of contents.tasks) {
+    if (list === 'completed') continue
+    entryOf(agentsOf, framework, () => new Set()).add(agent)
+  }
+  const groups = new Map<string, Entry[]>()
+  for (const entry of entries.sort(orders.host)) {
+    const name = (entry.agent && placesOf(entry.agent).find(([each]) => each === by)?.[1]) ?? ''
+    const key = groups.has(name) || groups.size < groupsMax ? name : ''
+    entryOf(groups, key, () => []).push(entry)
+  }
+  const litAgents = agentsOf.get(lit)
+  return {
+    page: 'map',
+    total: entries.length,
+    by,
+    groups: [...groups]
+      .sort(([left], [right]) => byText(left, right))
+      .map(([name, group]) => ({
+        name,
+        hosts: group.map(({ host }) => host),
+        steps: group
+          .map((entry) => Math.min(steps - 1, Math.floor(steps * shareOf(entry, shade))))
+          .join(''),
+        conditions: group.map(({ condition }) => letters[condition]).join(''),
+        lit:
+          litAgents === undefined
+            ? ''
+            : group
+                .map(({ agent }) => (litAgents.has(agent?.agent_info.id?.value ?? '') ? '1' : '0'))
+                .join(''),
+      })),
+    frameworks: [...agentsOf]
+      .map(([id, agents]) => ({ id, name: frameworkName(id, contents), agents: agents.size }))
+      .sort((left, right) => right.agents - left.agents)
+      .slice(0, frameworksLit),
+    ...known({
+      bars: shade === 'cpus' || shade === 'mem' ? agentBars(contents, shade) : undefined,
+    }),
+  }
+}
+
+const letters: Readonly<Record<AgentCondition, string>> = {
+  active: 'a',
+  draining: 'd',
+  drained: 'e',
+  deactivated: 'o',
+  disconnected: 'c',
+  unreachable: 'u',
+  recovering: 'r',
+}
+
+/** The most common grouping: the zone, or an attribute such as the rack. */
+function commonPlace(entries: readonly Entry[]): string {
+  const names = new Set(
+    entries
+      .slice(0, 100)
+      .flatMap(({ agent }) => (agent ? placesOf(agent) : []).map(([name]) => name)),
+  )
+  return ['rack', 'zone', ...names].find((name) => names.has(name)) ?? ''
+}
+
+const tasksShown = 50
+
+/** `/agents/ID`, or `/agents/HOST`. */
+export function agentView(
+  { path }: Place,
+  contents: Contents,
+  sources: Sources,
+): AgentView | MissingView {
+  const wanted = path[1] ?? ''
+  const entry = entriesOf(contents, sources).find(
+    ({ host, row, agent }) =>
+      host === wanted || (agent?.agent_info.id?.value ?? row().id) === wanted,
+  )
+  if (entry === undefined) {
+    return {
+      page: 'missing',
+      title: 'There is no such agent',
+      text: `${wanted} is not registered. It may have left, or returned with a new id.`,
+    }
+  }
+  const { agent } = entry
+  const row = entry.row()
+  const info = agent?.agent_info
+  return {
+    page: 'agent',
+    ...row,
+    attributes:
+      agent === undefined ? [] : placesOf(agent).map(([name, value]) => ({ name, value })),
+    reserved: agent === undefined ? [] : reservationsOf(agent),
+    rows: latestTasks(contents, ({ agent: id }) => id === row.id, tasksShown),
+    ...known({
+      address: info?.port ? `${info.hostname}:${info.port}` : undefined,
+      registered: msOf(agent?.reregistered_time ?? agent?.registered_time),
+    }),
+  }
+}
+
+function reservationsOf({ total_resources = [] }: AgentState): AgentView['reserved'] {
+  const roles = new Map<string, { sums: Map<string, number>; volumes: string[] }>()
+  for (const { name, scalar, reservations, disk } of total_resources) {
+    const role = reservations?.at(-1)?.role
+    if (role === undefined || scalar === undefined) continue
+    const known = entryOf(roles, role, () => ({ sums: new Map(), volumes: [] }))
+    known.sums.set(name, (known.sums.get(name) ?? 0) + scalar.value)
+    if (disk?.persistence !== undefined) known.volumes.push(disk.persistence.id)
+  }
+  return [...roles].map(([role, { sums, volumes }]) => ({
+    role,
+    volumes,
+    amounts: [...sums].map(([name, value]): Fact => ({ name, value: String(rounded(value)) })),
+  }))
+}

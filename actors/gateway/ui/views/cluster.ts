@@ -1,0 +1,158 @@
+/** Offers, roles and maintenance, which are requested from the master while somebody looks. */
+import {
+  GetMaintenanceSchedule,
+  GetMaintenanceStatus,
+  GetOffers,
+  GetRoles,
+} from '../../../../protocol/operator.ts'
+import type { ValueScalar } from '../../../../protocol/v1/resources.ts'
+import type {
+  MaintenanceView,
+  OffersView,
+  RoleRow,
+  RolesView,
+  Series,
+} from '../../../../src/ui/view-models.ts'
+import type { Contents } from '../../mirror/index.ts'
+import type { Place } from '../location.ts'
+import { byText, countedValues, fromOf, increase, partSize, textFilter } from '../pagination.ts'
+import { clusterSums, frameworkName, known, rounded, sumsOf } from '../rows.ts'
+import { fewer } from './overview.ts'
+import type { Sources } from './sources.ts'
+
+export async function offersView(
+  place: Place,
+  contents: Contents,
+  { services, history }: Sources,
+): Promise<OffersView> {
+  const { get_offers } = await services.reads.read(GetOffers)
+  const matches = textFilter(place)
+  const framework = place.query.get('framework') ?? ''
+  const frameworks = new Map<string, number>()
+  const offers = get_offers.offers.filter(({ framework_id: { value }, hostname }) => {
+    if (matches !== undefined && !matches(hostname, frameworkName(value, contents))) return false
+    increase(frameworks, value)
+    return framework === '' || framework === value
+  })
+  const from = Math.min(fromOf(place), Math.max(0, offers.length - 1))
+  const series = ([name, metric]: readonly [string, string]): Series => ({
+    name,
+    unit: 'a second',
+    from: history.from ?? 0,
+    to: history.to ?? 0,
+    values: fewer(history.rates(metric)).map(rounded),
+  })
+  return {
+    page: 'offers',
+    total: get_offers.offers.length,
+    matching: offers.length,
+    from,
+    size: partSize,
+    facets: [
+      {
+        field: 'framework',
+        title: 'Framework',
+        values: countedValues(frameworks, (id) => frameworkName(id, contents)),
+      },
+    ],
+    series: (
+      [
+        ['Made', 'master/offers_made'],
+        ['Accepted', 'master/calls/accept'],
+        ['Declined', 'master/offers_declined'],
+        ['Rescinded', 'master/offers_rescinded'],
+      ] as const
+    ).map(series),
+    rows: offers.slice(from, from + partSize).map((offer) => {
+      const { cpus, mem, disk } = sumsOf(offer.resources)
+      return {
+        id: offer.id.value,
+        framework: offer.framework_id.value,
+        frameworkName: frameworkName(offer.framework_id.value, contents),
+        role: offer.allocation_info?.role ?? offer.resources?.[0]?.allocation_info?.role ?? '*',
+        agent: offer.agent_id.value,
+        host: offer.hostname,
+        cpus: rounded(cpus),
+        mem: rounded(mem),
+        disk: rounded(disk),
+      }
+    }),
+  }
+}
+
+type Scalars = Readonly<Record<string, ValueScalar>> | undefined
+
+export async function rolesView(
+  _: Place,
+  contents: Contents,
+  { services }: Sources,
+): Promise<RolesView> {
+  const { get_roles } = await services.reads.read(GetRoles)
+  const { total } = clusterSums(contents)
+  const rows = (get_roles.roles ?? []).map((role): RoleRow => {
+    const { name, weight, frameworks = [], quota } = role
+    const value = (scalars: Scalars, of: string) => scalars?.[of] && rounded(scalars[of].value)
+    const values = (scalars: Scalars = {}) =>
+      Object.fromEntries(Object.entries(scalars).map(([of, each]) => [of, each.value]))
+    return {
+      name,
+      depth: name.split('/').length - 1,
+      weight,
+      frameworks: frameworks.length,
+      amounts: (['cpus', 'mem', 'disk', 'gpus'] as const)
+        .filter((of) => total[of] > 0)
+        .map((of) => ({
+          name: of,
+          total: rounded(total[of]),
+          allocated: value(role.allocated, of) ?? 0,
+          offered: value(role.offered, of) ?? 0,
+          ...known({
+            guarantee: value(quota?.guarantees, of),
+            limit: value(quota?.limits, of),
+          }),
+        })),
+      quota: { guarantees: values(quota?.guarantees), limits: values(quota?.limits) },
+    }
+  })
+  return { page: 'roles', rows: rows.sort((left, right) => byText(left.name, right.name)) }
+}
+
+export async function maintenanceView(
+  _: Place,
+  contents: Contents,
+  { services }: Sources,
+): Promise<MaintenanceView> {
+  const [{ get_maintenance_schedule }, { get_maintenance_status }] = await Promise.all([
+    services.reads.read(GetMaintenanceSchedule),
+    services.reads.read(GetMaintenanceStatus),
+  ])
+  const { draining_machines = [], down_machines = [] } = get_maintenance_status.status
+  const down = new Set(down_machines.map(({ hostname = '' }) => hostname))
+  const windows = (get_maintenance_schedule.schedule.windows ?? []).map((window) => {
+    const hosts = window.machine_ids.map(({ hostname = '' }) => hostname)
+    const begin = window.unavailability.start.nanoseconds / 1e6
+    const duration = window.unavailability.duration?.nanoseconds
+    const answers = new Map<string, string>()
+    for (const { id, statuses = [] } of draining_machines) {
+      if (!hosts.includes(id.hostname ?? '')) continue
+      for (const { framework_id, status } of statuses) {
+        // One refusal counts for the whole window.
+        if (answers.get(framework_id.value) !== 'DECLINE') answers.set(framework_id.value, status)
+      }
+    }
+    return {
+      hosts,
+      begin,
+      down: hosts.filter((host) => down.has(host)),
+      answers: [...answers].map(([id, answer]) => ({
+        framework: frameworkName(id, contents),
+        answer,
+      })),
+      ...known({ end: duration === undefined ? undefined : begin + duration / 1e6 }),
+    }
+  })
+  return {
+    page: 'maintenance',
+    windows: windows.sort((left, right) => left.begin - right.begin),
+  }
+}

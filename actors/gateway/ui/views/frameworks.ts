@@ -1,0 +1,87 @@
+/** The list of frameworks, and one framework. */
+import type { AttributeConstraint } from '../../../../protocol/v1/framework.ts'
+import type { FrameworkState } from '../../../../protocol/v1/state.ts'
+import type { FrameworksView, FrameworkView, MissingView } from '../../../../src/ui/view-models.ts'
+import type { Contents } from '../../mirror/index.ts'
+import type { Place } from '../location.ts'
+import { byText, textFilter } from '../pagination.ts'
+import { amountsOf, clusterSums, frameworkRow, frameworkSums, known, sumsOf } from '../rows.ts'
+import { latestTasks } from './tasks.ts'
+
+/** Use the search to find more. */
+const activeMax = 500
+const endedMax = 50
+const tasksShown = 50
+
+export function frameworksView(place: Place, contents: Contents): FrameworksView {
+  const matches = textFilter(place)
+  const whole = clusterSums(contents).total
+  const listed = (frameworks: Iterable<FrameworkState>, ended: boolean) =>
+    [...frameworks]
+      .map((framework) => frameworkRow(framework, contents, whole, ended))
+      .filter(({ name, id }) => matches === undefined || matches(name, id))
+  const ended = listed(contents.completedFrameworks.values(), true)
+  return {
+    page: 'frameworks',
+    rows: listed(contents.frameworks.values(), false)
+      .sort((left, right) => right.share - left.share || byText(left.name, right.name))
+      .slice(0, activeMax),
+    ended: ended.sort((left, right) => (right.ended ?? 0) - (left.ended ?? 0)).slice(0, endedMax),
+    endedTotal: ended.length,
+  }
+}
+
+/** `/frameworks/ID`, or `/frameworks/NAME`. */
+export function frameworkView({ path }: Place, contents: Contents): FrameworkView | MissingView {
+  const wanted = path[1] ?? ''
+  const named = (list: ReadonlyMap<string, FrameworkState>) =>
+    list.get(wanted) ?? [...list.values()].find((each) => each.framework_info.name === wanted)
+  const active = named(contents.frameworks)
+  const framework = active ?? named(contents.completedFrameworks)
+  if (framework === undefined) {
+    return {
+      page: 'missing',
+      title: 'There is no such framework',
+      text: `The master has no registered or ended framework ${wanted}.`,
+    }
+  }
+  const { framework_info: info, offered_resources, offer_constraints } = framework
+  const { total } = clusterSums(contents)
+  const row = frameworkRow(framework, contents, total, active === undefined)
+  return {
+    page: 'framework',
+    ...row,
+    user: info.user,
+    failoverSeconds: info.failover_timeout ?? 0,
+    labels: (info.labels?.labels ?? []).map(({ key, value = '' }) => ({ name: key, value })),
+    constraints: Object.entries(offer_constraints?.role_constraints ?? {}).flatMap(
+      ([role, { groups = [] }]) =>
+        groups.map(({ attribute_constraints = [] }) => {
+          const all = attribute_constraints.map(constraintText).join(' and ')
+          return row.roles.length > 1 ? `${role}: ${all}` : all
+        }),
+    ),
+    amounts: amountsOf(total, frameworkSums(framework), sumsOf(offered_resources)),
+    rows: latestTasks(contents, ({ framework: id }) => id === row.id, tasksShown),
+    ...known({
+      host: info.hostname || undefined,
+      principal: info.principal,
+      webui: webAddress(info.webui_url),
+    }),
+  }
+}
+
+/** Only URLs that a browser opens as a page, because the framework chooses the text. */
+function webAddress(text = ''): string | undefined {
+  return /^https?:\/\/[^\s]+$/i.test(text) ? text : undefined
+}
+
+function constraintText({ selector, predicate }: AttributeConstraint): string {
+  const name = selector.attribute_name ?? selector.pseudoattribute_type?.toLowerCase() ?? ''
+  const { text_equals, text_not_equals, text_matches, text_not_matches } = predicate
+  if (text_equals) return `${name} is ${text_equals.value}`
+  if (text_not_equals) return `${name} is not ${text_not_equals.value}`
+  if (text_matches) return `${name} matches ${text_matches.regex}`
+  if (text_not_matches) return `${name} does not match ${text_not_matches.regex}`
+  return predicate.exists ? `has ${name}` : `has no ${name}`
+}

@@ -1,0 +1,116 @@
+/** The first page, and the frame around every page. */
+import { GetMaster, GetVersion } from '../../../../protocol/operator.ts'
+import type { TaskState } from '../../../../protocol/v1/status.ts'
+import { parsePid } from '../../../../src/runtime/pid.ts'
+import type { Counts, Frame, OverviewView, Series } from '../../../../src/ui/view-models.ts'
+import type { Contents } from '../../mirror/index.ts'
+import { eventRow } from '../event-rows.ts'
+import type { History } from '../history.ts'
+import type { Place } from '../location.ts'
+import { byText } from '../pagination.ts'
+import {
+  activeCounts,
+  amountsOf,
+  clusterSums,
+  frameworkSums,
+  known,
+  rounded,
+  shareOf,
+} from '../rows.ts'
+import { agentConditions } from './agents.ts'
+import { mattersOf } from './alerts.ts'
+import type { Sources } from './sources.ts'
+
+const endStates = ['FINISHED', 'FAILED', 'KILLED', 'LOST', 'ERROR', 'GONE', 'DROPPED'] as const
+
+export function frameOf(contents: Contents, sources: Sources): Frame {
+  const { services, history } = sources
+  const leader = services.leader()
+  return {
+    cluster: services.subjects.cluster,
+    agents: Object.fromEntries(agentConditions(contents, sources)),
+    tasks: activeCounts(contents.tasks.counts()),
+    ended: endedLately(history),
+    frameworks: contents.frameworks.size,
+    ...known({
+      leader: leader && parsePid(leader.pid).node,
+      lostAt: leader === undefined ? history.lostAt : undefined,
+    }),
+  }
+}
+
+/** Number of tasks that ended in the last hour, or since the gateway started. */
+function endedLately(history: History): Counts<TaskState> {
+  return Object.fromEntries(
+    endStates.flatMap((state) => {
+      const count = history.growth(`master/tasks_${state.toLowerCase()}`)
+      return count > 0 ? [[`TASK_${state}`, count]] : []
+    }),
+  )
+}
+
+const eventsShown = 9
+const frameworksShown = 5
+
+export async function overviewView(
+  _: Place,
+  contents: Contents,
+  sources: Sources,
+): Promise<OverviewView> {
+  const { services, history } = sources
+  // Without a leader nobody would answer.
+  const isLed = services.leader() !== undefined
+  const master = isLed ? await services.reads.read(GetMaster) : undefined
+  const version = isLed ? await services.reads.read(GetVersion) : undefined
+  const { total, allocated, offered } = clusterSums(contents)
+  const { elected_time, masters } = master?.get_master ?? {}
+  if (masters !== undefined) history.masters = [...masters].sort(byText)
+  return {
+    page: 'overview',
+    resources: amountsOf(total, allocated, offered),
+    series: seriesOf(history),
+    matters: await mattersOf(contents, sources),
+    frameworks: [...contents.frameworks.values()]
+      .map((framework) => ({
+        id: framework.framework_info.id?.value ?? '',
+        name: framework.framework_info.name,
+        share: shareOf(frameworkSums(framework), total),
+      }))
+      .sort((left, right) => right.share - left.share)
+      .slice(0, frameworksShown),
+    events: history.events(eventsShown).map((heard) => eventRow(heard, contents, history)),
+    ...known({
+      elected: elected_time && Math.round(elected_time * 1000),
+      version: version?.get_version.version_info.version,
+      masters: masters?.length,
+    }),
+  }
+}
+
+const pointsMax = 72
+
+/** Averages neighbouring values if there are more than a chart can show. */
+export function fewer(values: readonly number[]): number[] {
+  const size = Math.ceil(values.length / pointsMax)
+  if (size <= 1) return [...values]
+  // Counted from the end, so that the latest value always keeps the same neighbours.
+  const means: number[] = []
+  for (let to = values.length; to > 0; to -= size) {
+    const part = values.slice(Math.max(0, to - size), to)
+    means.unshift(part.reduce((sum, value) => sum + value, 0) / part.length)
+  }
+  return means
+}
+
+function seriesOf(history: History): Series[] {
+  const { from, to } = history
+  if (from === undefined || to === undefined) return []
+  const series = (name: string, unit: string, values: number[]) =>
+    ({ name, unit, from, to, values: fewer(values).map(rounded) }) satisfies Series
+  return [
+    series('Offers made', 'a second', history.rates('master/offers_made')),
+    series('Allocation run', 'ms', history.values('allocator/mesos/allocation_run_ms')),
+    series('Status updates', 'a second', history.rates('master/valid_status_updates')),
+    series('Tasks running', 'now', history.values('master/tasks_running')),
+  ]
+}

@@ -1,0 +1,212 @@
+/** The list of tasks, and one task. */
+import { exitStatusLabel, isTerminal, type TaskState } from '../../../../protocol/v1/status.ts'
+import type { Task } from '../../../../protocol/v1/task.ts'
+import type {
+  Fact,
+  MissingView,
+  Step,
+  TasksView,
+  TaskView,
+} from '../../../../src/ui/view-models.ts'
+import type { Contents, TaskRow as MirrorRow } from '../../mirror/index.ts'
+import type { Place } from '../location.ts'
+import {
+  byText,
+  countedValues,
+  fromOf,
+  increase,
+  partOf,
+  partSize,
+  textFilter,
+} from '../pagination.ts'
+import { frameworkName, hostName, known, rounded, taskRow } from '../rows.ts'
+
+type Tab = 'all' | 'active' | 'waiting' | 'unreachable' | 'failed' | 'finished' | 'killed'
+
+const waiting: ReadonlySet<TaskState> = new Set<TaskState>(['TASK_STAGING', 'TASK_STARTING'])
+const killed: ReadonlySet<TaskState> = new Set<TaskState>(['TASK_KILLED', 'TASK_KILLING'])
+
+/** The tab for tasks in a state, besides `all` and `active`. */
+function tabOf(state: TaskState): Tab | undefined {
+  if (state === 'TASK_RUNNING') return undefined
+  if (waiting.has(state)) return 'waiting'
+  if (state === 'TASK_UNREACHABLE') return 'unreachable'
+  if (state === 'TASK_FINISHED') return 'finished'
+  return killed.has(state) ? 'killed' : 'failed'
+}
+
+const orders: Readonly<Record<string, (left: MirrorRow, right: MirrorRow) => number>> = {
+  changed: (left, right) => right.updated - left.updated || byText(left.id, right.id),
+  name: (left, right) => byText(left.name || left.id, right.name || right.id),
+  begun: (left, right) => right.begun - left.begun || byText(left.id, right.id),
+  state: (left, right) => byText(left.state, right.state) || right.updated - left.updated,
+}
+
+export function tasksView(place: Place, contents: Contents): TasksView {
+  const { query } = place
+  const matches = textFilter(place)
+  const [framework, agent, tab] = ['framework', 'agent', 'tab'].map((name) => query.get(name) ?? '')
+  const rows: MirrorRow[] = []
+  const tabs: Record<string, number> = { all: 0, active: 0 }
+  const [frameworks, agents] = [new Map<string, number>(), new Map<string, number>()]
+  const hosts = matches && hostsThat(matches, contents)
+  for (const row of contents.tasks) {
+    if (matches !== undefined && !hosts?.has(row.agent) && !matches(row.id)) {
+      // Most have the same text for both.
+      if (row.name === row.id || !matches(row.name)) continue
+    }
+    const ofFramework = framework === '' || row.framework === framework
+    const ofAgent = agent === '' || row.agent === agent
+    // Each filter counts the entries that match the others.
+    if (ofAgent) increase(frameworks, row.framework)
+    if (ofFramework) increase(agents, row.agent)
+    if (!ofFramework || !ofAgent) continue
+    const own = tabOf(row.state)
+    const isActive = !isTerminal(row.state)
+    tabs.all!++
+    if (isActive) tabs.active!++
+    if (own !== undefined) tabs[own] = (tabs[own] ?? 0) + 1
+    if (tab === '' || tab === 'all' || tab === own || (tab === 'active' && isActive)) rows.push(row)
+  }
+  const from = Math.min(fromOf(place), Math.max(0, rows.length - 1))
+  const order = orders[query.get('sort') ?? ''] ?? orders.changed!
+  return {
+    page: 'tasks',
+    total: contents.tasks.size,
+    matching: rows.length,
+    from,
+    size: partSize,
+    tabs,
+    facets: [
+      {
+        field: 'framework',
+        title: 'Framework',
+        values: countedValues(frameworks, (id) => frameworkName(id, contents)),
+      },
+      {
+        field: 'agent',
+        title: 'Agent',
+        values: countedValues(agents, (id) => hostName(id, contents)),
+      },
+    ],
+    rows: partOf(rows, from, order).map((row) => taskRow(row, contents)),
+  }
+}
+
+/** Agents whose host matches, because there are fewer agents than tasks. */
+function hostsThat(matches: (text: string) => boolean, { agents }: Contents): ReadonlySet<string> {
+  const found = new Set<string>()
+  for (const [id, { agent_info }] of agents) if (matches(agent_info.hostname || id)) found.add(id)
+  return found
+}
+
+/** The latest tasks of a list, for the pages of other objects. */
+export function latestTasks(
+  contents: Contents,
+  wanted: (row: MirrorRow) => boolean,
+  count: number,
+): ReturnType<typeof taskRow>[] {
+  const rows = [...contents.tasks].filter(wanted)
+  return partOf(rows, 0, orders.changed!)
+    .slice(0, count)
+    .map((row) => taskRow(row, contents))
+}
+
+const runsShown = 5
+
+/** `/tasks/FRAMEWORK/TASK`; `?begun=` selects one of several runs with the same id. */
+export function taskView({ path, query }: Place, contents: Contents): TaskView | MissingView {
+  const [, framework = '', id = ''] = path
+  const found: MirrorRow[] = []
+  const runs: MirrorRow[] = []
+  for (const row of contents.tasks) {
+    if (row.framework !== framework) continue
+    if (row.id === id) found.push(row)
+  }
+  found.sort(orders.begun)
+  const begun = query.get('begun')
+  const row = found.find((each) => String(each.begun) === begun) ?? found[0]
+  if (row === undefined) {
+    return {
+      page: 'missing',
+      title: 'This task is no longer available',
+      text: `The master keeps only the latest ended tasks. ${id} is not one of them.`,
+    }
+  }
+  for (const each of contents.tasks) {
+    if (each !== row && each.framework === framework && each.name === row.name && each.name !== '')
+      runs.push(each)
+  }
+  const task = row.document()
+  return {
+    page: 'task',
+    ...taskRow(row, contents),
+    over: isTerminal(row.state),
+    steps: (task.statuses ?? []).map(
+      ({ state, timestamp, source, message, healthy }): Step => ({
+        state,
+        source: source?.replace('SOURCE_', '').toLowerCase() ?? '',
+        message: message ?? '',
+        ...known({ at: timestamp && Math.round(timestamp * 1000), healthy }),
+      }),
+    ),
+    facts: factsOf(task),
+    labels: (task.labels?.labels ?? []).map(({ key, value = '' }) => ({ name: key, value })),
+    resources: (task.resources ?? []).flatMap(({ name, scalar, ranges, set }): Fact[] => {
+      const value = scalar
+        ? String(rounded(scalar.value))
+        : (
+            ranges?.range?.map(({ begin, end }) => (begin === end ? begin : `${begin}–${end}`)) ??
+            set?.item ??
+            []
+          ).toString()
+      return [{ name, value }]
+    }),
+    sandbox: `/frameworks/${framework}/executors/${row.executor || id}/runs/latest`,
+    runs: runs
+      .sort(orders.begun)
+      .slice(0, runsShown)
+      .map((each) => taskRow(each, contents)),
+    ...known({
+      role: task.resources?.find(({ allocation_info }) => allocation_info)?.allocation_info?.role,
+      user: task.user,
+      container: row.state === 'TASK_RUNNING' ? containerOf(task)?.container_id : undefined,
+    }),
+  }
+}
+
+function containerOf({ statuses = [] }: Task) {
+  return statuses.findLast(({ container_status }) => container_status)?.container_status
+}
+
+function factsOf(task: Task): Fact[] {
+  const { statuses = [], health_check, discovery, limits, executor_id } = task
+  const last = statuses.at(-1)
+  const container = containerOf(task)
+  const exit = last?.labels?.labels?.find(({ key }) => key === exitStatusLabel)?.value
+  const addresses = container?.network_infos?.flatMap(({ ip_addresses = [] }) =>
+    ip_addresses.flatMap(({ ip_address }) => ip_address ?? []),
+  )
+  const facts: Array<[string, string | undefined]> = [
+    ['Exit', exit],
+    ['Reason', last?.reason?.replace('REASON_', '').replaceAll('_', ' ').toLowerCase()],
+    ['Executor', executor_id?.value],
+    ['Container', container?.container_id?.value],
+    ['Address', addresses?.join(', ')],
+    ['Health check', health_check?.type],
+    ['Healthy', last?.healthy === undefined ? undefined : last.healthy ? 'yes' : 'no'],
+    ['Discovery', discovery?.name],
+    [
+      'Limits',
+      limits &&
+        Object.entries(limits)
+          .map(([name, limit]) => `${name} ${limitText(limit)}`)
+          .join(', '),
+    ],
+  ]
+  return facts.flatMap(([name, value]) => (value ? [{ name, value }] : []))
+}
+
+function limitText(limit: unknown): string {
+  return String((limit as { value?: unknown }).value ?? limit)
+}

@@ -1,0 +1,46 @@
+/**
+ * Why a framework is offered agents or not: thousands of the master's explanations, counted by
+ * reason.
+ */
+import type { OfferExplanation } from '../../../../protocol/operator.ts'
+import type { Why } from '../../../../src/ui/view-models.ts'
+import { askMaster } from '../../cluster/ask-master.ts'
+import { known, msOf } from '../rows.ts'
+import type { Sources } from './sources.ts'
+
+type Reason = Why['reasons'][number]
+
+/** Rejects with CallRefused. */
+export async function why(frameworkId: string, { services, now }: Sources): Promise<Why> {
+  const explain_offers = { framework_id: { value: frameworkId } }
+  const answer = await askMaster({ type: 'EXPLAIN_OFFERS', explain_offers }, services)
+  const { explanations } = answer.explain_offers as { explanations: readonly OfferExplanation[] }
+  return {
+    at: now(),
+    agents: new Set(explanations.map(({ agent_id }) => agent_id.value)).size,
+    reasons: grouped(explanations),
+  }
+}
+
+/** The most frequent reasons first. For a filter, includes when the first one ends. */
+export function grouped(explanations: readonly OfferExplanation[]): Reason[] {
+  const groups = new Map<string, Reason>()
+  for (const { reason, role, message, hostname, until } of explanations) {
+    const key = `${reason}\n${role}`
+    const group = groups.get(key)
+    const ends = msOf(until)
+    const first = Math.min(
+      group?.until ?? Number.POSITIVE_INFINITY,
+      ends ?? Number.POSITIVE_INFINITY,
+    )
+    groups.set(key, {
+      reason,
+      role,
+      agents: (group?.agents ?? 0) + 1,
+      message: group?.message ?? message,
+      host: group?.host ?? hostname,
+      ...known({ until: Number.isFinite(first) ? first : undefined }),
+    })
+  }
+  return [...groups.values()].sort((left, right) => right.agents - left.agents)
+}

@@ -1,0 +1,70 @@
+/** The document of a service or job as names and values. */
+import type { Fact } from '../../../../src/ui/view-models.ts'
+
+type Document = Readonly<Record<string, unknown>>
+
+/** Shown elsewhere on the page. */
+const elsewhere: ReadonlySet<string> = new Set(['count', 'description', 'schedule'])
+const titles: Readonly<Record<string, string>> = { cpus: 'CPUs', mem: 'Memory', env: 'Variables' }
+const seconds: ReadonlySet<string> = new Set([
+  'deadline',
+  'drain',
+  'grace',
+  'healthy_after',
+  'interval',
+  'kill_grace',
+  'start_within',
+  'time_limit',
+  'timeout',
+])
+const megabytes: ReadonlySet<string> = new Set(['disk', 'mem'])
+
+/** Without empty fields. Variables may contain secrets, so only their names are shown. */
+export function factsOf({ command, env, ...document }: Document): Fact[] {
+  const shown = { command: commandText(command), ...document, env: Object.keys(env ?? {}) }
+  return Object.entries(shown)
+    .filter(([name]) => !elsewhere.has(name))
+    .map(([name, value]) => ({
+      name: titles[name] ?? sentenceCase(wordsOf(name)),
+      value: textOf(value, name, '\n'),
+    }))
+    .filter(({ value }) => value !== '')
+}
+
+/** A list is quoted as for a shell, so that its arguments are distinguishable. */
+function commandText(command: unknown): unknown {
+  if (!Array.isArray(command)) return command
+  const quoted = (word: string) =>
+    /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
+  return command.map(String).map(quoted).join(' ')
+}
+
+function wordsOf(name: string): string {
+  return name.replaceAll('_', ' ')
+}
+
+function sentenceCase(words: string): string {
+  return `${words[0]?.toUpperCase()}${words.slice(1)}`
+}
+
+/** @param between separator of the fields in a table */
+function textOf(value: unknown, name: string, between = ', '): string {
+  if (Array.isArray(value)) return value.map((each) => textOf(each, name)).join(' ')
+  if (typeof value === 'object' && value !== null) {
+    return Object.entries(value)
+      .map(([inner, each]) => [wordsOf(inner), textOf(each, inner)] as const)
+      .filter(([, text]) => text !== '')
+      .map(([inner, text]) => `${inner} ${text}`)
+      .join(between)
+  }
+  if (!value) return ''
+  if (typeof value !== 'number') return String(value)
+  if (seconds.has(name)) return durationText(value)
+  return megabytes.has(name) ? `${value} MB` : String(value)
+}
+
+/** @example durationText(600) // '10 m' */
+function durationText(value: number): string {
+  if (value >= 3600 && value % 3600 === 0) return `${value / 3600} h`
+  return value >= 60 && value % 60 === 0 ? `${value / 60} m` : `${value} s`
+}

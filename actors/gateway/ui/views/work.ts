@@ -1,0 +1,250 @@
+/** Services and jobs, as described by their scheduler. */
+import type { Message, Payload, Reply } from '../../../../protocol/message.ts'
+import type { Route } from '../../../../protocol/routes.ts'
+import {
+  GetInstances,
+  GetJob,
+  GetJobs,
+  GetRoutes,
+  GetService,
+  GetServices,
+  type JobState,
+  type RunState,
+  type ServiceState,
+} from '../../../../protocol/work.ts'
+import type { MissingView } from '../../../../src/ui/view-models.ts'
+import type {
+  JobRow,
+  JobsView,
+  JobView,
+  RunRow,
+  ServiceRow,
+  ServicesView,
+  ServiceView,
+  Traffic,
+} from '../../../../src/ui/workload-view-models.ts'
+import { CallRefused } from '../../http/responses.ts'
+import type { Contents } from '../../mirror/index.ts'
+import { link, type Place } from '../location.ts'
+import { textFilter } from '../pagination.ts'
+import { known, rounded } from '../rows.ts'
+import { askScheduler } from '../work-calls.ts'
+import type { Sources } from './sources.ts'
+import { factsOf } from './work-document.ts'
+
+/** Undefined if the answer is one of these refusals. */
+async function askUnless<M extends Message>(
+  codes: readonly string[],
+  call: M,
+  fields: Omit<Payload<M>, 'type'>,
+  { services }: Sources,
+): Promise<Reply<M> | undefined> {
+  try {
+    return await askScheduler(call, fields, services)
+  } catch (error) {
+    if (error instanceof CallRefused && codes.includes(error.code)) return undefined
+    throw error
+  }
+}
+
+export interface Work {
+  readonly services: readonly ServiceState[]
+  readonly jobs: readonly JobState[]
+}
+
+/** All services and jobs. Rejects with CallRefused. */
+export async function allWork({ services }: Pick<Sources, 'services'>): Promise<Work> {
+  const [{ get_services }, { get_jobs }] = await Promise.all([
+    askScheduler(GetServices, {}, services),
+    askScheduler(GetJobs, {}, services),
+  ])
+  return { services: get_services.services, jobs: get_jobs.jobs }
+}
+
+/** Maximum number shown; the filter finds the others. */
+const rowsMax = 500
+
+export async function servicesView(
+  place: Place,
+  _: Contents,
+  sources: Sources,
+): Promise<ServicesView> {
+  const answer = await askUnless(['NO_RESPONDERS'], GetServices, {}, sources)
+  const services = answer?.get_services.services ?? []
+  const matches = textFilter(place)
+  return {
+    page: 'services',
+    hasScheduler: answer !== undefined,
+    total: services.length,
+    rows: services
+      .filter(({ name, description = '' }) => matches === undefined || matches(name, description))
+      .slice(0, rowsMax)
+      .map(serviceRow),
+  }
+}
+
+function serviceRow(service: ServiceState): ServiceRow {
+  const { name, state, count, running, available, version, description, reason } = service
+  return { name, state, count, running, available, version, ...known({ description, reason }) }
+}
+
+/** `/services/NAME` */
+export async function serviceView(
+  { path }: Place,
+  contents: Contents,
+  sources: Sources,
+): Promise<ServiceView | MissingView> {
+  const name = path[1] ?? ''
+  const gone = ['NO_RESPONDERS', 'NOT_FOUND', 'INVALID_MESSAGE']
+  const [answer, listed, routed] = await Promise.all([
+    askUnless(gone, GetService, { get_service: { name } }, sources),
+    askUnless(gone, GetInstances, { get_instances: { name } }, sources),
+    askUnless(gone, GetRoutes, {}, sources),
+  ])
+  if (answer === undefined || listed === undefined) return missing('service', name)
+  const { service, document, versions } = answer.get_service
+  const { instances } = listed.get_instances
+  const linkTo = taskLinks(
+    instances.map(({ task_id }) => task_id),
+    contents,
+  )
+  const { outcome } = service
+  const route = routed?.get_routes.routes.find((each) => each.service === name)
+  return {
+    page: 'service',
+    ...serviceRow(service),
+    versions,
+    document: factsOf(document),
+    instances: instances.map((each) => ({
+      index: each.index,
+      version: each.version,
+      state: each.state,
+      task: each.task_id,
+      link: linkTo(each.task_id),
+      agent: each.agent_id,
+      host: each.hostname,
+      ports: Object.entries(each.ports)
+        .map(([port, number]) => `${port} ${number}`)
+        .join(', '),
+      launched: each.launched * 1000,
+    })),
+    ...known({
+      outcome: outcome && { ...outcome, ended: outcome.ended * 1000 },
+      traffic: route && trafficOf(route),
+    }),
+  }
+}
+
+function trafficOf({ kind, listen, hosts, path, targets }: Route): Traffic {
+  const shares = new Map<number, number>()
+  for (const { version, weight } of targets) {
+    shares.set(version, (shares.get(version) ?? 0) + weight)
+  }
+  const way = [
+    listen === undefined ? kind : `${kind} on port ${listen}`,
+    ...hosts,
+    ...(path === '/' || path === '' ? [] : [`path ${path}`]),
+  ]
+  return {
+    way: way.join(', '),
+    shares: [...shares].map(([version, percent]) => ({ version, percent: rounded(percent) })),
+  }
+}
+
+export async function jobsView(
+  place: Place,
+  contents: Contents,
+  sources: Sources,
+): Promise<JobsView> {
+  const answer = await askUnless(['NO_RESPONDERS'], GetJobs, {}, sources)
+  const jobs = answer?.get_jobs.jobs ?? []
+  const matches = textFilter(place)
+  const shown = jobs
+    .filter(({ name, description = '' }) => matches === undefined || matches(name, description))
+    .slice(0, rowsMax)
+  const linkTo = taskLinks(
+    shown.flatMap(({ last }) => last?.tasks.map(({ task_id }) => task_id) ?? []),
+    contents,
+  )
+  return {
+    page: 'jobs',
+    hasScheduler: answer !== undefined,
+    total: jobs.length,
+    rows: shown.map((job) => jobRow(job, linkTo)),
+  }
+}
+
+type LinkTo = (taskId: string) => string
+
+function jobRow(job: JobState, linkTo: LinkTo): JobRow {
+  const { name, paused, description, trigger, next, last } = job
+  return {
+    name,
+    paused,
+    ...known({
+      description,
+      trigger,
+      next: next && next * 1000,
+      last: last && runRow(last, linkTo),
+    }),
+  }
+}
+
+function runRow(run: RunState, linkTo: LinkTo): RunRow {
+  const { number, due, cause, state, begun, ended, reason, failures, tasks } = run
+  return {
+    number,
+    due: due * 1000,
+    cause,
+    state,
+    failures,
+    tasks: tasks.map(({ task_id, hostname }) => ({
+      id: task_id,
+      host: hostname,
+      link: linkTo(task_id),
+    })),
+    ...known({ begun: begun && begun * 1000, ended: ended && ended * 1000, reason }),
+  }
+}
+
+/** `/jobs/NAME` */
+export async function jobView(
+  { path }: Place,
+  contents: Contents,
+  sources: Sources,
+): Promise<JobView | MissingView> {
+  const name = path[1] ?? ''
+  const gone = ['NO_RESPONDERS', 'NOT_FOUND', 'INVALID_MESSAGE']
+  const answer = await askUnless(gone, GetJob, { get_job: { name } }, sources)
+  if (answer === undefined) return missing('job', name)
+  const { job, document, next, runs } = answer.get_job
+  const linkTo = taskLinks(
+    runs.flatMap(({ tasks }) => tasks.map(({ task_id }) => task_id)),
+    contents,
+  )
+  return {
+    page: 'job',
+    ...jobRow(job, linkTo),
+    upcoming: next.map((at) => at * 1000),
+    runs: runs.map((run) => runRow(run, linkTo)),
+    document: factsOf(document),
+  }
+}
+
+function missing(kind: 'service' | 'job', name: string): MissingView {
+  return {
+    page: 'missing',
+    title: `There is no such ${kind}`,
+    text: `${name} may have been removed, or there is no scheduler.`,
+  }
+}
+
+/** Addresses of tasks, whose framework the scheduler does not name. Empty for forgotten tasks. */
+function taskLinks(ids: readonly string[], { tasks }: Contents): LinkTo {
+  const wanted = new Set(ids)
+  const links = new Map<string, string>()
+  for (const { id, framework } of wanted.size > 0 ? tasks : []) {
+    if (wanted.has(id)) links.set(id, link('tasks', framework, id))
+  }
+  return (id) => links.get(id) ?? ''
+}

@@ -1,0 +1,89 @@
+/**
+ * GET_LOGGING_LEVEL and SET_LOGGING_LEVEL: the log level of the leading master's node, or of an
+ * agent's.
+ */
+import { failure } from '../../../protocol/errors.ts'
+import { parseDuration } from '../../../src/input/duration.ts'
+import { parsePid } from '../../../src/runtime/index.ts'
+import { demand } from '../access/viewers.ts'
+import type { Services } from '../context.ts'
+import { Query } from '../http/query.ts'
+import { CallRefused, empty, text } from '../http/responses.ts'
+
+/** Mesos' levels: 0 is normal, and higher ones log more. */
+const levels = ['info', 'debug', 'trace'] as const
+
+interface LevelCall {
+  readonly type?: unknown
+  readonly set_logging_level?: {
+    readonly level?: unknown
+    readonly duration?: { readonly nanoseconds?: unknown } | null
+  } | null
+}
+
+/** @throws CallRefused NO_LEADER */
+export function leadingPid({ leader, subjects }: Pick<Services, 'leader' | 'subjects'>): string {
+  const leading = leader()
+  if (leading !== undefined) return leading.pid
+  throw new CallRefused(failure('NO_LEADER', { cluster: subjects.cluster }))
+}
+
+/**
+ * The answer, without a type after a change; undefined for any other call. Rejects with
+ * CallRefused.
+ * @param pidOf an actor on the node
+ */
+export async function loggingLevel(
+  document: unknown,
+  pidOf: () => string | Promise<string>,
+  ways: Pick<Services, 'cluster' | 'subjects' | 'acls' | 'principal'>,
+): Promise<Record<string, unknown> | undefined> {
+  const { type, set_logging_level: change } = (document ?? {}) as LevelCall
+  if (type !== 'GET_LOGGING_LEVEL' && type !== 'SET_LOGGING_LEVEL') return undefined
+  const { cluster, subjects } = ways
+  const subject = subjects.nodeLog(parsePid(await pidOf()).node)
+  if (type === 'SET_LOGGING_LEVEL') {
+    demand(ways, 'set_log_level')
+    const level = Number(change?.level ?? Number.NaN)
+    const forMs = Math.ceil(Number(change?.duration?.nanoseconds ?? Number.NaN) / 1e6)
+    if (!(level >= 0) || !(forMs >= 1 && forMs < 2 ** 31)) {
+      const problem = 'set_logging_level: needs a level and a duration of at most 24 days'
+      throw new CallRefused(failure('INVALID_MESSAGE', { problem }))
+    }
+    const name = levels[Math.min(Math.floor(level), levels.length - 1)]
+    await cluster.call(subject, { lines: 0, level: name, level_for_ms: forMs })
+    return {}
+  }
+  const { level } = await cluster.call(subject, { lines: 0 })
+  const number = Math.max(0, levels.indexOf(level as (typeof levels)[number]))
+  return { type, get_logging_level: { level: number } }
+}
+
+/**
+ * `/logging/toggle?level=1&duration=10mins`, or without fields to read the level. Rejects with
+ * CallRefused. Unlike Mesos, it does not accept changes by GET, which any web page can make a
+ * browser send.
+ * @param pidOf an actor on the node
+ */
+export async function toggleLogging(
+  { method, url }: Request,
+  pidOf: () => string | Promise<string>,
+  ways: Pick<Services, 'cluster' | 'subjects' | 'acls' | 'principal'>,
+): Promise<Response> {
+  const query = new Query({ method, url })
+  const [level, duration] = [query.integer('level', 0), query.text('duration')]
+  if (level === undefined && duration === undefined) {
+    const answer = await loggingLevel({ type: 'GET_LOGGING_LEVEL' }, pidOf, ways)
+    return text(
+      200,
+      String((answer as { get_logging_level: { level: number } }).get_logging_level.level),
+    )
+  }
+  if (method !== 'POST') return text(405, 'Send changes by POST.', { allow: 'POST' })
+  const lasts = parseDuration(duration ?? '')
+  if (level === undefined || !lasts.ok)
+    return text(400, 'Name both, as in level=1&duration=10mins.')
+  const set_logging_level = { level, duration: { nanoseconds: lasts.value * 1e6 } }
+  await loggingLevel({ type: 'SET_LOGGING_LEVEL', set_logging_level }, pidOf, ways)
+  return empty(200)
+}

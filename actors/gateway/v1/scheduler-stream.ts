@@ -1,0 +1,175 @@
+/**
+ * One subscription of a scheduler over HTTP: an actor that lives as long as the stream. It is never
+ * restarted. When the stream ends, the client subscribes again. That is how a client learns of
+ * everything that may have lost an event: a new leader, a disconnected broker, a stopped gateway.
+ */
+import { decode, encode } from '../../../protocol/codec.ts'
+import { failure } from '../../../protocol/errors.ts'
+import type { CallOf, Event, SubscribeReply } from '../../../protocol/scheduler.ts'
+import { newFramework, type Subjects, subjects } from '../../../protocol/subjects.ts'
+import { type ChildSpec, type Context, table } from '../../../src/runtime/index.ts'
+import type { AgentAddresses } from '../cluster/addresses.ts'
+import { record } from '../http/recordio.ts'
+import type { Outlet } from '../http/response-stream.ts'
+import { CallRefused } from '../http/responses.ts'
+import type { MasterAddress } from './documents.ts'
+import type { Wire } from './protobuf/index.ts'
+import { schedulerEvent } from './scheduler-events.ts'
+
+/** After this many missing heartbeats the master no longer uses this stream. */
+const heartbeatsMissedMax = 3
+
+export interface StreamArgs {
+  readonly call: CallOf<'SUBSCRIBE'>
+  readonly wire: Wire
+  readonly timeoutMs: number
+  readonly outlet: Outlet
+  readonly master: MasterAddress
+  readonly agents: AgentAddresses
+  /** Subscribed, with this stream id. */
+  readonly begun: (streamId: string) => void
+  readonly refused: (error: CallRefused) => void
+}
+
+interface State extends StreamArgs {
+  readonly subjects: Subjects
+  /** Events that arrived before the answer to SUBSCRIBE. */
+  early: Event[]
+  stream: SubscribeReply | undefined
+  silenceMs: number
+  /** The master knows that the client listens, and no longer repeats SUBSCRIBED. */
+  heard: boolean
+}
+
+const behaviour = table<State, [], StreamArgs>({
+  label: 'scheduler-stream',
+  messages: [],
+  init(args, cx) {
+    const state: State = {
+      ...args,
+      subjects: subjects(cx.cluster),
+      early: [],
+      stream: undefined,
+      silenceMs: 0,
+      heard: false,
+    }
+    const { framework_id } = args.call
+    if (framework_id !== undefined) listen(state, framework_id.value, cx)
+    const subject = state.subjects.frameworkCall(framework_id?.value ?? newFramework)
+    cx.request(subject, encode(args.call), { timeoutMs: args.timeoutMs }, (outcome) => {
+      if (outcome.ok) answered(state, outcome.value, cx)
+      else refuse(state, new CallRefused(outcome.error), cx)
+    })
+    // The stream ends with this actor, for whatever reason.
+    cx.job(
+      (signal) => {
+        signal.addEventListener('abort', () => args.outlet.end())
+        return args.outlet.left
+      },
+      () => clientLeft(state, cx),
+    )
+    return state
+  },
+  handlers: {},
+})
+
+function listen(state: State, framework: string, cx: Context): void {
+  cx.subscribe(state.subjects.frameworkEvent(framework), ({ data }) => {
+    const event = read<Event>(data)
+    if (event === undefined) return
+    if (state.stream === undefined) state.early.push(event)
+    else forward(state, state.stream, event, cx)
+  })
+  cx.whenReconnected(() => cx.stop())
+  cx.subscribe(state.subjects.event('framework', framework), ({ data }) => {
+    if (state.stream !== undefined && read(data)?.type === 'FRAMEWORK_REMOVED') cx.stop()
+  })
+}
+
+function answered(state: State, data: Uint8Array, cx: Context): void {
+  const answer = read<Event & SubscribeReply & { error?: { code: string; message: string } }>(data)
+  if (answer === undefined) {
+    const problem = 'the answer to SUBSCRIBE could not be read'
+    refuse(state, new CallRefused(failure('INVALID_REPLY', { problem })), cx)
+    return
+  }
+  if (answer.error !== undefined) {
+    refuse(state, new CallRefused(answer.error), cx)
+    return
+  }
+  const { framework_id, stream_id = '', epoch = 0 } = answer
+  state.stream = answer
+  if (state.call.framework_id === undefined) listen(state, framework_id.value, cx)
+  cx.subscribe(state.subjects.events('leader'), ({ data }) => {
+    if (Number(read(data)?.epoch ?? 0) > epoch) cx.stop()
+  })
+  const { type, subscribed } = answer as Event & { type: 'SUBSCRIBED' }
+  state.silenceMs = (subscribed.heartbeat_interval_seconds ?? 15) * 1000 * heartbeatsMissedMax
+  awaitEvents(state, cx)
+  state.begun(stream_id)
+  write(state, { type, subscribed }, cx)
+  for (const event of state.early) forward(state, answer, event, cx)
+  state.early = []
+}
+
+function forward(state: State, stream: SubscribeReply, event: Event, cx: Context): void {
+  const { epoch = 0, stream_id } = event
+  if (epoch > (stream.epoch ?? 0)) {
+    cx.stop()
+    return
+  }
+  if (stream_id !== stream.stream_id) return
+  if (event.type === 'SUBSCRIBED') {
+    // If it arrives again later, the master found nobody listening for a while.
+    if (state.heard) cx.stop()
+    return
+  }
+  state.heard = true
+  awaitEvents(state, cx)
+  write(state, event, cx)
+  if (event.type === 'ERROR') cx.stop()
+}
+
+function write(state: State, event: Event, cx: Context): void {
+  if (
+    state.outlet.write(
+      record(state.wire, 'scheduler.Event', schedulerEvent(event, state.master, state.agents)),
+    )
+  )
+    return
+  cx.log('warn', 'cut the stream of a scheduler that does not read', {
+    framework: state.stream?.framework_id.value,
+  })
+  cx.stop()
+}
+
+function awaitEvents(state: State, cx: Context): void {
+  cx.after('silence', state.silenceMs, () => cx.stop())
+}
+
+function refuse(state: State, error: CallRefused, cx: Context): void {
+  state.refused(error)
+  cx.stop()
+}
+
+/**
+ * As in Mesos, the failover time-out starts when the connection ends. The master would find out at its next heartbeat.
+ * If another instance has taken over, the stream's id makes the master refuse this.
+ */
+function clientLeft({ stream, subjects }: State, cx: Context): void {
+  if (stream !== undefined) {
+    const { framework_id, stream_id } = stream
+    const disconnect = { type: 'DISCONNECT', framework_id, stream_id }
+    cx.publish(subjects.frameworkCall(framework_id.value), encode(disconnect))
+  }
+  cx.stop()
+}
+
+function read<T = Readonly<Record<string, unknown>>>(data: Uint8Array): T | undefined {
+  const decoded = decode(data)
+  return decoded.ok ? (decoded.value.value as T) : undefined
+}
+
+export function schedulerStream(id: string, args: StreamArgs): ChildSpec<StreamArgs> {
+  return { id: `scheduler-stream-${id}`, behaviour, args, restart: 'temporary' }
+}

@@ -1,0 +1,125 @@
+/** `POST /api/v1/scheduler`: SUBSCRIBE opens a stream of events, all other calls are answered at once. */
+import { type CallOf, validateCall } from '../../../protocol/scheduler.ts'
+import { speakingFor } from '../../../protocol/speaker.ts'
+import { frameworkIdProblem } from '../../../protocol/v1/ids.ts'
+import type { Services } from '../context.ts'
+import { record } from '../http/recordio.ts'
+import { Outlet } from '../http/response-stream.ts'
+import { CallRefused, empty, refusal, stream, text } from '../http/responses.ts'
+import { schedulerStatus } from '../http/status-codes.ts'
+import type { Wire } from './protobuf/index.ts'
+import { answerWire, readCall } from './requests.ts'
+import { schedulerStream } from './scheduler-stream.ts'
+import { fromUuid, toUuid } from './stream-id.ts'
+
+const streamHeader = 'mesos-stream-id'
+/** The master never gives this id to a stream. */
+const noStream = '0-0'
+
+export function schedulerCall(request: Request, services: Services): Promise<Response> {
+  return services.cluster.traffic.count('scheduler', answerCall(request, services))
+}
+
+async function answerCall(request: Request, services: Services): Promise<Response> {
+  const document = await readCall(request, 'scheduler.Call', services.options.body_bytes_max)
+  if (document instanceof Response) return document
+  const idProblem = subscriberIdProblem(document)
+  const checked = validateCall(
+    idProblem === undefined ? withoutEmptyId(document) : withId(document, 'x'),
+  )
+  if (!checked.ok) {
+    const { code } = checked.error
+    return refusal(new CallRefused(checked.error), code === 'UNSUPPORTED_CALL' ? 501 : 400)
+  }
+  const call = speakingFor(checked.value, services.principal)
+  const uuid = request.headers.get(streamHeader)
+  if (call.type === 'SUBSCRIBE') {
+    const wire = answerWire(request.headers)
+    if (wire instanceof Response) return wire
+    if (uuid !== null) return text(400, 'SUBSCRIBE starts a new stream: omit Mesos-Stream-Id.')
+    return idProblem === undefined ? subscribe(call, wire, services) : errorStream(idProblem, wire)
+  }
+  if (call.type === 'RECONCILE_OPERATIONS') {
+    const wire = answerWire(request.headers)
+    if (wire instanceof Response) return wire
+  }
+  // Also without a valid header, because the master first checks whether the framework is subscribed.
+  const stream_id = fromUuid(uuid ?? '') ?? noStream
+  try {
+    const subject = services.subjects.frameworkCall(call.framework_id.value)
+    const send = () => services.cluster.call(subject, { ...call, stream_id })
+    if (call.type === 'RECONCILE' || call.type === 'RECONCILE_OPERATIONS') {
+      await services.cluster.repeats.send(send)
+    } else {
+      await send()
+    }
+  } catch (error) {
+    if (!(error instanceof CallRefused)) throw error
+    if (uuid === null && error.code === 'FRAMEWORK_FAILED_OVER')
+      return text(400, 'The header Mesos-Stream-Id is missing.')
+    const status = schedulerStatus(error.code, call.type)
+    if (status !== 202) return refusal(error, status)
+  }
+  return empty(call.type === 'UPDATE_FRAMEWORK' ? 200 : 202)
+}
+
+async function subscribe(
+  call: CallOf<'SUBSCRIBE'>,
+  wire: Wire,
+  services: Services,
+): Promise<Response> {
+  const { agents, traffic } = services.cluster
+  const outlet = traffic.stream('scheduler')
+  try {
+    await agents.load(services.reads)
+    const streamId = await services.cluster.turn<string>((cx, begun, refused) => {
+      const { call_timeout_ms: timeoutMs } = services.options
+      const master = services.address()
+      const args = { call, wire, timeoutMs, outlet, master, agents, begun, refused }
+      cx.spawn(schedulerStream(cx.newId(), args))
+    })
+    return stream(outlet.body, { 'content-type': wire, [streamHeader]: toUuid(streamId) })
+  } catch (error) {
+    outlet.end()
+    if (!(error instanceof CallRefused)) throw error
+    if (['INVALID_FRAMEWORK', 'FRAMEWORK_REMOVED'].includes(error.code))
+      return errorStream(error.message, wire)
+    return refusal(error, schedulerStatus(error.code, 'SUBSCRIBE'))
+  }
+}
+
+/** Mesos reports an invalid framework in a stream that opens successfully. */
+function errorStream(message: string, wire: Wire): Response {
+  const outlet = new Outlet()
+  outlet.write(record(wire, 'scheduler.Event', { type: 'ERROR', error: { message } }))
+  outlet.end()
+  return stream(outlet.body, { 'content-type': wire })
+}
+
+interface Subscribing {
+  readonly type?: unknown
+  readonly framework_id?: { readonly value?: unknown } | null
+  readonly subscribe?: { readonly framework_info?: Readonly<Record<string, unknown>> | null } | null
+}
+
+/** Why the framework cannot have the id in its SUBSCRIBE. */
+function subscriberIdProblem(document: unknown): string | undefined {
+  const { type, framework_id } = document as Subscribing
+  const id = framework_id?.value
+  if (type !== 'SUBSCRIBE' || typeof id !== 'string' || id === '') return undefined
+  const problem = frameworkIdProblem(id)
+  return problem && `framework_id.value: ${problem}`
+}
+
+/** An empty id means a new framework. */
+function withoutEmptyId(document: unknown): unknown {
+  const { type, framework_id } = document as Subscribing
+  return type === 'SUBSCRIBE' && framework_id?.value === '' ? withId(document, undefined) : document
+}
+
+function withId(document: unknown, value: string | undefined): unknown {
+  const { subscribe, ...rest } = document as Subscribing
+  const id = value === undefined ? undefined : { value }
+  const framework_info = { ...subscribe?.framework_info, id }
+  return { ...rest, framework_id: id, subscribe: { ...subscribe, framework_info } }
+}

@@ -1,0 +1,236 @@
+/**
+ * What a login may do with services and jobs, by the ACLs of the masters. The masters know only the
+ * scheduler, so it checks in the name of the caller what they would check for a framework of that
+ * login. A service or job belongs to the login that created it, as a framework does.
+ */
+import { decode, encode } from '../../../protocol/codec.ts'
+import { type Failure, fail } from '../../../protocol/errors.ts'
+import type { Reply } from '../../../protocol/message.ts'
+import { GetAcls } from '../../../protocol/operator.ts'
+import { err, ok } from '../../../protocol/result.ts'
+import { subjects } from '../../../protocol/subjects.ts'
+import type { WorkCall } from '../../../protocol/work.ts'
+import type { Context } from '../../../src/runtime/index.ts'
+import {
+  type Acls,
+  aclsTimeoutMs,
+  type Demand,
+  decide,
+  demandOfHostPath,
+  MasterAcls,
+  mayDo,
+  refusalOf,
+} from '../../../src/security/acl/index.ts'
+import {
+  work as documents,
+  type JobDocument,
+  type ServiceDocument,
+} from '../../../src/workloads/spec.ts'
+import { jobOf } from '../jobs/workload.ts'
+import { documentOf, revertTarget, ServiceWork, servicePrefix } from '../services/workload.ts'
+import type { Desk } from '../state.ts'
+
+/** A login, and what its calls are checked with. */
+export interface Caller {
+  readonly principal: string
+  readonly acls: Acls
+  /** The user of tasks that do not name one. */
+  readonly defaultUser: string
+}
+
+/** The fields of a document that need permissions. */
+type Wanted = Partial<Pick<ServiceDocument, 'user' | 'volumes' | 'storage' | 'class'>>
+
+/** A service or job that exists. */
+export interface Present {
+  readonly owner: string | undefined
+  /** Its tasks: those that should run, and those of other versions that still do. */
+  readonly tasks: readonly Wanted[]
+}
+
+/** A permission, and the field of a document that needs it. */
+type Need = readonly [demand: Demand, field?: string]
+
+export function masterAcls(cx: Context): MasterAcls {
+  const { cluster } = cx
+  return new MasterAcls(
+    (then) => {
+      const [call, options] = [encode({ type: GetAcls.name }), { timeoutMs: aclsTimeoutMs }]
+      cx.request(subjects(cluster).masterCall, call, options, (outcome) => {
+        const decoded = outcome.ok ? decode(outcome.value) : undefined
+        if (!decoded?.ok) return then(fail('NO_LEADER', { cluster }))
+        const answer = decoded.value.value as Reply<typeof GetAcls> | { readonly error: Failure }
+        then('error' in answer ? err(answer.error) : ok(answer))
+      })
+    },
+    () => cx.monotonic(),
+  )
+}
+
+/** Why the call is refused; undefined if it is allowed. Lists are filtered instead, by `maySee`. */
+export function refusalOfCall(desk: Desk, caller: Caller, call: WorkCall): Failure | undefined {
+  const [guarded, asker] = asked(caller)
+  for (const [subject, needs] of needsOfCall(desk, caller, call)) {
+    for (const [demand, field] of needs) {
+      const refusal = refusalOf(guarded, asker, [demand], desk.cx)
+      if (refusal === undefined) continue
+      const place = field === undefined ? subject : `${subject}.${field}`
+      return { ...refusal, message: `${place}: ${refusal.message}` }
+    }
+  }
+  return undefined
+}
+
+/** Whether the caller may read a service or job. Undefined is a caller without a login. */
+export function maySee(caller: Caller | undefined, present: Present): boolean {
+  if (caller === undefined) return true
+  const [{ access }, asker] = asked(caller)
+  return toRead(caller, present).every(([demand]) => mayDo(access, asker, demand))
+}
+
+function asked({ acls, principal }: Caller) {
+  // The broker lets only operators call the scheduler.
+  return [{ access: { acls, authenticate: true } }, { principal, kind: 'operator' }] as const
+}
+
+export function presentService({ document: service }: ServiceWork): Present {
+  const { owner, versions, members, target } = service
+  const document = documentOf(service)
+  const running = new Set(members.map(({ version }) => version))
+  const others = versions.filter(({ number }) => number !== target && running.has(number))
+  return { owner, tasks: [document, ...others.map(({ template }) => template)] }
+}
+
+export function presentJob(job: { owner?: string; document: JobDocument }): Present {
+  return { owner: job.owner, tasks: [job.document] }
+}
+
+/** The permissions of a call, by service or job, as in `job.backup`. */
+function needsOfCall(desk: Desk, caller: Caller, call: WorkCall): Array<[string, Need[]]> {
+  const toRun = (...tasks: readonly Wanted[]) =>
+    tasks.flatMap((each) => toLaunch(desk, caller, each))
+  const toStart = (present: Present) => [...toStop(caller, present), ...toRun(...present.tasks)]
+  const read = (present: Present) => toRead(caller, present)
+  const stop = (present: Present) => toStop(caller, present)
+  const serviceOf = (name: string) => {
+    const work = desk.work.get(servicePrefix + name)
+    return work instanceof ServiceWork ? work : undefined
+  }
+  const service = (
+    { name }: { readonly name: string },
+    needs: (present: Present, work: ServiceWork) => Need[],
+  ): Array<[string, Need[]]> => {
+    const work = serviceOf(name)
+    return [[`service.${name}`, work === undefined ? [] : needs(presentService(work), work)]]
+  }
+  const job = (
+    { name }: { readonly name: string },
+    needs: (present: Present) => Need[],
+  ): Array<[string, Need[]]> => {
+    const work = jobOf(desk, name)
+    return [[`job.${name}`, work === undefined ? [] : needs(presentJob(work.document))]]
+  }
+  switch (call.type) {
+    case 'APPLY_WORK': {
+      const given = documents.read(call.apply_work.work)
+      // The handler refuses it, and says why.
+      if (!given.ok) return []
+      // The new tasks inherit the data, the routes and the pending runs of the old ones.
+      const replace = (present: Present) =>
+        present.owner === caller.principal ? [] : toStart(present)
+      return Object.entries({ service, job }).flatMap(([kind, existing]) =>
+        Object.entries<Wanted>(given.value[kind as 'service' | 'job']).flatMap(
+          ([name, document]): Array<[string, Need[]]> => [
+            ...existing({ name }, replace),
+            [`${kind}.${name}`, toRun(document)],
+          ],
+        ),
+      )
+    }
+    case 'GET_SCHEDULER':
+    case 'GET_SERVICES':
+    case 'GET_JOBS':
+    // The broker sends the same routes to every operator, as events.
+    case 'GET_ROUTES':
+      return []
+    case 'GET_SERVICE':
+      return service(call.get_service, read)
+    case 'GET_VERSIONS':
+      return service(call.get_versions, read)
+    case 'GET_INSTANCES':
+      return service(call.get_instances, read)
+    case 'GET_STORAGE':
+      return [
+        ...service(call.get_storage, read),
+        [`service.${call.get_storage.name}`, [[['view_roles', desk.roles.storage], 'storage']]],
+      ]
+    case 'RETRY_SERVICE':
+      return service(call.retry_service, toStart)
+    case 'PROMOTE_SERVICE':
+      return service(call.promote_service, toStart)
+    case 'RESTART_SERVICE':
+      return service(call.restart_service, toStart)
+    case 'SCALE_SERVICE':
+      return service(call.scale_service, (present, { document }) =>
+        call.scale_service.count > document.count ? toStart(present) : stop(present),
+      )
+    case 'REVERT_SERVICE':
+      return service(call.revert_service, (present, { document }) => {
+        const wanted = revertTarget(document, call.revert_service.version)
+        const tasks = wanted && { class: document.document.class, ...wanted.template }
+        return [...stop(present), ...(tasks === undefined ? [] : toRun(tasks))]
+      })
+    case 'SHARE_TRAFFIC':
+      return service(call.share_traffic, stop)
+    case 'REMOVE_SERVICE':
+      return service(call.remove_service, stop)
+    case 'FORGET_STORAGE':
+      // The scheduler creates volumes without a principal.
+      return [
+        ...service(call.forget_storage, stop),
+        [`service.${call.forget_storage.name}`, [[['destroy_volumes', undefined], 'storage']]],
+      ]
+    case 'GET_JOB':
+      return job(call.get_job, read)
+    case 'START_JOB':
+      return job(call.start_job, toStart)
+    case 'PAUSE_JOB':
+      return job(call.pause_job, call.pause_job.paused ? stop : toStart)
+    case 'STOP_RUN':
+      return job(call.stop_run, stop)
+    case 'REMOVE_JOB':
+      return job(call.remove_job, stop)
+  }
+}
+
+function toRead({ principal, defaultUser }: Caller, { owner, tasks }: Present): Need[] {
+  return owner === principal ? [] : tasks.map(({ user }) => [['view_tasks', user || defaultUser]])
+}
+
+function toStop({ principal }: Caller, { owner }: Present): Need[] {
+  return owner === principal ? [] : [[['teardown_frameworks', owner]]]
+}
+
+function toLaunch({ roles }: Desk, caller: Caller, wanted: Wanted): Need[] {
+  const { user, volumes = [], storage } = wanted
+  const needs: Need[] = [
+    [['run_tasks', user || caller.defaultUser], 'user'],
+    // The role also decides which secrets a task gets.
+    [['register_frameworks', storage === undefined ? roles.main : roles.storage]],
+    ...volumes.map((volume): Need => [toMount(caller, volume), 'volumes']),
+  ]
+  if (storage !== undefined) {
+    needs.push([['reserve_resources', roles.storage], 'storage'])
+    needs.push([['create_volumes', roles.storage], 'storage'])
+  }
+  // It ends the tasks of any other service or job to make room.
+  if (wanted.class === 'preferred') needs.push([['teardown_frameworks', undefined], 'class'])
+  return needs
+}
+
+/** The agent mounts any path with the rights of root. So without a rule for the path, it takes those. */
+function toMount({ acls, principal }: Caller, volume: string): Demand {
+  const demand = demandOfHostPath(volume.slice(0, volume.indexOf(':')))
+  const isOpen = acls.permissive !== false || !acls.rules.has('mount_host_paths')
+  return isOpen && decide(acls, principal, ...demand) === undefined ? ['run_tasks', 'root'] : demand
+}

@@ -1,0 +1,166 @@
+/** Connects jobs (job.ts) with the desk, and applies documents to them. */
+import type { TaskStatus } from '../../../protocol/v1/status.ts'
+import { readSchedule, type Schedule } from '../../../src/workloads/schedule.ts'
+import type { JobDocument, Template } from '../../../src/workloads/spec.ts'
+import type { Group } from '../placement/groups.ts'
+import { rankOf } from '../placement/preemption.ts'
+import type { Surroundings, Want } from '../services/reconciler.ts'
+import { differences } from '../services/workload.ts'
+import type { Desk, Todo, Work } from '../state.ts'
+import type { Member } from '../task-records.ts'
+import { decide, type Job, type Outcome, type Run, settle, taskEnded } from './reconciler.ts'
+
+export const jobPrefix = 'job/'
+
+export class JobWork implements Work {
+  readonly record: string
+  document: Job
+  readonly #desk: Desk
+  /** Parsed once for each document. */
+  #schedule: { readonly of: JobDocument; readonly schedule: Schedule | undefined } | undefined
+
+  constructor(job: Job, desk: Desk) {
+    this.record = jobPrefix + job.name
+    this.document = job
+    this.#desk = desk
+  }
+
+  get schedule(): Schedule | undefined {
+    const { document, anchor_ms } = this.document
+    if (this.#schedule?.of !== document) {
+      this.#schedule = { of: document, schedule: scheduleOf(document, anchor_ms) }
+    }
+    return this.#schedule.schedule
+  }
+
+  settle(nowMs: number): boolean {
+    return settle(this.document, this.#surroundings(nowMs))
+  }
+
+  decide({ nowMs }: Surroundings): Todo {
+    const { wants, kills, lookMs } = decide(this.document, this.#surroundings(nowMs))
+    return { groups: [...wants].map(([run, missing]) => this.#group(run, missing)), kills, lookMs }
+  }
+
+  #surroundings(nowMs: number) {
+    const { schedule } = this
+    const job = (name: string) => jobOf(this.#desk, name)?.document
+    return { nowMs, schedule, job }
+  }
+
+  get rank(): number {
+    return rankOf(this.document.document)
+  }
+
+  templateOf(): Template {
+    return { ...this.document.document, storage: undefined }
+  }
+
+  *members(): Iterable<Member> {
+    for (const { members } of this.document.runs) yield* members
+  }
+
+  ended(member: Member, status: TaskStatus, nowMs: number): void {
+    const { name, runs } = this.document
+    const run = runs.find(({ members }) => members.includes(member))
+    if (run === undefined) return
+    const reason = status.message ?? status.state
+    taskEnded(this.document, run, member, outcomeOf(member, status), reason, nowMs)
+    // Jobs that run after this one may start now.
+    for (const work of this.#desk.work.values()) {
+      const follows =
+        work instanceof JobWork && work.document.document.after.some(({ job }) => job === name)
+      if (follows) this.#desk.touched.add(work.record)
+    }
+  }
+
+  #group(run: Run, wants: readonly Want[]): Group {
+    const { name, document } = this.document
+    return {
+      record: this.record,
+      name: `${name}-${run.number}`,
+      wants,
+      members: run.members,
+      place: document.place,
+      killGrace: document.kill_grace,
+      together: document.together,
+      template: () => ({ ...document, storage: undefined, env: { ...document.env, ...run.env } }),
+      variables: ({ index, version }) => ({
+        MESETA_JOB: name,
+        MESETA_RUN: String(run.number),
+        MESETA_ATTEMPT: String(version),
+        MESETA_INDEX: String(index),
+        MESETA_COUNT: String(document.count),
+        MESETA_DUE: new Date(run.due_ms).toISOString(),
+        MESETA_CAUSE: run.cause,
+      }),
+    }
+  }
+}
+
+function outcomeOf(member: Member, { state, reason }: TaskStatus): Outcome {
+  if (state === 'TASK_FINISHED') return 'finished'
+  const isUnknown = state === 'TASK_GONE' && reason === 'REASON_RECONCILIATION'
+  // Agents forget a task only after they have reported its end. One that was never heard of has not
+  // arrived.
+  if (state === 'TASK_DROPPED' || (isUnknown && member.running_ms === undefined)) return 'never ran'
+  if (reason === 'REASON_AGENT_DRAINING') return 'moved'
+  return state === 'TASK_UNKNOWN' ? 'lost' : 'failed'
+}
+
+export function jobOf(desk: Desk, name: string): JobWork | undefined {
+  const work = desk.work.get(jobPrefix + name)
+  return work instanceof JobWork ? work : undefined
+}
+
+export function scheduleOf(
+  { schedule, zone }: JobDocument,
+  anchorMs: number,
+): Schedule | undefined {
+  if (schedule === undefined) return undefined
+  const read = readSchedule(schedule, zone, anchorMs)
+  return read.ok ? read.value : undefined
+}
+
+/** The next due times, seconds since the Unix epoch. */
+export function nextOf(schedule: Schedule | undefined, nowMs: number, count: number): number[] {
+  const next: number[] = []
+  for (
+    let at = schedule?.next(nowMs);
+    at !== undefined && next.length < count;
+    at = schedule?.next(at)
+  ) {
+    next.push(at / 1000)
+  }
+  return next
+}
+
+export interface AppliedJob {
+  readonly job: Job
+  readonly change: 'create' | 'change' | 'none'
+  readonly fields: readonly string[]
+}
+
+/** Applies a document to a job. Its current runs go on as they are. */
+export function applyJob(
+  name: string,
+  document: JobDocument,
+  present: Job | undefined,
+  others: (name: string) => Job | undefined,
+  nowMs: number,
+): AppliedJob {
+  const followed = Object.fromEntries(
+    document.after.map(({ job }) => [job, present?.followed[job] ?? others(job)?.number ?? 0]),
+  )
+  if (present === undefined) {
+    // So that a schedule without a start runs at once.
+    const begin = { created_ms: nowMs, anchor_ms: nowMs, seen_ms: nowMs - 1 }
+    const job: Job = { name, document, ...begin, paused: false, followed, number: 0, runs: [] }
+    return { job, change: 'create', fields: [] }
+  }
+  const fields = differences(present.document, document)
+  if (fields.length === 0) return { job: present, change: 'none', fields }
+  const isMoved = fields.includes('schedule') || fields.includes('zone')
+  const moved = isMoved ? { anchor_ms: nowMs, seen_ms: nowMs - 1 } : {}
+  return { job: { ...present, ...moved, document, followed }, change: 'change', fields }
+}

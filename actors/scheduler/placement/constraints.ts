@@ -1,0 +1,82 @@
+/** The field `place` of a document: where tasks may run. Pure. */
+
+import type { Pattern } from '../../../src/input/regex.ts'
+import { attributePattern } from '../../../src/workloads/attribute-pattern.ts'
+import type { Place } from '../../../src/workloads/spec.ts'
+
+/** A place for a task. */
+interface Spot {
+  readonly region: string | undefined
+  valueOf(attribute: string): string | undefined
+}
+
+/** Counts the tasks of a service or run by the attributes of their agents. */
+export class Counts {
+  readonly #counts = new Map<string, number>()
+
+  constructor(all: Iterable<{ readonly places: Readonly<Record<string, string>> }>) {
+    for (const { places } of all) this.add(places)
+  }
+
+  add(places: Readonly<Record<string, string>>): void {
+    for (const [name, value] of Object.entries(places)) {
+      const key = `${name}=${value}`
+      this.#counts.set(key, (this.#counts.get(key) ?? 0) + 1)
+    }
+  }
+
+  of(name: string, value: string): number {
+    return this.#counts.get(`${name}=${value}`) ?? 0
+  }
+}
+
+/** The rules in `place`, compiled. */
+export class Rules {
+  readonly spread: string
+  /** Names of the attributes whose tasks are counted. */
+  readonly attributes: readonly string[]
+  readonly #on: ReadonlyArray<readonly [string, Pattern, string]>
+  readonly #notOn: ReadonlyArray<readonly [string, Pattern, string]>
+  readonly #maxPer: ReadonlyArray<readonly [string, number]>
+  /** The only region that tasks may use. */
+  readonly #home: string | undefined
+
+  /** @param home region of the master; tasks leave it only if the rules name regions */
+  constructor({ spread, on, not_on, max_per }: Place, home?: string) {
+    this.spread = spread
+    this.#on = patterns(on)
+    this.#notOn = patterns(not_on)
+    this.#maxPer = Object.entries(max_per)
+    this.attributes = [...new Set([spread, ...Object.keys(max_per)])]
+    const named = [spread, ...[on, not_on, max_per].flatMap((rule) => Object.keys(rule))]
+    const isAnywhere = named.includes('region') || Object.hasOwn(on, 'zone')
+    this.#home = isAnywhere ? undefined : home
+  }
+
+  /** In a few words, the first rule against this place. */
+  broken(space: Spot, counts: Counts): string | undefined {
+    if (this.#home !== undefined && (space.region ?? this.#home) !== this.#home)
+      return `is in the region ${space.region}, not ${this.#home}`
+    for (const [name, matches, wanted] of this.#on) {
+      const value = space.valueOf(name)
+      if (!matches(value ?? ''))
+        return value === undefined ? `has no ${name}` : `${name} is ${value}, not ${wanted}`
+    }
+    for (const [name, matches] of this.#notOn) {
+      const value = space.valueOf(name)
+      if (value !== undefined && matches(value)) return `${name} is excluded`
+    }
+    for (const [name, most] of this.#maxPer)
+      if (counts.of(name, space.valueOf(name) ?? '') >= most)
+        return `already has ${most} of them, limited by ${name}`
+    return undefined
+  }
+}
+
+function patterns(sources: Readonly<Record<string, string>>) {
+  return Object.entries(sources).map(([name, source]) => {
+    const compiled = attributePattern(source)
+    const matches = compiled.ok ? compiled.value : (text: string) => text === source
+    return [name, matches, source] as const
+  })
+}

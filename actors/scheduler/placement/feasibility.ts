@@ -1,0 +1,69 @@
+/**
+ * Finds tasks that no agent can ever run, by asking the master. It asks when something new is
+ * wanted, and again from time to time, since new agents may join. Offers are not restricted to the
+ * needs, because good placement has to see all agents.
+ */
+
+import type { Need, Unsatisfiable } from '../../../src/framework/index.ts'
+import { hostPorts } from '../../../src/workloads/network.ts'
+import type { Place } from '../../../src/workloads/spec.ts'
+import type { Desk } from '../state.ts'
+import type { Group } from './groups.ts'
+
+interface GroupNeed extends Need {
+  readonly group: string
+}
+
+const AGAIN_MS = 10_000
+/** In one request. */
+const NEEDS_MAX = 100
+
+export class Prospects {
+  readonly #reasons = new Map<string, string>()
+  #againMs = 0
+
+  /** Why no agent can ever run the tasks of a group, as far as is known. */
+  reasonFor(group: string): string | undefined {
+    return this.#reasons.get(group)
+  }
+
+  /** @param isNew something is wanted that was not wanted before */
+  look(desk: Desk, groups: readonly Group[], isNew: boolean): void {
+    const nowMs = desk.cx.monotonic()
+    if (!isNew && (this.#reasons.size === 0 || nowMs < this.#againMs)) return
+    this.#againMs = nowMs + AGAIN_MS
+    this.#reasons.clear()
+    const needs = groups.flatMap((group) => needsOf(desk, group))
+    for (let at = 0; at < needs.length; at += NEEDS_MAX) {
+      desk.driver.request(needs.slice(at, at + NEEDS_MAX), { dryRun: true })
+    }
+  }
+
+  told(all: readonly Unsatisfiable[]): void {
+    for (const { need, reason } of all) this.#reasons.set((need as GroupNeed).group, reason)
+  }
+}
+
+/** One for each wanted version. Storage is left out, because it ties a task to one agent. */
+function needsOf({ roles, work }: Desk, group: Group): GroupNeed[] {
+  const versions = [...new Set(group.wants.map(({ version }) => version))]
+  return versions.flatMap((version) => {
+    const { cpus, mem, disk, gpus = 0, ports, storage } = group.template(version)
+    if (storage !== undefined) return []
+    const numbers = Object.values(hostPorts(ports))
+    const need: GroupNeed = {
+      group: group.name,
+      ...{ cpus, mem, disk, gpus, role: roles.main, on: attributesIn(group.place.on) },
+      ports: numbers.filter((number) => number === 0).length,
+      publish: numbers.filter((number) => number > 0).map((host) => ({ host, container: host })),
+      ...(work.get(group.record)?.rank === 0 && { revocable: true }),
+      ...(group.together && { together: true, count: group.wants.length }),
+    }
+    return [need]
+  })
+}
+
+/** The master compares attributes only, and a region or zone need not be one. */
+function attributesIn({ region: _, zone: __, ...attributes }: Place['on']): Place['on'] {
+  return attributes
+}

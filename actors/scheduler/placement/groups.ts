@@ -1,0 +1,25 @@
+/** What launching needs to know about a service, or a run of a job. */
+import type { Place, Template } from '../../../src/workloads/spec.ts'
+import type { Want } from '../services/reconciler.ts'
+import type { Member } from '../task-records.ts'
+
+export interface Group {
+  /** The record to write before a task is launched. */
+  readonly record: string
+  /** Prefix of its task ids. */
+  readonly name: string
+  readonly wants: readonly Want[]
+  /** Its tasks. Launching adds to them. */
+  readonly members: Member[]
+  readonly place: Place
+  readonly killGrace: number | undefined
+  /** How long a draining agent waits for the replacement of a task, s; default: 0. */
+  readonly drainDelay?: number
+  /** A gang: all wanted tasks are launched at once, or none. */
+  readonly together: boolean
+  template(version: number): Template
+  /** Whether its image must not come from the agent's store. */
+  isFresh?(version: number): boolean
+  /** Environment variables that tell a task who it is. */
+  variables(want: Want): Readonly<Record<string, string>>
+}

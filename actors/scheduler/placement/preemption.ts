@@ -1,0 +1,65 @@
+/**
+ * Chooses which of this scheduler's tasks to end for a task of a higher class. Pure.
+ */
+import type { Offer, Resource } from '../../../protocol/v1/index.ts'
+import type { Template } from '../../../src/workloads/spec.ts'
+import type { Member } from '../task-records.ts'
+import { type Request, Space } from './fit.ts'
+
+const ranks = { spare: 0, normal: 1, preferred: 2 } as const
+
+export function rankOf({
+  class: name = 'normal',
+}: {
+  readonly class?: keyof typeof ranks | undefined
+}): number {
+  return ranks[name]
+}
+
+export interface Victim {
+  readonly member: Member
+  readonly template: Template
+  readonly rank: number
+}
+
+/**
+ * The fewest tasks on one agent whose end makes room for the request. Lower classes and younger
+ * tasks go first. Undefined if nothing helps.
+ * @param agents the last offer of each agent, with what is free now
+ */
+export function victimsFor(
+  request: Request,
+  agents: readonly Offer[],
+  victims: readonly Victim[],
+): readonly Victim[] | undefined {
+  let best: readonly Victim[] | undefined
+  for (const offer of agents) {
+    const there = victims
+      .filter(({ member }) => member.agent_id === offer.agent_id.value)
+      .sort((a, b) => a.rank - b.rank || b.member.launched_ms - a.member.launched_ms)
+    const fits = (without: readonly Victim[]) =>
+      new Space(withRoom(offer, without)).objection(request) === undefined
+    if (!fits(there)) continue
+    let needed: readonly Victim[] = there
+    // Spares as many as possible, the most important first.
+    for (const victim of [...there].reverse()) {
+      const fewer = needed.filter((each) => each !== victim)
+      if (fits(fewer)) needed = fewer
+    }
+    if (best === undefined || needed.length < best.length) best = needed
+  }
+  return best
+}
+
+/** The offer as it would be if these tasks had ended. */
+function withRoom(offer: Offer, without: readonly Victim[]): Offer {
+  const scalars = (['cpus', 'mem', 'disk', 'gpus'] as const).map((name): Resource => {
+    const value = without.reduce((sum, { template }) => sum + (template[name] ?? 0), 0)
+    return { name, type: 'SCALAR', scalar: { value } }
+  })
+  const range = without
+    .flatMap(({ member }) => Object.values(member.ports))
+    .map((port) => ({ begin: port, end: port }))
+  const ports: Resource = { name: 'ports', type: 'RANGES', ranges: { range } }
+  return { ...offer, resources: [...(offer.resources ?? []), ...scalars, ports] }
+}

@@ -1,0 +1,178 @@
+/** Describes tasks to the master. */
+
+import type { NetworkInfo } from '../../../protocol/v1/container.ts'
+import type {
+  CommandInfo,
+  ContainerInfo,
+  HealthCheck,
+  TaskInfo,
+} from '../../../protocol/v1/index.ts'
+import type { Secret, Volume } from '../../../protocol/v1/resources.ts'
+import { networkOf, ownPorts } from '../../../src/workloads/network.ts'
+import type { HealthDocument, Template } from '../../../src/workloads/spec.ts'
+import type { Want } from '../services/reconciler.ts'
+import type { Placed } from './fit.ts'
+import type { Group } from './groups.ts'
+
+export function taskInfo(
+  group: Group,
+  want: Want,
+  taskId: string,
+  placed: Placed,
+  peers: Readonly<Record<string, string>>,
+): TaskInfo {
+  const template = group.template(want.version)
+  const { offer, resources, ports } = placed
+  const own = ownPorts(template.ports, ports)
+  const { command, env, user, health, fetch } = template
+  const container = containerOf(template, ports, group.isFresh?.(want.version))
+  const limits = Object.entries(template.limits ?? {})
+  const variables = {
+    ...portVariables(own),
+    HOST: offer.hostname,
+    ...group.variables(want),
+    ...peers,
+    ...Object.fromEntries(secretsOf(template).filter(([name]) => !isFile(name))),
+    // Last, because a run may replace a secret with a value of its own.
+    ...env,
+  }
+  const environment = {
+    variables: Object.entries(variables).map(([name, value]) =>
+      typeof value === 'string'
+        ? { name, type: 'VALUE' as const, value }
+        : { name, type: 'SECRET' as const, secret: value },
+    ),
+  }
+  const numbered = Object.entries(ports).map(([name, number]) => ({
+    name,
+    number,
+    protocol: 'tcp',
+  }))
+  return {
+    name: group.name,
+    task_id: { value: taskId },
+    agent_id: offer.agent_id,
+    resources: [...resources],
+    command: {
+      ...commandOf(command),
+      environment,
+      ...(user !== undefined && { user }),
+      ...(fetch !== undefined && { uris: fetch.map((value) => ({ value })) }),
+    },
+    ...(container !== undefined && { container }),
+    ...(limits.length > 0 && {
+      limits: Object.fromEntries(limits.map(([name, value]) => [name, { value: value as number }])),
+    }),
+    ...killPolicy(group),
+    ...(health !== undefined && { health_check: healthCheck(health, own, environment) }),
+    ...(numbered.length > 0 && {
+      discovery: { visibility: 'CLUSTER' as const, name: group.name, ports: { ports: numbered } },
+    }),
+  }
+}
+
+function killPolicy({ killGrace, drainDelay }: Group): Pick<TaskInfo, 'kill_policy'> {
+  if (killGrace === undefined && drainDelay === undefined) return {}
+  const period = (seconds: number) => ({ nanoseconds: Math.round(seconds * 1e9) })
+  return {
+    kill_policy: {
+      ...(killGrace !== undefined && { grace_period: period(killGrace) }),
+      ...(drainDelay !== undefined && { drain_delay: period(drainDelay) }),
+    },
+  }
+}
+
+/** Only names: the agent looks up the values. */
+function secretsOf({ secrets = {} }: Template): Array<readonly [name: string, Secret]> {
+  return Object.entries(secrets).map(([variable, name]) => [
+    variable,
+    { type: 'REFERENCE', reference: { name } },
+  ])
+}
+
+function isFile(name: string): boolean {
+  return name.includes('/')
+}
+
+function containerOf(
+  template: Template,
+  ports: Placed['ports'],
+  isFresh = false,
+): ContainerInfo | undefined {
+  const { image, volumes = [] } = template
+  const network = networkInfo(template, ports)
+  const files = secretsOf(template)
+    .filter(([name]) => isFile(name))
+    .map(([container_path, secret]): Volume => {
+      return { container_path, mode: 'RO', source: { type: 'SECRET', secret } }
+    })
+  if (image === undefined && network === undefined && volumes.length + files.length === 0)
+    return undefined
+  return {
+    type: 'MESOS',
+    ...(network !== undefined && { network_infos: [network] }),
+    ...(image !== undefined && {
+      mesos: {
+        image: { type: 'DOCKER', docker: { name: image }, ...(isFresh && { cached: false }) },
+      },
+    }),
+    volumes: [
+      ...volumes.map((volume): Volume => {
+        const [host_path = '', container_path = '', mode] = volume.split(':')
+        return { host_path, container_path, mode: mode === 'ro' ? 'RO' : 'RW' }
+      }),
+      ...files,
+    ],
+  }
+}
+
+function networkInfo(template: Template, ports: Placed['ports']): NetworkInfo | undefined {
+  const name = networkOf(template)
+  if (name === undefined) return undefined
+  const own = ownPorts(template.ports, ports)
+  const port_mappings = Object.entries(ports).map(([port, host_port]) => ({
+    host_port,
+    container_port: own[port] ?? host_port,
+  }))
+  return { name, ...(port_mappings.length > 0 && { port_mappings }) }
+}
+
+function commandOf(command: Template['command']): CommandInfo {
+  if (command === undefined) return { shell: false }
+  return typeof command === 'string'
+    ? { shell: true, value: command }
+    : { shell: false, value: command[0] as string, arguments: [...command] }
+}
+
+function healthCheck(
+  { http, tcp, command, port, interval, timeout, failures, grace }: HealthDocument,
+  ports: Placed['ports'],
+  environment: NonNullable<CommandInfo['environment']>,
+): HealthCheck {
+  const number = ports[tcp ?? port ?? ''] ?? Object.values(ports)[0] ?? 0
+  return {
+    delay_seconds: 0,
+    interval_seconds: interval,
+    timeout_seconds: timeout,
+    // An executor would kill the task at its first failure for 0 too, as in Mesos.
+    consecutive_failures: failures || 2 ** 32 - 1,
+    grace_period_seconds: grace,
+    ...(http !== undefined && { type: 'HTTP', http: { port: number, path: http } }),
+    ...(tcp !== undefined && { type: 'TCP', tcp: { port: number } }),
+    ...(command !== undefined && {
+      type: 'COMMAND',
+      command: { ...commandOf(command), environment },
+    }),
+  }
+}
+
+/** `PORT` and `PORT0` for the first port, `PORT1` for the second, and `PORT_HTTP` by name. */
+export function portVariables(ports: Readonly<Record<string, number>>): Record<string, string> {
+  const variables: Record<string, string> = {}
+  for (const [index, [name, number]] of Object.entries(ports).entries()) {
+    if (index === 0) variables.PORT = String(number)
+    variables[`PORT${index}`] = String(number)
+    variables[`PORT_${name.toUpperCase().replaceAll('-', '_')}`] = String(number)
+  }
+  return variables
+}

@@ -1,0 +1,127 @@
+/** All ports together: the real ones of a node, and their in-memory twins. */
+
+import type { Clock, Log, Ports, Transport } from '../runtime/ports.ts'
+import { type MemoryDisk, memoryDisk } from './memory/memory-disk.ts'
+import { type MemoryHost, type MemoryHostOptions, memoryHost } from './memory/memory-host.ts'
+import { type MemoryHttp, memoryHttp } from './memory/memory-http.ts'
+import { type MemoryLog, memoryLog } from './memory/memory-log.ts'
+import { type MemoryProcesses, memoryProcesses } from './memory/memory-processes.ts'
+import { type MemoryStorage, memoryStorage } from './memory/memory-store.ts'
+import { type Seed, stream } from './memory/seeded-random.ts'
+import { type SystemProcesses, systemProcesses } from './processes/system-processes.ts'
+import { systemDisk } from './storage/disk.ts'
+import { levelStorage } from './storage/level-store.ts'
+import { type PinoLogOptions, pinoLog } from './system/pino-log.ts'
+import { systemClock } from './system/system-clock.ts'
+import { systemHost } from './system/system-host.ts'
+import { systemHttp } from './system/system-http.ts'
+import { systemRandom } from './system/system-random.ts'
+
+export interface SystemPortsOptions {
+  readonly transport: Transport
+  /**
+   * The caller's own log, or options for a new one. Default: JSON lines from `info` up, on stderr.
+   */
+  readonly log?: Log | PinoLogOptions
+}
+
+/** Includes `processes.close()`, which lets the program end while adopted processes live on. */
+export interface SystemPorts extends Ports {
+  readonly processes: SystemProcesses
+}
+
+/** The ports of a real node. */
+export function systemPorts(options: SystemPortsOptions): SystemPorts {
+  const { transport, log = {} } = options
+  return {
+    clock: systemClock,
+    random: systemRandom(),
+    transport,
+    disk: systemDisk,
+    storage: levelStorage,
+    processes: systemProcesses({ clock: systemClock }),
+    host: systemHost,
+    http: systemHttp,
+    log: 'write' in log ? log : pinoLog(log),
+  }
+}
+
+export interface MemoryPortsOptions {
+  /** Usually one `virtualClock` for all nodes of a test. */
+  readonly clock: Clock
+  readonly seed: Seed
+  /** The in-memory network, usually one for all nodes of a test: `memoryBroker({clock})`. */
+  readonly broker: { transport(owner: string): Transport }
+  /** Hostname, owner of its connections, and name of its random streams. Default: `host`. */
+  readonly name?: string
+  readonly host?: Omit<MemoryHostOptions, 'hostname'>
+}
+
+/** The in-memory ports of one simulated host, with controls for tests. */
+export interface MemoryPorts extends Ports {
+  readonly disk: MemoryDisk
+  readonly storage: MemoryStorage
+  readonly processes: MemoryProcesses
+  readonly host: MemoryHost
+  readonly http: MemoryHttp
+  readonly log: MemoryLog
+  /**
+   * The node's process dies: pending calls never return, but disk, stores and processes live on.
+   */
+  endProcess(): void
+  /**
+   * The host dies: the seed decides which unsynced data survives, processes end, the boot id
+   * changes.
+   */
+  crashHost(): void
+}
+
+/**
+ * Disk, stores, processes and facts of one simulated host. A restarted node gets the same object.
+ */
+export function memoryPorts(options: MemoryPortsOptions): MemoryPorts {
+  const { clock, seed, broker, name = 'host' } = options
+  const crashRandom = stream(seed, 'crash', name)
+  const disk = memoryDisk({ clock })
+  const storage = memoryStorage({ clock })
+  const processes = memoryProcesses({ clock, disk })
+  const host = memoryHost({ ...options.host, hostname: name })
+  return {
+    clock,
+    random: stream(seed, 'node', name),
+    transport: broker.transport(name),
+    disk,
+    storage,
+    processes,
+    host,
+    http: memoryHttp(),
+    log: memoryLog(),
+    endProcess() {
+      disk.endProcess()
+      storage.crash(crashRandom)
+      processes.endProcess()
+    },
+    crashHost() {
+      disk.crash(crashRandom)
+      storage.crash(crashRandom)
+      processes.crash()
+      host.reboot()
+    },
+  }
+}
+
+export type { Behaviour, Outcome } from './memory/memory-processes.ts'
+export { type Seed, stream } from './memory/seeded-random.ts'
+export { type VirtualClock, virtualClock } from './memory/virtual-clock.ts'
+export { systemClock } from './system/system-clock.ts'
+export { systemHost } from './system/system-host.ts'
+export type {
+  MemoryDisk,
+  MemoryHost,
+  MemoryHttp,
+  MemoryLog,
+  MemoryProcesses,
+  MemoryStorage,
+  PinoLogOptions,
+  SystemProcesses,
+}

@@ -1,0 +1,244 @@
+/**
+ * The `Disk` port in memory, for tests and simulations: a tree of inodes with volatile pages, crashes
+ * and injected faults. Its rules are those of `disk.ts`.
+ */
+import {
+  type Clock,
+  type Disk,
+  DiskError,
+  type FileHandle,
+  type FileStat,
+  type Random,
+} from '../../runtime/ports.ts'
+import type { FileMode } from '../storage/disk.ts'
+import { DiskCalls, type DiskFaults } from './memory-calls.ts'
+import { MemoryHandle } from './memory-handle.ts'
+import {
+  type FileNode,
+  MemoryTree,
+  modeOf,
+  type Node,
+  newDirectory,
+  newSymlink,
+  type Owner,
+} from './memory-tree.ts'
+import { Volume } from './memory-volume.ts'
+
+export type { DiskFaults, DiskOperation } from './memory-calls.ts'
+
+export interface MemoryDiskOptions {
+  readonly clock: Clock
+  /** Capacity for content in bytes. Default: 1 TiB. */
+  readonly capacity?: number
+}
+
+/** An empty disk. It exists as long as this object, across `crash`. */
+export function memoryDisk(options: MemoryDiskOptions): MemoryDisk {
+  return new MemoryDisk(options.clock, options.capacity ?? 2 ** 40)
+}
+
+export class MemoryDisk implements Disk {
+  readonly #clock: Clock
+  readonly #calls: DiskCalls
+  readonly #volume: Volume
+  #tree = new MemoryTree()
+
+  constructor(clock: Clock, capacity: number) {
+    this.#clock = clock
+    this.#calls = new DiskCalls(clock)
+    this.#volume = new Volume(clock, capacity)
+  }
+
+  /** Replaces the current faults. */
+  setFaults(faults: DiskFaults): void {
+    this.#calls.setFaults(faults)
+  }
+
+  /** Sets the capacity in bytes. A write that does not fit is cut short at the byte. */
+  setCapacity(bytes: number): void {
+    this.#volume.capacity = bytes
+  }
+
+  /**
+   * The host dies. Synced data is kept. Each unsynced page, size and directory entry survives or is
+   * lost, as `random` decides. Open handles and pending calls never return.
+   */
+  crash(random: Random): void {
+    this.#calls.endProcess()
+    this.#tree.crash(random)
+    this.#volume.measure(this.#tree.directory('/'))
+  }
+
+  /** The host dies, and returns with an empty disk. */
+  wipe(): void {
+    this.#calls.endProcess()
+    this.#tree = new MemoryTree()
+    this.#volume.measure(this.#tree.directory('/'))
+  }
+
+  /** The node's process dies: pending calls stop and never return. All data is kept. */
+  endProcess(): void {
+    this.#calls.endProcess()
+  }
+
+  /** Silent corruption of one bit. */
+  flipBit(path: string, position: number, bit: number): void {
+    this.#tree.file(path).content.flipBit(position, bit)
+  }
+
+  open(path: string, mode: FileMode): Promise<FileHandle> {
+    return this.#calls.run('open', path, () => {
+      const file = mode === 'read' ? this.#tree.file(path) : this.#fileToWrite(path)
+      return new MemoryHandle(this.#calls, this.#volume, file, path, mode)
+    })
+  }
+
+  readFile(path: string): Promise<Uint8Array> {
+    return this.#calls.run('read', path, () => {
+      const { content } = this.#tree.file(path)
+      return content.read(0, content.size)
+    })
+  }
+
+  writeFile(path: string, data: Uint8Array): Promise<void> {
+    const copy = data.slice()
+    return this.#calls.run('write', path, () => {
+      const file = this.#fileToWrite(path)
+      this.#volume.truncate(file, 0)
+      this.#volume.write(file, path, 0, copy)
+    })
+  }
+
+  /**
+   * A write by another process of the host: immediate, and unaffected by crashes. `create`: only if the name
+   * does not exist.
+   * @throws DiskError
+   */
+  writeElsewhere(path: string, data: Uint8Array, mode: 'create' | 'append' | 'replace'): void {
+    this.#calls.requireLuck('write', path)
+    if (mode === 'create' && this.#tree.find(path, false) !== undefined)
+      throw new DiskError('EXISTS', path, `exists already: ${path}`)
+    const file = this.#fileToWrite(path)
+    if (mode === 'replace') this.#volume.truncate(file, 0)
+    this.#volume.write(file, path, file.content.size, data.slice())
+  }
+
+  rename(from: string, to: string): Promise<void> {
+    return this.#calls.run('rename', from, () => {
+      const replaced = this.#tree.rename(from, to, this.#clock.now())
+      if (replaced !== undefined) this.#volume.release(replaced)
+    })
+  }
+
+  unlink(path: string): Promise<void> {
+    return this.#calls.run('unlink', path, () => {
+      const node = this.#existing(path)
+      if (node.kind === 'directory') throw new DiskError('IO', path, `is a directory: ${path}`)
+      this.#remove(path, node)
+    })
+  }
+
+  list(path: string): Promise<string[]> {
+    return this.#calls.run('list', path, () =>
+      [...this.#tree.directory(path).entries.keys()].sort(),
+    )
+  }
+
+  makeDirectory(path: string, mode?: number): Promise<void> {
+    return this.#calls.run('makeDirectory', path, () => {
+      let place = ''
+      for (const name of path.split('/').filter((part) => part !== '')) {
+        place = `${place}/${name}`
+        const node = this.#tree.find(place, true)
+        if (node?.kind === 'directory') continue
+        if (node !== undefined) throw notADirectory(path, place)
+        this.#tree.link(place, newDirectory(this.#clock.now(), mode), this.#clock.now())
+      }
+    })
+  }
+
+  removeTree(path: string): Promise<void> {
+    return this.#calls.run('removeTree', path, () => {
+      const node = this.#tree.find(path, false)
+      if (node !== undefined) this.#remove(path, node)
+    })
+  }
+
+  symlink(target: string, path: string): Promise<void> {
+    return this.#calls.run('symlink', path, () => {
+      if (this.#tree.find(path, false) !== undefined)
+        throw new DiskError('EXISTS', path, `exists already: ${path}`)
+      const nowMs = this.#clock.now()
+      this.#tree.link(path, newSymlink(target, nowMs), nowMs)
+    })
+  }
+
+  readlink(path: string): Promise<string> {
+    return this.#calls.run('stat', path, () => {
+      const node = this.#existing(path)
+      if (node.kind === 'symlink') return node.target
+      throw new DiskError('IO', path, `not a symbolic link: ${path}`)
+    })
+  }
+
+  /** Owners and permissions are recorded, but not enforced. */
+  giveTo(path: string, { uid, gid }: Owner): Promise<void> {
+    return this.#calls.run('stat', path, () => {
+      const node = this.#tree.find(path, true)
+      if (node === undefined || node.kind === 'symlink')
+        throw new DiskError('NOT_FOUND', path, `does not exist: ${path}`)
+      node.owner = { uid, gid }
+    })
+  }
+
+  stat(path: string): Promise<FileStat | undefined> {
+    return this.#calls.run('stat', path, () => {
+      const node = this.#findOrNothing(path)
+      if (node === undefined) return undefined
+      const { kind, mtimeMs, owner } = node
+      const size = kind === 'file' ? node.content.size : 0
+      return { kind, size, mtimeMs, mode: modeOf(node), links: 1, ...owner }
+    })
+  }
+
+  syncDirectory(path: string): Promise<void> {
+    return this.#calls.run('syncDirectory', path, () => this.#tree.sync(path))
+  }
+
+  space(path: string): Promise<{ readonly total: number; readonly free: number }> {
+    return this.#calls.run('stat', path, () => {
+      return { total: this.#volume.capacity, free: this.#volume.free }
+    })
+  }
+
+  #fileToWrite(path: string): FileNode {
+    const exists = this.#tree.find(path, true) !== undefined
+    return exists ? this.#tree.file(path) : this.#tree.createFile(path, this.#clock.now())
+  }
+
+  #existing(path: string): Node {
+    const node = this.#tree.find(path, false)
+    if (node === undefined) throw new DiskError('NOT_FOUND', path, `no such file: ${path}`)
+    return node
+  }
+
+  /** Like lstat(2), except that a parent that is not a directory counts as missing. */
+  #findOrNothing(path: string): Node | undefined {
+    try {
+      return this.#tree.find(path, false)
+    } catch (error) {
+      if (error instanceof DiskError && error.code === 'NOT_A_DIRECTORY') return undefined
+      throw error
+    }
+  }
+
+  #remove(path: string, node: Node): void {
+    this.#tree.unlink(path, this.#clock.now())
+    this.#volume.release(node)
+  }
+}
+
+function notADirectory(path: string, place: string): DiskError {
+  const code = place === path ? 'EXISTS' : 'NOT_A_DIRECTORY'
+  return new DiskError(code, path, `not a directory: ${place}`)
+}

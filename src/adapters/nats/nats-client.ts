@@ -1,0 +1,405 @@
+/**
+ * Adapts the NATS client library to unreliable brokers. No other file uses the library, because its
+ * successor has a different interface.
+ *
+ * On its own, the library gives up after two refused logins, forgets refused subscriptions, waits for a
+ * frozen broker to accept unsent data, and checks certificates against `localhost` unless it has resolved
+ * the host name itself.
+ *
+ * The library connects, logs in, pings and reconnects. Messages take a shorter way, through nats-writer.ts
+ * and nats-reader.ts.
+ */
+import { isIP } from 'node:net'
+import { checkServerIdentity, type PeerCertificate } from 'node:tls'
+import {
+  type Authenticator,
+  buildAuthenticator,
+  type ConnectionOptions,
+  type Deferred,
+  deferred,
+  Events,
+  ProtocolHandler,
+  type Server,
+  type Status,
+  SubscriptionImpl,
+  setTransportFactory,
+  type TlsOptions,
+} from 'nats/lib/nats-base-client/internal_mod.js'
+import { NodeTransport, nodeResolveHost } from 'nats/lib/src/node_transport.js'
+import type { Delivery } from '../../runtime/ports.ts'
+import { Inboxes, isInbox } from './inboxes.ts'
+import { NatsReader } from './nats-reader.ts'
+import { NatsWriter } from './nats-writer.ts'
+import { issuedTag, readUserToken } from './user-token.ts'
+
+export {
+  credsAuthenticator,
+  nkeyAuthenticator,
+} from 'nats/lib/nats-base-client/internal_mod.js'
+export type { Authenticator }
+
+/** A key pair that identifies a client. The library has no type for it. */
+export interface KeyPair {
+  getPublicKey(): string
+  getSeed(): Uint8Array
+  sign(input: Uint8Array): Uint8Array
+}
+
+export interface NatsClientOptions {
+  /** Shown in the broker's connection list. */
+  readonly name: string
+  /** `host:port` for each; tried in random order. */
+  readonly servers: readonly string[]
+  readonly ignoreClusterUpdates: boolean
+  /** Called at each login. An exception ends the first attempt to connect, or later the client. */
+  readonly authenticators: readonly Authenticator[]
+  readonly user: string | undefined
+  readonly pass: string | undefined
+  readonly token: string | undefined
+  /** If present, a server without TLS is refused. */
+  readonly tls:
+    | {
+        readonly ca?: string
+        readonly caFile?: string
+        readonly certFile?: string
+        readonly keyFile?: string
+      }
+    | undefined
+  /** Host names that are also valid for servers that the cluster announced by IP address. */
+  readonly hostNames: readonly string[]
+  readonly attemptTimeoutMs: number
+  /** Pause between attempts to reconnect, plus a random time of up to the same length. */
+  readonly reconnectWaitMs: number
+  readonly pingIntervalMs: number
+  readonly pingsOutstandingMax: number
+}
+
+/** An operation that the broker denied. */
+export interface Denial {
+  readonly operation: 'publish' | 'subscribe'
+  readonly subject: string
+}
+
+/** Events of a connected client. */
+export interface NatsClientListener {
+  disconnected(): void
+  reconnected(): void
+  /** An attempt to reconnect failed. */
+  attemptFailed(error: Error): void
+  denied(denial: Denial): void
+  /** Any other error reported by the broker. */
+  complained(error: string): void
+  /** The broker does not answer pings. The client is about to reconnect. */
+  silent(): void
+}
+
+/** So many bytes are written at once. Fewer wait until the running code has returned. */
+const WRITE_BYTES = 96 * 1024
+
+export class NatsClient extends ProtocolHandler {
+  readonly #options: NatsClientOptions
+  listener: NatsClientListener | undefined
+  /** Why attempts before the first success failed. */
+  readonly failures: Error[] = []
+  /** Addresses tried before the first success. */
+  readonly #tried = new Set<string>()
+  readonly #writer = new NatsWriter()
+  #writeIsDue = false
+  /** By the number of the subscription. */
+  readonly #handlers = new Map<number, (delivery: Delivery) => void>()
+  /** Subjects as the subscribers gave them. */
+  readonly #patterns = new WeakMap<object, string>()
+  readonly #inboxes: Inboxes
+
+  constructor(options: NatsClientOptions) {
+    const inboxes = new Inboxes()
+    super(libraryOptions(options, inboxes), { publish: () => {} })
+    this.#options = options
+    this.#inboxes = inboxes
+  }
+
+  /**
+   * Connects, trying each server once.
+   * @throws the errors of all attempts
+   */
+  static async open(options: NatsClientOptions): Promise<NatsClient> {
+    // Global, and the same as in the library's own `connect`, which other code may use.
+    setTransportFactory({ factory: () => new NodeTransport(), dnsResolveFn: nodeResolveHost })
+    const client = new NatsClient(options)
+    try {
+      await client.dialLoop()
+    } catch (error) {
+      const failures = client.failures.length > 0 ? client.failures : [error]
+      throw new AggregateError(failures, 'no server took the connection')
+    }
+    return client
+  }
+
+  subscribeTo(
+    subject: string,
+    queue: string | undefined,
+    handler: (delivery: Delivery) => void,
+  ): { unsubscribe(): void } {
+    // Without a callback the library would prepare an iterator.
+    const options = { ...(queue === undefined ? {} : { queue }), callback: () => undefined }
+    const inboxes = this.#inboxes
+    const subscription = new SubscriptionImpl(this, inboxes.toBroker(subject), options)
+    this.subscribe(subscription)
+    const { sid } = subscription
+    this.#patterns.set(subscription, subject)
+    inboxes.add(subject, sid)
+    const translating = (delivery: Delivery) =>
+      handler({ ...delivery, subject: inboxes.fromBroker(delivery.subject) })
+    this.#handlers.set(sid, isInbox(subject) ? translating : handler)
+    return {
+      unsubscribe: () => {
+        this.#handlers.delete(sid)
+        inboxes.remove(subject, sid)
+        subscription.unsubscribe()
+      },
+    }
+  }
+
+  publishTo(subject: string, data: Uint8Array, reply: string | undefined): void {
+    const inboxes = this.#inboxes
+    this.#writer.publication(inboxes.destination(subject), data, reply && inboxes.toBroker(reply))
+    this.#writeSoon()
+  }
+
+  /** Commands wait until the login has succeeded. */
+  #write(): void {
+    if (!this.infoReceived || !this.connected) return
+    if (this.transport.isClosed) this.#writer.clear()
+    else this.#writer.writeTo((this.transport as NodeTransport).socket)
+  }
+
+  #writeSoon(): void {
+    if (this.#writer.size >= WRITE_BYTES) this.#write()
+    else if (!this.#writeIsDue) {
+      this.#writeIsDue = true
+      // Before promises, which may start slow work that the receivers need not wait for.
+      process.nextTick(() => {
+        this.#writeIsDue = false
+        this.#write()
+      })
+    }
+  }
+
+  /**
+   * Repeats all subscriptions. The broker ignores those that it already has. Resolves when the
+   * broker has answered, and thus reported all refusals.
+   */
+  async repeatSubscriptions(): Promise<void> {
+    this.sendSubscriptions()
+    await this.flush()
+  }
+
+  /** Number of bytes waiting to be sent. */
+  pendingBytes(): number {
+    return this.#writer.size + (this.#socket?.writableLength ?? 0)
+  }
+
+  get #socket(): NodeTransport['socket'] | undefined {
+    return (this.transport as NodeTransport | undefined)?.socket
+  }
+
+  // ---- called by the library
+
+  /** SUB and UNSUB, which must stay in order with publications. */
+  override sendCommand(command: string): void {
+    this.#writer.text(command)
+    this.#writeSoon()
+  }
+
+  /** After each login, which may have another inbox than the last one. */
+  override sendSubscriptions(): void {
+    for (const subscription of this.subscriptions.all()) {
+      const pattern = this.#patterns.get(subscription) ?? subscription.subject
+      subscription.subject = this.#inboxes.toBroker(pattern)
+    }
+    super.sendSubscriptions()
+  }
+
+  override flush(pong: Deferred<void> = deferred()): Promise<void> {
+    this.pongs.push(pong)
+    this.#writer.text('PING\r\n')
+    this.#write()
+    return pong
+  }
+
+  override resetOutbound(): void {
+    super.resetOutbound()
+    this.#writer.clear()
+  }
+
+  override async dial(server: Server): Promise<void> {
+    // Servers of a cluster announce each other, so without this check the library would try those
+    // that refuse the login again and again. After the exception it forgets the server.
+    if (!this.connectedOnce) {
+      if (this.#tried.has(server.listen)) throw this.failures.at(-1)
+      this.#tried.add(server.listen)
+    }
+    const dialled = super.dial(server)
+    // The new transport of this attempt, before it begins TLS.
+    const transport = this.transport as NodeTransport
+    transport.options = { ...this.options, tls: this.#tlsFor(server as DialledServer) }
+    transport.iterate = () => this.#readDirectly(transport)
+    transport.send = (bytes) => void (transport.isClosed || transport.socket.write(bytes))
+    try {
+      await dialled
+    } catch (error) {
+      giveUp(transport)
+      if (this.connectedOnce) this.listener?.attemptFailed(error as Error)
+      else this.failures.push(error as Error)
+      throw error
+    }
+    this.#write()
+  }
+
+  /**
+   * The library would pass each chunk through a dozen promises, which for a single message take longer than
+   * parsing it. So the reader gets the chunks from the socket, and the library an iterator without values.
+   */
+  #readDirectly({ socket, yields }: NodeTransport): AsyncIterableIterator<Uint8Array> {
+    const reader = new NatsReader({
+      message: (sid, delivery) => this.#handlers.get(sid)?.(delivery),
+      control: (line) => this.parser.parse(line),
+    })
+    const read = (bytes: Buffer) => {
+      try {
+        reader.read(bytes)
+      } catch (error) {
+        // Nothing after this can be understood.
+        socket.destroy(error as Error)
+      }
+    }
+    for (const early of yields.splice(0)) read(Buffer.from(early))
+    socket.removeAllListeners('data').on('data', read)
+    const idle: AsyncIterableIterator<Uint8Array> = {
+      next: () => new Promise(() => undefined),
+      [Symbol.asyncIterator]: () => idle,
+    }
+    return idle
+  }
+
+  /**
+   * A certificate must be valid for the dialled address. Servers that the cluster announced by IP
+   * address may also use one for a host name given by the user, because servers of a cluster often
+   * share a certificate.
+   */
+  #tlsFor({ hostname, gossiped }: DialledServer): TlsOptions {
+    const { tls, hostNames } = this.#options
+    const names = gossiped && isIP(hostname) !== 0 ? [hostname, ...hostNames] : [hostname]
+    const servername = names.find((name) => isIP(name) === 0) ?? ''
+    const checkIdentity = (_: string, certificate: PeerCertificate) => {
+      const problems = names.map((name) => checkServerIdentity(name, certificate))
+      return problems.includes(undefined) ? undefined : problems[0]
+    }
+    // The library passes on all options of `tls.connect`.
+    return { ...tls, servername, checkServerIdentity: checkIdentity } as TlsOptions
+  }
+
+  override processError(bytes: Uint8Array): void {
+    const text = new TextDecoder().decode(bytes).replace(/^'(.*)'$/s, '$1')
+    const denial = parseDenial(text)
+    // The library would forget the subscription.
+    if (denial !== undefined) {
+      this.listener?.denied({ ...denial, subject: this.#inboxes.fromBroker(denial.subject) })
+      return
+    }
+    const error = ProtocolHandler.toError(text)
+    if (this.connectError !== undefined) {
+      // Ends the attempt at once instead of waiting for its time-out.
+      this.connectError(error)
+      return
+    }
+    this.listener?.complained(text)
+    if (error.isAuthError()) this.#socket?.destroy()
+  }
+
+  /** Called when the broker does not answer pings. */
+  override disconnect(): void {
+    this.listener?.silent()
+    // An orderly end would wait until the broker has accepted all data.
+    this.#socket?.destroy()
+  }
+
+  override dispatchStatus({ type }: Status): void {
+    if (type === Events.Disconnect) this.listener?.disconnected()
+    else if (type === Events.Reconnect) this.listener?.reconnected()
+  }
+}
+
+/** The address that the library dials, with more fields than its type has. */
+interface DialledServer extends Server {
+  /** Announced by the cluster, not given by the user. */
+  readonly gossiped: boolean
+}
+
+function libraryOptions(options: NatsClientOptions, inboxes: Inboxes): ConnectionOptions {
+  const { name, servers, tls, authenticators, user, pass, token, reconnectWaitMs } = options
+  const authenticate = buildAuthenticator({
+    authenticator: [...authenticators],
+    ...(user === undefined ? {} : { user }),
+    ...(pass === undefined ? {} : { pass }),
+    ...(token === undefined ? {} : { token }),
+  })
+  return {
+    name,
+    servers: [...servers],
+    ignoreClusterUpdates: options.ignoreClusterUpdates,
+    authenticator(nonce) {
+      const login = authenticate(nonce)
+      if (!login || !('jwt' in login)) return login
+      const token = readUserToken(login.jwt)
+      inboxes.logIn(token)
+      // The library also names the key. At each reload, a broker would look for it among the users
+      // in its file, and end the connection. Brokers for other tokens may need it.
+      const { nkey: _, ...withoutKey } = login
+      return token.tags.includes(issuedTag) ? withoutKey : login
+    },
+    // The library's own resolver uses only name servers, and ignores /etc/hosts.
+    resolve: false,
+    timeout: options.attemptTimeoutMs,
+    reconnect: true,
+    maxReconnectAttempts: -1,
+    reconnectDelayHandler: () => reconnectWaitMs * (1 + Math.random()),
+    pingInterval: options.pingIntervalMs,
+    maxPingOut: options.pingsOutstandingMax,
+    noAsyncTraces: true,
+    // Servers default to true for both, and then confirm each message with a line of its own.
+    verbose: false,
+    pedantic: false,
+    ...(tls === undefined ? {} : { tls }),
+  }
+}
+
+/** Ends an attempt that took too long. The library would leave its socket open. */
+function giveUp(transport: NodeTransport): void {
+  transport.peekInfo = () => Promise.reject(new Error('the attempt was given up'))
+  transport.socket?.destroy()
+}
+
+/**
+ * Parses `Permissions Violation for Publish to "a.b"`, `... for Publish with Reply of "a.b"` and
+ * `... for Subscription to "a.b"`, which may be followed by a queue group or an id.
+ */
+function parseDenial(text: string): Denial | undefined {
+  const pattern =
+    /^Permissions Violation for (Publish|Subscription) (?:to|with Reply of) ("(?:[^"\\]|\\.)*")/i
+  const [, operation, quoted] = pattern.exec(text) ?? []
+  if (quoted === undefined) return undefined
+  return {
+    operation: operation?.toLowerCase() === 'publish' ? 'publish' : 'subscribe',
+    subject: unquote(quoted),
+  }
+}
+
+/** Servers quote like Go, which for valid subjects is the same as JSON. */
+function unquote(quoted: string): string {
+  try {
+    return JSON.parse(quoted) as string
+  } catch {
+    return quoted.slice(1, -1)
+  }
+}

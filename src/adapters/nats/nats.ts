@@ -1,0 +1,433 @@
+/**
+ * The transport port on NATS. In addition to the port's guarantees:
+ *
+ * - While the broker is away, publications are dropped. A reconnect breaks their order anyway, and a
+ *   burst of old messages does more harm than their loss.
+ * - At most `pendingBytesMax` (64 MiB) wait to be sent. Beyond that, publications are dropped. The first
+ *   drop is reported as status `lost`.
+ * - After the first success it reconnects forever, even if the broker refuses the login, because its list
+ *   of users may be wrong for a moment. The reason is reported once as status `lost`.
+ * - It gives up a silent broker after `pingIntervalMs` * (`pingsOutstandingMax` + 1), by default 6 s, even
+ *   if data waits to be sent.
+ * - It repeats refused subscriptions at each reconnect and every `resubscribeMs`.
+ * - If the login has a private inbox, subjects below `_INBOX` stand for that one (inboxes.ts).
+ */
+import { readFileSync } from 'node:fs'
+import { isIP } from 'node:net'
+import {
+  type Connection,
+  type ConnectionStatus,
+  type ConnectOptions,
+  type Delivery,
+  type Subscription,
+  type Transport,
+  TransportError,
+} from '../../runtime/ports.ts'
+import { addressProblem, demandsTls, hostOf, parseAddress } from './address.ts'
+import type {
+  Authenticator,
+  Denial,
+  NatsClient,
+  NatsClientListener,
+  NatsClientOptions,
+} from './nats-client.ts'
+import { RefusedSubscriptions } from './refused-subscriptions.ts'
+import { checkPattern, checkQueue, checkSubject } from './subject.ts'
+
+export interface NatsTransportOptions {
+  /**
+   * Addresses such as `nats://127.0.0.1:4222` or `host:port`, tried in random order. A single
+   * `tls://` requires TLS for all of them. One may contain credentials
+   * (`nats://user:password@host`, `nats://token@host`), which are used for all. Default:
+   * `127.0.0.1:4222`.
+   */
+  readonly servers: readonly string[]
+  /** Whether to use only `servers`, and not the others that they announce. Default false. */
+  readonly ignoreClusterUpdates?: boolean
+  readonly user?: string
+  readonly pass?: string
+  readonly token?: string
+  /** Content of a `.creds` file. */
+  readonly credentials?: Uint8Array
+  /**
+   * Path of a `.creds` file, which is read at each login, so that it can be renewed during a
+   * connection. If it also contains certificates, TLS is required, and only these authorities are
+   * trusted.
+   */
+  readonly credentialsFile?: string
+  /** Seed of an nkey user (`SU...`). */
+  readonly nkeySeed?: Uint8Array
+  /** Paths of PEM files. An empty object means TLS with the system's authorities. */
+  readonly tls?: { readonly caFile?: string; readonly certFile?: string; readonly keyFile?: string }
+  /** How long `connect` retries while no server answers, ms. Default 0: each server once. */
+  readonly connectTimeoutMs?: number
+  /** Maximum duration of one attempt to connect, ms. Default 2,000. */
+  readonly attemptTimeoutMs?: number
+  /**
+   * Pause between attempts to reconnect, ms, plus a random time of up to the same length. Default
+   * 250.
+   */
+  readonly reconnectWaitMs?: number
+  /** Default 2,000. */
+  readonly pingIntervalMs?: number
+  /** Default 2. */
+  readonly pingsOutstandingMax?: number
+  /** Maximum number of bytes waiting to be sent. Default 64 MiB. */
+  readonly pendingBytesMax?: number
+  /** How often refused subscriptions are retried, ms. Default 5,000. */
+  readonly resubscribeMs?: number
+}
+
+/** How long `close` waits for the broker to accept the rest. */
+const closeFlushMs = 1_000
+const defaultReconnectWaitMs = 250
+/** The default limit of a nats-server. */
+const defaultMaxPayload = 1_048_576
+/** Number of different reasons reported during one absence of the broker. */
+const reasonsToldMax = 5
+
+/**
+ * A NATS broker.
+ *
+ * @example
+ * const transport = natsTransport({ servers: ['127.0.0.1:4222'] })
+ * const connection = await transport.connect({ name: 'agent-1' })
+ */
+export function natsTransport(options: NatsTransportOptions): Transport {
+  return {
+    /** @throws TransportError `CONNECT_FAILED` with the addresses and advice */
+    async connect({ name }: ConnectOptions): Promise<Connection> {
+      const problem = options.servers.map(addressProblem).find((each) => each !== undefined)
+      if (problem !== undefined) throw new TransportError('CONNECT_FAILED', problem)
+      const { connectTimeoutMs = 0, reconnectWaitMs = defaultReconnectWaitMs } = options
+      // Loaded on demand, because not every command connects.
+      const library = await import('./nats-client.ts')
+      const ofClient = clientOptions(options, name, library)
+      const deadline = performance.now() + connectTimeoutMs
+      for (;;) {
+        try {
+          const client = await library.NatsClient.open(ofClient)
+          return new NatsTransportConnection(client, options)
+        } catch (error) {
+          const cause = worstOf(error)
+          const patient = performance.now() + reconnectWaitMs < deadline
+          if (!patient || !isUnreachable(cause)) throw connectFailed(options, cause)
+        }
+        await new Promise((resolve) => setTimeout(resolve, reconnectWaitMs))
+      }
+    },
+  }
+}
+
+function clientOptions(
+  options: NatsTransportOptions,
+  name: string,
+  { credsAuthenticator, nkeyAuthenticator }: typeof import('./nats-client.ts'),
+): NatsClientOptions {
+  const { servers, credentials, credentialsFile, nkeySeed } = options
+  const addresses = servers.map(parseAddress)
+  const given = addresses.find((each) => each.user !== undefined || each.token !== undefined)
+  const { user = given?.user, pass = given?.pass, token = given?.token } = options
+  const authenticators: Authenticator[] = []
+  if (credentials) authenticators.push(credsAuthenticator(credentials))
+  if (credentialsFile !== undefined) {
+    authenticators.push(renewedCredentials(credentialsFile, credsAuthenticator))
+  }
+  if (nkeySeed) authenticators.push(nkeyAuthenticator(nkeySeed))
+  return {
+    name,
+    servers: addresses.map(({ address }) => address),
+    ignoreClusterUpdates: options.ignoreClusterUpdates ?? false,
+    authenticators,
+    user,
+    pass,
+    token,
+    tls:
+      options.tls ?? authoritiesIn(credentialsFile) ?? (servers.some(demandsTls) ? {} : undefined),
+    hostNames: servers.map(hostOf).filter((host) => isIP(host) === 0),
+    attemptTimeoutMs: options.attemptTimeoutMs ?? 2_000,
+    reconnectWaitMs: options.reconnectWaitMs ?? defaultReconnectWaitMs,
+    pingIntervalMs: options.pingIntervalMs ?? 2_000,
+    pingsOutstandingMax: options.pingsOutstandingMax ?? 2,
+  }
+}
+
+/**
+ * Reads the file at each login. If it is temporarily unusable, the previous credentials are used.
+ * @throws TransportError `CONNECT_FAILED` if it cannot be used now
+ */
+function renewedCredentials(
+  path: string,
+  credsAuthenticator: (credentials: Uint8Array) => Authenticator,
+): Authenticator {
+  const read = () => {
+    const credentials = credsAuthenticator(readFileSync(path))
+    // Checks whether it contains any.
+    credentials()
+    return credentials
+  }
+  let last: Authenticator
+  try {
+    last = read()
+  } catch (cause) {
+    const message = `the credentials file ${path} cannot be used (${text(cause)}): give one as "nsc generate creds" writes it`
+    throw new TransportError('CONNECT_FAILED', message, { cause })
+  }
+  return (nonce) => {
+    try {
+      last = read()
+    } catch {}
+    return last(nonce)
+  }
+}
+
+/** Certificates in a credentials file, as written by `meseta security`. */
+function authoritiesIn(path: string | undefined): { readonly ca: string } | undefined {
+  if (path === undefined) return undefined
+  const certificate = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g
+  const found = readFileSync(path, 'utf8').match(certificate)
+  return found === null ? undefined : { ca: found.join('\n') }
+}
+
+class NatsTransportConnection implements Connection, NatsClientListener {
+  readonly copies = true
+  readonly #client: NatsClient
+  readonly #pendingBytesMax: number
+  readonly #listeners: Array<(status: ConnectionStatus) => void> = []
+  /** Reject the pending flushes. The client never settles them after it has closed. */
+  readonly #flushes = new Set<() => void>()
+  readonly #refused: RefusedSubscriptions
+  #maxPayload = defaultMaxPayload
+  #connected = true
+  #closing: Promise<void> | undefined
+  #ended = false
+  #overflowing = false
+  /** Reasons reported since the broker went away. */
+  readonly #reasonsTold = new Set<string>()
+
+  constructor(client: NatsClient, options: NatsTransportOptions) {
+    this.#client = client
+    this.#pendingBytesMax = options.pendingBytesMax ?? 64 * 1_048_576
+    this.#refused = new RefusedSubscriptions(client, options.resubscribeMs ?? 5_000)
+    client.listener = this
+    void client.closed.then((error) => this.#end(error ?? undefined))
+  }
+
+  /** Limit of the connected server, or of the last one. It may change after a reconnect. */
+  get maxPayload(): number {
+    this.#maxPayload = this.#client.info?.max_payload ?? this.#maxPayload
+    return this.#maxPayload
+  }
+
+  get connected(): boolean {
+    return this.#connected
+  }
+
+  publish(subject: string, data: Uint8Array, reply?: string): void {
+    this.#requireOpen()
+    checkSubject(subject)
+    if (reply !== undefined) checkSubject(reply)
+    if (data.length > this.maxPayload) {
+      throw new TransportError(
+        'PAYLOAD_TOO_LARGE',
+        `${data.length} bytes for ${subject} exceed the broker's limit of ${this.#maxPayload}`,
+      )
+    }
+    if (!this.#connected || !this.#hasRoom(data.length)) return
+    this.#client.publishTo(subject, data, reply)
+  }
+
+  subscribe(subject: string, handler: (delivery: Delivery) => void, queue?: string): Subscription {
+    this.#requireOpen()
+    checkPattern(subject)
+    if (queue !== undefined) checkQueue(queue)
+    let open = true
+    this.#refused.forget(subject)
+    const subscription = this.#client.subscribeTo(subject, queue, (delivery) => {
+      if (!open || this.#closing) return
+      try {
+        handler(delivery)
+      } catch (thrown) {
+        // An exception would end the client's reader, and so the connection.
+        this.#emit({ type: 'lost', reason: `handler of ${subject} failed: ${text(thrown)}` })
+      }
+    })
+    return {
+      close() {
+        if (!open) return
+        open = false
+        subscription.unsubscribe()
+      },
+    }
+  }
+
+  flush(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#requireOpen()
+      this.#awaitFlush(resolve, reject)
+    })
+  }
+
+  onStatus(listener: (status: ConnectionStatus) => void): void {
+    this.#listeners.push(listener)
+  }
+
+  pendingBytes(): number {
+    return this.#client.pendingBytes()
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#ended ? Promise.resolve() : this.#close()
+    return this.#closing
+  }
+
+  async #close(): Promise<void> {
+    if (this.#connected) {
+      await new Promise<void>((resolve) => {
+        const timer = setTimeout(resolve, closeFlushMs)
+        const done = () => {
+          clearTimeout(timer)
+          resolve()
+        }
+        this.#awaitFlush(done, done)
+      })
+    }
+    await this.#client.close()
+    this.#end(undefined)
+  }
+
+  #awaitFlush(resolve: () => void, reject: (error: TransportError) => void): void {
+    const fail = () => {
+      this.#flushes.delete(fail)
+      reject(
+        new TransportError(
+          'CONNECTION_CLOSED',
+          'the connection was lost before the broker confirmed what was published',
+        ),
+      )
+    }
+    this.#flushes.add(fail)
+    this.#client.flush().then(() => {
+      this.#flushes.delete(fail)
+      resolve()
+    }, fail)
+  }
+
+  #requireOpen(): void {
+    if (this.#closing || this.#client.isClosed()) {
+      throw new TransportError('CONNECTION_CLOSED', 'the connection to the broker is closed')
+    }
+  }
+
+  #hasRoom(bytes: number): boolean {
+    const pending = this.pendingBytes()
+    if (pending + bytes <= this.#pendingBytesMax) {
+      this.#overflowing = false
+      return true
+    }
+    if (!this.#overflowing) {
+      this.#overflowing = true
+      this.#emit({ type: 'lost', reason: `${pending} bytes wait to be sent: dropping` })
+    }
+    return false
+  }
+
+  // ---- events of the client
+
+  disconnected(): void {
+    if (!this.#connected) return
+    this.#connected = false
+    this.#emitLater({ type: 'disconnected' })
+  }
+
+  reconnected(): void {
+    if (this.#connected) return
+    this.#connected = true
+    this.#overflowing = false
+    this.#reasonsTold.clear()
+    this.#emitLater({ type: 'reconnected' })
+  }
+
+  attemptFailed(error: Error): void {
+    // `disconnected` has reported it.
+    if (isUnreachable(error) || this.#closing) return
+    const reason = text(error)
+    if (this.#reasonsTold.has(reason) || this.#reasonsTold.size >= reasonsToldMax) return
+    this.#reasonsTold.add(reason)
+    const what = `the broker refuses the connection (${reason}): trying until it takes it`
+    this.#emitLater({ type: 'lost', reason: what })
+  }
+
+  denied(denial: Denial): void {
+    if (denial.operation === 'subscribe' && !this.#refused.add(denial.subject)) return
+    this.#emitLater({ type: 'denied', ...denial })
+  }
+
+  complained(error: string): void {
+    this.#emitLater({ type: 'lost', reason: `the broker reported ${error}` })
+  }
+
+  silent(): void {
+    this.#emitLater({ type: 'lost', reason: 'the broker does not answer' })
+  }
+
+  #end(error: Error | undefined): void {
+    if (this.#ended) return
+    this.#ended = true
+    this.#connected = false
+    this.#refused.end()
+    for (const fail of [...this.#flushes]) fail()
+    this.#emitLater(error ? { type: 'closed', error } : { type: 'closed' })
+  }
+
+  /** An exception of a listener must not reach the client. */
+  #emitLater(status: ConnectionStatus): void {
+    queueMicrotask(() => this.#emit(status))
+  }
+
+  #emit(status: ConnectionStatus): void {
+    for (const listener of this.#listeners) listener(status)
+  }
+}
+
+/** The first error among all attempts for which a retry cannot help, if any. */
+function worstOf(error: unknown): unknown {
+  if (!(error instanceof AggregateError)) return error
+  return error.errors.find((each) => !isUnreachable(each)) ?? error.errors.at(-1)
+}
+
+/** Whether the broker is only temporarily away. */
+export function isUnreachable(error: unknown): boolean {
+  const { code } = (error ?? {}) as { readonly code?: string }
+  return unreachableCodes.has(code ?? '')
+}
+
+const unreachableCodes = new Set([
+  // Codes of the client library.
+  'CONNECTION_REFUSED',
+  'TIMEOUT',
+  'CONNECTION_TIMEOUT',
+  'DISCONNECT',
+  // Codes of the operating system.
+  'ECONNREFUSED',
+  'ECONNRESET',
+  'EHOSTUNREACH',
+  'ENETUNREACH',
+  'ENOTFOUND',
+  'EAI_AGAIN',
+  'ETIMEDOUT',
+  'EPIPE',
+])
+
+function connectFailed(options: NatsTransportOptions, cause: unknown): TransportError {
+  const shown = options.servers.map((text) => parseAddress(text).address)
+  const addresses = shown.join(', ') || 'the default address'
+  const message = isUnreachable(cause)
+    ? `no NATS server answers at ${addresses} (${text(cause)}): start one with "nats-server", or give the address of one that runs`
+    : `the NATS server at ${addresses} refused the connection (${text(cause)}): check the credentials and the TLS settings`
+  return new TransportError('CONNECT_FAILED', message, { cause })
+}
+
+function text(error: unknown): string {
+  return error instanceof Error ? error.message : String(error)
+}

@@ -1,0 +1,61 @@
+/**
+ * Checks subjects for every transport. After an invalid one a broker may close the connection, and it
+ * takes a space for the end of the subject.
+ */
+import { TransportError } from '../../runtime/ports.ts'
+
+/**
+ * Maximum length of a subject in bytes. A server accepts control lines of 4,096 bytes, and a
+ * publish has two subjects and a number.
+ */
+export const subjectBytesMax = 1_024
+
+const token = '[^\\s\\x00-\\x1f\\x7f.*>]+'
+const literalPattern = new RegExp(`^${token}(?:\\.${token})*$`)
+const wildcardPattern = new RegExp(`^(?:(?:${token}|\\*)\\.)*(?:${token}|\\*|>)$`)
+
+/**
+ * Refuses invalid subjects for publishing: empty tokens, white space, wildcards, more than 1,024
+ * bytes.
+ * @throws TransportError `SUBJECT_INVALID`
+ */
+export function checkSubject(subject: string): void {
+  if (!literalPattern.test(subject)) {
+    throw invalid(subject, 'must be tokens joined by dots, without white space and wildcards')
+  }
+  checkLength(subject)
+}
+
+/**
+ * Refuses invalid subjects for subscribing. Like `checkSubject`, but a token may be `*`, and the
+ * last one `>`.
+ * @throws TransportError `SUBJECT_INVALID`
+ */
+export function checkPattern(pattern: string): void {
+  if (!wildcardPattern.test(pattern)) {
+    throw invalid(
+      pattern,
+      'must be tokens joined by dots, each a name or "*", the last perhaps ">"',
+    )
+  }
+  checkLength(pattern)
+}
+
+/** @throws TransportError `SUBJECT_INVALID` */
+export function checkQueue(queue: string): void {
+  if (!literalPattern.test(queue)) throw invalid(queue, 'is not a valid queue group name')
+  checkLength(queue)
+}
+
+function checkLength(subject: string): void {
+  // A UTF-16 unit takes at most 3 bytes, so short subjects need not be measured.
+  if (subject.length * 3 <= subjectBytesMax) return
+  const bytes = Buffer.byteLength(subject)
+  if (bytes > subjectBytesMax) {
+    throw invalid(`${subject.slice(0, 64)}...`, `has ${bytes} bytes, more than ${subjectBytesMax}`)
+  }
+}
+
+function invalid(subject: string, why: string): TransportError {
+  return new TransportError('SUBJECT_INVALID', `subject ${JSON.stringify(subject)} ${why}`)
+}

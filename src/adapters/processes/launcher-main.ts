@@ -1,0 +1,172 @@
+/**
+ * The launcher as a Node program, for systems without Perl or `/proc` (`launcher.ts` describes its
+ * requests and answers). Like the Perl version, it gets folders of control groups that it may use
+ * as arguments. Without any, its owner looks for processes that a command leaves behind.
+ */
+import {
+  closeSync,
+  linkSync,
+  openSync,
+  rmdirSync,
+  statSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { constants } from 'node:os'
+import type { ProcessHandle, SpawnOptions } from '../../runtime/ports.ts'
+import { formatIdentity, suffixes } from '../../runtime/process-record.ts'
+import { clearGroup, inGroups, makeGroup, setLimits, usableFolder } from './cgroups.ts'
+import { decodeLaunch, type Launch, readFrames } from './launch-frame.ts'
+import { giveOutput } from './namespaces.ts'
+import { copyOutput, makePipes, removePipes } from './output-pipes.ts'
+import { hasProc } from './process-table.ts'
+import { type Exit, start } from './start-process.ts'
+import { asUser } from './user-command.ts'
+
+/** Pause between two checks of groups whose processes are ending, ms. */
+const clearingMs = 20
+
+const groups = usableFolder(process.argv.slice(2))
+/** Groups to remove that are not empty yet. */
+const full = new Set<string>()
+let owned = true
+let running = 0
+
+function answer(...words: readonly (string | number)[]): void {
+  process.stdout.write(`${words.join(' ')}\n`)
+}
+
+async function launch({ id, options }: Launch): Promise<void> {
+  const { record } = options
+  running++
+  try {
+    const [own] = options.cgroups ?? []
+    const group = own ?? (groups && makeGroup(groups, groupName(id, record)))
+    const { pid, startTime, exited } = await begin(options, group)
+    answer(id, 'started', pid, startTime)
+    const status = shellStatus(await exited)
+    killGroup(pid)
+    if (group !== undefined) end(group)
+    writeExit(record, status)
+    answer(id, 'ended', status)
+  } catch (error) {
+    const { errno = -constants.errno.EIO, message } = error as NodeJS.ErrnoException
+    answer(id, 'failed', -errno, message.replaceAll('\n', ' '))
+  }
+  running--
+  endIfDone()
+}
+
+function groupName(id: string, record: string): string {
+  const name = record.slice(record.lastIndexOf('/') + 1).replaceAll(/[^\w-]/g, '_')
+  return `${name}.${process.pid}.${id}`
+}
+
+async function begin(
+  options: Launch['options'],
+  group: string | undefined,
+): Promise<ProcessHandle> {
+  const { record, cwd, uid, gid, groups = [], cgroups = [], limits = [], ...rest } = options
+  statSync(cwd)
+  const shim = `${record}${suffixes.shim}`
+  closeSync(openSync(shim, 'wx', 0o644))
+  let handle: ProcessHandle
+  let stopCopying: (() => void) | undefined
+  const endOutput = () => {
+    stopCopying?.()
+    removePipes(record)
+  }
+  try {
+    setLimits(limits, cgroups)
+    let command: SpawnOptions = { ...rest, cwd }
+    if (uid !== undefined && gid !== undefined) {
+      for (const path of [rest.stdoutPath, rest.stderrPath])
+        if (path) giveOutput(path, { uid, gid })
+      command = await asUser(command, { uid, gid, groups })
+    }
+    if (group !== undefined)
+      command = { ...command, ...inGroups(command, [group, ...cgroups.slice(1)]) }
+    // Without /proc, opening /dev/stdout duplicates the descriptor, and erases nothing.
+    if (options.pipesOutput && hasProc) {
+      command = { ...command, ...makePipes(options) }
+      stopCopying = copyOutput(options)
+    }
+    handle = await start(command).catch((error: Error) => start(complaint(command, error)))
+  } catch (error) {
+    endOutput()
+    // Gives the claim back.
+    unlinkSync(shim)
+    throw error
+  }
+  writeFileSync(shim, formatIdentity(handle, group))
+  linkSync(shim, `${record}${suffixes.pid}`)
+  return { ...handle, exited: handle.exited.finally(endOutput) }
+}
+
+/**
+ * For a program that cannot start, a shell writes the reason to its output, and ends with the usual
+ * code.
+ */
+function complaint(options: SpawnOptions, error: Error): SpawnOptions {
+  const status = (error as { code?: string }).code === 'NOT_FOUND' ? '127' : '126'
+  const script = 'printf "%s\\n" "$1" >&2; exit "$2"'
+  return { ...options, command: '/bin/sh', args: ['-c', script, 'sh', error.message, status] }
+}
+
+function shellStatus({ code, signal }: Exit): number {
+  return code ?? 128 + (constants.signals[signal as NodeJS.Signals] ?? 0)
+}
+
+function killGroup(pid: number): void {
+  try {
+    process.kill(-pid, 'SIGKILL')
+  } catch {
+    // Nothing was left.
+  }
+}
+
+function end(group: string): void {
+  if (clearGroup(group)) full.delete(group)
+  else {
+    full.add(group)
+    setTimeout(() => end(group), clearingMs)
+  }
+  endIfDone()
+}
+
+function writeExit(record: string, status: number): void {
+  try {
+    writeFileSync(`${record}${suffixes.exit}`, `${status}\n`)
+  } catch {
+    // Its directory may have been removed in the meantime.
+  }
+}
+
+function endIfDone(): void {
+  if (owned || running > 0 || full.size > 0) return
+  if (groups !== undefined) leave(groups)
+  process.exit(0)
+}
+
+/** The last launcher removes the folder. */
+function leave(folder: string): void {
+  try {
+    rmdirSync(folder)
+  } catch {
+    // Others are using it.
+  }
+}
+
+process.title = 'meseta-launcher'
+process.chdir('/')
+// The process that started this one may be gone.
+process.stdout.on('error', () => undefined)
+readFrames(process.stdin, (payload) => void launch(decodeLaunch(payload)))
+process.stdin.on('close', () => {
+  owned = false
+  endIfDone()
+})
+// Commands do not keep a program alive that has released them, but their ends must still be
+// recorded.
+setInterval(() => undefined, 2 ** 30)
+answer('ready', groups === undefined ? 'loose' : 'contained')

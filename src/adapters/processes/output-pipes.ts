@@ -1,0 +1,100 @@
+/**
+ * Copies the output of a recorded process from its named pipes to its files
+ * (`SpawnOptions.pipesOutput`). The launcher in Node does this, and so does the watcher of a process
+ * whose launcher was killed.
+ *
+ * Everybody opens the pipes for reading and writing, which Linux allows (fifo(7)). So a process
+ * gets no SIGPIPE while nobody copies, and its output waits in the pipe.
+ */
+import { spawnSync } from 'node:child_process'
+import {
+  chownSync,
+  closeSync,
+  constants,
+  fstatSync,
+  openSync,
+  readSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
+import { Socket } from 'node:net'
+import type { RecordedOutput } from '../../runtime/ports.ts'
+import { pipeSuffixes } from '../../runtime/process-record.ts'
+import { ownVariables } from './user-command.ts'
+
+const { O_APPEND, O_NOFOLLOW, O_NONBLOCK, O_RDWR, O_WRONLY } = constants
+
+/** The most that a pipe holds, unless root has allowed more. */
+const pipeBytesMax = 2 ** 20
+
+const outputs = ['stdoutPath', 'stderrPath'] as const
+
+/**
+ * Creates the files, and for each a pipe with the same owner.
+ * @returns the paths for the process: those of the files where there can be no pipes
+ */
+export function makePipes(output: RecordedOutput): Omit<RecordedOutput, 'record'> {
+  const paths: { stdoutPath?: string; stderrPath?: string } = {}
+  for (const name of outputs) {
+    const [path, pipe] = [output[name], output.record + pipeSuffixes[name]]
+    if (path === undefined) continue
+    const file = openSync(path, 'a', 0o644)
+    const { uid, gid } = fstatSync(file)
+    closeSync(file)
+    const { status } = spawnSync('mkfifo', ['-m', '600', '--', pipe], { env: ownVariables })
+    if (status === 0 && process.getuid?.() === 0) chownSync(pipe, uid, gid)
+    paths[name] = status === 0 ? pipe : path
+  }
+  return paths
+}
+
+export function removePipes(record: string): void {
+  for (const name of outputs) attempt(() => rmSync(record + pipeSuffixes[name], { force: true }))
+}
+
+/** Returns a function that copies the rest, and stops. A process without pipes needs nothing. */
+export function copyOutput(output: RecordedOutput): () => void {
+  const stops = outputs.map((name) => copy(output.record + pipeSuffixes[name], output[name]))
+  return () => {
+    for (const stop of stops.splice(0)) stop?.()
+  }
+}
+
+function copy(from: string, to: string | undefined): (() => void) | undefined {
+  const pipe = attempt(() => openSync(from, O_RDWR | O_NONBLOCK))
+  if (pipe === undefined) return undefined
+  const file = to === undefined ? undefined : openOutput(to, fstatSync(pipe).uid)
+  // What cannot be written is dropped, or the process would wait for ever.
+  const write = (data: Uint8Array) => file !== undefined && attempt(() => writeFileSync(file, data))
+  const reader = new Socket({ fd: pipe, readable: true, writable: false }).unref()
+  reader.on('data', write).on('error', () => undefined)
+  return () => {
+    if (!reader.destroyed) {
+      // Passes what the stream has already read to `write`.
+      reader.read()
+      const rest = Buffer.allocUnsafeSlow(pipeBytesMax)
+      write(rest.subarray(0, attempt(() => readSync(pipe, rest)) ?? 0))
+      reader.destroy()
+    }
+    if (file !== undefined) closeSync(file)
+  }
+}
+
+/** The user of the process owns the directory, and must not make root write to another's file. */
+function openOutput(path: string, user: number): number | undefined {
+  const file = attempt(() => openSync(path, O_WRONLY | O_APPEND | O_NOFOLLOW | O_NONBLOCK))
+  if (file === undefined) return undefined
+  const found = fstatSync(file)
+  if (found.isFile() && (user === 0 || found.uid === user)) return file
+  closeSync(file)
+  return undefined
+}
+
+/** Undefined if it fails. */
+function attempt<Value>(act: () => Value): Value | undefined {
+  try {
+    return act()
+  } catch {
+    return undefined
+  }
+}

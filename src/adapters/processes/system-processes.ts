@@ -1,0 +1,209 @@
+/**
+ * Operating-system processes behind the `Processes` port.
+ *
+ * Starting a process blocks the thread, and the larger the forking process, the longer it takes. So
+ * those with a record are started by a launcher, a small separate program. The others are queued
+ * and started in slices, with a turn of the event loop in between, because a burst must not delay
+ * heartbeats.
+ */
+import { accessSync, constants } from 'node:fs'
+import { installedFile } from '../../installed.ts'
+import {
+  type Clock,
+  ProcessError,
+  type Processes,
+  type RecordedOutput,
+} from '../../runtime/ports.ts'
+import { clearGroup, groupFolders } from './cgroups.ts'
+import { Launcher } from './launcher.ts'
+import { hasSurroundings, inSurroundings } from './namespaces.ts'
+import { copyOutput, removePipes } from './output-pipes.ts'
+import { perlProgram } from './perl-program.ts'
+import { readProcName } from './proc-stat.ts'
+import { hasProc, isRunning, lookAt, someRunningInGroup } from './process-table.ts'
+import { Remains } from './reaper.ts'
+import { type Exit, start } from './start-process.ts'
+
+/** Maximum number of pending starts; another one is refused with SPAWN_FAILED. */
+const waitingStartsMax = 10_000
+
+/** Maximum time for starts in one turn of the event loop, ms. */
+const sliceMs = 5
+
+export interface SystemProcessesOptions {
+  readonly clock: Clock
+  /** How often adopted processes are checked, ms. Default: 250. */
+  readonly adoptedPollMs?: number
+  /**
+   * Path of a Perl for recorded processes. Empty: do not use one. Default: that of the system, if
+   * it exists.
+   */
+  readonly perl?: string
+  /**
+   * Folders below which control groups may be created, best first. Default: those of this process.
+   */
+  readonly cgroups?: readonly string[]
+}
+
+const systemPerl = '/usr/bin/perl'
+
+const nodeProgram = installedFile('src/adapters/processes/launcher-main')
+
+function findPerl(): string {
+  // Its launcher reads /proc.
+  if (!hasProc) return ''
+  try {
+    accessSync(systemPerl, constants.X_OK)
+    return systemPerl
+  } catch {
+    return ''
+  }
+}
+
+export interface SystemProcesses extends Processes {
+  /** Stops watching processes, whose `exited` then stays pending. Kills nothing. */
+  close(): void
+}
+
+interface Adopted {
+  readonly pid: number
+  readonly startTime: string
+  readonly ended: () => void
+  readonly output: RecordedOutput | undefined
+  /** When it was last checked. */
+  parent?: number
+}
+
+export function systemProcesses(options: SystemProcessesOptions): SystemProcesses {
+  const { clock, adoptedPollMs = 250, perl = findPerl() } = options
+  const waiting: Array<() => void> = []
+  const adopted = new Set<Adopted>()
+  let pollTimer: unknown
+  const remains = new Remains(clock)
+  /** What stops the copying of output that a killed launcher has left, by record. */
+  const copying = new Map<string, () => void>()
+  const watcher = { awaitEnd, endRemains }
+  // The launcher needs the same module loader, but not the other options of this process, such as a
+  // profiler.
+  const nodeOptions = nodeProgram.endsWith('.ts') ? process.execArgv : []
+  const { cgroups = groupFolders() } = options
+  const plain = new Launcher([process.execPath, ...nodeOptions, nodeProgram, ...cgroups], watcher)
+  const launcher =
+    perl === '' ? plain : new Launcher([perl, '-e', perlProgram, '--', ...cgroups], watcher, plain)
+
+  function startSome(): void {
+    const end = clock.monotonic() + sliceMs
+    do waiting.shift()!()
+    while (waiting.length > 0 && clock.monotonic() < end)
+    if (waiting.length > 0) clock.defer(startSome)
+  }
+
+  function poll(): void {
+    pollTimer = undefined
+    for (const process of adopted) {
+      const stat = lookAt(process.pid)
+      if (isRunning(stat) && stat.startTime === process.startTime) {
+        keepOutput(process, stat.parent)
+        continue
+      }
+      adopted.delete(process)
+      if (process.output !== undefined) stopCopying(process.output.record)
+      process.ended()
+    }
+    watch()
+  }
+
+  /** Without its launcher, a process would have to wait as soon as a pipe is full. */
+  function keepOutput(process: Adopted, parent: number | undefined): void {
+    const { output } = process
+    if (output === undefined || parent === undefined || parent === process.parent) return
+    process.parent = parent
+    if (readProcName(parent) !== 'meseta-launcher' && !copying.has(output.record))
+      copying.set(output.record, copyOutput(output))
+  }
+
+  function stopCopying(record: string): void {
+    copying.get(record)?.()
+    copying.delete(record)
+  }
+
+  function endRemains(record: string): void {
+    remains.end(record)
+    removePipes(record)
+  }
+
+  function watch(): void {
+    if (adopted.size > 0) pollTimer ??= clock.setTimeout(poll, adoptedPollMs)
+  }
+
+  /** Resolves when a process that is not a child of this one has ended. */
+  function awaitEnd(pid: number, startTime: string, output?: RecordedOutput): Promise<Exit> {
+    return new Promise((resolve) => {
+      const ended = (): void => resolve({ code: null, signal: null })
+      const process = { pid, startTime, ended, output }
+      adopted.add(process)
+      if (output !== undefined) keepOutput(process, lookAt(pid)?.parent)
+      watch()
+    })
+  }
+
+  return {
+    spawn(spawnOptions) {
+      const underWay = waiting.length + launcher.starting
+      if (underWay >= waitingStartsMax)
+        return Promise.reject(new ProcessError('SPAWN_FAILED', `${underWay} starts are waiting`))
+      if (spawnOptions.record !== undefined) {
+        return hasSurroundings(spawnOptions)
+          ? inSurroundings(spawnOptions).then((options) => launcher.start(options))
+          : launcher.start(spawnOptions)
+      }
+      return new Promise((resolve, reject) => {
+        waiting.push(() => start(spawnOptions).then(resolve, reject))
+        if (waiting.length === 1) clock.defer(startSome)
+      })
+    },
+    async adopt(pid, startTime, output) {
+      const stat = lookAt(pid)
+      if (!isRunning(stat) || stat.startTime !== startTime) return undefined
+      return { pid, startTime, exited: awaitEnd(pid, startTime, output) }
+    },
+    kill(pid, signal, group) {
+      requirePid(pid)
+      return send(group ? -pid : pid, signal)
+    },
+    groupAlive(pgid) {
+      requirePid(pgid)
+      if (!send(-pgid, 0)) return false
+      const leader = lookAt(pgid)
+      if (isRunning(leader) && leader.processGroup === pgid) return true
+      // Signal 0 reaches zombies too.
+      return someRunningInGroup(pgid)
+    },
+    endRemains,
+    clearGroup,
+    close() {
+      launcher.close()
+      remains.close()
+      adopted.clear()
+      for (const record of copying.keys()) stopCopying(record)
+      clock.clearTimeout(pollTimer)
+      pollTimer = undefined
+    },
+  }
+}
+
+/** For kill(2), 0 means the own group and -1 every process. */
+function requirePid(pid: number): void {
+  if (!Number.isSafeInteger(pid) || pid <= 1)
+    throw new ProcessError('NOT_FOUND', `${pid} is not the id of a process that may be signalled`)
+}
+
+function send(target: number, signal: NodeJS.Signals | 0): boolean {
+  try {
+    return process.kill(target, signal)
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException
+    if (code === 'ESRCH') return false
+    throw new ProcessError('DENIED', `cannot signal ${target}: ${message}`, { cause: error })
+  }
+}

@@ -1,0 +1,234 @@
+/**
+ * A store that may fail, but never returns anything except the last value written.
+ *
+ * Each value begins with a seal, the CRC-32 of its key and content. It reveals values that were changed,
+ * truncated or moved to another key. (LevelDB does not check its own checksums when it reads.) Each commit
+ * also records the number of values and the sum of their seals. When all values have been read, these reveal
+ * outdated and missing ones. From then on memory holds the seals, at least four bytes each, and every read is
+ * checked against them.
+ */
+import { crc32 } from 'node:zlib'
+import { DiskError, type Store, type StoreOperation } from '../../runtime/ports.ts'
+
+/** Sorts after the keys of all values. */
+const lastKey = '\u{10ffff}'
+/** Key of the record of all seals, outside all ranges of values. */
+export const sumKey = `${lastKey}seals`
+
+const checksumBytes = 4
+/** Number of values read at a time while a store is opened. */
+const scanChunk = 512
+/** How often a value is read again because a write may have changed it. */
+const readsMax = 10
+
+/** The value to store for `content` under `key`. */
+export function seal(key: string, content: Uint8Array): Uint8Array {
+  // From Node's pool, because allocating a small buffer takes longer than all the rest.
+  const { buffer, byteOffset, length } = Buffer.allocUnsafe(checksumBytes + content.length)
+  const value = new Uint8Array(buffer, byteOffset, length)
+  value.set(content, checksumBytes)
+  viewOf(value).setInt32(0, checksum(key, content))
+  return value
+}
+
+/** The sealed content; undefined if the seal does not match. */
+export function unseal(key: string, value: Uint8Array): Uint8Array | undefined {
+  if (value.length < checksumBytes) return undefined
+  const content = value.subarray(checksumBytes)
+  return sealOf(value) === checksum(key, content) ? content : undefined
+}
+
+/** The expected seal of each value by key; never 0. */
+export interface Seals {
+  get(key: string): number | undefined
+  set(key: string, seal: number): unknown
+  delete(key: string): unknown
+}
+
+/**
+ * A sealed store whose values have all been read.
+ * @throws DiskError CORRUPT if one of them is not the last one written; `store` is then closed
+ */
+export async function openSealed(store: Store, path: string): Promise<SealedStore> {
+  const sealed = new SealedStore(store, path)
+  try {
+    let from: string | undefined = ''
+    while (from !== undefined) {
+      const chunk = await sealed.range(from, lastKey, scanChunk)
+      const [last] = chunk.at(scanChunk - 1) ?? []
+      // The first key after the last one.
+      from = last && `${last}\0`
+    }
+    await sealed.verify()
+  } catch (error) {
+    await store.close()
+    throw error
+  }
+  return sealed
+}
+
+/**
+ * A read throws DiskError CORRUPT if the value differs from the one read or written before. After a failed
+ * commit every call throws, because the content is unknown.
+ */
+export class SealedStore implements Store {
+  readonly #store: Store
+  readonly #path: string
+  readonly #seals: Seals
+  /** Number of known seals, and their combination by exclusive or. */
+  #count = 0
+  #sum = 0
+  #underWay = 0
+  #issued = 0
+  #written: Promise<unknown> = Promise.resolve()
+  #refusal: DiskError | undefined
+  /** Every value is known. */
+  #isVerified = false
+
+  /** @param seals an empty table; a map needs more memory than a table for one form of keys */
+  constructor(store: Store, path: string, seals: Seals = new Map()) {
+    this.#store = store
+    this.#path = path
+    this.#seals = seals
+  }
+
+  get(key: string): Promise<Uint8Array | undefined> {
+    return this.#read(async () => {
+      const value = await this.#store.get(key)
+      if (value !== undefined) return this.#open(key, value)
+      if (this.#seals.get(key) !== undefined) throw this.#corrupt(`${key} is missing`)
+      return undefined
+    })
+  }
+
+  range(from: string, to: string, limit?: number): Promise<Array<readonly [string, Uint8Array]>> {
+    return this.#read(async () => {
+      const found = await this.#store.range(from, to, limit)
+      return found.map(([key, value]) => [key, this.#open(key, value)] as const)
+    })
+  }
+
+  /** The keys of a range, without a check of their values. */
+  async keys(from: string, to: string, limit: number): Promise<string[]> {
+    const found = await this.#store.range(from, to, limit)
+    return found.map(([key]) => key)
+  }
+
+  /**
+   * Call this when every value has been read.
+   * @throws DiskError CORRUPT if they are not the last ones written
+   */
+  verify(): Promise<void> {
+    return this.#read(async () => {
+      const value = await this.#store.get(sumKey)
+      // A store that was never written to has no such record.
+      if (value !== undefined || this.#count > 0) {
+        const content = value && unseal(sumKey, value)
+        if (content === undefined || Buffer.compare(content, this.#summary()) !== 0)
+          throw this.#corrupt('its values are not those that were written last')
+      }
+      this.#isVerified = true
+    })
+  }
+
+  async commit(operations: readonly StoreOperation[]): Promise<void> {
+    if (this.#refusal !== undefined) throw this.#refusal
+    const sealed = operations.map((operation) => this.#take(operation))
+    sealed.push({ type: 'put', key: sumKey, value: seal(sumKey, this.#summary()) })
+    this.#issued++
+    this.#underWay++
+    const written = this.#store.commit(sealed)
+    this.#written = written.catch(() => undefined)
+    try {
+      await written
+    } catch (error) {
+      this.#refusal ??= error as DiskError
+      throw error
+    } finally {
+      this.#underWay--
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#store.close()
+  }
+
+  /** Reads again after a mismatch during a write, because either version may have been found. */
+  async #read<T>(read: () => Promise<T>): Promise<T> {
+    if (this.#refusal !== undefined) throw this.#refusal
+    for (let reads = 1; ; reads += 1) {
+      const issued = this.#issued
+      const isQuiet = this.#underWay === 0
+      try {
+        return await read()
+      } catch (error) {
+        const isLast = (isQuiet && issued === this.#issued) || reads === readsMax
+        if (!isCorrupt(error) || isLast) throw error
+        await this.#written
+      }
+    }
+  }
+
+  #open(key: string, value: Uint8Array): Uint8Array {
+    const content = unseal(key, value)
+    if (content === undefined) throw this.#corrupt(`${key} does not match its checksum`)
+    const known = this.#seals.get(key)
+    if (known === sealOf(value)) return content
+    if (known !== undefined || this.#isVerified)
+      throw this.#corrupt(`${key} is not what was written last`)
+    this.#put(key, sealOf(value))
+    return content
+  }
+
+  #take(operation: StoreOperation): StoreOperation {
+    this.#drop(operation.key)
+    if (operation.type === 'delete') return operation
+    const value = seal(operation.key, operation.value)
+    this.#put(operation.key, sealOf(value))
+    return { ...operation, value }
+  }
+
+  #put(key: string, seal: number): void {
+    this.#seals.set(key, seal)
+    this.#count++
+    this.#sum ^= seal
+  }
+
+  #drop(key: string): void {
+    const seal = this.#seals.get(key)
+    if (seal === undefined) return
+    this.#seals.delete(key)
+    this.#count--
+    this.#sum ^= seal
+  }
+
+  #summary(): Uint8Array {
+    const summary = Buffer.allocUnsafe(8)
+    summary.writeUInt32BE(this.#count, 0)
+    summary.writeInt32BE(this.#sum, 4)
+    return summary
+  }
+
+  #corrupt(what: string): DiskError {
+    return new DiskError('CORRUPT', this.#path, `store ${this.#path} is corrupt: ${what}`)
+  }
+}
+
+export function isCorrupt(error: unknown): error is DiskError {
+  return error instanceof DiskError && error.code === 'CORRUPT'
+}
+
+/** Never 0, which tables use for missing entries. */
+function checksum(key: string, content: Uint8Array): number {
+  const start = crc32(key)
+  // For an empty buffer zlib may return 0, depending on its address.
+  return (content.length === 0 ? start : crc32(content, start)) | 0 || 1
+}
+
+function sealOf(value: Uint8Array): number {
+  return viewOf(value).getInt32(0)
+}
+
+function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
+  return new DataView(buffer, byteOffset, byteLength)
+}

@@ -1,0 +1,42 @@
+/**
+ * What this process may use of its machine. In a container, or in a unit of systemd with limits, that
+ * is less than the machine has.
+ */
+import { readFileSync } from 'node:fs'
+import { availableParallelism, totalmem } from 'node:os'
+import { dirname } from 'node:path'
+import { ownCgroups } from '../../runtime/cgroup-folders.ts'
+
+/** Bytes. */
+export function usableMemory(): number {
+  const limit = process.constrainedMemory()
+  return limit > 0 ? Math.min(limit, totalmem()) : totalmem()
+}
+
+/** Number of processors; a limit of CPU time may make it a fraction. */
+export function usableCpus(read: (path: string) => string = readText): number {
+  const groups = ownCgroups(read('/proc/self/mountinfo'), read('/proc/self/cgroup'))
+  const limits = [groups.get(''), groups.get('cpu')].flatMap((folder) =>
+    folder === undefined ? [] : limitsAround(folder, read),
+  )
+  return Math.min(availableParallelism(), ...limits)
+}
+
+/** The limits of a control group and those above it. The topmost one has no such files. */
+function limitsAround(folder: string, read: (path: string) => string): number[] {
+  const [quota, period] =
+    read(`${folder}/cpu.max`) === ''
+      ? ['cpu.cfs_quota_us', 'cpu.cfs_period_us'].map((name) => Number(read(`${folder}/${name}`)))
+      : read(`${folder}/cpu.max`).split(' ').map(Number)
+  const own = quota && period && quota > 0 ? [quota / period] : []
+  const above = dirname(folder)
+  return above === folder ? own : [...own, ...limitsAround(above, read)]
+}
+
+function readText(path: string): string {
+  try {
+    return readFileSync(path, 'utf8')
+  } catch {
+    return ''
+  }
+}

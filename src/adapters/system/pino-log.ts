@@ -1,0 +1,77 @@
+/** Log lines of a running node: JSON for programs, readable text on a terminal. */
+import { fstatSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { isatty } from 'node:tty'
+import type { DestinationStream, Logger } from 'pino'
+import { Journal, type JournaledLog } from '../../runtime/inspect/log-journal.ts'
+import type { Log, LogLevel } from '../../runtime/ports.ts'
+
+export interface PinoLogOptions {
+  /** Lines below this level are dropped. Default: `info`. */
+  readonly level?: LogLevel
+  /** File descriptor. Default: 2, since standard output is for the result of a command. */
+  readonly fd?: number
+  /** Default: true if `fd` is a terminal. */
+  readonly pretty?: boolean
+  /** Fields added to every line, such as the node's name. */
+  readonly base?: Readonly<Record<string, unknown>>
+}
+
+/**
+ * An Error in a field named `error` is written with its stack and causes. Lines are written
+ * synchronously, because the last ones before a crash matter most.
+ */
+export function pinoLog(options: PinoLogOptions = {}): Log & JournaledLog {
+  let logger: Logger | undefined
+  const journal = new Journal(options.level ?? 'info')
+  return {
+    journal,
+    write(lineLevel, message, fields = {}) {
+      if (!journal.takes(lineLevel)) return
+      journal.add(lineLevel, message, fields)
+      logger ??= open(options)
+      logger[lineLevel](fields, message)
+    },
+  }
+}
+
+/** The library is loaded at the first line: a command that logs nothing starts in half the time. */
+function open({ fd = 2, base = {}, pretty = isatty(fd) }: PinoLogOptions): Logger {
+  const load = createRequire(import.meta.url)
+  const { destination, pino, stdSerializers, symbols } = load('pino') as typeof import('pino')
+  const stream = pretty
+    ? (load('pino-pretty') as typeof import('pino-pretty'))({
+        destination: fd,
+        sync: true,
+        ignore: 'pid',
+        translateTime: 'SYS:HH:MM:ss.l',
+      })
+    : isJournal(fd)
+      ? withPriority(destination({ fd, sync: true }), symbols.needsMetadataGsym)
+      : destination({ fd, sync: true })
+  // The journal decides which lines are logged, and can change the level.
+  return pino({ level: 'trace', base, serializers: { error: stdSerializers.errWithCause } }, stream)
+}
+
+/** Whether systemd hands what is written there to its journal: systemd.exec(5). */
+function isJournal(fd: number): boolean {
+  const { JOURNAL_STREAM: given } = process.env
+  if (given === undefined) return false
+  const { dev, ino } = fstatSync(fd)
+  return given === `${dev}:${ino}`
+}
+
+/** Of syslog, by the level of a line divided by 10. */
+const priorities = [7, 7, 7, 6, 4, 3, 2]
+
+/** The journal takes a priority off the beginning of a line, so that `journalctl -p warning` finds it. */
+function withPriority(stream: DestinationStream, metadata: symbol): DestinationStream {
+  return {
+    // The library then sets `lastLevel` before each line.
+    [metadata]: true,
+    lastLevel: 0,
+    write(line: string) {
+      stream.write(`<${priorities[this.lastLevel / 10]}>${line}`)
+    },
+  } as DestinationStream & { lastLevel: number }
+}

@@ -1,0 +1,38 @@
+/** Facts of this machine. */
+import { execFile } from 'node:child_process'
+import { readFile } from 'node:fs/promises'
+import { hostname, networkInterfaces } from 'node:os'
+import { promisify } from 'node:util'
+import type { Host } from '../../runtime/ports.ts'
+import { usableCpus, usableMemory } from './host-limits.ts'
+import { findGroupName, findUser, ownUser } from './users.ts'
+
+async function bootId(): Promise<string> {
+  try {
+    return (await readFile('/proc/sys/kernel/random/boot_id', 'utf8')).trim()
+  } catch {
+    // macOS.
+    const { stdout } = await promisify(execFile)('sysctl', ['-n', 'kern.bootsessionuuid'])
+    return stdout.trim()
+  }
+}
+
+/** This machine behind the `Host` port. */
+export const systemHost: Host = {
+  hostname: hostname(),
+  ip() {
+    const addresses = Object.values(networkInterfaces()).flatMap((each) => each ?? [])
+    const reachable = addresses.filter(({ internal }) => !internal)
+    const best = reachable.find(({ family }) => family === 'IPv4') ?? reachable[0]
+    return best?.address ?? '127.0.0.1'
+  },
+  cpus: () => usableCpus(),
+  memory: usableMemory,
+  bootId,
+  user(name) {
+    const isOwn = name === undefined || name === String(process.getuid?.())
+    return isOwn ? ownUser() : findUser(name)
+  },
+  groupName: (gid) => findGroupName(String(gid)),
+  env: () => process.env,
+}

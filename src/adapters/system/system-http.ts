@@ -1,0 +1,114 @@
+/** HTTP servers of Node, behind the `Http` port. */
+import http, { createServer, type Server } from 'node:http'
+import https from 'node:https'
+import { createRequire } from 'node:module'
+import { type AddressInfo, connect } from 'node:net'
+import { type Http, HttpError, type HttpErrorCode, type HttpTls } from '../../runtime/ports.ts'
+import { watchConnections } from './http-connections.ts'
+
+/**
+ * Longer than common clients keep an idle connection (90 s). Otherwise a POST may arrive on a
+ * connection that the server is just closing, and clients do not repeat it.
+ */
+const keepAliveMs = 120_000
+/**
+ * Length of the queue of new connections: after a failure, thousands of clients reconnect at the
+ * same moment.
+ */
+const backlog = 4096
+/** How often to check for idle connections while the server is closing. */
+const idleCheckMs = 20
+
+/** Loaded with the first server, because it would make every command a tenth slower. */
+const listenerOf = () =>
+  (createRequire(import.meta.url)('@hono/node-server') as typeof import('@hono/node-server'))
+    .getRequestListener
+
+const codes: Readonly<Record<string, HttpErrorCode>> = {
+  EADDRINUSE: 'ADDRESS_IN_USE',
+  EACCES: 'DENIED',
+}
+
+export const systemHttp: Http = {
+  statusOf: (url, signal) =>
+    new Promise((resolve, reject) => {
+      const { get } = url.startsWith('https:') ? https : http
+      // The check tests whether the server answers, not its identity.
+      const request = get(url, { signal, agent: false, rejectUnauthorized: false }, (response) => {
+        response.destroy()
+        resolve(response.statusCode ?? 0)
+      })
+      request.on('error', reject)
+    }),
+  connect: (host, port, signal) =>
+    new Promise((resolve, reject) => {
+      const socket = connect({ host, port })
+      const end = () => socket.destroy(signal.reason)
+      signal.addEventListener('abort', end)
+      socket.on('close', () => signal.removeEventListener('abort', end))
+      socket.on('error', reject)
+      socket.on('connect', () => {
+        socket.destroy()
+        resolve()
+      })
+    }),
+  async listen({ host, port }, { headerBytesMax, connectionsMax, tls }, handle) {
+    const server = serverOf(
+      { maxHeaderSize: headerBytesMax, keepAliveTimeout: keepAliveMs },
+      tls,
+      // The adapter must not replace this program's globals.
+      listenerOf()((request, { incoming }) => handle(request, incoming.socket.remoteAddress), {
+        overrideGlobalObjects: false,
+      }),
+    )
+    const counts = watchConnections(server, connectionsMax)
+    await new Promise<void>((resolve, reject) => {
+      server.once('error', (error: NodeJS.ErrnoException) => {
+        const code = codes[error.code ?? ''] ?? 'ADDRESS_UNAVAILABLE'
+        reject(new HttpError(code, error.message, { cause: error }))
+      })
+      server.listen({ port, host, backlog }, resolve)
+    })
+    return {
+      port: (server.address() as AddressInfo).port,
+      get connections() {
+        return counts.open
+      },
+      refused: counts.refused,
+      renew: (next) => {
+        if (server instanceof https.Server) withCertificate(() => server.setSecureContext(next))
+      },
+      close: (graceMs) => close(server, graceMs),
+    }
+  },
+}
+
+function serverOf(
+  options: http.ServerOptions,
+  tls: HttpTls | undefined,
+  listener: http.RequestListener,
+): Server {
+  if (tls === undefined) return createServer(options, listener)
+  return withCertificate(() => https.createServer({ ...options, ...tls }, listener))
+}
+
+/** Node reports problems with a certificate or its key only when they are used. */
+function withCertificate<T>(use: () => T): T {
+  try {
+    return use()
+  } catch (error) {
+    throw new HttpError('INVALID_CERTIFICATE', (error as Error).message, { cause: error })
+  }
+}
+
+function close(server: Server, graceMs: number): Promise<void> {
+  return new Promise((resolve) => {
+    const idle = setInterval(() => server.closeIdleConnections(), idleCheckMs)
+    const grace = setTimeout(() => server.closeAllConnections(), graceMs)
+    server.close(() => {
+      clearInterval(idle)
+      clearTimeout(grace)
+      resolve()
+    })
+  })
+}

@@ -1,0 +1,158 @@
+/** `meseta agent drain|deactivate|activate|gone`: takes agents out of service, and back. */
+import { setTimeout as pause } from 'node:timers/promises'
+import Type from 'typebox'
+import {
+  DeactivateAgent,
+  DrainAgent,
+  GetAgents,
+  MarkAgentGone,
+  ReactivateAgent,
+} from '../../../../protocol/operator.ts'
+import type { AgentInfo } from '../../../../protocol/v1/agent.ts'
+import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
+import { type Caution, resolveToEnd } from '../../cluster/ids.ts'
+import { command } from '../../options/command.ts'
+import { confirmed, connectionSettings, yesSetting } from '../../options/shared-settings.ts'
+import { parseDuration } from '../../output/times.ts'
+
+/** How often to check whether an agent is drained. */
+const POLL_MS = 500
+
+const drain = command({
+  name: 'drain',
+  section: 'agent_drain',
+  operands: '<id>',
+  summary: 'Kill the tasks of an agent and stop offering it.',
+  about:
+    'Tasks are killed according to their kill policies, within --grace if given. The agent stays out of service until it is activated again, even after a restart. On a terminal, it asks before it acts on a prefix of the id, unless you give --yes.',
+  examples: [
+    ['meseta agent drain host7', 'by host name'],
+    [
+      'meseta agent drain host7 --grace 30s --wait',
+      'allow at most 30 s for each task, and wait until it is drained',
+    ],
+    ['meseta agent drain host7 --gone --yes', 'then mark it as gone for good'],
+  ],
+  shared: { ...connectionSettings, ...yesSetting },
+  own: {
+    grace: Type.String({
+      description: 'maximum time for a task to end, as in 30s or 5m',
+      default: '',
+      placeholder: 'DURATION',
+    }),
+    gone: Type.Boolean({
+      description: 'mark the agent as gone when it is drained',
+      default: false,
+    }),
+    wait: Type.Boolean({ description: 'wait until the agent is drained', default: false }),
+  },
+  run: ({ options, operands, terminal }) =>
+    withCluster(options, async (client) => {
+      const { grace, gone, wait } = options
+      if (gone) confirmed(options, 'an agent that is marked as gone can never return')
+      const agent = await agentNamed(client, operands[0]!, { yes: options.yes, terminal })
+      const ms = grace === '' ? undefined : parseDuration(grace, '--grace')
+      const seconds = Math.floor((ms ?? 0) / 1000)
+      const period = { seconds, nanos: Math.round(((ms ?? 0) % 1000) * 1e6) }
+      await client.master(DrainAgent, {
+        drain_agent: {
+          agent_id: agent.id,
+          ...(ms !== undefined && { max_grace_period: period }),
+          mark_gone: gone,
+        },
+      })
+      if (wait) await drained(client, agent.id.value)
+      terminal.out(`${agent.name} ${wait ? 'is drained' : 'is draining'}\n`)
+    }),
+})
+
+/** Waits until no agent drains under that id: it is drained, or gone. */
+async function drained(client: ClusterClient, id: string): Promise<void> {
+  for (;;) {
+    const { get_agents } = await client.master(GetAgents)
+    const found = get_agents.agents.find(({ agent_info }) => agent_info.id?.value === id)
+    const away = get_agents.recovered_agents.some((info) => info.id?.value === id)
+    if (!away && found?.drain_info?.state !== 'DRAINING') return
+    await pause(POLL_MS)
+  }
+}
+
+const deactivate = command({
+  name: 'deactivate',
+  section: 'agent_deactivate',
+  operands: '<id>',
+  summary: 'Stop offering an agent. Its tasks continue.',
+  examples: [['meseta agent deactivate host7', 'until it is activated again']],
+  shared: connectionSettings,
+  own: {},
+  run: ({ options, operands, terminal }) =>
+    withCluster(options, async (client) => {
+      const { id, name } = await agentNamed(client, operands[0]!)
+      await client.master(DeactivateAgent, { deactivate_agent: { agent_id: id } })
+      terminal.out(`${name} is deactivated\n`)
+    }),
+})
+
+const activate = command({
+  name: 'activate',
+  section: 'agent_activate',
+  operands: '<id>',
+  summary: 'Return a deactivated or drained agent to service.',
+  examples: [['meseta agent activate host7', 'it is offered to frameworks again']],
+  shared: connectionSettings,
+  own: {},
+  run: ({ options, operands, terminal }) =>
+    withCluster(options, async (client) => {
+      const { id, name } = await agentNamed(client, operands[0]!)
+      await client.master(ReactivateAgent, { reactivate_agent: { agent_id: id } })
+      terminal.out(`${name} is active\n`)
+    }),
+})
+
+const gone = command({
+  name: 'gone',
+  section: 'agent_gone',
+  operands: '<id>',
+  summary: 'Mark an agent as gone for good.',
+  about:
+    'Its frameworks are notified that the tasks are gone, and may start them elsewhere. If the agent is still alive, it is shut down and cannot register again; its host needs an empty work directory to rejoin. Give the full id of an unreachable agent.',
+  examples: [['meseta agent gone host7 --yes', 'its disk is broken']],
+  shared: { ...connectionSettings, ...yesSetting },
+  own: {},
+  run: ({ options, operands, terminal }) =>
+    withCluster(options, async (client) => {
+      confirmed(options, 'an agent that is marked as gone can never return')
+      const { id, name } = await agentNamed(client, operands[0]!)
+      await client.master(MarkAgentGone, { mark_agent_gone: { agent_id: id } })
+      terminal.out(`${name} is gone\n`)
+    }),
+})
+
+export const serviceCommands = [drain, deactivate, activate, gone] as const
+
+/**
+ * Finds an agent by prefix of its id or by host name, or an unlisted agent by its whole id.
+ * @param caution for commands that end its tasks: the user may have to confirm a prefix
+ */
+async function agentNamed(
+  client: ClusterClient,
+  given: string,
+  caution: Pick<Caution<unknown>, 'yes' | 'terminal'> = { yes: true, terminal: {} },
+) {
+  const { get_agents } = await client.master(GetAgents)
+  const listed = [
+    ...get_agents.agents.map(({ agent_info }) => agent_info),
+    ...get_agents.recovered_agents,
+  ]
+  const candidates = listed.map((info: AgentInfo) => ({
+    id: info.id?.value ?? '',
+    names: [info.hostname],
+  }))
+  const known = candidates.some(({ id, names }) => id.startsWith(given) || names.includes(given))
+  if (!known) return { id: { value: given }, name: given }
+  const { id, names } = await resolveToEnd('agent', given, candidates, {
+    ...caution,
+    describe: (candidate) => `on ${candidate.names[0]}: its tasks would be killed`,
+  })
+  return { id: { value: id }, name: names[0] ?? id }
+}

@@ -1,0 +1,146 @@
+/** `meseta mpi`: runs a parallel program on the agents, without ssh. */
+import { randomUUID } from 'node:crypto'
+import { basename } from 'node:path'
+import Type from 'typebox'
+import { GetTasks } from '../../../../protocol/operator.ts'
+import { GetJob, RemoveJob, type RunState, StartJob } from '../../../../protocol/work.ts'
+import { job as jobField } from '../../../workloads/spec.ts'
+import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
+import { exitCodes, usage } from '../../errors.ts'
+import { command } from '../../options/command.ts'
+import { connectionSettings } from '../../options/shared-settings.ts'
+import { applyWork } from '../../workloads/applying.ts'
+import { callScheduler } from '../../workloads/client.ts'
+import { followTask } from '../../workloads/output.ts'
+import { variablesOf } from '../../workloads/variables.ts'
+import { agentsOf } from '../agent/index.ts'
+import { exitStatusOf } from '../run/exit-status.ts'
+import { mpiLauncher } from './launcher.ts'
+import { shareOfRank } from './share.ts'
+
+/** How often to check whether the run has started. */
+const lookMs = 250
+
+export const mpiCommand = command({
+  name: 'mpi',
+  operands: '<program> [arguments...]',
+  passThrough: true,
+  summary: 'Run an MPI program on the agents and show its output.',
+  about:
+    'All ranks start together or none. Open MPI or MPICH and the program must be installed on the agents; ssh is not needed. The output is that of all ranks, the exit code that of mpirun. On a cluster with fewer processors than ranks, they share them. Ctrl-C ends the program.',
+  examples: [
+    ['meseta mpi -n 16 ./solver input.dat', '16 ranks on any agents'],
+    ['meseta mpi -n 16 --cpus 0.5 ./solver', 'two ranks per cpu'],
+    ['meseta mpi -n 16 --per-task 4 ./solver', 'in groups of four on one host'],
+  ],
+  shared: connectionSettings,
+  own: {
+    ranks: Type.Integer({ description: 'number of ranks', default: 1, minimum: 1, short: 'n' }),
+    per_task: Type.Integer({
+      description: 'number of ranks that run together on one host',
+      default: 1,
+      minimum: 1,
+    }),
+    cpus: Type.Number({
+      description: 'processors for each rank; 0: one, or a part of one if the cluster has too few',
+      default: 0,
+      amount: 'cpus',
+    }),
+    mem: Type.Number({ description: 'memory for each rank, in MB', default: 128, amount: 'mem' }),
+    env: Type.Array(Type.String(), {
+      description: 'environment variable of the ranks',
+      default: [],
+      short: 'e',
+      placeholder: 'K=V',
+    }),
+  },
+  run: ({ options, operands, terminal }) => {
+    const words = operands[0] === '--' ? operands.slice(1) : operands
+    const { ranks, mem, env } = options
+    const perTask = Math.min(options.per_task, ranks)
+    const tasks = Math.ceil(ranks / perTask)
+    const id = randomUUID()
+    const program = basename(words[0] ?? '')
+      .replaceAll(/[^A-Za-z0-9]+/g, '-')
+      .slice(0, 20)
+    const name = `mpi-${program}-${id.slice(0, 8)}`.replaceAll('--', '-')
+    const describe = (cpus: number) => {
+      const read = jobField.read({
+        command: ['perl', '-e', mpiLauncher, '--', ...words],
+        cpus: cpus * perTask,
+        mem: mem * perTask,
+        count: tasks,
+        ports: ['mpi'],
+        together: true,
+        retries: 0,
+        env: {
+          // Ranks that wait for a message would keep the others from their shared processor.
+          ...(cpus < 1 && { OMPI_MCA_mpi_yield_when_idle: '1' }),
+          // A relative path is that of the caller, as with mpirun.
+          ...(/^[^/]+\//.test(words[0] ?? '') && { MPI_DIRECTORY: process.cwd() }),
+          ...variablesOf(env),
+          ...{ MPI_SECRET: id, MPI_RANKS: String(ranks), MPI_PER_TASK: String(perTask) },
+        },
+      })
+      if (read.ok) return read.value
+      throw usage(read.error.map(({ path, problem }) => `--${path[0]} ${problem}`).join('\n'))
+    }
+    // Mistakes are reported before the cluster is asked.
+    describe(options.cpus || 1)
+    return withCluster(options, async (client) => {
+      const cpus = options.cpus || shareOfRank(await agentsOf(client), { tasks, perTask })
+      if (options.cpus === 0 && cpus < 1) {
+        terminal.note(`The cluster is small: each rank gets ${cpus} of a processor.`)
+      }
+      await applyWork(client, { job: { [name]: describe(cpus) } })
+      const interrupted = new Promise<number>((resolve) => {
+        for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
+          process.once(signal, () => resolve(exitCodes.interrupted))
+      })
+      try {
+        await callScheduler(client, StartJob, { start_job: { name } })
+        return await Promise.race([follow(client, name, terminal), interrupted])
+      } finally {
+        await callScheduler(client, RemoveJob, { remove_job: { name } })
+      }
+    })
+  },
+})
+
+type Terminal = Parameters<typeof followTask>[3]
+
+/** Prints the output of task 0, and resolves with its exit code. */
+async function follow(client: ClusterClient, name: string, terminal: Terminal): Promise<number> {
+  let said: string | undefined
+  const begun = await runWith(client, name, (run) => {
+    if (run.reason !== undefined && run.reason !== said) terminal.note(`${name}: ${run.reason}`)
+    said = run.reason
+    return run.tasks.length > 0 || run.ended !== undefined
+  })
+  const [first] = begun.tasks
+  if (first !== undefined) {
+    const errors = { ...terminal, out: terminal.err }
+    await Promise.all([
+      followTask(client, first.task_id, { follow: true, stderr: false }, terminal),
+      followTask(client, first.task_id, { follow: true, stderr: true }, errors),
+    ])
+  }
+  const ended = await runWith(client, name, (run) => run.ended !== undefined)
+  if (ended.state === 'finished') return exitCodes.ok
+  terminal.note(`${name} ${ended.state}${ended.reason === undefined ? '' : `: ${ended.reason}`}`)
+  const { get_tasks } = await client.master(GetTasks)
+  const task = get_tasks.completed_tasks.find(({ task_id }) => task_id.value === first?.task_id)
+  return exitStatusOf(task?.statuses?.at(-1)) || exitCodes.failure
+}
+
+async function runWith(
+  client: ClusterClient,
+  name: string,
+  condition: (run: RunState) => boolean,
+): Promise<RunState> {
+  for (;;) {
+    const [run] = (await callScheduler(client, GetJob, { get_job: { name } })).get_job.runs
+    if (run !== undefined && condition(run)) return run
+    await new Promise((resolve) => setTimeout(resolve, lookMs))
+  }
+}

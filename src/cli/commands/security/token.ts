@@ -1,0 +1,73 @@
+/** `meseta security token`: logins for the HTTP APIs and the web pages of gateways. */
+import { randomBytes } from 'node:crypto'
+import { existsSync, mkdirSync, readFileSync } from 'node:fs'
+import { dirname, resolve } from 'node:path'
+import Type from 'typebox'
+import { parseJsonText } from '../../../input/json-text.ts'
+import { nameProblem } from '../../../security/broker/roles.ts'
+import { writeWhole } from '../../../security/broker/store.ts'
+import { type Credential, digestOf, parseCredentials } from '../../../security/http/credentials.ts'
+import { commandError, usage } from '../../errors.ts'
+import { command } from '../../options/command.ts'
+
+export const tokenCommand = command({
+  name: 'token',
+  section: 'security_token',
+  operands: '<name>',
+  summary: 'Create a token for the HTTP APIs and the web pages.',
+  about:
+    'Prints the token, and writes its digest to a file for "meseta start gateway --http-credentials". This replaces any token ' +
+    'with the same name. Gateways detect changes of the file.',
+  examples: [
+    ['meseta security token ops', 'for an operator'],
+    ['meseta security token screen --read-only', 'with read-only access'],
+    ['meseta security token ops --revoke', 'remove the token of ops'],
+  ],
+  shared: {},
+  own: {
+    file: Type.String({
+      description: 'the file that gateways use as --http-credentials',
+      default: 'meseta-security/http.json',
+      placeholder: 'FILE',
+    }),
+    read_only: Type.Boolean({ description: 'allow only reading', default: false }),
+    revoke: Type.Boolean({ description: 'remove the token', default: false }),
+  },
+  async run({ options, operands, terminal }) {
+    const [name = ''] = operands
+    const path = resolve(options.file)
+    const present = readCredentials(path)
+    const others = present.filter(({ principal }) => principal !== name)
+    if (options.revoke) {
+      if (others.length === present.length)
+        throw commandError('NOT_FOUND', { kind: 'login', id: name })
+      write(path, others)
+      terminal.out(`${name} is revoked\n`)
+      return
+    }
+    const problem = nameProblem(name)
+    if (problem !== undefined) throw usage(`${JSON.stringify(name)}: ${problem}`)
+    const token = randomBytes(32).toString('base64url')
+    const readOnly = options.read_only ? { read_only: true } : {}
+    write(path, [...others, { principal: name, secret_sha256: digestOf(token), ...readOnly }])
+    terminal.out(`${token}\n`)
+    terminal.note(`Gateways use it with: meseta start gateway --http-credentials ${path}`)
+  },
+})
+
+/** None if there is no such file. */
+function readCredentials(path: string): Credential[] {
+  if (!existsSync(path)) return []
+  try {
+    const credentials = parseCredentials(parseJsonText(readFileSync(path, 'utf8')))
+    if (credentials.ok) return credentials.value
+    throw new Error(credentials.error)
+  } catch (error) {
+    throw usage(`--file: ${path}: ${(error as Error).message}`)
+  }
+}
+
+function write(path: string, credentials: readonly Credential[]): void {
+  mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
+  writeWhole(path, `${JSON.stringify({ credentials }, undefined, 2)}\n`, 0o600)
+}

@@ -1,0 +1,91 @@
+/** `meseta service routes` and `traffic`: the routes of services through proxies. */
+import type { Route } from '../../../../protocol/routes.ts'
+import { GetRoutes, ShareTraffic } from '../../../../protocol/work.ts'
+import { percent } from '../../../workloads/fields.ts'
+import { withCluster } from '../../cluster/connection.ts'
+import { usage } from '../../errors.ts'
+import { command } from '../../options/command.ts'
+import { connectionSettings, outputSettings, watchSettings } from '../../options/shared-settings.ts'
+import { type Listing, printOrWatch, renderListing } from '../../output/listing.ts'
+import { callScheduler } from '../../workloads/client.ts'
+
+export const routes = command({
+  name: 'routes',
+  section: 'service_routes',
+  summary: 'List the routes of services, and the traffic of each version.',
+  about:
+    'With -o json, prints the routing table of the proxies: every instance with its address, port and share in percent.',
+  examples: [
+    ['meseta service routes', 'all services with a route'],
+    ['meseta service routes -o json', 'for a custom proxy'],
+  ],
+  shared: { ...connectionSettings, ...outputSettings, ...watchSettings },
+  own: {},
+  run: ({ options, terminal }) =>
+    withCluster(options, (client) =>
+      printOrWatch(options, terminal, async () => {
+        const { get_routes } = await callScheduler(client, GetRoutes, {})
+        return renderListing(listing, get_routes.routes, options.output, terminal)
+      }),
+    ),
+})
+
+export const traffic = command({
+  name: 'traffic',
+  section: 'service_traffic',
+  operands: '<name> [shares...]',
+  summary: "Divide a service's traffic among its versions.",
+  about:
+    'Versions without a share divide the rest. Without any shares, traffic is distributed evenly over all instances. The shares apply until the next update.',
+  examples: [
+    ['meseta service traffic web 4=5%', '5 % for version 4, the rest for the others'],
+    ['meseta service traffic web 3=50% 4=50%', '50 % for each'],
+    ['meseta service traffic web', 'evenly over all instances again'],
+  ],
+  shared: connectionSettings,
+  own: {},
+  run: ({ options, operands: [name = '', ...texts], terminal }) => {
+    const shares = Object.fromEntries(texts.map(shareIn))
+    return withCluster(options, async (client) => {
+      await callScheduler(client, ShareTraffic, { share_traffic: { name, shares } })
+      const told = Object.entries(shares).map(
+        ([version, share]) => `${share} % for version ${version}`,
+      )
+      terminal.out(`${name}: ${told.join(', ') || 'evenly over all instances'}\n`)
+    })
+  },
+})
+
+function shareIn(text: string): readonly [version: string, share: number] {
+  const [, version, given = ''] = /^(\d{1,9})=(.+)$/.exec(text) ?? []
+  const share = percent().read(given)
+  if (version !== undefined && share.ok) return [version, share.value]
+  throw usage(`a share must be VERSION=PERCENT, as in 4=5%, not ${text}`)
+}
+
+/** `shop.example.com/cart`, `port 8080`. */
+function placeOf({ listen, hosts, path }: Route): string {
+  const shared = hosts.length === 0 && path === '/' ? [] : [`${hosts.join(', ')}${path}`]
+  return [...(listen === undefined ? [] : [`port ${listen}`]), ...shared].join(', ')
+}
+
+/** `3: 95 %, 4: 5 %` */
+function sharesOf({ targets }: Route): string {
+  const sums = new Map<number, number>()
+  for (const { version, weight } of targets) sums.set(version, (sums.get(version) ?? 0) + weight)
+  const all = [...sums].sort(([a], [b]) => a - b)
+  return all.map(([version, sum]) => `${version}: ${Math.round(sum * 10) / 10} %`).join(', ')
+}
+
+const listing: Listing<Route> = {
+  empty: 'No service has a route. Add one with the field "route" in its document.',
+  name: ({ service }) => service,
+  document: (route) => route,
+  columns: [
+    { title: 'SERVICE', value: ({ service }) => service },
+    { title: 'KIND', value: ({ kind }) => kind },
+    { title: 'REACHED AT', value: placeOf },
+    { title: 'INSTANCES', value: ({ targets }) => String(targets.length), right: true },
+    { title: 'TRAFFIC BY VERSION', value: (route) => sharesOf(route) || '-' },
+  ],
+}

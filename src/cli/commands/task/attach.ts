@@ -1,0 +1,72 @@
+/** `meseta task attach`: connects to the input and output of a task's own command. */
+import Type from 'typebox'
+import { isTerminal } from '../../../../protocol/v1/status.ts'
+import type { Task } from '../../../../protocol/v1/task.ts'
+import { offsetOfLast } from '../../../client/sandbox-file.ts'
+import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
+import { inputOf, typeInto, windowInfo } from '../../cluster/exec.ts'
+import { followCall, followFile, sandboxPath } from '../../cluster/sandbox.ts'
+import { containerOf, currentTask, findRunningTask } from '../../cluster/tasks.ts'
+import { exitCodes } from '../../errors.ts'
+import { command } from '../../options/command.ts'
+import { connectionSettings } from '../../options/shared-settings.ts'
+import type { Terminal } from '../../output/terminal.ts'
+import { exitStatusOf } from '../run/exit-status.ts'
+
+export const attachCommand = command({
+  name: 'attach',
+  section: 'task_attach',
+  operands: '<id>',
+  summary: "Connect to the input and output of a task's command.",
+  about:
+    'The task must have been started with open input. Exits with the exit code of the task. To detach, press Ctrl-P Ctrl-Q, or Ctrl-C if the task has no terminal.',
+  examples: [['meseta task attach shell-3', 'join a running shell']],
+  shared: connectionSettings,
+  own: {
+    tail: Type.Integer({
+      description: 'number of earlier lines to show first',
+      default: 10,
+      minimum: 0,
+      placeholder: 'LINES',
+    }),
+  },
+  run: ({ options, operands, terminal }) =>
+    withCluster(options, async (client) => {
+      const task = await findRunningTask(client, operands[0]!)
+      const place = { client, agentId: task.agent_id.value }
+      const write = inputOf({ ...place, containerId: containerOf(task) })
+      const hasTerminal = task.container?.tty_info !== undefined
+      if (hasTerminal) await write({ tty_info: windowInfo() })
+      const typing = typeInto(write, { terminal: hasTerminal, closes: false })
+      try {
+        const shown = show(task, options.tail, client, terminal)
+        if ((await Promise.race([shown, typing.trouble, typing.left])) === 'left') return
+        return await exitCodeOf(task, client)
+      } finally {
+        typing.stop()
+      }
+    }),
+})
+
+/** Prints both outputs until the task has ended. */
+async function show(task: Task, lines: number, client: ClusterClient, terminal: Terminal) {
+  const place = { client, agentId: task.agent_id.value, taskId: task.task_id.value }
+  const follow = async (name: string, write: (data: Uint8Array) => void) => {
+    const path = `${sandboxPath(task)}/${name}`
+    const offset = await offsetOfLast(followCall(place), path, lines)
+    await followFile({ ...place, path, offset, write, ended: () => false })
+  }
+  await Promise.all([follow('stdout', terminal.out), follow('stderr', terminal.err)])
+}
+
+/** The final status arrives a moment after the last output. */
+async function exitCodeOf(task: Task, client: ClusterClient): Promise<number> {
+  for (;;) {
+    const now = await currentTask(client, task)
+    if (now === undefined) return exitCodes.failure
+    if (isTerminal(now.state)) return exitStatusOf(now.statuses?.at(-1)) ?? exitCodes.failure
+    await new Promise((resolve) => setTimeout(resolve, pauseMs))
+  }
+}
+
+const pauseMs = 200

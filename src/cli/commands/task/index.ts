@@ -1,0 +1,304 @@
+/** `meseta task`: current and past tasks. */
+import Type from 'typebox'
+import { KillTask } from '../../../../protocol/operator.ts'
+import { isTerminal } from '../../../../protocol/v1/status.ts'
+import type { Task } from '../../../../protocol/v1/task.ts'
+import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
+import { idFilter, namesIn, resolveAllToEnd } from '../../cluster/ids.ts'
+import { sandboxPath } from '../../cluster/sandbox.ts'
+import { allTasks, candidatesOf, findTask } from '../../cluster/tasks.ts'
+import { UsageReader } from '../../cluster/usage.ts'
+import { command, noun } from '../../options/command.ts'
+import {
+  connectionSettings,
+  outputSettings,
+  watchSettings,
+  yesSetting,
+} from '../../options/shared-settings.ts'
+import { amountsText } from '../../output/amounts.ts'
+import {
+  type Listing,
+  printOrWatch,
+  renderFacts,
+  renderJson,
+  renderListing,
+} from '../../output/listing.ts'
+import { paintState, taskStateOf } from '../../output/states.ts'
+import type { Terminal } from '../../output/terminal.ts'
+import { age, timestamp } from '../../output/times.ts'
+import { agentsOf } from '../agent/index.ts'
+import { frameworkCandidates } from '../framework.ts'
+import { exitStatusOf } from '../run/exit-status.ts'
+import { attachCommand } from './attach.ts'
+import { execCommand } from './exec.ts'
+import { logsCommand } from './logs.ts'
+
+/** Period over which cpu usage is measured. */
+const usageMs = 500
+
+const ls = command({
+  name: 'ls',
+  section: 'task_ls',
+  summary: 'List the tasks.',
+  examples: [
+    ['meseta task ls', 'tasks that have not ended'],
+    ['meseta task ls --all --framework 3f', 'all tasks of a framework, including ended ones'],
+    ['meseta task ls --state failed --sort started', 'failed tasks, latest first'],
+  ],
+  shared: { ...connectionSettings, ...outputSettings, ...watchSettings },
+  own: {
+    all: Type.Boolean({ description: 'include ended tasks', default: false, short: 'a' }),
+    framework: Type.String({
+      description: 'only of this framework: name, id, or a prefix of the id',
+      default: '',
+      placeholder: 'ID',
+    }),
+    agent: Type.String({
+      description: 'only on this agent: host name, id, or a prefix of the id',
+      default: '',
+      placeholder: 'ID',
+    }),
+    state: Type.Array(Type.String(), {
+      description: 'only in this state, including ended tasks: running, failed, ...',
+      default: [],
+      placeholder: 'STATE',
+    }),
+    sort: Type.Optional(
+      Type.Enum(['started', 'changed', 'state', 'id'], {
+        description: 'sort key; times are sorted latest first',
+      }),
+    ),
+  },
+  run: ({ options, terminal }) => {
+    const states = namesIn(options.state).map(taskStateOf)
+    const isShown = ({ state }: Task) =>
+      states.length > 0 ? states.includes(state) : options.all || !isTerminal(state)
+    // With --watch the filters are applied again and again.
+    const warned = new Set<string>()
+    const warn = (line: string) => {
+      if (!warned.has(line)) terminal.note(line)
+      warned.add(line)
+    }
+    return withCluster(options, (client) =>
+      printOrWatch(options, terminal, async () => {
+        const hosts = await hostNames(client)
+        const tasks = await allTasks(client)
+        const isMeant = await filterOf(client, options, tasks, hosts, warn)
+        const shown = tasks.filter((task) => isShown(task) && isMeant(task))
+        if (options.sort !== undefined) shown.sort(orders[options.sort])
+        const ended = options.all || states.length > 0 ? 0 : tasks.filter(isMeant).length
+        const empty = emptyText(tasks.length, ended)
+        return renderListing(
+          { ...listing(terminal, hosts), empty },
+          shown,
+          options.output,
+          terminal,
+        )
+      }),
+    )
+  },
+})
+
+const orders = {
+  started: (a: Task, b: Task) => timeOf(b, 0) - timeOf(a, 0),
+  changed: (a: Task, b: Task) => timeOf(b, -1) - timeOf(a, -1),
+  state: (a: Task, b: Task) => compare(a.state, b.state),
+  id: (a: Task, b: Task) => compare(a.task_id.value, b.task_id.value),
+}
+
+const compare = new Intl.Collator('en', { numeric: true }).compare
+
+/** When a task got its first or its last status. */
+function timeOf({ statuses }: Task, which: 0 | -1): number {
+  return statuses?.at(which)?.timestamp ?? 0
+}
+
+const info = command({
+  name: 'info',
+  section: 'task_info',
+  operands: '<id>',
+  summary: 'Show one task and the history of its states.',
+  examples: [['meseta task info web-3', 'the task whose id begins with web-3']],
+  shared: { ...connectionSettings, ...outputSettings },
+  own: {},
+  run: ({ options, operands, terminal }) =>
+    withCluster(options, async (client) => {
+      const task = await findTask(client, operands[0]!)
+      if (options.output === 'json') return terminal.out(renderJson(task))
+      if (options.output === 'name') return terminal.out(`${task.task_id.value}\n`)
+      const hosts = await hostNames(client)
+      const usage = await usageText(client, task)
+      terminal.out(
+        renderFacts(
+          [
+            ['id', task.task_id.value],
+            ['name', task.name],
+            ['framework', task.framework_id.value],
+            ['agent', hostOf(task, hosts)],
+            ['state', paintState(task.state, terminal)],
+            ['exit', exitOf(task) || '-'],
+            ['resources', amountsText(task.resources)],
+            ...(usage === undefined ? [] : [['in use', usage] as const]),
+            ['sandbox', sandboxPath(task)],
+            ['history', historyOf(task)],
+          ],
+          terminal,
+        ),
+      )
+    }),
+})
+
+const kill = command({
+  name: 'kill',
+  section: 'task_kill',
+  operands: '<id...>',
+  summary: 'Kill tasks.',
+  about: 'On a terminal, it asks before it acts on a prefix of an id, unless you give --yes.',
+  examples: [
+    ['meseta task kill web-3 web-4', 'two tasks'],
+    ['meseta task kill web', 'the task whose id begins with web'],
+  ],
+  shared: { ...connectionSettings, ...yesSetting },
+  own: {
+    grace_ms: Type.Integer({
+      description: "time between SIGTERM and SIGKILL, in milliseconds; -1: the task's own setting",
+      default: -1,
+      minimum: -1,
+      placeholder: 'MS',
+    }),
+  },
+  run: ({ options, operands, terminal }) =>
+    withCluster(options, async (client) => {
+      const policy = { grace_period: { nanoseconds: options.grace_ms * 1e6 } }
+      const candidates = candidatesOf(await allTasks(client))
+      const caution = { yes: options.yes, terminal }
+      for (const { task } of await resolveAllToEnd('task', operands, candidates, caution)) {
+        const { framework_id, task_id, state } = task
+        if (isTerminal(state)) {
+          terminal.out(`${task_id.value} has already ended (${state})\n`)
+          continue
+        }
+        await client.master(KillTask, {
+          kill_task: {
+            framework_id,
+            task_id,
+            ...(options.grace_ms >= 0 && { kill_policy: policy }),
+          },
+        })
+        const when =
+          state === 'TASK_UNREACHABLE' ? 'will be killed when its agent is back' : 'is being killed'
+        terminal.out(`${task_id.value} ${when}\n`)
+      }
+    }),
+})
+
+export const taskCommand = noun('task', 'Inspect and control tasks.', [
+  ls,
+  info,
+  logsCommand,
+  execCommand,
+  attachCommand,
+  kill,
+])
+
+/**
+ * The tasks that `--framework` and `--agent` select. Tasks may refer to frameworks and agents that
+ * the master no longer lists.
+ * @param warn gets a line for an unknown framework or agent
+ */
+async function filterOf(
+  client: ClusterClient,
+  { framework, agent }: { readonly framework: string; readonly agent: string },
+  tasks: readonly Task[],
+  hosts: ReadonlyMap<string, string>,
+  warn: (line: string) => void,
+): Promise<(task: Task) => boolean> {
+  const frameworks = framework === '' ? [] : await frameworkCandidates(client)
+  const ofFramework = idFilter(
+    'framework',
+    framework,
+    [...frameworks, ...tasks.map(({ framework_id }) => ({ id: framework_id.value }))],
+    warn,
+  )
+  const onAgent = idFilter(
+    'agent',
+    agent,
+    [
+      ...[...hosts].map(([id, hostname]) => ({ id, names: [hostname] })),
+      ...tasks.map(({ agent_id }) => ({ id: agent_id.value })),
+    ],
+    warn,
+  )
+  return ({ framework_id, agent_id }) => ofFramework(framework_id.value) && onAgent(agent_id.value)
+}
+
+/** Printed instead of an empty list. New users often look for tasks that have just ended. */
+function emptyText(all: number, ended: number): string {
+  if (all === 0) return 'There are no tasks. Run one with: meseta run -- echo hello'
+  if (ended === 0) return 'No task matches.'
+  return `No task is running. To see the ${ended} that ended: meseta task ls --all`
+}
+
+/** The usage of a running task, or of its executor with all tasks; undefined if unknown. */
+async function usageText(client: ClusterClient, task: Task): Promise<string | undefined> {
+  if (isTerminal(task.state) || task.state === 'TASK_UNREACHABLE') return undefined
+  const reader = new UsageReader(client)
+  const look = async () =>
+    (await reader.look([task.agent_id.value])).find(
+      ({ frameworkId, executorId }) =>
+        frameworkId === task.framework_id.value &&
+        executorId === (task.executor_id?.value ?? task.task_id.value),
+    )
+  if ((await look())?.memoryMb === undefined) return undefined
+  await new Promise((resolve) => setTimeout(resolve, usageMs))
+  const { cpus, memoryMb, processes } = (await look()) ?? {}
+  if (cpus === undefined || memoryMb === undefined) return undefined
+  return `cpus:${cpus.toFixed(2)}; mem:${memoryMb.toFixed(0)}; processes:${processes}`
+}
+
+async function hostNames(client: ClusterClient): Promise<Map<string, string>> {
+  const agents = await agentsOf(client)
+  return new Map(agents.map(({ agent_info }) => [agent_info.id?.value ?? '', agent_info.hostname]))
+}
+
+function hostOf({ agent_id }: Task, hosts: ReadonlyMap<string, string>): string {
+  return hosts.get(agent_id.value) ?? agent_id.value
+}
+
+function exitOf({ statuses }: Task): string {
+  return String(exitStatusOf(statuses?.at(-1)) ?? '')
+}
+
+function historyOf({ statuses = [] }: Task): string {
+  const lines = statuses.map(({ state, timestamp: at, message, reason }) =>
+    [timestamp(at === undefined ? undefined : at * 1000), state, reason, message]
+      .filter((part) => part !== undefined && part !== '')
+      .join('  '),
+  )
+  return lines.join('\n') || '-'
+}
+
+function listing(terminal: Terminal, hosts: ReadonlyMap<string, string>): Listing<Task> {
+  return {
+    empty: 'There are no tasks. Run one with: meseta run -- echo hello',
+    name: ({ task_id }) => task_id.value,
+    document: (task) => task,
+    columns: [
+      { title: 'ID', value: ({ task_id }) => task_id.value },
+      { title: 'STATE', value: ({ state }) => state, paint: (text) => paintState(text, terminal) },
+      { title: 'EXIT', value: exitOf, right: true },
+      { title: 'AGENT', value: (task) => hostOf(task, hosts) },
+      {
+        title: 'AGE',
+        value: ({ statuses }) => {
+          const since = statuses?.[0]?.timestamp
+          return age(since === undefined ? undefined : since * 1000)
+        },
+        right: true,
+      },
+      { title: 'FRAMEWORK', value: ({ framework_id }) => framework_id.value },
+      { title: 'RESOURCES', value: ({ resources }) => amountsText(resources), wide: true },
+      { title: 'MESSAGE', value: ({ statuses }) => statuses?.at(-1)?.message ?? '', wide: true },
+    ],
+  }
+}

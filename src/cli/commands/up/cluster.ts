@@ -1,0 +1,276 @@
+/**
+ * A cluster on this machine: brokers (unless some are given), masters and agents, each in a
+ * supervised process. They stop in reverse order, so that agents can still sign off at their
+ * master.
+ *
+ * A kill -9 of this process leaves nothing behind: the nodes notice that their channel is closed
+ * and stop, agents end their tasks first, and the kernel kills the brokers.
+ */
+import { mkdirSync, renameSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { MasterAgents } from '../../../../protocol/operator.ts'
+import { systemHost } from '../../../adapters/index.ts'
+import { type ClusterClient, connectCluster } from '../../cluster/connection.ts'
+import { CommandError } from '../../errors.ts'
+import { Brokers } from './brokers.ts'
+import { SupervisedChild } from './child.ts'
+import { killProcessesIn } from './leftovers.ts'
+import { freePort } from './occupied.ts'
+import { awaitAgents } from './ready.ts'
+import { agentFace, agentFlags, masterFlags, masterNames } from './shares.ts'
+
+export interface ClusterOptions {
+  readonly cluster: string
+  /** Addresses, separated by commas. Empty: start brokers. */
+  readonly natsUrl: string
+  readonly natsCredentials: string
+  /** Number of brokers to start. */
+  readonly brokers: number
+  /** Port for the first broker, or another if that is in use. 0: any. */
+  readonly port: number
+  readonly masters: number
+  readonly agents: number
+  /** Port for the web pages, or another if that is in use. 0: any. */
+  readonly httpPort: number
+  /** Resources of each agent. Empty: shares of the machine. */
+  readonly resources: string
+  /** With a scheduler of services and jobs. */
+  readonly scheduler: boolean
+  readonly workDirectory: string
+  readonly logLevel: string
+  readonly onChange: (line: string) => void
+  readonly onOutput?: (node: string, text: string) => void
+}
+
+/** Contents of `up.json`, for programs that inspect or disturb the processes. */
+export interface UpFile {
+  readonly pid: number
+  readonly nats: string
+  readonly cluster: string
+  readonly work_dir: string
+  /**
+   * Process ids by name: `nats-server` (`nats-server-1`, ... if there are several), `master-1`,
+   * `agent-1`, ..., without processes that are down. `gateway` serves the web pages. `scheduler`,
+   * for services and jobs, comes last.
+   */
+  readonly pids: Readonly<Record<string, number>>
+}
+
+const fileIntervalMs = 250
+const gatewayAttempts = 3
+/** Time for agents to end their tasks first: the grace period and a little more. */
+const stopMs = 15_000
+
+export class LocalCluster {
+  readonly #options: ClusterOptions
+  readonly #children: SupervisedChild[] = []
+  #brokers: Brokers | undefined
+  #natsUrl: string
+  #webAddress: string | undefined
+  #stopped: Promise<void> | undefined
+  #file: NodeJS.Timeout | undefined
+  /** The content of `up.json`. */
+  #written = ''
+
+  constructor(options: ClusterOptions) {
+    this.#options = options
+    this.#natsUrl = options.natsUrl
+  }
+
+  get natsUrl(): string {
+    return this.#natsUrl
+  }
+
+  /** Address of its web pages; undefined if they could not be served. */
+  get webAddress(): string | undefined {
+    return this.#webAddress
+  }
+
+  logPath(name: string): string {
+    return join(this.#options.workDirectory, 'logs', `${name}.log`)
+  }
+
+  /**
+   * Starts everything and resolves with the agents when all have registered.
+   * @throws NatsServerError NOT_FOUND if there is no broker to start; CommandError START_FAILED
+   */
+  async start(): Promise<MasterAgents> {
+    const { workDirectory, masters, agents, onChange } = this.#options
+    mkdirSync(join(workDirectory, 'logs'), { recursive: true })
+    if (this.#natsUrl === '') await this.#startBrokers()
+    for (const url of this.#natsUrl.split(',')) onChange(`broker       ${url}`)
+    const ports = await Promise.all(range(agents).map(() => freePort(0)))
+    // Starts in parallel with the masters, which others wait for, so it adds no time.
+    const gateway = this.#startGateway(ports.map((port, index) => agentFace(index, port)))
+    const names = masterNames(masters)
+    await Promise.all(names.map((name) => this.#startChild(name, 'master', masterFlags(names))))
+    const machine = { cpus: systemHost.cpus(), memoryMb: systemHost.memory() / 2 ** 20 }
+    await Promise.all(
+      range(agents).map((index) => {
+        const { resources } = this.#options
+        const flags = agentFlags(machine, index, agents, resources, ports[index] ?? 0)
+        return this.#startChild(`agent-${index + 1}`, 'agent', flags)
+      }),
+    )
+    const client = await this.connect()
+    try {
+      const logs = join(workDirectory, 'logs')
+      const listed = await awaitAgents(client, agents, logs, () => this.#stopped !== undefined)
+      await gateway
+      // Nobody waits for it: commands that need it do so themselves.
+      if (this.#options.scheduler) void this.#startScheduler()
+      this.#writeFile()
+      this.#file = setInterval(() => this.#writeFile(), fileIntervalMs)
+      return listed
+    } finally {
+      await client.close()
+    }
+  }
+
+  async #startBrokers(): Promise<void> {
+    const { brokers: count, port, onChange } = this.#options
+    const brokers = await Brokers.start({ count, port, onChange })
+    this.#brokers = brokers
+    this.#natsUrl = brokers.url
+    if (this.#stopped !== undefined) await brokers.stop()
+  }
+
+  /**
+   * A cluster without web pages is still useful, so a failure to serve them is only reported.
+   * @param faces the addresses of agents
+   */
+  async #startGateway(faces: readonly string[]): Promise<void> {
+    const { httpPort, onChange } = this.#options
+    for (let attempt = 1; ; attempt++) {
+      const listen = `127.0.0.1:${await freePort(httpPort)}`
+      try {
+        // A port of an agent that was taken since must not prevent the web pages either.
+        const agents = attempt < gatewayAttempts ? faces : []
+        const flags = agents.map((face) => ['--agents', face] as const)
+        await this.#startChild('gateway', 'gateway', [['--listen', listen], ...flags])
+        this.#webAddress = `http://${listen}`
+        return
+      } catch (error) {
+        // Another program may have taken the port since.
+        if (this.#stopped !== undefined) return
+        if (attempt < gatewayAttempts) continue
+        onChange(`could not serve the web pages: ${(error as Error).message}`)
+        return
+      }
+    }
+  }
+
+  async #startScheduler(): Promise<void> {
+    try {
+      await this.#startChild('scheduler', 'scheduler', [])
+    } catch (error) {
+      if (this.#stopped === undefined)
+        this.#options.onChange(
+          `could not start the scheduler of services: ${(error as Error).message}`,
+        )
+    }
+  }
+
+  async #startChild(
+    name: string,
+    module: string,
+    flags: ReadonlyArray<readonly [string, string]>,
+  ): Promise<void> {
+    const { cluster, natsCredentials, workDirectory, logLevel, onChange, onOutput } = this.#options
+    if (this.#stopped !== undefined)
+      throw new CommandError('START_FAILED', 'stopped while starting')
+    // Switches take no value on a command line.
+    const assigned = flags.map(([flag, value]) => (value === 'true' ? flag : `${flag}=${value}`))
+    if (module !== 'gateway') assigned.push(`--work-dir=${join(workDirectory, name)}`)
+    const child = new SupervisedChild({
+      name,
+      args: [
+        ...['start', '--name', name, '--nats', this.#natsUrl, '--cluster', cluster],
+        ...(natsCredentials === '' ? [] : ['--nats-credentials', natsCredentials]),
+        ...['--log-level', logLevel, '--log-format', 'json'],
+        ...[module, ...assigned],
+      ],
+      logPath: this.logPath(name),
+      stopMs,
+      onChange,
+      ...(onOutput && { onOutput: (text: string) => onOutput(name, text) }),
+    })
+    this.#children.push(child)
+    try {
+      await child.start()
+    } catch (error) {
+      this.#children.splice(this.#children.indexOf(child), 1)
+      throw new CommandError(
+        'START_FAILED',
+        (error as Error).message,
+        `Its log: ${this.logPath(name)}`,
+      )
+    }
+    if (module !== 'scheduler') onChange(`${name.padEnd(12)} pid ${child.pid}`)
+  }
+
+  /** A client of this cluster. */
+  connect(): Promise<ClusterClient> {
+    const { cluster, natsCredentials } = this.#options
+    return connectCluster({
+      nats_url: this.#natsUrl,
+      nats_credentials: natsCredentials,
+      cluster,
+      request_timeout_ms: 2000,
+    })
+  }
+
+  /** Writes `up.json` if the processes have changed. Readers never see half a file. */
+  #writeFile(): void {
+    const pids: Record<string, number> = Object.fromEntries(this.#brokers?.pids ?? [])
+    for (const { name, pid } of this.#children) if (pid !== undefined) pids[name] = pid
+    const { cluster, workDirectory } = this.#options
+    const content: UpFile = {
+      pid: process.pid,
+      nats: this.#natsUrl,
+      cluster,
+      work_dir: workDirectory,
+      pids,
+    }
+    const text = `${JSON.stringify(content, undefined, 2)}\n`
+    if (text === this.#written) return
+    this.#written = text
+    const path = join(workDirectory, 'up.json')
+    writeFileSync(`${path}.new`, text)
+    renameSync(`${path}.new`, path)
+  }
+
+  /** Stops agents, masters and brokers, in this order. Nothing is left when this resolves. */
+  stop(): Promise<void> {
+    this.#stopped ??= this.#stop()
+    return this.#stopped
+  }
+
+  async #stop(): Promise<void> {
+    clearInterval(this.#file)
+    const isAgent = ({ name }: SupervisedChild) => name.startsWith('agent-')
+    await Promise.all(this.#children.filter(isAgent).map((child) => child.stop()))
+    this.#reap()
+    await Promise.all(
+      this.#children.filter((child) => !isAgent(child)).map((child) => child.stop()),
+    )
+    await this.#brokers?.stop()
+  }
+
+  #reap(): void {
+    const killed = killProcessesIn(this.#options.workDirectory)
+    if (killed > 0)
+      this.#options.onChange(`killed ${killed} processes of tasks that no agent could end`)
+  }
+
+  /** Kills everything at once. */
+  kill(): void {
+    for (const child of this.#children) child.kill()
+    killProcessesIn(this.#options.workDirectory)
+    this.#brokers?.kill()
+  }
+}
+
+function range(count: number): number[] {
+  return Array.from({ length: count }, (_, index) => index)
+}

@@ -1,0 +1,316 @@
+/** `meseta up`: runs a whole cluster on this machine until Ctrl-C. */
+import { chmodSync, mkdtempSync, realpathSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import Type, { type Static } from 'typebox'
+import { defaultCluster } from '../../../../protocol/subjects.ts'
+import { systemPorts } from '../../../adapters/index.ts'
+import { findNatsServer } from '../../../adapters/nats/nats-server.ts'
+import { pinoLog } from '../../../adapters/system/pino-log.ts'
+import { resourceWarnings } from '../../../resources/index.ts'
+import { checkCluster, transportOf } from '../../cluster/connection.ts'
+import { exitCodes, usage } from '../../errors.ts'
+import { command } from '../../options/command.ts'
+import { connectionSettings, defaultNatsUrl, logSettings } from '../../options/shared-settings.ts'
+import type { Terminal } from '../../output/terminal.ts'
+import { withOpenssl } from '../security/openssl.ts'
+import { makeWritable } from '../start/host.ts'
+import { type ClusterOptions, LocalCluster } from './cluster.ts'
+import { runDemo } from './demo.ts'
+import { InProcessCluster } from './in-process.ts'
+import { portTaken, refuseOccupied } from './occupied.ts'
+import { type SecuredBrokers, startSecured } from './secure.ts'
+import { masterNames, resourcesOf } from './shares.ts'
+
+const own = {
+  nats_url: Type.String({
+    description: 'use this broker instead of starting one',
+    default: '',
+    flag: 'nats',
+    placeholder: 'URL',
+  }),
+  brokers: Type.Integer({
+    description: 'number of brokers; with three, one may fail without interruption',
+    default: 1,
+    minimum: 1,
+    maximum: 7,
+  }),
+  port: Type.Integer({
+    description: 'port of the first broker; if it is in use, another one is chosen; 0: any',
+    default: 4222,
+    minimum: 0,
+    maximum: 65_535,
+    placeholder: 'PORT',
+  }),
+  masters: Type.Integer({
+    description: 'number of masters, each with a replica of the registry; use an odd number',
+    default: 1,
+    minimum: 1,
+    maximum: 7,
+  }),
+  agents: Type.Integer({ description: 'number of agents', default: 3, minimum: 1, maximum: 100 }),
+  resources: Type.String({
+    description: 'resources of each agent, as in cpus:2;mem:1024 (default: a share of the machine)',
+    default: '',
+    placeholder: 'TEXT',
+  }),
+  secure: Type.Boolean({
+    description:
+      'use TLS, and credentials with minimal permissions for each node; requires openssl',
+    default: false,
+  }),
+  work_dir: Type.String({
+    description: 'directory for all data (default: a temporary directory, removed at the end)',
+    default: '',
+    placeholder: 'DIR',
+  }),
+  demo: Type.Boolean({
+    description: 'run a dozen commands as tasks and show their progress',
+    default: false,
+  }),
+  once: Type.Boolean({
+    description: 'stop when the cluster is up or the demo has ended',
+    default: false,
+  }),
+  verbose: Type.Boolean({ description: 'show the logs of all nodes', default: false }),
+}
+const shared = {
+  nats_credentials: connectionSettings.nats_credentials,
+  cluster: connectionSettings.cluster,
+  log_level: logSettings.log_level,
+}
+/** Port for the web pages, unless it is in use. */
+const httpPort = 5050
+
+const schema = Type.Object({ ...own, ...shared })
+type UpOptions = Static<typeof schema>
+type Cluster = LocalCluster | InProcessCluster
+
+export const upCommand = command({
+  name: 'up',
+  summary: 'Start a whole cluster on this machine, until Ctrl-C.',
+  about:
+    'Starts nats-server on loopback (unless --nats is given), masters, agents and the scheduler of services and jobs. Each is a separate process that is restarted if it dies. Ctrl-C stops everything, including tasks. DIR/up.json contains the process ids, DIR/logs/ the logs. Without nats-server, all nodes run in one process.',
+  examples: [
+    ['meseta up', 'a broker, a master and three agents'],
+    ['meseta up --demo', 'the same, with example tasks'],
+    [
+      'meseta up --demo --once',
+      'run the demo, print the results and stop; exits with 0 if all tasks succeeded',
+    ],
+    ['meseta up --masters 3 --brokers 3', 'tolerates the loss of a master and a broker'],
+    ['meseta up --secure', 'with TLS and logins'],
+    ['meseta up --agents 1 --resources "cpus:2;mem:1024"', 'one agent with these resources'],
+  ],
+  shared,
+  own,
+  run: ({ options, terminal }) => up(options, terminal),
+})
+
+async function up(options: UpOptions, terminal: Terminal): Promise<number> {
+  checkCluster(options.cluster)
+  for (const warning of resourceWarnings(resourcesOf(options.resources)))
+    terminal.note(`warning: --resources: ${warning}`)
+  const directory = workDirectory(options.work_dir)
+  refuseOccupied(directory.path)
+  await notePort(options, terminal)
+  const secured = options.secure ? await secure(options, directory.path, terminal) : undefined
+  const cluster = makeCluster(optionsWith(options, secured), directory.path, terminal)
+  const stopSignal = interruption(terminal, () => {
+    cluster.kill()
+    secured?.brokers.kill()
+    remove(directory)
+  })
+  try {
+    const started = cluster.start()
+    // Its failure matters only while it is waited for.
+    started.catch(() => undefined)
+    const agents = await Promise.race([started, stopSignal])
+    if (typeof agents === 'string') return exitCodes.ok
+    announce(cluster, options, directory, secured?.configuration, terminal)
+    let code: number = exitCodes.ok
+    if (options.demo) {
+      const demo = runDemo({
+        ports: portsFor(cluster, optionsWith(options, secured)),
+        cluster: options.cluster,
+        agents,
+        terminal,
+      })
+      demo.catch(() => undefined)
+      const outcome = await Promise.race([demo, stopSignal])
+      if (typeof outcome === 'string') return exitCodes.ok
+      code = outcome
+    }
+    if (options.once) return code
+    terminal.out('The cluster is running. Press Ctrl-C to stop it.\n')
+    await stopSignal
+    return exitCodes.ok
+  } finally {
+    terminal.out('stopping ...\n')
+    await cluster.stop()
+    await secured?.brokers.stop()
+    remove(directory)
+    terminal.out('stopped\n')
+  }
+}
+
+/** Starts the brokers of `--secure`. */
+async function secure(
+  options: UpOptions,
+  directory: string,
+  terminal: Terminal,
+): Promise<SecuredBrokers> {
+  const { nats_url, nats_credentials, cluster, brokers: count, port, masters, agents } = options
+  if (nats_url !== '' || nats_credentials !== '')
+    throw usage('--secure: starts its own brokers and cannot be combined with --nats')
+  // Masters inherit it.
+  process.env.MESETA_MASTER_AUTHENTICATE = 'true'
+  return withOpenssl(() =>
+    startSecured({
+      ...{ cluster, directory, count, port },
+      masters: masterNames(masters),
+      agents: Array.from({ length: agents }, (_, index) => `agent-${index + 1}`),
+      onChange: (line) => terminal.out(`${line}\n`),
+    }),
+  )
+}
+
+/** The cluster finds its brokers there. */
+function optionsWith(options: UpOptions, secured: SecuredBrokers | undefined): UpOptions {
+  if (secured === undefined) return options
+  return { ...options, nats_url: secured.url, nats_credentials: secured.credentials }
+}
+
+/** Removes a temporary directory; one that the user named stays. */
+function remove({ path, temporary }: WorkDirectory): void {
+  if (temporary) rmSync(path, { recursive: true, force: true, maxRetries: 5 })
+}
+
+/**
+ * The broker then uses another port, and `meseta status` without `--nats` would show another
+ * cluster.
+ */
+async function notePort({ nats_url, port }: UpOptions, terminal: Terminal): Promise<void> {
+  if (nats_url !== '' || port === 0 || findNatsServer() === undefined) return
+  const taken = await portTaken(port)
+  if (taken === undefined) return
+  terminal.note(
+    `warning: ${taken}; this cluster's broker uses another port.\n` +
+      `  To use a broker that runs there: meseta up --nats nats://127.0.0.1:${port}`,
+  )
+}
+
+function makeCluster(options: UpOptions, path: string, terminal: Terminal): Cluster {
+  const { color } = terminal
+  const settings: ClusterOptions = {
+    cluster: options.cluster,
+    natsUrl: options.nats_url,
+    natsCredentials: options.nats_credentials,
+    brokers: options.brokers,
+    port: options.port,
+    httpPort,
+    masters: options.masters,
+    agents: options.agents,
+    resources: options.resources,
+    // With `--once` there is no time to use it.
+    scheduler: !options.once,
+    workDirectory: path,
+    logLevel: options.log_level,
+    onChange: (line) => terminal.out(`${line}\n`),
+    ...(options.verbose && {
+      onOutput: (node: string, text: string) =>
+        terminal.err(text.replaceAll(/^(?=.)/gm, `${color.dim(node)} `)),
+    }),
+  }
+  if (options.nats_url !== '' || findNatsServer() !== undefined) return new LocalCluster(settings)
+  terminal.note(
+    'There is no nats-server on this machine, so all nodes run in this process on an in-memory\n' +
+      'network: other commands and frameworks cannot reach them. For a real cluster install nats-server\n' +
+      '(Debian: apt-get install nats-server), set NATS_SERVER_BIN, or name a broker with --nats.',
+  )
+  return new InProcessCluster(settings)
+}
+
+interface WorkDirectory {
+  readonly path: string
+  readonly temporary: boolean
+}
+
+/** Without symbolic links: tasks are recognised by it. */
+function workDirectory(given: string): WorkDirectory {
+  if (given === '') {
+    const path = realpathSync(mkdtempSync(join(tmpdir(), 'meseta-up-')))
+    // Tasks of other users must be able to enter their sandboxes.
+    chmodSync(path, 0o711)
+    return { path, temporary: true }
+  }
+  try {
+    const path = resolve(given)
+    makeWritable(path)
+    return { path: realpathSync(path), temporary: false }
+  } catch (error) {
+    throw usage(`--work-dir: ${(error as Error).message}`, 'Use a writable directory.')
+  }
+}
+
+function portsFor(cluster: Cluster, options: UpOptions): ReturnType<typeof systemPorts> {
+  if (cluster instanceof InProcessCluster) return cluster.ports('demo')
+  const transport = transportOf({
+    nats_url: cluster.natsUrl,
+    nats_credentials: options.nats_credentials,
+  })
+  return systemPorts({ transport, log: pinoLog({ level: 'error' }) })
+}
+
+function announce(
+  cluster: Cluster,
+  { cluster: name }: UpOptions,
+  { path, temporary }: WorkDirectory,
+  configuration: string | undefined,
+  { out, color, env }: Terminal,
+): void {
+  const lines = ['', color.bold(`The cluster ${name} is up.`)]
+  if (cluster.webAddress !== undefined)
+    lines.push(`  web pages  ${color.bold(cluster.webAddress)}  (open it in a browser)`)
+  if (cluster instanceof LocalCluster)
+    lines.push(`  NATS       ${cluster.natsUrl.replaceAll(',', ', ')}`)
+  lines.push(`  work dir   ${path}${temporary ? ' (removed at the end)' : ''}`)
+  lines.push(`  logs       ${join(path, 'logs')}`, '')
+  if (cluster instanceof LocalCluster) {
+    const nats = cluster.natsUrl === defaultNatsUrl ? '' : ` --nats ${cluster.natsUrl}`
+    const place = `${nats}${name === defaultCluster ? '' : ` --cluster ${name}`}`
+    const flags = configuration === undefined ? place : ''
+    // After `npm start` or `npx meseta up`, the command is not on the shell's path.
+    const meseta = env.npm_command === undefined ? 'meseta' : 'npx meseta'
+    lines.push(
+      'Try, in another terminal:',
+      ...(configuration === undefined ? [] : [`  export MESETA_CONFIG=${configuration}`]),
+      `  ${meseta} status${flags}`,
+      `  ${meseta} run${flags} -- sh -c 'echo hello from $MESOS_TASK_ID'`,
+      `  ${meseta} service run${flags} --port http web 'python3 -m http.server $PORT'`,
+      '',
+    )
+  }
+  out(`${lines.join('\n')}\n`)
+}
+
+/**
+ * Resolves with the first signal to stop, or when the reader of the output is gone. A second signal
+ * ends everything at once.
+ */
+function interruption(terminal: Terminal, endNow: () => void): Promise<string> {
+  return new Promise((resolvePromise) => {
+    terminal.onClosed(() => resolvePromise('closed'))
+    let asked = false
+    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+      process.on(signal, () => {
+        if (asked) {
+          endNow()
+          process.exit(exitCodes.interrupted)
+        }
+        asked = true
+        resolvePromise(signal)
+      })
+    }
+  })
+}

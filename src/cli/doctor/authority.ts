@@ -1,0 +1,100 @@
+/** What an operator who has the keys of the cluster should renew. */
+import { existsSync, readFileSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
+import { Authority, type Issued } from '../../security/broker/authority.ts'
+import { claimsOf, sharesInbox } from '../../security/broker/tokens.ts'
+import type { Finding } from './finding.ts'
+
+/** How long before their end credentials are to be renewed. */
+export const renewDays = 14
+const dayMs = 86_400_000
+/** How many logins a finding names. */
+const namesMax = 10
+
+/**
+ * The authority that issued these credentials, if they lie in its directory.
+ * @param credentials path of a `.creds` file; may be empty
+ */
+export function authorityOf(credentials: string): Authority | undefined {
+  const directory = directoryOf(credentials)
+  if (credentials === '' || !existsSync(join(directory, 'authority.json'))) return undefined
+  return Authority.open(directory)
+}
+
+const directoryOf = (credentials: string) => dirname(dirname(resolve(credentials)))
+
+/** Looks at that authority, or at the credentials alone if it is elsewhere. */
+export function checkAuthority(credentials: string, nowMs: number): Finding[] {
+  const authority = authorityOf(credentials)
+  if (authority === undefined) return judgeLogin(credentials)
+  const directory = directoryOf(credentials)
+  return [
+    ...judgeOutdated(authority, directory),
+    ...judgeEnds(authority.issued, directory, nowMs),
+    ...authority.dueCertificates(new Date(nowMs)).map(
+      (what): Finding => ({
+        check: 'certificates',
+        level: 'warn',
+        what,
+        next: `Renew it, without downtime: meseta security renew --dir ${directory}`,
+      }),
+    ),
+  ]
+}
+
+function judgeLogin(path: string): Finding[] {
+  let credentials: string
+  try {
+    credentials = readFileSync(path, 'utf8')
+  } catch {
+    // There are none, or the attempt to connect will report the problem.
+    return []
+  }
+  if (!sharesInbox(credentials)) return []
+  return [
+    {
+      check: 'credentials',
+      level: 'warn',
+      what: `the credentials of ${claimsOf(credentials).name} have a key from an older release: other logins can receive their answers`,
+      next: 'Rotate them on the machine with the authority: meseta security rotate ROLE',
+    },
+  ]
+}
+
+function judgeOutdated({ outdated, issued }: Authority, directory: string): Finding[] {
+  if (outdated.length === 0) return []
+  const holders = issued.filter(({ role, revoked }) => outdated.includes(role) && !revoked)
+  const names = [...new Set(holders.map(({ name }) => name))]
+  const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : ''
+  const who = names.length === 0 ? '' : ` (${names.slice(0, namesMax).join(', ')}${more})`
+  return [
+    {
+      check: 'credentials',
+      level: names.length === 0 ? 'info' : 'warn',
+      what: `an older release made the keys of the roles ${outdated.join(', ')}: their logins${who} share their inboxes, and can receive answers meant for others`,
+      next: `When all nodes run this release, rotate them, and do what the command says: meseta security rotate ${outdated.join(' ')} --dir ${directory}`,
+    },
+  ]
+}
+
+/** Later credentials of a name replace earlier ones. */
+function judgeEnds(issued: readonly Issued[], directory: string, nowMs: number): Finding[] {
+  const latest = new Map(issued.map((each) => [each.name, each]))
+  const ending = [...latest.values()].filter(
+    ({ revoked, expires }) =>
+      revoked === undefined &&
+      expires !== undefined &&
+      Date.parse(expires) < nowMs + renewDays * dayMs,
+  )
+  const [first] = ending
+  if (first === undefined) return []
+  const list = ending.map(({ name, expires }) => `${name} (${expires!.slice(0, 10)})`).join(', ')
+  return [
+    {
+      check: 'expiry-of-others',
+      level: 'warn',
+      what: `these credentials end soon, or have ended: ${list}`,
+      next: `Issue new ones, and copy them to where the old ones are: meseta security issue ${first.role} ${first.name} --dir ${directory}`,
+    },
+  ]
+}

@@ -1,0 +1,263 @@
+/**
+ * Commands are declared as data: name, summary, examples, settings, and the function to run. Flags, help, the
+ * keys of the configuration file and `docs/command.md` are derived from that.
+ */
+import { type Command, Option } from 'commander'
+import Type, { type Static, type TObject, type TProperties } from 'typebox'
+import { builtInModules } from '../commands/start/modules.ts'
+import { exitCodes, usage } from '../errors.ts'
+import type { Terminal } from '../output/terminal.ts'
+import { checkKeys, readConfigFile } from './config-file.ts'
+import { resolveSettings, type Section, type Setting, type Sources, section } from './settings.ts'
+import { configSetting } from './shared-settings.ts'
+import { type Example, fullName, refusal, withExample } from './usage-errors.ts'
+
+/** The input of a command. */
+export interface Invocation<Options> {
+  readonly options: Options
+  /** Arguments other than options. */
+  readonly operands: readonly string[]
+  readonly terminal: Terminal
+  /** The program that the command belongs to. */
+  readonly program: Command
+  /** Options that are known only at run time, such as those of a module. */
+  readonly sources: Sources
+  /** All sections of all commands, used to check the keys of the file. */
+  readonly sections: readonly Section[]
+  /** A copy with additional flags, found among the operands. */
+  withFlags(flags: ReadonlyMap<string, unknown>): Invocation<Options>
+}
+
+export interface CommandOptions<Shared extends TProperties, Own extends TProperties> {
+  readonly name: string
+  /** One line for the list of commands. */
+  readonly summary: string
+  /** Additional paragraphs of its help. */
+  readonly about?: string
+  /** In commander's notation: `<id>`, `[command...]`. */
+  readonly operands?: string
+  readonly examples: readonly Example[]
+  /** Settings from shared-settings.ts: keys at the top level of the file. */
+  readonly shared: Shared
+  /** Settings of this command only: keys of the table `section` (default: the name). */
+  readonly own: Own
+  readonly section?: string
+  /**
+   * Options after the first operand belong to the operand. After a `name` they still belong to this
+   * command, as in `run NAME --count 2 -- PROGRAM --its-option`.
+   */
+  readonly passThrough?: boolean | 'name'
+  /** Advice about unknown options, in addition to `--help`. */
+  readonly strangers?: string
+  /** Returns the exit code; nothing means 0. */
+  run(
+    invocation: Invocation<Static<TObject<Shared>> & Static<TObject<Own>>>,
+    // biome-ignore lint/suspicious/noConfusingVoidType: most commands return nothing
+  ): Promise<number | void>
+}
+
+/** The environment of one run of the program. */
+export interface Host {
+  readonly terminal: Terminal
+  /** All sections of all commands, used to check the keys of the file. */
+  sections(): readonly Section[]
+  /** Receives the exit code. */
+  exit(code: number): void
+}
+
+/** A declared command, or a noun with subcommands. */
+export interface CliCommand {
+  readonly name: string
+  readonly sections: readonly Section[]
+  attach(parent: Command, host: Host): void
+}
+
+const configSection = section(undefined, Type.Object(configSetting))
+
+/** Declares a command. */
+export function command<Shared extends TProperties, Own extends TProperties>(
+  spec: CommandOptions<Shared, Own>,
+): CliCommand {
+  const own = section(spec.section ?? spec.name, Type.Object(spec.own))
+  const shared = section(undefined, Type.Object(spec.shared))
+  return {
+    name: spec.name,
+    sections: [own, shared],
+    attach(parent, host) {
+      const built = parent.command(`${spec.name}${spec.operands ? ` ${spec.operands}` : ''}`)
+      describe(built, spec)
+      addOptions(built, own.settings, 'Options:')
+      addOptions(built, [...shared.settings, ...configSection.settings], 'Shared options:')
+      built.passThroughOptions(Boolean(spec.passThrough))
+      if (spec.passThrough === 'name') takeOptionsAfterName(built)
+      type Options = Static<TObject<Shared>> & Static<TObject<Own>>
+      const warnings = new Set<string>()
+      const warn = (problem: string) => {
+        if (!warnings.has(problem)) host.terminal.note(`warning: ${problem}`)
+        warnings.add(problem)
+      }
+      const invocation = (flags: ReadonlyMap<string, unknown>): Invocation<Options> => {
+        const sources = sourcesOf(flags, host, warn)
+        const options = { ...resolveSettings(shared, sources), ...resolveSettings(own, sources) }
+        return {
+          options: options as Options,
+          operands: built.args,
+          terminal: host.terminal,
+          sources,
+          sections: host.sections(),
+          program: rootOf(built),
+          withFlags: (more) => invocation(new Map([...flags, ...more])),
+        }
+      }
+      built.action(async () => {
+        try {
+          const code = await spec.run(invocation(flagsFor(built)))
+          host.exit(code ?? exitCodes.ok)
+        } catch (error) {
+          throw withExample(built, spec.examples, error)
+        }
+      })
+    },
+  }
+}
+
+/** No program has a name that begins with a dash. */
+function takeOptionsAfterName(built: Command): void {
+  const parse = built.parseOptions.bind(built)
+  built.parseOptions = (given) => {
+    const [name = '', next = '', ...rest] = given
+    if (name.startsWith('-') || !/^--?\w/.test(next)) return parse(given)
+    const { operands, unknown } = parse([next, ...rest])
+    return { operands: [name, ...operands], unknown }
+  }
+}
+
+/** Declares a noun: `agent` with the subcommands `ls` and `info`. */
+export function noun(name: string, summary: string, commands: readonly CliCommand[]): CliCommand {
+  return {
+    name,
+    sections: commands.flatMap(({ sections }) => sections),
+    attach(parent, host) {
+      const built = parent.command(name).description(summary)
+      takeSharedOptions(built, host)
+      for (const each of commands) each.attach(built, host)
+    },
+  }
+}
+
+interface Described {
+  readonly summary: string
+  readonly about?: string
+  readonly examples: readonly Example[]
+  readonly strangers?: string
+}
+
+/** Adds help to a commander command, and errors that show its usage. */
+export function describe(built: Command, described: Described): void {
+  const { summary, about, examples, strangers } = described
+  built.exitOverride((error) => {
+    throw refusal(built, examples, error, strangers)
+  })
+  built.summary(summary)
+  built.description(about === undefined ? summary : `${summary}\n\n${about}`)
+  if (examples.length === 0) return
+  const width = Math.max(...examples.map(([line]) => line.length))
+  const lines = examples.map(([line, meaning]) => `  ${line.padEnd(width)}  ${meaning}`)
+  built.addHelpText('after', `\nExamples:\n${lines.join('\n')}`)
+}
+
+/**
+ * Allows shared options before the name of the command: `meseta --nats URL status`. Help does not
+ * show them there.
+ */
+export function takeSharedOptions(built: Command, host: Pick<Host, 'sections'>): void {
+  built.exitOverride((error) => {
+    throw refusal(built, [], error)
+  })
+  const shared = host.sections().filter(({ name }) => name === undefined)
+  addHiddenOptions(
+    built,
+    [...shared, configSection].flatMap(({ settings }) => settings),
+  )
+}
+
+/** Adds flags that the command lacks, hidden from its help. */
+export function addHiddenOptions(built: Command, settings: readonly Setting[]): void {
+  for (const setting of settings) {
+    if (built.options.some(({ long }) => long === setting.flag)) continue
+    const taken = built.options.some(({ short }) => short === setting.short)
+    for (const option of optionsOf(taken ? { ...setting, short: undefined } : setting)) {
+      built.addOption(option.hideHelp())
+    }
+  }
+}
+
+/** Adds flags. Commander does not get their defaults, so that it can tell which flags were given. */
+export function addOptions(built: Command, settings: readonly Setting[], heading: string): void {
+  built.optionsGroup(heading)
+  for (const option of settings.flatMap(optionsOf)) built.addOption(option)
+}
+
+/** The flag of a setting; for a switch also the flag that turns it off. */
+function optionsOf(setting: Setting): Option[] {
+  const { flag, short, placeholder, kind } = setting
+  const names = short === undefined ? flag : `${short}, ${flag}`
+  const value = kind === 'boolean' ? '' : ` <${placeholder}>`
+  const option = new Option(`${names}${value}`, helpLine(setting))
+  if (kind === 'list') {
+    option.argParser((item: string, before: string[] | undefined) => [...(before ?? []), item])
+  }
+  if (kind !== 'boolean') return [option]
+  const negative = new Option(flag.replace('--', '--no-'), `not ${flag}`)
+  return [option, setting.default === true ? negative : negative.hideHelp()]
+}
+
+function helpLine({ description, default: value, variable, kind }: Setting): string {
+  const none = value === undefined || value === '' || (Array.isArray(value) && value.length === 0)
+  const shown = none || kind === 'boolean' ? '' : `default: ${String(value)}; `
+  const more = kind === 'list' ? 'may be repeated; ' : ''
+  return `${description} (${more}${shown}${variable})`
+}
+
+/** The flags given to a parsed command, by their long names. */
+export function flagsOf(built: Command): Map<string, unknown> {
+  const flags = new Map<string, unknown>()
+  for (const option of built.options) {
+    const name = option.attributeName()
+    if (built.getOptionValueSource(name) !== 'cli') continue
+    flags.set((option.long ?? '').replace(/^--no-/, '--'), built.getOptionValue(name))
+  }
+  return flags
+}
+
+/**
+ * The flags for a command, including those before its name. The one nearest to the command wins.
+ * @throws CommandError USAGE for an unknown flag
+ */
+function flagsFor(built: Command): Map<string, unknown> {
+  const flags = flagsOf(built)
+  for (let above = built.parent; above !== null; above = above.parent) {
+    for (const [flag, value] of flagsOf(above)) {
+      if (!built.options.some(({ long }) => long === flag)) {
+        throw usage(`${fullName(built)} has no option ${flag}`)
+      }
+      if (!flags.has(flag)) flags.set(flag, value)
+    }
+  }
+  return flags
+}
+
+function rootOf(command: Command): Command {
+  return command.parent === null ? command : rootOf(command.parent)
+}
+
+function sourcesOf(
+  flags: ReadonlyMap<string, unknown>,
+  host: Host,
+  warn: (problem: string) => void,
+): Sources {
+  const { env } = host.terminal
+  const file = readConfigFile(flags.get('--config') as string | undefined, env, warn)
+  if (file !== undefined) checkKeys(file, host.sections(), builtInModules)
+  return { flags, env, file }
+}

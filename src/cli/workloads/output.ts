@@ -1,0 +1,78 @@
+/** The output of a task of a service or a job. */
+import Type from 'typebox'
+import { GetTasks } from '../../../protocol/operator.ts'
+import { isTerminal } from '../../../protocol/v1/status.ts'
+import type { Task } from '../../../protocol/v1/task.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
+import { followFile, readAt, sandboxPath } from '../cluster/sandbox.ts'
+import { commandError } from '../errors.ts'
+import type { Terminal } from '../output/terminal.ts'
+
+export const followSettings = {
+  follow: Type.Boolean({ description: 'follow the output', default: false, short: 'F' }),
+  stderr: Type.Boolean({
+    description: 'print standard error instead of standard output',
+    default: false,
+  }),
+}
+
+/** How often to look up a followed task, to notice its end. */
+const lookMs = 500
+/** How long a followed task may be unknown to the master. */
+const patienceMs = 10_000
+
+/** Prints the output of a task; with `follow` until it has ended. */
+export async function followTask(
+  client: ClusterClient,
+  taskId: string,
+  { follow, stderr }: { readonly follow: boolean; readonly stderr: boolean },
+  terminal: Terminal,
+): Promise<void> {
+  // The master may not know the task yet, although the scheduler has recorded it, or another is being elected.
+  const untilMs = performance.now() + (follow ? patienceMs : 0)
+  const find = () =>
+    taskOf(client, taskId).catch((error) => {
+      if (performance.now() >= untilMs) throw error
+    })
+  let task = await find()
+  while (task === undefined && performance.now() < untilMs) {
+    await new Promise((resolve) => setTimeout(resolve, lookMs))
+    task = await find()
+  }
+  if (task === undefined) throw commandError('NOT_FOUND', { kind: 'task', id: taskId })
+  const known = task
+  const path = `${sandboxPath(task)}/${stderr ? 'stderr' : 'stdout'}`
+  const file = { client, agentId: task.agent_id.value, path }
+  let ended = !follow || isTerminal(task.state)
+  if (ended && (await readAt(file, 0)) === undefined) {
+    throw commandError('NOT_FOUND', { kind: 'file', id: `${path} on ${task.agent_id.value}` })
+  }
+  const look = setInterval(async () => {
+    const now = await taskOf(client, taskId).catch(() => known)
+    // A task that the master has forgotten has ended.
+    if (now === undefined || isTerminal(now.state)) ended = true
+  }, lookMs)
+  try {
+    await followFile({ ...file, write: (data) => terminal.out(data), ended: () => ended })
+  } finally {
+    clearInterval(look)
+  }
+}
+
+/** The last ended task of an instance, if the master still knows one. */
+export async function lastEnded(
+  client: ClusterClient,
+  service: string,
+  index: string,
+): Promise<string | undefined> {
+  const { completed_tasks } = (await client.master(GetTasks)).get_tasks
+  const isIts = ({ name, task_id }: Task) =>
+    name === service && task_id.value.startsWith(`${service}-${index}-`)
+  return completed_tasks.findLast(isIts)?.task_id.value
+}
+
+async function taskOf(client: ClusterClient, taskId: string): Promise<Task | undefined> {
+  const { get_tasks: listed } = await client.master(GetTasks)
+  const all = [...listed.tasks, ...listed.unreachable_tasks, ...listed.completed_tasks]
+  return all.find(({ task_id }) => task_id.value === taskId)
+}

@@ -1,0 +1,54 @@
+/** The command of a service or job, and its variables, as given on a command line. */
+import Type from 'typebox'
+import { referencesOf } from '../commands/run/secrets.ts'
+import { usage } from '../errors.ts'
+
+/** @param owner what gets the variables */
+export function variableSettings(owner: string) {
+  return {
+    env: Type.Array(Type.String(), {
+      description: `environment variable of the ${owner}`,
+      default: [],
+      short: 'e',
+      placeholder: 'K=V',
+    }),
+    secret: Type.Array(Type.String(), {
+      description: 'environment variable with the value of a secret on the agents',
+      default: [],
+      placeholder: 'K=SECRET',
+    }),
+  }
+}
+
+/**
+ * Fields of a document.
+ * @param words one word is a line for the shell, several are a program and its arguments
+ * @throws CommandError USAGE
+ */
+export function commandFields(
+  words: readonly string[],
+  { env, secret }: { readonly env: readonly string[]; readonly secret: readonly string[] },
+) {
+  const secrets = referencesOf({ env, secret })
+  return {
+    command: words.length === 1 ? words[0] : words,
+    env: variablesOf(env),
+    ...(Object.keys(secrets).length > 0 && { secrets }),
+  }
+}
+
+/** The words after a name, which `--` may separate. */
+export function wordsOf(given: readonly string[]): readonly string[] {
+  return given[0] === '--' ? given.slice(1) : given
+}
+
+/** `K=V` pairs as a table. @throws CommandError USAGE */
+export function variablesOf(pairs: readonly string[]): Record<string, string> {
+  return Object.fromEntries(
+    pairs.map((pair) => {
+      const [, name, value] = /^([^=\s]+)=(.*)$/s.exec(pair) ?? []
+      if (name === undefined) throw usage(`a variable must be KEY=VALUE, not '${pair}'`)
+      return [name, value ?? '']
+    }),
+  )
+}

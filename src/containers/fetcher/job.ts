@@ -1,0 +1,51 @@
+/** The input of a fetcher, and how it is started. */
+import type { CommandUri } from '../../../protocol/v1/command.ts'
+import { installedFile } from '../../installed.ts'
+
+export interface FetchJob {
+  /** The sandbox. */
+  readonly directory: string
+  /** The user that writes there, if different from the user that starts the fetcher. */
+  readonly user?: { readonly uid: number; readonly gid: number; readonly groups: readonly number[] }
+  readonly uris: readonly CommandUri[]
+  readonly cache: { readonly directory: string; readonly bytesMax: number }
+  /** Maximum time without any data, ms. */
+  readonly stallMs: number
+}
+
+/**
+ * Contains the job, because all users of the host could see arguments, and addresses may contain
+ * secrets.
+ */
+export const variable = 'MESETA_FETCH'
+
+const program = installedFile('src/containers/fetcher/main')
+
+/** What Node reads itself: further authorities, and from version 24 on the proxies. */
+const settings = /^(NODE_EXTRA_CA_CERTS|NODE_USE_ENV_PROXY|(https?|no)_proxy)$/i
+
+/**
+ * Writes the reason to standard output if it fails.
+ * @param env the agent's variables, whose settings for connections apply
+ */
+export function fetcherCommand(
+  job: FetchJob,
+  env: Readonly<Record<string, string | undefined>> = {},
+) {
+  // This program needs the module loader, too.
+  const loader = program.endsWith('.ts') ? process.execArgv : []
+  return {
+    command: process.execPath,
+    args: [...loader, program],
+    // Loaders are resolved from there.
+    cwd: loader.length === 0 ? '/' : process.cwd(),
+    env: {
+      ...Object.fromEntries(
+        Object.entries(env).flatMap(([name, value = '']) =>
+          settings.test(name) ? [[name, value] as const] : [],
+        ),
+      ),
+      [variable]: JSON.stringify(job),
+    },
+  }
+}

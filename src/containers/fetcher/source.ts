@@ -1,0 +1,77 @@
+/** Interprets a task's URI: its source, and the resulting file in the sandbox. Pure. */
+import { posix } from 'node:path'
+import { err, ok, type Result } from '../../../protocol/result.ts'
+import type { CommandUri } from '../../../protocol/v1/command.ts'
+
+/** A file to fetch. */
+export interface Source {
+  /** `http://` or `https://`, without a fragment, or an absolute path. */
+  readonly from: string
+  readonly isLocal: boolean
+  /** Path below the sandbox. */
+  readonly path: string
+  /** Expected SHA-256 of the file, in hex. */
+  readonly sha256?: string
+  readonly executable: boolean
+  readonly unpack: Archive | undefined
+  readonly cache: boolean
+}
+
+export type Archive = 'tar' | 'zip' | 'gz'
+
+const archives: ReadonlyArray<readonly [ending: RegExp, kind: Archive]> = [
+  [/\.(tar|tgz|tbz2|txz|tar\.(gz|bz2|xz))$/i, 'tar'],
+  [/\.zip$/i, 'zip'],
+  [/\.gz$/i, 'gz'],
+]
+
+/** The error names the URI and says what to change. */
+export function sourceOf(uri: CommandUri): Result<Source> {
+  const { value, executable = false, extract = true, cache = false, output_file } = uri
+  const wrong = (problem: string) => err(`cannot fetch ${withoutQuery(value)}: ${problem}`)
+  const [address = '', fragment] = splitFragment(value)
+  const sha256 = /^sha256=([0-9a-f]{64})$/i.exec(fragment ?? '')?.[1]
+  if (fragment !== undefined && sha256 === undefined)
+    return wrong('after # only sha256= with 64 hexadecimal digits is allowed')
+  const place = placeOf(address)
+  if (place === undefined)
+    return wrong(
+      'use an address that begins with http://, https:// or file://, or an absolute path',
+    )
+  const path = output_file || posix.basename(place.pathname)
+  const normal = posix.normalize(path)
+  if (path === '') return wrong('it does not end with a file name; set output_file')
+  if (posix.isAbsolute(path) || normal === '.' || normal.split('/').includes('..'))
+    return wrong(`output_file must be inside the sandbox, not ${path}`)
+  const unpack = executable || !extract ? undefined : archives.find(([end]) => end.test(path))?.[1]
+  const { from, isLocal } = place
+  return ok({
+    ...{ from, isLocal, path: normal, executable, unpack },
+    // A local file is as fast as the cache.
+    cache: cache && !isLocal,
+    ...(sha256 !== undefined && { sha256: sha256.toLowerCase() }),
+  })
+}
+
+/** Without possible secrets. */
+export function withoutQuery(uri: string): string {
+  return uri.replace(/[?#].*$/s, '').replace(/^([a-z]+:\/\/)[^/]*@/i, '$1')
+}
+
+function splitFragment(value: string): [string, string?] {
+  const at = value.indexOf('#')
+  // A local path may contain one.
+  return at < 0 || (value.startsWith('/') && !value.includes('#sha256='))
+    ? [value]
+    : [value.slice(0, at), value.slice(at + 1)]
+}
+
+function placeOf(address: string) {
+  if (address.startsWith('/')) return { from: address, isLocal: true, pathname: address }
+  if (!URL.canParse(address)) return undefined
+  const { protocol, pathname, host, href } = new URL(address)
+  if (protocol === 'http:' || protocol === 'https:') return { from: href, isLocal: false, pathname }
+  if (protocol !== 'file:' || (host !== '' && host !== 'localhost')) return undefined
+  const path = decodeURIComponent(pathname)
+  return { from: path, isLocal: true, pathname: path }
+}

@@ -1,0 +1,53 @@
+/** The input and output of the program that unpacks images. */
+import { installedFile } from '../../installed.ts'
+
+export interface UnpackJob {
+  /** An archive of `docker save`, a directory in the OCI layout, or `docker://NAME`. */
+  readonly path: string
+  /** File that records the result (known.ts). */
+  readonly known: string
+  /** Ask the registry even if the image is already unpacked. */
+  readonly fresh: boolean
+  /** Docker's file with logins for registries, or empty. */
+  readonly logins: string
+  /** Directory of the layers. */
+  readonly store: string
+  /** Maximum size of the store. Layers in use count, but are never removed. */
+  readonly bytesMax: number
+  /** Id of the container. Its layers stay in the store while its `filesOf` exist. */
+  readonly container: string
+  /** The user that must be allowed to read the image, if not the one that starts it. */
+  readonly user?: { readonly uid: number; readonly gid: number; readonly groups: readonly number[] }
+}
+
+export interface UnpackedImage {
+  /** Directories, lowest layer first. */
+  readonly layers: readonly string[]
+  readonly entrypoint: readonly string[]
+  readonly command: readonly string[]
+  /** `NAME=VALUE` */
+  readonly env: readonly string[]
+  readonly directory: string
+}
+
+const program = installedFile('src/containers/images/main')
+
+const proxies = /^(https?|no|all)_proxy$/i
+
+/**
+ * Writes an `UnpackedImage` as one line to standard output, or the reason and fails.
+ * @param env the agent's variables, whose proxies apply to images
+ */
+export function unpackCommand(job: UnpackJob, env: Readonly<Record<string, string | undefined>>) {
+  const loader = program.endsWith('.ts') ? process.execArgv : []
+  return {
+    command: process.execPath,
+    args: [...loader, program, JSON.stringify(job)],
+    env: Object.fromEntries(
+      Object.entries(env).flatMap(([name, value = '']) =>
+        proxies.test(name) ? [[name, value] as const] : [],
+      ),
+    ),
+    cwd: loader.length === 0 ? '/' : process.cwd(),
+  }
+}

@@ -1,0 +1,60 @@
+/**
+ * Records of unpacked images. A container whose image is complete in the store needs no program to
+ * unpack it. An image from a registry is identified by its name, and one on the host also by its
+ * size and time.
+ */
+import { createHash } from 'node:crypto'
+import { basename, isAbsolute, join } from 'node:path'
+import { type Disk, DiskError } from '../../runtime/index.ts'
+import type { UnpackedImage, UnpackJob } from './job.ts'
+import { checked, lastUse, userFile } from './room.ts'
+
+/** @param path `docker://NAME`, or a path on the host */
+export async function knownFile(store: string, path: string, disk: Disk): Promise<string> {
+  const key = `${path} ${await stampOf(path, disk)}`
+  return join(store, 'known', createHash('sha256').update(key).digest('hex'))
+}
+
+/** Changes when an image on the host changes. */
+async function stampOf(path: string, disk: Disk): Promise<string> {
+  if (!isAbsolute(path)) return ''
+  const found = (await disk.stat(`${path}/index.json`)) ?? (await disk.stat(path))
+  return found === undefined ? '' : `${found.size} ${found.mtimeMs}`
+}
+
+/** The image, which stays in the store for the container; undefined if it must be unpacked. */
+export async function recall(
+  { known, store, container }: Pick<UnpackJob, 'known' | 'store' | 'container'>,
+  disk: Disk,
+): Promise<UnpackedImage | undefined> {
+  const image = await readKnown(known, disk)
+  if (image === undefined) return undefined
+  const ids = image.layers.map((layer) => basename(layer))
+  if (!ids.every((id) => id.startsWith(checked))) return undefined
+  await write(userFile(store, container), ids.join('\n'), disk)
+  for (const layer of image.layers) {
+    if ((await disk.stat(layer)) === undefined) return undefined
+    // When the store is full, the least recently used layers are removed first.
+    await write(`${layer}${lastUse}`, '', disk)
+  }
+  return image
+}
+
+export async function readKnown(known: string, disk: Disk): Promise<UnpackedImage | undefined> {
+  const text = await read(known, disk)
+  // Otherwise it is incomplete.
+  return text.endsWith('\n') ? (JSON.parse(text) as UnpackedImage) : undefined
+}
+
+async function read(path: string, disk: Disk): Promise<string> {
+  try {
+    return new TextDecoder().decode(await disk.readFile(path))
+  } catch (error) {
+    if (error instanceof DiskError) return ''
+    throw error
+  }
+}
+
+function write(path: string, text: string, disk: Disk): Promise<void> {
+  return disk.writeFile(path, new TextEncoder().encode(text))
+}

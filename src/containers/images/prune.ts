@@ -1,0 +1,29 @@
+/** Removes images from the store that no container uses. */
+import { basename } from 'node:path'
+import { ok, type Result } from '../../../protocol/result.ts'
+import type { Disk } from '../../runtime/index.ts'
+import { knownFile, readKnown } from './known.ts'
+import { makeRoom } from './room.ts'
+import { imageSource, spellingsOf } from './source.ts'
+
+/**
+ * @param excluded names of images to keep
+ * @returns the number of bytes that were freed, or why a name is invalid
+ */
+export async function pruneImages(
+  store: string,
+  excluded: readonly string[],
+  disk: Disk,
+): Promise<Result<number>> {
+  const kept = new Set<string>()
+  for (const name of excluded) {
+    const source = imageSource(name)
+    if (!source.ok) return source
+    for (const path of spellingsOf(source.value)) {
+      const image = await readKnown(await knownFile(store, path, disk), disk)
+      for (const layer of image?.layers ?? []) kept.add(basename(layer))
+    }
+  }
+  // Not even empty layers may stay.
+  return ok(await makeRoom(store, -1, disk, kept))
+}

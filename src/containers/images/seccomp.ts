@@ -1,0 +1,84 @@
+/**
+ * Converts a seccomp profile in docker's format to the filter in a container's configuration. The
+ * profile decides by capabilities and processor, which the filter cannot.
+ */
+import { err, ok, type Result } from '../../../protocol/result.ts'
+
+interface Condition {
+  readonly caps?: readonly string[]
+  readonly arches?: readonly string[]
+}
+
+interface Rule {
+  readonly names?: readonly string[]
+  readonly action: string
+  readonly args?: readonly object[] | null
+  readonly errnoRet?: number
+  readonly includes?: Condition
+  readonly excludes?: Condition
+}
+
+interface Profile {
+  readonly defaultAction: string
+  readonly defaultErrnoRet?: number
+  readonly architectures?: readonly string[]
+  readonly archMap?: ReadonlyArray<{
+    readonly architecture: string
+    readonly subArchitectures?: readonly string[] | null
+  }>
+  readonly syscalls?: readonly Rule[]
+}
+
+/** By Node's name of the processor: its names in the rules, and in the filter. */
+const processors: Readonly<Record<string, readonly [rule: string, filter: string]>> = {
+  x64: ['amd64', 'SCMP_ARCH_X86_64'],
+  arm64: ['arm64', 'SCMP_ARCH_AARCH64'],
+  arm: ['arm', 'SCMP_ARCH_ARM'],
+  ppc64: ['ppc64le', 'SCMP_ARCH_PPC64LE'],
+  s390x: ['s390x', 'SCMP_ARCH_S390X'],
+  riscv64: ['riscv64', 'SCMP_ARCH_RISCV64'],
+}
+
+/**
+ * The filter for a container with these capabilities. The field `minKernel` of rules is ignored,
+ * because all kernels on which Node runs are newer than those that it names.
+ * @param text the profile
+ */
+export function seccompFilter(
+  text: string,
+  capabilities: readonly string[],
+  processor: string = process.arch,
+): Result<object> {
+  let profile: Profile
+  try {
+    profile = JSON.parse(text)
+  } catch (error) {
+    return err(`is not valid JSON: ${(error as Error).message}`)
+  }
+  if (typeof profile?.defaultAction !== 'string') return err('has no defaultAction')
+  const [own = processor, architecture] = processors[processor] ?? []
+  const known = profile.archMap?.find((each) => each.architecture === architecture)
+  const architectures =
+    known === undefined
+      ? profile.architectures
+      : [known.architecture, ...(known.subArchitectures ?? [])]
+  const applies = ({ includes = {}, excludes = {} }: Rule) =>
+    (includes.caps ?? []).every((name) => capabilities.includes(name.replace('CAP_', ''))) &&
+    !(excludes.caps ?? []).some((name) => capabilities.includes(name.replace('CAP_', ''))) &&
+    (includes.arches?.includes(own) ?? true) &&
+    !(excludes.arches?.includes(own) ?? false)
+  const syscalls = (profile.syscalls ?? [])
+    .filter(applies)
+    .map(({ names, action, args, errnoRet }) => ({
+      ...{ names, action },
+      ...(args?.length && { args }),
+      ...(errnoRet !== undefined && { errnoRet }),
+    }))
+  const { defaultAction, defaultErrnoRet } = profile
+  return ok({
+    defaultAction,
+    ...(defaultErrnoRet !== undefined && { defaultErrnoRet }),
+    ...(architectures !== undefined && { architectures }),
+    syscalls,
+  })
+}

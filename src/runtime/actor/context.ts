@@ -1,0 +1,157 @@
+/**
+ * The interface of the runtime for handlers. Every effect outside the actor is *recorded* and carried out
+ * after the handler has returned. If the handler throws, none of its effects happen.
+ */
+import type { Message, Payload, Reply } from '../../../protocol/message.ts'
+import type { Pid } from '../pid.ts'
+import type { Delivery, Host, LogLevel, Ports, Random } from '../ports.ts'
+import type { ChildSpec } from './behaviour.ts'
+import type { AskError, Outcome } from './envelope.ts'
+import type { ExitReason } from './exit.ts'
+
+export interface RawSubscribe {
+  /** Of all subscribers with the same group, one gets each message. */
+  readonly queue?: string | undefined
+  /** One of the node's `lanes`. */
+  readonly lane?: string | undefined
+  /** Gives its turns priority. For a few short messages. */
+  readonly urgent?: boolean | undefined
+}
+
+export interface RawPublish {
+  /** Subject for answers. The broker reports missing responders to its subscribers on the same lane. */
+  readonly reply?: string | undefined
+  /** One of the node's `lanes`. */
+  readonly lane?: string | undefined
+}
+
+/** The right to answer one request later. Plain data; it dies with the actor. */
+export interface ReplyTo {
+  readonly to: Pid
+  readonly ask: number
+  /** As the request was. */
+  readonly urgent?: boolean
+}
+
+export interface AskOptions {
+  /** Default 5000. After it the outcome is TIMEOUT and a late answer is dropped. */
+  readonly timeoutMs?: number
+  /** Gives the request and its answer priority on this node. */
+  readonly urgent?: boolean | undefined
+}
+
+export interface Context {
+  /** This actor, exactly. */
+  readonly self: Pid
+  /** Its id on its node. */
+  readonly id: string
+  readonly node: string
+  /** The cluster's name, the first token of all subjects. */
+  readonly cluster: string
+  /**
+   * Maximum size of a publication on a raw subject, bytes. Messages between actors are split
+   * instead.
+   */
+  readonly maxPayload: number
+  /** Sender of the current message. Empty if there is none (timers, subscriptions). */
+  readonly from: Pid
+  readonly random: Random
+  readonly host: Host
+  /** Ports for jobs. Handlers themselves must not call them. */
+  readonly ports: Ports
+
+  /** Wall clock, ms. For documents and people only. */
+  now(): number
+  /** Monotonic clock, ms. For deadlines. */
+  monotonic(): number
+  newId(): string
+  log(level: LogLevel, message: string, fields?: Record<string, unknown>): void
+
+  /** Ordered per pair of actors, at most once; loss breaks links. The body is copied at the call. */
+  send<M extends Message>(to: Pid, message: M, body: Payload<M>): void
+  /** Answers the current request. Does nothing if the message was not a request. */
+  reply(body: unknown): void
+  /** Answers the current request with an error. */
+  refuse(error: AskError): void
+  /**
+   * Takes the current request out of this turn, to answer it later; undefined if the message was
+   * not a request.
+   */
+  hold(): ReplyTo | undefined
+  answer(held: ReplyTo | undefined, body: unknown): void
+  deny(held: ReplyTo | undefined, error: AskError): void
+  /** A request. `then` runs as a turn of this actor, once, unless the actor dies before. */
+  ask<M extends Message>(
+    to: Pid,
+    message: M,
+    body: Payload<M>,
+    options: AskOptions,
+    then: (outcome: Outcome<Reply<M>>) => void,
+  ): void
+
+  /** Runs `run` as a turn of this actor after `delayMs`. Replaces a timer with the same id. */
+  after(id: string, delayMs: number, run: () => void): void
+  /** After it returns the timer does not fire, even if it was already due. */
+  cancel(id: string): void
+
+  /** Starts a child that is linked to this actor and dies with it. The pid is valid immediately. */
+  spawn<A>(spec: ChildSpec<A>): Pid
+  /** Stops this actor, after all other effects of the turn, or a child: children first, last started first. */
+  stop(target?: Pid, reason?: ExitReason): void
+
+  /**
+   * Limits actors to the time of a lease. All actors of this node whose spec names the fence die at their
+   * first turn after `untilMs` of the monotonic clock, before any of its effects, however late the process
+   * gets to it. A later call moves the time; Infinity opens the fence.
+   * With `pauses` they wait instead, and keep their messages and the effects of an interrupted turn. They
+   * continue when a later call opens the fence. An actor that is stopped while it waits ends immediately.
+   */
+  fence(name: string, untilMs: number, options?: { readonly pauses?: boolean }): void
+
+  /** Both actors get `exited` once, when the other dies or messages between them may be lost. */
+  link(to: Pid): void
+  unlink(to: Pid): void
+  /** This actor gets `down` with the returned ref, once. */
+  monitor(target: Pid): number
+  demonitor(ref: number): void
+
+  /**
+   * Waits for disk or network: `start` is called after the handler, `then` runs as a turn of this actor.
+   * The signal aborts when the actor dies. Without `then` a rejection crashes the actor.
+   */
+  job<T>(start: (signal: AbortSignal) => Promise<T>, then?: (outcome: JobOutcome<T>) => void): void
+
+  /** Raw broker subjects, for communication with programs other than nodes. The subscription ends with the actor. */
+  subscribe(subject: string, handle: (delivery: Delivery) => void, options?: RawSubscribe): void
+  unsubscribe(subject: string): void
+  /**
+   * `then` runs as a turn of this actor if the broker denies this node a subscription to the
+   * subject, or a publication on it.
+   */
+  whenRefused(subject: string, then: (error: AskError) => void): void
+  /**
+   * `then` runs as a turn of this actor each time the connection for raw subjects returns after an
+   * interruption. Messages in both directions may be lost.
+   */
+  whenReconnected(then: () => void): void
+  /** The caller must not use the buffer afterwards. */
+  publish(subject: string, data: Uint8Array, options?: RawPublish): void
+
+  /**
+   * A request on a raw subject. `then` runs as a turn of this actor, once: with the answer's bytes, or
+   * with an error NO_RESPONDERS, TIMEOUT, SEND_FAILED, CONNECTION_CLOSED or, from the broker, DENIED.
+   */
+  request(
+    subject: string,
+    data: Uint8Array,
+    options: AskOptions,
+    then: (outcome: Outcome<Uint8Array>) => void,
+  ): void
+
+  /** Sends an event to the actor's own statechart, after this turn's handler; still part of the turn. */
+  raise(event: { readonly type: string } & Record<string, unknown>): void
+}
+
+export type JobOutcome<T> =
+  | { readonly ok: true; readonly value: T }
+  | { readonly ok: false; readonly error: Error }

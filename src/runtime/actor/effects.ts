@@ -1,0 +1,389 @@
+/**
+ * The runtime as an actor's handlers see it (`Context`). Each call records an effect, which `flush`
+ * carries out after the turn. If the turn throws, the effects are dropped.
+ */
+import type { Message, Payload, Reply } from '../../../protocol/message.ts'
+import type { Node } from '../node.ts'
+import { exactPid, nameOf, type Pid, parsePid } from '../pid.ts'
+import type { Delivery, Host, LogLevel, Ports, Random, Subscription } from '../ports.ts'
+import { denied, type Refusal } from '../remote/refusals.ts'
+import { Asks } from './asks.ts'
+import type { ChildSpec, RuntimeContext } from './behaviour.ts'
+import type { Cell } from './cell.ts'
+import type { AskOptions, JobOutcome, RawPublish, RawSubscribe, ReplyTo } from './context.ts'
+import {
+  type AskError,
+  DEMONITOR,
+  Envelope,
+  LINK,
+  MONITOR,
+  type Outcome,
+  REPLY,
+  UNLINK,
+} from './envelope.ts'
+import { type ExitReason, NORMAL } from './exit.ts'
+import { Timers } from './timers.ts'
+
+const ASK_TIMEOUT_MS = 5000
+
+/** A recorded effect: an envelope to route, or a function to call. */
+type Effect = Envelope | (() => void)
+
+export abstract class Recorder implements RuntimeContext {
+  readonly self: Pid
+  readonly id: string
+  readonly owner: Node
+  readonly asks: Asks
+  /** Monitors that this actor holds: ref -> target. */
+  readonly monitors = new Map<number, Pid>()
+
+  /** The message in service. */
+  protected current: Envelope | undefined
+  protected readonly ownTimers: Timers
+  protected readonly raised: Array<{ readonly type: string }> = []
+  readonly #effects: Effect[] = []
+  /** The actor has asked to stop in this turn, which happens after all other effects. */
+  #stopReason: ExitReason | undefined
+  readonly #subscriptions = new Map<string, Subscription>()
+  readonly #whenRefused = new Map<string, (error: AskError) => void>()
+  #whenReconnected: (() => void) | undefined
+  /** Pending requests on raw subjects, as functions that cancel them. */
+  readonly #requests = new Set<() => void>()
+  #aborter: AbortController | undefined
+  #nextAsk = 0
+  #nextRef = 0
+
+  /** The actor that this records for. */
+  protected abstract readonly cell: Cell
+
+  constructor(node: Node, id: string, serial: number) {
+    const { clock } = node.ports
+    this.owner = node
+    this.id = id
+    this.self = exactPid(id, node.name, node.incarnation, serial)
+    this.ownTimers = new Timers(clock, (run) => node.call(this.cell, run))
+    this.asks = new Asks(clock, (ask, outcome) =>
+      node.post.enqueue(this.cell, new Envelope(REPLY, outcome, this.self, this.self, ask)),
+    )
+  }
+
+  /** Carries out what the turn recorded. Throws if an effect cannot be carried out. */
+  flush(): void {
+    const effects = this.#effects
+    if (effects.length > 0) {
+      for (let i = 0; i < effects.length; i++) {
+        const effect = effects[i] as Effect
+        if (typeof effect === 'function') effect()
+        else {
+          if (effect.type === REPLY) this.asks.answered(effect)
+          this.owner.post.route(effect)
+        }
+      }
+      effects.length = 0
+    }
+    const reason = this.#stopReason
+    if (reason === undefined) return
+    this.#stopReason = undefined
+    this.owner.registry.stop(this.cell, reason, true)
+  }
+
+  protected discardEffects(): void {
+    this.#effects.length = 0
+    this.raised.length = 0
+    this.#stopReason = undefined
+  }
+
+  /** Ends timers, subscriptions, requests and jobs. Returns the requests that the actor has not answered. */
+  protected releaseOwned(): ReplyTo[] {
+    this.ownTimers.clear()
+    for (const subscription of this.#subscriptions.values()) subscription.close()
+    this.#subscriptions.clear()
+    for (const forget of this.#requests) forget()
+    this.#requests.clear()
+    this.#aborter?.abort()
+    return this.asks.abandon()
+  }
+
+  get timers(): number {
+    return this.ownTimers.size
+  }
+
+  get subscriptions(): number {
+    return this.#subscriptions.size
+  }
+
+  // ---- Context
+
+  get node(): string {
+    return this.owner.name
+  }
+
+  get cluster(): string {
+    return this.owner.cluster
+  }
+
+  get maxPayload(): number {
+    return this.owner.connections.lane().maxPayload
+  }
+
+  get from(): Pid {
+    return this.current?.from ?? ('' as Pid)
+  }
+
+  get random(): Random {
+    return this.owner.ports.random
+  }
+
+  get host(): Host {
+    return this.owner.ports.host
+  }
+
+  get ports(): Ports {
+    return this.owner.ports
+  }
+
+  now(): number {
+    return this.owner.ports.clock.now()
+  }
+
+  monotonic(): number {
+    return this.owner.ports.clock.monotonic()
+  }
+
+  newId(): string {
+    return this.owner.ports.random.uuid()
+  }
+
+  log(level: LogLevel, message: string, fields?: Record<string, unknown>): void {
+    this.owner.ports.log.write(level, message, { actor: this.id, ...fields })
+  }
+
+  send<M extends Message>(to: Pid, message: M, body: Payload<M>): void {
+    this.#effects.push(this.owner.post.seal(message.name, body, this.self, to, 0))
+  }
+
+  reply(body: unknown): void {
+    this.answer(this.hold(), body)
+  }
+
+  refuse(error: AskError): void {
+    this.deny(this.hold(), error)
+  }
+
+  hold(): ReplyTo | undefined {
+    const current = this.current
+    return current === undefined || current.ask === 0
+      ? undefined
+      : { to: current.from, ask: current.ask, ...(current.urgent && { urgent: true }) }
+  }
+
+  answer(held: ReplyTo | undefined, body: unknown): void {
+    this.#respond(held, { ok: true, value: body })
+  }
+
+  deny(held: ReplyTo | undefined, error: AskError): void {
+    this.#respond(held, { ok: false, error })
+  }
+
+  #respond(held: ReplyTo | undefined, outcome: Outcome<unknown>): void {
+    if (held === undefined) return
+    const { to, ask, urgent } = held
+    this.#effects.push(this.owner.post.seal(REPLY, outcome, this.self, to, ask, urgent))
+  }
+
+  ask<M extends Message>(
+    to: Pid,
+    message: M,
+    body: Payload<M>,
+    options: AskOptions,
+    then: (outcome: Outcome<Reply<M>>) => void,
+  ): void {
+    const ask = ++this.#nextAsk
+    const timeoutMs = options.timeoutMs ?? ASK_TIMEOUT_MS
+    const envelope = this.owner.post.seal(message.name, body, this.self, to, ask, options.urgent)
+    this.#effects.push(() => {
+      const what = `${message.name} from ${to}`
+      const group = this.owner.post.asksTo(to)
+      this.asks.expect(ask, timeoutMs, what, then as (outcome: Outcome<never>) => void, group)
+      this.owner.post.route(envelope)
+    })
+  }
+
+  after(id: string, delayMs: number, run: () => void): void {
+    if (Number.isNaN(delayMs)) throw new RangeError(`the delay of timer '${id}' is not a number`)
+    this.#effects.push(() => this.ownTimers.set(id, delayMs, run))
+  }
+
+  cancel(id: string): void {
+    this.#effects.push(() => this.ownTimers.cancel(id))
+  }
+
+  spawn<A>(spec: ChildSpec<A>): Pid {
+    const { registry } = this.owner
+    const serial = registry.nextSerial()
+    this.#effects.push(() => registry.spawn(spec as unknown as ChildSpec, this.cell, serial))
+    return exactPid(spec.id, this.node, this.owner.incarnation, serial)
+  }
+
+  stop(target: Pid = this.self, reason: ExitReason = NORMAL): void {
+    if (target === this.self || target === nameOf(this.self)) this.#stopReason ??= reason
+    else this.#effects.push(() => this.owner.registry.stopChild(this.cell, target, reason))
+  }
+
+  fence(name: string, untilMs: number, { pauses = false } = {}): void {
+    this.#effects.push(() => {
+      this.owner.fences.set(name, untilMs)
+      this.owner.turns.resume(name, pauses)
+    })
+  }
+
+  link(to: Pid): void {
+    this.#control(LINK, to, 0)
+  }
+
+  unlink(to: Pid): void {
+    this.#control(UNLINK, to, 0)
+  }
+
+  monitor(target: Pid): number {
+    const ref = ++this.#nextRef
+    this.#control(MONITOR, target, ref)
+    return ref
+  }
+
+  demonitor(ref: number): void {
+    this.#effects.push(() => {
+      const target = this.monitors.get(ref)
+      if (target === undefined) return
+      this.owner.post.watch(new Envelope(DEMONITOR, ref, this.self, target, 0), this.cell)
+    })
+  }
+
+  #control(type: string, to: Pid, ref: number): void {
+    parsePid(to)
+    this.#effects.push(() =>
+      this.owner.post.watch(new Envelope(type, ref, this.self, to, 0), this.cell),
+    )
+  }
+
+  job<T>(
+    start: (signal: AbortSignal) => Promise<T>,
+    then?: (outcome: JobOutcome<T>) => void,
+  ): void {
+    const settle = (outcome: JobOutcome<T>) =>
+      this.owner.call(this.cell, () => {
+        if (then !== undefined) then(outcome)
+        else if (!outcome.ok) throw outcome.error
+      })
+    this.#effects.push(() => {
+      // Created on demand, because a signal is expensive and few jobs use it.
+      if (start.length > 0) this.#aborter ??= new AbortController()
+      const signal = this.#aborter?.signal as AbortSignal
+      // `start` may throw before it returns a promise.
+      new Promise<T>((resolve) => resolve(start(signal))).then(
+        (value) => settle({ ok: true, value }),
+        (error: unknown) =>
+          settle({ ok: false, error: error instanceof Error ? error : new Error(String(error)) }),
+      )
+    })
+  }
+
+  subscribe(
+    subject: string,
+    handle: (delivery: Delivery) => void,
+    { queue, lane, urgent = false }: RawSubscribe = {},
+  ): void {
+    const deliver = ({ subject, reply, caller, noResponders, data }: Delivery) => {
+      // Views into the connection's buffer do not outlive the delivery.
+      const kept = { subject, reply, caller, noResponders, data: new Uint8Array(data) }
+      const fits = this.owner.call(this.cell, () => handle(kept), true, urgent)
+      if (!fits) this.#refuseDelivery(kept, lane)
+    }
+    this.#effects.push(() => {
+      this.#subscriptions.get(subject)?.close()
+      this.#subscriptions.set(
+        subject,
+        this.owner.connections.lane(lane).subscribe(subject, deliver, queue),
+      )
+    })
+  }
+
+  /** If the mailbox is full, the message is refused with an answer if one is expected. */
+  #refuseDelivery({ subject, reply }: Delivery, lane: string | undefined): void {
+    const { id, mailboxMax } = this.cell
+    this.owner.deadLetters.add(
+      new Envelope(subject, undefined, '' as Pid, this.self, 0),
+      'MAILBOX_FULL',
+    )
+    if (reply === undefined) return
+    const message = `the mailbox of ${id} is full (${mailboxMax} messages): try again later`
+    const refusal = JSON.stringify({ error: { code: 'MAILBOX_FULL', message } })
+    this.owner.post.publish(this.cell, reply, new TextEncoder().encode(refusal), { lane })
+  }
+
+  unsubscribe(subject: string): void {
+    this.#effects.push(() => {
+      this.#subscriptions.get(subject)?.close()
+      this.#subscriptions.delete(subject)
+    })
+  }
+
+  whenRefused(subject: string, then: (error: AskError) => void): void {
+    this.#effects.push(() => this.#whenRefused.set(subject, then))
+  }
+
+  /** Tells the actor if it wants to know. */
+  brokerRefused(refusal: Refusal): void {
+    const then = this.#whenRefused.get(refusal.subject)
+    if (then !== undefined) this.owner.call(this.cell, () => then(denied(refusal)))
+  }
+
+  whenReconnected(then: () => void): void {
+    this.#effects.push(() => {
+      this.#whenReconnected = then
+    })
+  }
+
+  /** Tells the actor if it wants to know. */
+  brokerReconnected(): void {
+    if (this.#whenReconnected !== undefined) this.owner.call(this.cell, this.#whenReconnected)
+  }
+
+  publish(subject: string, data: Uint8Array, options: RawPublish = {}): void {
+    this.#effects.push(() => this.owner.post.publish(this.cell, subject, data, options))
+  }
+
+  request(
+    subject: string,
+    data: Uint8Array,
+    options: AskOptions,
+    then: (outcome: Outcome<Uint8Array>) => void,
+  ): void {
+    const timeoutMs = options.timeoutMs ?? ASK_TIMEOUT_MS
+    this.#effects.push(() => {
+      const forget = this.owner.requests.request(subject, data, timeoutMs, (outcome) => {
+        this.#requests.delete(forget)
+        this.owner.call(this.cell, () => then(outcome))
+      })
+      this.#requests.add(forget)
+    })
+  }
+
+  raise(event: { readonly type: string } & Record<string, unknown>): void {
+    this.raised.push(event)
+  }
+
+  unhandled(
+    envelope: Envelope,
+    code: 'NOT_UNDERSTOOD' | 'NOT_ACCEPTED' | 'INVALID_MESSAGE',
+    why?: string,
+  ): void {
+    this.owner.deadLetters.add(envelope, code)
+    if (envelope.ask === 0) return
+    const held = { to: envelope.from, ask: envelope.ask }
+    this.deny(held, {
+      code,
+      message: why ?? `${this.id} does not accept ${envelope.type} in its current state`,
+    })
+  }
+}

@@ -1,0 +1,122 @@
+/**
+ * Decides which actor is next. Actors with messages are in one queue, each at most once. The decider picks one;
+ * without a decider it is first come, first served. A quantum of messages and time limits each turn, so that
+ * a few actors with long turns, as during a failover, do not cost a leader its lease. Actors with urgent messages
+ * are also in a second queue, which goes first. The queues run in slices, so that input and timers get their turn.
+ */
+
+import type { Clock, Decider } from '../ports.ts'
+import type { Cell } from './cell.ts'
+import { Ring } from './ring.ts'
+
+/** Maximum number of messages, and milliseconds, before another actor gets its turn. */
+const QUANTUM = 128
+const QUANTUM_MS = 1
+/**
+ * Number of messages between two readings of the clock, which takes a noticeable part of a short
+ * message's time.
+ */
+const LOOK = 4
+/** Maximum number of messages, and milliseconds, in a slice. */
+const SLICE_MESSAGES = 8192
+const SLICE_MS = 2
+/** Milliseconds of a slice for urgent messages while others wait. */
+const URGENT_MS = SLICE_MS / 2
+
+export interface RunQueueOptions {
+  readonly clock: Clock
+  readonly decider: Decider | undefined
+  /** Serves at most this many messages of the cell, urgent or not, and returns their number. */
+  readonly serve: (cell: Cell, messages: number, urgent: boolean) => number
+  /** Called at the end of each slice; returns whether another one is needed even if no actor has messages. */
+  readonly afterSlice: () => boolean
+}
+
+export class RunQueue {
+  readonly #options: RunQueueOptions
+  readonly #runnable = new Ring<Cell>(64)
+  readonly #urgent = new Ring<Cell>()
+  #scheduled = false
+  #running = false
+
+  constructor(options: RunQueueOptions) {
+    this.#options = options
+  }
+
+  /** Called when a cell has messages. */
+  wake(cell: Cell, urgent: boolean): void {
+    if (urgent ? cell.queuedUrgent : cell.queued) return
+    if (urgent) {
+      cell.queuedUrgent = true
+      this.#urgent.push(cell)
+    } else {
+      cell.queued = true
+      this.#runnable.push(cell)
+    }
+    this.schedule()
+  }
+
+  /** Schedules a slice even if no actor has messages. */
+  schedule(): void {
+    if (this.#scheduled || this.#running) return
+    this.#scheduled = true
+    this.#options.clock.defer(() => this.#slice())
+  }
+
+  #slice(): void {
+    this.#scheduled = false
+    this.#running = true
+    let more = false
+    try {
+      this.#run()
+      more = this.#options.afterSlice()
+    } finally {
+      this.#running = false
+      if (more || this.#runnable.size + this.#urgent.size > 0) this.schedule()
+    }
+  }
+
+  #run(): void {
+    const { clock } = this.#options
+    let now = clock.monotonic()
+    let deadline = now + SLICE_MS
+    let budget = SLICE_MESSAGES
+    let urgentMs = 0
+    while (budget > 0 && now <= deadline) {
+      const urgent = this.#urgent.size > 0 && (urgentMs < URGENT_MS || this.#runnable.size === 0)
+      const cell = this.#next(urgent)
+      if (cell === undefined) return
+      const served = this.#turn(cell, urgent, now)
+      const before = now
+      now = clock.monotonic()
+      cell.meter.add(now, served, now - before)
+      budget -= Math.max(served, 1)
+      if (!urgent) continue
+      urgentMs += now - before
+      // Answers are sent at the end of the slice.
+      deadline = Math.min(deadline, now + QUANTUM_MS)
+    }
+  }
+
+  #next(urgent: boolean): Cell | undefined {
+    if (urgent) return this.#urgent.shift()
+    const { size } = this.#runnable
+    if (size === 0) return undefined
+    const { decider } = this.#options
+    return this.#runnable.take(decider === undefined ? 0 : decider(size))
+  }
+
+  /** Returns how many messages were served. */
+  #turn(cell: Cell, urgent: boolean, now: number): number {
+    const { clock, serve } = this.#options
+    if (urgent) cell.queuedUrgent = false
+    else cell.queued = false
+    const untilMs = now + QUANTUM_MS
+    const isLeft = () => cell.phase !== 'dead' && !cell.paused && cell.mailbox.has(urgent)
+    let served = 0
+    do served += serve(cell, LOOK, urgent)
+    while (isLeft() && served < QUANTUM && clock.monotonic() < untilMs)
+    if (isLeft()) this.wake(cell, urgent)
+    return served
+  }
+}

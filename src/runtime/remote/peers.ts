@@ -1,0 +1,405 @@
+/**
+ * The other nodes, as this one knows them. NATS loses messages in silence (a partition, a reconnect, a
+ * slow consumer), so each ordered pair of nodes counts its frames. A gap, missed heartbeats, a new
+ * incarnation or the broker's "no responders" *breaks* the pair: every link, monitor and request between
+ * the two nodes ends with `noconnection`, on both sides. After a break the pair goes on.
+ *
+ * How both sides agree: a break begins a new numbered *stream* of frames to the peer, counted from 1.
+ * Each frame carries its stream and, as `seen`, the last stream that its sender received from the peer.
+ * A higher stream tells the receiver that the other side has broken the pair, so it does the same. A frame
+ * with an old `seen` was sent before its sender knew of the break. Its links and monitors are ignored: only
+ * one side would know them, and the sender is about to end them.
+ *
+ * Duplicates and frames that arrive late are dropped, so delivery is in order and at most once.
+ */
+
+import type { PendingAsk } from '../actor/asks.ts'
+import type { Cell } from '../actor/cell.ts'
+import { type AskError, DOWN, Envelope } from '../actor/envelope.ts'
+import * as links from '../actor/links.ts'
+import type { Node } from '../node.ts'
+import { type Pid, parsePid, pid } from '../pid.ts'
+import type { Delivery } from '../ports.ts'
+import { type Address, FrameSender } from './frame-sender.ts'
+import { Assemblies } from './reassembly.ts'
+import { denied, type Refusal } from './refusals.ts'
+import {
+  decodeFrame,
+  EnvelopeReader,
+  encodeEnvelope,
+  type Header,
+  KIND_PIECE,
+  readPiece,
+} from './wire.ts'
+
+/** Beyond this number, peers without links are forgotten, oldest first. */
+const PEERS_MAX = 65_536
+/** Number of peers handled in one turn: some milliseconds of work, however many there are. */
+const BEAT_PEERS_MAX = 500
+/**
+ * Number of past incarnations of a peer that are remembered, so that their late frames are ignored.
+ * A peer cannot have more within the time that a frame may take, even if its program dies every
+ * second.
+ */
+const FORMER_MAX = 64
+
+/** The id on which a node itself is addressed. */
+const NODE_ID = '_node'
+const encodeHeartbeat = (ask: number, body: unknown) =>
+  encodeEnvelope('@heartbeat', pid(NODE_ID, '_'), pid(NODE_ID, '_'), ask, body, '')
+const heartbeat = encodeHeartbeat(0, null)
+/** Wants a heartbeat in return, which shows whether an answer before it was lost. */
+const question = encodeHeartbeat(1, null)
+const LOST = 'lost'
+/** Says that frames of the receiver were lost, in case it has heard nothing from here before. */
+const complaint = encodeHeartbeat(0, LOST)
+
+export interface Peer extends Address {
+  readonly name: string
+  /** Empty until its first frame. */
+  incarnation: string
+  readonly former: string[]
+  /** What has been sent to it. */
+  stream: number
+  sent: number
+  /** What has been received from it. */
+  seen: number
+  received: number
+  /** Time of its last frame, or the start of its current silence. */
+  heardMs: number
+  /** When this incarnation was first heard. */
+  spokeMs: number
+  /** Links between actors here and there, by the key of the end here. */
+  readonly links: Map<string, { readonly cell: Cell; readonly other: Pid; readonly me: Pid }>
+  /** Local monitors of actors there. */
+  readonly monitors: Map<
+    string,
+    { readonly cell: Cell; readonly ref: number; readonly target: Pid }
+  >
+  /** Monitors of local actors held there. */
+  readonly watchers: Map<string, { readonly cell: Cell; readonly key: string }>
+  /** Local requests that wait for an answer from there. */
+  readonly asks: Set<PendingAsk>
+}
+
+export interface PeerOptions {
+  readonly heartbeatMs: number
+  /** How long a peer with links may be silent before the connection is broken. */
+  readonly silenceMs: number
+}
+
+export class Peers {
+  readonly #node: Node
+  readonly #options: PeerOptions
+  readonly #peers = new Map<string, Peer>()
+  readonly #sender: FrameSender
+  readonly #assemblies = new Assemblies()
+  /** Peers that still have to get the current heartbeat. */
+  #round: Iterator<Peer> | undefined
+  /** First stream of a new peer: higher than any stream of a forgotten peer. */
+  #firstStream = 0
+  /** Number of invalid frames. */
+  malformed = 0
+  gaps = 0
+  breaks = 0
+  /** Number of frames that were duplicates, too late, or for a past incarnation. */
+  dropped = 0
+
+  constructor(node: Node, options: PeerOptions) {
+    this.#node = node
+    this.#options = options
+    this.#sender = new FrameSender(node, (address) => this.#break(address as Peer, 'closed'))
+  }
+
+  get all(): IterableIterator<Peer> {
+    return this.#peers.values()
+  }
+
+  peer(name: string): Peer {
+    const known = this.#peers.get(name)
+    if (known !== undefined) return known
+    const nowMs = this.#node.ports.clock.monotonic()
+    const peer: Peer = {
+      name,
+      incarnation: '',
+      former: [],
+      stream: this.#firstStream,
+      sent: 0,
+      seen: 0,
+      received: 0,
+      heardMs: nowMs,
+      spokeMs: nowMs,
+      links: new Map(),
+      monitors: new Map(),
+      watchers: new Map(),
+      asks: new Set(),
+    }
+    if (this.#peers.size >= PEERS_MAX) this.#forgetOne()
+    this.#peers.set(name, peer)
+    return peer
+  }
+
+  /**
+   * The peer for an address to send to. If the address names an incarnation that is new here, and the two nodes
+   * have no ties, the pair starts afresh. Otherwise the first frame to a restarted node would break the very
+   * link that it requests.
+   */
+  addressed(address: Pid): Peer {
+    const { node, incarnation } = parsePid(address)
+    const peer = this.peer(node)
+    const isOther =
+      incarnation !== '' && peer.incarnation !== '' && incarnation !== peer.incarnation
+    if (isOther && !isWatched(peer) && peer.asks.size === 0 && !peer.former.includes(incarnation)) {
+      this.#forget(peer)
+    }
+    return peer
+  }
+
+  /** The known incarnation may turn out to be the later one, so it is not marked as past. */
+  #forget(peer: Peer): void {
+    this.#sender.discard(peer)
+    this.#assemblies.drop(peer.name)
+    peer.stream++
+    peer.sent = 0
+    peer.incarnation = ''
+    peer.seen = 0
+    peer.received = 0
+  }
+
+  /** The peer of an address whose links or monitors are about to change. */
+  watched(address: Pid): Peer {
+    const peer = this.addressed(address)
+    // Nothing was expected from it so far, so its silence starts to count now.
+    if (!isWatched(peer)) peer.heardMs = this.#node.ports.clock.monotonic()
+    return peer
+  }
+
+  #forgetOne(): void {
+    for (const peer of this.#peers.values()) {
+      if (isWatched(peer) || peer.asks.size > 0) continue
+      this.#firstStream = Math.max(this.#firstStream, peer.stream + 1)
+      this.#assemblies.drop(peer.name)
+      this.#peers.delete(peer.name)
+      return
+    }
+  }
+
+  // ---- outgoing
+
+  /** Queues an envelope (with its `wire`) for its node. Sent at the end of the slice. */
+  post(envelope: Envelope): void {
+    const to = parsePid(envelope.to)
+    // For requests the broker reports whether anything is listening.
+    const probe = envelope.ask !== 0 || envelope.type.startsWith('@')
+    this.#sender.queue(this.peer(to.node), to.id, envelope.wire as Uint8Array, probe)
+    this.#node.turns.schedule()
+  }
+
+  flush(): void {
+    this.#sender.flush()
+  }
+
+  #heartbeat(peer: Peer, envelope = heartbeat): void {
+    this.#sender.queue(peer, NODE_ID, envelope, true)
+    this.#node.turns.schedule()
+  }
+
+  /** The broker refused a frame, or the mailbox of this node, in which case no answer can arrive. */
+  refused(refusal: Refusal): void {
+    const { name, subjects } = this.#node
+    const to = subjects.parsePid(refusal.subject)?.node
+    for (const peer of this.#peers.values()) {
+      if (peer.name === to || to === name) this.#break(peer, 'denied', denied(refusal))
+    }
+  }
+
+  // ---- incoming
+
+  receive(delivery: Delivery): void {
+    const id = delivery.subject.slice(delivery.subject.lastIndexOf('.') + 1)
+    const absent = this.#sender.absentee(id)
+    if (delivery.noResponders || absent !== undefined) {
+      const peer = this.#peers.get(absent ?? '')
+      if (delivery.noResponders && peer !== undefined) this.#break(peer, 'absent')
+      return
+    }
+    let peer: Peer | undefined
+    try {
+      const { header, values } = decodeFrame(delivery.data)
+      const voucher = this.#node.subjects.voucherIn(delivery.subject)
+      if (voucher !== undefined && voucher !== header.node)
+        throw new Error(`${voucher} speaks in the name of ${header.node}`)
+      peer = this.#count(header)
+      if (peer === undefined) return
+      const content = header.kind === KIND_PIECE ? this.#assemble(peer, values[0]) : values
+      this.#accept(peer, id, header, content)
+    } catch (error) {
+      this.malformed++
+      const fields = { subject: delivery.subject, error: String(error) }
+      this.#node.log('warn', 'refused a frame', fields)
+      if (peer !== undefined) this.#breakAloud(peer, 'malformed')
+    }
+  }
+
+  /** Counts the frame. Returns undefined if it must be dropped. */
+  #count(header: Header): Peer | undefined {
+    const node = this.#node
+    if (header.node === node.name) throw new Error(`another node has the name ${node.name}`)
+    const peer = this.peer(header.node)
+    if (peer.former.includes(header.incarnation)) return this.#hearFormer(peer, header)
+    if (header.incarnation !== peer.incarnation) this.#renew(peer, header.incarnation)
+    peer.heardMs = node.ports.clock.monotonic()
+    peer.spokeMs = peer.heardMs
+    if (header.toIncarnation !== '' && header.toIncarnation !== node.incarnation) {
+      // Any reply tells it that this node has a new incarnation.
+      this.#heartbeat(peer)
+      return this.#drop()
+    }
+    if (header.stream < peer.seen) return this.#drop()
+    if (header.stream > peer.seen) {
+      // The first frame ends nothing, because there cannot be a link yet.
+      if (peer.received > 0 || isWatched(peer)) this.#end(peer, 'told')
+      peer.seen = header.stream
+      peer.received = 0
+    }
+    if (header.sequence <= peer.received) return this.#drop()
+    const isGap = header.sequence !== peer.received + 1
+    peer.received = header.sequence
+    if (isGap) {
+      this.gaps++
+      this.#break(peer, 'gap')
+      this.#heartbeat(peer, complaint)
+    }
+    return peer
+  }
+
+  /**
+   * Frames of a former incarnation are dropped. But if the supposedly newer one has been silent for long, the
+   * order was wrong: a late frame of the old incarnation had arrived after the first of the new one. The next
+   * sender is then taken as the current incarnation.
+   */
+  #hearFormer(peer: Peer, { incarnation }: Header): undefined {
+    if (this.#node.ports.clock.monotonic() - peer.spokeMs > this.#options.silenceMs) {
+      this.#break(peer, 'incarnation')
+      peer.former.splice(peer.former.indexOf(incarnation), 1)
+      this.#forget(peer)
+    }
+    return this.#drop()
+  }
+
+  #drop(): undefined {
+    this.dropped++
+  }
+
+  /** It has a new incarnation, so the previous one is over. */
+  #renew(peer: Peer, incarnation: string): void {
+    if (peer.incarnation !== '') {
+      this.#break(peer, 'incarnation')
+      this.#sender.discard(peer)
+      peer.former.push(peer.incarnation)
+      if (peer.former.length > FORMER_MAX) peer.former.shift()
+    }
+    peer.incarnation = incarnation
+    peer.seen = 0
+    peer.received = 0
+    this.#assemblies.drop(peer.name)
+  }
+
+  #assemble(peer: Peer, value: unknown): unknown[] {
+    const assembled = this.#assemblies.add(peer.name, readPiece(value))
+    return assembled ?? []
+  }
+
+  #accept(peer: Peer, id: string, header: Header, content: readonly unknown[]): void {
+    const reader = new EnvelopeReader(header)
+    let repeat = false
+    for (const value of content) {
+      const envelope = reader.read(value)
+      const stale = header.seen !== peer.stream
+      if (id === NODE_ID) {
+        repeat ||= stale || envelope.ask !== 0
+        if (envelope.body === LOST && peer.asks.size > 0) this.#end(peer, 'told')
+      } else {
+        repeat ||= stale && links.isControl(envelope.type)
+        this.#node.post.deliverRemote(id, envelope, stale)
+      }
+    }
+    // It asks, or does not know of the break yet, and still has links that this side has dropped.
+    if (repeat) this.#heartbeat(peer)
+  }
+
+  // ---- health
+
+  /**
+   * Sends heartbeats, every `heartbeatMs`, to as many peers as one turn has time for. Returns whether all are
+   * done; if not, call it again after other turns.
+   */
+  beat(): boolean {
+    this.#round ??= this.#peers.values()
+    const round = this.#round
+    for (let count = 0; count < BEAT_PEERS_MAX; count++) {
+      const { done, value } = round.next()
+      if (done) {
+        this.#round = undefined
+        break
+      }
+      this.#beatOne(value)
+    }
+    this.flush()
+    return this.#round === undefined
+  }
+
+  #beatOne(peer: Peer): void {
+    const silentMs = this.#node.ports.clock.monotonic() - peer.heardMs
+    // Its messages may be among the waiting frames.
+    const silent = !this.#node.inlet.isBehind && silentMs > this.#options.silenceMs
+    if (silent) this.#assemblies.drop(peer.name)
+    if (!isWatched(peer)) {
+      if (peer.asks.size > 0) this.#sender.queue(peer, NODE_ID, question, true)
+      return
+    }
+    if (silent) this.#breakAloud(peer, 'heartbeat')
+    else this.#sender.queue(peer, NODE_ID, heartbeat, true)
+  }
+
+  /** Ends all ties between the two nodes, and tells the peer. */
+  #breakAloud(peer: Peer, detail: string): void {
+    this.#break(peer, detail)
+    this.#heartbeat(peer)
+  }
+
+  #break(peer: Peer, detail: string, error?: AskError): void {
+    peer.stream++
+    peer.sent = 0
+    this.#end(peer, detail, error)
+  }
+
+  /** Ends every link, monitor and request between this node and the peer, on this side. */
+  #end(peer: Peer, detail: string, error?: AskError): void {
+    const node = this.#node
+    const reason = { kind: 'noconnection', detail } as const
+    if (isWatched(peer)) this.breaks++
+    this.#assemblies.drop(peer.name)
+    for (const [key, { cell, other, me }] of peer.links) {
+      if (cell.links.delete(key)) links.notifyExit(node, cell, other, me, reason)
+    }
+    for (const { cell, ref, target } of peer.monitors.values()) {
+      node.post.enqueue(
+        cell,
+        new Envelope(DOWN, { ref, pid: target, reason }, target, cell.self, 0),
+      )
+    }
+    for (const { cell, key } of peer.watchers.values()) cell.watchers.delete(key)
+    peer.links.clear()
+    peer.monitors.clear()
+    peer.watchers.clear()
+    const message = `messages to or from node ${peer.name} may have been lost (${detail})`
+    for (const ask of peer.asks) ask.fail(error ?? { code: 'DISCONNECTED', message })
+    peer.asks.clear()
+    peer.heardMs = node.ports.clock.monotonic()
+  }
+}
+
+function isWatched(peer: Peer): boolean {
+  return peer.links.size > 0 || peer.monitors.size > 0 || peer.watchers.size > 0
+}

@@ -1,0 +1,156 @@
+/**
+ * The path of messages between actors: sealed by the sender's node, routed to a local mailbox or to
+ * another node, and delivered or refused.
+ */
+import type { PendingAsk } from '../actor/asks.ts'
+import type { Cell } from '../actor/cell.ts'
+import type { RawPublish } from '../actor/context.ts'
+import { copy } from '../actor/copy.ts'
+import { type AskError, Envelope, isOutcome, REPLY } from '../actor/envelope.ts'
+import * as links from '../actor/links.ts'
+import type { Node } from '../node.ts'
+import { exactPid, type Pid, parsePid, pid } from '../pid.ts'
+import type { Connection } from '../ports.ts'
+import { encodeEnvelope, FRAME_BYTES_MAX, type WireEnvelope } from './wire.ts'
+
+/** How frames reach a node. */
+interface Way {
+  readonly connection: Connection
+  readonly mailbox: (node: string, id: string) => string
+}
+
+export class Post {
+  readonly #node: Node
+  readonly #mailbox: Way['mailbox']
+
+  constructor(node: Node) {
+    const { subjects, name, vouched } = node
+    this.#node = node
+    this.#mailbox = vouched === 'sends' ? (to, id) => subjects.vouched(name, to, id) : subjects.pid
+  }
+
+  /** The connection and the subjects for frames to a node. */
+  wayTo(node: string): Way {
+    const { connections, subjects } = this.#node
+    const near = connections.nearTo(node)
+    return near === undefined
+      ? { connection: connections.actors, mailbox: this.#mailbox }
+      : { connection: near, mailbox: subjects.near }
+  }
+
+  isRemote(address: Pid): boolean {
+    return address !== '' && parsePid(address).node !== this.#node.name
+  }
+
+  /** Makes the envelope of a message: a copy for a local actor, bytes for a remote one. */
+  seal(
+    type: string,
+    body: unknown,
+    from: Pid,
+    to: Pid,
+    ask: number,
+    urgent: boolean | undefined = false,
+  ): Envelope {
+    const target = parsePid(to)
+    if (target.node === this.#node.name)
+      return new Envelope(type, copy(body), from, to, ask, undefined, false, urgent)
+    const { incarnation } = this.#node.peers.addressed(to)
+    const wire = encodeEnvelope(type, from, to, ask, body, incarnation)
+    if (wire.length > FRAME_BYTES_MAX) {
+      throw new Error(
+        `${type} to ${to} is ${wire.length} bytes, ${FRAME_BYTES_MAX} at most can be sent`,
+      )
+    }
+    return new Envelope(type, undefined, from, to, ask, wire)
+  }
+
+  /** Carries out a recorded send. */
+  route(envelope: Envelope): void {
+    if (envelope.wire !== undefined) this.#node.peers.post(envelope)
+    else this.#deliver(this.#node.registry.find(envelope.to), envelope)
+  }
+
+  /** Carries out a recorded link, unlink, monitor or demonitor. */
+  watch(envelope: Envelope, from: Cell): void {
+    links.request(this.#node, envelope, from)
+  }
+
+  /** Requests to the actor's node, which end if contact with it is lost; undefined for this node. */
+  asksTo(address: Pid): Set<PendingAsk> | undefined {
+    const { node } = parsePid(address)
+    return node === this.#node.name ? undefined : this.#node.peers.peer(node).asks
+  }
+
+  /** An envelope from another node. `stale`: sent before that node learned of a break. */
+  deliverRemote(id: string, wire: WireEnvelope, stale: boolean): void {
+    const { type, from, toIncarnation, toSerial } = wire
+    const found = this.#node.registry.get(id)
+    const isExact = toSerial !== 0
+    const isHere =
+      !isExact || (toSerial === found?.serial && toIncarnation === this.#node.incarnation)
+    const cell = isHere ? found : undefined
+    // The actor's own string if it exists, because links keep it.
+    const exact = () => cell?.self ?? exactPid(id, this.#node.name, toIncarnation, toSerial)
+    const to = isExact ? exact() : pid(id, this.#node.name)
+    const envelope = new Envelope(type, wire.body, from, to, wire.ask, undefined, true)
+    if (links.isControl(type)) {
+      if (!stale) links.receive(this.#node, cell, envelope)
+    } else if (type === REPLY) {
+      if (cell !== undefined && isOutcome(wire.body)) this.#deliver(cell, envelope)
+      else this.#node.deadLetters.add(envelope, 'LATE_REPLY')
+    } else if (type.startsWith('@') || type.startsWith('xstate.')) {
+      this.#node.deadLetters.add(envelope, 'FORGED')
+    } else this.#deliver(cell, envelope)
+  }
+
+  #deliver(cell: Cell | undefined, envelope: Envelope): void {
+    if (cell === undefined) this.undeliverable(envelope)
+    else if (envelope.type === REPLY) {
+      if (cell.asks.admit(envelope.ask)) this.enqueue(cell, envelope)
+      else this.#node.deadLetters.add(envelope, 'LATE_REPLY')
+    } else if (cell.mailbox.size < cell.mailboxMax) this.enqueue(cell, envelope)
+    else {
+      this.#node.deadLetters.add(envelope, 'MAILBOX_FULL')
+      const message = `the mailbox of ${cell.id} is full (${cell.mailboxMax} messages)`
+      this.#refuse(envelope, { code: 'MAILBOX_FULL', message })
+      links.overload(this.#node, cell, envelope.from)
+    }
+  }
+
+  /**
+   * Puts an envelope into a live cell's mailbox, even a full one. The runtime's own envelopes are bounded by
+   * their causes: links, timers, requests.
+   */
+  enqueue(cell: Cell, envelope: Envelope): void {
+    if (cell.phase === 'dead') return
+    cell.mailbox.push(envelope)
+    this.#node.turns.wake(cell, envelope.urgent)
+  }
+
+  /** Puts an envelope before all others that are not urgent. */
+  enqueueFirst(cell: Cell, envelope: Envelope): void {
+    cell.mailbox.unshift(envelope)
+    this.#node.turns.wake(cell, false)
+  }
+
+  /** Counts a message without a receiver, and refuses it if its sender awaits an answer. */
+  undeliverable(envelope: Envelope): void {
+    if (envelope.type.startsWith('@')) return
+    this.#node.deadLetters.add(envelope, 'NO_ACTOR')
+    this.#refuse(envelope, { code: 'NO_ACTOR', message: `there is no actor ${envelope.to}` })
+  }
+
+  #refuse(envelope: Envelope, error: AskError): void {
+    if (envelope.ask === 0 || envelope.from === '') return
+    const outcome = { ok: false, error }
+    this.route(this.seal(REPLY, outcome, envelope.to, envelope.from, envelope.ask))
+  }
+
+  publish(cell: Cell, subject: string, data: Uint8Array, options: RawPublish): void {
+    try {
+      this.#node.connections.lane(options.lane).publish(subject, data, options.reply)
+    } catch (error) {
+      this.#node.report(cell, `publish to ${subject}`, error)
+    }
+  }
+}

@@ -1,0 +1,123 @@
+/**
+ * Access control. The ACL document comes first. Where it has no rule, everything is allowed unless
+ * logins are required (`--authenticate`). With logins, operators may do everything, because the
+ * broker admits only operators to their subjects. Frameworks may use their own roles and principal,
+ * and run tasks as any user except root.
+ */
+import { type Failure, failure, MesetaError } from '../../../protocol/errors.ts'
+import { readJsonSetting } from '../../input/json-setting.ts'
+import type { Context, Disk } from '../../runtime/index.ts'
+import { type Action, actions } from './actions.ts'
+import { type Acls, decide, isNumber, noAcls, parseAcls } from './rules.ts'
+
+/** One action of a call. Objects without a name are undefined. */
+export type Demand = readonly [action: Action, object: string | undefined]
+
+export interface Access {
+  readonly acls: Acls
+  /** Whether the broker reports the caller. */
+  readonly authenticate: boolean
+  /** The ACLs as they were written. */
+  readonly document?: Readonly<Record<string, unknown>>
+}
+
+/** A component that checks access: a master or an agent. */
+export interface Guarded {
+  readonly access: Access
+}
+
+export interface Asker {
+  /** Undefined for a client without a login, or a node of the cluster. */
+  readonly principal: string | undefined
+  readonly kind: 'operator' | 'framework'
+}
+
+export function mayDo(
+  { acls, authenticate }: Access,
+  { principal, kind }: Asker,
+  [action, given]: Demand,
+): boolean {
+  // Without a user, a program runs as the agent's, which is root wherever agents switch users.
+  const object = given === '' && actions.get(action) === 'users' ? 'root' : given
+  // Nodes and admins could do it without the master anyway.
+  if (authenticate && principal === undefined) return true
+  const decision = decide(acls, principal, action, object)
+  if (decision !== undefined) return decision.allowed
+  // Documents that were written for Mesos cannot allow this action, so they do not deny it.
+  if (action === 'mount_host_paths') return acls.permissive !== false || !acls.rules.has(action)
+  if (acls.permissive !== undefined) return acls.permissive
+  return !authenticate || kind === 'operator' || isOwn(principal ?? '', action, object)
+}
+
+/** The default permissions of a framework. */
+function isOwn(principal: string, action: Action, object = ''): boolean {
+  switch (actions.get(action)) {
+    case 'roles':
+      return object === '*' || object === principal || object.startsWith(`${principal}/`)
+    case 'users':
+      return object !== 'root' && !isNumber(object)
+    case 'reserver_principals':
+    case 'creator_principals':
+    case 'framework_principals':
+      return object === principal
+    default:
+      return false
+  }
+}
+
+/** Whether the caller may see an entry of a list. */
+export type May = (action: Action, object: string | undefined) => boolean
+
+/** Cached, because lists repeat the same few users and roles. */
+export function mayOf({ access }: Guarded, asker: Asker): May {
+  const known = new Map<string, boolean>()
+  return (action, object) => {
+    const key = `${action} ${object ?? ''}`
+    const answer = known.get(key) ?? mayDo(access, asker, [action, object])
+    known.set(key, answer)
+    return answer
+  }
+}
+
+/** The first refused action. */
+export function refusalOf(
+  { access }: Guarded,
+  asker: Asker,
+  demands: Iterable<Demand>,
+  cx: Pick<Context, 'log'>,
+): Failure | undefined {
+  for (const demand of demands) {
+    if (mayDo(access, asker, demand)) continue
+    const [action, object] = demand
+    return denied(asker.principal, action, object, cx)
+  }
+  return undefined
+}
+
+/** Logs a refused attempt. */
+export function denied(
+  principal = 'a client without a login',
+  action: string,
+  object: string | undefined,
+  cx: Pick<Context, 'log'>,
+): Failure {
+  const named = object === undefined ? {} : { object }
+  cx.log('warn', 'access denied', { principal, action, ...named })
+  const words = object === undefined ? action : `${action} ${object}`
+  return failure('DENIED', { principal, action: words, ...named })
+}
+
+/**
+ * The access options of a node.
+ * @throws MesetaError USAGE with the place in the document
+ */
+export async function readAccess(
+  { acls: given, authenticate }: { readonly acls: string; readonly authenticate: boolean },
+  disk: Pick<Disk, 'readFile'>,
+): Promise<Access> {
+  const document = await readJsonSetting('acls', given, disk)
+  if (document === undefined) return { acls: noAcls, authenticate }
+  const acls = parseAcls(document)
+  if (!acls.ok) throw new MesetaError('USAGE', { problem: `acls: ${acls.error}` })
+  return { acls: acls.value, authenticate, document: document as Record<string, unknown> }
+}

@@ -1,0 +1,74 @@
+/**
+ * The ACLs of the leading master, for components that decide in its place: the scheduler of services
+ * and gateways. So they need no copy that an operator could forget. While no master answers, the
+ * last known ACLs apply. Before the first answer there are none to apply, and logins are refused.
+ */
+import { type Failure, fail } from '../../../protocol/errors.ts'
+import type { Reply } from '../../../protocol/message.ts'
+import type { GetAcls } from '../../../protocol/operator.ts'
+import { ok, type Result } from '../../../protocol/result.ts'
+import { actions } from './actions.ts'
+import { type Acls, noAcls, parseAcls } from './rules.ts'
+
+type Answer = Result<Reply<typeof GetAcls>, Failure>
+type Reader = (acls: Result<Acls, Failure>) => void
+
+/** How long callers may wait for a master. Their own clients give up after a few seconds. */
+export const aclsTimeoutMs = 2000
+/** Masters read their ACLs when they start, which takes longer than this. */
+const keptMs = 500
+
+export class MasterAcls {
+  readonly #ask: (then: (answer: Answer) => void) => void
+  readonly #nowMs: () => number
+  readonly #waiting: Reader[] = []
+  #known: { readonly text: string; readonly acls: Acls } | undefined
+  #askedMs = Number.NEGATIVE_INFINITY
+
+  /**
+   * @param ask sends GET_ACLS
+   * @param nowMs monotonic
+   */
+  constructor(ask: (then: (answer: Answer) => void) => void, nowMs: () => number) {
+    this.#ask = ask
+    this.#nowMs = nowMs
+  }
+
+  /** The same object as long as the document is the same. */
+  get known(): Acls | undefined {
+    return this.#known?.acls
+  }
+
+  /** Calls readers in the order in which they came, now or later. */
+  read(reader: Reader): void {
+    const { known } = this
+    if (known !== undefined && this.#nowMs() - this.#askedMs < keptMs) reader(ok(known))
+    else if (this.#waiting.push(reader) === 1) this.#ask((answer) => this.#answered(answer))
+  }
+
+  #answered(answer: Answer): void {
+    this.#askedMs = this.#nowMs()
+    const acls = this.#aclsIn(answer)
+    for (const reader of this.#waiting.splice(0)) reader(acls)
+  }
+
+  #aclsIn(answer: Answer): Result<Acls, Failure> {
+    if (!answer.ok) {
+      if (this.#known !== undefined) return ok(this.#known.acls)
+      // Masters of 0.2.0 do not know the call, and must keep working during an upgrade.
+      return answer.error.code === 'INVALID_MESSAGE' ? ok(noAcls) : answer
+    }
+    // A newer master may have actions that nobody asks for here.
+    const document = Object.fromEntries(
+      Object.entries(answer.value.get_acls.acls).filter(
+        ([key]) => key === 'permissive' || actions.has(key),
+      ),
+    )
+    const text = JSON.stringify(document)
+    if (this.#known?.text === text) return ok(this.#known.acls)
+    const acls = parseAcls(document)
+    if (!acls.ok) return fail('INVALID_REPLY', { problem: `acls: ${acls.error}` })
+    this.#known = { text, acls: acls.value }
+    return acls
+  }
+}

@@ -1,0 +1,191 @@
+/** The keys of a cluster, and the accounts and users that they sign. */
+
+import { nkeys } from '../../adapters/nats/nats-keys.ts'
+import { privateInboxTag } from '../../adapters/nats/user-token.ts'
+import type { Tokens } from './brokers.ts'
+import { keyOf, seedOf } from './keys.ts'
+import {
+  exportedSubjects,
+  permissionsOf,
+  type Role,
+  roleNames,
+  roles,
+  runPermissions,
+  sharedSubjects,
+} from './roles.ts'
+import { runSignerSection } from './runs.ts'
+import { type Account, accountToken, operatorToken, section, userToken } from './tokens.ts'
+
+export interface Issued {
+  readonly name: string
+  readonly role: Role
+  /** Public key. */
+  readonly key: string
+  /** Public key of the account that this name has to itself, if any. */
+  readonly account?: string
+  /** Times are ISO 8601. */
+  readonly issued: string
+  readonly expires?: string
+  readonly revoked?: string
+}
+
+/** Keys are seeds. Authorities created by version 0.2 may lack the optional members. */
+export interface Keys {
+  readonly cluster: string
+  /** Part of the operator's token. A running broker accepts no other system account. */
+  readonly created: string
+  readonly masters: readonly string[]
+  readonly operator: string
+  readonly accounts: Readonly<Record<'nodes' | 'users', string>>
+  readonly roles: Readonly<Record<Role, string>>
+  /**
+   * Roles whose logins have private inboxes or accounts of their own. A role from version 0.2 gets
+   * them with its next key, because its credentials in use and the running brokers have neither.
+   */
+  readonly isolated?: readonly Role[]
+  /** Public keys of accounts that wait for a login, oldest first. */
+  readonly spare?: readonly string[]
+  /** Agents sign the credentials of single executors with it. */
+  readonly runs?: string
+  /** A signing key that changes whenever brokers must reload. Only those that did accept it. */
+  readonly revision?: Revision
+  readonly issued: readonly Issued[]
+}
+
+interface Revision {
+  /** Public key of an account that has no other use. */
+  readonly account: string
+  readonly key: string
+  /** What changed last, as in `the revocation of eve`. */
+  readonly change: string
+}
+
+/** Brokers learn accounts only by a reload, so they get this many in advance. */
+const spareAccounts = 100
+
+export const newSeed = () => seedOf(nkeys().createAccount())
+const newAccount = () => keyOf(newSeed()).getPublicKey()
+
+export function isIsolated({ isolated = [] }: Keys, role: Role): boolean {
+  return isolated.includes(role)
+}
+
+/** Where the logins of a role are. */
+export function placeOf(keys: Keys, role: Role): 'nodes' | 'users' | 'own' {
+  if (isIsolated(keys, role)) return roles[role].account
+  return role === 'operator' || role === 'framework' ? 'users' : 'nodes'
+}
+
+/** Records a change that brokers must load. That is also the occasion to add spare accounts. */
+export function revised<K extends Keys>(keys: K, change: string): K {
+  const { spare = [], revision } = keys
+  const wanted = roleNames.some((role) => placeOf(keys, role) === 'own') ? spareAccounts : 0
+  return {
+    ...keys,
+    spare: [...spare, ...Array.from({ length: wanted - spare.length }, newAccount)],
+    revision: { account: revision?.account ?? newAccount(), key: newSeed(), change },
+  }
+}
+
+/** A new user: its public key, and the sections of its `.creds` file. */
+export function loginOf(
+  keys: Keys,
+  { name, role, account, expires }: Omit<Issued, 'key'>,
+  now: Date,
+): { readonly key: string; readonly sections: readonly string[] } {
+  const place = placeOf(keys, role)
+  const isolation = place === 'own' ? 'own-account' : privateInboxTag
+  const key = keyOf(seedOf(nkeys().createUser()))
+  const user = {
+    name,
+    key,
+    account: place === 'own' ? account! : keyOf(keys.accounts[place]).getPublicKey(),
+    expiresMs: expires === undefined ? undefined : Date.parse(expires),
+    isolation: isIsolated(keys, role) ? isolation : undefined,
+  } as const
+  const sections = [
+    section('NATS USER JWT', userToken(keyOf(keys.roles[role]), user, now.getTime())),
+    section('USER NKEY SEED', seedOf(key)),
+    ...(role === 'agent' ? [section(runSignerSection, keys.runs ?? '')] : []),
+  ]
+  return { key: key.getPublicKey(), sections }
+}
+
+/** Credentials that a broker accepts only if it has loaded this revision. They reach nothing. */
+export function revisionLogin({ account, key: signer }: Revision, now: Date): string {
+  const key = keyOf(seedOf(nkeys().createUser()))
+  const user = { name: 'revision', key, account, expiresMs: undefined }
+  const token = userToken(keyOf(signer), user, now.getTime())
+  return section('NATS USER JWT', token) + section('USER NKEY SEED', seedOf(key))
+}
+
+/** The signed tokens from which brokers learn the operator and, by public key, the accounts. */
+export function tokensOf(keys: Keys): Tokens {
+  // A fixed date, so that a reload leaves alone the accounts that have not changed.
+  const createdMs = Date.parse(keys.created)
+  const operator = keyOf(keys.operator)
+  const tokens = accountsOf(keys).map((account) => [
+    account.key,
+    accountToken(operator, account, createdMs),
+  ])
+  return {
+    operator: operatorToken(operator, keys.cluster, createdMs),
+    accounts: Object.fromEntries(tokens),
+  }
+}
+
+function accountsOf(keys: Keys): Account[] {
+  const { cluster, masters, issued, runs, revision, spare = [] } = keys
+  const signersIn = (place: ReturnType<typeof placeOf>) =>
+    roleNames
+      .filter((role) => placeOf(keys, role) === place)
+      .map((role) => {
+        const inbox = isIsolated(keys, role) ? 'private' : 'shared'
+        const permissions = permissionsOf(cluster, masters, inbox)[role]
+        return { role, key: keyOf(keys.roles[role]), permissions }
+      })
+  const revokedIn = (own: string | undefined) =>
+    Object.fromEntries(
+      issued.flatMap(({ key, account, revoked }) =>
+        revoked === undefined || account !== own
+          ? []
+          : [[key, Math.ceil(Date.parse(revoked) / 1000)]],
+      ),
+    )
+  const signer = (role: string, seed: string) => ({
+    role,
+    key: keyOf(seed),
+    permissions: runPermissions(cluster),
+  })
+  const nodes = keyOf(keys.accounts.nodes).getPublicKey()
+  const exported = exportedSubjects(cluster)
+  const ofOwn = { signingKeys: signersIn('own'), imports: { ...exported, from: nodes } }
+  const own = new Set([...issued.flatMap(({ account }) => account ?? []), ...spare])
+  return [
+    {
+      name: 'nodes',
+      key: nodes,
+      signingKeys: [...signersIn('nodes'), ...(runs === undefined ? [] : [signer('run', runs)])],
+      exports: exported,
+      revocations: revokedIn(undefined),
+    },
+    {
+      name: 'users',
+      key: keyOf(keys.accounts.users).getPublicKey(),
+      signingKeys: signersIn('users'),
+      imports: { ...sharedSubjects(cluster), from: nodes },
+      revocations: revokedIn(undefined),
+    },
+    ...(revision === undefined
+      ? []
+      : [
+          {
+            name: 'revision',
+            key: revision.account,
+            signingKeys: [signer('revision', revision.key)],
+            revocations: {},
+          },
+        ]),
+    ...[...own].map((key) => ({ name: 'login', key, ...ofOwn, revocations: revokedIn(key) })),
+  ]
+}

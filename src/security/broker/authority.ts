@@ -1,0 +1,380 @@
+/**
+ * The authority of a cluster: a directory with its signing keys and a list of issued credentials.
+ * Brokers hold only public data, and accounts in advance, so issuing credentials does not touch them.
+ *
+ * | file | content |
+ * | --- | --- |
+ * | `authority.json` | secret: signing keys; names and public keys of all users |
+ * | `ca.pem`, `ca-key.pem` | the authority of the brokers' certificates; its key is secret |
+ * | `brokers/NAME/` | all files of one broker |
+ * | `credentials/NAME.creds` | secret: the login of one user |
+ * | `credentials/NAME.toml` | configuration of the command for this user |
+ */
+import { chmodSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { nkeys } from '../../adapters/nats/nats-keys.ts'
+import {
+  type Issued,
+  isIsolated,
+  type Keys,
+  loginOf,
+  newSeed,
+  placeOf,
+  revised,
+  revisionLogin,
+  tokensOf,
+} from './accounts.ts'
+import { accountsConf, type Broker, hasRoutes, natsConf } from './brokers.ts'
+import {
+  isCertified,
+  isForeign,
+  makeAuthority,
+  makeCertificate,
+  renewAuthority,
+  renewalReason,
+  withAuthority,
+} from './certificates.ts'
+import { configurationOf, type Member, readConfiguration } from './configuration.ts'
+import { seedOf } from './keys.ts'
+import { type Role, roleNames } from './roles.ts'
+import { changeState, type Files, readState } from './store.ts'
+
+export type { Issued }
+
+/** The content of `authority.json`. */
+interface State extends Keys {
+  readonly brokers: readonly Broker[]
+}
+
+export interface NewAuthority {
+  readonly cluster: string
+  readonly masters: readonly string[]
+  readonly brokers: readonly Broker[]
+}
+
+export interface NewUser {
+  readonly role: Role
+  readonly name: string
+  readonly expires?: Date | undefined
+}
+
+interface Holder extends NewUser {
+  /** The account that it had before a rotation. */
+  readonly account?: string | undefined
+}
+
+export class Authority {
+  readonly #directory: string
+  #keys: State
+
+  private constructor(directory: string, keys: State) {
+    this.#directory = directory
+    this.#keys = keys
+  }
+
+  /** Undefined if the directory has none. */
+  static open(directory: string): Authority | undefined {
+    const keys = readState<State>(directory)
+    return keys && new Authority(directory, keys)
+  }
+
+  /** Creates the keys, the certificates, the files of the brokers, and the first credentials. */
+  static create(
+    directory: string,
+    given: NewAuthority,
+    users: readonly NewUser[],
+    now: Date,
+  ): Authority {
+    mkdirSync(directory, { recursive: true, mode: 0o700 })
+    chmodSync(directory, 0o700)
+    const keys: State = {
+      ...given,
+      created: now.toISOString(),
+      operator: seedOf(nkeys().createOperator()),
+      accounts: { nodes: newSeed(), users: newSeed() },
+      roles: Object.fromEntries(roleNames.map((role) => [role, newSeed()])) as Record<Role, string>,
+      isolated: roleNames,
+      issued: [],
+    }
+    const authority = new Authority(directory, revised(keys, 'the creation of the authority'))
+    makeAuthority(authority.#certificates, `authority of ${given.cluster}`)
+    for (const broker of given.brokers) authority.#certify(broker)
+    authority.#change(() => users, now)
+    return authority
+  }
+
+  get directory(): string {
+    return this.#directory
+  }
+
+  get cluster(): string {
+    return this.#keys.cluster
+  }
+
+  get masters(): readonly string[] {
+    return this.#keys.masters
+  }
+
+  get brokers(): readonly Broker[] {
+    return this.#keys.brokers
+  }
+
+  /** Oldest first, with revoked ones, but without those that a rotation replaced. */
+  get issued(): readonly Issued[] {
+    return this.#keys.issued
+  }
+
+  /** The credentials of a name, unless they are revoked. */
+  find(name: string): Issued | undefined {
+    return this.issued.find((each) => each.name === name && each.revoked === undefined)
+  }
+
+  /** Roles with a signing key from version 0.2, whose logins can receive the answers to others. */
+  get outdated(): readonly Role[] {
+    return roleNames.filter((role) => !isIsolated(this.#keys, role))
+  }
+
+  /**
+   * The last change that brokers must load, and credentials that they accept only if they have.
+   * Undefined if there was none since version 0.2.
+   */
+  revision(now: Date): { readonly change: string; readonly credentials: string } | undefined {
+    const { revision } = this.#keys
+    return revision && { change: revision.change, credentials: revisionLogin(revision, now) }
+  }
+
+  /** The certificate of the authority, for clients. */
+  get certificatePath(): string {
+    return this.#certificates.certificate
+  }
+
+  credentialsPath(name: string): string {
+    return join(this.#directory, 'credentials', `${name}.creds`)
+  }
+
+  /** For `--config`. */
+  configurationPath(name: string): string {
+    return join(this.#directory, 'credentials', `${name}.toml`)
+  }
+
+  /** Addresses for `--nats`. */
+  get servers(): string {
+    return this.brokers.map(({ host, port }) => `tls://${host}:${port}`).join(',')
+  }
+
+  /** What a user needs to know about the cluster besides its credentials. */
+  memberOf(role: Role, name: string): Member {
+    const replicas = role === 'master' ? { replicas: this.masters.join(',') } : {}
+    return { name, role, cluster: this.cluster, nats_url: this.servers, ...replicas }
+  }
+
+  /**
+   * Writes new credentials over earlier ones with the same name. A copy of the earlier ones works
+   * until they are revoked.
+   * @returns whether brokers must reload first, because they knew no spare account
+   */
+  issue(user: NewUser, now: Date): boolean {
+    let before: Keys['revision']
+    this.#change(() => {
+      before = this.#keys.revision
+      return [user]
+    }, now)
+    return this.#keys.revision !== before
+  }
+
+  /** Revokes all credentials of a name. Takes effect when the brokers reload their files. */
+  revoke(name: string, now: Date): void {
+    const revoked = now.toISOString()
+    this.#change(() => {
+      const issued = this.issued.map((each) =>
+        each.name === name && each.revoked === undefined ? { ...each, revoked } : each,
+      )
+      this.#keys = revised({ ...this.#keys, issued }, `the revocation of ${name}`)
+      return []
+    }, now)
+  }
+
+  /** Whether a broker lacks a certificate for its host, or has one that expires soon. */
+  needsCertificates(now: Date): boolean {
+    return this.brokers.some(
+      (broker) => !isCertified(this.#certificatesOf(broker), broker.host, now),
+    )
+  }
+
+  /** A sentence for each certificate that needs a renewal. */
+  dueCertificates(now: Date): string[] {
+    const all = [
+      ['the authority', this.#certificates] as const,
+      ...this.brokers.map(
+        (each) => [`the broker ${each.name}`, this.#certificatesOf(each)] as const,
+      ),
+    ]
+    return all.flatMap(([owner, files]) => {
+      const reason = renewalReason(files, now)
+      return reason === undefined ? [] : [`the certificate of ${owner} ${reason}`]
+    })
+  }
+
+  /** Renews all certificates. Copies of the earlier ones, as in credentials, stay valid. */
+  renew(now: Date): void {
+    this.#change((files) => {
+      renewAuthority(this.#certificates)
+      for (const broker of this.brokers) {
+        if (!isForeign(this.#certificatesOf(broker), this.#certificates)) this.#certify(broker)
+      }
+      this.#keys = revised(this.#keys, 'the renewal of the certificates')
+      const authority = readFileSync(this.certificatePath, 'utf8')
+      for (const { name } of this.#holders) {
+        const path = `credentials/${name}.creds`
+        const present = this.#read(path)
+        if (present !== '') files[path] = withAuthority(present, authority)
+      }
+      return []
+    }, now)
+  }
+
+  /**
+   * Replaces the lists of masters and brokers, and renews certificates that expire soon.
+   * @returns the brokers that need a restart, because a reload cannot apply their new file
+   */
+  reshape({ masters, brokers }: Pick<NewAuthority, 'masters' | 'brokers'>, now: Date): Broker[] {
+    const confOf = ({ name }: Broker) => this.#read(`brokers/${name}/nats.conf`)
+    const single = brokers.filter((each) => confOf(each) !== '' && !hasRoutes(confOf(each)))
+    for (const broker of brokers) {
+      if (!isCertified(this.#certificatesOf(broker), broker.host, now)) this.#certify(broker)
+    }
+    this.#change((files) => {
+      this.#keys = revised({ ...this.#keys, masters, brokers }, 'the last "security init"')
+      for (const { name, role } of this.#holders)
+        Object.assign(files, this.#configuration(role, name))
+      return []
+    }, now)
+    return single.filter((each) => hasRoutes(confOf(each)))
+  }
+
+  /** Replaces a role's signing key and the credentials of all its users. Returns their names. */
+  rotate(role: Role, now: Date): string[] {
+    const names: string[] = []
+    this.#change(() => {
+      const holders = this.#holders.filter((each) => each.role === role)
+      const { roles, isolated = [], ...keys } = this.#keys
+      const rotated = {
+        ...keys,
+        roles: { ...roles, [role]: newSeed() },
+        isolated: [...new Set([...isolated, role])],
+        // Part of the agents' credentials, so it leaks with them.
+        ...(role === 'agent' && { runs: newSeed() }),
+        issued: this.issued.filter((each) => each.role !== role || each.revoked !== undefined),
+      }
+      this.#keys = revised(rotated, `the rotation of the role ${role}`)
+      names.push(...holders.map(({ name }) => name))
+      return holders.map(({ name, account, expires }) => ({
+        role,
+        name,
+        account,
+        expires: expires === undefined ? undefined : new Date(expires),
+      }))
+    }, now)
+    return names
+  }
+
+  /**
+   * Changes the directory atomically. Starts from its current contents, because another command
+   * may have changed them.
+   * @param edit changes the keys, may add files to write, and returns who gets credentials
+   */
+  #change(edit: (files: Record<string, string>) => readonly Holder[], now: Date): void {
+    const created = this.#keys
+    this.#keys = changeState<State>(this.#directory, (state = created) => {
+      this.#keys = { runs: newSeed(), ...state }
+      const files = {}
+      for (const holder of edit(files)) Object.assign(files, this.#credentialsOf(holder, now))
+      return { state: this.#keys, files: { ...this.#brokerFiles(state.brokers), ...files } }
+    })
+  }
+
+  /** One entry for each name that is not revoked. */
+  get #holders(): Issued[] {
+    const valid = this.issued.filter(({ revoked }) => revoked === undefined)
+    return [...new Map(valid.map((each) => [each.name, each])).values()]
+  }
+
+  /** Empty if the directory has no such file. */
+  #read(path: string): string {
+    const file = join(this.#directory, path)
+    return existsSync(file) ? readFileSync(file, 'utf8') : ''
+  }
+
+  #configuration(role: Role, name: string): Files {
+    const present = readConfiguration(this.configurationPath(name))
+    const text = configurationOf(this.memberOf(role, name), this.credentialsPath(name), present)
+    return { [`credentials/${name}.toml`]: text }
+  }
+
+  /** The account of a name: the one that it has, or the oldest spare one. */
+  #accountOf({ role, name, account = this.find(name)?.account }: Holder): string | undefined {
+    if (account !== undefined || placeOf(this.#keys, role) !== 'own') return account
+    if (!this.#keys.spare?.length) this.#keys = revised(this.#keys, `the account of ${name}`)
+    const [oldest, ...spare] = this.#keys.spare ?? []
+    this.#keys = { ...this.#keys, spare }
+    return oldest
+  }
+
+  #credentialsOf(holder: Holder, now: Date): Files {
+    const { role, name, expires } = holder
+    const account = this.#accountOf(holder)
+    const terms = {
+      ...(account !== undefined && { account }),
+      issued: now.toISOString(),
+      ...(expires && { expires: expires.toISOString() }),
+    }
+    const { key, sections } = loginOf(this.#keys, { name, role, ...terms }, now)
+    this.#keys = { ...this.#keys, issued: [...this.issued, { name, role, key, ...terms }] }
+    const authority = readFileSync(this.#certificates.certificate, 'utf8')
+    return {
+      [`credentials/${name}.creds`]: [...sections, authority].join('\n'),
+      ...this.#configuration(role, name),
+    }
+  }
+
+  get #certificates() {
+    return {
+      certificate: join(this.#directory, 'ca.pem'),
+      key: join(this.#directory, 'ca-key.pem'),
+    }
+  }
+
+  brokerDirectory({ name }: Broker): string {
+    return join(this.#directory, 'brokers', name)
+  }
+
+  #certificatesOf(broker: Broker) {
+    const directory = this.brokerDirectory(broker)
+    return { certificate: join(directory, 'cert.pem'), key: join(directory, 'key.pem') }
+  }
+
+  #certify(broker: Broker): void {
+    mkdirSync(this.brokerDirectory(broker), { recursive: true })
+    const hosts = [broker.host, 'localhost', '127.0.0.1']
+    makeCertificate(this.#certificates, this.#certificatesOf(broker), hosts)
+  }
+
+  #brokerFiles(former: readonly Broker[]): Files {
+    const { brokers } = this
+    const tokens = tokensOf(this.#keys)
+    const authority = readFileSync(this.certificatePath, 'utf8')
+    const files = brokers.flatMap((broker) => {
+      const surroundings = { brokers, former, directory: this.brokerDirectory(broker) }
+      const edits = {
+        'nats.conf': (text: string) => natsConf(broker, surroundings, text),
+        'accounts.conf': (text: string) => accountsConf(tokens, text),
+        'ca.pem': (text: string) => withAuthority(text, authority),
+      }
+      return Object.entries(edits).map(([file, edit]) => {
+        const path = `brokers/${broker.name}/${file}`
+        return [path, edit(this.#read(path))] as const
+      })
+    })
+    return Object.fromEntries(files)
+  }
+}

@@ -1,0 +1,178 @@
+/**
+ * Changes the directory of an authority atomically. A change first writes the new state and the
+ * contents of all other files into one file. If the command dies after that, the next one to read
+ * the state writes the rest.
+ */
+import {
+  closeSync,
+  existsSync,
+  fchmodSync,
+  fchownSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  type Stats,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
+import { dirname, join } from 'node:path'
+import { MesetaError } from '../../../protocol/errors.ts'
+
+/** Contents by path. Only `.creds` files are secret. */
+export type Files = Readonly<Record<string, string>>
+
+interface Unfinished {
+  readonly unwritten?: Files
+}
+
+const stateFile = 'authority.json'
+/** How long to wait for other commands, ms. */
+const patienceMs = 10_000
+const lookEveryMs = 20
+
+/** Undefined if there is none. */
+export function readState<State extends object>(directory: string): State | undefined {
+  const stored = load<State>(directory)
+  if (stored?.unwritten === undefined) return stored
+  return changeState<State>(directory, (state) => ({ state: state as State, files: {} }))
+}
+
+/** Simultaneous commands take turns. Returns the new state. */
+export function changeState<State extends object>(
+  directory: string,
+  change: (state: State | undefined) => { readonly state: State; readonly files: Files },
+): State {
+  const unlock = lock(join(directory, 'authority.lock'))
+  try {
+    const stored = load<State>(directory)
+    const { unwritten = {}, ...former } = stored ?? {}
+    const { state, files } = change(stored && (former as State))
+    const all = { ...unwritten, ...files }
+    save(directory, { ...state, unwritten: all })
+    for (const [path, text] of Object.entries(all)) {
+      mkdirSync(dirname(join(directory, path)), { recursive: true, mode: 0o700 })
+      if (path.endsWith('.creds')) writeWhole(join(directory, path), text, 0o600)
+      else rewrite(join(directory, path), text)
+    }
+    save(directory, state)
+    return state
+  } finally {
+    unlock()
+  }
+}
+
+function load<State>(directory: string): (State & Unfinished) | undefined {
+  try {
+    return JSON.parse(readFileSync(join(directory, stateFile), 'utf8'))
+  } catch (error) {
+    if (codeOf(error) === 'ENOENT') return undefined
+    throw error
+  }
+}
+
+function save(directory: string, state: object): void {
+  writeWhole(join(directory, stateFile), `${JSON.stringify(state, undefined, 2)}\n`, 0o600)
+}
+
+/**
+ * Writes a file that an operator may have given an owner, a mode or a link, and keeps these.
+ * @param mode of a new file
+ */
+export function rewrite(path: string, text: string, mode = 0o644): void {
+  if (!existsSync(path)) writeWhole(path, text, mode)
+  else if (readFileSync(path, 'utf8') !== text)
+    writeWhole(realpathSync(path), text, 0o600, statSync(path))
+}
+
+/**
+ * Others can never read a secret file, and a power failure leaves the old file or the new one.
+ * @param like a file whose owner and mode it gets in the end
+ */
+export function writeWhole(path: string, text: string, mode: number, like?: Stats): void {
+  const unfinished = `${path}.new`
+  rmSync(unfinished, { force: true })
+  const file = openSync(unfinished, 'wx', mode)
+  try {
+    writeFileSync(file, text)
+    if (like !== undefined) copyAccess(like, file)
+    fsyncSync(file)
+  } finally {
+    closeSync(file)
+  }
+  renameSync(unfinished, path)
+  // The new name is on disk only once its directory is.
+  const directory = openSync(dirname(path), 'r')
+  try {
+    fsyncSync(directory)
+  } finally {
+    closeSync(directory)
+  }
+}
+
+function copyAccess({ uid, gid, mode }: Stats, file: number): void {
+  try {
+    fchownSync(file, uid, gid)
+  } catch (error) {
+    // Only root may give files away.
+    if (codeOf(error) !== 'EPERM') throw error
+  }
+  fchmodSync(file, mode)
+}
+
+/**
+ * Returns a function that releases the lock. If the owner has died, the lock is removed. Commands
+ * do that one at a time and check again first: another may just have replaced it with its own.
+ */
+function lock(path: string): () => void {
+  const pause = new Int32Array(new SharedArrayBuffer(4))
+  for (let waitedMs = 0; ; waitedMs += lookEveryMs) {
+    try {
+      writeFileSync(path, `${process.pid}\n`, { flag: 'wx', mode: 0o600 })
+      return () => rmSync(path, { force: true })
+    } catch (error) {
+      if (codeOf(error) !== 'EEXIST') throw error
+    }
+    if (hasDeadOwner(path)) {
+      const unlock = lock(`${path}.dead`)
+      try {
+        if (hasDeadOwner(path)) rmSync(path, { force: true })
+      } finally {
+        unlock()
+      }
+    } else if (waitedMs >= patienceMs) {
+      const problem = `process ${ownerOf(path) ?? 'unknown'} has held ${path} for long: wait for it, or remove the file if that is not a meseta command`
+      throw new MesetaError('CONFLICT', { problem })
+    }
+    Atomics.wait(pause, 0, 0, lookEveryMs)
+  }
+}
+
+function hasDeadOwner(path: string): boolean {
+  const owner = ownerOf(path)
+  return owner !== undefined && !isAlive(owner)
+}
+
+/** Undefined while it is being written, or if it is gone. */
+function ownerOf(path: string): number | undefined {
+  try {
+    return Number.parseInt(readFileSync(path, 'utf8'), 10) || undefined
+  } catch {
+    return undefined
+  }
+}
+
+function isAlive(pid: number): boolean {
+  try {
+    return process.kill(pid, 0)
+  } catch (error) {
+    return codeOf(error) === 'EPERM'
+  }
+}
+
+function codeOf(error: unknown): string | undefined {
+  return (error as NodeJS.ErrnoException).code
+}

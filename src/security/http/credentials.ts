@@ -1,0 +1,84 @@
+/**
+ * Credentials for HTTP in Mesos' format: `{"credentials": [{"principal": "ops", "secret":
+ * "..."}]}`. Meseta also accepts the SHA-256 of a secret, which is safe only for long random ones,
+ * and `read_only`.
+ */
+import { createHash, timingSafeEqual } from 'node:crypto'
+import Type, { type Static } from 'typebox'
+import { Value } from 'typebox/value'
+import { err, ok, type Result } from '../../../protocol/result.ts'
+
+const Credential = Type.Object(
+  {
+    // A colon ends the name when both are sent as one text.
+    principal: Type.String({ pattern: '^[^:\\u0000-\\u001f]+$' }),
+    secret: Type.Optional(Type.String({ minLength: 1 })),
+    secret_sha256: Type.Optional(Type.String({ pattern: '^[0-9a-f]{64}$' })),
+    read_only: Type.Optional(Type.Boolean()),
+  },
+  { additionalProperties: false },
+)
+export type Credential = Static<typeof Credential>
+
+const Document = Type.Object({ credentials: Type.Array(Credential) })
+
+export interface Login {
+  readonly principal: string
+  /** Whether the login is read-only. */
+  readonly readOnly: boolean
+  /** Digest of its secret, in hexadecimal. */
+  readonly digest: string
+}
+
+export function digestOf(secret: string): string {
+  return createHash('sha256').update(secret).digest('hex')
+}
+
+/** The error names the place in the document, and never a secret. */
+export function parseCredentials(document: unknown): Result<Credential[]> {
+  if (!Value.Check(Document, document)) {
+    const [first] = Value.Errors(Document, document)
+    const place = first?.instancePath.slice(1).replaceAll('/', '.')
+    return err(`${place || 'the document'}: ${first?.message ?? 'is malformed'}`)
+  }
+  const { credentials } = document
+  for (const [index, { principal, secret, secret_sha256 }] of credentials.entries()) {
+    const place = `credentials.${index}`
+    if ((secret === undefined) === (secret_sha256 === undefined))
+      return err(`${place}: must have either secret or secret_sha256`)
+    if (credentials.findIndex((each) => each.principal === principal) !== index)
+      return err(`${place}.principal: duplicate principal ${JSON.stringify(principal)}`)
+  }
+  return ok(credentials)
+}
+
+export class Logins {
+  readonly #byName = new Map<string, Login>()
+  /** Undefined: several logins have this secret, so it does not identify one. */
+  readonly #byDigest = new Map<string, Login | undefined>()
+
+  constructor(credentials: readonly Credential[]) {
+    for (const { principal, secret = '', secret_sha256, read_only = false } of credentials) {
+      const digest = secret_sha256 ?? digestOf(secret)
+      const login = { principal, digest, readOnly: read_only }
+      this.#byName.set(principal, login)
+      this.#byDigest.set(digest, this.#byDigest.has(digest) ? undefined : login)
+    }
+  }
+
+  /** @param principal empty: the secret alone identifies the login */
+  find(principal: string, secret: string): Login | undefined {
+    const digest = digestOf(secret)
+    if (principal === '') return this.#byDigest.get(digest)
+    const login = this.#byName.get(principal)
+    // Takes the same time for unknown names as for wrong secrets.
+    const isRight = timingSafeEqual(Buffer.from(digest), Buffer.from(login?.digest ?? digestOf('')))
+    return isRight ? login : undefined
+  }
+
+  /** The current login; undefined if it was removed or has another secret. */
+  present({ principal, digest }: Login): Login | undefined {
+    const login = this.#byName.get(principal)
+    return login?.digest === digest ? login : undefined
+  }
+}

@@ -1,0 +1,173 @@
+/**
+ * Logins of an HTTP server. Programs send a token, or a name and a secret, with each request.
+ * Browsers sign in once and send a cookie. The server defines what each request needs, and gets its
+ * login from `loginOf`.
+ */
+import type { Clock, Random } from '../../runtime/ports.ts'
+import { Attempts } from './attempts.ts'
+import type { Login, Logins } from './credentials.ts'
+import { Sessions } from './sessions.ts'
+import { signInPage } from './sign-in-page.ts'
+
+export { type Login, Logins, parseCredentials } from './credentials.ts'
+
+/**
+ * `free` needs no login. `call` may read or write, depending on its body; before a write the server
+ * calls `writeRefusal`.
+ */
+export type Wish = 'free' | 'read' | 'write' | 'call' | 'sign-in' | 'sign-out'
+
+/** How long a removed login may still work. */
+const keptMs = 5000
+const formBytesMax = 4096
+
+const logins = new WeakMap<Request, Login>()
+
+/** The login of an accepted request; undefined if no login is required. */
+export function loginOf(request: Request): Login | undefined {
+  return logins.get(request)
+}
+
+/** The refusal for a read-only login. */
+export function writeRefusal(request: Request): Response | undefined {
+  const login = loginOf(request)
+  if (login?.readOnly !== true) return undefined
+  return plain(403, `${login.principal} has read-only access.\nUse a login with write access.`, {
+    'meseta-error': 'DENIED',
+  })
+}
+
+export interface AccessWays {
+  readonly clock: Pick<Clock, 'monotonic'>
+  readonly random: Pick<Random, 'bytes'>
+  /** The current logins. */
+  load(): Promise<Logins>
+  /** Reports an error to the operator. */
+  warn(message: string, fields: Readonly<Record<string, unknown>>): void
+}
+
+export class HttpAccess {
+  readonly #ways: AccessWays
+  readonly #attempts: Attempts
+  readonly #sessions: Sessions
+  #logins: Logins | undefined
+  #loadedMs = Number.NEGATIVE_INFINITY
+
+  constructor(ways: AccessWays) {
+    this.#ways = ways
+    this.#attempts = new Attempts(() => ways.clock.monotonic())
+    this.#sessions = new Sessions(ways.clock, ways.random)
+  }
+
+  /** The answer to a refused request; undefined if the request may continue. */
+  async admit(request: Request, wish: Wish, client: string): Promise<Response | undefined> {
+    if (wish === 'free') return undefined
+    if (wish === 'sign-in') return this.#signIn(request, client)
+    if (wish === 'sign-out') return this.#signOut(request)
+    const { headers } = request
+    const present = await this.#present()
+    const authorization = headers.get('authorization')
+    const session = authorization === null ? this.#sessions.find(headers) : undefined
+    const login =
+      authorization === null
+        ? session && present.present(session)
+        : this.#check(present, ...sentIn(authorization), client)
+    if (login === 'wait') return tooMany()
+    if (login === undefined) return unknown(request)
+    logins.set(request, login)
+    // Another site could load it as a script, with the login stored in the browser.
+    if (new URL(request.url).searchParams.has('jsonp'))
+      return plain(403, 'JSONP is not available when logins are required.')
+    return wish === 'write' ? writeRefusal(request) : undefined
+  }
+
+  async #signIn(request: Request, client: string): Promise<Response> {
+    if (request.method !== 'POST') return signInPage(200)
+    if (!(Number(request.headers.get('content-length') ?? Number.NaN) <= formBytesMax))
+      return signInPage(413, 'The form is too long.')
+    const form = new URLSearchParams(await request.text())
+    const [principal, secret] = [form.get('principal') ?? '', form.get('secret') ?? '']
+    const login = this.#check(await this.#present(), principal, secret, client)
+    if (login === 'wait') return signInPage(429, 'Too many attempts. Try again in a few seconds.')
+    if (login === undefined) return signInPage(403, 'The name or the secret is wrong.')
+    // Preserves the part of the original address after `#`.
+    const at = new URL(request.url).searchParams.get('at') ?? '/'
+    return seeOther(`../#${encodeURI(at)}`, this.#sessions.begin(login, request.headers))
+  }
+
+  #signOut(request: Request): Response {
+    if (request.method !== 'POST') return plain(405, 'Use POST to sign out.', { allow: 'POST' })
+    return seeOther('sign-in', this.#sessions.end(request.headers))
+  }
+
+  #check(
+    present: Logins,
+    principal: string,
+    secret: string,
+    client: string,
+  ): Login | 'wait' | undefined {
+    if (this.#attempts.mustWait(client)) return 'wait'
+    const login = present.find(principal, secret)
+    if (login === undefined) {
+      this.#attempts.wrong(client)
+      this.#ways.warn('wrong login', { client })
+    }
+    return login
+  }
+
+  /** Rejects if they have never been read successfully. */
+  async #present(): Promise<Logins> {
+    const nowMs = this.#ways.clock.monotonic()
+    if (this.#logins !== undefined && nowMs - this.#loadedMs < keptMs) return this.#logins
+    this.#loadedMs = nowMs
+    try {
+      this.#logins = await this.#ways.load()
+    } catch (error) {
+      if (this.#logins === undefined) throw error
+      this.#ways.warn('could not read the logins; the previous ones stay valid', {
+        error: String(error),
+      })
+    }
+    return this.#logins
+  }
+}
+
+/** Name and secret; a token has no name. Unreadable text counts as a wrong login. */
+function sentIn(authorization: string): [principal: string, secret: string] {
+  const [, scheme = '', value = ''] = /^(\S+) +(\S+) *$/.exec(authorization) ?? []
+  if (scheme.toLowerCase() === 'bearer') return ['', value]
+  if (scheme.toLowerCase() !== 'basic') return ['', '']
+  const [, principal = '', secret = ''] =
+    /^([^:]*):(.*)$/s.exec(Buffer.from(value, 'base64').toString()) ?? []
+  return [principal, secret]
+}
+
+function unknown({ url, headers }: Request): Response {
+  const ways = ['Bearer realm="meseta"', 'Basic realm="meseta", charset="UTF-8"']
+  // Browsers open their own dialog for Basic, but the pages have a sign-in form.
+  const isPage = new URL(url).pathname.includes('/ui/') || headers.has('origin')
+  const answer = plain(
+    401,
+    'A login is required.\nSend a token as "Authorization: Bearer TOKEN", or a name and secret with Basic authentication. Operators create tokens with: meseta security token',
+  )
+  for (const way of isPage ? ways.slice(0, 1) : ways) answer.headers.append('www-authenticate', way)
+  return answer
+}
+
+function tooMany(): Response {
+  return plain(429, 'Too many failed logins from this address. Try again in a few seconds.', {
+    'retry-after': '5',
+  })
+}
+
+function seeOther(location: string, cookie: string): Response {
+  const headers = { location, 'set-cookie': cookie, 'content-length': '0' }
+  return new Response(null, { status: 303, headers })
+}
+
+function plain(status: number, lines: string, headers: Record<string, string> = {}): Response {
+  const body = new TextEncoder().encode(`${lines}\n`)
+  const type = { 'content-type': 'text/plain; charset=utf-8' }
+  const length = { 'content-length': String(body.length) }
+  return new Response(body, { status, headers: { ...type, ...length, ...headers } })
+}

@@ -1,0 +1,73 @@
+/** Starts the pages. */
+import { render, useEffect, useRef, useState } from 'hono/jsx/dom'
+import { Find } from './find.tsx'
+import { PageFrame } from './frame.tsx'
+import { KeyHelp, useKeys } from './keys.tsx'
+import { useLive } from './live.ts'
+import { Page, Waiting } from './pages/index.tsx'
+import { usePlace } from './place.ts'
+import type { View } from './view-models.ts'
+import './style/index.css'
+import { applyTheme } from './theme.ts'
+import { tellExactTime } from './times.tsx'
+
+function App() {
+  const place = usePlace()
+  const live = useLive(place.address)
+  const [open, setOpen] = useState<'find' | 'keys'>()
+  const find = () => setOpen('find')
+  useKeys({ place, find, help: () => setOpen('keys') })
+  const page = place.path.join('/')
+  // The previous page stays until the next one is ready, unless it is of another kind.
+  const view = isOf(live.view, live.viewOf, place.address) ? live.view : undefined
+  useTitle(page, view, live.frame?.cluster)
+  return (
+    <>
+      <PageFrame place={place} live={live} find={find}>
+        {view ? (
+          <div data-address={live.viewOf}>
+            <Page view={view} place={place} frame={live.frame} />
+          </div>
+        ) : (
+          <Waiting />
+        )}
+      </PageFrame>
+      {open === 'find' && <Find close={() => setOpen(undefined)} />}
+      {open === 'keys' && <KeyHelp close={() => setOpen(undefined)} />}
+    </>
+  )
+}
+
+/**
+ * Whether a view can be shown for an address until its answer arrives: the same page with other
+ * filters.
+ */
+function isOf(view: View | undefined, viewOf: string | undefined, address: string): boolean {
+  if (view === undefined || viewOf === undefined) return false
+  return viewOf === address || pathOf(viewOf) === pathOf(address)
+}
+
+function pathOf(address: string): string {
+  // The tabs of a task share one document.
+  const [path = ''] = address.split('?')
+  return path.startsWith('/tasks/') ? path.split('/').slice(0, 4).join('/') : path
+}
+
+/** A new page announces its name, in the window title and to screen readers. */
+function useTitle(page: string, view: View | undefined, cluster: string | undefined): void {
+  const told = useRef(page)
+  const isThere = view !== undefined
+  useEffect(() => {
+    const heading = document.querySelector('h1')
+    if (!isThere || heading === null) return
+    document.title = `${heading.textContent} · meseta${cluster ? ` ${cluster}` : ''}`
+    if (told.current === page) return
+    told.current = page
+    scrollTo(0, 0)
+    heading.focus({ preventScroll: true })
+  }, [page, isThere, cluster])
+}
+
+applyTheme()
+addEventListener('pointerover', tellExactTime)
+addEventListener('DOMContentLoaded', () => render(<App />, document.body))

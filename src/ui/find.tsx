@@ -1,0 +1,104 @@
+/** Search for everything with a name, opened by `/` on any page. */
+
+import { useEffect, useState } from 'hono/jsx/dom'
+import { read } from './calls.ts'
+import { Dialog } from './dialog.tsx'
+import { valueIn } from './fields.ts'
+import { MarkOf } from './marks.tsx'
+import type { Finding } from './view-models.ts'
+import { said } from './words.ts'
+
+const titles = {
+  service: 'Services',
+  job: 'Jobs',
+  task: 'Tasks',
+  agent: 'Agents',
+  framework: 'Frameworks',
+} as const
+const pauseMs = 120
+
+export function Find({ close }: { close: () => void }) {
+  const [text, setText] = useState('')
+  const [found, setFound] = useState<readonly Finding[]>()
+  const [chosen, setChosen] = useState(0)
+  useEffect(() => {
+    if (text.trim() === '') return setFound(undefined)
+    const ended = new AbortController()
+    const timer = setTimeout(async () => {
+      try {
+        setFound(await read<Finding[]>('find', { q: text }, ended.signal))
+        setChosen(0)
+      } catch {
+        if (!ended.signal.aborted) setFound([])
+      }
+    }, pauseMs)
+    return () => {
+      clearTimeout(timer)
+      ended.abort()
+    }
+  }, [text])
+  const open = ({ link }: Finding) => {
+    location.hash = link
+    close()
+  }
+  const press = (event: KeyboardEvent) => {
+    const step = { ArrowDown: 1, ArrowUp: -1 }[event.key]
+    if (step !== undefined && found?.length) {
+      event.preventDefault()
+      setChosen((chosen + step + found.length) % found.length)
+    } else if (event.key === 'Enter' && found?.[chosen]) open(found[chosen])
+  }
+  return (
+    <Dialog label="Find anything" close={close}>
+      <input
+        role="combobox"
+        aria-expanded={Boolean(found?.length)}
+        aria-controls="found"
+        aria-activedescendant={found?.length ? `found-${chosen}` : undefined}
+        aria-label="Find anything"
+        placeholder="Service, job, task, agent or framework"
+        value={text}
+        onInput={(event) => setText(valueIn(event))}
+        onKeyDown={press}
+      />
+      <div id="found" role="listbox" aria-label="Found">
+        {found?.map((finding, index) => (
+          <>
+            {found[index - 1]?.kind !== finding.kind && (
+              <p key={finding.kind} class="group" role="presentation">
+                {titles[finding.kind]}
+              </p>
+            )}
+            <button
+              type="button"
+              tabIndex={-1}
+              key={finding.link}
+              id={`found-${index}`}
+              role="option"
+              aria-selected={index === chosen}
+              onClick={() => open(finding)}
+              onPointerMove={() => setChosen(index)}
+            >
+              <MarkOf state={finding.state} />
+              <b>{finding.name}</b>
+              <span>{finding.text || said(finding.state)[1]}</span>
+            </button>
+          </>
+        ))}
+        {found?.length === 0 && <p class="group">No results for “{text}”.</p>}
+      </div>
+      <footer>
+        <span>
+          <kbd>↑</kbd> <kbd>↓</kbd> choose
+        </span>
+        <span>
+          <kbd>Enter</kbd> open
+        </span>
+        <span class="gap" />
+        <span>
+          <kbd>?</kbd> all keys
+        </span>
+      </footer>
+    </Dialog>
+  )
+}

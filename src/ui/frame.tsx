@@ -1,0 +1,240 @@
+/** The frame around every page: health of the cluster, navigation, and whether the page is live. */
+import type { Child } from 'hono/jsx'
+import { useEffect, useState } from 'hono/jsx/dom'
+import type { Live } from './live.ts'
+import { Icon, MarkOf, ThemeIcon } from './marks.tsx'
+import type { Place } from './place.ts'
+import { type Session, session, signOut } from './session.ts'
+import { changeTheme } from './theme.ts'
+import { Age } from './times.tsx'
+import type { Frame } from './view-models.ts'
+import { clockTime, count, plural } from './words.ts'
+import { changeZone, isUtc } from './zone.ts'
+
+const sum = (counts: Readonly<Partial<Record<string, number>>>) =>
+  Object.values(counts).reduce<number>((all, value = 0) => all + value, 0)
+
+type Item = readonly [path: string, title: string, count?: (frame: Frame) => number]
+const groups: ReadonlyArray<readonly [string, readonly Item[]]> = [
+  ['', [['', 'Overview']]],
+  [
+    'Work',
+    [
+      ['services', 'Services'],
+      ['jobs', 'Jobs'],
+      ['frameworks', 'Frameworks', ({ frameworks }) => frameworks],
+      ['tasks', 'Tasks', ({ tasks }) => sum(tasks)],
+      ['offers', 'Offers'],
+    ],
+  ],
+  [
+    'Machines',
+    [
+      ['agents', 'Agents', ({ agents }) => sum(agents)],
+      ['maintenance', 'Maintenance'],
+    ],
+  ],
+  [
+    'Cluster',
+    [
+      ['roles', 'Roles'],
+      ['log', 'Log'],
+      ['actors', 'Actors'],
+      ['events', 'Events'],
+      ['metrics', 'Metrics'],
+    ],
+  ],
+]
+
+interface PageFrameProps {
+  readonly place: Place
+  readonly live: Live & { again: () => void }
+  readonly find: () => void
+  readonly children: Child
+}
+
+export function PageFrame({ place, live, find, children }: PageFrameProps) {
+  const [isOpen, setOpen] = useState(false)
+  const { frame } = live
+  const isStale = live.lostAt !== undefined || (frame !== undefined && frame.leader === undefined)
+  return (
+    <>
+      <button type="button" class="skip" onClick={() => document.querySelector('main')?.focus()}>
+        Skip to the page
+      </button>
+      <header class="top">
+        <a class="logo" href="#/">
+          <Icon name="mesa" />
+          meseta
+          {frame && <span>{frame.cluster}</span>}
+        </a>
+        <div class="well" role="status">
+          {frame && <Well frame={frame} />}
+        </div>
+        <button type="button" class="find" onClick={find} aria-label="Find anything">
+          <Icon name="search" />
+          <span>Find anything</span>
+          <kbd>/</kbd>
+        </button>
+        <Liveness live={live} />
+        <button type="button" class="icon-button" aria-label="Light or dark" onClick={changeTheme}>
+          <ThemeIcon />
+        </button>
+        <button
+          type="button"
+          class="icon-button menu"
+          aria-label="Menu"
+          aria-expanded={isOpen}
+          onClick={() => setOpen(!isOpen)}
+        >
+          <Icon name="menu" />
+        </button>
+      </header>
+      <div class="frame">
+        <nav class={`pages${isOpen ? ' open' : ''}`} aria-label="Pages">
+          <ul>
+            {groups.flatMap(([title, items]) => [
+              title && (
+                <li key={title} class="group">
+                  {title}
+                </li>
+              ),
+              ...items.map(([path, name, counted]) => (
+                <li key={path}>
+                  <a
+                    href={`#/${path}`}
+                    aria-current={(place.path[0] ?? '') === path ? 'page' : undefined}
+                    onClick={() => setOpen(false)}
+                  >
+                    {name}
+                    {frame && counted && <span>{count(counted(frame))}</span>}
+                  </a>
+                </li>
+              )),
+            ])}
+            <li class="zone">
+              <button
+                type="button"
+                title={isUtc ? 'Show them by the clock of this browser' : 'Show them in UTC'}
+                onClick={changeZone}
+              >
+                Times are {isUtc ? 'in UTC' : 'local'}
+              </button>
+            </li>
+            <SignedIn />
+          </ul>
+        </nav>
+        <main tabIndex={-1}>
+          <Trouble live={live} />
+          <div class={isStale ? 'stale' : ''}>{children}</div>
+        </main>
+      </div>
+    </>
+  )
+}
+
+/** The signed-in user, if a login is required. */
+function SignedIn() {
+  const [{ principal }, setSession] = useState<Session>({})
+  useEffect(() => {
+    session().then(setSession)
+  }, [])
+  if (principal === undefined) return null
+  return (
+    <li class="zone">
+      <button type="button" onClick={signOut}>
+        Sign out {principal}
+      </button>
+    </li>
+  )
+}
+
+/** One line about the health of the cluster. Problems come first, each with a link to its list. */
+function Well({ frame }: { frame: Frame }) {
+  const { agents, tasks, ended, leader } = frame
+  if (leader === undefined) {
+    return (
+      <a class="state lost" href="#/log">
+        <MarkOf state="unreachable" />
+        No leading master
+      </a>
+    )
+  }
+  const all = sum(agents)
+  const troubles: Child[] = (['unreachable', 'disconnected'] as const)
+    .filter((state) => agents[state])
+    .map((state) => (
+      <a key={state} class="state lost" href={`#/agents?state=${state}`}>
+        <MarkOf state={state} />
+        {count(agents[state] ?? 0)} of {plural(all, 'agent')} {state}
+      </a>
+    ))
+  const failed = (ended.TASK_FAILED ?? 0) + (ended.TASK_LOST ?? 0)
+  if (failed > 0) {
+    troubles.push(
+      <a key="failed" class="state fail" href="#/tasks?tab=failed">
+        <MarkOf state="TASK_FAILED" />
+        {plural(failed, 'task')} failed in the last hour
+      </a>,
+    )
+  }
+  if (troubles.length > 0) return <>{troubles}</>
+  if (all === 0) return <span class="muted">No agents yet</span>
+  const active = sum(tasks)
+  return (
+    <span class="muted">
+      {plural(all, 'agent')} ·{' '}
+      {active === 0 ? 'no tasks running' : `${plural(active, 'task')} active`}
+    </span>
+  )
+}
+
+function Liveness({ live: { lostAt, frame } }: { live: Live }) {
+  if (lostAt !== undefined) {
+    return (
+      <span class="live gone">
+        lost <Age since={lostAt} /> ago
+      </span>
+    )
+  }
+  return <span class="live">{frame ? 'live' : 'connecting'}</span>
+}
+
+function Trouble({ live: { lostAt, frame, again } }: { live: Live & { again: () => void } }) {
+  if (lostAt !== undefined) {
+    return (
+      <div class="band" role="alert">
+        <MarkOf state="unreachable" />
+        <p>
+          <b>Lost the connection to the gateway.</b> Trying again every few seconds. This page shows
+          the state at {clockTime(lostAt)}.
+        </p>
+        <button type="button" class="button" onClick={again}>
+          Try now
+        </button>
+      </div>
+    )
+  }
+  if (frame === undefined || frame.leader !== undefined) return null
+  return (
+    <div class="band" role="alert">
+      <MarkOf state="unreachable" />
+      <p>
+        <b>
+          {frame.lostAt === undefined ? (
+            'No leading master'
+          ) : (
+            <>
+              There has been no leading master for <Age since={frame.lostAt} />
+            </>
+          )}
+          . Tasks keep running.
+        </b>{' '}
+        Nothing new starts, and changes are refused, until a master leads.
+      </p>
+      <a class="button" href="#/log">
+        Show the log
+      </a>
+    </div>
+  )
+}

@@ -1,0 +1,101 @@
+/**
+ * The stream of the current page. It pauses while the tab is hidden, and then starts with the whole
+ * page, so a missed message does no harm.
+ */
+import { useEffect, useRef, useState } from 'hono/jsx/dom'
+import { session } from './session.ts'
+import type { Frame, News, View } from './view-models.ts'
+
+/** The gateway sends something at least every 5 s. */
+const silenceMs = 12_000
+const hiddenMs = 10_000
+const retryMs = 2000
+
+export interface Live {
+  readonly frame?: Frame
+  readonly view?: View
+  /** The address of `view`. */
+  readonly viewOf?: string
+  /** Time at which the connection was lost. */
+  readonly lostAt?: number
+}
+
+/** Difference between the gateway's clock and this one, because ages use the cluster's time. */
+let ahead = 0
+
+export function now(): number {
+  return Date.now() + ahead
+}
+
+export function useLive(address: string): Live & { again: () => void } {
+  const [live, setLive] = useState<Live>({})
+  const again = useRef(() => {})
+  useEffect(() => {
+    let source: EventSource | undefined
+    let [silence, hidden, retry] = [0, 0, 0]
+    const close = () => {
+      source?.close()
+      source = undefined
+      for (const timer of [silence, retry]) clearTimeout(timer)
+    }
+    const lose = () => {
+      close()
+      // The session may have ended, which a stream does not report.
+      session()
+      setLive((known) => ({ ...known, lostAt: known.lostAt ?? now() }))
+      retry = setTimeout(open, retryMs)
+    }
+    const hear = ({ data }: MessageEvent<string>) => {
+      const news = JSON.parse(data) as News
+      ahead = news.now - Date.now()
+      clearTimeout(silence)
+      silence = setTimeout(lose, silenceMs)
+      setLive(({ lostAt: _, ...known }) => ({
+        ...known,
+        ...(news.frame && { frame: news.frame }),
+        ...(news.view && { view: settled(news.view, known.view), viewOf: address }),
+      }))
+    }
+    const open = () => {
+      close()
+      source = new EventSource(`ui/live?at=${encodeURIComponent(address)}`)
+      source.onmessage = hear
+      source.onerror = lose
+      silence = setTimeout(lose, silenceMs)
+    }
+    const look = () => {
+      clearTimeout(hidden)
+      if (document.hidden) hidden = setTimeout(close, hiddenMs)
+      else if (source === undefined) open()
+    }
+    again.current = open
+    open()
+    document.addEventListener('visibilitychange', look)
+    return () => {
+      close()
+      clearTimeout(hidden)
+      document.removeEventListener('visibilitychange', look)
+    }
+  }, [address])
+  return { ...live, again: () => again.current() }
+}
+
+/**
+ * The same view, but with the previous objects for unchanged rows, which need not be drawn again.
+ */
+function settled(view: View, before: View | undefined): View {
+  if (before === undefined || !('rows' in before) || !('rows' in view)) return view
+  const known = new Map(before.rows.map((row) => [JSON.stringify(row), row]))
+  const rows = view.rows.map((row) => known.get(JSON.stringify(row)) ?? row)
+  return { ...view, rows } as View
+}
+
+/** The current time, updated regularly, for ages. */
+export function useNow(stepMs = 1000): number {
+  const [time, setTime] = useState(now)
+  useEffect(() => {
+    const timer = setInterval(() => setTime(now()), stepMs)
+    return () => clearInterval(timer)
+  }, [stepMs])
+  return time
+}

@@ -1,0 +1,122 @@
+import { valueIn } from '../fields.ts'
+import { Bar, Count, Head } from '../parts.tsx'
+import { hrefWith, type Place } from '../place.ts'
+import { type Column, Filter, Table } from '../table.tsx'
+import type { ActorRow, ActorsView, LinesView } from '../view-models.ts'
+import { count, duration, plural } from '../words.ts'
+
+const columns: readonly Column<ActorRow>[] = [
+  {
+    title: 'Actor',
+    look: 'cell',
+    cell: ({ id, depth }) => (
+      <span class="tree" style={{ '--depth': String(depth) }}>
+        {id}
+      </span>
+    ),
+  },
+  { title: 'Kind', look: 'minor muted', cell: ({ label }) => label },
+  { title: 'State', look: 'cell right end', cell: ({ state }) => state },
+  { title: 'Mailbox', look: 'number', cell: ({ mailbox }) => <Count value={mailbox} /> },
+  {
+    title: 'Busy',
+    look: 'cell below',
+    cell: ({ busy }) => (
+      <span class="usage">
+        <Bar allocated={busy} total={1} />
+        <span>{Math.round(100 * busy)} %</span>
+      </span>
+    ),
+  },
+  {
+    title: 'Messages a second',
+    look: 'number minor',
+    cell: ({ rate }) => <Count value={Math.round(rate)} />,
+  },
+  { title: 'Restarts', look: 'number', cell: ({ restarts }) => <Count value={restarts} /> },
+  {
+    title: 'Age',
+    look: 'number cell below-right end',
+    cell: ({ ageSeconds }) => duration(ageSeconds * 1000),
+  },
+]
+
+export function ActorsPage({ view, place }: { view: ActorsView; place: Place }) {
+  const { node, total, backlog, deadLetters, lost, rows } = view
+  return (
+    <>
+      <Head title="Actors">
+        {count(total)} on {node}, {plural(backlog, 'message')} waiting,{' '}
+        {plural(deadLetters, 'dead letter')}
+      </Head>
+      <NodeTools view={view} place={place} label="Name or kind" />
+      <Table
+        label="Actors"
+        look="long"
+        recycled
+        columns={columns}
+        rows={rows}
+        keyOf={({ id }) => id}
+      />
+      {lost.length > 0 && (
+        <section class="section">
+          <h2>Last dead letters</h2>
+          <ul class="mono">
+            {lost.map((text, index) => (
+              <li key={index}>{text}</li>
+            ))}
+          </ul>
+        </section>
+      )}
+    </>
+  )
+}
+
+interface NodeToolsProps {
+  readonly view: ActorsView | LinesView
+  readonly place: Place
+  /** The filters of the list. */
+  readonly label: string
+}
+
+/** Links between a node's actors and its log, and to other nodes. */
+export function NodeTools({ view, place, label }: NodeToolsProps) {
+  const tabs = [
+    ['actors', '', 'Actors'],
+    ['lines', 'log', 'Log lines'],
+  ] as const
+  return (
+    <>
+      <nav class="tabs" aria-label="Parts of the node">
+        {tabs.map(([page, tab, title]) => (
+          <a
+            key={page}
+            href={hrefWith(place, { tab, q: '' })}
+            aria-current={page === view.page ? 'page' : undefined}
+          >
+            {title}
+          </a>
+        ))}
+      </nav>
+      <div class="tools">
+        <Filter place={place} label={label} />
+        <label class="small">
+          Node{' '}
+          <select
+            class="field"
+            value={view.node}
+            onChange={(event) => {
+              location.hash = hrefWith(place, { node: valueIn(event) })
+            }}
+          >
+            {view.nodes.map((name) => (
+              <option key={name} value={name}>
+                {name}
+              </option>
+            ))}
+          </select>
+        </label>
+      </div>
+    </>
+  )
+}

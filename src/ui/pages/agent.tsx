@@ -1,0 +1,127 @@
+import { call } from '../calls.ts'
+import { MarkOf } from '../marks.tsx'
+import { Command, Confirm, Facts, factsOf, Head, Resources } from '../parts.tsx'
+import { Age, Time } from '../times.tsx'
+import type { AgentView } from '../view-models.ts'
+import { clockTime, plural, said, sentence } from '../words.ts'
+import { TaskTable } from './tasks.tsx'
+
+/** Maximum time for tasks to end, unless their own policy is shorter. */
+const graceSeconds = 600
+
+export function AgentPage({ view }: { view: AgentView }) {
+  const { id, host, condition, tasks, until, amounts, reserved, rows } = view
+  const agent_id = { value: id }
+  const isIn = condition === 'active'
+  const isRegistered = condition !== 'unreachable' && condition !== 'recovering'
+  return (
+    <>
+      <Head
+        above={<a href="#/agents">Agents</a>}
+        title={
+          <>
+            <MarkOf state={condition} />
+            {host}
+          </>
+        }
+        actions={
+          <>
+            {isRegistered && !isIn && condition !== 'disconnected' && (
+              <Confirm
+                sure={`Yes, offer ${host} again`}
+                run={() => call('REACTIVATE_AGENT', { agent_id })}
+              >
+                Activate
+              </Confirm>
+            )}
+            {isIn && (
+              <>
+                <Confirm
+                  sure="Yes, stop offering it"
+                  run={() => call('DEACTIVATE_AGENT', { agent_id })}
+                >
+                  Deactivate
+                </Confirm>
+                <Confirm
+                  sure={`Yes, end its ${plural(tasks, 'task')} within 10 minutes`}
+                  run={() =>
+                    call('DRAIN_AGENT', { agent_id, max_grace_period: { seconds: graceSeconds } })
+                  }
+                >
+                  Drain …
+                </Confirm>
+              </>
+            )}
+            <Confirm
+              dangerous
+              sure={`Yes, mark ${host} as gone for good`}
+              run={() => call('MARK_AGENT_GONE', { agent_id })}
+            >
+              Mark gone …
+            </Confirm>
+          </>
+        }
+      >
+        {condition === 'draining' && until !== undefined
+          ? `Drains until ${clockTime(until).slice(0, 5)}`
+          : sentence(said(condition)[1])}
+        , {plural(tasks, 'active task')}
+      </Head>
+      <div class="columns">
+        <div>
+          {amounts.length > 0 && <Resources amounts={amounts} />}
+          <section class="section">
+            <h2>Tasks</h2>
+            {rows.length > 0 ? (
+              <TaskTable rows={rows} without="agent" />
+            ) : (
+              <p class="muted">None.</p>
+            )}
+            {rows.length > 0 && (
+              <footer class="foot">
+                <a class="link" href={`#/tasks?agent=${encodeURIComponent(id)}`}>
+                  All tasks of {host}
+                </a>
+              </footer>
+            )}
+          </section>
+          {reserved.length > 0 && (
+            <section class="section">
+              <h2>Reserved</h2>
+              <Facts
+                facts={reserved.map(({ role, amounts: kept, volumes }) => [
+                  role,
+                  [
+                    ...kept.map(({ name, value }) => `${name} ${value}`),
+                    ...volumes.map((volume) => `volume ${volume}`),
+                  ].join(', '),
+                ])}
+              />
+            </section>
+          )}
+        </div>
+        <aside class="side">
+          <Facts
+            facts={[
+              [
+                'Id',
+                <span key="id" class="mono">
+                  {id}
+                </span>,
+              ],
+              ['Address', view.address],
+              ['Version', view.version],
+              ['Up for', view.since !== undefined && <Age since={view.since} />],
+              ['Registered', view.registered !== undefined && <Time at={view.registered} />],
+            ]}
+          />
+          <Facts facts={factsOf(view.attributes)} />
+          <section>
+            <h2>In a terminal</h2>
+            <Command>{`meseta agent info ${host}`}</Command>
+          </section>
+        </aside>
+      </div>
+    </>
+  )
+}

@@ -1,0 +1,128 @@
+import { State } from '../marks.tsx'
+import { amount, Count, Head, Usage } from '../parts.tsx'
+import { href, type Place } from '../place.ts'
+import { type Column, Facets, Filter, Foot, Fresh, Table, useSteady } from '../table.tsx'
+import { Age } from '../times.tsx'
+import type { AgentRow, AgentsView, Frame } from '../view-models.ts'
+import { clockTime, count, said } from '../words.ts'
+
+const has = (name: 'disk' | 'gpus') => (rows: readonly AgentRow[]) =>
+  rows.some(({ amounts }) => (amount(amounts, name)?.total ?? 0) > 0)
+
+/** `among`: whether a column has information about any of these agents. */
+const columns: ReadonlyArray<
+  Column<AgentRow> & { readonly among?: (rows: readonly AgentRow[]) => boolean }
+> = [
+  {
+    title: 'Host',
+    look: 'cell',
+    sort: 'host',
+    cell: ({ id, host }) => <a href={href('agents', id)}>{host}</a>,
+  },
+  {
+    title: 'State',
+    look: 'cell right end',
+    sort: 'trouble',
+    cell: (agent) => <Condition agent={agent} />,
+  },
+  {
+    title: 'Zone',
+    look: 'lesser',
+    among: (rows) => rows.some(({ zone }) => zone !== undefined),
+    cell: ({ zone }) => zone ?? <span class="muted">–</span>,
+  },
+  { title: 'Tasks', look: 'number', cell: ({ tasks }) => <Count value={tasks} /> },
+  {
+    title: 'CPUs',
+    look: 'cell below',
+    sort: 'cpus',
+    cell: ({ amounts }) => <Usage of={amount(amounts, 'cpus')} noun="CPUs" />,
+  },
+  { title: 'Memory', sort: 'mem', cell: ({ amounts }) => <Usage of={amount(amounts, 'mem')} /> },
+  {
+    title: 'Disk',
+    look: 'minor',
+    among: has('disk'),
+    cell: ({ amounts }) => <Usage of={amount(amounts, 'disk')} />,
+  },
+  {
+    title: 'GPUs',
+    look: 'lesser',
+    among: has('gpus'),
+    cell: ({ amounts }) => <Usage of={amount(amounts, 'gpus')} />,
+  },
+  {
+    title: 'Up for',
+    look: 'number cell below-right end',
+    cell: ({ since }) => <Age since={since} />,
+  },
+]
+
+export function Condition({ agent: { condition, until } }: { agent: AgentRow }) {
+  return (
+    <State state={condition}>
+      {condition === 'draining' && until !== undefined
+        ? `drains until ${clockTime(until).slice(0, 5)}`
+        : said(condition)[1]}
+    </State>
+  )
+}
+
+interface AgentsProps {
+  readonly view: AgentsView
+  readonly place: Place
+  readonly frame: Frame | undefined
+}
+
+export function AgentsPage({ view, place, frame }: AgentsProps) {
+  const { rows, fresh, show } = useSteady(view.rows, ({ id }) => id, place.address, false)
+  const { active = 0, ...others } = frame?.agents ?? {}
+  const away = Object.values(others).reduce((sum, each) => sum + each, 0)
+  return (
+    <>
+      <Head title="Agents">
+        {count(view.total)} in the cluster{away > 0 && `, ${count(away)} not in service`}
+      </Head>
+      <div class="tools">
+        <Filter place={place} label="Host, id or attribute" />
+        <Facets facets={view.facets} place={place} />
+        <Fresh fresh={fresh} show={show} />
+        <span class="gap" />
+        <ListOrMap isMap={false} />
+      </div>
+      {rows.length > 0 && (
+        <Table
+          label="Agents"
+          look="long"
+          recycled
+          columns={columns.filter(({ among }) => among === undefined || among(rows))}
+          rows={rows}
+          keyOf={({ id }) => id}
+          place={place}
+          sorted="trouble"
+        />
+      )}
+      <Foot
+        part={view}
+        place={place}
+        noun="agent"
+        command="meseta agent ls"
+        begin="meseta start agent --nats nats://BROKER:4222"
+        rows={rows}
+      />
+    </>
+  )
+}
+
+export function ListOrMap({ isMap }: { isMap: boolean }) {
+  return (
+    <span class="choice">
+      <a href="#/agents" aria-current={isMap ? undefined : 'true'}>
+        List
+      </a>
+      <a href="#/agents/map" aria-current={isMap ? 'true' : undefined}>
+        Map
+      </a>
+    </span>
+  )
+}

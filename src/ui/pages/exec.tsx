@@ -1,0 +1,93 @@
+/** A shell in the container of a task. */
+import { useEffect, useRef, useState } from 'hono/jsx/dom'
+import { isChecked, valueIn } from '../fields.ts'
+import { Command, Nothing } from '../parts.tsx'
+import { Terminal } from '../terminal/terminal.ts'
+import type { Container, TaskView } from '../view-models.ts'
+
+/** Terminals by the containers of their tasks. */
+const terminals = new Map<string, Terminal>()
+
+function terminalOf({ value }: Container): Terminal {
+  const terminal = terminals.get(value) ?? new Terminal()
+  terminals.set(value, terminal)
+  return terminal
+}
+
+export function Exec({ task: { agent, id, container, over } }: { task: TaskView }) {
+  // The terminal stays after its task has ended.
+  const known = useRef(container)
+  known.current = container ?? known.current
+  if (known.current !== undefined) {
+    return <Opened agent={agent} id={id} container={known.current} over={container === undefined} />
+  }
+  return (
+    <Nothing>
+      {over
+        ? 'The task and its container have ended. Its output and files are still available.'
+        : 'The task is not running yet. A shell opens here when it starts.'}
+    </Nothing>
+  )
+}
+
+interface OpenedProps extends Pick<TaskView, 'agent' | 'id' | 'over'> {
+  readonly container: Container
+}
+
+function Opened({ agent, id, container, over }: OpenedProps) {
+  const [command, setCommand] = useState('')
+  const [, redraw] = useState(0)
+  const box = useRef<HTMLDivElement>(null)
+  const button = useRef<HTMLButtonElement>(null)
+  const terminal = terminalOf(container)
+  const run = () => terminal.run(agent, container, command)
+  useEffect(() => {
+    terminal.onChange = () => redraw((times) => times + 1)
+    terminal.onLeave = () => button.current?.focus()
+    box.current?.append(terminal.element)
+    if (terminal.isNew) run()
+    return () => {
+      terminal.onChange = () => undefined
+    }
+  }, [container.value])
+  const { isBusy } = terminal
+  return (
+    <>
+      <form
+        class="tools"
+        onSubmit={(event) => {
+          event.preventDefault()
+          isBusy ? terminal.end() : run()
+        }}
+      >
+        <input
+          class="field"
+          aria-label="Command"
+          placeholder="Command: bash, or sh"
+          disabled={isBusy || over}
+          value={command}
+          onInput={(event) => setCommand(valueIn(event))}
+        />
+        <button ref={button} type="submit" class="button" disabled={over && !isBusy}>
+          {isBusy ? 'End' : 'Run'}
+        </button>
+        <label class="state small">
+          <input type="checkbox" onChange={(event) => terminal.speak(isChecked(event))} />
+          Screen reader
+        </label>
+        <span class="gap" />
+        <span class="small muted not-phone">
+          <kbd>Ctrl Shift C</kbd> copy <kbd>Ctrl Shift V</kbd> paste <kbd>F6</kbd> leave the
+          terminal
+        </span>
+      </form>
+      <div ref={box} />
+      <p class="foot">
+        <span>
+          The command runs beside the task, as its user, and ends when this window closes.
+        </span>
+      </p>
+      <Command>{`meseta task exec -it ${id} -- sh`}</Command>
+    </>
+  )
+}

@@ -1,0 +1,109 @@
+/** The sandbox of a task. */
+import { useEffect, useState } from 'hono/jsx/dom'
+import { downloadAddress, Refused, read } from '../calls.ts'
+import { Nothing } from '../parts.tsx'
+import { href, hrefWith, type Place } from '../place.ts'
+import { type Column, Table } from '../table.tsx'
+import { Time } from '../times.tsx'
+import type { TaskView } from '../view-models.ts'
+import { bytes, plural } from '../words.ts'
+
+/** In the order of the gateway's files.ts. */
+interface FileRow {
+  readonly name: string
+  readonly path: string
+  readonly isFolder: boolean
+  readonly size: number
+  readonly changed?: number
+  readonly owner?: string
+}
+
+export function Files({ task, place }: { task: TaskView; place: Place }) {
+  const path = place.query.get('path') ?? task.sandbox
+  const [files, setFiles] = useState<readonly FileRow[]>()
+  const [problem, setProblem] = useState('')
+  useEffect(() => {
+    const ended = new AbortController()
+    setProblem('')
+    read<FileRow[]>('files', { agent: task.agent, path }, ended.signal).then(setFiles, (error) => {
+      if (ended.signal.aborted) return
+      setFiles([])
+      setProblem(error instanceof Refused ? `${error.message} ${error.advice}` : String(error))
+    })
+    return () => ended.abort()
+  }, [task.agent, path, task.state])
+  const columns: readonly Column<FileRow>[] = [
+    {
+      title: 'Name',
+      look: 'cell rest',
+      cell: (file) =>
+        file.isFolder ? (
+          <a href={hrefWith(place, { path: file.path })}>{file.name}/</a>
+        ) : (
+          <a
+            href={`${href('tasks', task.framework, task.id, 'output')}?file=${encodeURIComponent(file.path)}`}
+          >
+            {file.name}
+          </a>
+        ),
+    },
+    ...(files?.some(({ owner }) => owner !== undefined)
+      ? [{ title: 'Owner', look: 'minor', cell: ({ owner }: FileRow) => owner ?? '–' }]
+      : []),
+    {
+      title: 'Changed',
+      look: 'number cell below',
+      cell: ({ changed }) => <Time at={changed} />,
+    },
+    {
+      title: 'Size',
+      look: 'number cell right end',
+      cell: ({ size, isFolder }) => (isFolder ? <span class="muted">–</span> : bytes(size)),
+    },
+    {
+      title: <span class="unseen">Download</span>,
+      look: 'number cell below-right',
+      cell: (file) =>
+        !file.isFolder && (
+          <a class="link plain" href={downloadAddress(task.agent, file.path)} download>
+            Download
+          </a>
+        ),
+    },
+  ]
+  if (files === undefined) return null
+  const folders = trail(task.sandbox, path)
+  return (
+    <>
+      <p class="above">
+        <a href={hrefWith(place, { path: '' })}>Sandbox</a>
+        {folders.map(({ name, path: to }) => (
+          <span key={to}>
+            {' / '}
+            <a href={hrefWith(place, { path: to })}>{name}</a>
+          </span>
+        ))}
+      </p>
+      {problem && <p class="refused">{problem}</p>}
+      {files.length > 0 && (
+        <Table label="Files" columns={columns} rows={files} keyOf={({ path: key }) => key} />
+      )}
+      {files.length === 0 && !problem && <Nothing>This folder is empty.</Nothing>}
+      {files.length > 0 && <p class="foot">{plural(files.length, 'file')}</p>}
+    </>
+  )
+}
+
+/**
+ * The folders between the sandbox and the current one. Agents use other names for the sandbox
+ * itself.
+ */
+function trail(sandbox: string, path: string) {
+  if (path === sandbox) return []
+  const [root = ''] = /^.*?\/runs\/[^/]+/.exec(path) ?? []
+  const names = path.slice(root.length).split('/').filter(Boolean)
+  return names.map((name, index) => ({
+    name,
+    path: [root, ...names.slice(0, index + 1)].join('/'),
+  }))
+}

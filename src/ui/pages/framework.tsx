@@ -1,0 +1,123 @@
+import { call } from '../calls.ts'
+import { MarkOf } from '../marks.tsx'
+import { Command, Confirm, Facts, factsOf, Head, resourceNames, Usage } from '../parts.tsx'
+import { href } from '../place.ts'
+import { Time } from '../times.tsx'
+import type { FrameworkView } from '../view-models.ts'
+import { duration, percent, plural, said, sentence } from '../words.ts'
+import { activeTasks } from './frameworks.tsx'
+import { TaskTable } from './tasks.tsx'
+import { WhyPanel } from './why.tsx'
+
+export function FrameworkPage({ view }: { view: FrameworkView }) {
+  const { id, name, condition, roles, share, webui, rows, constraints } = view
+  const framework_id = { value: id }
+  const running = activeTasks(view)
+  const isOver = condition === 'ended'
+  return (
+    <>
+      <Head
+        above={<a href="#/frameworks">Frameworks</a>}
+        title={
+          <>
+            <MarkOf state={condition} />
+            {name || id}
+          </>
+        }
+        actions={
+          !isOver && (
+            <>
+              <Confirm
+                sure="Yes, rescind its offers"
+                run={() => call('RESCIND_OFFERS', { framework_id })}
+              >
+                Rescind offers
+              </Confirm>
+              <Confirm
+                dangerous
+                sure={`Yes, end ${name} and its ${plural(running, 'task')}`}
+                run={() => call('TEARDOWN', { framework_id })}
+              >
+                Tear down …
+              </Confirm>
+            </>
+          )
+        }
+      >
+        {isOver ? (
+          <>
+            Ended <Time at={view.ended} />
+          </>
+        ) : (
+          `${sentence(said(condition)[1])}, ${plural(running, 'active task')}`
+        )}
+      </Head>
+      {!isOver && <WhyPanel framework={id} name={name} />}
+      <div class="columns">
+        <div>
+          <h2>Tasks</h2>
+          {rows.length > 0 ? (
+            <>
+              <TaskTable rows={rows} without="framework" />
+              <footer class="foot">
+                <a class="link" href={`#/tasks?framework=${encodeURIComponent(id)}`}>
+                  All tasks of {name}
+                </a>
+              </footer>
+            </>
+          ) : (
+            <p class="muted">None.</p>
+          )}
+        </div>
+        <aside class="side">
+          <Facts
+            facts={[
+              [
+                roles.length === 1 ? 'Role' : 'Roles',
+                roles.map((role) => (
+                  <a key={role} class="link" href={href('roles')}>
+                    {role}{' '}
+                  </a>
+                )),
+              ],
+              ['Share', !isOver && `${percent(share)} of the cluster`],
+              ...view.amounts.map(
+                (each) =>
+                  [resourceNames[each.name], !isOver && <Usage key="of" of={each} />] as const,
+              ),
+              ['Constraints', constraints.join('; ')],
+              ['Failover time', duration(view.failoverSeconds * 1000)],
+            ]}
+          />
+          <Facts
+            facts={[
+              [
+                'Id',
+                <span key="id" class="mono">
+                  {id}
+                </span>,
+              ],
+              ['User', view.user],
+              ['Host', view.host],
+              ['Principal', view.principal],
+              ['Registered', <Time key="at" at={view.since} />],
+              [
+                'Web page',
+                webui && (
+                  <a class="link" href={webui} rel="noreferrer" target="_blank">
+                    {webui}
+                  </a>
+                ),
+              ],
+            ]}
+          />
+          <Facts facts={factsOf(view.labels)} />
+          <section>
+            <h2>In a terminal</h2>
+            <Command>{`meseta framework why ${id}`}</Command>
+          </section>
+        </aside>
+      </div>
+    </>
+  )
+}

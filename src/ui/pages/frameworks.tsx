@@ -1,0 +1,118 @@
+import { Icon, State } from '../marks.tsx'
+import { Count, Head, Nothing, Share } from '../parts.tsx'
+import { href, type Place } from '../place.ts'
+import { type Column, Filter, Table } from '../table.tsx'
+import { Age, Time } from '../times.tsx'
+import type { FrameworkRow, FrameworksView } from '../view-models.ts'
+import { count, plural } from '../words.ts'
+
+const active = [
+  'TASK_STAGING',
+  'TASK_STARTING',
+  'TASK_RUNNING',
+  'TASK_KILLING',
+  'TASK_UNREACHABLE',
+] as const
+
+export function activeTasks({ tasks }: FrameworkRow): number {
+  return active.reduce((sum, state) => sum + (tasks[state] ?? 0), 0)
+}
+
+const name: Column<FrameworkRow> = {
+  title: 'Name',
+  look: 'cell',
+  cell: ({ id, name: own }) => <a href={href('frameworks', id)}>{own || id}</a>,
+}
+const state: Column<FrameworkRow> = {
+  title: 'State',
+  look: 'cell right end',
+  cell: ({ condition }) => <State state={condition} />,
+}
+const roles: Column<FrameworkRow> = {
+  title: 'Roles',
+  look: 'cell below',
+  cell: ({ roles: own }) => own.join(', '),
+}
+
+const columns: readonly Column<FrameworkRow>[] = [
+  name,
+  state,
+  roles,
+  {
+    title: 'Tasks',
+    look: 'number cell below-right end',
+    cell: (row) => (
+      <>
+        <Count value={activeTasks(row)} />
+        <span class="phone-only"> tasks</span>
+      </>
+    ),
+  },
+  {
+    title: 'Failed',
+    look: 'number minor',
+    cell: ({ tasks }) => <Count value={tasks.TASK_FAILED ?? 0} />,
+  },
+  { title: 'Share of the cluster', look: 'third', cell: ({ share }) => <Share value={share} /> },
+  { title: 'Registered for', look: 'number', cell: ({ since }) => <Age since={since} /> },
+]
+
+const endedColumns: readonly Column<FrameworkRow>[] = [
+  name,
+  roles,
+  {
+    title: 'Tasks',
+    look: 'number',
+    cell: ({ tasks }) => (
+      <Count value={Object.values(tasks).reduce((sum, value) => sum + value, 0)} />
+    ),
+  },
+  {
+    title: 'Failed',
+    look: 'number',
+    cell: ({ tasks }) => <Count value={tasks.TASK_FAILED ?? 0} />,
+  },
+  { title: 'Registered', look: 'number minor', cell: ({ since }) => <Time at={since} /> },
+  { title: 'Ended', look: 'number cell right end', cell: ({ ended }) => <Time at={ended} /> },
+]
+
+export function FrameworksPage({ view, place }: { view: FrameworksView; place: Place }) {
+  const { rows, ended, endedTotal } = view
+  const isFiltered = place.query.has('q')
+  return (
+    <>
+      <Head title="Frameworks">
+        {rows.length === 0 ? 'None registered' : `${count(rows.length)} registered`}
+      </Head>
+      <div class="tools">
+        <Filter place={place} label="Name or id" />
+      </div>
+      {rows.length > 0 ? (
+        <Table label="Frameworks" columns={columns} rows={rows} keyOf={({ id }) => id} />
+      ) : (
+        <Nothing>
+          {isFiltered
+            ? 'No registered framework matches.'
+            : "Nothing runs yet. Try in a terminal: meseta run -- sh -c 'echo hello'"}
+        </Nothing>
+      )}
+      {ended.length > 0 && (
+        <details class="section" open={rows.length === 0}>
+          <summary class="fold">
+            <Icon name="down" />
+            Ended <span class="muted">{count(endedTotal)}</span>
+          </summary>
+          <Table
+            label="Ended frameworks"
+            columns={endedColumns}
+            rows={ended}
+            keyOf={({ id }) => id}
+          />
+          {endedTotal > ended.length && (
+            <p class="foot">{plural(endedTotal - ended.length, 'older one')} not shown</p>
+          )}
+        </details>
+      )}
+    </>
+  )
+}

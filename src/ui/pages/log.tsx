@@ -1,0 +1,73 @@
+import { State } from '../marks.tsx'
+import { Bar, Count, Head, Nothing } from '../parts.tsx'
+import { type Column, Table } from '../table.tsx'
+import type { LogView, ReplicaRow } from '../view-models.ts'
+import { count, duration, plural } from '../words.ts'
+
+const states: Readonly<Record<string, readonly [string, string]>> = {
+  VOTING: ['active', 'voting'],
+  RECOVERING: ['recovering', 'catching up'],
+  RETURNING: ['recovering', 'waiting for others'],
+  EMPTY: ['deactivated', 'empty'],
+  'no answer': ['unreachable', 'no answer'],
+}
+
+export function LogPage({ view: { replicas } }: { view: LogView }) {
+  const last = Math.max(0, ...replicas.map(({ learned = 0 }) => learned))
+  const leased = replicas.find(({ holder }) => holder)
+  const columns: readonly Column<ReplicaRow>[] = [
+    { title: 'Replica', look: 'cell', cell: ({ node }) => <b>{node}</b> },
+    {
+      title: 'State',
+      look: 'cell right end',
+      cell: ({ status }) => {
+        const [state, word] = states[status] ?? ['unreachable', status.toLowerCase()]
+        return <State state={state}>{word}</State>
+      },
+    },
+    { title: 'First position', look: 'number minor', cell: ({ begin }) => <Count value={begin} /> },
+    {
+      title: 'Learned',
+      look: 'number cell below',
+      cell: ({ learned }) => (
+        <>
+          <span class="phone-only">learned </span>
+          <Count value={learned} />
+        </>
+      ),
+    },
+    {
+      title: 'Progress',
+      look: 'third',
+      cell: ({ learned = 0 }) => <Bar allocated={learned} total={last} />,
+    },
+    {
+      title: 'Behind',
+      look: 'number cell below-right end',
+      cell: ({ learned }) => (
+        <>
+          <span class="phone-only">behind by </span>
+          {learned === undefined ? '–' : <Count value={last - learned} />}
+        </>
+      ),
+    },
+  ]
+  return (
+    <>
+      <Head title="Log">
+        {leased
+          ? `${leased.holder} holds the lease${leased.leaseMs === undefined ? '' : ` for another ${duration(leased.leaseMs)}`}`
+          : 'No master holds the lease'}
+      </Head>
+      {replicas.length > 0 ? (
+        <Table label="Replicas" columns={columns} rows={replicas} keyOf={({ node }) => node} />
+      ) : (
+        <Nothing>No replica answered.</Nothing>
+      )}
+      <p class="foot">
+        The log contains the registry, which outlives every master. A change needs the votes of{' '}
+        {count(Math.floor(replicas.length / 2) + 1)} of {plural(replicas.length, 'replica')}.
+      </p>
+    </>
+  )
+}

@@ -1,0 +1,64 @@
+import { call } from '../calls.ts'
+import { Charts } from '../chart.tsx'
+import { Confirm, Count, Head, Memory } from '../parts.tsx'
+import { href, type Place } from '../place.ts'
+import { type Column, Facets, Filter, Foot, Table } from '../table.tsx'
+import type { OfferRow, OffersView } from '../view-models.ts'
+import { plural } from '../words.ts'
+
+const columns: readonly Column<OfferRow>[] = [
+  {
+    title: 'Framework',
+    look: 'cell',
+    cell: ({ framework, frameworkName }) => (
+      <a href={href('frameworks', framework)}>{frameworkName}</a>
+    ),
+  },
+  { title: 'Role', look: 'cell below', cell: ({ role }) => role },
+  {
+    title: 'Agent',
+    look: 'cell right end plain',
+    cell: ({ agent, host }) => <a href={href('agents', agent)}>{host}</a>,
+  },
+  { title: 'CPUs', look: 'number', cell: ({ cpus }) => <Count value={cpus} /> },
+  { title: 'Memory', look: 'number', cell: ({ mem }) => <Memory mb={mem} /> },
+  { title: 'Disk', look: 'number minor', cell: ({ disk }) => <Memory mb={disk} /> },
+  {
+    title: <span class="unseen">Change</span>,
+    look: 'number cell below-right',
+    cell: ({ id }) => (
+      <Confirm
+        sure="Yes, rescind it"
+        run={() => call('RESCIND_OFFERS', { offer_ids: [{ value: id }] })}
+      >
+        Rescind
+      </Confirm>
+    ),
+  },
+]
+
+export function OffersPage({ view, place }: { view: OffersView; place: Place }) {
+  return (
+    <>
+      <Head title="Offers">
+        {view.total === 0 ? 'No offer is' : plural(view.total, 'offer is', 'offers are')} waiting
+        for an answer
+      </Head>
+      <Charts series={view.series} />
+      <div class="tools section">
+        <Filter place={place} label="Framework or host" />
+        <Facets facets={view.facets} place={place} />
+      </div>
+      {view.rows.length > 0 && (
+        <Table
+          label="Offers"
+          look="long"
+          columns={columns}
+          rows={view.rows}
+          keyOf={({ id }) => id}
+        />
+      )}
+      <Foot part={view} place={place} noun="offer" command="meseta offer ls" rows={view.rows} />
+    </>
+  )
+}

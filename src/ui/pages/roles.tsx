@@ -1,0 +1,130 @@
+import { useState } from 'hono/jsx/dom'
+import { Count, Head, Nothing } from '../parts.tsx'
+import { RoleForm } from '../role-form.tsx'
+import { type Column, Table } from '../table.tsx'
+import type { RoleRow, RolesView } from '../view-models.ts'
+import { count, memory, memoryUnit, plural } from '../words.ts'
+
+type Amount = RoleRow['amounts'][number]
+
+/**
+ * Allocated and offered resources relative to guarantee and limit or, without a limit, to the
+ * cluster.
+ */
+function Quota({ of }: { of: Amount | undefined }) {
+  if (of === undefined) return <span class="muted">–</span>
+  const { name, total, allocated, offered, guarantee, limit } = of
+  const isSize = name === 'mem' || name === 'disk'
+  const [unit, size] = isSize ? memoryUnit(limit ?? total) : ['', 1]
+  const told = (value: number) => count(Math.round((value / size) * 10) / 10)
+  const whole = limit ?? total
+  const part = (value: number) => `${whole > 0 ? Math.min(100, (100 * value) / whole) : 0}%`
+  return (
+    <span class="quota">
+      <span class="bar" style={{ '--allocated': part(allocated), '--offered': part(offered) }}>
+        {offered > 0 && <i />}
+        {guarantee !== undefined && (
+          <u style={{ left: part(guarantee) }} title={`guarantee ${told(guarantee)} ${unit}`} />
+        )}
+      </span>
+      <span>
+        {limit === undefined && isSize ? memory(allocated) : told(allocated)}{' '}
+        {limit !== undefined && (
+          <span class="muted">
+            of {told(limit)} {unit}
+          </span>
+        )}
+      </span>
+    </span>
+  )
+}
+
+/** Columns that only wide screens have. */
+const lesser = [
+  ['disk', 'Disk'],
+  ['gpus', 'GPUs'],
+] as const
+
+export function RolesPage({ view }: { view: RolesView }) {
+  const [edited, setEdited] = useState<string>()
+  const of = (row: RoleRow, name: string) => row.amounts.find((each) => each.name === name)
+  const limited = view.rows.filter(({ amounts }) =>
+    amounts.some(({ limit }) => limit !== undefined),
+  )
+  const columns: readonly Column<RoleRow>[] = [
+    {
+      title: 'Role',
+      look: 'cell',
+      cell: ({ name, depth }) => (
+        <b class="tree" style={{ '--depth': String(depth) }}>
+          {name.slice(name.lastIndexOf('/') + 1)}
+        </b>
+      ),
+    },
+    {
+      title: 'CPUs',
+      look: 'cell below-wide quotas',
+      cell: (row) => <Quota of={of(row, 'cpus')} />,
+    },
+    { title: 'Memory', look: 'quotas', cell: (row) => <Quota of={of(row, 'mem')} /> },
+    ...lesser.flatMap(([name, title]) =>
+      view.rows.some((row) => of(row, name))
+        ? [
+            {
+              title,
+              look: 'quotas lesser',
+              cell: (row: RoleRow) => <Quota of={of(row, name)} />,
+            },
+          ]
+        : [],
+    ),
+    { title: 'Weight', look: 'number minor', cell: ({ weight }) => count(weight) },
+    {
+      title: 'Frameworks',
+      look: 'number minor',
+      cell: ({ frameworks }) => <Count value={frameworks} />,
+    },
+    {
+      title: <span class="unseen">Change</span>,
+      look: 'number cell right end',
+      cell: ({ name }) => (
+        <button type="button" class="button small" onClick={() => setEdited(name)}>
+          Change …
+        </button>
+      ),
+    },
+  ]
+  const chosen = view.rows.find(({ name }) => name === edited)
+  return (
+    <>
+      <Head title="Roles">
+        {plural(view.rows.length, 'role')}, {limited.length === 0 ? 'none' : count(limited.length)}{' '}
+        with a limit
+      </Head>
+      {chosen && <RoleForm key={edited} role={chosen} close={() => setEdited(undefined)} />}
+      {view.rows.length > 0 ? (
+        <Table label="Roles" columns={columns} rows={view.rows} keyOf={({ name }) => name} />
+      ) : (
+        <Nothing>No framework is subscribed, and no role has a quota or a weight.</Nothing>
+      )}
+      <p class="foot">
+        <span>
+          <i class="swatch allocated" />
+          allocated
+        </span>
+        <span>
+          <i class="swatch offered" />
+          offered
+        </span>
+        <span>
+          <i class="swatch" />
+          free, up to the limit or the size of the cluster
+        </span>
+        <span>
+          <i class="guarantee" />
+          guarantee
+        </span>
+      </p>
+    </>
+  )
+}

@@ -1,0 +1,243 @@
+import { useState } from 'hono/jsx/dom'
+import { callScheduler } from '../calls.ts'
+import { valueIn } from '../fields.ts'
+import { MarkOf, State } from '../marks.tsx'
+import { Command, Confirm, Facts, factsOf, Head } from '../parts.tsx'
+import { href } from '../place.ts'
+import { type Column, Table } from '../table.tsx'
+import { Age, Time } from '../times.tsx'
+import { count, plural, said, sentence } from '../words.ts'
+import type { InstanceRow, ServiceView } from '../workload-view-models.ts'
+import { TrafficShares } from './traffic.tsx'
+
+/** States of a service during an update. */
+const changing: ReadonlySet<string> = new Set(['updating', 'canary', 'reverting', 'paused'])
+
+const columns: readonly Column<InstanceRow>[] = [
+  {
+    title: 'Instance',
+    look: 'cell',
+    cell: ({ index, task, link }) => (
+      <>
+        {link === '' ? task : <a href={`#${link}`}>{task}</a>}
+        <span class="unseen">, number {index}</span>
+      </>
+    ),
+  },
+  {
+    title: 'State',
+    look: 'cell right end',
+    // A running instance becomes available after a while.
+    cell: ({ state }) => (
+      <State state={state === 'running' ? 'starting' : state}>{said(state)[1]}</State>
+    ),
+  },
+  {
+    title: 'Agent',
+    look: 'cell below plain',
+    cell: ({ agent, host }) => <a href={href('agents', agent)}>{host}</a>,
+  },
+  { title: 'Ports', look: 'minor', cell: ({ ports }) => ports || <span class="muted">–</span> },
+  { title: 'Version', look: 'number', cell: ({ version }) => count(version) },
+  {
+    title: 'Up for',
+    look: 'number cell below-right end',
+    cell: ({ launched }) => <Age since={launched} />,
+  },
+  {
+    title: <span class="unseen">Output</span>,
+    look: 'number',
+    cell: ({ link }) =>
+      link !== '' && (
+        <a class="link plain" href={`#${link}/output`}>
+          Output
+        </a>
+      ),
+  },
+]
+
+export function ServicePage({ view }: { view: ServiceView }) {
+  const { name, state, available, version, versions, reason, outcome, instances } = view
+  const wanted = view.count
+  const earlier = versions.filter((each) => each !== version).at(-1)
+  return (
+    <>
+      <Head
+        above={<a href="#/services">Services</a>}
+        title={
+          <>
+            <MarkOf state={state} />
+            {name}
+          </>
+        }
+        actions={
+          <>
+            <Scale name={name} present={wanted} />
+            {state === 'canary' && (
+              <Confirm
+                sure={`Yes, update all instances to version ${version}`}
+                run={() => callScheduler('PROMOTE_SERVICE', { name })}
+              >
+                Promote
+              </Confirm>
+            )}
+            {earlier !== undefined && (
+              <Confirm
+                sure="Yes, go back to the last good version"
+                run={() => callScheduler('REVERT_SERVICE', { name })}
+              >
+                Revert
+              </Confirm>
+            )}
+            <Confirm
+              dangerous
+              sure={`Yes, end ${plural(instances.length, 'instance')} and delete ${name}`}
+              run={() => callScheduler('REMOVE_SERVICE', { name })}
+            >
+              Remove …
+            </Confirm>
+          </>
+        }
+      >
+        {sentence(said(state)[1])}, {count(available)} of {plural(wanted, 'instance')} available
+        {reason && `: ${reason}`}
+      </Head>
+      {changing.has(state) && <Update view={view} />}
+      <div class="columns">
+        <div>
+          <h2>Instances</h2>
+          {instances.length > 0 ? (
+            <Table
+              label="Instances"
+              columns={columns}
+              rows={instances}
+              keyOf={({ task }) => task}
+            />
+          ) : (
+            <p class="muted">No instances are running.</p>
+          )}
+          {outcome && (
+            <p class="foot">
+              <span>
+                Last update, to version {outcome.version}, <Time at={outcome.ended} />:{' '}
+                {outcome.reason}
+              </span>
+            </p>
+          )}
+        </div>
+        <aside class="side">
+          <Facts facts={[['Version', String(version)], ...factsOf(view.document)]} />
+          {view.traffic && <TrafficShares name={name} traffic={view.traffic} />}
+          {versions.length > 1 && <Versions view={view} />}
+          <section>
+            <h2>In a terminal</h2>
+            <Command>{`meseta service logs ${name}`}</Command>
+          </section>
+        </aside>
+      </div>
+    </>
+  )
+}
+
+const versionsShown = 8
+
+/** The stored versions, newest first, each with a button to revert to it. */
+function Versions({ view: { name, version, versions } }: { view: ServiceView }) {
+  return (
+    <section class="list">
+      <h2>Versions</h2>
+      <ul>
+        {versions
+          .toSorted((left, right) => right - left)
+          .slice(0, versionsShown)
+          .map((each) => (
+            <li key={each}>
+              <b>{each}</b>
+              <span class="muted">{each === version && 'current'}</span>
+              {each !== version && (
+                <Confirm
+                  small
+                  sure={`Yes, go back to version ${each}`}
+                  run={() => callScheduler('REVERT_SERVICE', { name, version: each })}
+                >
+                  Revert
+                </Confirm>
+              )}
+            </li>
+          ))}
+      </ul>
+    </section>
+  )
+}
+
+/** Progress of an update: which instances have the new version, and which an old one. */
+function Update({ view: { version, instances, count: wanted, state } }: { view: ServiceView }) {
+  const isNew = (each: InstanceRow) => each.version === version
+  const ready = instances.filter((each) => isNew(each) && each.state === 'available').length
+  const coming = instances.filter((each) => isNew(each) && each.state !== 'available').length
+  const old = instances.length - ready - coming
+  const parts = [
+    [ready, '--used', `${ready === 1 ? 'is' : 'are'} available with version ${version}`],
+    [coming, '--pale', `${coming === 1 ? 'starts' : 'start'} with version ${version}`],
+    [old, '--edge', `still ${old === 1 ? 'runs' : 'run'} an earlier version`],
+  ] as const
+  return (
+    <section class="why">
+      <h2>
+        {state === 'reverting' ? 'Back to version' : 'Update to version'} {version}: {count(ready)}{' '}
+        of {count(wanted)} done
+      </h2>
+      <div class="stack" role="img" aria-label="Instances by version">
+        {parts.map(
+          ([size, shade]) =>
+            size > 0 && (
+              <i key={shade} style={{ flex: String(size), '--shade': `var(${shade})` }} />
+            ),
+        )}
+      </div>
+      <ul>
+        {parts.map(
+          ([size, shade, words]) =>
+            size > 0 && (
+              <li key={shade}>
+                <b>{count(size)}</b>
+                <i class="swatch" style={{ background: `var(${shade})` }} />
+                <span>{words}</span>
+              </li>
+            ),
+        )}
+      </ul>
+    </section>
+  )
+}
+
+const instancesMax = 10_000
+
+function Scale({ name, present }: { name: string; present: number }) {
+  const [typed, setTyped] = useState<string>()
+  const wanted = Number(typed ?? present)
+  const isCount = typed !== '' && Number.isInteger(wanted) && wanted >= 0 && wanted <= instancesMax
+  return (
+    <span class="scale-to">
+      <input
+        class="field"
+        type="number"
+        min="0"
+        max={instancesMax}
+        aria-label="Instances"
+        value={typed ?? String(present)}
+        onInput={(event) => setTyped(valueIn(event))}
+      />
+      <Confirm
+        disabled={!isCount || wanted === present}
+        sure={wanted === 0 ? 'Yes, suspend it' : `Yes, run ${plural(wanted, 'instance')}`}
+        run={async () => {
+          await callScheduler('SCALE_SERVICE', { name, count: wanted })
+          setTyped(undefined)
+        }}
+      >
+        Scale
+      </Confirm>
+    </span>
+  )
+}

@@ -1,0 +1,80 @@
+import type { Child } from 'hono/jsx'
+import { State } from '../marks.tsx'
+import { Bar, Command, Head, Nothing } from '../parts.tsx'
+import { href, type Place } from '../place.ts'
+import { type Column, Filter, Table } from '../table.tsx'
+import { count, plural } from '../words.ts'
+import type { ServiceRow, ServicesView } from '../workload-view-models.ts'
+
+/** `▓▓░ 2 of 3` */
+export function Available({ of: { available, count: wanted } }: { of: ServiceRow }) {
+  return (
+    <span class="usage">
+      <Bar allocated={available} total={wanted} />
+      <span>{count(available)}</span>
+      <span class="muted">of {count(wanted)}</span>
+    </span>
+  )
+}
+
+const columns: readonly Column<ServiceRow>[] = [
+  { title: 'Name', look: 'cell', cell: ({ name }) => <a href={href('services', name)}>{name}</a> },
+  { title: 'State', look: 'cell right end', cell: ({ state }) => <State state={state} /> },
+  { title: 'Available', look: 'cell below', cell: (service) => <Available of={service} /> },
+  { title: 'Version', look: 'number minor', cell: ({ version }) => count(version) },
+  {
+    title: 'Remark',
+    look: 'remark muted',
+    cell: ({ reason, description }) => <span title={reason}>{reason ?? description}</span>,
+  },
+]
+
+export function ServicesPage({ view, place }: { view: ServicesView; place: Place }) {
+  const { rows, total, hasScheduler } = view
+  const waiting = rows.filter(({ available, count: wanted }) => available < wanted).length
+  return (
+    <>
+      <Head title="Services">
+        {total === 0
+          ? 'Programs that are kept running'
+          : `${plural(total, 'service')}, ${waiting === 0 ? 'all available' : `${count(waiting)} not fully available`}`}
+      </Head>
+      {total > 0 && (
+        <div class="tools">
+          <Filter place={place} label="Name or description" />
+        </div>
+      )}
+      {rows.length > 0 ? (
+        <Table label="Services" columns={columns} rows={rows} keyOf={({ name }) => name} />
+      ) : (
+        <NoWork hasScheduler={hasScheduler} isFiltered={total > 0} noun="service">
+          meseta service run --count 3 --port http web 'python3 -m http.server $PORT'
+        </NoWork>
+      )}
+    </>
+  )
+}
+
+interface NoWorkProps {
+  readonly hasScheduler: boolean
+  readonly isFiltered: boolean
+  readonly noun: string
+  /** The command that creates one. */
+  readonly children: string
+}
+
+/** Why a list of services or jobs is empty, with advice. */
+export function NoWork({ hasScheduler, isFiltered, noun, children }: NoWorkProps): Child {
+  if (isFiltered) return <Nothing>No {noun} matches.</Nothing>
+  return hasScheduler ? (
+    <Nothing>
+      <p>No {noun}s yet. Start one from a terminal:</p>
+      <Command>{children}</Command>
+    </Nothing>
+  ) : (
+    <Nothing>
+      <p>This cluster has no scheduler for services and jobs. Start one on any host:</p>
+      <Command>meseta start scheduler</Command>
+    </Nothing>
+  )
+}

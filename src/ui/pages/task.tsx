@@ -1,0 +1,194 @@
+import { now } from '../live.ts'
+import { MarkOf } from '../marks.tsx'
+import { Command, Confirm, Facts, factsOf, Head } from '../parts.tsx'
+import { href, type Place } from '../place.ts'
+import { Age, isoTime, Time } from '../times.tsx'
+import type { Step, TaskView } from '../view-models.ts'
+import { duration, memory, momentTime, said, sentence } from '../words.ts'
+import { Exec } from './exec.tsx'
+import { Files } from './files.tsx'
+import { LastLines, Output } from './output.tsx'
+import { kill } from './tasks.tsx'
+import { UsageCharts } from './usage.tsx'
+
+const tabs = [
+  ['', 'Summary'],
+  ['output', 'Output'],
+  ['files', 'Files'],
+  ['exec', 'Exec'],
+] as const
+
+export function TaskPage({ view, place }: { view: TaskView; place: Place }) {
+  const { framework, frameworkName, id, name, state, over } = view
+  const tab = place.path[3] ?? ''
+  const begun = place.query.get('begun')
+  const address = (path: string) =>
+    `${href(...['tasks', framework, id, path].filter(Boolean))}${begun ? `?begun=${begun}` : ''}`
+  return (
+    <>
+      <Head
+        above={
+          <>
+            <a href="#/tasks">Tasks</a> /{' '}
+            <a href={href('frameworks', framework)}>{frameworkName}</a>
+          </>
+        }
+        title={
+          <>
+            <MarkOf state={state} />
+            {name || id}
+          </>
+        }
+        actions={
+          !over && (
+            <Confirm dangerous sure={`Yes, kill ${name || id}`} run={() => kill(view)}>
+              Kill …
+            </Confirm>
+          )
+        }
+      >
+        <Sentence view={view} />
+      </Head>
+      <nav class="tabs" aria-label="Parts of the task">
+        {tabs.map(([path, title]) => (
+          <a key={path} href={address(path)} aria-current={path === tab ? 'page' : undefined}>
+            {title}
+          </a>
+        ))}
+      </nav>
+      {tab === 'output' ? (
+        <Output key={view.sandbox} task={view} place={place} />
+      ) : tab === 'files' ? (
+        <Files task={view} place={place} />
+      ) : tab === 'exec' ? (
+        <Exec task={view} />
+      ) : (
+        <Summary view={view} whole={address('output')} />
+      )}
+    </>
+  )
+}
+
+/** `Failed after 2 m 3 s on host12: exit 3` */
+function Sentence({ view: { state, started, ended, agent, host, result } }: { view: TaskView }) {
+  const [, word] = said(state)
+  const after =
+    started !== undefined && ended !== undefined && ` after ${duration(ended - started)}`
+  const isRunning = started !== undefined && ended === undefined
+  return (
+    <>
+      {sentence(word)}
+      {after}
+      {isRunning && (
+        <>
+          {' '}
+          for <Age since={started} />
+        </>
+      )}{' '}
+      on{' '}
+      <a class="link" href={href('agents', agent)}>
+        {host}
+      </a>
+      {result && `: ${result}`}
+    </>
+  )
+}
+
+function Summary({ view, whole }: { view: TaskView; whole: string }) {
+  const { id, steps, framework, frameworkName, runs, resources, cpus, mem } = view
+  return (
+    <div class="columns">
+      <div>
+        <h2>What happened</h2>
+        <ol class="timeline">
+          {steps.map((step, index) => (
+            <StepLine key={index} step={step} before={steps[index - 1]} />
+          ))}
+        </ol>
+        <LastLines task={view} whole={whole} />
+        {view.container && <UsageCharts task={view} />}
+      </div>
+      <aside class="side">
+        <Facts
+          facts={[
+            [
+              'Framework',
+              <a key="f" class="link" href={href('frameworks', framework)}>
+                {frameworkName}
+              </a>,
+            ],
+            ['Role', view.role],
+            [
+              'Agent',
+              <a key="a" class="link" href={href('agents', view.agent)}>
+                {view.host}
+              </a>,
+            ],
+            ['CPUs', String(cpus)],
+            ['Memory', memory(mem)],
+            ...factsOf(resources.filter(({ name }) => name !== 'cpus' && name !== 'mem')).map(
+              ([name, value]) => [sentence(name), value] as const,
+            ),
+          ]}
+        />
+        <Facts
+          facts={[
+            [
+              'Id',
+              <span key="id" class="mono">
+                {id}
+              </span>,
+            ],
+            ['User', view.user],
+            ...factsOf(view.facts),
+          ]}
+        />
+        <Facts facts={factsOf(view.labels)} />
+        {runs.length > 0 && (
+          <section class="list">
+            <h2>Other tasks of this name</h2>
+            <ul>
+              {runs.map((run) => (
+                <li key={`${run.id}${run.started}`}>
+                  <MarkOf state={run.state} />
+                  <a href={href('tasks', run.framework, run.id)}>
+                    <Time at={run.started} />
+                  </a>
+                  <span class="muted">
+                    {run.started !== undefined &&
+                      run.ended !== undefined &&
+                      duration(run.ended - run.started)}
+                  </span>
+                </li>
+              ))}
+            </ul>
+          </section>
+        )}
+        <section>
+          <h2>In a terminal</h2>
+          <Command>{`meseta task info ${id}`}</Command>
+        </section>
+      </aside>
+    </div>
+  )
+}
+
+function StepLine({ step, before }: { step: Step; before: Step | undefined }) {
+  const { state, at, source, message, healthy } = step
+  const pause = at !== undefined && before?.at !== undefined ? at - before.at : undefined
+  return (
+    <li>
+      <time class="muted" datetime={at === undefined ? '' : isoTime(at)}>
+        {at === undefined ? '–' : momentTime(at, now())}
+      </time>
+      <MarkOf state={state} />
+      <b>
+        {said(state)[1]}
+        {healthy === false && ', unhealthy'}
+      </b>
+      <span class="muted number">{pause !== undefined && `+${duration(pause)}`}</span>
+      <span>{message}</span>
+      <span class="muted">{source}</span>
+    </li>
+  )
+}

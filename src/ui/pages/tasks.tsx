@@ -1,0 +1,169 @@
+import { useState } from 'hono/jsx/dom'
+import { call } from '../calls.ts'
+import { Icon, State } from '../marks.tsx'
+import { Confirm, Copy, Count, Head, Memory } from '../parts.tsx'
+import { href, hrefWith, type Place } from '../place.ts'
+import { type Column, Facets, Filter, Foot, Fresh, Table, useSteady } from '../table.tsx'
+import { Age, Time } from '../times.tsx'
+import type { TaskRow, TasksView } from '../view-models.ts'
+import { count, duration, plural } from '../words.ts'
+
+const columns = {
+  name: {
+    title: 'Name',
+    look: 'cell',
+    sort: 'name',
+    // All tasks of a service have the same name.
+    cell: ({ framework, id, name }) => (
+      <>
+        <a href={href('tasks', framework, id)}>{name || id}</a>{' '}
+        {name !== '' && name !== id && <span class="own-id">{id}</span>}
+      </>
+    ),
+  },
+  state: {
+    title: 'State',
+    look: 'cell right end',
+    sort: 'state',
+    cell: ({ state }) => <State state={state} />,
+  },
+  framework: {
+    title: 'Framework',
+    look: 'cell below plain',
+    cell: ({ framework, frameworkName }) => (
+      <a href={href('frameworks', framework)}>{frameworkName}</a>
+    ),
+  },
+  agent: {
+    title: 'Agent',
+    look: 'lesser plain',
+    cell: ({ agent, host }) => <a href={href('agents', agent)}>{host}</a>,
+  },
+  cpus: { title: 'CPUs', look: 'number', cell: ({ cpus }) => <Count value={cpus} /> },
+  memory: { title: 'Memory', look: 'number', cell: ({ mem }) => <Memory mb={mem} /> },
+  started: {
+    title: 'Started',
+    look: 'number minor',
+    sort: 'begun',
+    cell: ({ started }) => <Time at={started} />,
+  },
+  took: {
+    title: 'Took',
+    look: 'number cell below-right end',
+    cell: (row) => <Took row={row} />,
+  },
+  result: {
+    title: 'Result',
+    look: 'lesser remark muted',
+    cell: ({ result }) => <span title={result}>{result}</span>,
+  },
+} satisfies Record<string, Column<TaskRow>>
+
+type Name = keyof typeof columns
+
+function Took({ row: { started, ended } }: { row: TaskRow }) {
+  if (started === undefined) return <span class="muted">–</span>
+  return ended === undefined ? <Age since={started} /> : duration(ended - started)
+}
+
+const keyOf = ({ framework, id, started }: TaskRow) => `${framework} ${id} ${started ?? ''}`
+
+/** The tasks of one object, which the rows need not name. */
+export function TaskTable({ rows, without }: { rows: readonly TaskRow[]; without: Name }) {
+  const shown = (Object.keys(columns) as Name[]).filter((name) => name !== without)
+  return (
+    <Table label="Tasks" columns={shown.map((name) => columns[name])} rows={rows} keyOf={keyOf} />
+  )
+}
+
+const tabs = [
+  ['all', 'All'],
+  ['active', 'Active'],
+  ['waiting', 'Waiting'],
+  ['unreachable', 'Unreachable'],
+  ['failed', 'Failed'],
+  ['finished', 'Finished'],
+  ['killed', 'Killed'],
+] as const
+
+export function TasksPage({ view, place }: { view: TasksView; place: Place }) {
+  const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set())
+  const { rows, fresh, show } = useSteady(view.rows, keyOf, place.address, chosen.size > 0)
+  const current = place.query.get('tab') ?? 'all'
+  const picked = rows.filter((row) => chosen.has(keyOf(row)))
+  const framework = place.query.get('framework')
+  return (
+    <>
+      <Head title="Tasks">
+        {count(view.tabs.active ?? 0)} active, {count(view.tabs.failed ?? 0)} failed
+      </Head>
+      <nav class="tabs" aria-label="Tasks by state">
+        {tabs.map(([tab, title]) => (
+          <a
+            key={tab}
+            href={hrefWith(place, { tab: tab === 'all' ? '' : tab })}
+            aria-current={tab === current ? 'page' : undefined}
+          >
+            {title} <span>{count(view.tabs[tab] ?? 0)}</span>
+          </a>
+        ))}
+      </nav>
+      <div class="tools">
+        <Filter place={place} label="Name, id or host" />
+        <Facets facets={view.facets} place={place} />
+        <span class="gap" />
+        <Fresh fresh={fresh} show={show} />
+      </div>
+      {rows.length > 0 && (
+        <Table
+          label="Tasks"
+          look="long"
+          recycled
+          columns={Object.values(columns)}
+          rows={rows}
+          keyOf={keyOf}
+          place={place}
+          sorted="changed"
+          chosen={chosen}
+          onChoose={setChosen}
+        />
+      )}
+      <Foot
+        part={view}
+        place={place}
+        noun="task"
+        rows={rows}
+        begin="meseta run -- sh -c 'echo hello'"
+        command={`meseta task ls --all${framework === null ? '' : ` --framework ${framework}`}`}
+      />
+      {picked.length > 0 && <Selection picked={picked} clear={() => setChosen(new Set())} />}
+    </>
+  )
+}
+
+function Selection({ picked, clear }: { picked: readonly TaskRow[]; clear: () => void }) {
+  const living = picked.filter(({ ended }) => ended === undefined)
+  return (
+    <section class="selection" aria-label="Selected tasks">
+      <b>{count(picked.length)} selected</b>
+      <span class="gap" />
+      <Copy text={picked.map(({ id }) => id).join('\n')}>Copy ids</Copy>
+      {living.length > 0 && (
+        <Confirm
+          dangerous
+          sure={`Yes, kill ${plural(living.length, 'task')}`}
+          run={() => Promise.all(living.map(kill))}
+        >
+          Kill …
+        </Confirm>
+      )}
+      <button type="button" class="icon-button" aria-label="Select none" onClick={clear}>
+        <Icon name="close" />
+      </button>
+    </section>
+  )
+}
+
+export function kill({ framework, id }: TaskRow): Promise<void> {
+  return call('KILL_TASK', { framework_id: { value: framework }, task_id: { value: id } })
+}

@@ -1,0 +1,72 @@
+/** How clients reach a service, and the share of traffic for each version. */
+import { useState } from 'hono/jsx/dom'
+import { callScheduler } from '../calls.ts'
+import { valueIn } from '../fields.ts'
+import { Confirm } from '../parts.tsx'
+import { count } from '../words.ts'
+import type { Traffic } from '../workload-view-models.ts'
+
+export function TrafficShares({
+  name,
+  traffic: { way, shares },
+}: {
+  name: string
+  traffic: Traffic
+}) {
+  const [typed, setTyped] = useState<Readonly<Record<string, string>>>({})
+  const textOf = (version: number, percent: number) => typed[version] ?? String(percent)
+  const values = shares.map(({ version, percent }) => Number(textOf(version, percent)))
+  const isWhole =
+    values.every((value) => value >= 0) && values.reduce((sum, value) => sum + value, 0) <= 100
+  const share = (next: Readonly<Record<string, number>>) =>
+    callScheduler('SHARE_TRAFFIC', { name, shares: next }).then(() => setTyped({}))
+  return (
+    <section class="list">
+      <h2>Traffic</h2>
+      <p class="muted">{way}</p>
+      {shares.length === 0 && <p class="muted">No instance receives traffic.</p>}
+      {shares.length > 1 && (
+        <>
+          <ul>
+            {shares.map(({ version, percent }) => (
+              <li key={version}>
+                <b>Version {version}</b>
+                <span class="muted">{count(percent)} %</span>
+                <span class="scale-to">
+                  <input
+                    class="field"
+                    type="number"
+                    min="0"
+                    max="100"
+                    aria-label={`Share of version ${version}, in percent`}
+                    value={textOf(version, percent)}
+                    onInput={(event) => setTyped({ ...typed, [version]: valueIn(event) })}
+                  />
+                </span>
+              </li>
+            ))}
+          </ul>
+          <p class="actions">
+            <Confirm
+              small
+              disabled={!isWhole || Object.keys(typed).length === 0}
+              sure="Yes, apply these shares"
+              run={() =>
+                share(
+                  Object.fromEntries(
+                    shares.map(({ version }, index) => [version, values[index] ?? 0]),
+                  ),
+                )
+              }
+            >
+              Set
+            </Confirm>
+            <Confirm small sure="Yes, distribute traffic evenly" run={() => share({})}>
+              Even
+            </Confirm>
+          </p>
+        </>
+      )}
+    </section>
+  )
+}

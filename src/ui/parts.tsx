@@ -1,0 +1,288 @@
+/** Small components used by all pages. */
+import type { Child } from 'hono/jsx'
+import { useEffect, useRef, useState } from 'hono/jsx/dom'
+import { Refused } from './calls.ts'
+import { copyText } from './clipboard.ts'
+import type { Amount, Fact } from './view-models.ts'
+import { count, memory, memoryUnit, percent } from './words.ts'
+
+interface HeadProps {
+  readonly title: Child
+  /** A link back to the parent page. */
+  readonly above?: Child
+  readonly actions?: Child
+  readonly children?: Child
+}
+
+export function Head({ title, above, actions, children }: HeadProps) {
+  return (
+    <header class="head">
+      <div>
+        {above && <p class="above">{above}</p>}
+        <h1 tabIndex={-1}>{title}</h1>
+        {children && <p>{children}</p>}
+      </div>
+      {actions && <div class="actions">{actions}</div>}
+    </header>
+  )
+}
+
+export function Unit({ children }: { children: Child }) {
+  return <span class="muted">{children}</span>
+}
+
+/** Shows nothing for empty and unknown values. */
+export function Count({ value }: { value: number | undefined }) {
+  return value ? count(value) : <span class="muted">{value === 0 ? '0' : '–'}</span>
+}
+
+export function Memory({ mb }: { mb: number }) {
+  const [value, unit] = memory(mb).split(' ')
+  return mb === 0 ? (
+    <span class="muted">0</span>
+  ) : (
+    <>
+      {value} <Unit>{unit}</Unit>
+    </>
+  )
+}
+
+/** Allocated and offered fractions of a total, as a bar. */
+export function Bar({
+  allocated,
+  offered = 0,
+  total,
+}: Omit<Amount, 'name' | 'offered'> & { offered?: number }) {
+  const part = (value: number) => `${total > 0 ? Math.min(100, (100 * value) / total) : 0}%`
+  return (
+    <span class="bar" style={{ '--allocated': part(allocated), '--offered': part(offered) }}>
+      {offered > 0 && <i />}
+    </span>
+  )
+}
+
+/** `▓▓░░ 6 of 8` */
+export function Usage({ of, noun = '' }: { of: Amount | undefined; noun?: string }) {
+  if (of === undefined || of.total === 0) return <span class="muted">–</span>
+  const isBytes = of.name === 'mem' || of.name === 'disk'
+  const [unit, size] = isBytes ? memoryUnit(of.total) : ['', 1]
+  const told = (value: number) => count(Math.round((value / size) * 10) / 10)
+  // A small fraction stays visible.
+  const isLittle = isBytes && of.allocated > 0 && of.allocated < size / 10
+  return (
+    <span class="usage">
+      <Bar {...of} />
+      <span>{isLittle ? memory(of.allocated) : told(of.allocated)}</span>
+      <Unit>
+        of {told(of.total)} {unit}
+        {noun && <span class="phone-only"> {noun}</span>}
+      </Unit>
+    </span>
+  )
+}
+
+export function amount(amounts: readonly Amount[], name: Amount['name']): Amount | undefined {
+  return amounts.find((each) => each.name === name)
+}
+
+export const resourceNames = { cpus: 'CPUs', mem: 'Memory', disk: 'Disk', gpus: 'GPUs' }
+
+/** All resources with their numbers; the header explains the colours of the bars. */
+export function Resources({ amounts }: { amounts: readonly Amount[] }) {
+  const told = (name: string, value: number) =>
+    name === 'mem' || name === 'disk' ? (
+      <Memory mb={value} />
+    ) : (
+      <Count value={Math.round(value * 10) / 10} />
+    )
+  return (
+    <div class="table resources">
+      <table aria-label="Resources">
+        <thead>
+          <tr>
+            <th scope="col">Resources</th>
+            <th scope="col">
+              <span class="unseen">Share</span>
+            </th>
+            <th scope="col" class="number">
+              <i class="swatch allocated" />
+              allocated
+            </th>
+            <th scope="col" class="number">
+              <i class="swatch offered" />
+              offered
+            </th>
+            <th scope="col" class="number">
+              <i class="swatch" />
+              idle
+            </th>
+            <th scope="col" class="number">
+              total
+            </th>
+          </tr>
+        </thead>
+        <tbody>
+          {amounts.map((each) => {
+            const { name, total, allocated, offered } = each
+            return (
+              <tr key={name}>
+                <th scope="row" class="cell">
+                  {resourceNames[name]}
+                </th>
+                <td class="rest cell below-wide">
+                  <Bar {...each} />
+                </td>
+                <td class="number cell right">
+                  {told(name, allocated)}
+                  <span class="phone-only muted"> of {told(name, total)}</span>
+                </td>
+                <td class="number">{told(name, offered)}</td>
+                <td class="number">{told(name, Math.max(0, total - allocated - offered))}</td>
+                <td class="number">{told(name, total)}</td>
+              </tr>
+            )
+          })}
+        </tbody>
+      </table>
+    </div>
+  )
+}
+
+export function Share({ value }: { value: number }) {
+  return (
+    <span class="share">
+      <Bar allocated={value} total={1} />
+      <span>{percent(value)}</span>
+    </span>
+  )
+}
+
+/** Names and values, without empty ones. */
+export function Facts({ facts }: { facts: ReadonlyArray<readonly [string, Child]> }) {
+  const known = facts.filter(([, value]) => value !== undefined && value !== '' && value !== false)
+  if (known.length === 0) return null
+  return (
+    <dl>
+      {known.map(([name, value]) => (
+        <div key={name}>
+          <dt>{name}</dt>
+          <dd>{value}</dd>
+        </div>
+      ))}
+    </dl>
+  )
+}
+
+export function factsOf(facts: readonly Fact[]): Array<readonly [string, string]> {
+  return facts.map(({ name, value }) => [name, value] as const)
+}
+
+/** @param text a function if creating the text takes time */
+export function Copy({
+  text,
+  children = 'Copy',
+}: {
+  text: string | (() => string)
+  children?: Child
+}) {
+  const [copied, setCopied] = useState(false)
+  const copy = async () => {
+    await copyText(typeof text === 'string' ? text : text())
+    setCopied(true)
+    setTimeout(() => setCopied(false), 1000)
+  }
+  return (
+    <button type="button" class="button small" onClick={copy}>
+      {copied ? 'Copied' : children}
+    </button>
+  )
+}
+
+/** The command that shows or does the same in a terminal. */
+export function Command({ children }: { children: string }) {
+  return (
+    <div class="command">
+      <code>{children}</code>
+      <Copy text={children} />
+    </div>
+  )
+}
+
+interface ConfirmProps {
+  readonly children: Child
+  /** The action that the second click confirms. */
+  readonly sure: string
+  readonly run: () => Promise<unknown>
+  readonly dangerous?: boolean
+  readonly disabled?: boolean
+  /** For rows of tables. */
+  readonly small?: boolean
+}
+
+type ConfirmStep = 'idle' | 'asking' | 'busy' | 'done'
+const idle = { step: 'idle', of: '' } as const
+
+/** The second click must not be part of a double click, and is cancelled after a pause. */
+const earliestMs = 500
+const latestMs = 5000
+
+/** A button that asks for confirmation in place. A refusal by the cluster appears next to it. */
+export function Confirm({
+  children,
+  sure,
+  run,
+  dangerous = false,
+  disabled = false,
+  small = false,
+}: ConfirmProps) {
+  const [{ step, of }, setState] = useState<{ step: ConfirmStep; of: Child }>(idle)
+  const [refused, setRefused] = useState<Refused>()
+  const asked = useRef(0)
+  useEffect(() => {
+    if (step !== 'asking' && step !== 'done') return
+    const timer = setTimeout(() => setState(idle), latestMs)
+    return () => clearTimeout(timer)
+  }, [step])
+  // If the page replaces the button, a confirmation for one must not apply to the other.
+  const shown = of === children ? step : 'idle'
+  const setStep = (next: ConfirmStep) => setState({ step: next, of: children })
+  const click = async () => {
+    if (shown === 'idle') {
+      asked.current = performance.now()
+      setRefused(undefined)
+      setStep('asking')
+    } else if (shown === 'asking' && performance.now() - asked.current > earliestMs) {
+      setStep('busy')
+      try {
+        await run()
+        setStep('done')
+      } catch (error) {
+        setRefused(error instanceof Refused ? error : new Refused(String(error), '', ''))
+        setStep('idle')
+      }
+    }
+  }
+  const words = { idle: children, asking: sure, busy: 'Asking …', done: 'Done' }
+  return (
+    <span class="confirm">
+      <button
+        type="button"
+        class={`button${small ? ' small' : ''}${dangerous ? ' bad' : ''}${shown === 'asking' ? ' sure' : ''}`}
+        disabled={shown === 'busy' || (disabled && shown === 'idle')}
+        onClick={click}
+        onKeyDown={({ key }) => key === 'Escape' && setStep('idle')}
+      >
+        {words[shown]}
+      </button>
+      {refused && (
+        <span role="alert" class="refused">
+          {refused.message} {refused.advice} {refused.code && <code>{refused.code}</code>}
+        </span>
+      )}
+    </span>
+  )
+}
+
+export function Nothing({ children }: { children: Child }) {
+  return <div class="nothing">{children}</div>
+}

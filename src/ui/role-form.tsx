@@ -1,0 +1,68 @@
+import { useState } from 'hono/jsx/dom'
+import { call } from './calls.ts'
+import { valueIn } from './fields.ts'
+import { Confirm } from './parts.tsx'
+import { changedQuota, numberIn, quotaFields, quotaKinds, quotaTexts } from './quota.ts'
+import type { RoleRow } from './view-models.ts'
+
+/** Changes the quota and the weight of a role. Sends only what was changed. */
+export function RoleForm({ role, close }: { role: RoleRow; close: () => void }) {
+  const [before] = useState(() => ({ quota: quotaTexts(role), weight: String(role.weight) }))
+  const [quota, setQuota] = useState(before.quota)
+  const [weight, setWeight] = useState(before.weight)
+  const save = async () => {
+    const config = changedQuota(role, before.quota, quota)
+    const weight_infos =
+      weight.trim() === before.weight ? [] : [{ role: role.name, weight: numberIn(weight) }]
+    if (config !== undefined) await call('UPDATE_QUOTA', { quota_configs: [config] })
+    if (weight_infos.length > 0) await call('UPDATE_WEIGHTS', { weight_infos })
+    close()
+  }
+  return (
+    <form class="panel" onSubmit={(event) => event.preventDefault()}>
+      <h2>Role {role.name}</h2>
+      {role.depth > 0 ? (
+        <p class="muted">The quota of {role.name.split('/')[0]} includes this role.</p>
+      ) : (
+        quotaKinds.map((kind) => (
+          <fieldset key={kind}>
+            <legend>{kind === 'guarantees' ? 'Guarantee' : 'Limit'}</legend>
+            {quotaFields(role).map(([name, title]) => (
+              <label key={name}>
+                {title}
+                <input
+                  class="field"
+                  inputmode="decimal"
+                  value={quota[kind][name] ?? ''}
+                  onInput={(event) =>
+                    setQuota({ ...quota, [kind]: { ...quota[kind], [name]: valueIn(event) } })
+                  }
+                />
+              </label>
+            ))}
+          </fieldset>
+        ))
+      )}
+      <fieldset>
+        <legend>Fair share</legend>
+        <label>
+          Weight
+          <input
+            class="field"
+            inputmode="decimal"
+            value={weight}
+            onInput={(event) => setWeight(valueIn(event))}
+          />
+        </label>
+      </fieldset>
+      <p class="actions">
+        <Confirm sure={`Yes, change ${role.name}`} run={save}>
+          Set
+        </Confirm>
+        <button type="button" class="button" onClick={close}>
+          Cancel
+        </button>
+      </p>
+    </form>
+  )
+}

@@ -1,0 +1,399 @@
+/** Tables with rows that update in place. Their order, filters and page are in the address. */
+
+import type { Child } from 'hono/jsx'
+import { memo, useEffect, useRef, useState } from 'hono/jsx/dom'
+import { isChecked, valueIn } from './fields.ts'
+import { now } from './live.ts'
+import { Icon } from './marks.tsx'
+import { Command, Copy, Nothing } from './parts.tsx'
+import { hrefWith, type Place, replacePlace } from './place.ts'
+import type { Facet, Part } from './view-models.ts'
+import { count, plural, said, sentence } from './words.ts'
+
+export interface Column<Row> {
+  readonly title: Child
+  /** Position and style of the cell on a phone: see tables.css. */
+  readonly look?: string
+  /** Name of the order by this column. */
+  readonly sort?: string
+  readonly cell: (row: Row) => Child
+}
+
+interface TableProps<Row> {
+  readonly label: string
+  readonly columns: readonly Column<Row>[]
+  readonly rows: readonly Row[]
+  readonly keyOf: (row: Row) => string
+  /** For sortable tables: the current address, and the default order. */
+  readonly place?: Place
+  readonly sorted?: string
+  /** Keys of the selected rows; without it rows cannot be selected. */
+  readonly chosen?: ReadonlySet<string>
+  readonly onChoose?: (change: (chosen: ReadonlySet<string>) => ReadonlySet<string>) => void
+  readonly look?: string
+  /** Elements may be reused for another row: see useRecycled. */
+  readonly recycled?: boolean
+}
+
+export function Table<Row>(props: TableProps<Row>) {
+  const {
+    label,
+    columns,
+    keyOf,
+    place,
+    sorted,
+    chosen,
+    onChoose,
+    look = '',
+    recycled = false,
+  } = props
+  const rows = useSightFirst(props.rows, keyOf, recycled)
+  const order = place?.query.get('sort') ?? sorted
+  const day = new Date(now()).toDateString()
+  const places = useRecycled(rows.map(keyOf), recycled)
+  const toggle = (keys: readonly string[], on: boolean) =>
+    onChoose?.((known) => {
+      const next = new Set(known)
+      for (const key of keys) on ? next.add(key) : next.delete(key)
+      return next
+    })
+  return (
+    <div class={`table ${look}${chosen ? ' choosing' : ''}`}>
+      <table aria-label={label}>
+        <thead>
+          <tr>
+            {chosen && (
+              <th class="check">
+                <input
+                  type="checkbox"
+                  aria-label="Select all shown"
+                  checked={rows.length > 0 && rows.every((row) => chosen.has(keyOf(row)))}
+                  onChange={(event) => toggle(rows.map(keyOf), isChecked(event))}
+                />
+              </th>
+            )}
+            {columns.map(({ title, look: own = '', sort }, index) => (
+              <th
+                key={index}
+                scope="col"
+                class={own.replace(/\bcell\b.*/, '')}
+                {...(sort !== undefined && sort === order && { 'aria-sort': 'other' as const })}
+              >
+                {sort !== undefined && place ? (
+                  <a href={hrefWith(place, { sort: sort === sorted ? '' : sort })}>{title}</a>
+                ) : (
+                  title
+                )}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {rows.map((row, index) => {
+            const key = keyOf(row)
+            return (
+              <DrawnRow
+                key={places[index]}
+                row={row}
+                columns={columns as readonly Column<unknown>[]}
+                isChosen={chosen?.has(key)}
+                day={day}
+                choose={(on) => toggle([key], on)}
+              />
+            )
+          })}
+        </tbody>
+      </table>
+    </div>
+  )
+}
+
+/** Number of rows that fill a large screen. */
+const sightRows = 40
+
+/** Draws the visible rows first. Below them, previous rows stay for a moment. */
+function useSightFirst<Row>(
+  rows: readonly Row[],
+  keyOf: (row: Row) => string,
+  isLong: boolean,
+): readonly Row[] {
+  const drawn = useRef<readonly Row[]>([])
+  const [, drawRest] = useState(0)
+  const isPart = isLong && rows !== drawn.current && rows.length > sightRows
+  useEffect(() => {
+    drawn.current = rows
+    if (!isPart) return
+    const timer = setTimeout(() => drawRest((times) => times + 1))
+    return () => clearTimeout(timer)
+  }, [rows])
+  if (!isPart) return rows
+  const first = rows.slice(0, sightRows)
+  const shown = new Set(first.map(keyOf))
+  const before = drawn.current.slice(sightRows, rows.length)
+  return [...first, ...before.filter((row) => !shown.has(keyOf(row)))]
+}
+
+/**
+ * Keys for the elements of rows. With recycling, new rows reuse the elements of removed ones,
+ * because browsers take far longer to remove and create them. Not for rows with buttons, whose
+ * pending confirmation must not move to another row.
+ */
+function useRecycled(keys: readonly string[], isRecycled: boolean): readonly string[] {
+  const known = useRef<ReadonlyMap<string, string>>(new Map())
+  const made = useRef(0)
+  if (!isRecycled) return keys
+  const present = new Set(keys)
+  const free = [...known.current].flatMap(([key, place]) => (present.has(key) ? [] : [place]))
+  known.current = new Map(
+    keys.map((key) => [key, known.current.get(key) ?? free.shift() ?? String(made.current++)]),
+  )
+  return keys.map((key) => known.current.get(key) ?? key)
+}
+
+interface RowProps {
+  readonly row: unknown
+  readonly columns: readonly Column<unknown>[]
+  /** Undefined: cannot be selected. */
+  readonly isChosen: boolean | undefined
+  /** Times on other days include the date. */
+  readonly day: string
+  readonly choose: (on: boolean) => void
+}
+
+/** Drawn again only after a change, since most rows of a long list have none. */
+const DrawnRow = memo(
+  ({ row, columns, isChosen, choose }: RowProps) => (
+    <tr class={isChosen ? 'chosen' : ''}>
+      {isChosen !== undefined && (
+        <td class="check">
+          <input
+            type="checkbox"
+            aria-label="Select"
+            checked={isChosen}
+            onChange={(event) => choose(isChecked(event))}
+          />
+        </td>
+      )}
+      {columns.map(({ look: own = '', cell }, index) => (
+        <td key={index} class={own}>
+          {cell(row)}
+        </td>
+      ))}
+    </tr>
+  ),
+  (before, next) =>
+    before.row === next.row &&
+    before.isChosen === next.isChosen &&
+    before.day === next.day &&
+    before.columns.length === next.columns.length &&
+    before.columns.every((column, index) => column === next.columns[index]),
+)
+
+/**
+ * Keeps rows in place while the user reads, that is, after scrolling or with the pointer over them.
+ * Known rows then change in place, and new ones wait. A list ordered by time of change loses only
+ * unchanged rows.
+ */
+export function useSteady<Row>(
+  rows: readonly Row[],
+  keyOf: (row: Row) => string,
+  question: string,
+  held: boolean,
+): { rows: readonly Row[]; fresh: number; show: () => void } {
+  const kept = useRef<{ question: string; rows: readonly Row[] }>({ question: '', rows: [] })
+  const [, redraw] = useState(0)
+  const isScrolled = scrollY > 120
+  if (kept.current.question !== question || !(held || isScrolled)) {
+    kept.current = { question, rows }
+    return { rows, fresh: 0, show: () => {} }
+  }
+  const latest = new Map(rows.map((row) => [keyOf(row), row]))
+  const steady = kept.current.rows.map((row) => latest.get(keyOf(row)) ?? row)
+  const shown = new Set(steady.map(keyOf))
+  kept.current = { question, rows: steady }
+  return {
+    rows: steady,
+    fresh: rows.filter((row) => !shown.has(keyOf(row))).length,
+    show() {
+      kept.current = { question: '', rows: [] }
+      scrollTo(0, 0)
+      redraw((times) => times + 1)
+    },
+  }
+}
+
+/** A field that filters the list after each key, with a short delay. */
+export function Filter({ place, label }: { place: Place; label: string }) {
+  const given = place.query.get('q') ?? ''
+  const [text, setText] = useState(given)
+  const typed = useRef(given)
+  useEffect(() => {
+    // The address was changed from outside, by "back" or "clear the filter".
+    if (given !== typed.current) {
+      typed.current = given
+      setText(given)
+    }
+  }, [given])
+  useEffect(() => {
+    if (text === typed.current) return
+    const timer = setTimeout(() => {
+      typed.current = text
+      replacePlace(hrefWith(place, { q: text }))
+    }, 150)
+    return () => clearTimeout(timer)
+  }, [text])
+  return (
+    <input
+      class="field"
+      type="search"
+      placeholder={label}
+      aria-label={`Filter: ${label}`}
+      value={text}
+      onInput={(event) => setText(valueIn(event))}
+    />
+  )
+}
+
+const valuesFiltered = 8
+
+export function Facets({ facets, place }: { facets: readonly Facet[]; place: Place }) {
+  return (
+    <>
+      {facets
+        .filter(({ values, field }) => values.length > 1 || place.query.has(field))
+        .map((facet) => (
+          <FacetMenu key={facet.field} facet={facet} place={place} />
+        ))}
+    </>
+  )
+}
+
+function FacetMenu({ facet: { field, title, values }, place }: { facet: Facet; place: Place }) {
+  const menu = useRef<HTMLDetailsElement>(null)
+  const [isOpen, setOpen] = useState(false)
+  const [text, setText] = useState('')
+  const chosen = place.query.get(field)
+  const word = (value: string, label: string) => (field === 'state' ? said(value)[1] : label)
+  useEffect(() => {
+    const close = ({ target }: Event) => {
+      if (!menu.current?.contains(target as Node)) menu.current?.removeAttribute('open')
+    }
+    addEventListener('pointerdown', close)
+    return () => removeEventListener('pointerdown', close)
+  }, [])
+  const current = values.find(({ value }) => value === chosen)
+  const end = () => menu.current?.removeAttribute('open')
+  return (
+    <details
+      class="facet"
+      ref={menu}
+      onToggle={() => setOpen(menu.current?.open === true)}
+      onKeyDown={({ key }) => {
+        if (key !== 'Escape') return
+        end()
+        menu.current?.querySelector('summary')?.focus()
+      }}
+    >
+      <summary class="button">
+        {sentence(title)}
+        {chosen !== null && <b>{word(chosen, current?.label ?? chosen)}</b>}
+      </summary>
+      {isOpen && (
+        <div class="popover">
+          {values.length > valuesFiltered && (
+            <input
+              class="field"
+              aria-label={`Find ${title}`}
+              placeholder="Find"
+              value={text}
+              onInput={(event) => setText(valueIn(event))}
+            />
+          )}
+          {chosen !== null && (
+            <a href={hrefWith(place, { [field]: '' })} onClick={end}>
+              All
+            </a>
+          )}
+          {values
+            .filter(({ label }) => label.toLowerCase().includes(text.toLowerCase()))
+            .map(({ value, label, count: entries }) => (
+              <a
+                key={value}
+                href={hrefWith(place, { [field]: value })}
+                aria-current={value === chosen ? 'true' : undefined}
+                onClick={end}
+              >
+                {word(value, label)}
+                <span>{count(entries)}</span>
+              </a>
+            ))}
+        </div>
+      )}
+    </details>
+  )
+}
+
+interface FootProps {
+  readonly part: Part
+  readonly place: Place
+  /** Named if nothing matches: `agent` */
+  readonly noun: string
+  readonly command?: string
+  /** The command that creates the first one. */
+  readonly begin?: string
+  /** Data that can be copied as JSON. */
+  readonly rows?: readonly unknown[]
+}
+
+/** The current page and its links to others, and the equivalent command. */
+export function Foot({ part, place, noun, command, begin, rows }: FootProps) {
+  const { from, size, matching, total } = part
+  if (matching === 0) {
+    return (
+      <Nothing>
+        {total === 0 ? `There are no ${noun}s.` : `No ${noun} matches. There are ${count(total)}. `}
+        {total === 0 && begin && <Command>{begin}</Command>}
+        {total > 0 && (
+          <a class="button" href={`#/${place.path.map(encodeURIComponent).join('/')}`}>
+            Clear the filter
+          </a>
+        )}
+      </Nothing>
+    )
+  }
+  const page = Math.floor(from / size) + 1
+  const last = Math.ceil(matching / size)
+  const to = (wanted: number) => {
+    const address = hrefWith(place, {})
+    return wanted === 1 ? address : `${address}${address.includes('?') ? '&' : '?'}page=${wanted}`
+  }
+  return (
+    <footer class="foot">
+      <span>
+        {last > 1 && `${count(from + 1)} to ${count(Math.min(matching, from + size))} of `}
+        {plural(matching, noun)}
+        {matching < total && ` that match, of ${count(total)}`}
+      </span>
+      {last > 1 && (
+        <nav class="parts" aria-label="Parts of the list">
+          {page > 1 && <a href={to(page - 1)}>Previous</a>}
+          {page < last && <a href={to(page + 1)}>Next</a>}
+          {page < last && last > 2 && <a href={to(last)}>Last</a>}
+        </nav>
+      )}
+      <span class="gap" />
+      {command && <Copy text={command}>Copy as command</Copy>}
+      {rows && <Copy text={() => JSON.stringify(rows, undefined, 2)}>Copy as JSON</Copy>}
+    </footer>
+  )
+}
+
+export function Fresh({ fresh, show }: { fresh: number; show: () => void }) {
+  if (fresh === 0) return null
+  return (
+    <button type="button" class="button fresh" onClick={show}>
+      <Icon name="up" />
+      {count(fresh)} new
+    </button>
+  )
+}

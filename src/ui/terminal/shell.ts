@@ -1,0 +1,123 @@
+/**
+ * A command beside a task, with a terminal, like `meseta task exec -it` but over HTTP. The agent
+ * ends it when nobody has read its output for 20 s, so a closed page leaves nothing behind.
+ */
+
+import { InputSender, patiently } from '../../client/retrying.ts'
+import { callShell } from '../calls.ts'
+import type { Container } from '../view-models.ts'
+
+/** How long the agent may wait for output, below the gateway's time-out. */
+const waitMs = 2000
+/** Pause before input is sent again to a command that does not read. */
+const fullMs = 20
+/** Maximum number of input bytes in one call. */
+const pieceMax = 32 * 1024
+
+export interface Size {
+  readonly rows: number
+  readonly columns: number
+}
+
+export interface ShellOptions {
+  readonly agent: string
+  /** Id of the task's container. */
+  readonly container: Container
+  /** A command line for `sh`. */
+  readonly command: string
+  readonly size: Size
+  /** Resolves when there is room for more. */
+  readonly write: (data: Uint8Array) => Promise<void>
+}
+
+export interface Shell {
+  /**
+   * Resolves with the exit code of the command, or undefined if it was lost. Rejects with Refused.
+   */
+  readonly ended: Promise<number | undefined>
+  type(data: Uint8Array): void
+  resize(size: Size): void
+  /** Ends the command and its child processes. */
+  end(): void
+}
+
+export function openShell(options: ShellOptions): Shell {
+  const { agent, container, command, size, write } = options
+  const container_id = { value: newName(), parent: container }
+  const sender = new InputSender()
+  const send = (input: object) =>
+    sender.send((piece) =>
+      callShell<{ taken: boolean; repeatable?: boolean }>(agent, 'WRITE_SESSION', {
+        ...{ container_id, piece },
+        ...input,
+      }),
+    )
+
+  const run = async () => {
+    const variables = [{ name: 'TERM', value: 'xterm-256color' }]
+    await callShell(agent, 'OPEN_SESSION', {
+      container_id,
+      command: { value: command, environment: { variables } },
+      tty_info: { window_size: size },
+    })
+    let stdout = 0
+    for (;;) {
+      const read = { container_id, stdout, stderr: 0, wait_ms: waitMs }
+      const part = await patiently(() =>
+        callShell<{ stdout: string; exit_code?: number }>(agent, 'READ_SESSION', read),
+      )
+      const data = bytesOf(atob(part.stdout))
+      if (data.length > 0) await write(data)
+      stdout += data.length
+      if (part.exit_code !== undefined) return part.exit_code < 0 ? undefined : part.exit_code
+    }
+  }
+
+  let waiting = new Uint8Array()
+  let isSending = false
+  /** Sends one piece at a time. Input typed meanwhile is sent as the next. */
+  const pass = async () => {
+    if (isSending) return
+    isSending = true
+    while (waiting.length > 0) {
+      const data = btoa(textOf(waiting.subarray(0, pieceMax)))
+      waiting = waiting.slice(pieceMax)
+      try {
+        while (!(await send({ data })).taken) await pause(fullMs)
+      } catch {
+        // Reading the output shows that the connection is lost.
+      }
+    }
+    isSending = false
+  }
+  const quietly = (input: object) => void send(input).catch(() => undefined)
+  return {
+    ended: run(),
+    type(data) {
+      waiting = Uint8Array.of(...waiting, ...data)
+      void pass()
+    },
+    resize: (window_size) => quietly({ tty_info: { window_size } }),
+    end: () => quietly({ end: true }),
+  }
+}
+
+/** Pages over plain HTTP have no `crypto.randomUUID`. */
+function newName(): string {
+  return Array.from(crypto.getRandomValues(new Uint32Array(4)), (part) => part.toString(36)).join(
+    '-',
+  )
+}
+
+/** Each character is one byte. */
+export function bytesOf(text: string): Uint8Array<ArrayBuffer> {
+  return Uint8Array.from(text, (character) => character.charCodeAt(0))
+}
+
+function textOf(bytes: Uint8Array): string {
+  return String.fromCharCode(...bytes)
+}
+
+function pause(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms))
+}

@@ -1,0 +1,90 @@
+/** The content of the pages for services and jobs; see shown.ts. */
+import type { Fact } from './view-models.ts'
+
+export interface ServiceRow {
+  readonly name: string
+  readonly description?: string
+  readonly state: string
+  /** Number of instances that are wanted, that run, and that are available. */
+  readonly count: number
+  readonly running: number
+  readonly available: number
+  readonly version: number
+  /** What it waits for, or the last error. */
+  readonly reason?: string
+}
+
+export interface ServicesView {
+  readonly page: 'services'
+  /** No scheduler answers, so there is nothing to list. */
+  readonly hasScheduler: boolean
+  readonly total: number
+  readonly rows: readonly ServiceRow[]
+}
+
+export interface InstanceRow {
+  readonly index: number
+  readonly version: number
+  readonly state: string
+  readonly task: string
+  /** Address of the task's page. */
+  readonly link: string
+  readonly agent: string
+  readonly host: string
+  readonly ports: string
+  readonly launched: number
+}
+
+/** How clients reach a service through proxies. */
+export interface Traffic {
+  /** `http on port 8080, host shop.example` */
+  readonly way: string
+  /** Versions that receive traffic, and their shares in percent. */
+  readonly shares: readonly { readonly version: number; readonly percent: number }[]
+}
+
+export interface ServiceView extends ServiceRow {
+  readonly page: 'service'
+  readonly versions: readonly number[]
+  /** Result of the last update. */
+  readonly outcome?: { readonly version: number; readonly ended: number; readonly reason: string }
+  readonly instances: readonly InstanceRow[]
+  readonly traffic?: Traffic
+  readonly document: readonly Fact[]
+}
+
+export interface RunRow {
+  readonly number: number
+  readonly due: number
+  readonly cause: string
+  readonly state: string
+  readonly begun?: number
+  readonly ended?: number
+  readonly reason?: string
+  readonly failures: number
+  readonly tasks: readonly { readonly id: string; readonly host: string; readonly link: string }[]
+}
+
+export interface JobRow {
+  readonly name: string
+  readonly description?: string
+  /** Its schedule, or the jobs that it follows. Absent: it is started by hand. */
+  readonly trigger?: string
+  readonly paused: boolean
+  readonly next?: number
+  readonly last?: RunRow
+}
+
+export interface JobsView {
+  readonly page: 'jobs'
+  readonly hasScheduler: boolean
+  readonly total: number
+  readonly rows: readonly JobRow[]
+}
+
+export interface JobView extends JobRow {
+  readonly page: 'job'
+  readonly upcoming: readonly number[]
+  readonly runs: readonly RunRow[]
+  readonly document: readonly Fact[]
+}

@@ -1,0 +1,245 @@
+/**
+ * Parses documents written by people. Each field accepts several spellings, converts them to one
+ * form, or says what to write instead. All errors of a document are found at once, each with its
+ * place.
+ *
+ * The result of a field can be parsed again without a change, so a document may be checked at
+ * several places.
+ */
+import type { Result } from '../../protocol/result.ts'
+import { err, ok } from '../../protocol/result.ts'
+import { parseDuration } from '../input/duration.ts'
+import { nearest } from '../input/suggestions.ts'
+import { parseAmount } from '../resources/index.ts'
+import { counterpartOf } from './counterparts.ts'
+import { isTable, plainValue, typedValue } from './literal.ts'
+
+/** An error at one place. */
+export interface Fault {
+  readonly path: readonly string[]
+  /** The end of a sentence that begins with the path. */
+  readonly problem: string
+}
+
+export interface Field<T> {
+  read(value: unknown): Result<T, readonly Fault[]>
+  /** The default value; without it the field is required. */
+  readonly standard?: { readonly value: T }
+  /** It reads a value without quotes as it was typed. */
+  readonly isText?: boolean
+}
+
+export type Fields = Readonly<Record<string, Field<unknown>>>
+export type Read<F> = F extends Field<infer T> ? T : never
+export type Values<F extends Fields> = { readonly [K in keyof F]: Read<F[K]> }
+
+/** Maximum length of a value in an error message. */
+const SHOWN_MAX = 60
+
+function refuse(problem: string, path: readonly string[] = []) {
+  return err([{ path, problem }])
+}
+
+export function mustBe(takes: string, value: unknown) {
+  const shown = JSON.stringify(value) ?? String(value)
+  const short = shown.length > SHOWN_MAX ? `${shown.slice(0, SHOWN_MAX)}...` : shown
+  return refuse(`must be ${takes}, not ${short}`)
+}
+
+/** Reads a value from a file, which may be a `Literal`. */
+export function readAs<T>(field: Field<T>, given: unknown): Result<T, readonly Fault[]> {
+  return field.read(field.isText ? typedValue(given) : plainValue(given))
+}
+
+/** The same field, but optional. */
+export function optional<T>(field: Field<T>): Field<T | undefined> {
+  return { ...field, standard: { value: undefined } }
+}
+
+/** The same field with a default value. */
+export function standard<T>(field: Field<T>, value: T): Field<T> {
+  return { ...field, standard: { value } }
+}
+
+/** The same field with another rule, which returns the end of a sentence, or undefined. */
+export function ruled<T>(field: Field<T>, rule: (value: T) => string | undefined): Field<T> {
+  return {
+    ...field,
+    read(value) {
+      const read = field.read(value)
+      const problem = read.ok ? rule(read.value) : undefined
+      return problem === undefined ? read : refuse(problem)
+    },
+  }
+}
+
+export function text(takes = 'text', pattern = /./s): Field<string> {
+  return {
+    isText: true,
+    read(value) {
+      // Programs that send documents may give numbers and booleans.
+      const given = ['number', 'boolean'].includes(typeof value) ? String(value) : value
+      return typeof given === 'string' && pattern.test(given) ? ok(given) : mustBe(takes, value)
+    },
+  }
+}
+
+/** Text that may be empty. */
+export const anyText = text('text', /^/)
+
+export function whole(minimum: number, maximum = Number.MAX_SAFE_INTEGER): Field<number> {
+  const upTo =
+    maximum === Number.MAX_SAFE_INTEGER ? `of at least ${minimum}` : `from ${minimum} to ${maximum}`
+  return {
+    read(value) {
+      const number = typeof value === 'string' && /^\d+$/.test(value.trim()) ? Number(value) : value
+      const fits =
+        Number.isInteger(number) && (number as number) >= minimum && (number as number) <= maximum
+      return fits ? ok(number as number) : mustBe(`a whole number ${upTo}`, value)
+    },
+  }
+}
+
+export function flag(): Field<boolean> {
+  return {
+    read: (value) => (typeof value === 'boolean' ? ok(value) : mustBe('true or false', value)),
+  }
+}
+
+/** So many MB without a unit are taken for bytes, as Kubernetes counts them. */
+const SUSPICIOUS_MB = { cpus: Number.POSITIVE_INFINITY, mem: 2 ** 24, disk: 2 ** 30 }
+
+/** Cpus, or megabytes with an optional unit. */
+export function amount(name: 'cpus' | 'mem' | 'disk', minimum = 0): Field<number> {
+  return {
+    read(value) {
+      const given = typeof value === 'number' ? String(value) : value
+      const parsed = typeof given === 'string' ? parseAmount(name, given) : undefined
+      if (parsed?.ok && parsed.value >= SUSPICIOUS_MB[name] && /^[\d.]+$/.test(given as string)) {
+        return mustBe('a size in MB, or one with its unit, as in 512MB', value)
+      }
+      if (parsed?.ok && parsed.value >= minimum) return ok(parsed.value)
+      const unit = name === 'cpus' ? 'a number of processors, as in 0.5' : 'a size, as in 512MB'
+      return mustBe(minimum > 0 ? `${unit}, at least ${minimum}` : unit, value)
+    },
+  }
+}
+
+/** From 0 to 100, with an optional %. */
+export function percent(): Field<number> {
+  return {
+    read(value) {
+      const [, digits] = /^(\d+(?:\.\d+)?)\s*%?$/.exec(String(value).trim()) ?? []
+      const isGiven = typeof value === 'number' || typeof value === 'string'
+      const fits = isGiven && digits !== undefined && Number(digits) <= 100
+      return fits ? ok(Number(digits)) : mustBe('a share from 0 to 100 %, as in 5%', value)
+    },
+  }
+}
+
+/** In seconds. */
+export function duration(): Field<number> {
+  return {
+    read(value) {
+      const parsed = parseDuration(String(value), 's')
+      const isGiven = typeof value === 'number' || typeof value === 'string'
+      if (isGiven && parsed.ok) return ok(parsed.value / 1000)
+      return mustBe('a duration, as in 30s, 5m or 1h30m', value)
+    },
+  }
+}
+
+export function oneOf<const T extends string>(...words: readonly T[]): Field<T> {
+  return {
+    read(value) {
+      const word = words.find((each) => each === String(value).toLowerCase())
+      return word === undefined ? mustBe(`one of ${words.join(', ')}`, value) : ok(word)
+    },
+  }
+}
+
+/** Accepts a single value instead of a list with one item. */
+export function list<T>(item: Field<T>): Field<readonly T[]> {
+  return {
+    isText: item.isText === true,
+    read(value) {
+      const items = Array.isArray(value) ? value : [value]
+      const read = items.map((each) => readAs(item, each))
+      const faults = read.flatMap((each, index) =>
+        each.ok ? [] : below(String(index), each.error),
+      )
+      return faults.length > 0
+        ? err(faults)
+        : ok(read.flatMap((each) => (each.ok ? [each.value] : [])))
+    },
+  }
+}
+
+/** A table with arbitrary keys. */
+export function mapOf<T>(
+  item: Field<T>,
+  {
+    takes = 'a name',
+    key = /./s,
+    whole = 'a table',
+  }: { readonly takes?: string; readonly key?: RegExp; readonly whole?: string } = {},
+): Field<Readonly<Record<string, T>>> {
+  return {
+    read(value) {
+      if (!isTable(value)) return mustBe(whole, value)
+      const faults: Fault[] = []
+      const entries: Array<[string, T]> = []
+      for (const [name, each] of Object.entries(value)) {
+        const read = readAs(item, each)
+        if (!key.test(name)) faults.push({ path: [name], problem: `the name must be ${takes}` })
+        else if (read.ok) entries.push([name, read.value])
+        else faults.push(...below(name, read.error))
+      }
+      return faults.length > 0 ? err(faults) : ok(Object.fromEntries(entries))
+    },
+  }
+}
+
+/** A table with these fields. Their names may contain `-` instead of `_`. */
+export function table<F extends Fields>(fields: F): Field<Values<F>> {
+  const names = Object.keys(fields)
+  return {
+    read(value) {
+      if (!isTable(value)) return mustBe('a table', value)
+      const faults: Fault[] = []
+      const given = new Map<string, readonly [written: string, value: unknown]>()
+      for (const [written, each] of Object.entries(value)) {
+        const name = written.replaceAll('-', '_')
+        if (Object.hasOwn(fields, name)) given.set(name, [written, each])
+        else faults.push({ path: [written], problem: unknownField(name, names) })
+      }
+      const values: Record<string, unknown> = {}
+      for (const [name, field] of Object.entries(fields)) {
+        const [written, each] = given.get(name) ?? [name, undefined]
+        // An empty value in YAML counts as missing.
+        if (each === undefined || plainValue(each) === null) {
+          if (field.standard === undefined) faults.push({ path: [name], problem: 'is missing' })
+          else if (field.standard.value !== undefined) values[name] = field.standard.value
+          continue
+        }
+        const read = readAs(field, each)
+        if (!read.ok) faults.push(...below(written, read.error))
+        else if (read.value !== undefined) values[name] = read.value
+      }
+      return faults.length > 0 ? err(faults) : ok(values as Values<F>)
+    },
+  }
+}
+
+function unknownField(name: string, names: readonly string[]): string {
+  const own = counterpartOf(name)
+  if (own !== undefined && names.includes(own)) return `is called ${own} here`
+  const near = nearest(name, names)
+  return near === undefined
+    ? `is unknown; known fields are ${names.join(', ')}`
+    : `is unknown; did you mean ${near}?`
+}
+
+function below(name: string, faults: readonly Fault[]): Fault[] {
+  return faults.map(({ path, problem }) => ({ path: [name, ...path], problem }))
+}

@@ -1,0 +1,46 @@
+/**
+ * The documents of tasks that run together on one agent:
+ *
+ * [task.server]
+ * command = "python3 -m http.server 8000"
+ * helper = true
+ *
+ * [task.test]
+ * command = "curl localhost:8000"
+ */
+import { amount, flag, mapOf, optional, type Read, ruled, standard, table } from './fields.ts'
+import { NAME, NAME_TAKES, template, templateFault } from './spec.ts'
+
+const { ports: _, health: __, gpus: ___, net: ____, ...fields } = template
+
+const task = ruled(
+  table({
+    ...fields,
+    /** Default: what the command line says. */
+    cpus: optional(amount('cpus', 0.01)),
+    mem: optional(amount('mem', 1)),
+    disk: optional(amount('disk')),
+    /** It ends when all others have ended. */
+    helper: standard(flag(), false),
+  }),
+  ({ cpus = 0, mem = 0, disk = 0, ...given }) =>
+    templateFault({
+      ...given,
+      cpus,
+      mem,
+      disk,
+      ports: {},
+      health: undefined,
+      gpus: undefined,
+      net: undefined,
+    }),
+)
+export type GroupedTask = Read<typeof task>
+
+export const taskGroup = table({
+  task: ruled(mapOf(task, { takes: NAME_TAKES, key: NAME }), (tasks) =>
+    Object.values(tasks).every(({ helper }) => helper)
+      ? 'needs a task that is not a helper'
+      : undefined,
+  ),
+})

@@ -1,0 +1,101 @@
+/** Converts Chronos' jobs, and lists all differences. */
+import { type Constraint, placeFrom } from './constraints.ts'
+import type { Imported } from './index.ts'
+import { nameOf } from './marathon.ts'
+import { type Fates, unconverted } from './unconverted.ts'
+
+/** The used fields of a job in Chronos' API. */
+export interface ChronosJob {
+  readonly name: string
+  readonly command?: string
+  readonly arguments?: readonly string[]
+  readonly shell?: boolean
+  readonly schedule?: string
+  readonly scheduleTimeZone?: string
+  readonly parents?: readonly string[]
+  readonly cpus?: number
+  readonly mem?: number
+  readonly disk?: number
+  readonly retries?: number
+  readonly concurrent?: boolean
+  readonly disabled?: boolean
+  readonly softError?: boolean
+  readonly maxCompletionTime?: number
+  readonly runAsUser?: string
+  readonly environmentVariables?: ReadonlyArray<{ readonly name: string; readonly value: string }>
+  readonly description?: string
+  readonly constraints?: readonly Constraint[]
+  readonly highPriority?: boolean
+}
+
+const fields: Fates = {
+  ...{ name: true, command: true, arguments: true, shell: true, description: true },
+  ...{ schedule: true, scheduleTimeZone: true, parents: true, softError: true, disabled: true },
+  ...{ cpus: true, mem: true, disk: true, retries: true, concurrent: true, highPriority: true },
+  ...{ maxCompletionTime: true, runAsUser: true, environmentVariables: true, constraints: true },
+  container: 'the command runs on the host',
+  fetch: 'let the command fetch its files',
+  uris: 'let the command fetch its files',
+  owner: 'there are no e-mails, but "meseta job ls" shows failures',
+  ownerName: 'write it into the description',
+  executor: 'the command runs without a custom executor',
+  executorFlags: 'the command runs without a custom executor',
+  epsilon: ['PT60S', 'start_within limits how late a run may start'],
+  taskInfoData: 'the command runs without a custom executor',
+  // Only in answers, or without effect in Chronos.
+  ...{ successCount: true, errorCount: true, errorsSinceLastSuccess: true, async: true },
+  ...{ lastSuccess: true, lastError: true, logData: true, dataProcessingJobType: true },
+}
+
+/** The jobs of a document: one, or a list as in an answer of `/v1/scheduler/jobs`. */
+export function chronosJobsOf(content: unknown): ChronosJob[] {
+  const all = Array.isArray(content) ? content : [content]
+  return all.filter(
+    (each) =>
+      typeof each?.name === 'string' && (each.schedule !== undefined || each.parents !== undefined),
+  )
+}
+
+/** @param all all jobs of the document, to determine how parents may end */
+export function fromChronos(job: ChronosJob, all: readonly ChronosJob[]): Imported {
+  const notes = unconverted(job, fields)
+  const { name, command = '', arguments: words = [], shell = true, schedule, parents = [] } = job
+  if (job.disabled) notes.push(`it was disabled: "meseta job pause ${nameOf(name)}" does the same`)
+  if (/CHRONOS_/.test(command))
+    notes.push('the command uses CHRONOS_ variables: use MESETA_JOB and similar variables')
+  const env = Object.fromEntries(
+    (job.environmentVariables ?? []).map(({ name, value }) => [name, value]),
+  )
+  const { place, notes: unplaced } = placeFrom(job.constraints ?? [])
+  notes.push(...unplaced)
+  const after = parents.map((parent) => {
+    const isSoft = all.find((each) => each.name === parent)?.softError === true
+    return isSoft ? { job: nameOf(parent), on: 'end' } : nameOf(parent)
+  })
+  const zone = job.scheduleTimeZone
+  return {
+    kind: 'job',
+    name: nameOf(name),
+    document: {
+      command: shell ? [command, ...words].join(' ') : [command, ...words],
+      // A time zone replaces the offset; the local time stays the same.
+      ...(schedule && {
+        schedule: zone ? schedule.replace(/(T[\d:.]+)(?:Z|[+-]\d\d:?\d\d)\//i, '$1/') : schedule,
+      }),
+      ...(zone && { zone }),
+      ...(after.length > 0 && { after }),
+      cpus: job.cpus || 0.1,
+      mem: job.mem || 128,
+      ...(job.disk && { disk: job.disk }),
+      retries: job.retries ?? 2,
+      ...(job.concurrent && { overlap: 'allow' }),
+      ...(job.maxCompletionTime && { time_limit: job.maxCompletionTime }),
+      ...(job.runAsUser && { user: job.runAsUser }),
+      ...(job.highPriority && { class: 'preferred' }),
+      ...(Object.keys(env).length > 0 && { env }),
+      ...(job.description && { description: job.description }),
+      ...(Object.keys(place).length > 0 && { place }),
+    },
+    notes,
+  }
+}

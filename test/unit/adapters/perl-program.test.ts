@@ -1,0 +1,35 @@
+/** The launcher's program in Perl, by Perl's own eyes. */
+import { spawnSync } from 'node:child_process'
+import { perlProgram } from '../../../src/adapters/processes/perl-program.ts'
+import { assert, suite } from '../../support/suite.ts'
+
+const test = suite('launcher in Perl')
+const withPerl = spawnSync('perl', ['-e', '']).error === undefined ? test : test.skip
+
+withPerl('the program compiles without a warning', () => {
+  const { stderr } = spawnSync('perl', ['-wc', '-e', perlProgram], { encoding: 'utf8' })
+  assert.is(stderr, '-e syntax OK\n')
+})
+
+/** A full pipe blocks a write until the reader wakes up, and alarms interrupt it in the meantime. */
+const interruptedWrite = String.raw`
+pipe my $reader, my $writer or die;
+my $flags = fcntl $writer, F_GETFL, 0;
+fcntl $writer, F_SETFL, $flags | O_NONBLOCK;
+1 while syswrite $writer, 'x' x 4096;
+fcntl $writer, F_SETFL, $flags;
+my $alarms = 0;
+$SIG{ALRM} = sub { if (++$alarms < 3) { Time::HiRes::ualarm(1000) } else { sysread $reader, my $_drained, 65536 } };
+Time::HiRes::ualarm(1000);
+my $written = set("/dev/fd/" . fileno $writer, 'limit');
+print "$alarms alarms, $written bytes\n";
+`
+
+withPerl('a signal does not prevent that a limit is set', () => {
+  const set = /^sub set \{.*?^\}/ms.exec(perlProgram)?.[0] ?? ''
+  const program = `use strict; use POSIX (); use Fcntl; use Errno 'EINTR'; use Time::HiRes; ${set} ${interruptedWrite}`
+  const { stdout, stderr } = spawnSync('perl', ['-e', program], { encoding: 'utf8' })
+  assert.is(stdout, '3 alarms, 5 bytes\n', stderr)
+})
+
+test.run()

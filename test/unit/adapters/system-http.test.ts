@@ -1,0 +1,51 @@
+/** Limits of an HTTP server: who is beyond them is refused and counted, and nobody else notices. */
+import { systemHttp } from '../../../src/adapters/system/system-http.ts'
+import { exchange, parseAnswer, RawConnection, rawRequest } from '../../support/raw-http.ts'
+import { assert, suite } from '../../support/suite.ts'
+import { until } from '../../support/wait.ts'
+
+const test = suite('http server')
+const limits = { headerBytesMax: 1000, connectionsMax: 2 }
+const listen = () =>
+  systemHttp.listen({ host: '127.0.0.1', port: 0 }, limits, async (request) => {
+    const body = await request.text()
+    return new Response(body, { headers: { 'content-length': String(body.length) } })
+  })
+
+test('beyond the limit, the connection that was idle for longest gives way', async () => {
+  const server = await listen()
+  const idle = [new RawConnection(server.port), new RawConnection(server.port)]
+  await until(() => server.connections === 2, { what: 'two connections' })
+  const [first, second] = idle as [RawConnection, RawConnection]
+  // One that sends half a body has a request.
+  first.send(rawRequest('POST /', 'still', { 'Content-Length': '11' }))
+  second.send(rawRequest('POST /', 'done'))
+  await second.has('an answer', (received) => received.endsWith('done'))
+  const third = new RawConnection(server.port)
+  await until(() => second.closed, { what: 'the end of the idle one' })
+  assert.is(server.refused.connections, 1)
+  for (const [connection, text] of [
+    [third, 'served'],
+    [first, ' there'],
+  ] as const) {
+    connection.send(connection === first ? text : rawRequest('POST /', text))
+    await connection.has('an answer', (received) => received.endsWith(text))
+  }
+  for (const connection of [first, third]) connection.end()
+  await until(() => server.connections === 0, { what: 'no connections' })
+  await server.close(0)
+})
+
+test('invalid requests, and those with too large headers, are answered and counted', async () => {
+  const server = await listen()
+  const long = await exchange(server.port, 'GET /', '', { Long: 'x'.repeat(2000) })
+  assert.is(long.status, 431)
+  const broken = new RawConnection(server.port)
+  broken.send('nonsense\r\n\r\n')
+  await until(() => broken.closed, { what: 'the end of the connection' })
+  assert.is(parseAnswer(broken.received).status, 400)
+  assert.equal(server.refused, { connections: 0, headers: 1, malformed: 1, timeout: 0 })
+  await server.close(0)
+})
+
+test.run()

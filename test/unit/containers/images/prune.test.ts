@@ -1,0 +1,71 @@
+/** Which images leave an agent's store when an operator prunes it. */
+
+import { virtualClock } from '../../../../src/adapters/index.ts'
+import { memoryDisk } from '../../../../src/adapters/memory/memory-disk.ts'
+import { filesOf, knownFile, pruneImages } from '../../../../src/containers/images/index.ts'
+import { spellingsOf } from '../../../../src/containers/images/source.ts'
+import { assert, suite } from '../../../support/suite.ts'
+
+const test = suite('pruning of images')
+
+const store = '/images'
+const layerOf = (letter: string) => letter.repeat(64)
+
+/** A store with these images; each letter is a layer of 10 bytes. */
+async function storeWith(images: Readonly<Record<string, string>>) {
+  const disk = memoryDisk({ clock: virtualClock() })
+  const write = (path: string, text: string) => disk.writeFile(path, new TextEncoder().encode(text))
+  for (const folder of ['known', 'users']) await disk.makeDirectory(`${store}/${folder}`)
+  for (const [path, letters] of Object.entries(images)) {
+    const layers = [...letters].map((letter) => `${store}/${layerOf(letter)}`)
+    for (const layer of layers) {
+      await disk.makeDirectory(layer)
+      await write(`${layer}.size`, '10')
+    }
+    await write(await knownFile(store, path, disk), `${JSON.stringify({ layers })}\n`)
+  }
+  const left = async () =>
+    (await disk.list(store)).flatMap((name) => (name.length === 64 ? name[0]! : [])).join('')
+  return { disk, write, left }
+}
+
+test('images that nothing uses are removed', async () => {
+  const { disk, write, left } = await storeWith({ 'docker://a': 'ab', 'docker://c': 'bc' })
+  const [user = ''] = filesOf(store, 'container')
+  await write(user, [layerOf('a'), layerOf('b')].join('\n'))
+  assert.equal(await pruneImages(store, [], disk), { ok: true, value: 10 })
+  assert.is(await left(), 'ab')
+  await disk.removeTree(user)
+  assert.equal(await pruneImages(store, [], disk), { ok: true, value: 20 })
+  assert.is(await left(), '')
+  assert.equal(await pruneImages('/none', [], disk), { ok: true, value: 0 })
+})
+
+test('excluded images stay, whatever their name is', async () => {
+  const images = { 'docker://alpine': 'a', 'docker://host:5000/app:2': 'b', 'docker://old': 'c' }
+  const { disk, left } = await storeWith(images)
+  const excluded = ['docker.io/library/alpine:latest', 'docker://host:5000/app:2', 'unknown']
+  assert.equal(await pruneImages(store, excluded, disk), { ok: true, value: 10 })
+  assert.is(await left(), 'ab')
+  const refused = await pruneImages(store, ['--all'], disk)
+  assert.not(refused.ok)
+  assert.is(await left(), 'ab')
+})
+
+test('one image has many names', () => {
+  const names = (from: string) =>
+    spellingsOf({ from: `docker://${from}`, isRemote: true })
+      .map((name) => name.slice('docker://'.length))
+      .sort()
+  assert.equal(names('localhost/app'), ['localhost/app', 'localhost/app:latest'])
+  assert.equal(names('host:5000/app:1'), ['host:5000/app:1'])
+  assert.equal(names('org/app:1'), ['docker.io/org/app:1', 'org/app:1'])
+  assert.equal(names('index.docker.io/org/app@sha256:ab'), [
+    'docker.io/org/app@sha256:ab',
+    'org/app@sha256:ab',
+  ])
+  assert.equal(names('alpine:latest'), names('docker.io/library/alpine'))
+  assert.is(names('alpine').length, 8)
+})
+
+test.run()

@@ -1,0 +1,131 @@
+import { readFileSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { type Failure, fail } from '../../../protocol/errors.ts'
+import { ok, type Result } from '../../../protocol/result.ts'
+import type { Action } from '../../../src/security/acl/actions.ts'
+import { actions, decide, MasterAcls, noAcls, parseAcls } from '../../../src/security/acl/index.ts'
+import { assert, suite } from '../../support/suite.ts'
+
+const test = suite('ACLs')
+
+function aclsOf(document: object) {
+  const parsed = parseAcls(document)
+  if (!parsed.ok) throw new Error(parsed.error)
+  return parsed.value
+}
+
+const any = { type: 'ANY' }
+const none = { type: 'NONE' }
+const some = (...values: string[]) => ({ values })
+
+/** What a rule says of a request: allowed, refused, or nothing. */
+function says(rule: readonly [object, object], principal?: string, user?: string): string {
+  const [principals, users] = rule
+  const acls = aclsOf({ run_tasks: [{ principals, users }] })
+  const decision = decide(acls, principal, 'run_tasks', user)
+  if (decision === undefined) return 'nothing'
+  return decision.allowed ? 'allows' : 'refuses'
+}
+
+test('names allow the principals they list, ANY allows all, and NONE refuses all', () => {
+  for (const [rule, named, other, nobody] of [
+    [[some('foo'), any], 'allows', 'nothing', 'nothing'],
+    [[any, any], 'allows', 'allows', 'allows'],
+    [[none, any], 'refuses', 'refuses', 'refuses'],
+    [[some('foo'), none], 'refuses', 'nothing', 'nothing'],
+  ] as const) {
+    const text = JSON.stringify(rule)
+    assert.is(says(rule, 'foo', 'root'), named, `${text}: foo`)
+    assert.is(says(rule, 'bar', 'root'), other, `${text}: bar`)
+    assert.is(says(rule, undefined, 'root'), nobody, `${text}: without a login`)
+  }
+  assert.is(says([any, some('web')], 'foo', 'web'), 'allows')
+  assert.is(says([any, some('web')], 'foo', 'root'), 'nothing')
+  assert.is(says([any, some('web')], 'foo', undefined), 'nothing')
+})
+
+test('a user given by number may be anyone', () => {
+  assert.is(says([some('foo'), some('web')], 'foo', '0'), 'nothing')
+  assert.is(says([some('foo'), some('1000')], 'foo', '1000'), 'allows')
+  assert.is(says([none, some('root')], 'foo', '0'), 'refuses')
+  assert.is(says([none, some('root')], 'foo', 'web'), 'nothing')
+  assert.is(says([some('foo'), any], 'foo', '0'), 'allows')
+})
+
+test('the first matching rule decides', () => {
+  const rules = [
+    { principals: some('foo'), roles: some('ads', 'eng/%') },
+    { principals: some('foo'), roles: none },
+  ]
+  const acls = aclsOf({ register_frameworks: rules })
+  const rule = (role: string) => decide(acls, 'foo', 'register_frameworks', role)
+  assert.equal(rule('ads'), { allowed: true, rule: 0 })
+  assert.equal(rule('eng/web'), { allowed: true, rule: 0 })
+  assert.equal(rule('eng'), { allowed: false, rule: 1 })
+  assert.is(decide(acls, 'bar', 'register_frameworks', 'ads'), undefined)
+})
+
+test('every action of Mesos, and that for host paths, has its own rules', () => {
+  assert.is(actions.size, 55)
+  for (const [action, field] of actions) {
+    const acls = aclsOf({ [action]: [{ principals: some('foo'), [field]: any }] })
+    for (const each of actions.keys() as Iterable<Action>) {
+      assert.is(decide(acls, 'foo', each, undefined)?.allowed, each === action || undefined, each)
+    }
+  }
+})
+
+test('who may not run tasks as a user may not run other commands as that user, unless a rule says so', () => {
+  const action = 'launch_nested_container_sessions_as_user'
+  const run_tasks = [{ principals: some('dev', 'ops'), users: { type: 'NONE' } }]
+  const acls = aclsOf({ run_tasks, [action]: [{ principals: some('ops'), users: any }] })
+  assert.equal(decide(acls, 'dev', action, 'root'), { allowed: false, rule: 0, of: 'run_tasks' })
+  assert.equal(decide(acls, 'ops', action, 'root'), { allowed: true, rule: 0 })
+  assert.is(decide(acls, 'dev', 'access_sandboxes', 'root'), undefined)
+})
+
+test('the ACLs of masters of neighbouring releases can be used', () => {
+  const readFrom = (answer: Result<object, Failure>) => {
+    const results: unknown[] = []
+    const master = new MasterAcls(
+      (then) => then(answer as never),
+      () => 0,
+    )
+    master.read((acls) => results.push(acls))
+    return results
+  }
+  const unknownCall = fail('INVALID_MESSAGE', { problem: 'type: must be one of GET_HEALTH' })
+  assert.equal(readFrom(unknownCall), [ok(noAcls)])
+  const newer = { permissive: false, open_doors: [] }
+  assert.equal(readFrom(ok({ get_acls: { acls: newer } })), [ok(aclsOf({ permissive: false }))])
+})
+
+test('the rules in the guide do what it says', () => {
+  const guide = readFileSync(resolve(import.meta.dirname, '../../../docs/security.md'), 'utf8')
+  const acls = aclsOf(JSON.parse(/```jsonc\n(.*?)```/s.exec(guide)?.[1] ?? ''))
+  assert.ok(decide(acls, 'shop', 'register_frameworks', 'eng/web')?.allowed)
+  assert.ok(decide(acls, 'shop', 'run_tasks', 'root')?.allowed)
+  assert.is(decide(acls, 'ops', 'update_quotas', 'eng')?.allowed, false)
+})
+
+test('a mistake in the document is refused with its place', () => {
+  const problem = (document: unknown) => {
+    const parsed = parseAcls(document)
+    return parsed.ok ? 'none' : parsed.error
+  }
+  assert.match(problem([]), 'must be an object')
+  assert.match(problem({ set_quotas: [] }), 'set_quotas: is not an action')
+  assert.match(problem({ permissive: 'no' }), 'permissive: must be true or false')
+  assert.match(problem({ run_tasks: {} }), 'run_tasks: must be a list')
+  assert.match(problem({ run_tasks: [{ principals: any }] }), 'run_tasks[0].users: must be')
+  assert.match(
+    problem({ run_tasks: [{ principals: any, roles: any }] }),
+    'run_tasks[0].roles: a rule may contain only principals and users',
+  )
+  assert.match(
+    problem({ run_tasks: [{ principals: { type: 'ALL' }, users: any }] }),
+    'run_tasks[0].principals.type',
+  )
+})
+
+test.run()

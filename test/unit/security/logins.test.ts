@@ -1,0 +1,155 @@
+/** Logins over HTTP, without a server. */
+import { digestOf, Logins, parseCredentials } from '../../../src/security/http/credentials.ts'
+import { HttpAccess, loginOf, type Wish, writeRefusal } from '../../../src/security/http/index.ts'
+import { assert, suite } from '../../support/suite.ts'
+
+const test = suite('logins over HTTP')
+
+const credentials = [
+  { principal: 'ops', secret: 'right' },
+  { principal: 'screen', secret_sha256: digestOf('token'), read_only: true },
+  { principal: 'a', secret: 'same' },
+  { principal: 'b', secret: 'same' },
+]
+
+function world(given: object[] = credentials) {
+  let nowMs = 0
+  let random = 0
+  const warnings: string[] = []
+  const self = {
+    given,
+    warnings,
+    pass(ms: number) {
+      nowMs += ms
+    },
+    access: new HttpAccess({
+      clock: { monotonic: () => nowMs },
+      random: { bytes: (length) => new Uint8Array(length).fill(++random) },
+      async load() {
+        const parsed = parseCredentials({ credentials: self.given })
+        if (!parsed.ok) throw new Error(parsed.error)
+        return new Logins(parsed.value)
+      },
+      warn: (message) => warnings.push(message),
+    }),
+    async ask(headers: Record<string, string>, wish: Wish = 'read', path = '/state') {
+      const request = new Request(`http://localhost:5050${path}`, {
+        headers: { host: 'localhost:5050', ...headers },
+      })
+      const answer = await self.access.admit(request, wish, '10.0.0.1')
+      return { status: answer?.status, answer, login: loginOf(request), request }
+    },
+    signIn(form: Record<string, string>, path = '/ui/sign-in', origin = 'http://localhost:5050') {
+      const body = new URLSearchParams(form).toString()
+      const headers = { host: 'localhost:5050', origin, 'content-length': String(body.length) }
+      const request = new Request(`http://localhost:5050${path}`, { method: 'POST', headers, body })
+      return self.access.admit(request, 'sign-in', '10.0.0.1') as Promise<Response>
+    },
+  }
+  return self
+}
+
+const basic = (text: string) => ({ authorization: `Basic ${Buffer.from(text).toString('base64')}` })
+const bearer = (token: string) => ({ authorization: `Bearer ${token}` })
+
+test('a name with its secret, or a token alone, is a login', async () => {
+  const rows: Array<[Record<string, string>, string | undefined]> = [
+    [basic('ops:right'), 'ops'],
+    [bearer('right'), 'ops'],
+    [bearer('token'), 'screen'],
+    [basic('a:same'), 'a'],
+    [basic('b:same'), 'b'],
+    [bearer('same'), undefined],
+    [{}, undefined],
+    [basic('ops'), undefined],
+    [{ authorization: 'Digest x' }, undefined],
+  ]
+  for (const [headers, principal] of rows) {
+    const { status, login } = await world().ask(headers)
+    assert.equal([status, login?.principal], [principal ? undefined : 401, principal])
+  }
+})
+
+test("a refusal names the ways to log in, and does not open the browser's own dialog on pages", async () => {
+  const ways = async (path: string) =>
+    (await world().ask({}, 'read', path)).answer?.headers.get('www-authenticate')
+  assert.is(await ways('/state'), 'Bearer realm="meseta", Basic realm="meseta", charset="UTF-8"')
+  assert.is(await ways('/ui/live'), 'Bearer realm="meseta"')
+})
+
+test('after five wrong guesses a client waits, even with the right secret', async () => {
+  const w = world()
+  for (const name of ['ops', 'nobody', 'ops', 'nobody', 'ops'])
+    assert.is((await w.ask(basic(`${name}:wrong`))).status, 401)
+  assert.is((await w.ask(basic('ops:right'))).status, 429)
+  w.pass(1000)
+  assert.is((await w.ask(basic('ops:wrong'))).status, 401)
+  assert.is((await w.ask(basic('ops:right'))).status, 429)
+  w.pass(1000)
+  assert.is((await w.ask(basic('ops:right'))).status, undefined)
+})
+
+test('a read-only login is refused everything else with the reason', async () => {
+  const w = world()
+  const { status, answer } = await w.ask(bearer('token'), 'write')
+  assert.is(status, 403)
+  assert.match(await answer!.text(), 'screen has read-only access.')
+  const { status: later, request } = await w.ask(bearer('token'), 'call')
+  assert.equal([later, writeRefusal(request)?.status], [undefined, 403])
+})
+
+test('signing in gives a cookie that scripts and other sites cannot use; signing out ends it', async () => {
+  const w = world()
+  assert.is((await w.signIn({ principal: 'ops', secret: 'wrong' })).status, 403)
+  const answer = await w.signIn({ principal: 'ops', secret: 'right' }, '/ui/sign-in?at=/tasks')
+  assert.equal([answer.status, answer.headers.get('location')], [303, '../#/tasks'])
+  const [cookie = '', ...marks] = (answer.headers.get('set-cookie') ?? '').split('; ')
+  assert.equal(marks, ['Path=/', 'Max-Age=43200', 'HttpOnly', 'SameSite=Strict'])
+  assert.is((await w.ask({ cookie: `x=1; ${cookie}` })).login?.principal, 'ops')
+  assert.is((await w.ask({ cookie }, 'read', '/state?jsonp=f')).status, 403)
+  const request = new Request('http://localhost:5050/ui/sign-out', {
+    method: 'POST',
+    headers: { host: 'localhost:5050', cookie },
+  })
+  assert.is((await w.access.admit(request, 'sign-out', ''))?.status, 303)
+  assert.is((await w.ask({ cookie })).status, 401)
+})
+
+test('behind a TLS proxy the cookie is sent over TLS only', async () => {
+  const answer = await world().signIn({ secret: 'right' }, '/ui/sign-in', 'https://gate.example')
+  assert.match(answer.headers.get('set-cookie') ?? '', /; Secure$/)
+})
+
+test('removing a login ends its sessions; a broken file removes none', async () => {
+  const w = world()
+  const answer = await w.signIn({ secret: 'right' })
+  const cookie = (answer.headers.get('set-cookie') ?? '').split(';')[0] ?? ''
+  w.given = [{ principal: 'ops' }]
+  w.pass(6000)
+  assert.is((await w.ask({ cookie })).login?.principal, 'ops')
+  assert.equal(w.warnings, ['could not read the logins; the previous ones stay valid'])
+  w.given = [{ principal: 'ops', secret: 'new' }]
+  w.pass(6000)
+  assert.is((await w.ask({ cookie })).status, 401)
+})
+
+test('a session ends after twelve hours', async () => {
+  const w = world()
+  const answer = await w.signIn({ secret: 'right' })
+  const cookie = (answer.headers.get('set-cookie') ?? '').split(';')[0] ?? ''
+  w.pass(12 * 3600 * 1000)
+  assert.is((await w.ask({ cookie })).status, 401)
+})
+
+test('errors in the document are named without its secrets', () => {
+  const rows: Array<[object, string]> = [
+    [[{ principal: 'a' }], 'credentials.0: must have either secret or secret_sha256'],
+    [[credentials[0]!, credentials[0]!], 'credentials.1.principal: duplicate principal "ops"'],
+  ]
+  for (const [given, problem] of rows)
+    assert.equal(parseCredentials({ credentials: given }), { ok: false, error: problem })
+  const colon = parseCredentials({ credentials: [{ principal: 'a:b', secret: 'hidden' }] })
+  assert.match(colon.ok ? '' : colon.error, /^credentials\.0\.principal: /)
+})
+
+test.run()
