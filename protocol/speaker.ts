@@ -4,18 +4,18 @@
  * provides the name.
  */
 
-interface Spoken {
+interface CallWithPrincipal {
   readonly for_principal?: unknown
 }
 
 /** Puts a principal into the call and replaces any other. Undefined: the node calls for itself. */
-export function speakingFor<Call extends object>(call: Call, principal: string | undefined): Call {
-  const { for_principal: _, ...rest } = call as Call & Spoken
+export function onBehalfOf<Call extends object>(call: Call, principal: string | undefined): Call {
+  const { for_principal: _, ...rest } = call as Call & CallWithPrincipal
   return (principal === undefined ? rest : { ...rest, for_principal: principal }) as Call
 }
 
 /** The principal that a decoded call names. */
-export function speakerOf(call: unknown): string | undefined {
-  const principal = (call as Spoken | null)?.for_principal
+export function forPrincipalOf(call: unknown): string | undefined {
+  const principal = (call as CallWithPrincipal | null)?.for_principal
   return typeof principal === 'string' ? principal : undefined
 }

@@ -14,6 +14,20 @@ export {
 export { runCheck } from './exec/check.ts'
 export { companion } from './exec/nested-process.ts'
 export { probe } from './exec/probe.ts'
+export {
+  exitCodeOf,
+  findInput,
+  findSession,
+  forgetSession,
+  type Inlet,
+  openSession,
+  type Piece,
+  readSession,
+  type Session,
+  wake,
+  withStreams,
+  writeSession,
+} from './exec/session.ts'
 export { makeInside } from './folders.ts'
 export { featureDocuments } from './host/features.ts'
 export { hasOwnNetwork } from './host/networks.ts'

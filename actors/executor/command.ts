@@ -11,8 +11,14 @@ import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { inputOf, withoutInput } from '../../src/containers/exec/input.ts'
 import type { ChildSpec, Context } from '../../src/runtime/index.ts'
 import { statechart } from '../../src/runtime/index.ts'
-import { withStreams } from '../containers/exec/session.ts'
-import { type ContainerEvents, launch, type Program, recover, signal } from '../containers/index.ts'
+import {
+  type ContainerEvents,
+  launch,
+  type Program,
+  recover,
+  signal,
+  withStreams,
+} from '../containers/index.ts'
 import { checkNames, startChecks } from './checks.ts'
 import { commandMachine } from './command-machine.ts'
 import {

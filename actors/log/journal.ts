@@ -4,7 +4,7 @@
  * actor, because the content of the disk is then unknown.
  */
 
-import { isCorrupt, type SealedStore } from '../../src/adapters/storage/checksummed-store.ts'
+import { type ChecksummedStore, isCorrupt } from '../../src/adapters/storage/checksummed-store.ts'
 import type { Context, StoreOperation } from '../../src/runtime/index.ts'
 import { condemnation, removal, takeOperations } from './records.ts'
 import { type LogArgs, type ReplicaState, timing } from './state.ts'
@@ -34,7 +34,7 @@ export function markSoon(state: ReplicaState, cx: Context): void {
   })
 }
 
-export function storeOf(state: ReplicaState): SealedStore {
+export function storeOf(state: ReplicaState): ChecksummedStore {
   if (state.store === undefined) throw new Error('the log used its store before it was open')
   return state.store
 }

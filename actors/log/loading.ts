@@ -3,7 +3,7 @@
  * continue. A damaged store is moved aside, and the other replicas fill a new one.
  */
 
-import { isCorrupt, SealedStore } from '../../src/adapters/storage/checksummed-store.ts'
+import { ChecksummedStore, isCorrupt } from '../../src/adapters/storage/checksummed-store.ts'
 import { type Context, DiskError, type Storage } from '../../src/runtime/index.ts'
 import { endDamaged, isOnly } from './journal.ts'
 import { waitForForgotten } from './leasing.ts'
@@ -63,7 +63,7 @@ interface Damage {
 }
 
 interface Readable {
-  readonly store: SealedStore
+  readonly store: ChecksummedStore
   readonly loaded: Loaded
 }
 
@@ -76,7 +76,7 @@ type Opened =
  */
 async function openStore(storage: Storage, args: LogArgs, signal: AbortSignal): Promise<Readable> {
   const { path, node } = args
-  const store = new SealedStore(await storage.open(path), path, new PositionSeals())
+  const store = new ChecksummedStore(await storage.open(path), path, new PositionSeals())
   try {
     const owner = await ownerOf(store)
     // The votes of another replica must neither be used nor deleted.
@@ -104,7 +104,7 @@ async function openStore(storage: Storage, args: LogArgs, signal: AbortSignal): 
 
 /** The initial state of a replica that has lost its votes. */
 function begin({ path, node }: LogArgs): Parameters<Storage['replace']>[1] {
-  return (store) => new SealedStore(store, path).commit([condemnation(node)])
+  return (store) => new ChecksummedStore(store, path).commit([condemnation(node)])
 }
 
 function isHeld(error: Error): boolean {

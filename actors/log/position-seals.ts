@@ -2,7 +2,7 @@
  * The seals of a log's records: four bytes per position. Seals of other keys are kept separately
  * (src/adapters/storage/checksummed-store.ts).
  */
-import type { Seals } from '../../src/adapters/storage/checksummed-store.ts'
+import type { Checksums } from '../../src/adapters/storage/checksummed-store.ts'
 import { positionOf } from './records.ts'
 
 /** Positions that share a table. A log grows at one end and is cut at the other. */
@@ -14,7 +14,7 @@ interface Table {
   count: number
 }
 
-export class PositionSeals implements Seals {
+export class PositionSeals implements Checksums {
   readonly #others = new Map<string, number>()
   readonly #tables = new Map<number, Table>()
 

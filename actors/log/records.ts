@@ -12,7 +12,7 @@
 import { pack, unpack } from '../../protocol/codec.ts'
 import type { Body, Generations, Status, Votes } from '../../protocol/log.ts'
 import { err, ok, type Result } from '../../protocol/result.ts'
-import type { SealedStore } from '../../src/adapters/storage/checksummed-store.ts'
+import type { ChecksummedStore } from '../../src/adapters/storage/checksummed-store.ts'
 import type { Store, StoreOperation } from '../../src/runtime/index.ts'
 import { Intervals, type Range } from './intervals.ts'
 import { emptyReplica, type OpenRecord, type Replica } from './replica.ts'
@@ -140,7 +140,7 @@ export async function ownerOf(store: Store): Promise<string | undefined> {
  * @throws DiskError if it cannot be read, or differs from what was written
  */
 export async function load(
-  store: Pick<SealedStore, 'get' | 'range' | 'verify'>,
+  store: Pick<ChecksummedStore, 'get' | 'range' | 'verify'>,
   node: string,
 ): Promise<Result<Loaded>> {
   const metadata = await read<Metadata>(store, METADATA)

@@ -3,7 +3,7 @@
  * log.
  */
 
-import type { SealedStore } from '../../src/adapters/storage/checksummed-store.ts'
+import type { ChecksummedStore } from '../../src/adapters/storage/checksummed-store.ts'
 import type { Pid } from '../../src/runtime/index.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { type HeldLease, noLease } from './lease.ts'
@@ -64,7 +64,7 @@ export interface ReplicaState {
   replica: Replica
   lease: HeldLease
   /** Open from the end of state `loading` on. */
-  store: SealedStore | undefined
+  store: ChecksummedStore | undefined
   /** Lowest position that may have a record on disk; those before `replica.begin` are being removed. */
   first: number
   /** Functions to call when all changes so far are durable, in order. See journal.ts. */

@@ -6,7 +6,7 @@ import { answerFormat, decode, type Format } from '../../protocol/codec.ts'
 import { errorReply, type Failure, failure } from '../../protocol/errors.ts'
 import { err, ok, type Result } from '../../protocol/result.ts'
 import { type Call, validateCall } from '../../protocol/scheduler.ts'
-import { speakerOf } from '../../protocol/speaker.ts'
+import { forPrincipalOf } from '../../protocol/speaker.ts'
 import { newFramework as newSubject } from '../../protocol/subjects.ts'
 import { encodeAnswer } from '../../src/paging/index.ts'
 import type { Context } from '../../src/runtime/index.ts'
@@ -46,7 +46,7 @@ export function serveCall(state: MasterState, raw: RawCall, cx: Context): void {
   if (!decoded.ok) answer(err(failure('INVALID_MESSAGE', { problem: decoded.error })))
   else if (raw.subject === state.subjects.masterCall) {
     const { value } = decoded.value
-    operate(state, value, raw.caller ?? speakerOf(value), format, answer, cx)
+    operate(state, value, raw.caller ?? forPrincipalOf(value), format, answer, cx)
   } else serveFramework(state, raw, decoded.value.value, format, answer, cx)
 }
 
@@ -63,7 +63,7 @@ function serveFramework(
   count(state, callCounter(call.value.type))
   const problem = subjectProblem(state, subject, call.value)
   if (problem !== undefined) return answer(err(failure('INVALID_MESSAGE', { problem })))
-  const speaker = caller === undefined ? speakerOf(value) : undefined
+  const speaker = caller === undefined ? forPrincipalOf(value) : undefined
   const refusalFor = (framework: Framework) =>
     strangerProblem(state, framework, call.value, { caller, speaker }, cx)
   if (call.value.type === 'SUBSCRIBE') {

@@ -11,7 +11,7 @@ const pauseMs = 250
 const away = ['', 'NO_RESPONDERS', 'TIMEOUT']
 
 /** Repeats an attempt while nobody answers. Rejects with its last error, which has a `code`. */
-export async function patiently<T>(
+export async function withRetry<T>(
   attempt: () => Promise<T>,
   codes: readonly string[] = away,
 ): Promise<T> {
@@ -39,7 +39,7 @@ export class InputSender {
   ): Promise<Answer> {
     const piece = randomPiece()
     const codes = this.#isRepeatable ? away : ['NO_RESPONDERS']
-    const answer = await patiently(() => attempt(piece), codes)
+    const answer = await withRetry(() => attempt(piece), codes)
     this.#isRepeatable = answer.repeatable === true
     return answer
   }

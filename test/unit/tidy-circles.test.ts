@@ -9,11 +9,16 @@ import { assert, suite } from '../support/suite.ts'
 const test = suite('tidy: circles')
 const root = resolve(import.meta.dirname, '..', '..')
 
-/** Path -> text, of all files of the actors. */
+/** Path -> text, of all files of the product. */
 const files = new Map(
-  readdirSync(join(root, 'actors'), { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.ts'))
-    .map((name) => [join('actors', name), readFileSync(join(root, 'actors', name), 'utf8')]),
+  ['actors', 'src', 'protocol']
+    .flatMap((folder) =>
+      readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((name) =>
+        join(folder, name),
+      ),
+    )
+    .filter((path) => /\.tsx?$/.test(path))
+    .map((path) => [path, readFileSync(join(root, path), 'utf8')]),
 )
 
 /** Paths that a file imports from or exports from, types alone aside. */
@@ -33,7 +38,7 @@ test('no import of a value leads back to its file', () => {
     done.add(path)
   }
   for (const path of files.keys()) walk(path, [])
-  assert.ok(done.size > 200, `${done.size} files`)
+  assert.ok(done.size > 900, `${done.size} files`)
 })
 
 test("the master's books are written in their own folder only", () => {

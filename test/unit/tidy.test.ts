@@ -54,6 +54,25 @@ test('imports run one way: actors -> src -> protocol', () => {
   }
 })
 
+test('imports run downward inside src', () => {
+  // From the bottom. A folder imports only those before it, and the single files in src.
+  const layers = [
+    ...['runtime', 'adapters', 'input', 'paging', 'resources', 'client', 'framework', 'registry'],
+    ...['containers', 'security', 'workloads', 'proxy', 'testing', 'ui', 'cli', 'packages'],
+  ]
+  const folderOf = (path: string) => /^src\/([^/]+)\//.exec(path)?.[1]
+  // The entry point `meseta/runtime` offers the runtime together with its adapters.
+  for (const file of below('src').filter(({ path }) => path !== 'src/runtime/library.ts')) {
+    const own = folderOf(file.path)
+    if (own === undefined) continue
+    assert.ok(layers.includes(own), `src/${own} has no place among the layers`)
+    for (const target of imports(file)) {
+      const isBelow = layers.indexOf(folderOf(target) ?? own) <= layers.indexOf(own)
+      assert.ok(isBelow, `${file.path} imports ${target}`)
+    }
+  }
+})
+
 test('a component imports only the index of another', () => {
   for (const file of below('actors')) {
     const own = file.path.split('/')[1]
@@ -83,7 +102,10 @@ test('every import leads to a file', () => {
 })
 
 test('actors and the runtime reach the world through ports only', () => {
-  const files = below('actors', 'src/runtime', 'src/resources', 'src/framework', 'protocol')
+  const files = below('actors', 'src/runtime', 'src/resources', 'src/framework', 'protocol').filter(
+    // It declares the methods of a clock.
+    ({ path }) => path !== 'src/runtime/ports.ts',
+  )
   const forbidden =
     /\bDate\.now\(|\bnew Date\(\)|\bMath\.random\(|(?<![.\w])set(?:Timeout|Interval|Immediate)\(|\bperformance\.now\(|\bprocess\.(?:env|hrtime|nextTick)\b|from ['"](?:node:)?(?:fs|fs\/promises|net|http|child_process|dgram|os|worker_threads|timers)['"]/
   assert.equal(offenders(files, forbidden), [])

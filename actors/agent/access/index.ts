@@ -9,7 +9,11 @@ import type { CommandInfo } from '../../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../../protocol/v1/container.ts'
 import type { ContainerId } from '../../../protocol/v1/ids.ts'
 import type { Context } from '../../../src/runtime/index.ts'
-import { type Demand, demandsOfContainer, refusalOf } from '../../../src/security/acl/index.ts'
+import {
+  type Permission,
+  permissionsForContainer,
+  refusalOf,
+} from '../../../src/security/acl/index.ts'
 import { containerOf } from '../operator/find-container.ts'
 import type { AgentState } from '../state.ts'
 import { askerOf, userAt } from './users.ts'
@@ -61,7 +65,7 @@ function containerIn(call: AgentCall): string {
   return container_id === undefined ? '' : containerName(container_id)
 }
 
-function demandsOf(state: AgentState, call: AgentCall): Demand[] {
+function demandsOf(state: AgentState, call: AgentCall): Permission[] {
   const { path = '', container_id, command, container } = fieldsOf(call)
   const { parent } = container_id ?? {}
   const userOf = (id: ContainerId | undefined) => {
@@ -92,11 +96,14 @@ function demandsOf(state: AgentState, call: AgentCall): Demand[] {
     case 'LAUNCH_CONTAINER':
     case 'LAUNCH_NESTED_CONTAINER':
       if (parent === undefined)
-        return [['launch_standalone_containers', own || 'root'], ...demandsOfContainer(container)]
+        return [
+          ['launch_standalone_containers', own || 'root'],
+          ...permissionsForContainer(container),
+        ]
       return [
         ['launch_nested_containers_under_parent_with_user', above],
         ['launch_nested_containers_as_user', own],
-        ...demandsOfContainer(container),
+        ...permissionsForContainer(container),
       ]
     case 'WAIT_CONTAINER':
     case 'WAIT_NESTED_CONTAINER':

@@ -14,7 +14,7 @@ import {
   subjects,
 } from '../../../protocol/index.ts'
 import { err } from '../../../protocol/result.ts'
-import { speakerOf } from '../../../protocol/speaker.ts'
+import { forPrincipalOf } from '../../../protocol/speaker.ts'
 import { answerList, continueList, encodeAnswer, noLists } from '../../../src/paging/index.ts'
 import type { Context, Delivery } from '../../../src/runtime/index.ts'
 import { seal } from '../../../src/security/secrets/index.ts'
@@ -119,7 +119,7 @@ function parse({ data, caller }: Delivery): Result<Parsed, Failure> {
   if (!decoded.ok) return fail('INVALID_MESSAGE', { problem: decoded.error })
   const { value } = decoded.value
   const call = operator.validateAgentCall(value)
-  return call.ok ? ok({ call: seal(call.value), caller: caller ?? speakerOf(value) }) : call
+  return call.ok ? ok({ call: seal(call.value), caller: caller ?? forPrincipalOf(value) }) : call
 }
 
 /** The answer to a call; undefined for those that need the disk. */

@@ -28,7 +28,7 @@ import {
   type Session,
   wake,
   writeSession,
-} from '../../containers/exec/session.ts'
+} from '../../containers/index.ts'
 import type { AgentState, Executor } from '../state.ts'
 import { containerOf, parentOf, programIn } from './find-container.ts'
 

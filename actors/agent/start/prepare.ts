@@ -7,7 +7,7 @@ import { IsIPv4, IsIPv6 } from 'typebox/format'
 import { MesetaError } from '../../../protocol/errors.ts'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
 import type { Attribute, Resource } from '../../../protocol/v1/resources.ts'
-import { openSealed } from '../../../src/adapters/storage/checksummed-store.ts'
+import { openChecksummed } from '../../../src/adapters/storage/checksummed-store.ts'
 import { makeDurableDirectory } from '../../../src/adapters/storage/durable-directory.ts'
 import { decodeText } from '../../../src/input/file-text.ts'
 import {
@@ -203,7 +203,7 @@ async function detect(options: AgentOptions, { host, disk }: Ports) {
 async function openStore(workDir: string, ports: Ports): Promise<PatientStore> {
   const path = metaPath(workDir)
   const place = {
-    open: async () => openSealed(await ports.storage.open(path), path),
+    open: async () => openChecksummed(await ports.storage.open(path), path),
     makeRoom: () => makeRoom(workDir, ports),
   }
   try {

@@ -5,7 +5,7 @@ import {
   isList,
   validateAgentCall,
 } from '../../../protocol/operator.ts'
-import { speakingFor } from '../../../protocol/speaker.ts'
+import { onBehalfOf } from '../../../protocol/speaker.ts'
 import type { SessionCall } from '../../../src/client/session.ts'
 import { readList } from '../../../src/paging/reading.ts'
 import type { Services } from '../context.ts'
@@ -80,7 +80,7 @@ export async function askAgent(
   { cluster, subjects, principal }: Pick<Services, 'cluster' | 'subjects' | 'principal'>,
 ): Promise<Record<string, unknown>> {
   const send = (document: object) =>
-    cluster.call(subjects.agentCall(agent), speakingFor(document, principal))
+    cluster.call(subjects.agentCall(agent), onBehalfOf(document, principal))
   if (!lists.has(call.type)) return send(call)
   return readList((paging) => send({ ...call, ...paging }))
 }

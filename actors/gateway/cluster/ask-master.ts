@@ -1,7 +1,7 @@
 /** Sends operator calls to the leading master. Lists are returned whole, however long. */
 import type { Reply } from '../../../protocol/message.ts'
 import { type GetOffers, isList, type MasterCall, masterCalls } from '../../../protocol/operator.ts'
-import { speakingFor } from '../../../protocol/speaker.ts'
+import { onBehalfOf } from '../../../protocol/speaker.ts'
 import type { FrameworkInfo, Offer } from '../../../protocol/v1/index.ts'
 import { readList } from '../../../src/paging/reading.ts'
 import type { Services } from '../context.ts'
@@ -17,7 +17,7 @@ export async function askMaster(
   { cluster, subjects, principal }: Pick<Services, 'cluster' | 'subjects' | 'principal'>,
 ): Promise<Record<string, unknown>> {
   const send = (document: object) =>
-    cluster.call(subjects.masterCall, speakingFor(document, principal))
+    cluster.call(subjects.masterCall, onBehalfOf(document, principal))
   if (!lists.has(call.type)) return send(call)
   const { page_size: _, page_token: __, ...whole } = call as MasterCall & Record<string, unknown>
   try {

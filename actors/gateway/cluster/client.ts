@@ -5,7 +5,7 @@
  */
 import { decode, encode } from '../../../protocol/codec.ts'
 import { failure } from '../../../protocol/errors.ts'
-import { speakingFor } from '../../../protocol/speaker.ts'
+import { onBehalfOf } from '../../../protocol/speaker.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import { SchedulerCalls } from '../../../src/client/scheduler-calls.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
@@ -29,7 +29,7 @@ export function speaking(cluster: Cluster, principal: string): Cluster {
     },
     turn: (step) => cluster.turn(step),
     call: (subject, call, timeoutMs) =>
-      cluster.call(subject, speakingFor(call, principal), timeoutMs),
+      cluster.call(subject, onBehalfOf(call, principal), timeoutMs),
   }
 }
 

@@ -1,6 +1,6 @@
 /** Files in sandboxes: lists, pieces, and downloads. The browser never contacts an agent itself. */
 import { readFileBytesMax } from '../../../protocol/operator.ts'
-import { speakingFor } from '../../../protocol/speaker.ts'
+import { onBehalfOf } from '../../../protocol/speaker.ts'
 import type { FileInfo } from '../../../protocol/v1/state.ts'
 import { readList } from '../../../src/paging/reading.ts'
 import type { Services } from '../context.ts'
@@ -38,7 +38,7 @@ export async function listFiles(query: Query, services: Services): Promise<Respo
   const answer = await readList((paging) =>
     services.cluster.call(
       subject,
-      speakingFor({ type: 'LIST_FILES', list_files: { path }, ...paging }, services.principal),
+      onBehalfOf({ type: 'LIST_FILES', list_files: { path }, ...paging }, services.principal),
     ),
   )
   const { file_infos = [] } = answer.list_files as { file_infos?: readonly FileInfo[] }
@@ -132,7 +132,7 @@ async function readAt(
   { cluster, subjects, principal }: Services,
 ): Promise<{ size: number; data: Uint8Array }> {
   const read_file = { path, offset, length: Math.min(length, readFileBytesMax) }
-  const call = speakingFor({ type: 'READ_FILE', read_file }, principal)
+  const call = onBehalfOf({ type: 'READ_FILE', read_file }, principal)
   const answer = await cluster.call(subjects.agentCall(agent), call)
   return answer.read_file as { size: number; data: Uint8Array }
 }

@@ -1,6 +1,6 @@
 /** `POST /api/v1/scheduler`: SUBSCRIBE opens a stream of events, all other calls are answered at once. */
 import { type CallOf, validateCall } from '../../../protocol/scheduler.ts'
-import { speakingFor } from '../../../protocol/speaker.ts'
+import { onBehalfOf } from '../../../protocol/speaker.ts'
 import { frameworkIdProblem } from '../../../protocol/v1/ids.ts'
 import type { Services } from '../context.ts'
 import { record } from '../http/recordio.ts'
@@ -31,7 +31,7 @@ async function answerCall(request: Request, services: Services): Promise<Respons
     const { code } = checked.error
     return refusal(new CallRefused(checked.error), code === 'UNSUPPORTED_CALL' ? 501 : 400)
   }
-  const call = speakingFor(checked.value, services.principal)
+  const call = onBehalfOf(checked.value, services.principal)
   const uuid = request.headers.get(streamHeader)
   if (call.type === 'SUBSCRIBE') {
     const wire = answerWire(request.headers)

@@ -4,14 +4,14 @@
 import type { MasterCall } from '../../../protocol/operator.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import type { Answer } from '../operator/answer.ts'
-import type { Demand } from './index.ts'
+import type { Permission } from './index.ts'
 
 /** Read-only calls. */
 const reading = /^(?:GET|EXPLAIN|WATCH)_/
 
 export function noting(
   call: MasterCall,
-  demands: readonly Demand[],
+  demands: readonly Permission[],
   caller: string | undefined,
   answer: Answer,
   cx: Context,
@@ -27,7 +27,7 @@ export function noting(
 }
 
 /** Ids and roles in the call, as many as fit into one line. */
-function objectsOf(call: MasterCall, demands: readonly Demand[]): string {
+function objectsOf(call: MasterCall, demands: readonly Permission[]): string {
   const body = (call as unknown as Record<string, Readonly<Record<string, { value?: unknown }>>>)[
     call.type.toLowerCase()
   ]

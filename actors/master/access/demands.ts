@@ -3,32 +3,32 @@ import type { MasterCall } from '../../../protocol/operator.ts'
 import type { Call } from '../../../protocol/scheduler.ts'
 import type { OfferOperation, Resource, TaskInfo } from '../../../protocol/v1/index.ts'
 import { reservationRole, topReservation, upgrade } from '../../../src/resources/index.ts'
-import { demandsOfContainer } from '../../../src/security/acl/index.ts'
+import { permissionsForContainer } from '../../../src/security/acl/index.ts'
 import type { Framework, MasterState } from '../books/state.ts'
 import { rolesOf } from '../frameworks/validation.ts'
 import { ownersOf } from '../operator/kill.ts'
 import { selectOffers } from '../operator/offers.ts'
 import { operationOf } from '../operator/resource-calls.ts'
 import { weightRole } from '../operator/weights.ts'
-import type { Demand } from './index.ts'
-import { demandsOfReservation } from './reservations.ts'
+import type { Permission } from './index.ts'
+import { permissionsForReservation } from './reservations.ts'
 
-export function demandsOfSubscription(info: Framework['info']): Demand[] {
+export function permissionsForSubscription(info: Framework['info']): Permission[] {
   return rolesOf(info).map((role) => ['register_frameworks', role])
 }
 
 /** A user for each command, because the agent runs those without one as the framework's. */
-export function demandsOfTask(
+export function permissionsForTask(
   { info }: Framework,
   task: Pick<TaskInfo, 'command' | 'container' | 'executor'>,
-): Demand[] {
+): Permission[] {
   const { command, container, executor } = task
   const commands = [command, executor?.command].filter((each) => each !== undefined)
   const users = commands.length > 0 ? commands.map(({ user }) => user) : [undefined]
   return [
-    ...users.map((user): Demand => ['run_tasks', user || info.user]),
-    ...demandsOfContainer(container),
-    ...demandsOfContainer(executor?.container),
+    ...users.map((user): Permission => ['run_tasks', user || info.user]),
+    ...permissionsForContainer(container),
+    ...permissionsForContainer(executor?.container),
   ]
 }
 
@@ -36,7 +36,7 @@ export function demandsOfTask(
  * The permissions that a login needs to call for a framework that is not its own. It can end the
  * framework's tasks, and use its user and its roles.
  */
-export function demandsOfStranger(framework: Framework, call: Call): Demand[] {
+export function permissionsForOtherPrincipal(framework: Framework, call: Call): Permission[] {
   const { principal } = framework.info
   const infos = [framework.info]
   if (call.type === 'SUBSCRIBE') infos.push(call.subscribe.framework_info)
@@ -48,23 +48,23 @@ export function demandsOfStranger(framework: Framework, call: Call): Demand[] {
   ])
   return [
     ['teardown_frameworks', principal],
-    ...infos.flatMap((info): Demand[] => [
+    ...infos.flatMap((info): Permission[] => [
       ['run_tasks', info.user],
-      ...demandsOfSubscription(info),
+      ...permissionsForSubscription(info),
     ]),
-    ...operations.flatMap(demandsOfOperation),
-    ...tasks.flatMap((task) => demandsOfTask(framework, task)),
+    ...operations.flatMap(permissionsForOperation),
+    ...tasks.flatMap((task) => permissionsForTask(framework, task)),
   ]
 }
 
 /** The permissions that an operation on resources requires. */
-export function demandsOfOperation(operation: OfferOperation): Demand[] {
+export function permissionsForOperation(operation: OfferOperation): Permission[] {
   const { reserve, unreserve, create, destroy, grow_volume, shrink_volume } = operation
-  const each = (list: readonly Resource[] = [], demand: (resource: Resource) => Demand) =>
+  const each = (list: readonly Resource[] = [], demand: (resource: Resource) => Permission) =>
     list.map((resource) => demand(upgrade(resource)))
   const resized = [grow_volume?.volume, shrink_volume?.volume].filter((each) => each !== undefined)
   return [
-    ...demandsOfReservation(reserve),
+    ...permissionsForReservation(reserve),
     ...each(unreserve?.resources, (one) => ['unreserve_resources', topReservation(one)?.principal]),
     ...each(create?.volumes, (one) => ['create_volumes', reservationRole(one)]),
     ...each(destroy?.volumes, (one) => ['destroy_volumes', one.disk?.persistence?.principal]),
@@ -73,7 +73,11 @@ export function demandsOfOperation(operation: OfferOperation): Demand[] {
 }
 
 /** The permissions that a call of an operator requires. Lists are filtered instead, by `mayOf`. */
-export function demandsOfCall(state: MasterState, call: MasterCall, caller?: string): Demand[] {
+export function requiredPermissions(
+  state: MasterState,
+  call: MasterCall,
+  caller?: string,
+): Permission[] {
   switch (call.type) {
     case 'GET_FLAGS':
       return [['view_flags', undefined]]
@@ -103,7 +107,7 @@ export function demandsOfCall(state: MasterState, call: MasterCall, caller?: str
     case 'DESTROY_VOLUMES':
     case 'GROW_VOLUME':
     case 'SHRINK_VOLUME':
-      return demandsOfOperation(operationOf(call).operation)
+      return permissionsForOperation(operationOf(call).operation)
     case 'DRAIN_AGENT':
       return [['drain_agents', undefined]]
     case 'DEACTIVATE_AGENT':
@@ -131,7 +135,7 @@ export function demandsOfCall(state: MasterState, call: MasterCall, caller?: str
  * To interfere with frameworks. If there are none, only a rule for all frameworks permits the call,
  * so that its answer tells others nothing.
  */
-function demandsFor(frameworks: readonly (Framework | undefined)[]): Demand[] {
+function demandsFor(frameworks: readonly (Framework | undefined)[]): Permission[] {
   const principals = new Set(frameworks.map((framework) => framework?.info.principal))
   if (principals.size === 0) principals.add(undefined)
   return [...principals].map((principal) => ['teardown_frameworks', principal])

@@ -5,11 +5,11 @@ import type { Framework } from '../books/state.ts'
 export {
   type Access,
   type Asker,
-  type Demand,
   denied,
   type May,
   mayDo,
   mayOf,
+  type Permission,
   refusalOf,
   seenAgent,
   seenInfo,

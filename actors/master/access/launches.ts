@@ -6,7 +6,7 @@ import { sendStatus } from '../books/events.ts'
 import { masterStatus } from '../books/statuses.ts'
 import { countRefusal } from '../books/tasks.ts'
 import type { Acceptance } from '../offers/acceptance.ts'
-import { demandsOfTask } from './demands.ts'
+import { permissionsForTask } from './demands.ts'
 import { askerOf, refusalOf } from './index.ts'
 
 /** The operation without refused tasks. A group is launched as a whole or not at all. */
@@ -30,7 +30,7 @@ export function permittedLaunch(acceptance: Acceptance, operation: OfferOperatio
 }
 
 function refused({ state, framework, cx }: Acceptance, task: TaskInfo): string | undefined {
-  return refusalOf(state, askerOf(framework), demandsOfTask(framework, task), cx)?.message
+  return refusalOf(state, askerOf(framework), permissionsForTask(framework, task), cx)?.message
 }
 
 function tell(

@@ -8,7 +8,7 @@ import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { Call, CallOf } from '../../../protocol/scheduler.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import type { Framework, MasterState } from '../books/state.ts'
-import { demandsOfStranger } from './demands.ts'
+import { permissionsForOtherPrincipal } from './demands.ts'
 import { denied, refusalOf } from './index.ts'
 
 type Subscribe = CallOf<'SUBSCRIBE'>
@@ -58,5 +58,5 @@ export function strangerProblem(
   if (speaker !== undefined && info.principal !== undefined)
     return denied(speaker, 'call for the framework', id, cx)
   const asker = { principal: login, kind: 'operator' } as const
-  return refusalOf(state, asker, demandsOfStranger(framework, call), cx)
+  return refusalOf(state, asker, permissionsForOtherPrincipal(framework, call), cx)
 }

@@ -15,7 +15,7 @@ import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { CallOf, SubscribeReply } from '../../../protocol/scheduler.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
 import { type Context, inSlices } from '../../../src/runtime/index.ts'
-import { demandsOfSubscription } from '../access/demands.ts'
+import { permissionsForSubscription } from '../access/demands.ts'
 import { askerOf, refusalOf } from '../access/index.ts'
 import { sendEvent } from '../books/events.ts'
 import * as books from '../books/frameworks.ts'
@@ -44,7 +44,7 @@ export function subscribe(
   const problem = subscriptionProblem(subscription) ?? requestsProblem(rolesOf(info), requests)
   if (problem !== undefined) return fail('INVALID_FRAMEWORK', { problem })
   const id = info.id?.value ?? ''
-  const refusal = refusalOf(state, askerOf({ id, info }), demandsOfSubscription(info), cx)
+  const refusal = refusalOf(state, askerOf({ id, info }), permissionsForSubscription(info), cx)
   if (refusal !== undefined) return err(refusal)
   if (state.completedFrameworks.has(id)) return fail('FRAMEWORK_REMOVED')
   const known = state.frameworks.get(id)
@@ -127,7 +127,7 @@ export function updateFramework(
     changeProblem(framework.info, info) ??
     fixedProblem(framework, info)
   if (problem !== undefined) return failure('INVALID_FRAMEWORK', { problem })
-  const refusal = refusalOf(state, askerOf(framework), demandsOfSubscription(info), cx)
+  const refusal = refusalOf(state, askerOf(framework), permissionsForSubscription(info), cx)
   if (refusal !== undefined) return refusal
   if (books.updateFramework(state, framework, update, cx)) tellAgents(state, framework, cx)
   return undefined

@@ -28,7 +28,7 @@ import {
   unallocatedOperation,
 } from '../../../src/resources/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
-import { demandsOfOperation } from '../access/demands.ts'
+import { permissionsForOperation } from '../access/demands.ts'
 import { askerOf, refusalOf } from '../access/index.ts'
 import { rescindOffers } from '../books/offers.ts'
 import { expectTotal } from '../books/reports.ts'
@@ -70,7 +70,7 @@ function carryOut(acceptance: Acceptance, operation: OfferOperation): string | u
     operationIdProblem(agent, framework, operation) ??
     problemOf(operation, contextOf(agent, framework)) ??
     strangerProblem(operation, role) ??
-    refusalOf(state, askerOf(framework), demandsOfOperation(operation), cx)?.message
+    refusalOf(state, askerOf(framework), permissionsForOperation(operation), cx)?.message
   if (problem !== undefined) return problem
   const plain = unallocatedOperation(operation)
   const left = applyOperation(remaining, plain)

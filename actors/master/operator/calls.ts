@@ -7,7 +7,7 @@ import { answerList, continueList, entries, isPaged } from '../../../src/paging/
 import type { Context } from '../../../src/runtime/index.ts'
 import { versionInfo } from '../../../src/version.ts'
 import { noting } from '../access/audit.ts'
-import { demandsOfCall } from '../access/demands.ts'
+import { requiredPermissions } from '../access/demands.ts'
 import { type May, mayOf, refusalOf } from '../access/index.ts'
 import { count } from '../books/counters.ts'
 import { offerDocument } from '../books/encoding.ts'
@@ -52,7 +52,7 @@ export function operate(
   const call = validateMasterCall(value)
   if (!call.ok) return tell(call)
   const asker = { principal: caller, kind: 'operator' } as const
-  const demands = demandsOfCall(state, call.value, caller)
+  const demands = requiredPermissions(state, call.value, caller)
   const answer = noting(call.value, demands, caller, tell, cx)
   const refusal = refusalOf(state, asker, demands, cx)
   if (refusal !== undefined) return answer(err(refusal))

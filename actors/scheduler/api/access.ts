@@ -14,11 +14,11 @@ import type { Context } from '../../../src/runtime/index.ts'
 import {
   type Acls,
   aclsTimeoutMs,
-  type Demand,
   decide,
-  demandOfHostPath,
   MasterAcls,
   mayDo,
+  type Permission,
+  permissionForHostPath,
   refusalOf,
 } from '../../../src/security/acl/index.ts'
 import {
@@ -49,7 +49,7 @@ export interface Present {
 }
 
 /** A permission, and the field of a document that needs it. */
-type Need = readonly [demand: Demand, field?: string]
+type Need = readonly [demand: Permission, field?: string]
 
 export function masterAcls(cx: Context): MasterAcls {
   const { cluster } = cx
@@ -229,8 +229,8 @@ function toLaunch({ roles }: Desk, caller: Caller, wanted: Wanted): Need[] {
 }
 
 /** The agent mounts any path with the rights of root. So without a rule for the path, it takes those. */
-function toMount({ acls, principal }: Caller, volume: string): Demand {
-  const demand = demandOfHostPath(volume.slice(0, volume.indexOf(':')))
+function toMount({ acls, principal }: Caller, volume: string): Permission {
+  const demand = permissionForHostPath(volume.slice(0, volume.indexOf(':')))
   const isOpen = acls.permissive !== false || !acls.rules.has('mount_host_paths')
   return isOpen && decide(acls, principal, ...demand) === undefined ? ['run_tasks', 'root'] : demand
 }

@@ -2,7 +2,7 @@
 import { decode, type Format, formatOf } from '../../../protocol/codec.ts'
 import { errorReply, type Failure, fail } from '../../../protocol/errors.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
-import { speakerOf } from '../../../protocol/speaker.ts'
+import { forPrincipalOf } from '../../../protocol/speaker.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import { validateWorkCall, type WorkCall } from '../../../protocol/work.ts'
 import { answerList, continueList, encodeAnswer } from '../../../src/paging/index.ts'
@@ -104,7 +104,7 @@ export function serve(desk: Desk, defaultUser: string): void {
     if (!checked.ok) return respond(checked)
     const call = checked.value
     if ('page_token' in call) return respond(continueList(lists, call, format, cx))
-    const principal = login ?? speakerOf(decoded.value.value)
+    const principal = login ?? forPrincipalOf(decoded.value.value)
     const tell = audited(call, principal, respond, cx)
     // Admins and nodes could launch anything without the scheduler.
     if (principal === undefined) return carryOut(desk, call, undefined, format, tell)

@@ -39,7 +39,7 @@ export function unseal(key: string, value: Uint8Array): Uint8Array | undefined {
 }
 
 /** The expected seal of each value by key; never 0. */
-export interface Seals {
+export interface Checksums {
   get(key: string): number | undefined
   set(key: string, seal: number): unknown
   delete(key: string): unknown
@@ -49,8 +49,8 @@ export interface Seals {
  * A sealed store whose values have all been read.
  * @throws DiskError CORRUPT if one of them is not the last one written; `store` is then closed
  */
-export async function openSealed(store: Store, path: string): Promise<SealedStore> {
-  const sealed = new SealedStore(store, path)
+export async function openChecksummed(store: Store, path: string): Promise<ChecksummedStore> {
+  const sealed = new ChecksummedStore(store, path)
   try {
     let from: string | undefined = ''
     while (from !== undefined) {
@@ -71,10 +71,10 @@ export async function openSealed(store: Store, path: string): Promise<SealedStor
  * A read throws DiskError CORRUPT if the value differs from the one read or written before. After a failed
  * commit every call throws, because the content is unknown.
  */
-export class SealedStore implements Store {
+export class ChecksummedStore implements Store {
   readonly #store: Store
   readonly #path: string
-  readonly #seals: Seals
+  readonly #seals: Checksums
   /** Number of known seals, and their combination by exclusive or. */
   #count = 0
   #sum = 0
@@ -86,7 +86,7 @@ export class SealedStore implements Store {
   #isVerified = false
 
   /** @param seals an empty table; a map needs more memory than a table for one form of keys */
-  constructor(store: Store, path: string, seals: Seals = new Map()) {
+  constructor(store: Store, path: string, seals: Checksums = new Map()) {
     this.#store = store
     this.#path = path
     this.#seals = seals

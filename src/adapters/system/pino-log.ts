@@ -28,7 +28,7 @@ export function pinoLog(options: PinoLogOptions = {}): Log & JournaledLog {
     journal,
     write(lineLevel, message, fields = {}) {
       if (!journal.takes(lineLevel)) return
-      journal.add(lineLevel, message, fields)
+      journal.add(Date.now(), lineLevel, message, fields)
       logger ??= open(options)
       logger[lineLevel](fields, message)
     },

@@ -5,9 +5,9 @@
 import { containerIdOf } from '../../../protocol/container-names.ts'
 import { WaitContainer } from '../../../protocol/operator-containers.ts'
 import type { ContainerId } from '../../../protocol/v1/ids.ts'
-import { agentsOf, findAgent, idOf } from '../commands/agent/index.ts'
 import { CommandError, commandError, usage } from '../errors.ts'
 import type { Terminal } from '../output/terminal.ts'
+import { agentsOf, findAgent, idOf } from './agents.ts'
 import type { ClusterClient } from './connection.ts'
 import { followFile } from './sandbox.ts'
 

@@ -3,7 +3,7 @@ import { PassThrough } from 'node:stream'
 import type { Payload, Reply } from '../../../protocol/message.ts'
 import { WriteSession, writeSessionBytesMax } from '../../../protocol/sessions.ts'
 import type { ContainerId } from '../../../protocol/v1/ids.ts'
-import { InputSender, patiently } from '../../client/retrying.ts'
+import { InputSender, withRetry } from '../../client/retrying.ts'
 import { type Input, readSession, type SessionCall, writeSession } from '../../client/session.ts'
 import type { ClusterClient } from './connection.ts'
 
@@ -116,7 +116,7 @@ export function inputOf(place: Pick<SessionOptions, 'client' | 'agentId' | 'cont
 function callTo({ client, agentId }: Pick<SessionOptions, 'client' | 'agentId'>): SessionCall {
   const sender = new InputSender()
   return async (message, fields) => {
-    if (!('write_session' in fields)) return patiently(() => client.agent(agentId, message, fields))
+    if (!('write_session' in fields)) return withRetry(() => client.agent(agentId, message, fields))
     const input = fields.write_session as Payload<typeof WriteSession>['write_session']
     const write_session = await sender.send(async (piece) => {
       const numbered = { write_session: { ...input, piece } }

@@ -8,6 +8,7 @@ import {
   Teardown,
 } from '../../../protocol/operator.ts'
 import type { FrameworkState } from '../../../protocol/v1/state.ts'
+import { findAgent } from '../cluster/agents.ts'
 import { type ClusterClient, withCluster } from '../cluster/connection.ts'
 import { type Candidate, resolveId, resolveToEnd } from '../cluster/ids.ts'
 import { CommandError } from '../errors.ts'
@@ -28,7 +29,6 @@ import {
 } from '../output/listing.ts'
 import type { Terminal } from '../output/terminal.ts'
 import { age, timeMs, timestamp } from '../output/times.ts'
-import { findAgent } from './agent/index.ts'
 
 /** A framework, and whether it has ended. */
 interface Row {

@@ -10,6 +10,7 @@ import {
   parseQuantities,
   parseResources,
 } from '../../resources/index.ts'
+import { agentsOf } from '../cluster/agents.ts'
 import { type ClusterClient, withCluster } from '../cluster/connection.ts'
 import { namesIn } from '../cluster/ids.ts'
 import { usage } from '../errors.ts'
@@ -18,7 +19,6 @@ import { connectionSettings, outputSettings, watchSettings } from '../options/sh
 import { amountsOf, scalarsText } from '../output/amounts.ts'
 import { type Listing, printOrWatch, renderListing } from '../output/listing.ts'
 import type { Terminal } from '../output/terminal.ts'
-import { agentsOf } from './agent/index.ts'
 
 type Amounts = NonNullable<QuotaConfig['limits']>
 

@@ -3,6 +3,7 @@ import Type from 'typebox'
 import { ReserveResources, UnreserveResources } from '../../../protocol/operator.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { formatFault, parseResources } from '../../resources/index.ts'
+import { agentsOf, findAgent } from '../cluster/agents.ts'
 import { type ClusterClient, withCluster } from '../cluster/connection.ts'
 import { resolveId, resolveToEnd } from '../cluster/ids.ts'
 import {
@@ -22,7 +23,6 @@ import {
 } from '../options/shared-settings.ts'
 import { amountsText } from '../output/amounts.ts'
 import { type Listing, printOrWatch, renderListing } from '../output/listing.ts'
-import { agentsOf, findAgent } from './agent/index.ts'
 import { roleFilter } from './role.ts'
 
 const ls = command({

@@ -1,12 +1,12 @@
 /** `meseta top`: current resource usage of tasks. */
 import Type from 'typebox'
+import { agentsOf } from '../cluster/agents.ts'
 import { withCluster } from '../cluster/connection.ts'
 import { idFilter } from '../cluster/ids.ts'
 import { type ContainerUsage, UsageReader } from '../cluster/usage.ts'
 import { command } from '../options/command.ts'
 import { connectionSettings, outputSettings } from '../options/shared-settings.ts'
 import { type Listing, printOrWatch, renderListing } from '../output/listing.ts'
-import { agentsOf } from './agent/index.ts'
 
 /** Cpu usage is the difference between two samples. The first two are this far apart, ms. */
 const firstMs = 1000

@@ -8,6 +8,7 @@ import {
 } from '../../../protocol/operator.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { parseAmount, stripVolume } from '../../resources/index.ts'
+import { agentsOf, findAgent } from '../cluster/agents.ts'
 import { type ClusterClient, withCluster } from '../cluster/connection.ts'
 import { resolveAllToEnd, resolveId } from '../cluster/ids.ts'
 import { agentIdOf, kindOf, spaceFor, type VolumeEntry, volumesOf } from '../cluster/reserved.ts'
@@ -21,7 +22,6 @@ import {
 } from '../options/shared-settings.ts'
 import { sizeText } from '../output/amounts.ts'
 import { type Listing, printOrWatch, renderListing } from '../output/listing.ts'
-import { agentsOf, findAgent } from './agent/index.ts'
 import { roleFilter } from './role.ts'
 
 const ls = command({

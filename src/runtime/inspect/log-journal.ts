@@ -38,10 +38,15 @@ export class Journal {
     return logLevels.indexOf(level) >= logLevels.indexOf(this.level)
   }
 
-  add(level: LogLevel, message: string, fields: Readonly<Record<string, unknown>>): void {
+  add(
+    time: number,
+    level: LogLevel,
+    message: string,
+    fields: Readonly<Record<string, unknown>>,
+  ): void {
     const text = textOf(fields)
     const number = ++this.#count
-    this.#lines.push({ number, time: Date.now(), level, message, fields: text })
+    this.#lines.push({ number, time, level, message, fields: text })
     if (this.#lines.length === 2 * linesMax) this.#lines = this.#lines.slice(linesMax)
     const waiting = [...this.#waiting]
     this.#waiting.clear()

@@ -11,7 +11,7 @@ import { type Action, actions } from './actions.ts'
 import { type Acls, decide, isNumber, noAcls, parseAcls } from './rules.ts'
 
 /** One action of a call. Objects without a name are undefined. */
-export type Demand = readonly [action: Action, object: string | undefined]
+export type Permission = readonly [action: Action, object: string | undefined]
 
 export interface Access {
   readonly acls: Acls
@@ -35,7 +35,7 @@ export interface Asker {
 export function mayDo(
   { acls, authenticate }: Access,
   { principal, kind }: Asker,
-  [action, given]: Demand,
+  [action, given]: Permission,
 ): boolean {
   // Without a user, a program runs as the agent's, which is root wherever agents switch users.
   const object = given === '' && actions.get(action) === 'users' ? 'root' : given
@@ -83,7 +83,7 @@ export function mayOf({ access }: Guarded, asker: Asker): May {
 export function refusalOf(
   { access }: Guarded,
   asker: Asker,
-  demands: Iterable<Demand>,
+  demands: Iterable<Permission>,
   cx: Pick<Context, 'log'>,
 ): Failure | undefined {
   for (const demand of demands) {

@@ -1,16 +1,16 @@
 /** The paths of an agent's host that a container mounts, as objects of `mount_host_paths`. */
 import { posix } from 'node:path'
 import type { ContainerInfo } from '../../../protocol/v1/container.ts'
-import type { Demand } from './access.ts'
+import type { Permission } from './access.ts'
 
-export function demandsOfContainer(container: ContainerInfo | undefined): Demand[] {
+export function permissionsForContainer(container: ContainerInfo | undefined): Permission[] {
   return (container?.volumes ?? [])
     .flatMap(({ host_path, source }) => [host_path, source?.host_path?.path])
     .filter((path) => path !== undefined)
-    .map(demandOfHostPath)
+    .map(permissionForHostPath)
 }
 
 /** Normalised as the agent does it, so that `/srv/../etc` is not below `/srv`. */
-export function demandOfHostPath(path: string): Demand {
+export function permissionForHostPath(path: string): Permission {
   return ['mount_host_paths', posix.normalize(path).replace(/(?<=.)\/$/, '')]
 }

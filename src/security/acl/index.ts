@@ -2,16 +2,16 @@
 export {
   type Access,
   type Asker,
-  type Demand,
   denied,
   type May,
   mayDo,
   mayOf,
+  type Permission,
   readAccess,
   refusalOf,
 } from './access.ts'
 export { type Action, actions } from './actions.ts'
 export { seenAgent, seenInfo } from './agents.ts'
-export { demandOfHostPath, demandsOfContainer } from './host-paths.ts'
+export { permissionForHostPath, permissionsForContainer } from './host-paths.ts'
 export { aclsTimeoutMs, MasterAcls } from './master.ts'
 export { type Acls, type Decision, decide, noAcls, parseAcls } from './rules.ts'

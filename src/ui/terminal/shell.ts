@@ -3,7 +3,7 @@
  * ends it when nobody has read its output for 20 s, so a closed page leaves nothing behind.
  */
 
-import { InputSender, patiently } from '../../client/retrying.ts'
+import { InputSender, withRetry } from '../../client/retrying.ts'
 import { callShell } from '../calls.ts'
 import type { Container } from '../view-models.ts'
 
@@ -63,7 +63,7 @@ export function openShell(options: ShellOptions): Shell {
     let stdout = 0
     for (;;) {
       const read = { container_id, stdout, stderr: 0, wait_ms: waitMs }
-      const part = await patiently(() =>
+      const part = await withRetry(() =>
         callShell<{ stdout: string; exit_code?: number }>(agent, 'READ_SESSION', read),
       )
       const data = bytesOf(atob(part.stdout))

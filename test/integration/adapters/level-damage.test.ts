@@ -1,7 +1,7 @@
 /** Whatever happens to the files of a store, it is noticed, and nothing is begun anew beside what is left. */
 import fs from 'node:fs'
 import { join } from 'node:path'
-import { openSealed } from '../../../src/adapters/storage/checksummed-store.ts'
+import { openChecksummed } from '../../../src/adapters/storage/checksummed-store.ts'
 import { levelStorage } from '../../../src/adapters/storage/level-store.ts'
 import { bytes, refusal } from '../../support/contracts/disk.ts'
 import { assert, suite } from '../../support/suite.ts'
@@ -11,7 +11,7 @@ import { until } from '../../support/wait.ts'
 const test = suite('level store: damage')
 
 const keep = async (path: string, round: number, count: number): Promise<void> => {
-  const store = await openSealed(await levelStorage.open(path), path)
+  const store = await openChecksummed(await levelStorage.open(path), path)
   const value = bytes(`round ${round} `.repeat(50))
   for (let i = 0; i < count; i += 1)
     await store.commit([{ type: 'put', key: `k${round}-${i}`, value }])
@@ -66,7 +66,7 @@ for (const [kind, pattern] of Object.entries(kinds)) {
         const names = fs.readdirSync(path).filter((name) => pattern.test(name))
         assert.is(names.length, 1, `${names}`)
         damage(join(path, names[0] as string))
-        const opening = levelStorage.open(path).then((store) => openSealed(store, path))
+        const opening = levelStorage.open(path).then((store) => openChecksummed(store, path))
         assert.is(await refusal(opening), 'CORRUPT', `closed in order: ${isClosed}`)
         const left = fs.readdirSync(path).filter((name) => /\.(ldb|log)$/.test(name))
         assert.ok(left.length > 0, 'what is left stays')
@@ -79,7 +79,7 @@ for (const [kind, pattern] of Object.entries(kinds)) {
 async function killed(): Promise<string> {
   const path = temporaryDirectory('damage')
   const copy = temporaryDirectory('damage')
-  const store = await openSealed(await levelStorage.open(path), path)
+  const store = await openChecksummed(await levelStorage.open(path), path)
   for (let i = 0; i < 10; i++)
     await store.commit([{ type: 'put', key: `k${i}`, value: bytes('value '.repeat(50)) }])
   const [log = ''] = fs.readdirSync(path).filter((name) => name.endsWith('.log'))
@@ -116,7 +116,7 @@ test('the only log file of a killed process is damaged: its store is not taken f
     lose(join(path, log))
     assert.is(await refusal(levelStorage.open(path)), 'CORRUPT', what)
   }
-  const store = await openSealed(await levelStorage.open(whole), whole)
+  const store = await openChecksummed(await levelStorage.open(whole), whole)
   assert.is((await store.range('', 'z')).length, 10, 'undamaged, it opens')
   await store.close()
 })
@@ -150,7 +150,7 @@ test('a log file with a torn end is not damaged: its durable part is read', asyn
     const copy = temporaryDirectory('damage')
     fs.cpSync(path, copy, { recursive: true })
     fs.writeFileSync(join(copy, log), end)
-    const store = await openSealed(await levelStorage.open(copy), copy)
+    const store = await openChecksummed(await levelStorage.open(copy), copy)
     assert.ok((await store.range('', 'z')).length >= 109)
     await store.close()
   }

@@ -1,7 +1,7 @@
 import { memoryStorage } from '../../../src/adapters/memory/memory-store.ts'
 import { virtualClock } from '../../../src/adapters/memory/virtual-clock.ts'
 import {
-  openSealed,
+  openChecksummed,
   seal,
   sumKey,
   unseal,
@@ -17,9 +17,9 @@ storeContract(test, () => {
   const clock = virtualClock()
   const inner = memoryStorage({ clock })
   const storage: Storage = {
-    open: async (path) => openSealed(await inner.open(path), path),
+    open: async (path) => openChecksummed(await inner.open(path), path),
     replace: (path, begin) =>
-      inner.replace(path, async (store) => begin(await openSealed(store, path))),
+      inner.replace(path, async (store) => begin(await openChecksummed(store, path))),
   }
   const wait = async <T>(promise: Promise<T>): Promise<T> => {
     let settled = false
@@ -63,11 +63,11 @@ async function make(operations: readonly StoreOperation[]) {
     await clock.settle()
     await committed
   }
-  const store = await openSealed(inner, '/meta')
+  const store = await openChecksummed(inner, '/meta')
   await write(store, operations)
   /** What is said when the store is opened again. */
   const again = async () => {
-    const opened = openSealed(inner, '/meta').then(() => 'opened', problem)
+    const opened = openChecksummed(inner, '/meta').then(() => 'opened', problem)
     await clock.settle()
     return opened
   }
@@ -78,7 +78,7 @@ async function make(operations: readonly StoreOperation[]) {
 async function slow() {
   const clock = virtualClock()
   const inner = await memoryStorage({ clock, commitMs: () => 10 }).open('/meta')
-  const opened = openSealed(inner, '/meta')
+  const opened = openChecksummed(inner, '/meta')
   await clock.settle()
   const store = await opened
   return { clock, inner, store }

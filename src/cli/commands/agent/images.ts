@@ -1,12 +1,12 @@
 /** `meseta agent prune`: frees disk space on agents. */
 import Type from 'typebox'
 import type { ImagesPruned } from '../../../../protocol/operator-images.ts'
+import { agentsOf, idOf } from '../../cluster/agents.ts'
 import { withCluster } from '../../cluster/connection.ts'
 import { idsIn, resolveId } from '../../cluster/ids.ts'
 import { exitCodes } from '../../errors.ts'
 import { command } from '../../options/command.ts'
 import { connectionSettings } from '../../options/shared-settings.ts'
-import { agentsOf, idOf } from './index.ts'
 
 const mebibyte = 2 ** 20
 /** Layers may have a hundred thousand files. */

@@ -1,10 +1,11 @@
 /** `meseta agent`: the machines that offer resources. */
-import { GetAgents, GetTasks } from '../../../../protocol/operator.ts'
+
+import { GetTasks } from '../../../../protocol/operator.ts'
 import { agentFeatures } from '../../../../protocol/v1/agent.ts'
 import type { AgentState } from '../../../../protocol/v1/state.ts'
 import { formatAttributes } from '../../../resources/index.ts'
-import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
-import { resolveId } from '../../cluster/ids.ts'
+import { agentsOf, findAgent, idOf } from '../../cluster/agents.ts'
+import { withCluster } from '../../cluster/connection.ts'
 import { command, noun } from '../../options/command.ts'
 import { connectionSettings, outputSettings, watchSettings } from '../../options/shared-settings.ts'
 import { amountsOf, amountsText, share } from '../../output/amounts.ts'
@@ -88,25 +89,6 @@ export const agentCommand = noun('agent', 'Manage agents, the machines that offe
   ...serviceCommands,
   prune,
 ])
-
-/** The registered agents. */
-export async function agentsOf(client: ClusterClient): Promise<AgentState[]> {
-  return (await client.master(GetAgents)).get_agents.agents
-}
-
-/** An agent by unique prefix of its id, or by its host name. */
-export async function findAgent(client: ClusterClient, given: string): Promise<AgentState> {
-  const candidates = (await agentsOf(client)).map((agent) => ({
-    id: idOf(agent),
-    names: [agent.agent_info.hostname],
-    agent,
-  }))
-  return resolveId('agent', given, candidates).agent
-}
-
-export function idOf({ agent_info }: AgentState): string {
-  return agent_info.id?.value ?? ''
-}
 
 function stateOf({ active, deactivated, drain_info }: AgentState): string {
   if (drain_info !== undefined) return drain_info.state.toLowerCase()

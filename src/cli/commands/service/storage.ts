@@ -1,6 +1,7 @@
 /** `meseta service storage` and `wipe`: data that outlives its instance. */
 import { DestroyVolumes, GetHealth, UnreserveResources } from '../../../../protocol/operator.ts'
 import { ForgetStorage, GetStorage, homeLabel, type WorkHome } from '../../../../protocol/work.ts'
+import { agentsOf } from '../../cluster/agents.ts'
 import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
 import { agentIdOf, partOf, reservationsOf, volumesOf } from '../../cluster/reserved.ts'
 import { codeOf, usage } from '../../errors.ts'
@@ -10,7 +11,6 @@ import { sizeText } from '../../output/amounts.ts'
 import { type Listing, renderListing } from '../../output/listing.ts'
 import type { Terminal } from '../../output/terminal.ts'
 import { callScheduler } from '../../workloads/client.ts'
-import { agentsOf } from '../agent/index.ts'
 
 export const storage = command({
   name: 'storage',
