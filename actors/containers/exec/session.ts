@@ -16,7 +16,10 @@ import {
   recordSuffixes,
   type SpawnOptions,
 } from '../../../src/runtime/index.ts'
-import { companion, forgetProgram, type Program, type Run, runsAs } from '../index.ts'
+import { forgetProgram } from '../programs.ts'
+import type { Program, Run } from '../run.ts'
+import { runsAs } from '../user.ts'
+import { companion } from './nested-process.ts'
 
 export type { Piece } from '../../../src/containers/exec/streams.ts'
 
