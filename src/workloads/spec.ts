@@ -34,7 +34,7 @@ import {
   whole,
 } from './fields.ts'
 import { net, networkFault, ports } from './network.ts'
-import { schedule, zone } from './schedule.ts'
+import { schedule, zone } from './schedule-syntax.ts'
 import { pattern, route, scale, shortened } from './traffic.ts'
 
 export const NAME = /^[A-Za-z0-9](?:[A-Za-z0-9_-]{0,62}[A-Za-z0-9])?$/

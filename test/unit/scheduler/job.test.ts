@@ -6,7 +6,6 @@ import { pack, unpack } from '../../../protocol/codec.ts'
 import { stream } from '../../../src/adapters/index.ts'
 import { readSchedule } from '../../../src/workloads/schedule.ts'
 import { job as field } from '../../../src/workloads/spec.ts'
-import { wallAt } from '../../../src/workloads/zones.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('schedules')
@@ -119,7 +118,9 @@ for (const zone of zones) {
 /** Hours of the year in which the clocks of the zone are changed. */
 function clockChanges(zone: string): number[] {
   const hours = Array.from({ length: 8760 }, (_, hour) => beginMs + hour * HOUR_MS)
-  return hours.filter((ms) => wallAt(zone, ms + HOUR_MS) - wallAt(zone, ms) !== HOUR_MS)
+  const offset = new Intl.DateTimeFormat('en', { timeZone: zone, timeZoneName: 'longOffset' })
+  const offsetAt = (ms: number) => offset.formatToParts(ms).at(-1)?.value
+  return hours.filter((ms) => offsetAt(ms + HOUR_MS) !== offsetAt(ms))
 }
 
 test('no run starts twice and every due time is accounted for, whenever the scheduler dies', () => {
@@ -157,6 +158,18 @@ test('the 31st of each month stays the 31st after February', () => {
   const { launched } = yearOf({ schedule: 'R/2026-01-31T12:00/P1M' })
   const days = launched.map((ms) => new Date(ms).getUTCDate())
   assert.equal(days, [31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31])
+})
+
+test('an interval accepts the aliases of time zones that documents accept', () => {
+  const { launched } = yearOf({ schedule: 'R1/2026-07-01T12:00/P1D', zone: 'PST' })
+  assert.equal(launched, [Date.parse('2026-07-01T19:00Z')])
+})
+
+test('a start that is not a date is refused, with or without an offset', () => {
+  for (const start of ['2026-13-01T00:00', '2026-13-01T00:00Z']) {
+    const read = readSchedule(`R/${start}/P1D`, 'UTC', 0)
+    assert.equal(read, { ok: false, error: `"${start}" is not a date` })
+  }
 })
 
 test('a schedule with a number of runs ends', () => {
