@@ -27,20 +27,20 @@ import {
 import { type Acls, noAcls, readAccess } from '../../src/security/acl/index.ts'
 import { detector } from '../detector/index.ts'
 import { accessOf, masterAcls, readLogins } from './access/index.ts'
-import { inNameOf } from './access/viewers.ts'
-import { agentFace } from './agent/listener.ts'
+import { contextForLogin } from './access/viewers.ts'
+import { agentListener } from './agent/listener.ts'
 import { gatewayApp } from './app.ts'
 import { askMaster } from './cluster/ask-master.ts'
 import { OwnCluster } from './cluster/client.ts'
-import { SharedReads } from './cluster/read-cache.ts'
-import type { Services } from './context.ts'
+import { ReadCache } from './cluster/read-cache.ts'
+import type { GatewayContext } from './context.ts'
 import type { Handler } from './http/middleware.ts'
 import { readTls, renewTls } from './http/tls.ts'
-import { JointDeployments } from './marathon/group-deployments.ts'
+import { GroupDeployments } from './marathon/group-deployments.ts'
 import { mirrorFeed } from './mirror/feed.ts'
 import { Mirror } from './mirror/index.ts'
-import { type Address, GatewayOptions, parseFaces, parseListen } from './options.ts'
-import { History, pages, recorder } from './ui/index.ts'
+import { type Address, GatewayOptions, parseAgentListeners, parseListen } from './options.ts'
+import { History, recorder, webUi } from './ui/index.ts'
 import type { MasterAddress } from './v1/documents.ts'
 
 /** How long pending requests may take when the gateway stops. */
@@ -51,7 +51,7 @@ interface State {
   leader: Leader | undefined
   listener: HttpListener | undefined
   /** For agents. */
-  readonly faces: HttpListener[]
+  readonly agentListeners: HttpListener[]
 }
 
 type GatewayArgs = GatewayOptions & { readonly rules: Acls }
@@ -60,7 +60,7 @@ const behaviour = table<State, typeof detectorToOwner, GatewayArgs>({
   label: 'gateway',
   messages: detectorToOwner,
   init(options, cx) {
-    const state: State = { options, leader: undefined, listener: undefined, faces: [] }
+    const state: State = { options, leader: undefined, listener: undefined, agentListeners: [] }
     listen(state, cx.spawn(detector({ owner: cx.self })), cx)
     return state
   },
@@ -72,9 +72,9 @@ const behaviour = table<State, typeof detectorToOwner, GatewayArgs>({
       state.leader = undefined
     },
   },
-  stopping({ listener, faces }, cx) {
+  stopping({ listener, agentListeners }, cx) {
     cx.job(
-      () => Promise.all([listener, ...faces].map((each) => each?.close(graceMs))),
+      () => Promise.all([listener, ...agentListeners].map((each) => each?.close(graceMs))),
       () => cx.stop(),
     )
   },
@@ -86,58 +86,58 @@ function listen(state: State, detectorPid: Pid, cx: Context): void {
   const cluster = new OwnCluster(cx, options.call_timeout_ms, detectorPid)
   const mirror = new Mirror()
   cx.spawn(mirrorFeed({ mirror, timeoutMs: options.call_timeout_ms, detector: detectorPid }))
-  const ways = { cluster, subjects: subjects(cx.cluster) }
+  const deps = { cluster, subjects: subjects(cx.cluster) }
   const history = new History()
   cx.spawn(recorder({ history }))
   const { rules, permissive } = options.rules
   const hasAcls = options.acls.trim() !== '' || rules.size > 0 || permissive !== undefined
-  const ofMasters = hasAcls ? undefined : masterAcls(ways)
-  const services: Services = {
+  const ofMasters = hasAcls ? undefined : masterAcls(deps)
+  const context: GatewayContext = {
     options,
-    ...ways,
+    ...deps,
     hostname: cx.host.hostname,
     access: accessOf(options.http_credentials, ofMasters, cx),
     get acls() {
       return ofMasters?.known ?? options.rules
     },
     mirror,
-    reads: new SharedReads(
-      (call) => askMaster(call, ways),
+    reads: new ReadCache(
+      (call) => askMaster(call, deps),
       () => cx.monotonic(),
     ),
-    joint: new JointDeployments(),
-    address: () => reachedAt(address, state.listener?.port ?? address.port, cx),
+    groupDeployments: new GroupDeployments(),
+    address: () => advertisedAddress(address, state.listener?.port ?? address.port, cx),
     leader: () => state.leader,
     pause: () => new Promise((resolve) => cx.ports.clock.defer(resolve)),
     fault: (error) => cx.log('error', 'a request failed', { error: String(error) }),
   }
-  const handle = gatewayApp(services, pagesOf(services, history, cx))
+  const handle = gatewayApp(context, webUiOf(context, history, cx))
   const scheme = options.tls_cert === '' ? 'http' : 'https'
-  serve(address, handle, services, cx, (listener, tls) => {
+  serve(address, handle, context, cx, (listener, tls) => {
     state.listener = listener
-    const { hostname, port } = reachedAt(address, listener.port, cx)
+    const { hostname, port } = advertisedAddress(address, listener.port, cx)
     cx.log('info', `serving ${scheme}://${hostname}:${port}`)
-    if (tls !== undefined) renewTls(options, tls, () => [listener, ...state.faces], cx)
+    if (tls !== undefined) renewTls(options, tls, () => [listener, ...state.agentListeners], cx)
   })
-  for (const { agent, address } of parseFaces(options.agents)) {
-    serve(address, agentFace(agent, services), services, cx, (listener) => {
-      state.faces.push(listener)
+  for (const { agent, address } of parseAgentListeners(options.agents)) {
+    serve(address, agentListener(agent, context), context, cx, (listener) => {
+      state.agentListeners.push(listener)
       cx.log('info', `serving the agent ${agent} at ${scheme}://${address.host}:${listener.port}`)
     })
   }
 }
 
 /**
- * A login with restricted access has pages of its own. They lack past events, which could reveal
+ * A login with restricted access has its own web UI. It lacks past events, which could reveal
  * more.
  */
-function pagesOf(services: Services, history: History, cx: Context): Handler {
-  const forAll = pages(services, history, cx.ports)
-  const own = new WeakMap<Services, Handler>()
+function webUiOf(context: GatewayContext, history: History, cx: Context): Handler {
+  const forAll = webUi(context, history, cx.ports)
+  const own = new WeakMap<GatewayContext, Handler>()
   return (request) => {
-    const viewer = inNameOf(request, services)
-    if (viewer.mirror === services.mirror) return forAll(request)
-    const made = own.get(viewer) ?? pages(viewer, new History(), cx.ports)
+    const viewer = contextForLogin(request, context)
+    if (viewer.mirror === context.mirror) return forAll(request)
+    const made = own.get(viewer) ?? webUi(viewer, new History(), cx.ports)
     own.set(viewer, made)
     return made(request)
   }
@@ -146,7 +146,7 @@ function pagesOf(services: Services, history: History, cx: Context): Handler {
 function serve(
   address: Address,
   handle: HttpHandler,
-  { options, cluster: { traffic } }: Services,
+  { options, cluster: { traffic } }: GatewayContext,
   cx: Context,
   done: (listener: HttpListener, tls: HttpTls | undefined) => void,
 ): void {
@@ -169,7 +169,7 @@ function serve(
 /**
  * The address given to clients: the one it listens on, or that of the host if it listens on all.
  */
-function reachedAt({ host }: Address, port: number, cx: Context): MasterAddress {
+function advertisedAddress({ host }: Address, port: number, cx: Context): MasterAddress {
   if (host === '0.0.0.0' || host === '::')
     return { hostname: cx.host.hostname, ip: cx.host.ip(), port }
   const ip = host === 'localhost' ? '127.0.0.1' : host
@@ -217,7 +217,7 @@ export default nodeModule({
     await readLogins(options.http_credentials, ports.disk)
     const limits = limitsOf(options, await readTls(options, ports.disk))
     await tryAddress(ports.http, parseListen(options.listen), '--listen', limits)
-    for (const { address } of parseFaces(options.agents))
+    for (const { address } of parseAgentListeners(options.agents))
       await tryAddress(ports.http, address, '--agents', limits)
     const { acls } = await readAccess({ ...options, authenticate: true }, ports.disk)
     return [child(gateway(options, acls))]

@@ -68,13 +68,13 @@ export interface Address {
 }
 
 /** An agent whose API has a separate address. */
-export interface AgentFace {
+export interface AgentListener {
   readonly agent: string
   readonly address: Address
 }
 
 /** @throws MesetaError USAGE */
-export function parseFaces(texts: readonly string[]): AgentFace[] {
+export function parseAgentListeners(texts: readonly string[]): AgentListener[] {
   return texts.map((text) => {
     const [, agent, listen] = /^([^=]+)=(.*)$/.exec(text) ?? []
     if (agent !== undefined && listen !== undefined)

@@ -4,29 +4,29 @@ import { Find } from './find.tsx'
 import { PageFrame } from './frame.tsx'
 import { KeyHelp, useKeys } from './keys.tsx'
 import { useLive } from './live.ts'
+import { useLocation } from './location.ts'
 import { Page, Waiting } from './pages/index.tsx'
-import { usePlace } from './place.ts'
 import type { View } from './view-models.ts'
 import './style/index.css'
 import { applyTheme } from './theme.ts'
-import { tellExactTime } from './times.tsx'
+import { showExactTime } from './times.tsx'
 
 function App() {
-  const place = usePlace()
-  const live = useLive(place.address)
+  const location = useLocation()
+  const live = useLive(location.address)
   const [open, setOpen] = useState<'find' | 'keys'>()
   const find = () => setOpen('find')
-  useKeys({ place, find, help: () => setOpen('keys') })
-  const page = place.path.join('/')
+  useKeys({ location, find, help: () => setOpen('keys') })
+  const page = location.path.join('/')
   // The previous page stays until the next one is ready, unless it is of another kind.
-  const view = isOf(live.view, live.viewOf, place.address) ? live.view : undefined
+  const view = isOf(live.view, live.viewOf, location.address) ? live.view : undefined
   useTitle(page, view, live.frame?.cluster)
   return (
     <>
-      <PageFrame place={place} live={live} find={find}>
+      <PageFrame location={location} live={live} find={find}>
         {view ? (
           <div data-address={live.viewOf}>
-            <Page view={view} place={place} frame={live.frame} />
+            <Page view={view} location={location} frame={live.frame} />
           </div>
         ) : (
           <Waiting />
@@ -55,19 +55,19 @@ function pathOf(address: string): string {
 
 /** A new page announces its name, in the window title and to screen readers. */
 function useTitle(page: string, view: View | undefined, cluster: string | undefined): void {
-  const told = useRef(page)
+  const announced = useRef(page)
   const isThere = view !== undefined
   useEffect(() => {
     const heading = document.querySelector('h1')
     if (!isThere || heading === null) return
     document.title = `${heading.textContent} · meseta${cluster ? ` ${cluster}` : ''}`
-    if (told.current === page) return
-    told.current = page
+    if (announced.current === page) return
+    announced.current = page
     scrollTo(0, 0)
     heading.focus({ preventScroll: true })
   }, [page, isThere, cluster])
 }
 
 applyTheme()
-addEventListener('pointerover', tellExactTime)
+addEventListener('pointerover', showExactTime)
 addEventListener('DOMContentLoaded', () => render(<App />, document.body))

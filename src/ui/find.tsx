@@ -4,9 +4,9 @@ import { useEffect, useState } from 'hono/jsx/dom'
 import { read } from './calls.ts'
 import { Dialog } from './dialog.tsx'
 import { valueIn } from './fields.ts'
+import { stateLabel } from './format.ts'
 import { MarkOf } from './marks.tsx'
-import type { Finding } from './view-models.ts'
-import { said } from './words.ts'
+import type { SearchResult } from './view-models.ts'
 
 const titles = {
   service: 'Services',
@@ -19,14 +19,14 @@ const pauseMs = 120
 
 export function Find({ close }: { close: () => void }) {
   const [text, setText] = useState('')
-  const [found, setFound] = useState<readonly Finding[]>()
+  const [found, setFound] = useState<readonly SearchResult[]>()
   const [chosen, setChosen] = useState(0)
   useEffect(() => {
     if (text.trim() === '') return setFound(undefined)
     const ended = new AbortController()
     const timer = setTimeout(async () => {
       try {
-        setFound(await read<Finding[]>('find', { q: text }, ended.signal))
+        setFound(await read<SearchResult[]>('find', { q: text }, ended.signal))
         setChosen(0)
       } catch {
         if (!ended.signal.aborted) setFound([])
@@ -37,8 +37,8 @@ export function Find({ close }: { close: () => void }) {
       ended.abort()
     }
   }, [text])
-  const open = ({ link }: Finding) => {
-    location.hash = link
+  const open = ({ link }: SearchResult) => {
+    window.location.hash = link
     close()
   }
   const press = (event: KeyboardEvent) => {
@@ -81,7 +81,7 @@ export function Find({ close }: { close: () => void }) {
             >
               <MarkOf state={finding.state} />
               <b>{finding.name}</b>
-              <span>{finding.text || said(finding.state)[1]}</span>
+              <span>{finding.text || stateLabel(finding.state)[1]}</span>
             </button>
           </>
         ))}

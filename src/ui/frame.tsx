@@ -1,14 +1,14 @@
 /** The frame around every page: health of the cluster, navigation, and whether the page is live. */
 import type { Child } from 'hono/jsx'
 import { useEffect, useState } from 'hono/jsx/dom'
+import { clockTime, count, plural } from './format.ts'
 import type { Live } from './live.ts'
+import type { PageLocation } from './location.ts'
 import { Icon, MarkOf, ThemeIcon } from './marks.tsx'
-import type { Place } from './place.ts'
 import { type Session, session, signOut } from './session.ts'
 import { changeTheme } from './theme.ts'
 import { Age } from './times.tsx'
 import type { Frame } from './view-models.ts'
-import { clockTime, count, plural } from './words.ts'
 import { changeZone, isUtc } from './zone.ts'
 
 const sum = (counts: Readonly<Partial<Record<string, number>>>) =>
@@ -47,13 +47,13 @@ const groups: ReadonlyArray<readonly [string, readonly Item[]]> = [
 ]
 
 interface PageFrameProps {
-  readonly place: Place
+  readonly location: PageLocation
   readonly live: Live & { again: () => void }
   readonly find: () => void
   readonly children: Child
 }
 
-export function PageFrame({ place, live, find, children }: PageFrameProps) {
+export function PageFrame({ location, live, find, children }: PageFrameProps) {
   const [isOpen, setOpen] = useState(false)
   const { frame } = live
   const isStale = live.lostAt !== undefined || (frame !== undefined && frame.leader === undefined)
@@ -69,7 +69,7 @@ export function PageFrame({ place, live, find, children }: PageFrameProps) {
           {frame && <span>{frame.cluster}</span>}
         </a>
         <div class="well" role="status">
-          {frame && <Well frame={frame} />}
+          {frame && <ClusterHealth frame={frame} />}
         </div>
         <button type="button" class="find" onClick={find} aria-label="Find anything">
           <Icon name="search" />
@@ -103,7 +103,7 @@ export function PageFrame({ place, live, find, children }: PageFrameProps) {
                 <li key={path}>
                   <a
                     href={`#/${path}`}
-                    aria-current={(place.path[0] ?? '') === path ? 'page' : undefined}
+                    aria-current={(location.path[0] ?? '') === path ? 'page' : undefined}
                     onClick={() => setOpen(false)}
                   >
                     {name}
@@ -125,7 +125,7 @@ export function PageFrame({ place, live, find, children }: PageFrameProps) {
           </ul>
         </nav>
         <main tabIndex={-1}>
-          <Trouble live={live} />
+          <ConnectionProblem live={live} />
           <div class={isStale ? 'stale' : ''}>{children}</div>
         </main>
       </div>
@@ -150,7 +150,7 @@ function SignedIn() {
 }
 
 /** One line about the health of the cluster. Problems come first, each with a link to its list. */
-function Well({ frame }: { frame: Frame }) {
+function ClusterHealth({ frame }: { frame: Frame }) {
   const { agents, tasks, ended, leader } = frame
   if (leader === undefined) {
     return (
@@ -200,7 +200,11 @@ function Liveness({ live: { lostAt, frame } }: { live: Live }) {
   return <span class="live">{frame ? 'live' : 'connecting'}</span>
 }
 
-function Trouble({ live: { lostAt, frame, again } }: { live: Live & { again: () => void } }) {
+function ConnectionProblem({
+  live: { lostAt, frame, again },
+}: {
+  live: Live & { again: () => void }
+}) {
   if (lostAt !== undefined) {
     return (
       <div class="band" role="alert">

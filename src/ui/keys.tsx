@@ -6,11 +6,11 @@
 import { flushSync, useEffect, useRef, useState } from 'hono/jsx/dom'
 import { Dialog } from './dialog.tsx'
 import { isChecked } from './fields.ts'
-import type { Place } from './place.ts'
-import { href } from './place.ts'
+import type { PageLocation } from './location.ts'
+import { href } from './location.ts'
 
 const storedKey = 'meseta-keys'
-const goes: Readonly<Record<string, string>> = {
+const destinations: Readonly<Record<string, string>> = {
   o: '',
   s: 'services',
   j: 'jobs',
@@ -31,13 +31,13 @@ function areOn(): boolean {
   }
 }
 
-interface Wanted {
-  readonly place: Place
+interface KeyActions {
+  readonly location: PageLocation
   readonly find: () => void
   readonly help: () => void
 }
 
-export function useKeys({ place, find, help }: Wanted): void {
+export function useKeys({ location, find, help }: KeyActions): void {
   const before = useRef('')
   useEffect(() => {
     const press = (event: KeyboardEvent) => {
@@ -46,20 +46,22 @@ export function useKeys({ place, find, help }: Wanted): void {
       if (isTyping || ctrlKey || altKey || metaKey || !areOn()) return
       const isGoing = before.current === 'g'
       before.current = key
-      if (isGoing && Object.hasOwn(goes, key)) location.hash = `/${goes[key]}`
+      if (isGoing && Object.hasOwn(destinations, key))
+        window.location.hash = `/${destinations[key]}`
       else if (key === '/') {
         event.preventDefault()
         // At once, or the next letters would count as shortcuts.
         flushSync(find)
       } else if (key === '?') help()
-      else if (key === 'u' && place.path.length > 0) location.hash = href(...parentOf(place.path))
+      else if (key === 'u' && location.path.length > 0)
+        window.location.hash = href(...parentOf(location.path))
       else if (key === 'j' || key === 'k') moveRow(key === 'j' ? 1 : -1)
       else if (key === 'x') (target as Element).closest('tr')?.querySelector('input')?.click()
       else document.querySelector<HTMLElement>(`[data-key="${CSS.escape(key)}"]`)?.click()
     }
     addEventListener('keydown', press)
     return () => removeEventListener('keydown', press)
-  }, [place, find, help])
+  }, [location, find, help])
 }
 
 /** A task's address is two levels below the list: its framework and its own id. */
@@ -77,7 +79,7 @@ function moveRow(step: number): void {
   links[Math.max(0, Math.min(links.length - 1, index + step))]?.focus()
 }
 
-const told = [
+const shortcuts = [
   ['Find anything', '/'],
   ['Overview', 'g o'],
   ['Row down, up', 'j k'],
@@ -110,7 +112,7 @@ export function KeyHelp({ close }: { close: () => void }) {
     <Dialog label="Keys" close={close}>
       <h2>Keys</h2>
       <div class="keys">
-        {told.map(([text, keys]) => (
+        {shortcuts.map(([text, keys]) => (
           <div key={text}>
             <span>{text}</span>
             {keys.split(' ').map((key) => (

@@ -4,7 +4,7 @@
  */
 import { useEffect, useRef, useState } from 'hono/jsx/dom'
 import { session } from './session.ts'
-import type { Frame, News, View } from './view-models.ts'
+import type { Frame, View, ViewUpdate } from './view-models.ts'
 
 /** The gateway sends something at least every 5 s. */
 const silenceMs = 12_000
@@ -46,14 +46,14 @@ export function useLive(address: string): Live & { again: () => void } {
       retry = setTimeout(open, retryMs)
     }
     const hear = ({ data }: MessageEvent<string>) => {
-      const news = JSON.parse(data) as News
-      ahead = news.now - Date.now()
+      const update = JSON.parse(data) as ViewUpdate
+      ahead = update.now - Date.now()
       clearTimeout(silence)
       silence = setTimeout(lose, silenceMs)
       setLive(({ lostAt: _, ...known }) => ({
         ...known,
-        ...(news.frame && { frame: news.frame }),
-        ...(news.view && { view: settled(news.view, known.view), viewOf: address }),
+        ...(update.frame && { frame: update.frame }),
+        ...(update.view && { view: reuseRows(update.view, known.view), viewOf: address }),
       }))
     }
     const open = () => {
@@ -83,7 +83,7 @@ export function useLive(address: string): Live & { again: () => void } {
 /**
  * The same view, but with the previous objects for unchanged rows, which need not be drawn again.
  */
-function settled(view: View, before: View | undefined): View {
+function reuseRows(view: View, before: View | undefined): View {
   if (before === undefined || !('rows' in before) || !('rows' in view)) return view
   const known = new Map(before.rows.map((row) => [JSON.stringify(row), row]))
   const rows = view.rows.map((row) => known.get(JSON.stringify(row)) ?? row)

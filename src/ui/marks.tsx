@@ -1,6 +1,6 @@
 /** Symbols: each state always has the same symbol and a word, never a colour alone. */
 import type { Child } from 'hono/jsx'
-import { type Mark, said } from './words.ts'
+import { type Mark, stateLabel } from './format.ts'
 
 const line = { fill: 'none', stroke: 'currentColor' }
 
@@ -32,7 +32,7 @@ const shapes: Readonly<Record<Mark, () => Child>> = {
 }
 
 export function MarkOf({ state }: { state: string }) {
-  const [mark] = said(state)
+  const [mark] = stateLabel(state)
   return (
     <svg class={`mark ${mark}`} viewBox="0 0 14 14" aria-hidden="true">
       {shapes[mark]()}
@@ -42,7 +42,7 @@ export function MarkOf({ state }: { state: string }) {
 
 /** Symbol and word. `children` can add details to the word. */
 export function State({ state, children }: { state: string; children?: Child }) {
-  const [mark, word] = said(state)
+  const [mark, word] = stateLabel(state)
   return (
     <span class={`state ${mark}`}>
       <MarkOf state={state} />

@@ -1,7 +1,7 @@
 import { useState } from 'hono/jsx/dom'
 import { call } from './calls.ts'
+import { Confirm } from './components.tsx'
 import { valueIn } from './fields.ts'
-import { Confirm } from './parts.tsx'
 import { changedQuota, numberIn, quotaFields, quotaKinds, quotaTexts } from './quota.ts'
 import type { RoleRow } from './view-models.ts'
 

@@ -7,7 +7,9 @@ export interface Session {
 
 /** Link to the sign-in page, which leads back here. */
 export function signIn(): void {
-  location.assign(`ui/sign-in?at=${encodeURIComponent(location.hash.slice(1) || '/')}`)
+  window.location.assign(
+    `ui/sign-in?at=${encodeURIComponent(window.location.hash.slice(1) || '/')}`,
+  )
 }
 
 /** Resolves with undefined while the gateway does not answer. */

@@ -2,13 +2,13 @@
 
 import type { Child } from 'hono/jsx'
 import { memo, useEffect, useRef, useState } from 'hono/jsx/dom'
+import { Command, Copy, EmptyState } from './components.tsx'
 import { isChecked, valueIn } from './fields.ts'
+import { count, plural, sentence, stateLabel } from './format.ts'
 import { now } from './live.ts'
+import { hrefWith, type PageLocation, replaceLocation } from './location.ts'
 import { Icon } from './marks.tsx'
-import { Command, Copy, Nothing } from './parts.tsx'
-import { hrefWith, type Place, replacePlace } from './place.ts'
-import type { Facet, Part } from './view-models.ts'
-import { count, plural, said, sentence } from './words.ts'
+import type { Facet, Pagination } from './view-models.ts'
 
 export interface Column<Row> {
   readonly title: Child
@@ -25,7 +25,7 @@ interface TableProps<Row> {
   readonly rows: readonly Row[]
   readonly keyOf: (row: Row) => string
   /** For sortable tables: the current address, and the default order. */
-  readonly place?: Place
+  readonly location?: PageLocation
   readonly sorted?: string
   /** Keys of the selected rows; without it rows cannot be selected. */
   readonly chosen?: ReadonlySet<string>
@@ -40,17 +40,17 @@ export function Table<Row>(props: TableProps<Row>) {
     label,
     columns,
     keyOf,
-    place,
+    location,
     sorted,
     chosen,
     onChoose,
     look = '',
     recycled = false,
   } = props
-  const rows = useSightFirst(props.rows, keyOf, recycled)
-  const order = place?.query.get('sort') ?? sorted
+  const rows = useViewportFirst(props.rows, keyOf, recycled)
+  const order = location?.query.get('sort') ?? sorted
   const day = new Date(now()).toDateString()
-  const places = useRecycled(rows.map(keyOf), recycled)
+  const slots = useRecycled(rows.map(keyOf), recycled)
   const toggle = (keys: readonly string[], on: boolean) =>
     onChoose?.((known) => {
       const next = new Set(known)
@@ -79,8 +79,8 @@ export function Table<Row>(props: TableProps<Row>) {
                 class={own.replace(/\bcell\b.*/, '')}
                 {...(sort !== undefined && sort === order && { 'aria-sort': 'other' as const })}
               >
-                {sort !== undefined && place ? (
-                  <a href={hrefWith(place, { sort: sort === sorted ? '' : sort })}>{title}</a>
+                {sort !== undefined && location ? (
+                  <a href={hrefWith(location, { sort: sort === sorted ? '' : sort })}>{title}</a>
                 ) : (
                   title
                 )}
@@ -93,7 +93,7 @@ export function Table<Row>(props: TableProps<Row>) {
             const key = keyOf(row)
             return (
               <DrawnRow
-                key={places[index]}
+                key={slots[index]}
                 row={row}
                 columns={columns as readonly Column<unknown>[]}
                 isChosen={chosen?.has(key)}
@@ -109,17 +109,17 @@ export function Table<Row>(props: TableProps<Row>) {
 }
 
 /** Number of rows that fill a large screen. */
-const sightRows = 40
+const viewportRows = 40
 
 /** Draws the visible rows first. Below them, previous rows stay for a moment. */
-function useSightFirst<Row>(
+function useViewportFirst<Row>(
   rows: readonly Row[],
   keyOf: (row: Row) => string,
   isLong: boolean,
 ): readonly Row[] {
   const drawn = useRef<readonly Row[]>([])
   const [, drawRest] = useState(0)
-  const isPart = isLong && rows !== drawn.current && rows.length > sightRows
+  const isPart = isLong && rows !== drawn.current && rows.length > viewportRows
   useEffect(() => {
     drawn.current = rows
     if (!isPart) return
@@ -127,9 +127,9 @@ function useSightFirst<Row>(
     return () => clearTimeout(timer)
   }, [rows])
   if (!isPart) return rows
-  const first = rows.slice(0, sightRows)
+  const first = rows.slice(0, viewportRows)
   const shown = new Set(first.map(keyOf))
-  const before = drawn.current.slice(sightRows, rows.length)
+  const before = drawn.current.slice(viewportRows, rows.length)
   return [...first, ...before.filter((row) => !shown.has(keyOf(row)))]
 }
 
@@ -143,7 +143,7 @@ function useRecycled(keys: readonly string[], isRecycled: boolean): readonly str
   const made = useRef(0)
   if (!isRecycled) return keys
   const present = new Set(keys)
-  const free = [...known.current].flatMap(([key, place]) => (present.has(key) ? [] : [place]))
+  const free = [...known.current].flatMap(([key, slot]) => (present.has(key) ? [] : [slot]))
   known.current = new Map(
     keys.map((key) => [key, known.current.get(key) ?? free.shift() ?? String(made.current++)]),
   )
@@ -194,7 +194,7 @@ const DrawnRow = memo(
  * Known rows then change in place, and new ones wait. A list ordered by time of change loses only
  * unchanged rows.
  */
-export function useSteady<Row>(
+export function useStableRows<Row>(
   rows: readonly Row[],
   keyOf: (row: Row) => string,
   question: string,
@@ -223,8 +223,8 @@ export function useSteady<Row>(
 }
 
 /** A field that filters the list after each key, with a short delay. */
-export function Filter({ place, label }: { place: Place; label: string }) {
-  const given = place.query.get('q') ?? ''
+export function Filter({ location, label }: { location: PageLocation; label: string }) {
+  const given = location.query.get('q') ?? ''
   const [text, setText] = useState(given)
   const typed = useRef(given)
   useEffect(() => {
@@ -238,7 +238,7 @@ export function Filter({ place, label }: { place: Place; label: string }) {
     if (text === typed.current) return
     const timer = setTimeout(() => {
       typed.current = text
-      replacePlace(hrefWith(place, { q: text }))
+      replaceLocation(hrefWith(location, { q: text }))
     }, 150)
     return () => clearTimeout(timer)
   }, [text])
@@ -256,24 +256,30 @@ export function Filter({ place, label }: { place: Place; label: string }) {
 
 const valuesFiltered = 8
 
-export function Facets({ facets, place }: { facets: readonly Facet[]; place: Place }) {
+export function Facets({ facets, location }: { facets: readonly Facet[]; location: PageLocation }) {
   return (
     <>
       {facets
-        .filter(({ values, field }) => values.length > 1 || place.query.has(field))
+        .filter(({ values, field }) => values.length > 1 || location.query.has(field))
         .map((facet) => (
-          <FacetMenu key={facet.field} facet={facet} place={place} />
+          <FacetMenu key={facet.field} facet={facet} location={location} />
         ))}
     </>
   )
 }
 
-function FacetMenu({ facet: { field, title, values }, place }: { facet: Facet; place: Place }) {
+function FacetMenu({
+  facet: { field, title, values },
+  location,
+}: {
+  facet: Facet
+  location: PageLocation
+}) {
   const menu = useRef<HTMLDetailsElement>(null)
   const [isOpen, setOpen] = useState(false)
   const [text, setText] = useState('')
-  const chosen = place.query.get(field)
-  const word = (value: string, label: string) => (field === 'state' ? said(value)[1] : label)
+  const chosen = location.query.get(field)
+  const word = (value: string, label: string) => (field === 'state' ? stateLabel(value)[1] : label)
   useEffect(() => {
     const close = ({ target }: Event) => {
       if (!menu.current?.contains(target as Node)) menu.current?.removeAttribute('open')
@@ -310,7 +316,7 @@ function FacetMenu({ facet: { field, title, values }, place }: { facet: Facet; p
             />
           )}
           {chosen !== null && (
-            <a href={hrefWith(place, { [field]: '' })} onClick={end}>
+            <a href={hrefWith(location, { [field]: '' })} onClick={end}>
               All
             </a>
           )}
@@ -319,7 +325,7 @@ function FacetMenu({ facet: { field, title, values }, place }: { facet: Facet; p
             .map(({ value, label, count: entries }) => (
               <a
                 key={value}
-                href={hrefWith(place, { [field]: value })}
+                href={hrefWith(location, { [field]: value })}
                 aria-current={value === chosen ? 'true' : undefined}
                 onClick={end}
               >
@@ -333,9 +339,9 @@ function FacetMenu({ facet: { field, title, values }, place }: { facet: Facet; p
   )
 }
 
-interface FootProps {
-  readonly part: Part
-  readonly place: Place
+interface TableFooterProps {
+  readonly part: Pagination
+  readonly location: PageLocation
   /** Named if nothing matches: `agent` */
   readonly noun: string
   readonly command?: string
@@ -346,25 +352,25 @@ interface FootProps {
 }
 
 /** The current page and its links to others, and the equivalent command. */
-export function Foot({ part, place, noun, command, begin, rows }: FootProps) {
+export function TableFooter({ part, location, noun, command, begin, rows }: TableFooterProps) {
   const { from, size, matching, total } = part
   if (matching === 0) {
     return (
-      <Nothing>
+      <EmptyState>
         {total === 0 ? `There are no ${noun}s.` : `No ${noun} matches. There are ${count(total)}. `}
         {total === 0 && begin && <Command>{begin}</Command>}
         {total > 0 && (
-          <a class="button" href={`#/${place.path.map(encodeURIComponent).join('/')}`}>
+          <a class="button" href={`#/${location.path.map(encodeURIComponent).join('/')}`}>
             Clear the filter
           </a>
         )}
-      </Nothing>
+      </EmptyState>
     )
   }
   const page = Math.floor(from / size) + 1
   const last = Math.ceil(matching / size)
   const to = (wanted: number) => {
-    const address = hrefWith(place, {})
+    const address = hrefWith(location, {})
     return wanted === 1 ? address : `${address}${address.includes('?') ? '&' : '?'}page=${wanted}`
   }
   return (
@@ -388,7 +394,7 @@ export function Foot({ part, place, noun, command, begin, rows }: FootProps) {
   )
 }
 
-export function Fresh({ fresh, show }: { fresh: number; show: () => void }) {
+export function NewRowsNotice({ fresh, show }: { fresh: number; show: () => void }) {
   if (fresh === 0) return null
   return (
     <button type="button" class="button fresh" onClick={show}>

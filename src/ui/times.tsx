@@ -3,8 +3,8 @@
  * added only when the pointer is over one.
  */
 import { useEffect, useRef } from 'hono/jsx/dom'
+import { duration, exactTime, time } from './format.ts'
 import { now } from './live.ts'
-import { duration, exactTime, time } from './words.ts'
 
 type Words = (nowMs: number) => string
 
@@ -18,12 +18,12 @@ setInterval(() => {
   }
 }, 1000)
 
-interface MovingProps {
+interface LiveTimeProps {
   readonly at: number
   readonly words: Words
 }
 
-function Moving({ at, words }: MovingProps) {
+function LiveTime({ at, words }: LiveTimeProps) {
   const element = useRef<HTMLTimeElement>(null)
   useEffect(() => {
     const { current } = element
@@ -45,14 +45,14 @@ const unknown = <span class="muted">–</span>
 /** The age of something. */
 export function Age({ since }: { since: number | undefined }) {
   if (since === undefined) return unknown
-  return <Moving at={since} words={(nowMs) => duration(Math.max(1000, nowMs - since))} />
+  return <LiveTime at={since} words={(nowMs) => duration(Math.max(1000, nowMs - since))} />
 }
 
 /** `in 40 s` */
 export function Until({ at }: { at: number | undefined }) {
   if (at === undefined) return unknown
   const words = (nowMs: number) => (at - nowMs < 1000 ? 'now' : `in ${duration(at - nowMs)}`)
-  return <Moving at={at} words={words} />
+  return <LiveTime at={at} words={words} />
 }
 
 export function Time({ at }: { at: number | undefined }) {
@@ -65,7 +65,7 @@ export function isoTime(at: number): string {
 }
 
 /** For pointer events: sets the exact time as the title of the element below the pointer. */
-export function tellExactTime({ target }: Event): void {
+export function showExactTime({ target }: Event): void {
   const element = target instanceof Element ? target.closest('time') : null
   if (element?.dateTime) element.title = exactTime(Date.parse(element.dateTime))
 }

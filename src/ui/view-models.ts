@@ -60,7 +60,7 @@ export interface Frame {
 }
 
 /** A message of the live stream with the changes since the previous one. */
-export interface News {
+export interface ViewUpdate {
   readonly now: number
   readonly frame?: Frame
   readonly view?: View
@@ -129,7 +129,7 @@ export interface Usage {
 }
 
 /** A problem that needs attention. */
-export interface Matter {
+export interface Alert {
   readonly state: string
   /** Precedes the name if that is not self-explanatory. */
   readonly kind?: 'job' | 'service'
@@ -146,7 +146,8 @@ export interface OverviewView {
   readonly masters?: number
   readonly resources: readonly Amount[]
   readonly series: readonly Series[]
-  readonly matters: readonly Matter[]
+  /** The alerts, worst first. */
+  readonly matters: readonly Alert[]
   readonly frameworks: readonly { id: string; name: string; share: number }[]
   readonly events: readonly EventRow[]
 }
@@ -160,7 +161,7 @@ export interface Facet {
 }
 
 /** One page of a longer list. */
-export interface Part {
+export interface Pagination {
   /** Number of all entries, and of those that match the filter. */
   readonly total: number
   readonly matching: number
@@ -183,7 +184,7 @@ export interface AgentRow {
   readonly amounts: readonly Amount[]
 }
 
-export interface AgentsView extends Part {
+export interface AgentsView extends Pagination {
   readonly page: 'agents'
   readonly rows: readonly AgentRow[]
 }
@@ -275,7 +276,7 @@ export interface FrameworkView extends FrameworkRow {
 }
 
 /** Why a framework is offered agents or not, with the number of agents for each reason. */
-export interface Why {
+export interface OfferReasons {
   readonly at: number
   readonly agents: number
   readonly reasons: readonly {
@@ -305,7 +306,7 @@ export interface TaskRow {
   readonly result: string
 }
 
-export interface TasksView extends Part {
+export interface TasksView extends Pagination {
   readonly page: 'tasks'
   /** Number of matches in each tab. */
   readonly tabs: Counts<string>
@@ -356,7 +357,7 @@ export interface OfferRow {
   readonly disk: number
 }
 
-export interface OffersView extends Part {
+export interface OffersView extends Pagination {
   readonly page: 'offers'
   readonly series: readonly Series[]
   readonly rows: readonly OfferRow[]
@@ -457,7 +458,7 @@ export interface MetricsView {
 }
 
 /** The results of the search. */
-export interface Finding {
+export interface SearchResult {
   readonly kind: 'agent' | 'framework' | 'job' | 'service' | 'task'
   readonly name: string
   readonly state: string

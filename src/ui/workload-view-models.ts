@@ -1,4 +1,4 @@
-/** The content of the pages for services and jobs; see shown.ts. */
+/** The content of the pages for services and jobs; see view-models.ts. */
 import type { Fact } from './view-models.ts'
 
 export interface ServiceRow {

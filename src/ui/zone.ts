@@ -19,7 +19,7 @@ export function changeZone(): void {
   try {
     if (isUtc) localStorage.removeItem(key)
     else localStorage.setItem(key, 'UTC')
-    location.reload()
+    window.location.reload()
   } catch {
     // The choice cannot be stored, so it stays as it is.
   }

@@ -1,11 +1,11 @@
 /** Marathon's REST API on a whole cluster in memory, asked as its users' scripts ask. */
 
-import type { Services } from '../../actors/gateway/context.ts'
+import type { GatewayContext } from '../../actors/gateway/context.ts'
 import { routeOf } from '../../actors/gateway/http/paths.ts'
 import { CallRefused } from '../../actors/gateway/http/responses.ts'
-import { JointDeployments } from '../../actors/gateway/marathon/group-deployments.ts'
-import { marathonAnswer } from '../../actors/gateway/marathon/handler.ts'
-import { Traffic } from '../../actors/gateway/metrics/traffic.ts'
+import { GroupDeployments } from '../../actors/gateway/marathon/group-deployments.ts'
+import { handleMarathon } from '../../actors/gateway/marathon/handler.ts'
+import { TrafficMetrics } from '../../actors/gateway/metrics/traffic.ts'
 import { decode } from '../../protocol/codec.ts'
 import { failure } from '../../protocol/errors.ts'
 import type { ClusterEvent } from '../../protocol/events.ts'
@@ -49,21 +49,21 @@ function client(w: WorkWorld) {
   }
   const { clock } = w.world
   const scheduler = new SchedulerCalls(clock, stream(1, 'ids'), 0)
-  const services = {
+  const context = {
     options: { body_bytes_max: 1_000_000 },
     subjects: names,
-    cluster: { call: request, clock, scheduler, traffic: new Traffic() },
+    cluster: { call: request, clock, scheduler, traffic: new TrafficMetrics() },
     mirror: { read: async () => undefined, listen, outdated() {} },
     reads: { outdated() {} },
-    joint: new JointDeployments(),
+    groupDeployments: new GroupDeployments(),
     address: () => ({ hostname: 'gate', port: 5050 }),
-  } as unknown as Services
+  } as unknown as GatewayContext
   const open = (line: string, body?: unknown): Promise<Response> => {
     const [method = '', path = ''] = line.split(' ')
     const url = new URL(`http://gate:5050/v2/${path}`)
     const text = typeof body === 'string' ? body : JSON.stringify(body)
     const request = new Request(url, { method, ...(text !== undefined && { body: text }) })
-    return marathonAnswer(request, routeOf(url.pathname), services)
+    return handleMarathon(request, routeOf(url.pathname), context)
   }
   const ask = async (line: string, body?: unknown): Promise<Answered> => {
     const response = await open(line, body)
@@ -342,7 +342,7 @@ test('a group is created with its apps, which wait for those that it depends on'
   }
 })
 
-test('a group is changed to what PUT gives, scaled, and deleted', async () => {
+test('a group is replaced by PUT, scaled, and deleted', async () => {
   const w = await WorkWorld.start()
   const ask = client(w)
   await ask('POST groups', product)
@@ -414,7 +414,7 @@ test('a dry run changes nothing on any route, however it is spelled', async () =
   await w.stop()
 })
 
-test('clients find the parts of the information that they look for', async () => {
+test('/v2/info has the fields that clients read', async () => {
   const w = await WorkWorld.start()
   const { body } = await client(w)('GET info')
   assert.match(body.version, /^1\.\d+\.\d+$/)
@@ -425,7 +425,7 @@ test('clients find the parts of the information that they look for', async () =>
   await w.stop()
 })
 
-test('what a group cannot have is refused by name, before anything changes', async () => {
+test('unsupported fields of a group are refused by name, before anything changes', async () => {
   const w = await WorkWorld.start()
   const ask = client(w)
   const app = { id: 'a', cmd: 'sleep infinity' }
@@ -447,7 +447,7 @@ test('what a group cannot have is refused by name, before anything changes', asy
   await w.stop()
 })
 
-test('a stream of events ends when some may have got lost', async () => {
+test('a stream of events ends when some may have been lost', async () => {
   const w = await WorkWorld.start({ agents: 1 })
   const ask = client(w)
   const stream = await ask.open('GET events')
@@ -514,7 +514,7 @@ test('several apps are sent at once, and an app goes back to one of its versions
   await w.stop()
 })
 
-test('the pause of an app that fails can be ended', async () => {
+test('the launch delay of a failing app can be reset', async () => {
   const w = await WorkWorld.start({ agents: 1 })
   const ask = client(w)
   await ask('POST apps', { id: '/bad', cmd: 'exit 1', cpus: 0.1, mem: 32 })

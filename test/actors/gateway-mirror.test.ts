@@ -152,10 +152,10 @@ test('a task that returns with its agent is no longer unreachable', async () => 
     await tell('task', added(id, 60))
   }
   assert.equal(tasks.counts(), { TASK_RUNNING: 2 })
-  assert.is(tasks.find('F', 'one')?.place, 'active')
+  assert.is(tasks.find('F', 'one')?.list, 'active')
 })
 
-test('a new reading corrects what events missed, and reports only real changes', async () => {
+test('a full read corrects what events missed, and reports only real changes', async () => {
   const { w, master, mirror, read } = await scene()
   master.tasks = [task('one', 'TASK_RUNNING')]
   const before = await read()
@@ -214,7 +214,7 @@ test('after the broker was away, the mirror reads at once and tells its listener
   stop()
 })
 
-test('listeners learn that the last events got lost, although no other event follows', async () => {
+test('listeners learn that the last events were lost, although no other event follows', async () => {
   const { w, master, mirror, read } = await scene()
   master.last_event = { epoch: 3, sequence: 7 }
   await read()

@@ -6,12 +6,12 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { connect, credsAuthenticator, type NatsConnection } from 'nats'
 import { knownPaths, routeOf } from '../../actors/gateway/http/paths.ts'
-import { routes as marathonRoutes } from '../../actors/gateway/marathon/index.ts'
-import { dataPages } from '../../actors/gateway/ui/index.ts'
-import { pageCalls } from '../../actors/gateway/ui/page-calls.ts'
+import { marathonRoutes } from '../../actors/gateway/marathon/index.ts'
+import { uiCalls } from '../../actors/gateway/ui/calls.ts'
+import { dataEndpoints } from '../../actors/gateway/ui/index.ts'
 import { views } from '../../actors/gateway/ui/view-cache.ts'
 import { v0Paths } from '../../actors/gateway/v0/handlers.ts'
-import { writes } from '../../actors/gateway/v0/writes.ts'
+import { v0Writes } from '../../actors/gateway/v0/writes.ts'
 import { toUuid } from '../../actors/gateway/v1/stream-id.ts'
 import { agentCalls, masterCalls } from '../../protocol/operator.ts'
 import { schedulerCalls } from '../../protocol/scheduler.ts'
@@ -313,7 +313,7 @@ test('every role, subject, call and route that the product declares has a row', 
   const paths = [...ofMaster, ...ofAgent].map(({ path }) => path)
   assertRows('paths', [...knownPaths, ...v0Paths], [...withOwnRows, ...paths])
   const changes = ofMaster.map(({ method, path }) => `${method} ${path}`)
-  assertRows('changes', Object.keys(writes), changes)
+  assertRows('changes', Object.keys(v0Writes), changes)
   assertRows(
     "Marathon's routes",
     marathonRoutes.flatMap(([path, pages]) => Object.keys(pages).map((verb) => `${verb} ${path}`)),
@@ -324,7 +324,11 @@ test('every role, subject, call and route that the product declares has a row', 
   )
   const pages = partsOf(table.pageRouteRows)
   const data = pages.map(({ pathname }) => pathname.slice(1))
-  assertRows('data of pages', [...dataPages, ...Object.keys(pageCalls)], [...data, 'work', 'shell'])
+  assertRows(
+    'data of pages',
+    [...dataEndpoints, ...Object.keys(uiCalls)],
+    [...data, 'work', 'shell'],
+  )
   const shown = pages.flatMap(({ searchParams }) => searchParams.get('at')?.split(/[/?]/)[1] ?? [])
   assertRows('pages', Object.keys(views), shown)
 })

@@ -160,7 +160,7 @@ const inputHeaders = {
   'Message-Content-Type': 'application/json',
 }
 
-test('a command beside a task reads and writes over HTTP', slow, async () => {
+test("a command in a task's container reads and writes over HTTP", slow, async () => {
   const { container_id, connection, call } = await sessionOf(
     'first',
     'read line; echo "$line!"; cat; pwd >&2; exit 3',
@@ -207,7 +207,7 @@ test('a command beside a task reads and writes over HTTP', slow, async () => {
   assert.is((await call('REMOVE_NESTED_CONTAINER')).status, 200)
 })
 
-test('a command beside a task ends by a signal, or with its connection', slow, async () => {
+test("a command in a task's container ends by a signal, or with its connection", slow, async () => {
   const script = 'echo up; exec sleep 1000'
   const isUp = ({ connection }: { readonly connection: RawConnection }) =>
     connection.has('the command', () => processIo(connection).STDOUT === 'up\n')

@@ -22,7 +22,7 @@ const get = (path: string, headers = {}) => gateway().get(path, headers)
 const call = (document: object, path = '/api/v1', headers = {}) =>
   gateway().call(document, path, headers)
 
-test('pages that need no call', slow, async () => {
+test('some endpoints answer without a call to the master', slow, async () => {
   assert.is((await get('/livez')).body, 'ok\n')
   const health = await get('/master/health')
   assert.is(health.status, 200)

@@ -3,11 +3,11 @@
  * broker. pages-server.ts serves one to look at.
  */
 
-import type { Services } from '../../actors/gateway/context.ts'
+import type { GatewayContext } from '../../actors/gateway/context.ts'
 import { Contents } from '../../actors/gateway/mirror/contents.ts'
 import { Mirror } from '../../actors/gateway/mirror/index.ts'
 import type { GatewayOptions } from '../../actors/gateway/options.ts'
-import { History, pages } from '../../actors/gateway/ui/index.ts'
+import { History, webUi } from '../../actors/gateway/ui/index.ts'
 import { encode } from '../../protocol/codec.ts'
 import type { MasterState } from '../../protocol/operator.ts'
 import { subjects } from '../../protocol/subjects.ts'
@@ -273,7 +273,7 @@ export async function servePages(options: WorldOptions, port = 0): Promise<Pages
     calls.push(sent)
     return { type: sent.type, ...answers[sent.type]?.(sent) }
   }
-  const services = {
+  const context = {
     options: { body_bytes_max: 65_536 } as GatewayOptions,
     subjects: subjects('prod'),
     mirror,
@@ -289,8 +289,8 @@ export async function servePages(options: WorldOptions, port = 0): Promise<Pages
     }),
     address: () => ({ hostname: 'localhost', ip: '127.0.0.1', port }),
     fault: (error: unknown) => process.stderr.write(`${String((error as Error).stack)}\n`),
-  } as unknown as Services
-  const answer = pages(services, history, ports)
+  } as unknown as GatewayContext
+  const answer = webUi(context, history, ports)
   const listener = await ports.http.listen(
     { host: '127.0.0.1', port },
     { headerBytesMax: 65_536, connectionsMax: 100 },

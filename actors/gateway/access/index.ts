@@ -11,15 +11,15 @@ import { readJsonSetting } from '../../../src/input/json-setting.ts'
 import type { Context, Disk } from '../../../src/runtime/index.ts'
 import { type Acls, aclsTimeoutMs, MasterAcls } from '../../../src/security/acl/index.ts'
 import {
+  type AccessLevel,
   HttpAccess,
   Logins,
   loginOf,
   parseCredentials,
-  type Wish,
   writeRefusal,
 } from '../../../src/security/http/index.ts'
-import type { Services } from '../context.ts'
-import { pageOf, routeOf } from '../http/paths.ts'
+import type { GatewayContext } from '../context.ts'
+import { endpointOf, routeOf } from '../http/paths.ts'
 import { CallRefused } from '../http/responses.ts'
 import { type TopMessage, wires } from '../v1/protobuf/index.ts'
 
@@ -52,7 +52,7 @@ export function accessOf(
   }
 }
 
-export function masterAcls({ cluster, subjects }: Pick<Services, 'cluster' | 'subjects'>) {
+export function masterAcls({ cluster, subjects }: Pick<GatewayContext, 'cluster' | 'subjects'>) {
   return new MasterAcls(
     (then) =>
       cluster.call(subjects.masterCall, { type: GetAcls.name }, aclsTimeoutMs).then(
@@ -63,7 +63,7 @@ export function masterAcls({ cluster, subjects }: Pick<Services, 'cluster' | 'su
   )
 }
 
-/** @throws MesetaError USAGE with the place in the document */
+/** @throws MesetaError USAGE with the location in the document */
 export async function readLogins(setting: string, disk: Pick<Disk, 'readFile'>): Promise<Logins> {
   const document = await readJsonSetting('http-credentials', setting, disk)
   const credentials = parseCredentials(document ?? { credentials: [] })
@@ -72,10 +72,10 @@ export async function readLogins(setting: string, disk: Pick<Disk, 'readFile'>):
 }
 
 /**
- * Pages that reveal nothing about the cluster: health checks, as in Mesos, and the files of the web
- * pages.
+ * Paths that reveal nothing about the cluster: health checks, as in Mesos, and the static files of
+ * the web UI.
  */
-const free: ReadonlySet<string> = new Set([
+const publicPaths: ReadonlySet<string> = new Set([
   '/',
   '/health',
   '/livez',
@@ -87,14 +87,14 @@ const free: ReadonlySet<string> = new Set([
   '/version',
 ])
 
-export function wishOf({ url, method, headers }: Request): Wish {
+export function requiredAccessLevel({ url, method, headers }: Request): AccessLevel {
   const route = routeOf(new URL(url).pathname)
   const { path } = route
   if (path === '/ui/sign-in') return 'sign-in'
   if (path === '/ui/sign-out') return 'sign-out'
-  const own = pageOf(route)
+  const own = endpointOf(route)
   // Executors have no logins, as in Mesos by default.
-  if (free.has(own) || own === '/api/v1/executor') return 'free'
+  if (publicPaths.has(own) || own === '/api/v1/executor') return 'free'
   // The body of these says later what they want. A stream of input for a container is always a
   // change.
   const isCall = wires.some((wire) => wire === headers.get('content-type'))
@@ -103,7 +103,7 @@ export function wishOf({ url, method, headers }: Request): Wish {
 }
 
 /** Not READ_SESSION, which takes the output away from the user of the session. */
-const reading =
+const readOnlyCalls =
   /^(?:(?:GET|EXPLAIN|LIST|WATCH)_\w+|(?:READ|FOLLOW)_FILE|ATTACH_CONTAINER_OUTPUT|SUBSCRIBE)$/
 
 /** The refusal of a change for a read-only login. */
@@ -114,5 +114,5 @@ export function callRefusal(
 ): Response | undefined {
   const { type } = document as { readonly type?: unknown }
   const isOfOperator = message === 'master.Call' || message === 'agent.Call'
-  return isOfOperator && reading.test(String(type)) ? undefined : writeRefusal(request)
+  return isOfOperator && readOnlyCalls.test(String(type)) ? undefined : writeRefusal(request)
 }

@@ -1,5 +1,5 @@
 /**
- * The sources of answers for each login: calls in its name, and data without anything that it may
+ * A context for each login. It makes calls on behalf of the login, and hides what the login may
  * not see.
  */
 import { LRUCache } from 'lru-cache'
@@ -13,44 +13,46 @@ import {
 } from '../../../src/security/acl/index.ts'
 import { loginOf } from '../../../src/security/http/index.ts'
 import { askMaster } from '../cluster/ask-master.ts'
-import { speaking } from '../cluster/client.ts'
-import { SharedReads } from '../cluster/read-cache.ts'
-import type { Services } from '../context.ts'
-import { pageOf, type Route } from '../http/paths.ts'
+import { clusterOnBehalfOf } from '../cluster/client.ts'
+import { ReadCache } from '../cluster/read-cache.ts'
+import type { GatewayContext } from '../context.ts'
+import { endpointOf, type Route } from '../http/paths.ts'
 import { CallRefused } from '../http/responses.ts'
-import { JointDeployments } from '../marathon/group-deployments.ts'
-import { SeenMirror } from '../mirror/seen.ts'
+import { GroupDeployments } from '../marathon/group-deployments.ts'
+import { FilteredMirror } from '../mirror/filtered.ts'
 
 /** Number of logins whose results are cached. */
 const viewersMax = 100
 
-const known = new WeakMap<Services, LRUCache<string, Services>>()
+const contextsByLogin = new WeakMap<GatewayContext, LRUCache<string, GatewayContext>>()
 
-/** The same services for the same login. Without logins, those of the gateway itself. */
-export function inNameOf(request: Request, services: Services): Services {
+/** The context of the request's login, which is cached. Without logins, the gateway's own. */
+export function contextForLogin(request: Request, context: GatewayContext): GatewayContext {
   const principal = loginOf(request)?.principal
-  if (principal === undefined) return services
-  const viewers = known.get(services) ?? new LRUCache({ max: viewersMax })
-  known.set(services, viewers)
+  if (principal === undefined) return context
+  const viewers = contextsByLogin.get(context) ?? new LRUCache({ max: viewersMax })
+  contextsByLogin.set(context, viewers)
   const cached = viewers.get(principal)
   const found =
-    cached !== undefined && cached.acls === services.acls ? cached : viewer(principal, services)
+    cached !== undefined && cached.acls === context.acls
+      ? cached
+      : createLoginContext(principal, context)
   viewers.set(principal, found)
   return found
 }
 
-function viewer(principal: string, services: Services): Services {
-  const { acls = noAcls, mirror } = services
-  const cluster = speaking(services.cluster, principal)
-  const own = { ...services, cluster, principal }
-  const reads = new SharedReads(
+function createLoginContext(principal: string, context: GatewayContext): GatewayContext {
+  const { acls = noAcls, mirror } = context
+  const cluster = clusterOnBehalfOf(context.cluster, principal)
+  const own = { ...context, cluster, principal }
+  const reads = new ReadCache(
     (call) => askMaster(call, own),
     () => cluster.clock.monotonic(),
   )
   if (!hidesAnything(acls)) return { ...own, reads }
-  const seen = new SeenMirror(mirror, mayOf(...asked(own)))
+  const filtered = new FilteredMirror(mirror, mayOf(...aclSubjectOf(own)))
   // A deployment would look finished to a login that does not see its services.
-  return { ...own, reads, mirror: seen, joint: new JointDeployments() }
+  return { ...own, reads, mirror: filtered, groupDeployments: new GroupDeployments() }
 }
 
 function hidesAnything({ permissive, rules }: Acls): boolean {
@@ -58,18 +60,18 @@ function hidesAnything({ permissive, rules }: Acls): boolean {
 }
 
 /** Throws CallRefused unless the ACLs allow something that no master or agent decides. */
-export function demand(
-  services: Pick<Services, 'acls' | 'principal'>,
+export function authorize(
+  context: Pick<GatewayContext, 'acls' | 'principal'>,
   action: Action,
   object?: string,
 ): void {
-  const { principal } = services
-  if (principal === undefined || mayOf(...asked(services))(action, object)) return
+  const { principal } = context
+  if (principal === undefined || mayOf(...aclSubjectOf(context))(action, object)) return
   const named = object === undefined ? { action } : { action: `${action} ${object}`, object }
   throw new CallRefused(failure('DENIED', { principal, ...named }))
 }
 
-/** Pages that need `get_endpoints`, as in Mesos, and the names that rules have for them. */
+/** Endpoints that need `get_endpoints`, as in Mesos, and the names that rules have for them. */
 const endpoints: ReadonlyMap<string, string> = new Map([
   ['/containers', '/containers'],
   ['/files/debug', '/files/debug'],
@@ -80,16 +82,16 @@ const endpoints: ReadonlyMap<string, string> = new Map([
   ['/monitor/statistics', '/monitor/statistics'],
 ])
 
-/** Throws CallRefused if the ACLs deny the page. */
-export function demandPage(services: Services, route: Route): void {
-  const endpoint = endpoints.get(pageOf(route))
-  if (endpoint !== undefined) demand(services, 'get_endpoints', endpoint)
+/** Throws CallRefused if the ACLs deny the endpoint. */
+export function authorizeEndpoint(context: GatewayContext, route: Route): void {
+  const endpoint = endpoints.get(endpointOf(route))
+  if (endpoint !== undefined) authorize(context, 'get_endpoints', endpoint)
 }
 
-function asked({
+function aclSubjectOf({
   acls = noAcls,
   principal,
-}: Pick<Services, 'acls' | 'principal'>): Parameters<typeof mayOf> {
+}: Pick<GatewayContext, 'acls' | 'principal'>): Parameters<typeof mayOf> {
   // Masters treat every login of the gateway as an operator.
   const access: Access = { acls, authenticate: true }
   return [{ access }, { principal, kind: 'operator' }]

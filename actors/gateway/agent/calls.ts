@@ -8,7 +8,7 @@ import {
 import { onBehalfOf } from '../../../protocol/speaker.ts'
 import type { SessionCall } from '../../../src/client/session.ts'
 import { readList } from '../../../src/paging/reading.ts'
-import type { Services } from '../context.ts'
+import type { GatewayContext } from '../context.ts'
 import { fileCall } from '../files/calls.ts'
 import { answerOf, CallRefused, empty, text } from '../http/responses.ts'
 import { operatorDocument } from '../v1/documents.ts'
@@ -22,11 +22,11 @@ import { agentLog, agentLogFiles, pidOf } from './log.ts'
 const lists: ReadonlySet<string> = new Set(agentCalls.filter(isList).map(({ name }) => name))
 
 /** Rejects with CallRefused. */
-export async function agentCall(request: Request, agent: string, services: Services) {
-  const { body_bytes_max: bytesMax } = services.options
+export async function handleAgentCall(request: Request, agent: string, context: GatewayContext) {
+  const { body_bytes_max: bytesMax } = context.options
   const ask: SessionCall = (message, fields) => {
     const call = { type: message.name, ...fields } as unknown as AgentCall
-    return askAgent(agent, call, services) as Promise<never>
+    return askAgent(agent, call, context) as Promise<never>
   }
   const type = request.headers.get('content-type')
   if (request.method === 'POST' && type === 'application/recordio')
@@ -36,7 +36,7 @@ export async function agentCall(request: Request, agent: string, services: Servi
   if (isContainerCall(document)) {
     const call = validateContainerCall(document)
     if (!call.ok) throw new CallRefused(call.error)
-    return containerCall(call.value, { request, ask, clock: services.cluster.clock })
+    return containerCall(call.value, { request, ask, clock: context.cluster.clock })
   }
   const { type: name } = document as { type?: unknown }
   if (/_RESOURCE_PROVIDER_(CONFIG|GONE)$/.test(String(name)))
@@ -51,16 +51,16 @@ export async function agentCall(request: Request, agent: string, services: Servi
     )
   const wire = answerWire(request.headers)
   if (wire instanceof Response) return wire
-  const level = await loggingLevel(document, () => pidOf(agent, services), services)
+  const level = await loggingLevel(document, () => pidOf(agent, context), context)
   if (level !== undefined && level.type === undefined) return empty(200)
-  const answer = level ?? (await answerTo(document, agent, services))
+  const answer = level ?? (await answerTo(document, agent, context))
   return name === 'PRUNE_IMAGES' ? empty(200) : answerOf('agent.Response', answer, wire)
 }
 
-async function answerTo(document: unknown, agent: string, services: Services) {
+async function answerTo(document: unknown, agent: string, context: GatewayContext) {
   const { type, read_file } = document as { type?: string; read_file?: { path?: unknown } | null }
   if (read_file?.path === agentLog) {
-    const answer = await fileCall(document, agentLogFiles(agent, services))
+    const answer = await fileCall(document, agentLogFiles(agent, context))
     if (answer !== undefined) return answer
   }
   // Meseta has none, but programs may ask.
@@ -69,15 +69,15 @@ async function answerTo(document: unknown, agent: string, services: Services) {
   }
   const call = validateAgentCall(document)
   if (!call.ok) throw new CallRefused(call.error)
-  const answer = await askAgent(agent, call.value, services)
-  return operatorDocument(answer, services.address())
+  const answer = await askAgent(agent, call.value, context)
+  return operatorDocument(answer, context.address())
 }
 
 /** The whole answer of an agent. Rejects with CallRefused. */
 export async function askAgent(
   agent: string,
   call: AgentCall,
-  { cluster, subjects, principal }: Pick<Services, 'cluster' | 'subjects' | 'principal'>,
+  { cluster, subjects, principal }: Pick<GatewayContext, 'cluster' | 'subjects' | 'principal'>,
 ): Promise<Record<string, unknown>> {
   const send = (document: object) =>
     cluster.call(subjects.agentCall(agent), onBehalfOf(document, principal))

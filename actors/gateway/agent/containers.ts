@@ -15,40 +15,43 @@ import type { ContainerId } from '../../../protocol/v1/ids.ts'
 import type { Task } from '../../../protocol/v1/task.ts'
 import { type FollowCall, offsetOfLast, readParts } from '../../../src/client/sandbox-file.ts'
 import { readSession, type SessionCall, writeSession } from '../../../src/client/session.ts'
-import type { Services } from '../context.ts'
+import type { GatewayContext } from '../context.ts'
 import { answerOf, CallRefused, empty, refusal, text } from '../http/responses.ts'
 import { answerWire, type StreamWire, streamWire } from '../v1/requests.ts'
 import type { ContainerCall } from './container-messages.ts'
 import { processOutput } from './process-output.ts'
 
-export interface Asked {
+export interface RequestContext {
   readonly request: Request
   readonly ask: SessionCall
-  readonly clock: Services['cluster']['clock']
+  readonly clock: GatewayContext['cluster']['clock']
 }
 
 /** Rejects with CallRefused. */
-export async function containerCall(call: ContainerCall, asked: Asked): Promise<Response> {
-  const { headers } = asked.request
+export async function containerCall(
+  call: ContainerCall,
+  requestContext: RequestContext,
+): Promise<Response> {
+  const { headers } = requestContext.request
   switch (call.type) {
     case 'LAUNCH_NESTED_CONTAINER_SESSION': {
       const wire = streamWire(headers)
       if (wire instanceof Response) return wire
-      return launchSession(call.launch_nested_container_session, wire, asked)
+      return launchSession(call.launch_nested_container_session, wire, requestContext)
     }
     case 'ATTACH_CONTAINER_OUTPUT': {
       const wire = streamWire(headers)
       if (wire instanceof Response) return wire
-      return attachOutput(call.attach_container_output.container_id, wire, asked)
+      return attachOutput(call.attach_container_output.container_id, wire, requestContext)
     }
     case 'LAUNCH_CONTAINER':
     case 'LAUNCH_NESTED_CONTAINER':
-      return launch(call, asked)
+      return launch(call, requestContext)
     case 'WAIT_CONTAINER':
     case 'WAIT_NESTED_CONTAINER':
-      return wait(call, asked)
+      return wait(call, requestContext)
     default:
-      await pass(call, asked.ask)
+      await forwardCall(call, requestContext.ask)
       return empty(200)
   }
 }
@@ -61,7 +64,7 @@ type Launch = Extract<
 async function launchSession(
   { container_id, command, container }: Launch,
   wire: StreamWire,
-  { ask, clock }: Asked,
+  { ask, clock }: RequestContext,
 ): Promise<Response> {
   const { tty_info, mesos, docker, volumes = [] } = container ?? {}
   if (mesos?.image !== undefined || docker !== undefined || volumes.length > 0)
@@ -83,7 +86,7 @@ async function launchSession(
   })
 }
 
-async function attachOutput(id: ContainerId, wire: StreamWire, { ask, clock }: Asked) {
+async function attachOutput(id: ContainerId, wire: StreamWire, { ask, clock }: RequestContext) {
   const { get_tasks } = await ask(GetAgentTasks, {})
   const task = get_tasks.launched_tasks.find((each) => runsIn(each, id))
   const sandbox = task === undefined ? `/containers/${containerName(id)}` : sandboxOf(task, id)
@@ -131,19 +134,20 @@ function sandboxOf({ framework_id, executor_id, task_id }: Task, { parent }: Con
   return parent === undefined ? whole : `${whole}/tasks/${task_id.value}`
 }
 
-type Repeated = Extract<ContainerCall, { type: (typeof containerCalls)[number]['name'] }>
+type RetriedCall = Extract<ContainerCall, { type: (typeof containerCalls)[number]['name'] }>
 
 /** The id as the client sent it. */
-function pass({ type, ...fields }: Repeated, ask: SessionCall): Promise<object> {
+function forwardCall({ type, ...fields }: RetriedCall, ask: SessionCall): Promise<object> {
   const message = containerCalls.find(({ name }) => name === type)
   return ask(message as Message, fields as never) as Promise<unknown> as Promise<object>
 }
 
 /** Answers once the container runs, which may take long if its image has to be downloaded. */
-async function launch(call: Repeated, { request, ask }: Asked): Promise<Response> {
+async function launch(call: RetriedCall, { request, ask }: RequestContext): Promise<Response> {
   try {
-    const first: ContainerLaunched = await pass(call, ask)
-    for (let last = first; last.starting && !request.signal.aborted; ) last = await pass(call, ask)
+    const first: ContainerLaunched = await forwardCall(call, ask)
+    for (let last = first; last.starting && !request.signal.aborted; )
+      last = await forwardCall(call, ask)
     return empty(first.already_launched ? 202 : 200)
   } catch (error) {
     if (error instanceof CallRefused && error.code === 'LAUNCH_FAILED') return refusal(error, 400)
@@ -151,14 +155,14 @@ async function launch(call: Repeated, { request, ask }: Asked): Promise<Response
   }
 }
 
-async function wait(call: Repeated, { request, ask }: Asked): Promise<Response> {
+async function wait(call: RetriedCall, { request, ask }: RequestContext): Promise<Response> {
   const wire = answerWire(request.headers)
   if (wire instanceof Response) return wire
   const field = call.type.toLowerCase()
   const fields = (call as unknown as Record<string, object>)[field]
   const waiting = { ...call, [field]: { ...fields, wait_ms: waitMs } }
   for (;;) {
-    const answer = (await pass(waiting, ask)) as Record<string, ContainerEnded>
+    const answer = (await forwardCall(waiting, ask)) as Record<string, ContainerEnded>
     const { running, ...ended } = answer[field] ?? {}
     if (!running || request.signal.aborted)
       return answerOf('agent.Response', { type: call.type, [field]: ended }, wire)

@@ -7,11 +7,11 @@ import { failure } from '../../../protocol/errors.ts'
 import type { CallOf, Event } from '../../../protocol/executor.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import { type ChildSpec, type Context, table } from '../../../src/runtime/index.ts'
-import { record } from '../http/recordio.ts'
-import type { Outlet } from '../http/response-stream.ts'
+import { encodeRecord } from '../http/recordio.ts'
+import type { ResponseStream } from '../http/response-stream.ts'
 import { CallRefused } from '../http/responses.ts'
 import type { Wire } from '../v1/protobuf/index.ts'
-import type { Subscription } from './executors.ts'
+import type { ExecutorSubscription } from './executors.ts'
 
 /** As in Mesos. Heartbeats are so rare that some executors consider one an error. */
 const heartbeatMs = 30 * 60_000
@@ -20,17 +20,17 @@ const heartbeatsMissedMax = 3
 /** Used until the agent's interval is known. */
 const silenceMsMin = 60_000
 
-export interface StreamArgs {
+export interface ExecutorStreamArgs {
   readonly call: CallOf<'SUBSCRIBE'>
   readonly wire: Wire
-  readonly known: Subscription
-  readonly outlet: Outlet
+  readonly known: ExecutorSubscription
+  readonly output: ResponseStream
   readonly timeoutMs: number
   readonly begun: () => void
   readonly refused: (error: CallRefused) => void
 }
 
-interface State extends StreamArgs {
+interface State extends ExecutorStreamArgs {
   /** Monotonic time of the agent's last heartbeat. */
   beatMs: number
   silenceMs: number
@@ -38,11 +38,11 @@ interface State extends StreamArgs {
   isAccepted: boolean
 }
 
-const behaviour = table<State, [], StreamArgs>({
+const behaviour = table<State, [], ExecutorStreamArgs>({
   label: 'executor-stream',
   messages: [],
   init(args, cx) {
-    const { call, known, outlet, timeoutMs, begun, refused } = args
+    const { call, known, output, timeoutMs, begun, refused } = args
     const state = { ...args, beatMs: cx.monotonic(), silenceMs: silenceMsMin, isAccepted: false }
     const names = subjects(cx.cluster)
     cx.subscribe(names.executorEvent(known.address), ({ data }) => forward(state, data, cx))
@@ -54,7 +54,7 @@ const behaviour = table<State, [], StreamArgs>({
         state.isAccepted = true
         begun()
         awaitAgent(state, cx)
-        beat(state, cx)
+        sendHeartbeat(state, cx)
         return
       }
       refused(problem)
@@ -63,11 +63,11 @@ const behaviour = table<State, [], StreamArgs>({
     cx.job(
       (signal) => {
         signal.addEventListener('abort', () => {
-          outlet.end()
+          output.end()
           // Otherwise the executor would wait for an answer for ever.
           if (!state.isAccepted) refused(new CallRefused(failure('CONNECTION_CLOSED')))
         })
-        return outlet.left
+        return output.disconnected
       },
       () => cx.stop(),
     )
@@ -76,10 +76,10 @@ const behaviour = table<State, [], StreamArgs>({
   handlers: {},
 })
 
-function beat(state: State, cx: Context): void {
+function sendHeartbeat(state: State, cx: Context): void {
   cx.after('beat', heartbeatMs, () => {
-    state.outlet.write(record(state.wire, 'executor.Event', { type: 'HEARTBEAT' }))
-    beat(state, cx)
+    state.output.write(encodeRecord(state.wire, 'executor.Event', { type: 'HEARTBEAT' }))
+    sendHeartbeat(state, cx)
   })
 }
 
@@ -88,11 +88,11 @@ function awaitAgent({ silenceMs }: State, cx: Context): void {
 }
 
 function forward(state: State, data: Uint8Array, cx: Context): void {
-  const { known, outlet, wire } = state
+  const { known, output, wire } = state
   const decoded = decode(data)
   // A newer stream of the same executor has its own actor.
-  if (!decoded.ok || !outlet.isOpen) {
-    if (!outlet.isOpen) cx.stop()
+  if (!decoded.ok || !output.isOpen) {
+    if (!output.isOpen) cx.stop()
     return
   }
   const { mark, ...event } = decoded.value.value as Event
@@ -109,7 +109,7 @@ function forward(state: State, data: Uint8Array, cx: Context): void {
   awaitAgent(state, cx)
   known.mark = mark
   if (event.type === 'HEARTBEAT') return
-  if (!outlet.write(record(wire, 'executor.Event', event))) {
+  if (!output.write(encodeRecord(wire, 'executor.Event', event))) {
     cx.log('warn', 'cut the stream of an executor that does not read', { ...known.address })
     cx.stop()
   }
@@ -122,6 +122,9 @@ function refusalIn(data: Uint8Array): CallRefused | undefined {
   return error && new CallRefused(error)
 }
 
-export function executorStream(id: string, args: StreamArgs): ChildSpec<StreamArgs> {
+export function executorStream(
+  id: string,
+  args: ExecutorStreamArgs,
+): ChildSpec<ExecutorStreamArgs> {
   return { id: `executor-stream-${id}`, behaviour, args, restart: 'temporary' }
 }

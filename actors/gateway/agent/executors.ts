@@ -7,38 +7,38 @@ import { failure } from '../../../protocol/errors.ts'
 import { type Call, type CallOf, validateCall } from '../../../protocol/executor.ts'
 import { GetContainers } from '../../../protocol/operator.ts'
 import type { ExecutorAddress } from '../../../protocol/subjects.ts'
-import type { Services } from '../context.ts'
-import type { Outlet } from '../http/response-stream.ts'
-import { CallRefused, empty, refusal, stream } from '../http/responses.ts'
+import type { GatewayContext } from '../context.ts'
+import type { ResponseStream } from '../http/response-stream.ts'
+import { CallRefused, empty, refusal, streamResponse } from '../http/responses.ts'
 import { executorStatus } from '../http/status-codes.ts'
 import type { Wire } from '../v1/protobuf/index.ts'
 import { answerWire, readCall } from '../v1/requests.ts'
 import { executorStream } from './executor-stream.ts'
-import { reader } from './reads.ts'
+import { agentReader } from './reads.ts'
 
 /** What is known of executors that have subscribed here. A forgotten one is looked up again. */
 const knownMax = 100_000
 
-export interface Subscription {
+export interface ExecutorSubscription {
   readonly address: ExecutorAddress
-  /** Id of the open stream, if there is one. */
-  outlet: Outlet | undefined
+  /** The open stream, if there is one. */
+  output: ResponseStream | undefined
   /** Mark of the last forwarded event, which tells the agent what has arrived. */
   mark: string | undefined
 }
 
 export class Executors {
   readonly #agent: string
-  readonly #services: Services
-  readonly #known = new LRUCache<string, Subscription>({ max: knownMax })
+  readonly #context: GatewayContext
+  readonly #known = new LRUCache<string, ExecutorSubscription>({ max: knownMax })
 
-  constructor(agent: string, services: Services) {
+  constructor(agent: string, context: GatewayContext) {
     this.#agent = agent
-    this.#services = services
+    this.#context = context
   }
 
   async answer(request: Request): Promise<Response> {
-    const { body_bytes_max: bytesMax } = this.#services.options
+    const { body_bytes_max: bytesMax } = this.#context.options
     const document = await readCall(request, 'executor.Call', bytesMax)
     if (document instanceof Response) return document
     // Its ids have no meaning, and may be any text.
@@ -54,7 +54,7 @@ export class Executors {
     try {
       if (call.type === 'SUBSCRIBE') return await this.#subscribe(call, wire as Wire)
       const known = this.#known.get(keyOf(call)) ?? (await this.#find(call))
-      const { cluster, subjects } = this.#services
+      const { cluster, subjects } = this.#context
       await cluster.call(subjects.executorCall(known.address), call)
       return empty(202)
     } catch (error) {
@@ -81,31 +81,31 @@ export class Executors {
     }
   }
 
-  async #open(call: CallOf<'SUBSCRIBE'>, wire: Wire, known: Subscription) {
-    const { cluster, options } = this.#services
+  async #open(call: CallOf<'SUBSCRIBE'>, wire: Wire, known: ExecutorSubscription) {
+    const { cluster, options } = this.#context
     // Only the newest stream of an executor counts.
-    known.outlet?.end()
-    const outlet = cluster.traffic.stream('executor')
-    known.outlet = outlet
+    known.output?.end()
+    const output = cluster.traffic.stream('executor')
+    known.output = output
     const { mark } = known
     const marked = mark === undefined ? call : { ...call, subscribe: { ...call.subscribe, mark } }
     try {
       await cluster.turn<void>((cx, begun, refused) => {
         const { call_timeout_ms: timeoutMs } = options
-        const args = { call: marked, wire, known, outlet, timeoutMs, begun, refused }
+        const args = { call: marked, wire, known, output, timeoutMs, begun, refused }
         cx.spawn(executorStream(cx.newId(), args))
       })
     } catch (error) {
-      outlet.end()
+      output.end()
       throw error
     }
-    return stream(outlet.body, { 'content-type': wire })
+    return streamResponse(output.body, { 'content-type': wire })
   }
 
   /** The container of an executor, which HTTP calls do not name. */
-  async #find(call: Call): Promise<Subscription> {
+  async #find(call: Call): Promise<ExecutorSubscription> {
     const [framework, executor] = [call.framework_id.value, call.executor_id.value]
-    const { get_containers } = await reader(this.#agent, this.#services)(GetContainers)
+    const { get_containers } = await agentReader(this.#agent, this.#context)(GetContainers)
     const container = get_containers.containers.find(
       (each) => each.framework_id?.value === framework && each.executor_id?.value === executor,
     )?.container_id.value
@@ -116,7 +116,7 @@ export class Executors {
     const known = this.#known.get(keyOf(call))
     if (known?.address.container === container) return known
     const address = { agent: this.#agent, framework, executor, container }
-    const found = { address, outlet: undefined, mark: undefined }
+    const found = { address, output: undefined, mark: undefined }
     this.#known.set(keyOf(call), found)
     return found
   }

@@ -18,20 +18,29 @@ import type {
   Task,
 } from '../../../protocol/v1/index.ts'
 import { agentAddress } from '../cluster/addresses.ts'
-import type { Services } from '../context.ts'
+import type { GatewayContext } from '../context.ts'
 import { ifDenied } from '../http/responses.ts'
-import { agentInfoObject, amounts, fullReservations, names, reservations } from '../v0/agents.ts'
+import {
+  agentInfoObject,
+  capabilityNames,
+  fullReservations,
+  reservations,
+  resourceSums,
+} from '../v0/agents.ts'
 import { buildObject } from '../v0/state.ts'
 import { executorInfoObject, taskObject } from '../v0/tasks.ts'
 import { seconds } from '../v0/times.ts'
 import type { Document } from '../v1/documents.ts'
 import { agentLog } from './log.ts'
-import { reader } from './reads.ts'
+import { agentReader } from './reads.ts'
 
-export async function agentStateDocument(agent: string, services: Services): Promise<Document> {
-  const read = reader(agent, services)
+export async function agentStateDocument(
+  agent: string,
+  context: GatewayContext,
+): Promise<Document> {
+  const read = agentReader(agent, context)
   // Only the master tells its capabilities, and its resources with reservations and volumes.
-  const contents = await services.mirror.read().catch(() => undefined)
+  const contents = await context.mirror.read().catch(() => undefined)
   const known = contents?.agents.get(agent)
   const [
     { get_agent },
@@ -74,15 +83,15 @@ export async function agentStateDocument(agent: string, services: Services): Pro
   }
   return {
     ...buildObject(get_version.version_info),
-    start_time: Math.round(services.cluster.clock.now() / 1000 - uptime),
+    start_time: Math.round(context.cluster.clock.now() / 1000 - uptime),
     ...agentInfoObject(info),
     pid: `slave(1)@${ip}:${port}`,
-    capabilities: names(known?.capabilities),
+    capabilities: capabilityNames(known?.capabilities),
     ...(drain_config !== undefined && { drain_config }),
     ...(estimated_drain_start_time !== undefined && {
       estimated_drain_start_time_seconds: seconds(estimated_drain_start_time),
     }),
-    resources: amounts(total),
+    resources: resourceSums(total),
     ...reservations(total),
     ...fullReservations(total),
     ...reservations(
@@ -90,7 +99,7 @@ export async function agentStateDocument(agent: string, services: Services): Pro
       '_allocated',
     ),
     resource_providers: [],
-    master_hostname: services.address().hostname,
+    master_hostname: context.address().hostname,
     external_log_file: agentLog,
     flags,
     frameworks: get_state.get_frameworks.frameworks.map(framework),
@@ -144,12 +153,12 @@ function executorsOf(sources: {
     queued_tasks: [...tasks.pending_tasks, ...tasks.queued_tasks],
     completed_tasks: [...tasks.terminated_tasks, ...tasks.completed_tasks],
   }
-  for (const [place, each] of Object.entries(lists) as Array<[keyof typeof lists, Task[]]>) {
+  for (const [list, each] of Object.entries(lists) as Array<[keyof typeof lists, Task[]]>) {
     for (const task of each) {
       const framework = task.framework_id.value
       const executor = task.executor_id?.value ?? task.task_id.value
       const container = containerOf(task) ?? running.get(`${framework}\n${executor}`)
-      if (container !== undefined) runOf(framework, executor, container)[place].push(task)
+      if (container !== undefined) runOf(framework, executor, container)[list].push(task)
     }
   }
   const frameworks = new Map<string, Executor[]>()
@@ -175,7 +184,7 @@ function executorsOf(sources: {
           : { name: info.name ?? '', source: info.source ?? '' }),
         container,
         directory: `${sandboxes}/frameworks/${framework}/executors/${executor}/runs/${container}`,
-        resources: amounts(own),
+        resources: resourceSums(own),
         tasks: run.tasks.map(taskObject),
         queued_tasks: run.queued_tasks.map(taskObject),
         completed_tasks: run.completed_tasks.map(taskObject),

@@ -5,7 +5,7 @@ import type { ClusterEvent } from '../../../protocol/events.ts'
 import { GetAgents } from '../../../protocol/operator.ts'
 import type { AgentInfo } from '../../../protocol/v1/index.ts'
 import { isIpAddress } from '../../../src/input/ip-address.ts'
-import type { SharedReads } from './read-cache.ts'
+import type { ReadCache } from './read-cache.ts'
 
 /** Mesos' default port for agents. */
 const agentPort = 5051
@@ -32,7 +32,7 @@ export class AgentAddresses {
   #loaded: Promise<void> | undefined
 
   /** Resolves when the current agents are known. Rejects with CallRefused. */
-  load(reads: SharedReads): Promise<void> {
+  load(reads: ReadCache): Promise<void> {
     this.#loaded ??= reads.read(GetAgents).then(
       ({ get_agents }) => {
         for (const info of get_agents.recovered_agents ?? []) this.#take(info)
@@ -47,7 +47,7 @@ export class AgentAddresses {
   }
 
   /** The registered agent with this host name or id. Rejects with CallRefused. */
-  async find(name: string, reads: SharedReads): Promise<string | undefined> {
+  async find(name: string, reads: ReadCache): Promise<string | undefined> {
     const known = () => this.#ids.get(name) ?? (this.#known.has(name) ? name : undefined)
     if (known() === undefined) {
       this.#loaded = undefined
@@ -60,7 +60,7 @@ export class AgentAddresses {
    * An agent does not answer. Another one may have taken over its host name, and the event was
    * lost. The known ones stay, so that executors reach a restarted agent while no master leads.
    */
-  refresh(reads: SharedReads): void {
+  refresh(reads: ReadCache): void {
     this.#loaded = undefined
     this.load(reads).catch(() => {})
   }

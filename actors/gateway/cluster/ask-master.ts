@@ -4,17 +4,17 @@ import { type GetOffers, isList, type MasterCall, masterCalls } from '../../../p
 import { onBehalfOf } from '../../../protocol/speaker.ts'
 import type { FrameworkInfo, Offer } from '../../../protocol/v1/index.ts'
 import { readList } from '../../../src/paging/reading.ts'
-import type { Services } from '../context.ts'
-import { grouped } from '../grouped.ts'
+import type { GatewayContext } from '../context.ts'
+import { groupBy } from '../group-by.ts'
 import { CallRefused } from '../http/responses.ts'
-import { type Document, each, inside } from '../v1/documents.ts'
+import { type Document, mapDocuments, mapField } from '../v1/documents.ts'
 
 const lists: ReadonlySet<string> = new Set(masterCalls.filter(isList).map(({ name }) => name))
 
 /** The whole answer of the leading master. Rejects with CallRefused. */
 export async function askMaster(
   call: MasterCall,
-  { cluster, subjects, principal }: Pick<Services, 'cluster' | 'subjects' | 'principal'>,
+  { cluster, subjects, principal }: Pick<GatewayContext, 'cluster' | 'subjects' | 'principal'>,
 ): Promise<Record<string, unknown>> {
   const send = (document: object) =>
     cluster.call(subjects.masterCall, onBehalfOf(document, principal))
@@ -35,13 +35,13 @@ export async function askMaster(
 
 /** Pages contain frameworks without their offers. */
 function withOffers(answer: Document, offers: readonly Offer[]): Record<string, unknown> {
-  const own = grouped(offers, (offer) => offer.framework_id.value)
+  const own = groupBy(offers, (offer) => offer.framework_id.value)
   const join = (body: Document) =>
-    each(body, 'frameworks', (framework) => {
+    mapDocuments(body, 'frameworks', (framework) => {
       const { id } = framework.framework_info as FrameworkInfo
       return { ...framework, offers: own.get(id?.value ?? '') ?? [] }
     })
-  return inside(inside(answer, 'get_frameworks', join), 'get_state', (state) =>
-    inside(state, 'get_frameworks', join),
+  return mapField(mapField(answer, 'get_frameworks', join), 'get_state', (state) =>
+    mapField(state, 'get_frameworks', join),
   )
 }

@@ -11,19 +11,19 @@ import { SchedulerCalls } from '../../../src/client/scheduler-calls.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import type { Clock } from '../../../src/runtime/ports.ts'
 import { CallRefused } from '../http/responses.ts'
-import { Traffic } from '../metrics/traffic.ts'
+import { TrafficMetrics } from '../metrics/traffic.ts'
 import { AgentAddresses } from './addresses.ts'
-import { doubtLeader } from './redetect-leader.ts'
-import { Repeats } from './retries.ts'
+import { redetectLeader } from './redetect-leader.ts'
+import { Retries } from './retries.ts'
 
-/** The sources of answers: access to the cluster in the name of the gateway, or of a login. */
+/** Access to the cluster, as the gateway itself or on behalf of a login. */
 export type Cluster = Pick<OwnCluster, keyof OwnCluster>
 
 /** The same access, with the login in all calls. */
-export function speaking(cluster: Cluster, principal: string): Cluster {
-  const { traffic, agents, repeats, scheduler, clock } = cluster
+export function clusterOnBehalfOf(cluster: Cluster, principal: string): Cluster {
+  const { traffic, agents, retries, scheduler, clock } = cluster
   return {
-    ...{ traffic, agents, repeats, scheduler, clock },
+    ...{ traffic, agents, retries, scheduler, clock },
     get underWay() {
       return cluster.underWay
     },
@@ -35,9 +35,9 @@ export function speaking(cluster: Cluster, principal: string): Cluster {
 
 export class OwnCluster {
   /** For the gateway's own work. */
-  readonly traffic = new Traffic()
+  readonly traffic = new TrafficMetrics()
   readonly agents = new AgentAddresses()
-  readonly repeats: Repeats
+  readonly retries: Retries
   readonly scheduler: SchedulerCalls
   readonly clock: Clock
   readonly #cx: Context
@@ -54,7 +54,7 @@ export class OwnCluster {
     this.#timeoutMs = timeoutMs
     this.#detector = detector
     this.clock = cx.ports.clock
-    this.repeats = new Repeats(this.clock)
+    this.retries = new Retries(this.clock)
     this.scheduler = new SchedulerCalls(this.clock, cx.random, 0)
     cx.subscribe(subjects(cx.cluster).events('agent'), ({ data }) => this.agents.hear(data))
     cx.job(async (signal) => signal.addEventListener('abort', () => this.#end()))
@@ -104,7 +104,7 @@ export class OwnCluster {
       cx.request(subject, data, { timeoutMs }, (outcome) => {
         if (!outcome.ok) {
           if (subject === subjects(cx.cluster).masterCall)
-            doubtLeader(this.#detector, outcome.error, cx)
+            redetectLeader(this.#detector, outcome.error, cx)
           refuse(new CallRefused(outcome.error))
           return
         }

@@ -5,7 +5,7 @@
 import type { Message, Reply } from '../../../protocol/message.ts'
 import type { MasterCall } from '../../../protocol/operator.ts'
 
-const keptMs = 1000
+const ttlMs = 1000
 
 /** The last call, and its monotonic time. */
 interface Reading {
@@ -13,7 +13,7 @@ interface Reading {
   readonly answer: Promise<Record<string, unknown>>
 }
 
-export class SharedReads {
+export class ReadCache {
   readonly #ask: (call: MasterCall) => Promise<Record<string, unknown>>
   readonly #nowMs: () => number
   readonly #readings = new Map<string, Reading>()
@@ -31,7 +31,7 @@ export class SharedReads {
   read<M extends Message>({ name }: M): Promise<Reply<M>> {
     const nowMs = this.#nowMs()
     const known = this.#readings.get(name)
-    if (known !== undefined && nowMs - known.atMs < keptMs) return known.answer as Promise<Reply<M>>
+    if (known !== undefined && nowMs - known.atMs < ttlMs) return known.answer as Promise<Reply<M>>
     const reading = { atMs: nowMs, answer: this.#ask({ type: name } as MasterCall) }
     this.#readings.set(name, reading)
     // Only waiting callers get a refusal; later ones ask again.

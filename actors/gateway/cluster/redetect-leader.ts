@@ -3,6 +3,10 @@ import { Detect } from '../../../protocol/detector.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 
 /** Looks for the leader again if it did not answer a call. */
-export function doubtLeader(detector: Pid, { code }: { readonly code: string }, cx: Context): void {
+export function redetectLeader(
+  detector: Pid,
+  { code }: { readonly code: string },
+  cx: Context,
+): void {
   if (code === 'NO_RESPONDERS' || code === 'TIMEOUT') cx.send(detector, Detect, {})
 }

@@ -1,6 +1,6 @@
 /**
- * Repeats calls that the master temporarily refuses. Mesos clients do not expect that of a
- * reconciliation, and would never repeat it themselves.
+ * Retries calls that the master temporarily refuses. Mesos clients do not expect that of a
+ * reconciliation, and would never retry it themselves.
  */
 import type { Clock } from '../../../src/runtime/ports.ts'
 import { CallRefused } from '../http/responses.ts'
@@ -11,7 +11,7 @@ const attemptsMax = 120
 /** For all schedulers together. Further calls are refused. */
 const waitingMax = 1000
 
-export class Repeats {
+export class Retries {
   readonly #clock: Clock
   #waiting = 0
 
@@ -19,7 +19,7 @@ export class Repeats {
     this.#clock = clock
   }
 
-  /** Makes a call and, if too many are pending, repeats it until it is accepted. */
+  /** Makes a call and, if too many are pending, retries it until it is accepted. */
   async send(call: () => Promise<unknown>): Promise<void> {
     try {
       await call()

@@ -5,7 +5,7 @@ import type { FileInfo } from '../../../protocol/v1/index.ts'
 import type { Clock } from '../../../src/runtime/ports.ts'
 import { Query } from '../http/query.ts'
 import { CallRefused, text } from '../http/responses.ts'
-import { documentAnswer } from '../v0/answers.ts'
+import { documentResponse } from '../v0/responses.ts'
 import { seconds } from '../v0/times.ts'
 import type { Document } from '../v1/documents.ts'
 
@@ -19,20 +19,20 @@ export interface Files {
   /** The entries of a directory. */
   list(path: string): Promise<readonly FileInfo[]>
   /** Returns at most as many bytes as fit into an answer to READ_FILE. */
-  read(path: string, offset: number, length: number): Promise<Piece>
+  read(path: string, offset: number, length: number): Promise<FileChunk>
 }
 
-export interface Piece {
+export interface FileChunk {
   /** Size of the whole file. */
   readonly size: number
   readonly data: Uint8Array
 }
 
 /** Number of pieces that a download requests ahead. */
-const piecesAhead = 4
+const chunksAhead = 4
 
-/** Undefined if the path is not a file page. Rejects with CallRefused. */
-export async function filePage(
+/** Undefined if the path is not a file endpoint. Rejects with CallRefused. */
+export async function handleFiles(
   page: string,
   request: Request,
   files: Files,
@@ -41,7 +41,7 @@ export async function filePage(
   if (!page.startsWith('/files/')) return undefined
   const { headers } = request
   const query = new Query(request)
-  const answer = (document: unknown) => documentAnswer(document, { headers, query }, clock)
+  const answer = (document: unknown) => documentResponse(document, { headers, query }, clock)
   if (page === '/files/debug') return answer({ [files.log]: files.log })
   const path = query.text('path') ?? ''
   if (path === '') return text(400, 'Specify the file with path=.')
@@ -87,7 +87,7 @@ async function download(files: Files, path: string): Promise<Response> {
   const pieces: Array<Promise<Uint8Array>> = []
   let asked = 0
   const askAhead = () => {
-    while (asked < size && pieces.length < piecesAhead) {
+    while (asked < size && pieces.length < chunksAhead) {
       const length = Math.min(readFileBytesMax, size - asked)
       const piece = files.read(path, asked, length).then(({ data }) => {
         if (data.length === length) return data

@@ -9,12 +9,12 @@ import type { Payload, Reply } from '../../../protocol/message.ts'
 import type { ReadLog } from '../../../protocol/node.ts'
 import { readFileBytesMax } from '../../../protocol/operator.ts'
 import { parsePid } from '../../../src/runtime/index.ts'
-import { demand } from '../access/viewers.ts'
-import type { Services } from '../context.ts'
+import { authorize } from '../access/viewers.ts'
+import type { GatewayContext } from '../context.ts'
 import { CallRefused } from '../http/responses.ts'
-import type { Files, Piece } from './handlers.ts'
+import type { FileChunk, Files } from './handlers.ts'
 
-type Ways = Pick<Services, 'cluster' | 'subjects' | 'acls' | 'principal'>
+type Dependencies = Pick<GatewayContext, 'cluster' | 'subjects' | 'acls' | 'principal'>
 type Lines = Reply<typeof ReadLog>['lines']
 
 /** Maximum size of a collected log. Beyond it the older half is dropped. */
@@ -88,16 +88,20 @@ function textOf({ time, level, message, fields }: Lines[number]): string {
 }
 
 /** By gateway, whatever the login, then by node. */
-const known = new WeakMap<Ways['cluster']['traffic'], LRUCache<string, NodeLog>>()
+const known = new WeakMap<Dependencies['cluster']['traffic'], LRUCache<string, NodeLog>>()
 
 /**
  * A log as the only file.
  * @param pidOf an actor on the node
  */
-export function logFiles(path: string, pidOf: () => string | Promise<string>, ways: Ways): Files {
-  const { cluster, subjects } = ways
+export function logFiles(
+  path: string,
+  pidOf: () => string | Promise<string>,
+  deps: Dependencies,
+): Files {
+  const { cluster, subjects } = deps
   const log = async () => {
-    demand(ways, 'access_mesos_logs')
+    authorize(deps, 'access_mesos_logs')
     const { node } = parsePid(await pidOf())
     const logs = known.get(cluster.traffic) ?? new LRUCache({ max: logsMax })
     known.set(cluster.traffic, logs)
@@ -110,13 +114,13 @@ export function logFiles(path: string, pidOf: () => string | Promise<string>, wa
   }
   return {
     log: path,
-    async list(asked) {
-      if (!isAbove(asked, path)) throw notFound(asked)
+    async list(requested) {
+      if (!isAbove(requested, path)) throw notFound(requested)
       const { size, changedMs } = await log()
       return [{ path, size, mtime: { nanoseconds: changedMs * 1e6 }, mode: 0o100644, nlink: 1 }]
     },
-    async read(asked, offset, length): Promise<Piece> {
-      if (asked !== path) throw notFound(asked)
+    async read(requested, offset, length): Promise<FileChunk> {
+      if (requested !== path) throw notFound(requested)
       const found = await log()
       return {
         size: found.size,

@@ -12,7 +12,7 @@ export class LazyList {
 }
 
 /** The entries changed by `change`, each when it is written. */
-export function lazily<T>(items: Iterable<T>, change: (item: T) => object): LazyList {
+export function lazyMap<T>(items: Iterable<T>, change: (item: T) => object): LazyList {
   return new LazyList({
     *[Symbol.iterator]() {
       for (const item of items) yield change(item)

@@ -1,8 +1,8 @@
 /** The parts that all requests share: access checks, and how an answer is sent. */
-import { wishOf } from '../access/index.ts'
-import type { Services } from '../context.ts'
+import { requiredAccessLevel } from '../access/index.ts'
+import type { GatewayContext } from '../context.ts'
 import { compressed } from './compression.ts'
-import { embeddingProblem, guardProblem, isFromTrustedPage } from './origin-check.ts'
+import { embeddingProblem, isFromTrustedPage, originProblem } from './origin-check.ts'
 import { routeOf } from './paths.ts'
 import { Query } from './query.ts'
 import { CallRefused, refusal, text } from './responses.ts'
@@ -12,15 +12,15 @@ import { operatorStatus } from './status-codes.ts'
 export type Handler = (request: Request, client?: string) => Promise<Response>
 
 /** @param name host name that clients may use, besides those in the options */
-export function serving(answer: Handler, name: string, services: Services): Handler {
-  const { allowed_hosts, allowed_origins: origins } = services.options
+export function withMiddleware(answer: Handler, name: string, context: GatewayContext): Handler {
+  const { allowed_hosts, allowed_origins: origins } = context.options
   const allowed = { hosts: [name, ...allowed_hosts], origins }
   const guarded = async (request: Request, client: string): Promise<Response> => {
-    const problem = guardProblem(request.headers, allowed) ?? embeddingProblem(request, allowed)
+    const problem = originProblem(request.headers, allowed) ?? embeddingProblem(request, allowed)
     if (problem !== undefined) return text(403, problem)
     if (request.method === 'OPTIONS') return new Response(null, { status: 204 })
     try {
-      const ended = await services.access?.admit(request, wishOf(request), client)
+      const ended = await context.access?.admit(request, requiredAccessLevel(request), client)
       if (ended !== undefined) return ended
       // Only Marathon's API has dry runs.
       if (request.url.includes('?') && routeOf(new URL(request.url).pathname).path !== '/v2')
@@ -29,7 +29,7 @@ export function serving(answer: Handler, name: string, services: Services): Hand
     } catch (error) {
       if (error instanceof CallRefused) return refusal(error, operatorStatus(error.code, ''))
       // Nobody is left to read an answer.
-      if (!request.signal.aborted) services.fault(error)
+      if (!request.signal.aborted) context.fault(error)
       return text(500, 'Internal error; see the log of the gateway.')
     }
   }
@@ -40,7 +40,7 @@ export function serving(answer: Handler, name: string, services: Services): Hand
     if (!isFromTrustedPage(request.headers, allowed))
       response.headers.set('cross-origin-resource-policy', 'same-origin')
     const origin = request.headers.get('origin')
-    if (origin !== null && origins.includes(origin)) shareWith(origin, response.headers)
+    if (origin !== null && origins.includes(origin)) addCorsHeaders(origin, response.headers)
     return response
   }
 }
@@ -48,7 +48,7 @@ export function serving(answer: Handler, name: string, services: Services): Hand
 /**
  * Without these headers the browser hides the answer from the page, even if its origin is allowed.
  */
-function shareWith(origin: string, headers: Headers): void {
+function addCorsHeaders(origin: string, headers: Headers): void {
   headers.set('access-control-allow-origin', origin)
   headers.set('access-control-allow-methods', 'GET, POST, PUT, DELETE')
   headers.set(

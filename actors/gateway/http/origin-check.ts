@@ -6,7 +6,7 @@
  */
 import { isIpAddress } from '../../../src/input/ip-address.ts'
 
-export interface GuardOptions {
+export interface OriginCheckOptions {
   /** Allowed host names besides `localhost` and IP addresses, without a port. */
   readonly hosts: readonly string[]
   /** As browsers write them: `https://dashboard.example`. */
@@ -14,9 +14,9 @@ export interface GuardOptions {
 }
 
 /** Why a request is refused; undefined if it is allowed. */
-export function guardProblem(
+export function originProblem(
   headers: Headers,
-  { hosts, origins }: GuardOptions,
+  { hosts, origins }: OriginCheckOptions,
 ): string | undefined {
   const host = headers.get('host') ?? ''
   const name = hostName(host)
@@ -34,11 +34,11 @@ export function guardProblem(
 
 /**
  * Why a page may not load the answer as a script, an image or the like; undefined if it may, or if
- * no page asks. For requests that have passed `guardProblem`.
+ * no page asks. For requests that have passed `originProblem`.
  */
 export function embeddingProblem(
   { url, headers }: Pick<Request, 'url' | 'headers'>,
-  options: GuardOptions,
+  options: OriginCheckOptions,
 ): string | undefined {
   const site = headers.get('sec-fetch-site')
   if (headers.has('origin') || site === 'same-origin' || site === 'none') return undefined
@@ -55,7 +55,10 @@ export function embeddingProblem(
 }
 
 /** Any port of this host counts, because Mesos' web UI has a server of its own. */
-export function isFromTrustedPage(headers: Headers, { hosts, origins }: GuardOptions): boolean {
+export function isFromTrustedPage(
+  headers: Headers,
+  { hosts, origins }: OriginCheckOptions,
+): boolean {
   const referer = headers.get('referer') ?? ''
   if (!URL.canParse(referer)) return false
   const { origin, host } = new URL(referer)

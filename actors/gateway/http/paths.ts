@@ -1,4 +1,4 @@
-/** Finds the page for a path, which Mesos clients write in several ways. */
+/** Finds the endpoint for a path, which Mesos clients write in several ways. */
 
 /** Mesos' paths and Meseta's own. Unsupported ones are refused by name, not as client errors. */
 export const knownPaths: ReadonlySet<string> = new Set([
@@ -64,12 +64,12 @@ export function routeOf(pathname: string): Route {
   return { path: `/${segments.join('/')}`, rest: '' }
 }
 
-/** The path of the page; below `/agents/ID`, that of the agent's own page. */
-export function pageOf({ path, rest }: Route): string {
+/** The path of the endpoint. Below `/agents/ID` it is the agent's own path. */
+export function endpointOf({ path, rest }: Route): string {
   return path === '/agents' ? routeOf(rest.split('/').slice(1).join('/')).path : path
 }
 
-export function isKnown(path: string): boolean {
+export function isKnownPath(path: string): boolean {
   return knownPaths.has(path)
 }
 

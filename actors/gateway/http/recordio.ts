@@ -12,7 +12,7 @@ const lengthDigitsMax = 20
 // biome-ignore lint/suspicious/noControlCharactersInRegex: all that is not ASCII
 const beyondAscii = /[^\x00-\x7f]/
 
-export function record(wire: Wire, message: TopMessage, event: object): Uint8Array {
+export function encodeRecord(wire: Wire, message: TopMessage, event: object): Uint8Array {
   if (wire === 'application/json') return jsonRecord(toMesosJson(message, event))
   const bytes = toProtobuf(message, event)
   return Buffer.concat([textEncoder.encode(`${bytes.length}\n`), bytes])

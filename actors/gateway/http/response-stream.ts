@@ -4,10 +4,10 @@
 const bytesMax = 8 * 1024 * 1024
 const recordsMax = 10_000
 
-export class Outlet {
+export class ResponseStream {
   readonly body: ReadableStream<Uint8Array>
   /** Resolves when the client is gone. */
-  readonly left: Promise<void>
+  readonly disconnected: Promise<void>
   #controller: ReadableStreamDefaultController<Uint8Array> | undefined
   /** Does not count as waiting, because it may have any size. */
   #snapshot: Uint8Array | undefined
@@ -19,9 +19,9 @@ export class Outlet {
    */
   constructor(ended: (wasCut: boolean) => void = () => {}) {
     this.#ended = ended
-    let leave = () => {}
-    this.left = new Promise((resolve) => {
-      leave = resolve
+    let disconnect = () => {}
+    this.disconnected = new Promise((resolve) => {
+      disconnect = resolve
     })
     this.body = new ReadableStream<Uint8Array>(
       {
@@ -30,7 +30,7 @@ export class Outlet {
         },
         cancel: () => {
           this.#close(false)
-          leave()
+          disconnect()
         },
       },
       // Small records count as their share of the limit, which also limits their number.
@@ -44,7 +44,7 @@ export class Outlet {
 
   /**
    * Returns false if the client reads too slowly and its stream was cut. Skipping an event would
-   * leave the client with a wrong state; after the end of a stream it subscribes again and
+   * disconnect the client with a wrong state; after the end of a stream it subscribes again and
    * reconciles.
    */
   write(record: Uint8Array): boolean {

@@ -49,7 +49,7 @@ export function text(
 }
 
 /** Records as they arrive. */
-export function stream(
+export function streamResponse(
   body: ReadableStream<Uint8Array>,
   headers: { readonly 'content-type': string } & Readonly<Record<string, string>>,
 ): Response {

@@ -79,7 +79,7 @@ const scheduler: Readonly<Record<string, number>> = {
 }
 
 /** Refusals that Mesos schedulers learn from events, if at all. The call itself was accepted. */
-const toldByEvents = new Set([
+const reportedByEvents = new Set([
   'AGENT_DISCONNECTED',
   'INVALID_MESSAGE',
   'INVALID_OFFERS',
@@ -93,9 +93,9 @@ const toldByEvents = new Set([
  * The status of a scheduler's call that passed the gateway's checks but was refused by the master.
  */
 export function schedulerStatus(code: string, call: string): number {
-  if (call === 'UPDATE_FRAMEWORK' && (code === 'INVALID_FRAMEWORK' || toldByEvents.has(code)))
+  if (call === 'UPDATE_FRAMEWORK' && (code === 'INVALID_FRAMEWORK' || reportedByEvents.has(code)))
     return 400
-  return scheduler[code] ?? (toldByEvents.has(code) ? 202 : common(code))
+  return scheduler[code] ?? (reportedByEvents.has(code) ? 202 : common(code))
 }
 
 function common(code: string): number {

@@ -28,10 +28,10 @@ const labelsVariable = 'MESETA_MARATHON_LABELS'
 
 /** Services that were not created as an app use their name as path. */
 export function idOf({ state, document }: Pick<Service, 'state' | 'document'>): string {
-  return absolute(document.env.MARATHON_APP_ID ?? state.name)
+  return absoluteId(document.env.MARATHON_APP_ID ?? state.name)
 }
 
-export function absolute(id: string): string {
+export function absoluteId(id: string): string {
   return `/${id.replace(/^\/+|\/+$/g, '')}`
 }
 

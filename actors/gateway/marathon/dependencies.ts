@@ -1,15 +1,15 @@
-/** The routes' access to the cluster. */
+/** What the routes need from the cluster, and how they read services. */
 import type { ClusterEvent } from '../../../protocol/events.ts'
 import type { Message, Payload, Reply } from '../../../protocol/message.ts'
 import { GetInstances, GetService, GetServices, type ServiceState } from '../../../protocol/work.ts'
 import type { Clock } from '../../../src/runtime/ports.ts'
 import { nameOf } from '../../../src/workloads/import/marathon.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
-import { answer, Refused } from './answers.ts'
 import { type App, appOf, idOf, type Service } from './app-definition.ts'
-import type { JointDeployments } from './group-deployments.ts'
+import type { GroupDeployments } from './group-deployments.ts'
+import { MarathonError, marathonResponse } from './responses.ts'
 
-export interface Ways {
+export interface Dependencies {
   /**
    * Calls the scheduler of services. Rejects with an error whose `code` is in protocol/errors.ts.
    */
@@ -17,12 +17,12 @@ export interface Ways {
   /** Kills a task, as an operator does. Rejects like `ask`. */
   kill(taskId: string): Promise<void>
   /**
-   * Receives the events of the cluster from now on. Calls `missed` when some may have got lost.
+   * Receives the events of the cluster from now on. Calls `missed` when some may have been lost.
    * Returns a function that stops this.
    */
   listen(listener: (event: ClusterEvent) => void, missed: () => void): () => void
   readonly clock: Pick<Clock, 'now' | 'setTimeout' | 'clearTimeout'>
-  readonly joint: JointDeployments
+  readonly groupDeployments: GroupDeployments
   /** Address of this API: host and port. */
   readonly address: string
 }
@@ -30,18 +30,21 @@ export interface Ways {
 /** Number of services that are read at the same time. */
 const READ_AT_ONCE = 32
 
-export async function allServices(ways: Ways): Promise<Service[]> {
-  const { services } = (await ways.ask(GetServices, {})).get_services
+export async function allServices(deps: Dependencies): Promise<Service[]> {
+  const { services } = (await deps.ask(GetServices, {})).get_services
   const found: Array<Service | undefined> = []
   for (let begin = 0; begin < services.length; begin += READ_AT_ONCE) {
     const some = services.slice(begin, begin + READ_AT_ONCE)
-    found.push(...(await Promise.all(some.map(({ name }) => serviceNamed(name, ways)))))
+    found.push(...(await Promise.all(some.map(({ name }) => serviceNamed(name, deps)))))
   }
   return found.filter((each) => each !== undefined)
 }
 
 /** Undefined if there is none. */
-export async function serviceNamed(name: string, { ask }: Ways): Promise<Service | undefined> {
+export async function serviceNamed(
+  name: string,
+  { ask }: Dependencies,
+): Promise<Service | undefined> {
   try {
     const [{ get_service }, { get_instances }] = await Promise.all([
       ask(GetService, { get_service: { name } }),
@@ -56,25 +59,25 @@ export async function serviceNamed(name: string, { ask }: Ways): Promise<Service
 }
 
 /** The service for the app with this path. */
-export async function serviceOf(id: string, ways: Ways): Promise<Service | undefined> {
+export async function serviceOf(id: string, deps: Dependencies): Promise<Service | undefined> {
   const names = new Set([nameOf(id), id.slice(1)])
   for (const name of names) {
     if (!/^[\w-]{1,64}$/.test(name)) continue
-    const service = await serviceNamed(name, ways)
+    const service = await serviceNamed(name, deps)
     if (service !== undefined && idOf(service) === id) return service
   }
   return undefined
 }
 
-export async function presentService(id: string, ways: Ways): Promise<Service> {
-  const service = await serviceOf(id, ways)
-  if (service === undefined) throw new Refused(404, `App '${id}' does not exist`)
+export async function requireService(id: string, deps: Dependencies): Promise<Service> {
+  const service = await serviceOf(id, deps)
+  if (service === undefined) throw new MarathonError(404, `App '${id}' does not exist`)
   return service
 }
 
 /** The app of one service. Looks up the paths of its dependencies. */
-export async function appNamed(service: Service, ways: Ways): Promise<App> {
-  const others = await Promise.all(service.document.after.map((name) => serviceNamed(name, ways)))
+export async function appNamed(service: Service, deps: Dependencies): Promise<App> {
+  const others = await Promise.all(service.document.after.map((name) => serviceNamed(name, deps)))
   return appOf(service, pathsOf(others.filter((each) => each !== undefined)))
 }
 
@@ -93,16 +96,20 @@ export function isDeploying({ state }: ServiceState): boolean {
 }
 
 /** Marathon's answer to all changes. */
-export function deployed(
+export function deploymentResponse(
   deploymentId: string,
-  ways: Ways,
+  deps: Dependencies,
   status = 200,
   headers: Readonly<Record<string, string>> = {},
 ): Response {
   const deployment = { 'marathon-deployment-id': deploymentId }
-  return answer(status, { version: timeOf(ways), deploymentId }, { ...headers, ...deployment })
+  return marathonResponse(
+    status,
+    { version: currentTime(deps), deploymentId },
+    { ...headers, ...deployment },
+  )
 }
 
-export function timeOf(ways: Ways): string {
-  return new Date(ways.clock.now()).toISOString()
+export function currentTime(deps: Dependencies): string {
+  return new Date(deps.clock.now()).toISOString()
 }

@@ -5,7 +5,7 @@
  */
 import { GetServices, type ServiceState } from '../../../protocol/work.ts'
 import { appOf, idOf } from './app-definition.ts'
-import { deploymentOf, isDeploying, serviceNamed, type Ways } from './dependencies.ts'
+import { type Dependencies, deploymentOf, isDeploying, serviceNamed } from './dependencies.ts'
 import { deploymentDocument } from './deployments.ts'
 
 export const deploymentEvents = [
@@ -16,9 +16,9 @@ export const deploymentEvents = [
   'deployment_success',
 ] as const
 
-type Tell = (type: (typeof deploymentEvents)[number], event: object) => void
+type Publish = (type: (typeof deploymentEvents)[number], event: object) => void
 
-const lookMs = 1000
+const pollMs = 1000
 
 interface Deployment {
   readonly id: string
@@ -27,14 +27,14 @@ interface Deployment {
 }
 
 /** Publishes deployments until the returned function is called. */
-export function watchDeployments(ways: Ways, tell: Tell): () => void {
+export function watchDeployments(deps: Dependencies, tell: Publish): () => void {
   const running = new Map<string, Deployment>()
   const apps = new Map<string, string>()
   let isFirst = true
   let timer: unknown
   let isStopped = false
   const look = async () => {
-    const { services } = (await ways.ask(GetServices, {})).get_services
+    const { services } = (await deps.ask(GetServices, {})).get_services
     for (const state of services) {
       const { name } = state
       const before = running.get(name)
@@ -44,7 +44,7 @@ export function watchDeployments(ways: Ways, tell: Tell): () => void {
         end(before, state, tell)
       }
       if (isSame || (!isDeploying(state) && apps.has(name))) continue
-      const service = await serviceNamed(name, ways)
+      const service = await serviceNamed(name, deps)
       if (service === undefined) continue
       apps.set(name, idOf(service))
       if (!isDeploying(service.state)) continue
@@ -70,18 +70,18 @@ export function watchDeployments(ways: Ways, tell: Tell): () => void {
     if (isStopped) return
     // A scheduler may be taking over, so nothing is reported for now.
     const next = () => {
-      if (!isStopped) timer = ways.clock.setTimeout(again, lookMs)
+      if (!isStopped) timer = deps.clock.setTimeout(again, pollMs)
     }
     look().then(next, next)
   }
   again()
   return () => {
     isStopped = true
-    if (timer !== undefined) ways.clock.clearTimeout(timer)
+    if (timer !== undefined) deps.clock.clearTimeout(timer)
   }
 }
 
-function end({ id, version, plan }: Deployment, { outcome }: ServiceState, tell: Tell): void {
+function end({ id, version, plan }: Deployment, { outcome }: ServiceState, tell: Publish): void {
   const isFailed = outcome?.version === version && outcome.reason !== 'done'
   if (isFailed) tell('deployment_failed', { id, plan, reason: outcome.reason })
   else tell('deployment_success', { id, plan })

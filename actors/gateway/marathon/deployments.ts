@@ -3,30 +3,30 @@
  * service that is not yet in its wanted state.
  */
 import { RetryService, RevertService, type ServiceState } from '../../../protocol/work.ts'
-import { answer, Refused } from './answers.ts'
 import { appOf, idOf, type Service, versionOf } from './app-definition.ts'
-import { notValid } from './checked.ts'
 import {
   allServices,
-  deployed,
   deploymentOf,
+  deploymentResponse,
   isDeploying,
   pathsOf,
-  presentService,
+  requireService,
   serviceNamed,
 } from './dependencies.ts'
-import type { Asked } from './requests.ts'
+import type { RequestContext } from './request-context.ts'
+import { MarathonError, marathonResponse } from './responses.ts'
+import { validationError } from './validate-body.ts'
 
-export async function listDeployments({ ways }: Asked): Promise<Response> {
-  const services = await allServices(ways)
+export async function listDeployments({ deps }: RequestContext): Promise<Response> {
+  const services = await allServices(deps)
   const single = services.filter(({ state }) => isDeploying(state)).map(deploymentDocument)
-  const joint = ways.joint.current(services.map(({ state }) => state)).map((each) => {
+  const ofGroups = deps.groupDeployments.current(services.map(({ state }) => state)).map((each) => {
     const steps = services
       .filter((service) => each.parts.has(deploymentOf(service.state)))
       .map((service) => ({ actions: [{ action: actionOf(service.state), app: idOf(service) }] }))
     return documentFor(each, steps)
   })
-  return answer(200, [...single, ...joint])
+  return marathonResponse(200, [...single, ...ofGroups])
 }
 
 export function deploymentDocument(service: Service): object {
@@ -57,15 +57,21 @@ function actionOf({ state }: ServiceState): string {
   return state === 'starting' ? 'ScaleApplication' : 'RestartApplication'
 }
 
-const cannot = (path: string, problem: string) => notValid([{ path, problem }])
+const cannot = (path: string, problem: string) => validationError([{ path, problem }])
 
 /** Reverts to the previous version. */
-export async function revertDeployment({ parts: [id], query, ways }: Asked): Promise<Response> {
-  const services = await allServices(ways)
-  if (ways.joint.current(services.map(({ state }) => state)).some((each) => each.id === id))
+export async function revertDeployment({
+  parts: [id],
+  query,
+  deps,
+}: RequestContext): Promise<Response> {
+  const services = await allServices(deps)
+  if (
+    deps.groupDeployments.current(services.map(({ state }) => state)).some((each) => each.id === id)
+  )
     throw cannot('/id', 'it changes several apps: revert the deployment of each')
   const service = services.find(({ state }) => isDeploying(state) && deploymentOf(state) === id)
-  if (service === undefined) throw new Refused(404, `DeploymentPlan ${id} does not exist`)
+  if (service === undefined) throw new MarathonError(404, `DeploymentPlan ${id} does not exist`)
   const { name, state } = service.state
   if (query.flag('force')) {
     throw cannot(
@@ -75,14 +81,14 @@ export async function revertDeployment({ parts: [id], query, ways }: Asked): Pro
   }
   if (state === 'starting') throw cannot('/id', 'no version is replaced: scale or delete the app')
   if (state === 'reverting') throw cannot('/id', 'the app is already being reverted')
-  await ways.ask(RevertService, { revert_service: { name } })
-  const after = await serviceNamed(name, ways)
-  return deployed(deploymentOf(after?.state ?? service.state), ways)
+  await deps.ask(RevertService, { revert_service: { name } })
+  const after = await serviceNamed(name, deps)
+  return deploymentResponse(deploymentOf(after?.state ?? service.state), deps)
 }
 
 /** Apps with missing instances, and the reasons. */
-export async function showQueue({ ways }: Asked): Promise<Response> {
-  const services = await allServices(ways)
+export async function showQueue({ deps }: RequestContext): Promise<Response> {
+  const services = await allServices(deps)
   const path = pathsOf(services)
   const queue = services.flatMap((service) => {
     const { count, reason } = service.state
@@ -93,12 +99,12 @@ export async function showQueue({ ways }: Asked): Promise<Response> {
     if (missing <= 0) return []
     return [{ app: appOf(service, path), count: missing, ...(reason !== undefined && { reason }) }]
   })
-  return answer(200, { queue })
+  return marathonResponse(200, { queue })
 }
 
 /** Failed instances restart at once instead of after their pause. */
-export async function endDelay({ parts: [id = ''], ways }: Asked): Promise<Response> {
-  const { state } = await presentService(id, ways)
-  await ways.ask(RetryService, { retry_service: { name: state.name } })
+export async function resetDelay({ parts: [id = ''], deps }: RequestContext): Promise<Response> {
+  const { state } = await requireService(id, deps)
+  await deps.ask(RetryService, { retry_service: { name: state.name } })
   return new Response(null, { status: 204 })
 }

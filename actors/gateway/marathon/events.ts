@@ -5,15 +5,15 @@
  */
 import type { ClusterEvent } from '../../../protocol/events.ts'
 import { isTerminal } from '../../../protocol/v1/status.ts'
-import { stream } from '../http/responses.ts'
-import { Refused } from './answers.ts'
+import { streamResponse } from '../http/responses.ts'
 import { idOf, type Service, versionOf } from './app-definition.ts'
-import { allServices, serviceNamed, timeOf, type Ways } from './dependencies.ts'
+import { allServices, currentTime, type Dependencies, serviceNamed } from './dependencies.ts'
 import { deploymentEvents, watchDeployments } from './deployment-events.ts'
-import type { Asked } from './requests.ts'
+import type { RequestContext } from './request-context.ts'
+import { MarathonError } from './responses.ts'
 
 /** Proxies and clients close connections that are silent for longer. */
-const beatMs = 15_000
+const heartbeatMs = 15_000
 /** Maximum number of records waiting for the client. */
 const waitingMax = 10_000
 
@@ -48,10 +48,10 @@ const silent = [
 ]
 
 /** An event, or that others may be missing before the next one. */
-type Heard = ClusterEvent | 'missed'
+type ReceivedEvent = ClusterEvent | 'missed'
 
 /** Fields that every event has about its task. */
-interface Told {
+interface TaskFields {
   readonly appId: string
   readonly host: string
   readonly ports: readonly number[]
@@ -60,21 +60,21 @@ interface Told {
   readonly version?: string
 }
 
-export async function streamEvents({ query, ways }: Asked): Promise<Response> {
+export async function streamEvents({ query, deps }: RequestContext): Promise<Response> {
   const wanted = query.list('event_type')
   const strange = wanted.find((each) => !types.includes(each) && !silent.includes(each))
   if (strange !== undefined) {
-    throw new Refused(422, `event_type: ${strange} is not supported; use ${types.join(', ')}`)
+    throw new MarathonError(422, `event_type: ${strange} is not supported; use ${types.join(', ')}`)
   }
-  const tasks = new Map<string, Told>()
-  const early: Heard[] = []
-  let listener = (heard: Heard) => void early.push(heard)
-  const stopListening = ways.listen(
+  const tasks = new Map<string, TaskFields>()
+  const early: ReceivedEvent[] = []
+  let listener = (received: ReceivedEvent) => void early.push(received)
+  const stopListening = deps.listen(
     (event) => listener(event.type === 'LEADER_ELECTED' ? 'missed' : event),
     () => listener('missed'),
   )
   try {
-    for (const service of await allServices(ways)) learn(service, tasks)
+    for (const service of await allServices(deps)) recordTasks(service, tasks)
   } catch (error) {
     stopListening()
     throw error
@@ -94,34 +94,34 @@ export async function streamEvents({ query, ways }: Asked): Promise<Response> {
         }
         const tell = (eventType: string, event: object) => {
           if (wanted.length > 0 && !wanted.includes(eventType)) return
-          const data = JSON.stringify({ ...event, eventType, timestamp: timeOf(ways) })
+          const data = JSON.stringify({ ...event, eventType, timestamp: currentTime(deps) })
           write(`event: ${eventType}\ndata: ${data}\n\n`)
         }
         let isOpen = true
         // Handled one after the other to keep their order, since looking up a task needs a call.
-        listener = (heard) => {
-          turn = turn.then(() => (isOpen ? take(heard) : undefined)).catch(end)
+        listener = (received) => {
+          turn = turn.then(() => (isOpen ? take(received) : undefined)).catch(end)
         }
-        const take = async (heard: Heard) => {
-          if (heard !== 'missed') return hear(heard, tasks, tell, ways)
+        const take = async (received: ReceivedEvent) => {
+          if (received !== 'missed') return onClusterEvent(received, tasks, tell, deps)
           stop()
           controller.close()
         }
         const tellsDeployments =
           wanted.length === 0 || deploymentEvents.some((each) => wanted.includes(each))
-        const stopWatching = tellsDeployments ? watchDeployments(ways, tell) : () => {}
+        const stopWatching = tellsDeployments ? watchDeployments(deps, tell) : () => {}
         let beat: unknown
         const beatOn = () => {
-          beat = ways.clock.setTimeout(() => {
+          beat = deps.clock.setTimeout(() => {
             beatOn()
             write(':\n\n')
-          }, beatMs)
+          }, heartbeatMs)
         }
         stop = () => {
           isOpen = false
           stopListening()
           stopWatching()
-          ways.clock.clearTimeout(beat)
+          deps.clock.clearTimeout(beat)
         }
         beatOn()
         tell('event_stream_attached', {})
@@ -131,10 +131,10 @@ export async function streamEvents({ query, ways }: Asked): Promise<Response> {
     },
     { highWaterMark: waitingMax },
   )
-  return stream(body, { 'content-type': 'text/event-stream' })
+  return streamResponse(body, { 'content-type': 'text/event-stream' })
 }
 
-function learn(service: Service, tasks: Map<string, Told>): void {
+function recordTasks(service: Service, tasks: Map<string, TaskFields>): void {
   const version = versionOf(service)
   for (const { task_id, hostname, agent_id, ports } of service.instances) {
     tasks.set(task_id, {
@@ -148,18 +148,18 @@ function learn(service: Service, tasks: Map<string, Told>): void {
   }
 }
 
-async function hear(
+async function onClusterEvent(
   event: ClusterEvent,
-  tasks: Map<string, Told>,
+  tasks: Map<string, TaskFields>,
   tell: (type: string, event: object) => void,
-  ways: Ways,
+  deps: Dependencies,
 ): Promise<void> {
   if (event.type === 'TASK_ADDED') {
     const { name, task_id } = event.task_added.task
     // Tasks of other frameworks have different ids.
     if (tasks.has(task_id.value) || !task_id.value.startsWith(`${name}-`)) return
-    const service = await serviceNamed(name, ways)
-    if (service !== undefined) learn(service, tasks)
+    const service = await serviceNamed(name, deps)
+    if (service !== undefined) recordTasks(service, tasks)
   } else if (event.type === 'TASK_UPDATED') {
     const { status } = event.task_updated
     const task = tasks.get(status.task_id.value)

@@ -2,13 +2,13 @@
 import { type Constraint, placeFrom } from '../../../src/workloads/import/constraints.ts'
 import {
   flag,
-  leftOut,
+  ignored,
   list,
   map,
   number,
+  object,
   type Rule,
   refused,
-  table,
   text,
   where,
 } from './rules.ts'
@@ -23,8 +23,8 @@ const hostFolder = 'use a directory of the host with hostPath'
 const labels = refused('ports have no labels')
 const oneRole = refused('the scheduler has one role for all services')
 const available = refused('an instance is available when it runs and its health check succeeds')
-const readOnly = leftOut('is read-only')
-const pauses = leftOut('failed instances restart with a back-off of 1 s to 5 min')
+const readOnly = ignored('is read-only')
+const pauses = ignored('failed instances restart with a back-off of 1 s to 5 min')
 
 const port = where(
   number,
@@ -36,14 +36,14 @@ const tcp = where(text, (value: string) => value === 'tcp', 'ports are for tcp')
 
 /** For instances in a network of their own. */
 const portMappings = list(
-  table({
+  object({
     ...{ containerPort: port, hostPort: port, name: text, protocol: tcp, labels },
-    servicePort: leftOut('proxies reach a service by its route'),
+    servicePort: ignored('proxies reach a service by its route'),
     networkNames: refused('an instance has one network'),
   }),
 )
 
-const docker = table({
+const docker = object({
   image: text,
   network: where(
     text,
@@ -51,14 +51,14 @@ const docker = table({
     'is not HOST or BRIDGE: use networks',
   ),
   portMappings,
-  forcePullImage: leftOut('agents decide when they pull an image'),
+  forcePullImage: ignored('agents decide when they pull an image'),
   privileged: refused('containers run without privileges'),
   parameters: refused("images run without Docker's engine"),
   credential: refused('agents have the credentials of registries'),
   pullConfig: refused('agents have the credentials of registries'),
 })
 
-const container = table({
+const container = object({
   type: where(
     text,
     (value: string) => ['MESOS', 'DOCKER'].includes(value),
@@ -69,7 +69,7 @@ const container = table({
   linuxInfo: refused('containers have the standard namespaces and limits'),
   volumes: list(
     where(
-      table({
+      object({
         containerPath: text,
         hostPath: where(text, (value: string) => value.startsWith('/'), 'is not an absolute path'),
         mode: where(text, (value: string) => ['RO', 'RW'].includes(value), 'is not RO or RW'),
@@ -86,7 +86,7 @@ const container = table({
 const protocols = ['HTTP', 'TCP', 'COMMAND', 'MESOS_HTTP', 'MESOS_TCP']
 const healthChecks = where(
   list(
-    table({
+    object({
       protocol: where(
         text,
         (value: string) => protocols.includes(value),
@@ -95,12 +95,12 @@ const healthChecks = where(
       path: text,
       portIndex: whole,
       port: refused('name a port of the app with portIndex'),
-      command: table({ value: text }),
+      command: object({ value: text }),
       intervalSeconds: whole,
       timeoutSeconds: whole,
       gracePeriodSeconds: whole,
       maxConsecutiveFailures: whole,
-      delaySeconds: leftOut('checks begin at once; failures count after gracePeriodSeconds'),
+      delaySeconds: ignored('checks begin at once; failures count after gracePeriodSeconds'),
       ignoreHttp1xx: refused('statuses from 200 to 399 are healthy'),
       ipProtocol: where(text, (value: string) => value === 'IPv4', 'checks use IPv4'),
     }),
@@ -120,10 +120,10 @@ const constraint = where(
   `is not a field, one of ${operators.join(', ')}, and a value`,
 )
 
-const fetched = table({
+const fetched = object({
   uri: text,
   extract: flag,
-  cache: leftOut('agents decide what they keep'),
+  cache: ignored('agents decide what they keep'),
   executable: refused('make it executable in the command'),
   destPath: refused('files are always fetched into the sandbox'),
 })
@@ -155,7 +155,7 @@ export const newId = where(
   'is not a path of lower-case letters, digits, "-" and "."',
 )
 
-export const appFields = table({
+export const appFields = object({
   id: text,
   cmd: text,
   args: list(text),
@@ -174,7 +174,7 @@ export const appFields = table({
   dependencies: list(text),
   ports: list(port),
   portDefinitions: list(
-    table({
+    object({
       port,
       name: text,
       protocol: tcp,
@@ -186,11 +186,11 @@ export const appFields = table({
   fetch: list(fetched),
   uris: list(text),
   healthChecks,
-  upgradeStrategy: table({ minimumHealthCapacity: share, maximumOverCapacity: share }),
+  upgradeStrategy: object({ minimumHealthCapacity: share, maximumOverCapacity: share }),
   taskKillGracePeriodSeconds: whole,
   networks: where(
     list(
-      table({
+      object({
         mode: where(
           text,
           (value: string) => ['host', 'container', 'container/bridge'].includes(value),
@@ -227,8 +227,8 @@ export const appFields = table({
   backoffSeconds: pauses,
   backoffFactor: pauses,
   maxLaunchDelaySeconds: pauses,
-  killSelection: leftOut('instances with the highest numbers end first'),
-  unreachableStrategy: leftOut('an unreachable instance is replaced at once'),
+  killSelection: ignored('instances with the highest numbers end first'),
+  unreachableStrategy: ignored('an unreachable instance is replaced at once'),
   version: readOnly,
   versionInfo: readOnly,
   deployments: readOnly,

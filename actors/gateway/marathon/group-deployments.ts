@@ -8,7 +8,7 @@ import { deploymentOf, isDeploying } from './dependencies.ts'
 /** The oldest are forgotten first. */
 const deploymentsMax = 1000
 
-export interface Joint {
+export interface GroupDeployment {
   readonly id: string
   readonly version: string
   readonly apps: readonly string[]
@@ -16,17 +16,17 @@ export interface Joint {
   readonly parts: ReadonlySet<string>
 }
 
-export class JointDeployments {
-  #all: Joint[] = []
+export class GroupDeployments {
+  #all: GroupDeployment[] = []
 
-  add(joint: Joint): void {
-    this.#all = [...this.#all, joint].slice(-deploymentsMax)
+  add(deployment: GroupDeployment): void {
+    this.#all = [...this.#all, deployment].slice(-deploymentsMax)
   }
 
   /** Those that have not ended. */
-  current(services: readonly ServiceState[]): readonly Joint[] {
-    const going = new Set(services.filter(isDeploying).map(deploymentOf))
-    this.#all = this.#all.filter(({ parts }) => [...parts].some((part) => going.has(part)))
+  current(services: readonly ServiceState[]): readonly GroupDeployment[] {
+    const inProgress = new Set(services.filter(isDeploying).map(deploymentOf))
+    this.#all = this.#all.filter(({ parts }) => [...parts].some((part) => inProgress.has(part)))
     return this.#all
   }
 }

@@ -1,9 +1,9 @@
 /** What a change of a group does to the apps below it. Pure. */
 import { type App, idOf, type Service } from './app-definition.ts'
-import { notValid, withoutNulls } from './checked.ts'
 import { appFields } from './fields.ts'
 import { fullPath, isBelow, parentOf } from './paths.ts'
-import { flag, list, number, type Rule, refused, table, text, where } from './rules.ts'
+import { flag, list, number, object, type Rule, refused, text, where } from './rules.ts'
+import { validationError, withoutNulls } from './validate-body.ts'
 
 export interface GroupUpdate {
   readonly id?: string
@@ -15,7 +15,7 @@ export interface GroupUpdate {
 
 export const groupFields: Rule = (value, path) => fields(value, path)
 
-const fields = table({
+const fields = object({
   id: text,
   apps: list(appFields),
   groups: list(groupFields),
@@ -78,17 +78,17 @@ export function planGroup(
   )
   if (own.length > 0 && left !== undefined) {
     const problem = `are kept with the apps of the group: give ${idOf(left)}, too`
-    throw notValid([{ path: '/dependencies', problem }])
+    throw validationError([{ path: '/dependencies', problem }])
   }
   return plan
 }
 
 function childOf(group: string, id: string | undefined, field: string): string {
   if (id === undefined)
-    throw notValid([{ path: `/${field}/id`, problem: 'error.path.missing' }], 400)
+    throw validationError([{ path: `/${field}/id`, problem: 'error.path.missing' }], 400)
   const path = fullPath(id, group)
   if (parentOf(path) === group && path !== '/') return path
-  throw notValid([
+  throw validationError([
     { path: `/${field}/id`, problem: `${path} is not directly in the group ${group}` },
   ])
 }

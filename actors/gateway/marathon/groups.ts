@@ -1,25 +1,36 @@
 /** `/v2/groups`: the tree that the paths of apps form. A group exists as long as it has an app. */
 import { ScaleService } from '../../../protocol/work.ts'
-import { answer, Refused } from './answers.ts'
-import { absolute, appOf, idOf, type Service, versionOf } from './app-definition.ts'
-import { embedded, lifeOf } from './apps.ts'
-import { checked, notValid } from './checked.ts'
-import { allServices, deployed, deploymentOf, pathsOf, timeOf, type Ways } from './dependencies.ts'
+import { absoluteId, appOf, idOf, type Service, versionOf } from './app-definition.ts'
+import { parseEmbed, statusFieldsOf } from './apps.ts'
+import {
+  allServices,
+  currentTime,
+  type Dependencies,
+  deploymentOf,
+  deploymentResponse,
+  pathsOf,
+} from './dependencies.ts'
+import { applyGroup, removeAll, stepsOf } from './group-apply.ts'
 import { type GroupUpdate, groupFields, planGroup } from './group-plan.ts'
-import { applyGroup, removeAll, stepsOf } from './group-work.ts'
 import { fullPath, isBelow, parentOf } from './paths.ts'
-import type { Asked } from './requests.ts'
+import type { RequestContext } from './request-context.ts'
+import { MarathonError, marathonResponse } from './responses.ts'
 import { tasksOf } from './tasks.ts'
+import { validateBody, validationError } from './validate-body.ts'
 
-export async function showGroup({ parts: [path = '/'], query, ways }: Asked): Promise<Response> {
-  const id = absolute(path)
-  const services = await allServices(ways)
-  if (id !== '/') within(id, services)
-  const asked = query.list('embed')
+export async function showGroup({
+  parts: [path = '/'],
+  query,
+  deps,
+}: RequestContext): Promise<Response> {
+  const id = absoluteId(path)
+  const services = await allServices(deps)
+  if (id !== '/') servicesInGroup(id, services)
+  const requested = query.list('embed')
   const embeds = (what: string) =>
-    asked.length === 0 || asked.some((each) => each === what || each.startsWith(`${what}.`))
-  const inApps = asked.flatMap((each) => /^group\.apps\.(.+)/.exec(each)?.[1] ?? [])
-  const { withTasks, headers } = embedded(inApps)
+    requested.length === 0 || requested.some((each) => each === what || each.startsWith(`${what}.`))
+  const inApps = requested.flatMap((each) => /^group\.apps\.(.+)/.exec(each)?.[1] ?? [])
+  const { withTasks, headers } = parseEmbed(inApps)
   const pathOf = pathsOf(services)
   const groupOf = (group: string): object => {
     const all = services.filter((service) => isBelow(idOf(service), group))
@@ -31,7 +42,7 @@ export async function showGroup({ parts: [path = '/'], query, ways }: Asked): Pr
     return {
       id: group,
       ...(embeds('group.apps') && {
-        apps: own.map((each) => ({ ...appOf(each, pathOf), ...lifeOf(each, withTasks) })),
+        apps: own.map((each) => ({ ...appOf(each, pathOf), ...statusFieldsOf(each, withTasks) })),
       }),
       ...(embeds('group.groups') && { groups: groupsIn(group, all).map(groupOf) }),
       ...(embeds('group.pods') && { pods: [] }),
@@ -41,7 +52,7 @@ export async function showGroup({ parts: [path = '/'], query, ways }: Asked): Pr
       enforceRole: false,
     }
   }
-  return answer(200, groupOf(id), headers)
+  return marathonResponse(200, groupOf(id), headers)
 }
 
 /** Paths of the groups directly in a group. */
@@ -53,116 +64,139 @@ function groupsIn(group: string, services: readonly Service[]): string[] {
 }
 
 /** `/v2/groups/ID/apps` */
-export async function listGroupApps({ parts: [path = '/'], query, ways }: Asked) {
-  const services = await allServices(ways)
+export async function listGroupApps({ parts: [path = '/'], query, deps }: RequestContext) {
+  const services = await allServices(deps)
   const pathOf = pathsOf(services)
-  const { withTasks, headers } = embedded(query.list('embed'))
+  const { withTasks, headers } = parseEmbed(query.list('embed'))
   const apps = services
-    .filter((service) => isBelow(idOf(service), absolute(path)))
-    .map((service) => ({ ...appOf(service, pathOf), ...lifeOf(service, withTasks) }))
-  return answer(200, apps, headers)
+    .filter((service) => isBelow(idOf(service), absoluteId(path)))
+    .map((service) => ({ ...appOf(service, pathOf), ...statusFieldsOf(service, withTasks) }))
+  return marathonResponse(200, apps, headers)
 }
 
 /** `/v2/apps/ID/*` */
-export async function showAppsBelow({ parts: [path = '/'], ways }: Asked): Promise<Response> {
-  const services = await allServices(ways)
+export async function showAppsBelow({
+  parts: [path = '/'],
+  deps,
+}: RequestContext): Promise<Response> {
+  const services = await allServices(deps)
   const pathOf = pathsOf(services)
-  const apps = within(absolute(path), services).map((service) => ({
+  const apps = servicesInGroup(absoluteId(path), services).map((service) => ({
     ...appOf(service, pathOf),
-    ...lifeOf(service, true),
+    ...statusFieldsOf(service, true),
   }))
-  return answer(200, { '*': apps })
+  return marathonResponse(200, { '*': apps })
 }
 
 // The tasks of `/v2/apps/ID/*`.
-export async function listTasksBelow({ parts: [path = '/'], ways }: Asked): Promise<Response> {
-  const services = within(absolute(path), await allServices(ways))
-  return answer(200, { tasks: services.flatMap(tasksOf) })
+export async function listTasksBelow({
+  parts: [path = '/'],
+  deps,
+}: RequestContext): Promise<Response> {
+  const services = servicesInGroup(absoluteId(path), await allServices(deps))
+  return marathonResponse(200, { tasks: services.flatMap(tasksOf) })
 }
 
 export async function listGroupVersions(): Promise<Response> {
   const instead = 'PUT /v2/apps with a list of {id, version} reverts several apps.'
-  throw new Refused(501, `Groups have no versions. Each app has: /v2/apps/ID/versions. ${instead}`)
+  throw new MarathonError(
+    501,
+    `Groups have no versions. Each app has: /v2/apps/ID/versions. ${instead}`,
+  )
 }
 
-export async function createGroup(asked: Asked): Promise<Response> {
-  const { ways } = asked
-  const { update, id, headers } = await updateIn(asked)
-  const services = await allServices(ways)
+export async function createGroup(request: RequestContext): Promise<Response> {
+  const { deps } = request
+  const { update, id, headers } = await updateIn(request)
+  const services = await allServices(deps)
   if (id === '/' || services.some((service) => isBelow(idOf(service), id)))
-    throw new Refused(409, `Group ${id} is already created. Use PUT to change this group.`)
+    throw new MarathonError(409, `Group ${id} is already created. Use PUT to change this group.`)
   if (services.some((service) => idOf(service) === id))
-    throw new Refused(409, `An app with the path ${id} already exists.`)
+    throw new MarathonError(409, `An app with the path ${id} already exists.`)
   const plan = planGroup(update, id, services)
   if (plan.apps.length === 0)
-    throw notValid([{ path: '/apps', problem: 'a group exists as long as it has apps: give one' }])
-  const apps = await applyGroup(plan, services, ways)
-  return deployedAll(id, apps, ways, 201, { ...headers, location: id })
+    throw validationError([
+      { path: '/apps', problem: 'a group exists as long as it has apps: give one' },
+    ])
+  const apps = await applyGroup(plan, services, deps)
+  return groupDeploymentResponse(id, apps, deps, 201, { ...headers, location: id })
 }
 
-export async function putGroup(asked: Asked): Promise<Response> {
-  const { query, ways } = asked
-  const { update, id, headers } = await updateIn(asked)
-  const services = await allServices(ways)
+export async function putGroup(request: RequestContext): Promise<Response> {
+  const { query, deps } = request
+  const { update, id, headers } = await updateIn(request)
+  const services = await allServices(deps)
   const { scaleBy, ...others } = update
   if (scaleBy !== undefined) {
     if (Object.keys(others).some((field) => field !== 'id'))
-      throw notValid([{ path: '/scaleBy', problem: 'changes the group alone: leave out the rest' }])
-    if (query.isDryRun()) return answer(200, { steps: scalingSteps(id, scaleBy, services) })
-    return scaleGroup(id, scaleBy, services, ways)
+      throw validationError([
+        { path: '/scaleBy', problem: 'changes the group alone: leave out the rest' },
+      ])
+    if (query.isDryRun())
+      return marathonResponse(200, { steps: scalingSteps(id, scaleBy, services) })
+    return scaleGroup(id, scaleBy, services, deps)
   }
   const plan = planGroup(update, id, services)
-  if (query.isDryRun()) return answer(200, { steps: await stepsOf(plan, services, ways) }, headers)
-  return deployedAll(id, await applyGroup(plan, services, ways), ways, 200, headers)
+  if (query.isDryRun())
+    return marathonResponse(200, { steps: await stepsOf(plan, services, deps) }, headers)
+  return groupDeploymentResponse(id, await applyGroup(plan, services, deps), deps, 200, headers)
 }
 
 function scalingSteps(id: string, by: number, services: readonly Service[]): object[] {
-  return within(id, services)
+  return servicesInGroup(id, services)
     .filter(({ state }) => Math.ceil(state.count * by) !== state.count)
     .map((service) => ({ actions: [{ action: 'ScaleApplication', app: idOf(service) }] }))
 }
 
-async function scaleGroup(id: string, by: number, services: readonly Service[], ways: Ways) {
-  const all = within(id, services)
+async function scaleGroup(
+  id: string,
+  by: number,
+  services: readonly Service[],
+  deps: Dependencies,
+) {
+  const all = servicesInGroup(id, services)
   for (const { state } of all) {
     const scale_service = { name: state.name, count: Math.ceil(state.count * by) }
-    await ways.ask(ScaleService, { scale_service })
+    await deps.ask(ScaleService, { scale_service })
   }
-  return deployedAll(id, all.map(idOf), ways)
+  return groupDeploymentResponse(id, all.map(idOf), deps)
 }
 
-export async function removeGroup({ parts: [path = '/'], ways }: Asked): Promise<Response> {
-  const id = absolute(path)
-  const all = within(id, await allServices(ways))
-  await removeAll(all, ways)
-  return deployedAll(id, all.map(idOf), ways)
+export async function removeGroup({
+  parts: [path = '/'],
+  deps,
+}: RequestContext): Promise<Response> {
+  const id = absoluteId(path)
+  const all = servicesInGroup(id, await allServices(deps))
+  await removeAll(all, deps)
+  return groupDeploymentResponse(id, all.map(idOf), deps)
 }
 
 /** The services of a group, which must exist. */
-function within(id: string, services: readonly Service[]): Service[] {
+function servicesInGroup(id: string, services: readonly Service[]): Service[] {
   const found = services.filter((service) => isBelow(idOf(service), id))
-  if (found.length === 0 && id !== '/') throw new Refused(404, `Group '${id}' does not exist`)
+  if (found.length === 0 && id !== '/') throw new MarathonError(404, `Group '${id}' does not exist`)
   return found
 }
 
-async function updateIn({ parts: [path = '/'], body }: Asked) {
-  const { fields, headers } = checked(await body(), groupFields)
+async function updateIn({ parts: [path = '/'], body }: RequestContext) {
+  const { fields, headers } = validateBody(await body(), groupFields)
   const update = fields as GroupUpdate
-  return { update, id: fullPath(update.id ?? '', absolute(path)), headers }
+  return { update, id: fullPath(update.id ?? '', absoluteId(path)), headers }
 }
 
 /** Scripts wait until no deployment has the id of the answer. */
-async function deployedAll(
+async function groupDeploymentResponse(
   group: string,
   apps: readonly string[],
-  ways: Ways,
+  deps: Dependencies,
   status = 200,
   headers: Readonly<Record<string, string>> = {},
 ): Promise<Response> {
-  const version = timeOf(ways)
-  const changed = (await allServices(ways)).filter((service) => apps.includes(idOf(service)))
+  const version = currentTime(deps)
+  const changed = (await allServices(deps)).filter((service) => apps.includes(idOf(service)))
   const id = `${group.slice(1).replaceAll('/', '-') || 'all'}.${version}`
   const parts = new Set(changed.map(({ state }) => deploymentOf(state)))
-  ways.joint.add({ id, version, apps, parts })
-  return deployed(id, ways, status, headers)
+  deps.groupDeployments.add({ id, version, apps, parts })
+  return deploymentResponse(id, deps, status, headers)
 }

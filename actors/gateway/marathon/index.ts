@@ -5,7 +5,6 @@
 import { GetServices } from '../../../protocol/work.ts'
 import { version } from '../../../src/version.ts'
 import { BadQuery, Query } from '../http/query.ts'
-import { answer, Refused, refusal } from './answers.ts'
 import {
   createApp,
   listApps,
@@ -17,8 +16,8 @@ import {
   restartApp,
   showApp,
 } from './apps.ts'
-import type { Ways } from './dependencies.ts'
-import { endDelay, listDeployments, revertDeployment, showQueue } from './deployments.ts'
+import type { Dependencies } from './dependencies.ts'
+import { listDeployments, resetDelay, revertDeployment, showQueue } from './deployments.ts'
 import { streamEvents } from './events.ts'
 import {
   createGroup,
@@ -30,17 +29,18 @@ import {
   showAppsBelow,
   showGroup,
 } from './groups.ts'
-import type { Asked } from './requests.ts'
+import type { RequestContext } from './request-context.ts'
+import { errorResponse, MarathonError, marathonResponse } from './responses.ts'
 import { killAppTask, killAppTasks, killTasks, listAppTasks, listTasks } from './tasks.ts'
 import { listVersions, showVersion } from './versions.ts'
 
-export type { Ways } from './dependencies.ts'
+export type { Dependencies } from './dependencies.ts'
 
-type Page = (asked: Asked) => Promise<Response>
+type Handler = (asked: RequestContext) => Promise<Response>
 
 /** The first matching path is used. */
-export const routes: ReadonlyArray<
-  readonly [path: RegExp, methods: Readonly<Record<string, Page>>]
+export const marathonRoutes: ReadonlyArray<
+  readonly [path: RegExp, methods: Readonly<Record<string, Handler>>]
 > = [
   [/^apps$/, { GET: listApps, POST: createApp, PUT: putApps, PATCH: patchApps }],
   [/^apps(\/.+)?\/\*$/, { GET: showAppsBelow }],
@@ -60,7 +60,7 @@ export const routes: ReadonlyArray<
   [/^deployments\/([^/]+)$/, { DELETE: revertDeployment }],
   [/^events$/, { GET: streamEvents }],
   [/^queue$/, { GET: showQueue }],
-  [/^queue(\/.+)\/delay$/, { DELETE: endDelay }],
+  [/^queue(\/.+)\/delay$/, { DELETE: resetDelay }],
   [/^info$/, { GET: showInfo }],
   [/^leader$/, { GET: showLeader }],
 ]
@@ -69,34 +69,39 @@ export const routes: ReadonlyArray<
  * @param rest the path after `/v2/`, decoded
  * @param read returns the body; undefined if it is too long
  */
-export async function marathonPage(
+export async function routeRequest(
   { method, url }: Pick<Request, 'method' | 'url'>,
   rest: string,
   read: () => Promise<Uint8Array | undefined>,
-  ways: Ways,
+  deps: Dependencies,
 ): Promise<Response> {
-  const route = routes.find(([path]) => path.test(rest))
-  if (route === undefined) return refusal(new Refused(404, `There is no page /v2/${rest}`))
+  const route = marathonRoutes.find(([path]) => path.test(rest))
+  if (route === undefined)
+    return errorResponse(new MarathonError(404, `There is no page /v2/${rest}`))
   const [path, methods] = route
   const page = methods[method === 'HEAD' ? 'GET' : method]
   if (page === undefined) {
     const allow = Object.keys(methods).join(', ')
-    return answer(405, { message: `${method} is not allowed here; use ${allow}` }, { allow })
+    return marathonResponse(
+      405,
+      { message: `${method} is not allowed here; use ${allow}` },
+      { allow },
+    )
   }
   const parts = path.exec(rest)?.slice(1) ?? []
   try {
     const query = new Query({ method, url })
     checkFlags(query, page)
-    return await page({ ways, query, parts, body: () => parsed(read) })
+    return await page({ deps, query, parts, body: () => parsed(read) })
   } catch (error) {
-    return refusal(error instanceof Refused ? error : refusedBy(error))
+    return errorResponse(error instanceof MarathonError ? error : refusedBy(error))
   }
 }
 
-const withDryRun: ReadonlySet<Page> = new Set([putGroup, killAppTask, killAppTasks, killTasks])
+const withDryRun: ReadonlySet<Handler> = new Set([putGroup, killAppTask, killAppTasks, killTasks])
 
-/** Before the page runs, because it may change one app before it needs a flag for the next. */
-function checkFlags(query: Query, page: Page): void {
+/** Before the handler runs, because it may change one app before it needs a flag for the next. */
+function checkFlags(query: Query, page: Handler): void {
   if (!withDryRun.has(page)) query.refuseDryRun()
   for (const name of ['dryRun', 'noOp', 'partialUpdate', 'scale']) query.flag(name)
   // Most routes ignore these, but a mistake may hide another flag: `force=true;dryRun=true`.
@@ -105,11 +110,13 @@ function checkFlags(query: Query, page: Page): void {
 
 async function parsed(read: () => Promise<Uint8Array | undefined>): Promise<unknown> {
   const body = await read()
-  if (body === undefined) throw new Refused(413, 'The body is too large')
+  if (body === undefined) throw new MarathonError(413, 'The body is too large')
   try {
     return JSON.parse(new TextDecoder().decode(body))
   } catch (error) {
-    throw new Refused(400, 'Invalid JSON', [{ path: '/', errors: [(error as Error).message] }])
+    throw new MarathonError(400, 'Invalid JSON', [
+      { path: '/', errors: [(error as Error).message] },
+    ])
   }
 }
 
@@ -122,31 +129,31 @@ const statuses: Readonly<Record<string, number>> = {
 }
 
 /** Refusals by the cluster have a code. Anything else is a bug, which the caller reports. */
-function refusedBy(error: unknown): Refused {
-  if (error instanceof BadQuery) return new Refused(400, error.message)
+function refusedBy(error: unknown): MarathonError {
+  if (error instanceof BadQuery) return new MarathonError(400, error.message)
   const { code, message } = error as { code?: unknown; message: string }
   if (typeof code !== 'string') throw error
   if (code === 'NO_RESPONDERS') {
-    return new Refused(
+    return new MarathonError(
       503,
       'There is no leading scheduler of services. Start one with: meseta start scheduler',
     )
   }
-  return new Refused(statuses[code] ?? 503, message)
+  return new MarathonError(statuses[code] ?? 503, message)
 }
 
 /** Clients decide by the version how they describe apps. */
 const marathonVersion = '1.11.0'
 
-async function showInfo({ ways }: Asked): Promise<Response> {
-  const leads = await isLed(ways)
-  const [hostname, port] = ways.address.split(/:(?=\d+$)/)
-  return answer(200, {
+async function showInfo({ deps }: RequestContext): Promise<Response> {
+  const leads = await hasLeader(deps)
+  const [hostname, port] = deps.address.split(/:(?=\d+$)/)
+  return marathonResponse(200, {
     name: 'meseta',
     version: marathonVersion,
     buildref: `meseta-${version}`,
     elected: leads,
-    ...(leads && { leader: ways.address }),
+    ...(leads && { leader: deps.address }),
     // Clients look for all three parts.
     marathon_config: { features: [], hostname },
     zookeeper_config: {},
@@ -155,12 +162,12 @@ async function showInfo({ ways }: Asked): Promise<Response> {
 }
 
 /** Any gateway reaches the leading scheduler, so this is the gateway's own address. */
-async function showLeader({ ways }: Asked): Promise<Response> {
-  if (!(await isLed(ways))) throw new Refused(404, 'There is no leader')
-  return answer(200, { leader: ways.address })
+async function showLeader({ deps }: RequestContext): Promise<Response> {
+  if (!(await hasLeader(deps))) throw new MarathonError(404, 'There is no leader')
+  return marathonResponse(200, { leader: deps.address })
 }
 
-async function isLed({ ask }: Ways): Promise<boolean> {
+async function hasLeader({ ask }: Dependencies): Promise<boolean> {
   try {
     await ask(GetServices, {})
     return true

@@ -1,7 +1,7 @@
 /**
  * Marathon's label selectors: `a, b==c, d!=e, f in (g, h), i notin (j)`. All conditions must hold.
  */
-import { Refused } from './answers.ts'
+import { MarathonError } from './responses.ts'
 
 type Labels = Readonly<Record<string, string>>
 
@@ -10,13 +10,13 @@ const selector = new RegExp(
   String.raw`^\s*${word}\s*(?:(==|!=)\s*${word}|(in|notin)\s*\(([^)]*)\))?\s*(?:,|$)`,
 )
 
-export function selects(query: string): (labels: Labels) => boolean {
+export function parseLabelSelector(query: string): (labels: Labels) => boolean {
   const tests: Array<(labels: Labels) => boolean> = []
   let rest = query
   while (rest.trim() !== '') {
     const [whole, name, sign, value, membership, values = ''] = selector.exec(rest) ?? []
     if (whole === undefined || name === undefined) {
-      throw new Refused(400, `label: could not read ${JSON.stringify(rest)} as a selector`)
+      throw new MarathonError(400, `label: could not read ${JSON.stringify(rest)} as a selector`)
     }
     rest = rest.slice(whole.length)
     const wanted = value === undefined ? values.split(',').map(plain) : [plain(value)]

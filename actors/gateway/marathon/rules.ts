@@ -13,7 +13,7 @@ export interface Problem {
 
 export type Rule = (value: unknown, path: string) => readonly Problem[]
 
-type Table = Readonly<Record<string, unknown>>
+type Fields = Readonly<Record<string, unknown>>
 
 const fault = (path: string, kind: Problem['kind'], problem: string) => [{ path, kind, problem }]
 
@@ -33,7 +33,7 @@ export const refused =
   (_value, path) =>
     fault(path, 'refused', instead)
 
-export const leftOut =
+export const ignored =
   (instead: string): Rule =>
   (_value, path) =>
     fault(path, 'left out', instead)
@@ -57,23 +57,23 @@ export function list(item: Rule): Rule {
 /** A table with arbitrary keys. */
 export function map(item: Rule): Rule {
   return (value, path) =>
-    isTable(value)
+    isObject(value)
       ? Object.entries(value).flatMap(([name, each]) => item(each, `${path}/${name}`))
       : fault(path, 'mistake', 'error.expected.jsobject')
 }
 
-export function table(fields: Readonly<Record<string, Rule>>): Rule {
+export function object(fields: Readonly<Record<string, Rule>>): Rule {
   return (value, path) => {
-    if (!isTable(value)) return fault(path, 'mistake', 'error.expected.jsobject')
+    if (!isObject(value)) return fault(path, 'mistake', 'error.expected.jsobject')
     return Object.entries(value).flatMap(([name, each]) => {
       if (isEmpty(each)) return []
       const rule = Object.hasOwn(fields, name) ? fields[name] : undefined
-      return (rule ?? leftOut('is unknown'))(each, `${path}/${name}`)
+      return (rule ?? ignored('is unknown'))(each, `${path}/${name}`)
     })
   }
 }
 
-export function isTable(value: unknown): value is Table {
+export function isObject(value: unknown): value is Fields {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 

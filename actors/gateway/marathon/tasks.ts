@@ -1,10 +1,16 @@
 /** Tasks of apps: `/v2/apps/ID/tasks` and `/v2/tasks`. */
 import { ScaleService, type WorkTask } from '../../../protocol/work.ts'
 import type { Query } from '../http/query.ts'
-import { answer, Refused } from './answers.ts'
 import { idOf, type Service, versionOf } from './app-definition.ts'
-import { allServices, deployed, deploymentOf, presentService, type Ways } from './dependencies.ts'
-import type { Asked } from './requests.ts'
+import {
+  allServices,
+  type Dependencies,
+  deploymentOf,
+  deploymentResponse,
+  requireService,
+} from './dependencies.ts'
+import type { RequestContext } from './request-context.ts'
+import { MarathonError, marathonResponse } from './responses.ts'
 
 const states: Readonly<Record<WorkTask['state'], string>> = {
   starting: 'TASK_STAGING',
@@ -35,63 +41,71 @@ function taskOf(service: Service, task: WorkTask): object {
   }
 }
 
-export async function listTasks({ query, ways }: Asked): Promise<Response> {
+export async function listTasks({ query, deps }: RequestContext): Promise<Response> {
   const wanted = query.list('status').map((each) => each.toLowerCase())
   const strange = wanted.find((each) => !['running', 'staging'].includes(each))
-  if (strange !== undefined) throw new Refused(400, `status: ${strange} is not running or staging`)
+  if (strange !== undefined)
+    throw new MarathonError(400, `status: ${strange} is not running or staging`)
   const names = wanted.map((each) => `TASK_${each.toUpperCase()}`)
-  const tasks = (await allServices(ways)).flatMap((service) =>
+  const tasks = (await allServices(deps)).flatMap((service) =>
     service.instances
       .filter(({ state }) => names.length === 0 || names.includes(states[state]))
       .map((task) => taskOf(service, task)),
   )
-  return answer(200, { tasks })
+  return marathonResponse(200, { tasks })
 }
 
-export async function listAppTasks({ parts: [id = ''], ways }: Asked): Promise<Response> {
-  return answer(200, { tasks: tasksOf(await presentService(id, ways)) })
+export async function listAppTasks({ parts: [id = ''], deps }: RequestContext): Promise<Response> {
+  return marathonResponse(200, { tasks: tasksOf(await requireService(id, deps)) })
 }
 
 /** Kills all or some tasks of an app. They are replaced unless `scale=true`. */
-export async function killAppTasks({ parts: [id = ''], query, ways }: Asked): Promise<Response> {
-  const service = await presentService(id, ways)
+export async function killAppTasks({
+  parts: [id = ''],
+  query,
+  deps,
+}: RequestContext): Promise<Response> {
+  const service = await requireService(id, deps)
   const host = query.text('host')
   const most = query.integer('killCount') ?? -1
   const there = service.instances.filter(({ hostname }) => host === undefined || hostname === host)
   // The last tasks, which can be removed by scaling down.
   const tasks = most < 0 ? there : there.slice(Math.max(there.length - most, 0))
-  return (await killed(service, tasks, query, ways)) ?? answer(200, { tasks: told(service, tasks) })
+  return (
+    (await killed(service, tasks, query, deps)) ??
+    marathonResponse(200, { tasks: taskDocuments(service, tasks) })
+  )
 }
 
-export async function killAppTask(asked: Asked): Promise<Response> {
-  const { query, ways } = asked
-  const [id = '', taskId = ''] = asked.parts
-  const service = await presentService(id, ways)
+export async function killAppTask(request: RequestContext): Promise<Response> {
+  const { query, deps } = request
+  const [id = '', taskId = ''] = request.parts
+  const service = await requireService(id, deps)
   const tasks = service.instances.filter(({ task_id }) => task_id === taskId)
-  if (tasks.length === 0) throw new Refused(404, `Task '${taskId}' does not exist`)
-  const [task] = told(service, tasks)
-  return (await killed(service, tasks, query, ways)) ?? answer(200, { task })
+  if (tasks.length === 0) throw new MarathonError(404, `Task '${taskId}' does not exist`)
+  const [task] = taskDocuments(service, tasks)
+  return (await killed(service, tasks, query, deps)) ?? marathonResponse(200, { task })
 }
 
 /** Kills tasks of any apps by their ids. Unknown ids have ended. */
-export async function killTasks({ body, query, ways }: Asked): Promise<Response> {
+export async function killTasks({ body, query, deps }: RequestContext): Promise<Response> {
   const { ids } = ((await body()) ?? {}) as { readonly ids?: unknown }
   if (!Array.isArray(ids) || !ids.every((id) => typeof id === 'string')) {
     const details = [{ path: '/ids', errors: ['error.expected.jsarray'] }]
-    throw new Refused(400, 'Invalid JSON', details)
+    throw new MarathonError(400, 'Invalid JSON', details)
   }
   const ended: object[] = []
   let scaled: Response | undefined
-  for (const service of await allServices(ways)) {
+  for (const service of await allServices(deps)) {
     const tasks = service.instances.filter(({ task_id }) => ids.includes(task_id))
     if (tasks.length === 0) continue
-    scaled = (await killed(service, tasks, query, ways)) ?? scaled
-    ended.push(...told(service, tasks))
+    scaled = (await killed(service, tasks, query, deps)) ?? scaled
+    ended.push(...taskDocuments(service, tasks))
   }
-  return scaled ?? answer(200, { tasks: ended })
+  return scaled ?? marathonResponse(200, { tasks: ended })
 }
 
-function told(service: Service, tasks: readonly WorkTask[]): object[] {
+function taskDocuments(service: Service, tasks: readonly WorkTask[]): object[] {
   return tasks.map((task) => taskOf(service, task))
 }
 
@@ -100,12 +114,12 @@ async function killed(
   { state: { name, version, count } }: Service,
   tasks: readonly WorkTask[],
   query: Query,
-  ways: Ways,
+  deps: Dependencies,
 ): Promise<Response | undefined> {
   if (query.isDryRun()) return undefined
   if (!query.flag('scale')) {
     const ends = tasks.map(({ task_id }) =>
-      ways.kill(task_id).catch((error) => {
+      deps.kill(task_id).catch((error) => {
         // The task has already ended.
         if (error.code !== 'NOT_FOUND') throw error
       }),
@@ -116,7 +130,7 @@ async function killed(
   const left = count - new Set(tasks.map(({ index }) => index)).size
   // Instances are numbered, and a smaller service keeps the lowest numbers.
   if (tasks.some(({ index }) => index < left)) {
-    throw new Refused(422, 'Object is not valid', [
+    throw new MarathonError(422, 'Object is not valid', [
       {
         path: '/scale',
         errors: [
@@ -125,6 +139,6 @@ async function killed(
       },
     ])
   }
-  await ways.ask(ScaleService, { scale_service: { name, count: Math.max(left, 0) } })
-  return deployed(deploymentOf({ name, version }), ways)
+  await deps.ask(ScaleService, { scale_service: { name, count: Math.max(left, 0) } })
+  return deploymentResponse(deploymentOf({ name, version }), deps)
 }

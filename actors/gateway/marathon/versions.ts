@@ -1,41 +1,49 @@
 /** `/v2/apps/ID/versions`: earlier versions of an app, and how to return to them. */
 import { GetVersions, RevertService, type WorkVersion } from '../../../protocol/work.ts'
-import { answer, Refused } from './answers.ts'
 import { appOf, type Service, versionOf } from './app-definition.ts'
-import { presentService, type Ways } from './dependencies.ts'
-import type { Asked } from './requests.ts'
+import { type Dependencies, requireService } from './dependencies.ts'
+import type { RequestContext } from './request-context.ts'
+import { MarathonError, marathonResponse } from './responses.ts'
 
 /** Newest first, as scripts expect that look for the previous one. */
-export async function listVersions({ parts: [id = ''], ways }: Asked): Promise<Response> {
-  const service = await presentService(id, ways)
-  const versions = (await versionsOf(service, ways)).map(({ time }) => time)
-  return answer(200, { versions: versions.reverse() })
+export async function listVersions({ parts: [id = ''], deps }: RequestContext): Promise<Response> {
+  const service = await requireService(id, deps)
+  const versions = (await versionsOf(service, deps)).map(({ time }) => time)
+  return marathonResponse(200, { versions: versions.reverse() })
 }
 
-export async function showVersion({ parts: [id = '', time], ways }: Asked): Promise<Response> {
-  const service = await presentService(id, ways)
-  const found = (await versionsOf(service, ways)).find((each) => each.time === time)
-  if (found === undefined) throw new Refused(404, `App '${id}' does not have the version '${time}'`)
-  return answer(
+export async function showVersion({
+  parts: [id = '', time],
+  deps,
+}: RequestContext): Promise<Response> {
+  const service = await requireService(id, deps)
+  const found = (await versionsOf(service, deps)).find((each) => each.time === time)
+  if (found === undefined)
+    throw new MarathonError(404, `App '${id}' does not have the version '${time}'`)
+  return marathonResponse(
     200,
     appOf(found.service, (name) => `/${name}`),
   )
 }
 
 /** Reverts to the version of that time. */
-export async function goBack(service: Service, time: string, ways: Ways): Promise<void> {
-  const found = (await versionsOf(service, ways)).find((each) => each.time === time)
+export async function revertToVersion(
+  service: Service,
+  time: string,
+  deps: Dependencies,
+): Promise<void> {
+  const found = (await versionsOf(service, deps)).find((each) => each.time === time)
   if (found === undefined) {
-    throw new Refused(422, 'Object is not valid', [
+    throw new MarathonError(422, 'Object is not valid', [
       { path: '/version', errors: [`there is no version ${time} any more`] },
     ])
   }
   const { name } = service.state
   if (found.number !== service.state.version)
-    await ways.ask(RevertService, { revert_service: { name, version: found.number } })
+    await deps.ask(RevertService, { revert_service: { name, version: found.number } })
 }
 
-interface Known {
+interface StoredVersion {
   readonly time: string
   readonly number: number
   readonly service: Service
@@ -44,7 +52,7 @@ interface Known {
 /**
  * Oldest first. Versions that were not created through this API have the time of their creation.
  */
-async function versionsOf(service: Service, { ask }: Ways): Promise<Known[]> {
+async function versionsOf(service: Service, { ask }: Dependencies): Promise<StoredVersion[]> {
   const { name } = service.state
   const { versions } = (await ask(GetVersions, { get_versions: { name } })).get_versions
   return versions.map((version: WorkVersion) => {

@@ -1,14 +1,17 @@
 /** Metrics of one agent in Prometheus' conventions. */
 import type { ContainerState } from '../../../protocol/v1/index.ts'
 import { byLabel, type Family, type Sample, single } from '../../../src/exposition.ts'
-import type { Values } from './cluster-families.ts'
+import type { MetricValues } from './cluster-families.ts'
 
 const bytesPerMegabyte = 1024 * 1024
 const liveStates = ['staging', 'starting', 'running', 'killing'] as const
 const endStates = ['finished', 'failed', 'killed', 'error', 'lost', 'gone'] as const
 
 /** @param values by their names in the agent's GET_METRICS */
-export function agentFamilies(values: Values, containers: readonly ContainerState[]): Family[] {
+export function agentFamilies(
+  values: MetricValues,
+  containers: readonly ContainerState[],
+): Family[] {
   const own = (name: string) => values.get(`slave/${name}`)
   const named = (names: readonly string[], prefix: string, factor = 1) =>
     Object.fromEntries(

@@ -4,13 +4,13 @@
 import { byLabel, type Family, single } from '../../../src/exposition.ts'
 
 /** Values by their names in GET_METRICS. */
-export type Values = ReadonlyMap<string, number>
+export type MetricValues = ReadonlyMap<string, number>
 
 /** Maximum number of roles with their own series. The others are summed up as `other`. */
 const rolesMax = 200
 const bytesPerMegabyte = 1024 * 1024
 
-export function clusterFamilies(values: Values): Family[] {
+export function clusterFamilies(values: MetricValues): Family[] {
   const master = (name: string) => values.get(`master/${name}`)
   const below = (prefix: string) =>
     Object.fromEntries(
@@ -100,7 +100,7 @@ export function clusterFamilies(values: Values): Family[] {
   ]
 }
 
-function endReasons(values: Values): Family {
+function endReasons(values: MetricValues): Family {
   const samples = [...values].flatMap(([name, value]) => {
     const [, state, source, reason] =
       /^master\/task_(\w+)\/source_(\w+)\/reason_(\w+)$/.exec(name) ?? []
@@ -117,7 +117,7 @@ function agentWord(name: string): string {
   return name.replace('slave', 'agent')
 }
 
-function resourceFamilies(values: Values): Family[] {
+function resourceFamilies(values: MetricValues): Family[] {
   const kinds = [
     ['', ['cpus', 'gpus'], 1],
     ['_bytes', ['mem', 'disk'], bytesPerMegabyte],
@@ -179,7 +179,7 @@ function callFamilies(below: Below): Family[] {
   ]
 }
 
-function durationFamilies(values: Values): Family[] {
+function durationFamilies(values: MetricValues): Family[] {
   const quantiles = { p50: '0.5', p90: '0.9', p99: '0.99' }
   return [
     ['allocation_run', 'allocator/mesos/allocation_run_ms', 'Working time of one allocation run.'],
@@ -206,7 +206,7 @@ function durationFamilies(values: Values): Family[] {
   })
 }
 
-function roleFamilies(values: Values): Family[] {
+function roleFamilies(values: MetricValues): Family[] {
   const shares: Array<[string, number]> = []
   const quotas = new Map<string, Array<Family['samples'][number]>>()
   for (const [name, value] of values) {

@@ -9,34 +9,34 @@ import { parseDuration } from '../../../src/input/duration.ts'
 import { parsePid } from '../../../src/runtime/index.ts'
 import type { Clock } from '../../../src/runtime/ports.ts'
 import { version } from '../../../src/version.ts'
-import type { Services } from '../context.ts'
+import { askScheduler } from '../cluster/ask-scheduler.ts'
+import type { GatewayContext } from '../context.ts'
 import { Query } from '../http/query.ts'
 import { CallRefused, text, withBody } from '../http/responses.ts'
-import { askScheduler } from '../ui/work-calls.ts'
-import { documentAnswer } from '../v0/answers.ts'
-import { clusterFamilies, type Values } from './cluster-families.ts'
+import { documentResponse } from '../v0/responses.ts'
+import { clusterFamilies, type MetricValues } from './cluster-families.ts'
 import { queueMetrics, withMesosNames } from './mesos-names.ts'
 import { nodeFamilies } from './node-families.ts'
 import { workFamilies } from './work-families.ts'
 
 /** The gateway's own series are available even if no master answers. */
-const patienceMs = 2000
+const scrapeTimeoutMs = 2000
 /** One master that is down must not hide the series of the others. */
-const nodePatienceMs = 1000
+const nodeTimeoutMs = 1000
 
-export async function prometheusPage(services: Services): Promise<Response> {
-  const { clock } = services.cluster
+export async function handlePrometheus(context: GatewayContext): Promise<Response> {
+  const { clock } = context.cluster
   const [values, known, work] = await Promise.all([
-    inTime(readValues(services).catch(refused), patienceMs, clock),
-    inTime(readNodes(services).catch(refused), patienceMs, clock),
-    inTime(readWork(services).catch(refused), patienceMs, clock),
+    withTimeout(readValues(context).catch(refused), scrapeTimeoutMs, clock),
+    withTimeout(readNodes(context).catch(refused), scrapeTimeoutMs, clock),
+    withTimeout(readWorkloads(context).catch(refused), scrapeTimeoutMs, clock),
   ])
   const families: Family[] = [
     {
       name: 'meseta_info',
       type: 'gauge',
       help: 'Version of this gateway, and the name of its cluster.',
-      samples: [{ labels: { version, cluster: services.subjects.cluster }, value: 1 }],
+      samples: [{ labels: { version, cluster: context.subjects.cluster }, value: 1 }],
     },
     single(
       'gauge',
@@ -54,48 +54,48 @@ export async function prometheusPage(services: Services): Promise<Response> {
     ...(values === undefined ? [] : clusterFamilies(values)),
     ...nodeFamilies(known?.nodes ?? []),
     ...(work ?? []),
-    ...services.cluster.traffic.families(),
+    ...context.cluster.traffic.families(),
   ]
-  return exposed(families)
+  return prometheusResponse(families)
 }
 
 /** In Prometheus' text format. */
-export function exposed(families: readonly Family[]): Response {
+export function prometheusResponse(families: readonly Family[]): Response {
   const body = new TextEncoder().encode(exposition(families))
   return withBody(200, body, { 'content-type': expositionType })
 }
 
-export async function snapshotPage(request: Request, services: Services) {
+export async function handleSnapshot(request: Request, context: GatewayContext) {
   const { headers } = request
   const query = new Query(request)
   const timeout = parseDuration(query.text('timeout') ?? '1week')
   if (!timeout.ok) return text(400, `timeout ${timeout.error}, or as in 5secs.`)
-  const all = await mesosMetrics(services, timeout.value, readValues(services).catch(refused))
-  return documentAnswer(all, { headers, query }, services.cluster.clock)
+  const all = await mesosMetrics(context, timeout.value, readValues(context).catch(refused))
+  return documentResponse(all, { headers, query }, context.cluster.clock)
 }
 
 /** The answer to GET_METRICS, with the same names. Rejects with CallRefused if no master leads. */
 export async function metricsDocument(
   { get_metrics = {} }: Extract<MasterCall, { type: 'GET_METRICS' }>,
-  services: Services,
+  context: GatewayContext,
 ): Promise<Reply<typeof GetMetrics> & { type: string }> {
   const { nanoseconds = Number.POSITIVE_INFINITY } = get_metrics.timeout ?? {}
-  const all = await mesosMetrics(services, nanoseconds / 1e6, readValues(services))
+  const all = await mesosMetrics(context, nanoseconds / 1e6, readValues(context))
   const metrics = Object.entries(all).map(([name, value]) => ({ name, value }))
   return { type: 'GET_METRICS', get_metrics: { metrics } }
 }
 
 /** All metrics with Mesos' names. What is not known in time is left out. */
 async function mesosMetrics(
-  services: Services,
+  context: GatewayContext,
   timeoutMs: number,
-  asked: Promise<Values | undefined>,
+  pendingValues: Promise<MetricValues | undefined>,
 ): Promise<Record<string, number>> {
-  const { leader, cluster } = services
+  const { leader, cluster } = context
   const { clock, traffic } = cluster
   const [values, known] = await Promise.all([
-    inTime(asked, timeoutMs, clock),
-    inTime(readNodes(services).catch(refused), timeoutMs, clock),
+    withTimeout(pendingValues, timeoutMs, clock),
+    withTimeout(readNodes(context).catch(refused), timeoutMs, clock),
   ])
   const { nodes = [], masters = 0 } = known ?? {}
   const leading = leader()
@@ -109,7 +109,7 @@ async function mesosMetrics(
   }
 }
 
-async function readValues({ reads }: Services): Promise<Values> {
+async function readValues({ reads }: GatewayContext): Promise<MetricValues> {
   const { get_metrics } = await reads.read(GetMetrics)
   return new Map(get_metrics.metrics.map(({ name, value = 0 }) => [name, value]))
 }
@@ -120,24 +120,24 @@ interface Nodes {
   readonly masters: number
 }
 
-async function readNodes({ reads, cluster, subjects }: Services): Promise<Nodes> {
+async function readNodes({ reads, cluster, subjects }: GatewayContext): Promise<Nodes> {
   const { masters = [] } = (await reads.read(GetMaster)).get_master
   const answers = masters.map((node) =>
-    inTime(
+    withTimeout(
       cluster.call(subjects.nodeActors(node), {}).catch(refused),
-      nodePatienceMs,
+      nodeTimeoutMs,
       cluster.clock,
     ),
   )
-  const told = (await Promise.all(answers)) as unknown as Array<NodeInfo | undefined>
-  return { nodes: told.filter((node) => node !== undefined), masters: masters.length }
+  const infos = (await Promise.all(answers)) as unknown as Array<NodeInfo | undefined>
+  return { nodes: infos.filter((node) => node !== undefined), masters: masters.length }
 }
 
 /** Rejects with CallRefused without a scheduler of services and jobs. */
-async function readWork(services: Services): Promise<Family[]> {
+async function readWorkloads(context: GatewayContext): Promise<Family[]> {
   const [{ get_services }, { get_jobs }] = await Promise.all([
-    askScheduler(GetServices, {}, services),
-    askScheduler(GetJobs, {}, services),
+    askScheduler(GetServices, {}, context),
+    askScheduler(GetJobs, {}, context),
   ])
   return workFamilies(get_services.services, get_jobs.jobs)
 }
@@ -147,7 +147,7 @@ function refused(error: unknown): undefined {
 }
 
 /** Undefined if it takes too long. */
-function inTime<T>(work: Promise<T>, ms: number, clock: Clock): Promise<T | undefined> {
+function withTimeout<T>(work: Promise<T>, ms: number, clock: Clock): Promise<T | undefined> {
   return new Promise((resolve, reject) => {
     const timer = clock.setTimeout(() => resolve(undefined), Math.min(ms, 2 ** 31 - 1))
     work.then(resolve, reject).finally(() => clock.clearTimeout(timer))

@@ -1,6 +1,6 @@
 /** Mesos' names for metrics that Meseta names differently. */
 import type { NodeInfo } from '../../../protocol/node.ts'
-import type { Values } from './cluster-families.ts'
+import type { MetricValues } from './cluster-families.ts'
 
 /** Mesos' name, and the counters that it is the sum of. */
 const sums: Readonly<Record<string, readonly string[]>> = {
@@ -33,7 +33,7 @@ const sums: Readonly<Record<string, readonly string[]>> = {
  * All values, under every name that a Mesos client may request. Names that the master uses itself
  * are kept.
  */
-export function withMesosNames(values: Values): Record<string, number> {
+export function withMesosNames(values: MetricValues): Record<string, number> {
   const all: Record<string, number> = {}
   for (const [name, parts] of Object.entries(sums)) {
     all[name] = parts.reduce((sum, part) => sum + (values.get(part) ?? 0), 0)
@@ -62,7 +62,7 @@ const ofAgent: Readonly<Record<string, string | undefined>> = {
  * All values of an agent. Metrics that Meseta's agents do not have are 0, because monitoring
  * considers a missing name an error.
  */
-export function withMesosAgentNames(values: Values): Record<string, number> {
+export function withMesosAgentNames(values: MetricValues): Record<string, number> {
   const all: Record<string, number> = {}
   for (const [name, own = ''] of Object.entries(ofAgent)) all[name] = values.get(own) ?? 0
   return { ...all, ...Object.fromEntries(values) }

@@ -2,17 +2,17 @@
 
 import { byLabel, type Family, single } from '../../../src/exposition.ts'
 import { type HttpListener, httpRefusals } from '../../../src/runtime/ports.ts'
-import { Outlet } from '../http/response-stream.ts'
+import { ResponseStream } from '../http/response-stream.ts'
 import { CallRefused, refusal } from '../http/responses.ts'
 import { operatorStatus } from '../http/status-codes.ts'
 
 /** Who an answer or a stream is for. */
 export type Api = 'scheduler' | 'executor' | 'operator' | 'documents' | 'metrics' | 'other'
 
-export class Traffic {
+export class TrafficMetrics {
   /** By API and status. */
   readonly #answers = new Map<string, { labels: { api: Api; code: string }; value: number }>()
-  readonly #streams = new Map<Outlet, Api>()
+  readonly #streams = new Map<ResponseStream, Api>()
   readonly #cut = new Map<Api, number>()
   readonly #listeners: HttpListener[] = []
 
@@ -34,15 +34,15 @@ export class Traffic {
   }
 
   /** Counts a stream until it ends. One above the limit ends the oldest of its kind. */
-  stream(api: Api, max = Number.POSITIVE_INFINITY): Outlet {
+  stream(api: Api, max = Number.POSITIVE_INFINITY): ResponseStream {
     const open = [...this.#streams].filter(([, each]) => each === api)
     if (open.length >= max) open[0]?.[0].end()
-    const outlet = new Outlet((wasCut) => {
-      this.#streams.delete(outlet)
+    const output = new ResponseStream((wasCut) => {
+      this.#streams.delete(output)
       if (wasCut) this.#cut.set(api, (this.#cut.get(api) ?? 0) + 1)
     })
-    this.#streams.set(outlet, api)
-    return outlet
+    this.#streams.set(output, api)
+    return output
   }
 
   /** Number of open streams. */
@@ -63,9 +63,9 @@ export class Traffic {
     ])
     const open: Record<string, number> = { scheduler: 0, executor: 0, operator: 0 }
     const waiting = { ...open }
-    for (const [outlet, api] of this.#streams) {
+    for (const [output, api] of this.#streams) {
       open[api] = (open[api] ?? 0) + 1
-      waiting[api] = (waiting[api] ?? 0) + outlet.waitingBytes
+      waiting[api] = (waiting[api] ?? 0) + output.waitingBytes
     }
     const cut = Object.fromEntries(
       Object.keys(open).map((api) => [api, this.#cut.get(api as Api) ?? 0]),

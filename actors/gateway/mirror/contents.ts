@@ -10,7 +10,7 @@ import type {
   ExecutorState,
   FrameworkState,
 } from '../../../protocol/v1/index.ts'
-import { type TaskPlace, TaskRow, TaskTable } from './tasks.ts'
+import { type TaskList, TaskRow, TaskTable } from './tasks.ts'
 
 export class Contents {
   readonly agents = new Map<string, AgentState>()
@@ -23,7 +23,7 @@ export class Contents {
   readonly executors: ExecutorState[] = []
   readonly tasks = new TaskTable()
   /** Number of entries that differ from the previous contents. */
-  #news = 0
+  #changes = 0
 
   /** Adds a page of GET_STATE. Entries equal to those in `known` are shared. */
   add(page: MasterState, known: Contents): void {
@@ -42,16 +42,16 @@ export class Contents {
       this.completedFrameworks.set(id, this.#same(framework, known.completedFrameworks.get(id)))
     }
     this.#append(this.executors, get_executors.executors, known.executors)
-    const places: Array<[TaskPlace, typeof get_tasks.tasks]> = [
+    const lists: Array<[TaskList, typeof get_tasks.tasks]> = [
       ['active', get_tasks.tasks],
       ['unreachable', get_tasks.unreachable_tasks],
       ['completed', get_tasks.completed_tasks],
     ]
-    for (const [place, tasks] of places) {
+    for (const [list, tasks] of lists) {
       for (const task of tasks) {
-        const row = new TaskRow(task, place)
+        const row = new TaskRow(task, list)
         const same = known.tasks.findSame(row)
-        if (same === undefined) this.#news++
+        if (same === undefined) this.#changes++
         this.tasks.put(same ?? row)
       }
     }
@@ -64,7 +64,7 @@ export class Contents {
         lists.recoveredAgents.length,
         lists.executors.length,
       )
-    return this.#news === 0 && String(sizes(this)) === String(sizes(known))
+    return this.#changes === 0 && String(sizes(this)) === String(sizes(known))
   }
 
   /** Applies an event. A late event does not replace newer data. */
@@ -150,7 +150,7 @@ export class Contents {
         const ended = { ...framework, framework_info, active: false, connected: false }
         this.completedFrameworks.set(id, ended)
         for (const row of [...this.tasks]) {
-          if (row.framework === id && row.place !== 'completed') this.tasks.complete(row)
+          if (row.framework === id && row.list !== 'completed') this.tasks.complete(row)
         }
         return
       }
@@ -160,7 +160,7 @@ export class Contents {
   /** Returns the known document if it is equal, so that readers can detect changes by identity. */
   #same<T extends object>(document: T, known: T | undefined): T {
     if (known !== undefined && JSON.stringify(known) === JSON.stringify(document)) return known
-    this.#news++
+    this.#changes++
     return document
   }
 
@@ -184,7 +184,7 @@ export class Contents {
  * the loss, but the event is newer.
  */
 function isBack(known: TaskRow, task: TaskRow, timestamp = 0): boolean {
-  const wasMissing = known.place === 'unreachable' || known.state === 'TASK_LOST'
+  const wasMissing = known.list === 'unreachable' || known.state === 'TASK_LOST'
   return wasMissing && known.updated < timestamp && known.updated >= task.begun
 }
 

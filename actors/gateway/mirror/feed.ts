@@ -11,7 +11,7 @@ import type { MasterState } from '../../../protocol/operator.ts'
 import { type Subjects, subjects } from '../../../protocol/subjects.ts'
 import type { FrameworkState } from '../../../protocol/v1/index.ts'
 import { type ChildSpec, type Context, type Pid, table } from '../../../src/runtime/index.ts'
-import { doubtLeader } from '../cluster/redetect-leader.ts'
+import { redetectLeader } from '../cluster/redetect-leader.ts'
 import { CallRefused } from '../http/responses.ts'
 import { Contents } from './contents.ts'
 import type { Mirror } from './index.ts'
@@ -79,7 +79,7 @@ const behaviour = table<State, [], FeedArgs>({
     }
     readWhenWanted(state, cx)
     cx.whenReconnected(() => {
-      if (state.isAwake) lose(state, cx)
+      if (state.isAwake) onEventsLost(state, cx)
     })
     return state
   },
@@ -92,34 +92,35 @@ function readWhenWanted(state: State, cx: Context): void {
     () => state.mirror.wanted(),
     () => {
       if (pause !== state.pauses || state.reading !== undefined) return
-      if (!state.isAwake) cx.subscribe(state.subjects.events(), ({ data }) => hear(state, data, cx))
+      if (!state.isAwake)
+        cx.subscribe(state.subjects.events(), ({ data }) => onClusterEvent(state, data, cx))
       state.isAwake = true
       read(state, cx)
     },
   )
 }
 
-function hear(state: State, data: Uint8Array, cx: Context): void {
+function onClusterEvent(state: State, data: Uint8Array, cx: Context): void {
   const decoded = decode(data)
   if (!decoded.ok) return
   const event = withActive(decoded.value.value as ClusterEvent)
-  if (state.sequence.skips(event)) lose(state, cx)
+  if (state.sequence.skips(event)) onEventsLost(state, cx)
   if (event.type === 'LEADER_ELECTED') read(state, cx)
   else state.reading?.events.push(event)
   state.mirror.hear(event)
 }
 
 /** Events got lost, or may have been. */
-function lose(state: State, cx: Context): void {
+function onEventsLost(state: State, cx: Context): void {
   state.losses++
-  if (state.reading === undefined && !state.hasHurried) hurry(state, cx)
+  if (state.reading === undefined && !state.hasHurried) readEarly(state, cx)
 }
 
 /**
  * Starts a read early, at most once between two pauses: a gateway that keeps losing events must not
  * overload the master.
  */
-function hurry(state: State, cx: Context): void {
+function readEarly(state: State, cx: Context): void {
   state.hasHurried = true
   read(state, cx)
 }
@@ -162,7 +163,7 @@ function readPage(
   cx.request(state.subjects.masterCall, call, { timeoutMs }, (outcome) => {
     if (state.reading !== reading) return
     if (!outcome.ok) {
-      doubtLeader(state.detector, outcome.error, cx)
+      redetectLeader(state.detector, outcome.error, cx)
       fail(state, new CallRefused(outcome.error), cx)
       return
     }
@@ -190,7 +191,7 @@ function finish(state: State, reading: Reading, cx: Context): void {
   state.mirror.show(contents, tookMs < quickMs)
   if (losses > state.repaired) state.mirror.repaired()
   state.repaired = losses
-  if (state.losses > losses && !state.hasHurried) hurry(state, cx)
+  if (state.losses > losses && !state.hasHurried) readEarly(state, cx)
   else pause(state, Math.min(Math.max(pauseMsMin, tookMs / readingShareMax), pauseMsMax), cx)
 }
 

@@ -1,22 +1,22 @@
 /**
  * A mirror of the master's state, from which any number of readers is served without a call to the master.
  *
- *     const { agents, frameworks, tasks } = await services.mirror.read()
+ *     const { agents, frameworks, tasks } = await context.mirror.read()
  *     tasks.counts()                       // { TASK_RUNNING: 3 }; also countsOfAgent, countsOfFramework
- *     for (const row of tasks) ...         // id, name, state, place, agent; row.document() is the whole task
- *     await services.mirror.changed(seen)  // resolves when `mirror.version` is beyond `seen`
+ *     for (const row of tasks) ...         // id, name, state, list, agent; row.document() is the whole task
+ *     await context.mirror.changed(seen)  // resolves when `mirror.version` is beyond `seen`
  *
  * Contents are shared: never change them. Documents are replaced when they change, so the same object means the
  * same content. Events keep tasks, agents and frameworks up to date within moments. Resources and offers have no
  * events: they are as old as the last reading, which is a second in small clusters and a minute in the largest.
- * Roles, quota and the like are read with `services.reads`.
+ * Roles, quota and the like are read with `context.reads`.
  */
 import type { ClusterEvent } from '../../../protocol/events.ts'
 import type { CallRefused } from '../http/responses.ts'
 import { Contents } from './contents.ts'
 
 export type { Contents } from './contents.ts'
-export type { StateCounts, TaskPlace, TaskRow, TaskTable } from './tasks.ts'
+export type { StateCounts, TaskList, TaskRow, TaskTable } from './tasks.ts'
 
 /** The readers' side; mirror/feed.ts keeps it up to date while it is used. */
 export class Mirror {
@@ -27,7 +27,7 @@ export class Mirror {
   /** Whether a read takes only a moment. */
   #isQuick = true
   #problem: CallRefused | undefined
-  #asked = false
+  #wasRead = false
   #wake: () => void = () => {}
   #readers: Array<{ resolve(contents: Contents): void; reject(error: CallRefused): void }> = []
   #watchers: Array<() => void> = []
@@ -43,7 +43,7 @@ export class Mirror {
    * answers.
    */
   async read(): Promise<Contents> {
-    this.#asked = true
+    this.#wasRead = true
     if (this.#problem !== undefined) throw this.#problem
     if (this.#isFresh) return this.#contents
     return new Promise((resolve, reject) => {
@@ -57,7 +57,7 @@ export class Mirror {
    * aborts.
    */
   changed(version: number, signal?: AbortSignal): Promise<void> {
-    this.#asked = true
+    this.#wasRead = true
     if (this.#version > version || signal?.aborted) return Promise.resolve()
     return new Promise((resolve) => {
       const done = () => {
@@ -103,8 +103,8 @@ export class Mirror {
   /** Whether there was a reader since the last call, or one waits. */
   wasUsed(): boolean {
     const used =
-      this.#asked || this.#readers.length + this.#watchers.length + this.#listeners.size > 0
-    this.#asked = false
+      this.#wasRead || this.#readers.length + this.#watchers.length + this.#listeners.size > 0
+    this.#wasRead = false
     return used
   }
 

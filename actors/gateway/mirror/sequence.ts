@@ -21,7 +21,7 @@ export class Sequence {
   }
 
   /**
-   * Whether events got lost after which no other has come yet. To be asked some time after `read`, because the
+   * Whether the latest events were lost. To be asked some time after `read`, because the
    * answer of the master may overtake its events.
    */
   lacks(): boolean {

@@ -8,7 +8,7 @@ import type { Task, TaskState, TaskStatus } from '../../../protocol/v1/index.ts'
 /**
  * The master's list that contains the task. An ended task is active until its end is acknowledged.
  */
-export type TaskPlace = 'active' | 'unreachable' | 'completed'
+export type TaskList = 'active' | 'unreachable' | 'completed'
 
 /** One task. It is immutable: a change creates a new row. */
 export class TaskRow {
@@ -21,7 +21,7 @@ export class TaskRow {
   /** The user that it runs as. */
   readonly user: string | undefined
   readonly state: TaskState
-  readonly place: TaskPlace
+  readonly list: TaskList
   /**
    * Times of the first and of the latest status, in seconds since the Unix epoch; 0 without one.
    */
@@ -29,7 +29,7 @@ export class TaskRow {
   readonly updated: number
   readonly #packed: Uint8Array
 
-  constructor(task: Task, place: TaskPlace) {
+  constructor(task: Task, list: TaskList) {
     const { statuses = [] } = task
     this.id = task.task_id.value
     this.name = task.name
@@ -38,7 +38,7 @@ export class TaskRow {
     this.executor = task.executor_id?.value ?? ''
     this.user = task.user
     this.state = task.state
-    this.place = place
+    this.list = list
     this.begun = statuses[0]?.timestamp ?? 0
     this.updated = statuses.at(-1)?.timestamp ?? 0
     this.#packed = pack(task)
@@ -54,12 +54,12 @@ export class TaskRow {
     const task = this.document()
     const { statuses = [] } = task
     const kept = statuses.at(-1)?.state === status.state ? statuses.slice(0, -1) : statuses
-    const place = state === 'TASK_UNREACHABLE' ? 'unreachable' : this.place
-    return new TaskRow({ ...task, state, statuses: [...kept, status] }, place)
+    const list = state === 'TASK_UNREACHABLE' ? 'unreachable' : this.list
+    return new TaskRow({ ...task, state, statuses: [...kept, status] }, list)
   }
 
-  in(place: TaskPlace): TaskRow {
-    return place === this.place ? this : new TaskRow(this.document(), place)
+  in(list: TaskList): TaskRow {
+    return list === this.list ? this : new TaskRow(this.document(), list)
   }
 }
 
@@ -93,14 +93,14 @@ export class TaskTable implements Iterable<TaskRow> {
   findSame(row: TaskRow): TaskRow | undefined {
     const known = this.#present.get(keyOf(row)) ?? this.#completed.get(completedKeyOf(row))
     const isSame =
-      known?.updated === row.updated && known.state === row.state && known.place === row.place
+      known?.updated === row.updated && known.state === row.state && known.list === row.list
     return isSame ? known : undefined
   }
 
   /** Adds a task, or replaces it. */
   put(row: TaskRow): void {
     const [rows, key] =
-      row.place === 'completed'
+      row.list === 'completed'
         ? [this.#completed, completedKeyOf(row)]
         : [this.#present, keyOf(row)]
     const known = rows.get(key)

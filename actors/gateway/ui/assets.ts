@@ -10,7 +10,7 @@ import { acceptsGzip } from '../http/compression.ts'
 import { text } from '../http/responses.ts'
 
 /** Everything must come from here, and no other page may frame it or receive its forms. */
-export const policy = [
+export const contentSecurityPolicy = [
   "default-src 'none'",
   "script-src 'self'",
   "style-src 'self'",
@@ -98,7 +98,7 @@ export class Assets {
 function respond({ body, zipped, tag }: Asset, type: string, headers: Headers): Response {
   const common = {
     'content-type': type,
-    'content-security-policy': policy,
+    'content-security-policy': contentSecurityPolicy,
     'referrer-policy': 'no-referrer',
     // Browsers ask each time, but the file is sent only after an update.
     'cache-control': 'no-cache',

@@ -4,13 +4,17 @@ import { exitStatusLabel } from '../../../protocol/v1/status.ts'
 import { isPid, parsePid } from '../../../src/runtime/pid.ts'
 import type { EventRow } from '../../../src/ui/view-models.ts'
 import type { Contents } from '../mirror/index.ts'
-import type { Heard, History } from './history.ts'
+import type { History, ReceivedEvent } from './history.ts'
 import { link } from './location.ts'
 import { frameworkName } from './rows.ts'
 
 type Words = Pick<EventRow, 'kind' | 'state' | 'name' | 'link' | 'text'>
 
-export function eventRow({ id, at, event }: Heard, contents: Contents, history: History): EventRow {
+export function eventRow(
+  { id, at, event }: ReceivedEvent,
+  contents: Contents,
+  history: History,
+): EventRow {
   return { id, at: Math.round(at), ...words(event, contents, history) }
 }
 

@@ -3,10 +3,10 @@ import { readFileBytesMax } from '../../../protocol/operator.ts'
 import { onBehalfOf } from '../../../protocol/speaker.ts'
 import type { FileInfo } from '../../../protocol/v1/state.ts'
 import { readList } from '../../../src/paging/reading.ts'
-import type { Services } from '../context.ts'
+import type { GatewayContext } from '../context.ts'
 import type { Query } from '../http/query.ts'
 import { json } from '../http/responses.ts'
-import { known, msOf } from './rows.ts'
+import { msOf, withoutUndefined } from './rows.ts'
 
 /** Maximum size of one piece, bytes. */
 const pieceMax = 8 * readFileBytesMax
@@ -32,13 +32,13 @@ const folderBits = 0o040000
 const typeBits = 0o170000
 
 /** `?agent=ID&path=/frameworks/...`: the files of a folder. */
-export async function listFiles(query: Query, services: Services): Promise<Response> {
+export async function listFiles(query: Query, context: GatewayContext): Promise<Response> {
   const { agent, path } = fileOf(query)
-  const subject = services.subjects.agentCall(agent)
+  const subject = context.subjects.agentCall(agent)
   const answer = await readList((paging) =>
-    services.cluster.call(
+    context.cluster.call(
       subject,
-      onBehalfOf({ type: 'LIST_FILES', list_files: { path }, ...paging }, services.principal),
+      onBehalfOf({ type: 'LIST_FILES', list_files: { path }, ...paging }, context.principal),
     ),
   )
   const { file_infos = [] } = answer.list_files as { file_infos?: readonly FileInfo[] }
@@ -48,7 +48,7 @@ export async function listFiles(query: Query, services: Services): Promise<Respo
       path,
       isFolder: (mode & typeBits) === folderBits,
       size,
-      ...known({ changed: msOf(mtime), owner: uid }),
+      ...withoutUndefined({ changed: msOf(mtime), owner: uid }),
     }),
   )
   return json(rows)
@@ -58,16 +58,16 @@ export async function listFiles(query: Query, services: Services): Promise<Respo
  * `&offset=&length=`: bytes of a file. A negative offset counts from the end. A header contains the
  * size.
  */
-export async function readPiece(query: Query, services: Services): Promise<Response> {
+export async function readPiece(query: Query, context: GatewayContext): Promise<Response> {
   const file = fileOf(query)
   const wanted = Math.min(pieceMax, Math.max(0, query.integer('length') || pieceMax))
   let offset = query.integer('offset') ?? 0
-  let { size } = await readAt(file, 0, 0, services)
+  let { size } = await readAt(file, 0, 0, context)
   if (offset < 0) offset = Math.max(0, size + offset)
   const pieces: Uint8Array[] = []
   let length = 0
   while (length < wanted) {
-    const piece = await readAt(file, offset + length, wanted - length, services)
+    const piece = await readAt(file, offset + length, wanted - length, context)
     size = piece.size
     if (piece.data.length === 0) break
     pieces.push(piece.data)
@@ -84,13 +84,13 @@ export async function readPiece(query: Query, services: Services): Promise<Respo
 }
 
 /** The whole file in its current state, as a download. */
-export async function download(query: Query, services: Services): Promise<Response> {
+export async function download(query: Query, context: GatewayContext): Promise<Response> {
   const file = fileOf(query)
-  const { size } = await readAt(file, 0, 0, services)
+  const { size } = await readAt(file, 0, 0, context)
   let offset = 0
   const body = new ReadableStream<Uint8Array>({
     async pull(controller) {
-      const { data } = await readAt(file, offset, size - offset, services)
+      const { data } = await readAt(file, offset, size - offset, context)
       offset += data.length
       if (data.length > 0) controller.enqueue(data)
       // If the file shrinks meanwhile, the connection is cut, which the browser reports.
@@ -129,7 +129,7 @@ async function readAt(
   { agent, path }: File,
   offset: number,
   length: number,
-  { cluster, subjects, principal }: Services,
+  { cluster, subjects, principal }: GatewayContext,
 ): Promise<{ size: number; data: Uint8Array }> {
   const read_file = { path, offset, length: Math.min(length, readFileBytesMax) }
   const call = onBehalfOf({ type: 'READ_FILE', read_file }, principal)

@@ -13,14 +13,14 @@ const keptSeconds = (samplesMax * sampleMs) / 1000
 /** Metrics that are kept. Those of roles and frameworks have too many names. */
 const metricsMax = 3000
 
-interface Noted {
+interface StoredEvent {
   readonly id: number
   readonly at: number
   readonly data: Uint8Array
 }
 
 /** An event as it was received. */
-export interface Heard {
+export interface ReceivedEvent {
   readonly id: number
   /** Milliseconds since the Unix epoch. */
   readonly at: number
@@ -36,7 +36,7 @@ export interface LostAgent {
 
 export class History {
   /** Stored encoded, because most of them are never shown. */
-  #events: Noted[] = []
+  #events: StoredEvent[] = []
   #nextId = 1
   readonly lostAgents = new Map<string, LostAgent>()
   /** Hosts of agents by id, to name those that have left. */
@@ -61,8 +61,8 @@ export class History {
   }
 
   /** The latest events of these kinds, newest first. */
-  events(count: number, wanted: (event: ClusterEvent) => boolean = () => true): Heard[] {
-    const found: Heard[] = []
+  events(count: number, wanted: (event: ClusterEvent) => boolean = () => true): ReceivedEvent[] {
+    const found: ReceivedEvent[] = []
     for (let index = this.#events.length - 1; index >= 0 && found.length < count; index--) {
       const { id, at, data } = this.#events[index]!
       const event = eventOf(data)

@@ -1,27 +1,27 @@
 /**
  * The web pages of the cluster and their data: `/` and everything below `/ui/`. Changes go through
- * `/api/v1` like those of any operator, or through page-calls.ts if Mesos has no such call.
+ * `/api/v1` like those of any operator, or through calls.ts if Mesos has no such call.
  * docs/web.md is the guide for users.
  */
 
 import type { Ports } from '../../../src/runtime/ports.ts'
 import { loginOf } from '../../../src/security/http/index.ts'
-import { inNameOf } from '../access/viewers.ts'
-import type { Services } from '../context.ts'
+import { contextForLogin } from '../access/viewers.ts'
+import type { GatewayContext } from '../context.ts'
 import { Query } from '../http/query.ts'
 import { json, text } from '../http/responses.ts'
 import { Assets } from './assets.ts'
+import { uiCalls } from './calls.ts'
 import { download, listFiles, readPiece } from './files.ts'
-import { find } from './find.ts'
 import type { History } from './history.ts'
 import { liveStream } from './live.ts'
-import { placeLengthMax } from './location.ts'
-import { pageCalls } from './page-calls.ts'
-import { soon } from './soon.ts'
+import { locationLengthMax } from './location.ts'
+import { search } from './search.ts'
+import { withTimeout } from './timeout.ts'
 import { usageOf } from './usage.ts'
-import { PageMaker } from './view-cache.ts'
-import { why } from './views/why.ts'
-import { allWork } from './views/work.ts'
+import { ViewCache } from './view-cache.ts'
+import { explainOffers } from './views/offer-reasons.ts'
+import { listWorkloads } from './views/workloads.ts'
 
 export { History } from './history.ts'
 export { recorder } from './recorder.ts'
@@ -30,7 +30,7 @@ export { recorder } from './recorder.ts'
 const schedulerMs = 500
 
 /** The data of the pages, by their names below `/ui/`. */
-export const dataPages = [
+export const dataEndpoints = [
   'live',
   'find',
   'event',
@@ -45,51 +45,51 @@ export const dataPages = [
 type Answer = (query: Query, request: Request) => Response | Promise<Response>
 
 /** Answers requests for `/` and below `/ui/`. Rejects with CallRefused. */
-export function pages(
-  services: Services,
+export function webUi(
+  context: GatewayContext,
   history: History,
   { clock, disk }: Pick<Ports, 'clock' | 'disk'>,
 ): (request: Request) => Promise<Response> {
   const assets = new Assets(disk)
-  const sources = { services, history, now: () => clock.now() }
-  const maker = new PageMaker(sources, clock)
-  const { mirror, fault } = services
+  const sources = { context, history, now: () => clock.now() }
+  const maker = new ViewCache(sources, clock)
+  const { mirror, fault } = context
   /** Agents check the caller's permissions, even if the gateway itself has no rules. */
-  const asked = (request: Request) =>
-    services.principal === undefined ? inNameOf(request, services) : services
+  const contextOf = (request: Request) =>
+    context.principal === undefined ? contextForLogin(request, context) : context
 
   const answers: Readonly<Record<string, Answer>> = {
     live(query) {
       const address = query.text('at') ?? '/'
-      if (address.length > placeLengthMax) return text(414, 'The address is too long.')
+      if (address.length > locationLengthMax) return text(414, 'The address is too long.')
       return liveStream({ address, maker, mirror, clock, fault })
     },
     async find(query) {
-      const [contents, work = { services: [], jobs: [] }] = await Promise.all([
+      const [contents, workloads = { services: [], jobs: [] }] = await Promise.all([
         mirror.read(),
-        soon(allWork(sources), clock, schedulerMs),
+        withTimeout(listWorkloads(sources), clock, schedulerMs),
       ])
-      return json(find(query.text('q') ?? '', contents, work))
+      return json(search(query.text('q') ?? '', contents, workloads))
     },
     event(query) {
       const event = history.event(query.integer('id') ?? 0)
       return event === undefined ? text(404, 'This event is no longer available.') : json(event)
     },
-    why: async (query) => json(await why(query.text('framework') ?? '', sources)),
+    why: async (query) => json(await explainOffers(query.text('framework') ?? '', sources)),
     session: (_query, request) => json({ principal: loginOf(request)?.principal }),
-    usage: (query, request) => usageOf(query, asked(request)),
-    files: (query, request) => listFiles(query, asked(request)),
-    file: (query, request) => readPiece(query, asked(request)),
-    download: (query, request) => download(query, asked(request)),
-  } satisfies Record<(typeof dataPages)[number], Answer>
+    usage: (query, request) => usageOf(query, contextOf(request)),
+    files: (query, request) => listFiles(query, contextOf(request)),
+    file: (query, request) => readPiece(query, contextOf(request)),
+    download: (query, request) => download(query, contextOf(request)),
+  } satisfies Record<(typeof dataEndpoints)[number], Answer>
 
   return async (request) => {
     const { pathname } = new URL(request.url)
     // The path may begin with `/master`, as for all pages.
     const [, name = 'index.html'] = /\/ui\/+(.*?)\/*$/.exec(pathname) ?? []
-    const call = Object.hasOwn(pageCalls, name) ? pageCalls[name] : undefined
+    const call = Object.hasOwn(uiCalls, name) ? uiCalls[name] : undefined
     if (request.method === 'POST' && call !== undefined) {
-      return call(request, asked(request))
+      return call(request, contextOf(request))
     }
     const allowed = call === undefined ? ['GET', 'HEAD'] : ['POST']
     if (!allowed.includes(request.method)) {

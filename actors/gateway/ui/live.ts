@@ -1,34 +1,34 @@
 /** One stream for each tab: the content of the current page, sent again after each change. */
 import type { Clock } from '../../../src/runtime/ports.ts'
-import { Outlet } from '../http/response-stream.ts'
+import { ResponseStream } from '../http/response-stream.ts'
 import type { Mirror } from '../mirror/index.ts'
-import type { PageMaker } from './view-cache.ts'
+import type { ViewCache } from './view-cache.ts'
 
 /** Pause between two checks, and the longer one for data without events. */
 const pauseMs = 500
 const refreshMs = 2000
 /** After this much silence the page considers the connection lost. */
-const beatMs = 5000
+const heartbeatMs = 5000
 
 const encoder = new TextEncoder()
 
 export interface LiveOptions {
   readonly address: string
-  readonly maker: PageMaker
+  readonly maker: ViewCache
   readonly mirror: Mirror
   readonly clock: Clock
   readonly fault: (error: unknown) => void
 }
 
 export function liveStream(options: LiveOptions): Response {
-  const outlet = new Outlet()
+  const output = new ResponseStream()
   const ended = new AbortController()
-  outlet.left.then(() => ended.abort())
-  send(options, outlet, ended.signal).catch((error: unknown) => {
+  output.disconnected.then(() => ended.abort())
+  send(options, output, ended.signal).catch((error: unknown) => {
     options.fault(error)
-    outlet.end()
+    output.end()
   })
-  return new Response(outlet.body, {
+  return new Response(output.body, {
     headers: {
       'content-type': 'text/event-stream',
       'cache-control': 'no-cache',
@@ -39,7 +39,7 @@ export function liveStream(options: LiveOptions): Response {
 
 async function send(
   { address, maker, mirror, clock }: LiveOptions,
-  outlet: Outlet,
+  output: ResponseStream,
   signal: AbortSignal,
 ): Promise<void> {
   let [frame, view, sentMs] = ['', '', Number.NEGATIVE_INFINITY]
@@ -49,8 +49,8 @@ async function send(
     const parts = [`"now":${Math.round(clock.now())}`]
     if (made.frame !== frame) parts.push(`"frame":${made.frame}`)
     if (made.view !== view) parts.push(`"view":${made.view}`)
-    if (parts.length > 1 || clock.monotonic() - sentMs > beatMs) {
-      if (!outlet.write(encoder.encode(`data: {${parts.join()}}\n\n`))) return
+    if (parts.length > 1 || clock.monotonic() - sentMs > heartbeatMs) {
+      if (!output.write(encoder.encode(`data: {${parts.join()}}\n\n`))) return
       sentMs = clock.monotonic()
     }
     frame = made.frame

@@ -1,16 +1,16 @@
 /** Addresses of pages: `/tasks?state=failed`, the part after the `#`. */
 
-export interface Place {
+export interface PageLocation {
   /** Decoded parts of the path. */
   readonly path: readonly string[]
   readonly query: URLSearchParams
 }
 
 /** Maximum length of an address. */
-export const placeLengthMax = 4096
+export const locationLengthMax = 4096
 
-export function parsePlace(address: string): Place {
-  const [path = '', query = ''] = address.slice(0, placeLengthMax).split(/\?(.*)/s)
+export function parseLocation(address: string): PageLocation {
+  const [path = '', query = ''] = address.slice(0, locationLengthMax).split(/\?(.*)/s)
   const parts = path.split('/').filter((part) => part !== '')
   return { path: parts.map(decoded), query: new URLSearchParams(query) }
 }

@@ -1,25 +1,25 @@
 /** Cuts long lists into pages: the browser gets the rows of one page and their total number. */
-import type { Place } from './location.ts'
+import type { PageLocation } from './location.ts'
 
 /** Number of rows in a page. */
-export const partSize = 100
+export const pageSize = 100
 
 /** Index of the first row for an address. */
-export function fromOf({ query }: Place): number {
+export function offsetOf({ query }: PageLocation): number {
   const page = Math.floor(Number(query.get('page') ?? 1))
-  return page > 1 && page < 1e9 ? (page - 1) * partSize : 0
+  return page > 1 && page < 1e9 ? (page - 1) * pageSize : 0
 }
 
 /**
  * The rows `from` to `from + partSize` in an order, without sorting all of them if few are needed.
  * @param compare negative if `left` comes first
  */
-export function partOf<T>(
+export function pageOfRows<T>(
   rows: readonly T[],
   from: number,
   compare: (left: T, right: T) => number,
 ): T[] {
-  const wanted = from + partSize
+  const wanted = from + pageSize
   const first = wanted * 20 < rows.length ? leading(rows, wanted, compare) : [...rows].sort(compare)
   return first.slice(from, wanted)
 }
@@ -43,7 +43,7 @@ function leading<T>(rows: readonly T[], count: number, compare: (a: T, b: T) => 
 /** Whether one of the texts contains the search text, ignoring case. */
 export function textFilter({
   query,
-}: Place): ((...texts: readonly string[]) => boolean) | undefined {
+}: PageLocation): ((...texts: readonly string[]) => boolean) | undefined {
   const text = (query.get('q') ?? '').trim().toLowerCase()
   if (text === '') return undefined
   return (...texts) => texts.some((each) => each.toLowerCase().includes(text))
@@ -68,7 +68,7 @@ export function countedValues(
   }))
 }
 
-export function increase(counts: Map<string, number>, key: string): void {
+export function increment(counts: Map<string, number>, key: string): void {
   counts.set(key, (counts.get(key) ?? 0) + 1)
 }
 

@@ -24,7 +24,7 @@ type Sums = Readonly<Record<(typeof names)[number], number>>
 const noSums: Sums = { cpus: 0, mem: 0, disk: 0, gpus: 0 }
 
 /** Caches the result of `make` for as long as the document exists. */
-function once<Key extends object, Value>(make: (key: Key) => Value): (key: Key) => Value {
+function memoize<Key extends object, Value>(make: (key: Key) => Value): (key: Key) => Value {
   const known = new WeakMap<Key, Value>()
   return (key) => {
     let value = known.get(key)
@@ -58,13 +58,13 @@ export function amountsOf(total: Sums, allocated: Sums, offered: Sums): Amount[]
     }))
 }
 
-export const agentSums = once((agent: AgentState) => ({
+export const agentSums = memoize((agent: AgentState) => ({
   total: sumsOf(agent.total_resources ?? agent.agent_info.resources),
   allocated: sumsOf(agent.allocated_resources),
   offered: sumsOf(agent.offered_resources),
 }))
 
-export function add(left: Sums, right: Sums): Sums {
+export function addSums(left: Sums, right: Sums): Sums {
   return {
     cpus: left.cpus + right.cpus,
     mem: left.mem + right.mem,
@@ -78,9 +78,9 @@ export function clusterSums({ agents }: Pick<Contents, 'agents'>) {
   let [total, allocated, offered] = [noSums, noSums, noSums]
   for (const agent of agents.values()) {
     const sums = agentSums(agent)
-    total = add(total, sums.total)
-    allocated = add(allocated, sums.allocated)
-    offered = add(offered, sums.offered)
+    total = addSums(total, sums.total)
+    allocated = addSums(allocated, sums.allocated)
+    offered = addSums(offered, sums.offered)
   }
   return { total, allocated, offered }
 }
@@ -103,7 +103,7 @@ export function msOf(time: { readonly nanoseconds: number } | undefined): number
 }
 
 /** Fields that are undefined are left out. */
-export function known<T extends object>(
+export function withoutUndefined<T extends object>(
   fields: T,
 ): { [Key in keyof T]?: Exclude<T[Key], undefined> } {
   return Object.fromEntries(
@@ -123,7 +123,7 @@ export function agentRow(agent: AgentState, { tasks }: Pick<Contents, 'tasks'>):
     condition: conditionOf(agent),
     tasks: activeOf(tasks.countsOfAgent(id)),
     amounts: amountsOf(total, allocated, offered),
-    ...known({
+    ...withoutUndefined({
       version: version || undefined,
       since: msOf(registered_time),
       zone: agent_info.domain?.fault_domain?.zone.name,
@@ -169,11 +169,11 @@ export function frameworkRow(
     roles: info.roles ?? [info.role ?? '*'],
     tasks: tasks.countsOfFramework(id),
     share: shareOf(frameworkSums(framework), whole),
-    ...known({ since: msOf(registered_time), ended: msOf(unregistered_time) }),
+    ...withoutUndefined({ since: msOf(registered_time), ended: msOf(unregistered_time) }),
   }
 }
 
-export const frameworkSums = once((framework: FrameworkState) =>
+export const frameworkSums = memoize((framework: FrameworkState) =>
   sumsOf(framework.allocated_resources),
 )
 
@@ -183,7 +183,7 @@ export function shareOf(part: Sums, whole: Sums): number {
 }
 
 /** Fields of a row that the mirror does not have at hand. */
-const taskDetails = once((row: MirrorRow) => detailsOf(row.document()))
+const taskDetails = memoize((row: MirrorRow) => detailsOf(row.document()))
 
 function detailsOf({ resources, statuses = [], state }: Task) {
   const { cpus, mem } = sumsOf(resources)
@@ -199,7 +199,7 @@ function detailsOf({ resources, statuses = [], state }: Task) {
         : state === 'TASK_FINISHED'
           ? ''
           : (last?.message ?? ''),
-    ...known({
+    ...withoutUndefined({
       started: running === undefined ? undefined : Math.round(running * 1000),
       ended: isTerminal(state) && last?.timestamp ? Math.round(last.timestamp * 1000) : undefined,
     }),

@@ -3,15 +3,15 @@ import type { Reply } from '../../../protocol/message.ts'
 import type { GetContainers } from '../../../protocol/operator.ts'
 import type { Usage } from '../../../src/ui/view-models.ts'
 import { askAgent } from '../agent/calls.ts'
-import type { Services } from '../context.ts'
+import type { GatewayContext } from '../context.ts'
 import { json } from '../http/responses.ts'
-import { known } from './rows.ts'
+import { withoutUndefined } from './rows.ts'
 
 /** `?agent=ID&container=ID`: null if the container is gone or nothing is measured there. */
-export async function usageOf(query: URLSearchParams, services: Services): Promise<Response> {
+export async function usageOf(query: URLSearchParams, context: GatewayContext): Promise<Response> {
   const wanted = query.get('container')
   const call = { type: 'GET_CONTAINERS' } as const
-  const answer = await askAgent(query.get('agent') ?? '', call, services)
+  const answer = await askAgent(query.get('agent') ?? '', call, context)
   const { containers = [] } = (answer as Reply<typeof GetContainers>).get_containers
   const found = containers.find(({ container_id }) => container_id.value === wanted)
   const measured = found?.resource_statistics
@@ -19,7 +19,7 @@ export async function usageOf(query: URLSearchParams, services: Services): Promi
   const { timestamp, cpus_user_time_secs: user, cpus_system_time_secs: system } = measured
   const usage: Usage = {
     at: timestamp * 1000,
-    ...known({
+    ...withoutUndefined({
       cpuSeconds: user === undefined ? undefined : user + (system ?? 0),
       mem: measured.mem_rss_bytes === undefined ? undefined : measured.mem_rss_bytes / 2 ** 20,
     }),

@@ -6,51 +6,53 @@ import type { Clock } from '../../../src/runtime/ports.ts'
 import type { MissingView, View } from '../../../src/ui/view-models.ts'
 import { CallRefused } from '../http/responses.ts'
 import type { Contents } from '../mirror/index.ts'
-import { type Place, parsePlace } from './location.ts'
-import { soon } from './soon.ts'
+import { type PageLocation, parseLocation } from './location.ts'
+import { withTimeout } from './timeout.ts'
 import { agentsView, agentView, mapView } from './views/agents.ts'
 import { maintenanceView, offersView, rolesView } from './views/cluster.ts'
 import { frameworksView, frameworkView } from './views/frameworks.ts'
-import { actorsView, eventsView, linesView, logView, metricsView } from './views/inside.ts'
+import { actorsView, eventsView, linesView, logView, metricsView } from './views/internals.ts'
 import { frameOf, overviewView } from './views/overview.ts'
-import type { MakeView, Sources } from './views/sources.ts'
+import type { ViewBuilder, ViewSources } from './views/sources.ts'
 import { tasksView, taskView } from './views/tasks.ts'
-import { jobsView, jobView, servicesView, serviceView } from './views/work.ts'
+import { jobsView, jobView, servicesView, serviceView } from './views/workloads.ts'
 
 /** A page is created at most twice a second, and takes at most a tenth of the time. */
 const pauseMsMin = 500
 const pauseMsMax = 5000
 const shareOfTime = 10
-const patienceMs = 2000
+const timeoutMs = 2000
 /** Pages that nobody has requested for this long are dropped. */
-const keptMs = 10_000
+const ttlMs = 10_000
 
-export const views: Readonly<Record<string, MakeView>> = {
+export const views: Readonly<Record<string, ViewBuilder>> = {
   '': overviewView,
   agents: ({ path, query }, contents, sources) => {
     const make = path[1] === undefined ? agentsView : path[1] === 'map' ? mapView : agentView
     return make({ path, query }, contents, sources)
   },
-  frameworks: (place, contents) =>
-    place.path[1] === undefined ? frameworksView(place, contents) : frameworkView(place, contents),
-  tasks: (place, contents) =>
-    place.path[2] === undefined ? tasksView(place, contents) : taskView(place, contents),
-  services: (place, contents, sources) =>
-    (place.path[1] === undefined ? servicesView : serviceView)(place, contents, sources),
-  jobs: (place, contents, sources) =>
-    (place.path[1] === undefined ? jobsView : jobView)(place, contents, sources),
+  frameworks: (location, contents) =>
+    location.path[1] === undefined
+      ? frameworksView(location, contents)
+      : frameworkView(location, contents),
+  tasks: (location, contents) =>
+    location.path[2] === undefined ? tasksView(location, contents) : taskView(location, contents),
+  services: (location, contents, sources) =>
+    (location.path[1] === undefined ? servicesView : serviceView)(location, contents, sources),
+  jobs: (location, contents, sources) =>
+    (location.path[1] === undefined ? jobsView : jobView)(location, contents, sources),
   offers: offersView,
   roles: rolesView,
   maintenance: maintenanceView,
   log: logView,
-  actors: (place, contents, sources) =>
-    (place.query.get('tab') === 'log' ? linesView : actorsView)(place, contents, sources),
+  actors: (location, contents, sources) =>
+    (location.query.get('tab') === 'log' ? linesView : actorsView)(location, contents, sources),
   events: eventsView,
   metrics: metricsView,
 }
 
 /** A frame and a view as text, so that unchanged ones are not sent again. */
-export interface Made {
+export interface RenderedView {
   readonly frame: string
   readonly view: string
   /** The view is older than the frame, or only explains why it is missing. */
@@ -59,25 +61,25 @@ export interface Made {
 
 interface Entry {
   readonly begunMs: number
-  readonly made: Promise<Made>
+  readonly made: Promise<RenderedView>
   tookMs: number
   /** The last view that was not an error. */
   view: string | undefined
 }
 
-export class PageMaker {
-  readonly #sources: Sources
+export class ViewCache {
+  readonly #sources: ViewSources
   readonly #clock: Clock
   readonly #entries = new Map<string, Entry>()
   #named: Contents | undefined
 
-  constructor(sources: Sources, clock: Clock) {
+  constructor(sources: ViewSources, clock: Clock) {
     this.#sources = sources
     this.#clock = clock
   }
 
   /** The content for an address, as it is or was a moment ago. */
-  make(address: string): Promise<Made> {
+  make(address: string): Promise<RenderedView> {
     const nowMs = this.#clock.monotonic()
     const known = this.#entries.get(address)
     if (known !== undefined) {
@@ -85,9 +87,9 @@ export class PageMaker {
       if (nowMs - known.begunMs < pauseMs) return known.made
     }
     for (const [key, { begunMs }] of this.#entries) {
-      if (nowMs - begunMs > keptMs) this.#entries.delete(key)
+      if (nowMs - begunMs > ttlMs) this.#entries.delete(key)
     }
-    const made = this.#make(parsePlace(address), known?.view)
+    const made = this.#make(parseLocation(address), known?.view)
     const entry: Entry = { begunMs: nowMs, made, tookMs: 0, view: known?.view }
     this.#entries.set(address, entry)
     made.then(
@@ -104,14 +106,14 @@ export class PageMaker {
    * @param before the previous content, which stays while the cluster does not answer, and the
    * frame says why
    */
-  async #make(place: Place, before: string | undefined): Promise<Made> {
-    const { services, history, now } = this.#sources
-    history.lostAt = services.leader() === undefined ? (history.lostAt ?? now()) : undefined
+  async #make(location: PageLocation, before: string | undefined): Promise<RenderedView> {
+    const { context, history, now } = this.#sources
+    history.lostAt = context.leader() === undefined ? (history.lostAt ?? now()) : undefined
     const contents = await this.#read()
-    const view = contents === undefined ? unread : await this.#view(place, contents)
+    const view = contents === undefined ? unread : await this.#view(location, contents)
     const isTrouble = contents === undefined || view === undefined
     return {
-      frame: JSON.stringify(frameOf(contents ?? services.mirror.contents, this.#sources)),
+      frame: JSON.stringify(frameOf(contents ?? context.mirror.contents, this.#sources)),
       view: (isTrouble ? before : undefined) ?? JSON.stringify(view ?? unanswered),
       isTrouble,
     }
@@ -119,8 +121,8 @@ export class PageMaker {
 
   /** The known state of the cluster; undefined until it has been read. */
   async #read(): Promise<Contents | undefined> {
-    const { mirror } = this.#sources.services
-    const read = await soon(mirror.read(), this.#clock, patienceMs)
+    const { mirror } = this.#sources.context
+    const read = await withTimeout(mirror.read(), this.#clock, timeoutMs)
     const contents = read ?? mirror.contents
     if (this.#named !== contents) {
       const { noteHost } = this.#sources.history
@@ -133,11 +135,13 @@ export class PageMaker {
   }
 
   /** Undefined: the cluster does not answer the page's requests. */
-  async #view(place: Place, contents: Contents): Promise<View | undefined> {
-    const make = Object.hasOwn(views, place.path[0] ?? '') ? views[place.path[0] ?? ''] : undefined
-    if (make === undefined) return nowhere
-    const made = Promise.resolve(make(place, contents, this.#sources)).catch(deniedView)
-    return soon(made, this.#clock, patienceMs)
+  async #view(location: PageLocation, contents: Contents): Promise<View | undefined> {
+    const make = Object.hasOwn(views, location.path[0] ?? '')
+      ? views[location.path[0] ?? '']
+      : undefined
+    if (make === undefined) return notFoundView
+    const made = Promise.resolve(make(location, contents, this.#sources)).catch(deniedView)
+    return withTimeout(made, this.#clock, timeoutMs)
   }
 }
 
@@ -146,7 +150,7 @@ function deniedView(error: unknown): MissingView {
   return { page: 'missing', title: 'You may not see this page', text: error.message }
 }
 
-const nowhere: MissingView = {
+const notFoundView: MissingView = {
   page: 'missing',
   title: 'There is no such page',
   text: 'Check the address. It may also belong to another version.',

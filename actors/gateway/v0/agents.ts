@@ -35,14 +35,14 @@ export function agentObject(agent: AgentState): Document {
     ...(agent.reregistered_time !== undefined && {
       reregistered_time: seconds(agent.reregistered_time),
     }),
-    resources: amounts(agent.total_resources),
-    used_resources: amounts(agent.allocated_resources),
-    offered_resources: amounts(agent.offered_resources),
+    resources: resourceSums(agent.total_resources),
+    used_resources: resourceSums(agent.allocated_resources),
+    offered_resources: resourceSums(agent.offered_resources),
     ...reservations(agent.total_resources),
     active: agent.active,
     deactivated: agent.deactivated ?? false,
     version: mesosVersion,
-    capabilities: names(agent.capabilities),
+    capabilities: capabilityNames(agent.capabilities),
     ...(drain_info !== undefined && { drain_info: mesosDocument('DrainInfo', drain_info) }),
     ...(drainStart !== undefined && { estimated_drain_start_time_seconds: seconds(drainStart) }),
   }
@@ -62,8 +62,8 @@ export function fullAgentObject(agent: AgentState): Document {
 export function reservations(list: readonly Resource[] = [], suffix = '') {
   const { reserved, unreserved } = byReservation(list)
   return {
-    [`reserved_resources${suffix}`]: mapped(reserved, amounts),
-    [`unreserved_resources${suffix}`]: amounts(unreserved),
+    [`reserved_resources${suffix}`]: mapped(reserved, resourceSums),
+    [`unreserved_resources${suffix}`]: resourceSums(unreserved),
   }
 }
 
@@ -80,12 +80,14 @@ function mapped<T>(lists: ReadonlyMap<string, Resource[]>, change: (list: Resour
 }
 
 /** Sums by name: numbers for scalars, text for ranges and sets. */
-export function amounts(list: readonly Resource[] = []): Record<string, number | string> {
+export function resourceSums(list: readonly Resource[] = []): Record<string, number | string> {
   return resourcesToV0(resources(list))
 }
 
 /** Names of capabilities. */
-export function names(capabilities: ReadonlyArray<{ readonly type?: string }> = []): string[] {
+export function capabilityNames(
+  capabilities: ReadonlyArray<{ readonly type?: string }> = [],
+): string[] {
   return capabilities.flatMap(({ type }) => (type === undefined ? [] : [type]))
 }
 

@@ -1,7 +1,7 @@
 /** Frameworks in the format of Mesos' older endpoints. */
 import type { FrameworkState } from '../../../protocol/v1/index.ts'
 import type { Document } from '../v1/documents.ts'
-import { amounts, names } from './agents.ts'
+import { capabilityNames, resourceSums } from './agents.ts'
 import { labelList } from './tasks.ts'
 import { seconds } from './times.ts'
 
@@ -10,9 +10,9 @@ export function frameworkSummary(framework: FrameworkState): Document {
   return {
     id: info.id?.value ?? '',
     name: info.name,
-    used_resources: amounts(framework.allocated_resources),
-    offered_resources: amounts(framework.offered_resources),
-    capabilities: names(info.capabilities),
+    used_resources: resourceSums(framework.allocated_resources),
+    offered_resources: resourceSums(framework.offered_resources),
+    capabilities: capabilityNames(info.capabilities),
     hostname: info.hostname ?? '',
     webui_url: info.webui_url ?? '',
     active,
@@ -34,7 +34,7 @@ export function frameworkObject(framework: FrameworkState): Document {
     registered_time: seconds(registered_time),
     unregistered_time: seconds(framework.unregistered_time),
     ...(info.principal !== undefined && { principal: info.principal }),
-    resources: amounts([...allocated_resources, ...offered_resources]),
+    resources: resourceSums([...allocated_resources, ...offered_resources]),
     ...(reregistered_time !== undefined && { reregistered_time: seconds(reregistered_time) }),
     ...(isMultiRole ? { roles: info.roles ?? [] } : { role: info.role ?? '*' }),
     ...(info.labels !== undefined && { labels: labelList(info.labels) }),

@@ -12,11 +12,11 @@ import {
   GetWeights,
 } from '../../../protocol/operator.ts'
 import type { Role, ValueScalar } from '../../../protocol/v1/index.ts'
-import type { Services } from '../context.ts'
+import type { GatewayContext } from '../context.ts'
 import type { Query } from '../http/query.ts'
 import { ifDenied } from '../http/responses.ts'
 import { type Document, operatorDocument } from '../v1/documents.ts'
-import { amounts } from './agents.ts'
+import { resourceSums } from './agents.ts'
 import {
   frameworksDocument,
   slavesDocument,
@@ -26,17 +26,17 @@ import {
 } from './state.ts'
 
 /** @param rest of the path: `/slaves/S1` means `/slaves?slave_id=S1` */
-type Read = (services: Services, query: Query, rest: string) => Promise<unknown>
+type Read = (context: GatewayContext, query: Query, rest: string) => Promise<unknown>
 
-export const reads: Readonly<Record<string, Read>> = {
-  async '/state'(services) {
-    const { mirror, reads, subjects } = services
+export const v0Reads: Readonly<Record<string, Read>> = {
+  async '/state'(context) {
+    const { mirror, reads, subjects } = context
     const [contents, offers, master, version, flags, metrics] = await Promise.all([
       mirror.read(),
       reads.read(GetOffers),
       reads.read(GetMaster),
       reads.read(GetVersion),
-      flagsDocument(services).catch(ifDenied({})),
+      flagsDocument(context).catch(ifDenied({})),
       reads.read(GetMetrics),
     ])
     const unreachable = ({ name }: { name: string }) => name === 'master/slaves_unreachable'
@@ -46,17 +46,17 @@ export const reads: Readonly<Record<string, Read>> = {
       master: master.get_master,
       build: version.get_version.version_info,
       flags,
-      address: services.address(),
+      address: context.address(),
       cluster: subjects.cluster,
       unreachableAgents: metrics.get_metrics.metrics.find(unreachable)?.value ?? 0,
     })
   },
-  async '/state-summary'(services) {
-    const { cluster } = services.subjects
-    const contents = await services.mirror.read()
+  async '/state-summary'(context) {
+    const { cluster } = context.subjects
+    const contents = await context.mirror.read()
     return summaryDocument({
       contents,
-      address: services.address(),
+      address: context.address(),
       cluster,
     })
   },
@@ -89,12 +89,12 @@ export const reads: Readonly<Record<string, Read>> = {
   async '/maintenance/status'({ reads }) {
     return (await reads.read(GetMaintenanceStatus)).get_maintenance_status.status
   },
-  async '/flags'(services) {
-    return { flags: await flagsDocument(services) }
+  async '/flags'(context) {
+    return { flags: await flagsDocument(context) }
   },
 }
 
-async function flagsDocument({ reads }: Services): Promise<Document> {
+async function flagsDocument({ reads }: GatewayContext): Promise<Document> {
   const { flags = [] } = (await reads.read(GetFlags)).get_flags
   return Object.fromEntries(flags.map(({ name, value }) => [name, value]))
 }
@@ -112,7 +112,7 @@ function roleObject({ name, weight, frameworks = [], resources, quota, ...sums }
     allocated: numbers(sums.allocated),
     offered: numbers(sums.offered),
     reserved: numbers(sums.reserved),
-    resources: amounts(resources),
+    resources: resourceSums(resources),
     frameworks: frameworks.map(({ value }) => value),
   }
 }

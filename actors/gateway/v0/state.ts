@@ -4,10 +4,10 @@ import type { Reply } from '../../../protocol/message.ts'
 import type { GetMaster, GetOffers } from '../../../protocol/operator.ts'
 import type { FrameworkState, VersionInfo } from '../../../protocol/v1/index.ts'
 import { masterLog } from '../files/handlers.ts'
-import { grouped } from '../grouped.ts'
-import { lazily } from '../http/lazy-json.ts'
+import { groupBy } from '../group-by.ts'
+import { lazyMap } from '../http/lazy-json.ts'
 import type { Query } from '../http/query.ts'
-import type { Contents, TaskPlace, TaskRow } from '../mirror/index.ts'
+import type { Contents, TaskList, TaskRow } from '../mirror/index.ts'
 import {
   type Document,
   type MasterAddress,
@@ -18,7 +18,7 @@ import { agentInfoObject, agentObject, fullAgentObject } from './agents.ts'
 import { frameworkObject, frameworkSummary } from './frameworks.ts'
 import { executorObject, offerObject, taskObject } from './tasks.ts'
 
-/** The data of a page. */
+/** The data behind an endpoint. */
 export interface Sources {
   readonly contents: Contents
   readonly offers: Reply<typeof GetOffers>['get_offers']['offers']
@@ -60,8 +60,8 @@ export function stateDocument(sources: Sources): Document {
     // If this is set, Mesos' web pages link to the log.
     flags: { external_log_file: masterLog, ...flags },
     external_log_file: masterLog,
-    slaves: lazily(contents.agents.values(), agentObject),
-    recovered_slaves: lazily(contents.recoveredAgents, agentInfoObject),
+    slaves: lazyMap(contents.agents.values(), agentObject),
+    recovered_slaves: lazyMap(contents.recoveredAgents, agentInfoObject),
     ...frameworksDocument(sources),
     orphan_tasks: [],
   }
@@ -71,7 +71,7 @@ export function slavesDocument({ agents, recoveredAgents }: Contents, id: string
   const isMeant = (each: { id?: { value: string } }) => id === null || each.id?.value === id
   const registered = [...agents.values()].filter(({ agent_info }) => isMeant(agent_info))
   return {
-    slaves: lazily(registered, fullAgentObject),
+    slaves: lazyMap(registered, fullAgentObject),
     recovered_slaves: recoveredAgents.filter(isMeant).map(agentInfoObject),
   }
 }
@@ -81,28 +81,28 @@ export function frameworksDocument(
   { contents, offers }: Pick<Sources, 'contents' | 'offers'>,
   id: string | null = null,
 ): Document {
-  const tasks = new Map<string, Record<TaskPlace, TaskRow[]>>()
+  const tasks = new Map<string, Record<TaskList, TaskRow[]>>()
   for (const row of contents.tasks) {
     if (id !== null && row.framework !== id) continue
     const known = tasks.get(row.framework) ?? { active: [], unreachable: [], completed: [] }
-    known[row.place].push(row)
+    known[row.list].push(row)
     tasks.set(row.framework, known)
   }
-  const offered = grouped(offers, (offer) => offer.framework_id.value)
-  const executors = grouped(
+  const offered = groupBy(offers, (offer) => offer.framework_id.value)
+  const executors = groupBy(
     contents.executors,
     ({ executor_info }) => executor_info.framework_id?.value ?? '',
   )
   const whole = (framework: FrameworkState) => {
     const own = framework.framework_info.id?.value ?? ''
     const rows = tasks.get(own)
-    const ofPlace = (place: TaskPlace) =>
-      lazily(rows?.[place] ?? [], (row) => taskObject(row.document()))
+    const ofList = (list: TaskList) =>
+      lazyMap(rows?.[list] ?? [], (row) => taskObject(row.document()))
     return {
       ...frameworkObject(framework),
-      tasks: ofPlace('active'),
-      unreachable_tasks: ofPlace('unreachable'),
-      completed_tasks: ofPlace('completed'),
+      tasks: ofList('active'),
+      unreachable_tasks: ofList('unreachable'),
+      completed_tasks: ofList('completed'),
       offers: (offered.get(own) ?? []).map((offer) =>
         offerObject(offer, framework.framework_info.role),
       ),
@@ -110,7 +110,7 @@ export function frameworksDocument(
     }
   }
   const meant = (frameworks: ReadonlyMap<string, FrameworkState>) =>
-    lazily(id === null ? frameworks.values() : [frameworks.get(id) ?? []].flat(), whole)
+    lazyMap(id === null ? frameworks.values() : [frameworks.get(id) ?? []].flat(), whole)
   return {
     frameworks: meant(contents.frameworks),
     completed_frameworks: meant(contents.completedFrameworks),
@@ -129,7 +129,7 @@ export function tasksDocument({ tasks }: Contents, query: Query): Document {
   const offset = query.integer('offset') ?? 0
   const limit = query.integer('limit') ?? 100
   const end = limit < 0 ? rows.length : offset + limit
-  return { tasks: lazily(rows.slice(offset, end), (row) => taskObject(row.document())) }
+  return { tasks: lazyMap(rows.slice(offset, end), (row) => taskObject(row.document())) }
 }
 
 /** The states that `/state-summary` counts. */
@@ -157,11 +157,11 @@ export function summaryDocument(sources: Pick<Sources, 'contents' | 'address' | 
   return {
     hostname: address.hostname,
     cluster,
-    slaves: lazily(contents.agents, ([id, agent]) => {
+    slaves: lazyMap(contents.agents, ([id, agent]) => {
       const { states, others } = summaries.agents.get(id) ?? newTally()
       return { ...agentObject(agent), ...states, framework_ids: [...others] }
     }),
-    frameworks: lazily(contents.frameworks, ([id, framework]) => {
+    frameworks: lazyMap(contents.frameworks, ([id, framework]) => {
       const { states, others } = summaries.frameworks.get(id) ?? newTally()
       return { ...frameworkSummary(framework), ...states, slave_ids: [...others] }
     }),

@@ -12,7 +12,7 @@ import type {
 } from '../../../protocol/v1/index.ts'
 import type { Document } from '../v1/documents.ts'
 import { mesosDocument } from '../v1/protobuf/json.ts'
-import { amounts } from './agents.ts'
+import { resourceSums } from './agents.ts'
 
 export function taskObject(task: Task): Document {
   const { user, labels, discovery, container, health_check, limits } = task
@@ -23,7 +23,7 @@ export function taskObject(task: Task): Document {
     executor_id: task.executor_id?.value ?? '',
     slave_id: task.agent_id.value,
     state: task.state,
-    resources: amounts(task.resources),
+    resources: resourceSums(task.resources),
     ...(limits !== undefined && { limits: limitsObject(limits) }),
     role: roleOf(task.resources) ?? '*',
     statuses: (task.statuses ?? []).map(statusObject),
@@ -83,7 +83,7 @@ export function executorInfoObject(info: ExecutorInfo): Document {
     name: info.name ?? '',
     framework_id: info.framework_id?.value ?? '',
     command: commandObject(command ?? {}),
-    resources: amounts(info.resources),
+    resources: resourceSums(info.resources),
     ...(role !== undefined && { role }),
     ...(labels !== undefined && { labels: labelList(labels) }),
     ...(type !== undefined && { type }),
@@ -109,7 +109,7 @@ export function offerObject(offer: Offer, role = '*'): Document {
     framework_id: offer.framework_id.value,
     allocation_info,
     slave_id: offer.agent_id.value,
-    resources: amounts(offer.resources),
+    resources: resourceSums(offer.resources),
   }
 }
 

@@ -2,7 +2,7 @@
 import type { MasterCall } from '../../../protocol/operator.ts'
 
 /** The parameters of a request: the fields of its form, or its JSON body. */
-export interface Said {
+export interface RequestParams {
   readonly form: URLSearchParams
   /** Throws BadRequest unless the body is JSON. */
   json(): unknown
@@ -14,10 +14,12 @@ export interface Said {
 export class BadRequest extends Error {}
 
 /** The resulting call, which is checked like any other. */
-type Write = (said: Said) => { readonly type: MasterCall['type'] | 'SET_QUOTA' | 'REMOVE_QUOTA' }
+type Write = (params: RequestParams) => {
+  readonly type: MasterCall['type'] | 'SET_QUOTA' | 'REMOVE_QUOTA'
+}
 
 /** By method and path. */
-export const writes: Readonly<Record<string, Write>> = {
+export const v0Writes: Readonly<Record<string, Write>> = {
   'POST /reserve': ({ form }) => ({
     type: 'RESERVE_RESOURCES',
     reserve_resources: {
@@ -67,7 +69,7 @@ export const writes: Readonly<Record<string, Write>> = {
 
 /** The methods that an endpoint accepts besides those for reading. */
 export function methodsOf(path: string): string[] {
-  const keys = Object.keys(writes).map((key) => key.split(' '))
+  const keys = Object.keys(v0Writes).map((key) => key.split(' '))
   return keys.flatMap(([method = '', own]) => (own === path ? [method] : []))
 }
 

@@ -30,31 +30,31 @@ export function mesosBuild(info: VersionInfo): VersionInfo {
 
 /** Conversions of operators' answers, by type of call. */
 export function operatorDocument(answer: Document, master: MasterAddress): Document {
-  const shownAgents = (body: Document) => each(body, 'agents', agentDocument)
+  const shownAgents = (body: Document) => mapDocuments(body, 'agents', agentDocument)
   switch (answer.type) {
     case 'GET_AGENTS':
-      return inside(answer, 'get_agents', shownAgents)
+      return mapField(answer, 'get_agents', shownAgents)
     case 'GET_STATE':
-      return inside(answer, 'get_state', (state) => inside(state, 'get_agents', shownAgents))
+      return mapField(answer, 'get_state', (state) => mapField(state, 'get_agents', shownAgents))
     case 'GET_MASTER':
-      return inside(answer, 'get_master', ({ epoch: _, masters: __, master_info, ...rest }) => ({
+      return mapField(answer, 'get_master', ({ epoch: _, masters: __, master_info, ...rest }) => ({
         ...rest,
         ...(isDocument(master_info) && { master_info: masterInfo(master_info, master) }),
       }))
     case 'GET_VERSION':
-      return inside(answer, 'get_version', ({ version_info }) => ({
+      return mapField(answer, 'get_version', ({ version_info }) => ({
         version_info: mesosBuild(version_info as VersionInfo),
       }))
     case 'GET_ROLES':
-      return inside(answer, 'get_roles', (body) =>
-        each(
+      return mapField(answer, 'get_roles', (body) =>
+        mapDocuments(
           body,
           'roles',
           ({ allocated: _, offered: _o, reserved: _r, consumed: _c, quota: _q, ...role }) => role,
         ),
       )
     case 'GET_QUOTA':
-      return inside(answer, 'get_quota', (body) => inside(body, 'status', quotaStatus))
+      return mapField(answer, 'get_quota', (body) => mapField(body, 'status', quotaStatus))
     default:
       return answer
   }
@@ -98,12 +98,12 @@ function quotaStatus(status: Document): Document {
     )
     return guarantee.length === 0 ? [] : [{ role, guarantee }]
   })
-  const plain = each(status, 'configs', ({ consumed: _, ...config }) => config)
+  const plain = mapDocuments(status, 'configs', ({ consumed: _, ...config }) => config)
   return infos.length === 0 ? plain : { ...plain, infos }
 }
 
 /** Changes one field of a document, if it is present. */
-export function inside(
+export function mapField(
   document: Document,
   field: string,
   change: (body: Document) => Document,
@@ -113,7 +113,7 @@ export function inside(
 }
 
 /** Changes each document of a list. */
-export function each(
+export function mapDocuments(
   document: Document,
   field: string,
   change: (item: Document) => Document,

@@ -5,7 +5,7 @@
 import { failure } from '../../../protocol/errors.ts'
 import { GetQuota } from '../../../protocol/operator.ts'
 import type { Resource } from '../../../protocol/v1/index.ts'
-import type { SharedReads } from '../cluster/read-cache.ts'
+import type { ReadCache } from '../cluster/read-cache.ts'
 import { CallRefused } from '../http/responses.ts'
 
 interface LegacyCall {
@@ -21,7 +21,7 @@ interface QuotaRequest {
 }
 
 /** The equivalent current call; any other call unchanged. Rejects with CallRefused. */
-export async function withoutLegacyQuota(document: unknown, reads: SharedReads): Promise<unknown> {
+export async function withoutLegacyQuota(document: unknown, reads: ReadCache): Promise<unknown> {
   const { type, set_quota, remove_quota } = (document ?? {}) as LegacyCall
   if (type === 'SET_QUOTA') {
     const { force, role, guarantee } = set_quota?.quota_request ?? {}
@@ -47,7 +47,7 @@ export async function withoutLegacyQuota(document: unknown, reads: SharedReads):
   return document
 }
 
-async function hasQuota(role: string, reads: SharedReads): Promise<boolean> {
+async function hasQuota(role: string, reads: ReadCache): Promise<boolean> {
   const { configs } = (await reads.read(GetQuota)).get_quota.status
   return configs.some((config) => config.role === role)
 }

@@ -5,8 +5,8 @@
 import { failure } from '../../../protocol/errors.ts'
 import { parseDuration } from '../../../src/input/duration.ts'
 import { parsePid } from '../../../src/runtime/index.ts'
-import { demand } from '../access/viewers.ts'
-import type { Services } from '../context.ts'
+import { authorize } from '../access/viewers.ts'
+import type { GatewayContext } from '../context.ts'
 import { Query } from '../http/query.ts'
 import { CallRefused, empty, text } from '../http/responses.ts'
 
@@ -22,7 +22,10 @@ interface LevelCall {
 }
 
 /** @throws CallRefused NO_LEADER */
-export function leadingPid({ leader, subjects }: Pick<Services, 'leader' | 'subjects'>): string {
+export function leadingPid({
+  leader,
+  subjects,
+}: Pick<GatewayContext, 'leader' | 'subjects'>): string {
   const leading = leader()
   if (leading !== undefined) return leading.pid
   throw new CallRefused(failure('NO_LEADER', { cluster: subjects.cluster }))
@@ -36,14 +39,14 @@ export function leadingPid({ leader, subjects }: Pick<Services, 'leader' | 'subj
 export async function loggingLevel(
   document: unknown,
   pidOf: () => string | Promise<string>,
-  ways: Pick<Services, 'cluster' | 'subjects' | 'acls' | 'principal'>,
+  deps: Pick<GatewayContext, 'cluster' | 'subjects' | 'acls' | 'principal'>,
 ): Promise<Record<string, unknown> | undefined> {
   const { type, set_logging_level: change } = (document ?? {}) as LevelCall
   if (type !== 'GET_LOGGING_LEVEL' && type !== 'SET_LOGGING_LEVEL') return undefined
-  const { cluster, subjects } = ways
+  const { cluster, subjects } = deps
   const subject = subjects.nodeLog(parsePid(await pidOf()).node)
   if (type === 'SET_LOGGING_LEVEL') {
-    demand(ways, 'set_log_level')
+    authorize(deps, 'set_log_level')
     const level = Number(change?.level ?? Number.NaN)
     const forMs = Math.ceil(Number(change?.duration?.nanoseconds ?? Number.NaN) / 1e6)
     if (!(level >= 0) || !(forMs >= 1 && forMs < 2 ** 31)) {
@@ -68,12 +71,12 @@ export async function loggingLevel(
 export async function toggleLogging(
   { method, url }: Request,
   pidOf: () => string | Promise<string>,
-  ways: Pick<Services, 'cluster' | 'subjects' | 'acls' | 'principal'>,
+  deps: Pick<GatewayContext, 'cluster' | 'subjects' | 'acls' | 'principal'>,
 ): Promise<Response> {
   const query = new Query({ method, url })
   const [level, duration] = [query.integer('level', 0), query.text('duration')]
   if (level === undefined && duration === undefined) {
-    const answer = await loggingLevel({ type: 'GET_LOGGING_LEVEL' }, pidOf, ways)
+    const answer = await loggingLevel({ type: 'GET_LOGGING_LEVEL' }, pidOf, deps)
     return text(
       200,
       String((answer as { get_logging_level: { level: number } }).get_logging_level.level),
@@ -84,6 +87,6 @@ export async function toggleLogging(
   if (level === undefined || !lasts.ok)
     return text(400, 'Name both, as in level=1&duration=10mins.')
   const set_logging_level = { level, duration: { nanoseconds: lasts.value * 1e6 } }
-  await loggingLevel({ type: 'SET_LOGGING_LEVEL', set_logging_level }, pidOf, ways)
+  await loggingLevel({ type: 'SET_LOGGING_LEVEL', set_logging_level }, pidOf, deps)
   return empty(200)
 }

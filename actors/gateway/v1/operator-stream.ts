@@ -5,12 +5,12 @@
  */
 import type { ClusterEvent } from '../../../protocol/events.ts'
 import { type Context, table } from '../../../src/runtime/index.ts'
-import type { Services } from '../context.ts'
-import { record } from '../http/recordio.ts'
-import type { Outlet } from '../http/response-stream.ts'
-import { stream } from '../http/responses.ts'
+import type { GatewayContext } from '../context.ts'
+import { encodeRecord } from '../http/recordio.ts'
+import type { ResponseStream } from '../http/response-stream.ts'
+import { streamResponse } from '../http/responses.ts'
 import type { Contents, Mirror } from '../mirror/index.ts'
-import { agentDocument, type Document, inside } from './documents.ts'
+import { agentDocument, type Document, mapField } from './documents.ts'
 import type { Wire } from './protobuf/index.ts'
 import { streamWire } from './requests.ts'
 
@@ -19,7 +19,7 @@ const heartbeatSeconds = 15
 const streamsMax = 1000
 
 /** Mesos' events; the others are Meseta's own. */
-const told: ReadonlySet<ClusterEvent['type']> = new Set([
+const mesosEvents: ReadonlySet<ClusterEvent['type']> = new Set([
   'TASK_ADDED',
   'TASK_UPDATED',
   'AGENT_ADDED',
@@ -31,70 +31,76 @@ const told: ReadonlySet<ClusterEvent['type']> = new Set([
 
 interface StreamArgs {
   readonly mirror: Mirror
-  readonly outlet: Outlet
+  readonly output: ResponseStream
   readonly wire: Wire
 }
 
 /** Answers SUBSCRIBE. Rejects with CallRefused while no master answers. */
 export async function subscribeOperator(
   headers: Headers,
-  { mirror, cluster }: Services,
+  { mirror, cluster }: GatewayContext,
 ): Promise<Response> {
   const answer = streamWire(headers)
   if (answer instanceof Response) return answer
   const { wire, headers: type } = answer
   await mirror.read()
-  const outlet = cluster.traffic.stream('operator', streamsMax)
+  const output = cluster.traffic.stream('operator', streamsMax)
   await cluster.turn<void>((cx, settle) => {
-    const args = { mirror, outlet, wire }
+    const args = { mirror, output, wire }
     cx.spawn({ id: `operator-stream-${cx.newId()}`, behaviour, args, restart: 'temporary' })
     settle()
   })
-  return stream(outlet.body, type)
+  return streamResponse(output.body, type)
 }
 
 const behaviour = table<StreamArgs, [], StreamArgs>({
   label: 'operator-stream',
   messages: [],
   init(args, cx) {
-    const { mirror, outlet, wire } = args
-    const write = (event: object) => outlet.write(record(wire, 'master.Event', event))
+    const { mirror, output, wire } = args
+    const write = (event: object) => output.write(encodeRecord(wire, 'master.Event', event))
     const subscribed = {
       get_state: stateOf(mirror.contents),
       heartbeat_interval_seconds: heartbeatSeconds,
     }
-    outlet.begin(record(wire, 'master.Event', { type: 'SUBSCRIBED', subscribed }))
+    output.begin(encodeRecord(wire, 'master.Event', { type: 'SUBSCRIBED', subscribed }))
     const hear = (event: ClusterEvent) => {
-      if (event.type === 'LEADER_ELECTED') outlet.end()
-      else if (told.has(event.type)) write(shown(event))
+      if (event.type === 'LEADER_ELECTED') output.end()
+      else if (mesosEvents.has(event.type)) write(toMesosEvent(event))
     }
-    const stopListening = mirror.listen(hear, () => outlet.end())
+    const stopListening = mirror.listen(hear, () => output.end())
     cx.job(
       (signal) => {
         signal.addEventListener('abort', () => {
           stopListening()
-          outlet.end()
+          output.end()
         })
-        return outlet.left
+        return output.disconnected
       },
       () => cx.stop(),
     )
-    beat(outlet, () => write({ type: 'HEARTBEAT' }), cx)
+    sendHeartbeat(output, () => write({ type: 'HEARTBEAT' }), cx)
     return args
   },
   handlers: {},
 })
 
-function beat(outlet: Outlet, write: () => void, cx: Context): void {
+function sendHeartbeat(output: ResponseStream, write: () => void, cx: Context): void {
   write()
-  if (outlet.isOpen) cx.after('beat', heartbeatSeconds * 1000, () => beat(outlet, write, cx))
+  if (output.isOpen)
+    cx.after('beat', heartbeatSeconds * 1000, () => sendHeartbeat(output, write, cx))
   else cx.stop()
 }
 
 /** Without Meseta's own fields. */
-function shown({ epoch: _, sequence: __, timestamp: ___, ...event }: ClusterEvent): Document {
-  return inside(event, 'agent_added', (body) =>
-    inside(body, 'agent', (agent) => agentDocument(agent)),
+function toMesosEvent({
+  epoch: _,
+  sequence: __,
+  timestamp: ___,
+  ...event
+}: ClusterEvent): Document {
+  return mapField(event, 'agent_added', (body) =>
+    mapField(body, 'agent', (agent) => agentDocument(agent)),
   )
 }
 
@@ -109,7 +115,7 @@ export function stateOf(contents: Contents): Document {
     unreachable: 'unreachable_tasks',
     completed: 'completed_tasks',
   } as const
-  for (const row of contents.tasks) tasks[lists[row.place]]?.push(row.document())
+  for (const row of contents.tasks) tasks[lists[row.list]]?.push(row.document())
   return {
     get_tasks: tasks,
     get_executors: { executors: contents.executors },

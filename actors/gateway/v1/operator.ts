@@ -4,7 +4,7 @@
  */
 import { validateMasterCall } from '../../../protocol/operator.ts'
 import { askMaster } from '../cluster/ask-master.ts'
-import type { Services } from '../context.ts'
+import type { GatewayContext } from '../context.ts'
 import { fileCall } from '../files/calls.ts'
 import { type Files, masterLog } from '../files/handlers.ts'
 import { logFiles } from '../files/logs.ts'
@@ -28,52 +28,52 @@ const carriedOutLater: ReadonlySet<string> = new Set([
   'UNRESERVE_RESOURCES',
 ])
 
-export function operatorCall(request: Request, services: Services): Promise<Response> {
-  return services.cluster.traffic.count('operator', answerCall(request, services))
+export function handleOperatorCall(request: Request, context: GatewayContext): Promise<Response> {
+  return context.cluster.traffic.count('operator', answerCall(request, context))
 }
 
-async function answerCall(request: Request, services: Services): Promise<Response> {
-  const document = await readCall(request, 'master.Call', services.options.body_bytes_max)
+async function answerCall(request: Request, context: GatewayContext): Promise<Response> {
+  const document = await readCall(request, 'master.Call', context.options.body_bytes_max)
   if (document instanceof Response) return document
   const isSubscription = (document as { type?: unknown }).type === 'SUBSCRIBE'
-  if (isSubscription) return subscribeOperator(request.headers, services)
-  return answer(document, services, () => answerWire(request.headers))
+  if (isSubscription) return subscribeOperator(request.headers, context)
+  return answer(document, context, () => answerWire(request.headers))
 }
 
 /** Answers a call that was translated from another kind of request. */
-export function change(document: object, services: Services): Promise<Response> {
-  return answer(document, services, () => 'application/json')
+export function applyChange(document: object, context: GatewayContext): Promise<Response> {
+  return answer(document, context, () => 'application/json')
 }
 
 async function answer(
   document: unknown,
-  services: Services,
+  context: GatewayContext,
   answerWire: () => Wire | Response,
 ): Promise<Response> {
   const { type = '' } = (document ?? {}) as { readonly type?: string }
   try {
     const own =
-      (await fileCall(document, masterFiles(services))) ??
-      (await loggingLevel(document, () => leadingPid(services), services))
+      (await fileCall(document, masterFiles(context))) ??
+      (await loggingLevel(document, () => leadingPid(context), context))
     if (own !== undefined) {
       const wire = answerWire()
       if (wire instanceof Response) return wire
       return own.type === undefined ? empty(200) : answerOf('master.Response', own, wire)
     }
-    const call = validateMasterCall(await withoutLegacyQuota(document, services.reads))
+    const call = validateMasterCall(await withoutLegacyQuota(document, context.reads))
     if (!call.ok) throw new CallRefused(call.error)
     if (type === 'WATCH_OFFERS') return text(501, 'WATCH_OFFERS is not served over HTTP.')
     const wire = answerWire()
     if (wire instanceof Response) return wire
     const answer: Document =
       call.value.type === 'GET_METRICS'
-        ? await metricsDocument(call.value, services)
-        : await askMaster(call.value, services)
+        ? await metricsDocument(call.value, context)
+        : await askMaster(call.value, context)
     if (answer.type === undefined) {
-      outdated(services)
+      invalidateReads(context)
       return empty(carriedOutLater.has(type) ? 202 : 200)
     }
-    const shown = operatorDocument(answer, services.address())
+    const shown = operatorDocument(answer, context.address())
     if (isOfMesos(type)) return answerOf('master.Response', shown, wire)
     if (wire === 'application/json') return json(shown)
     return text(501, `${type} is Meseta's own: accept application/json.`)
@@ -84,8 +84,8 @@ async function answer(
 }
 
 /** The log of the leading master is its only file. */
-export function masterFiles(services: Services): Files {
-  return logFiles(masterLog, () => leadingPid(services), services)
+export function masterFiles(context: GatewayContext): Files {
+  return logFiles(masterLog, () => leadingPid(context), context)
 }
 
 /** Whether the answer to a call is one of Mesos'. */
@@ -94,7 +94,7 @@ function isOfMesos(call: string): boolean {
 }
 
 /** A client that has changed something sees the change in its next read. */
-export function outdated({ mirror, reads }: Pick<Services, 'mirror' | 'reads'>): void {
+export function invalidateReads({ mirror, reads }: Pick<GatewayContext, 'mirror' | 'reads'>): void {
   mirror.outdated()
   reads.outdated()
 }

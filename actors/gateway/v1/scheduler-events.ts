@@ -1,7 +1,13 @@
 /** Converts events of the cluster to those that Mesos schedulers expect. */
 import type { Event } from '../../../protocol/scheduler.ts'
 import type { AgentAddresses } from '../cluster/addresses.ts'
-import { type Document, each, inside, type MasterAddress, masterInfo } from './documents.ts'
+import {
+  type Document,
+  type MasterAddress,
+  mapDocuments,
+  mapField,
+  masterInfo,
+} from './documents.ts'
 
 /** Removes Meseta's own fields, and adds those that it leaves to HTTP. */
 export function schedulerEvent(
@@ -12,15 +18,15 @@ export function schedulerEvent(
   const { epoch: _, stream_id: __, ...plain } = event as Event & Record<string, unknown>
   switch (event.type) {
     case 'SUBSCRIBED':
-      return inside(plain, 'subscribed', (body) =>
-        inside(body, 'master_info', (info) => masterInfo(info, master)),
+      return mapField(plain, 'subscribed', (body) =>
+        mapField(body, 'master_info', (info) => masterInfo(info, master)),
       )
     case 'OFFERS':
-      return inside(plain, 'offers', (body) =>
-        each(body, 'offers', (offer) => withUrl(offer, agents)),
+      return mapField(plain, 'offers', (body) =>
+        mapDocuments(body, 'offers', (offer) => withUrl(offer, agents)),
       )
     case 'ERROR':
-      return inside(plain, 'error', ({ message }) => ({ message }))
+      return mapField(plain, 'error', ({ message }) => ({ message }))
     default:
       return plain
   }

@@ -9,8 +9,8 @@ import type { CallOf, Event, SubscribeReply } from '../../../protocol/scheduler.
 import { newFramework, type Subjects, subjects } from '../../../protocol/subjects.ts'
 import { type ChildSpec, type Context, table } from '../../../src/runtime/index.ts'
 import type { AgentAddresses } from '../cluster/addresses.ts'
-import { record } from '../http/recordio.ts'
-import type { Outlet } from '../http/response-stream.ts'
+import { encodeRecord } from '../http/recordio.ts'
+import type { ResponseStream } from '../http/response-stream.ts'
 import { CallRefused } from '../http/responses.ts'
 import type { MasterAddress } from './documents.ts'
 import type { Wire } from './protobuf/index.ts'
@@ -19,11 +19,11 @@ import { schedulerEvent } from './scheduler-events.ts'
 /** After this many missing heartbeats the master no longer uses this stream. */
 const heartbeatsMissedMax = 3
 
-export interface StreamArgs {
+export interface SchedulerStreamArgs {
   readonly call: CallOf<'SUBSCRIBE'>
   readonly wire: Wire
   readonly timeoutMs: number
-  readonly outlet: Outlet
+  readonly output: ResponseStream
   readonly master: MasterAddress
   readonly agents: AgentAddresses
   /** Subscribed, with this stream id. */
@@ -31,7 +31,7 @@ export interface StreamArgs {
   readonly refused: (error: CallRefused) => void
 }
 
-interface State extends StreamArgs {
+interface State extends SchedulerStreamArgs {
   readonly subjects: Subjects
   /** Events that arrived before the answer to SUBSCRIBE. */
   early: Event[]
@@ -41,7 +41,7 @@ interface State extends StreamArgs {
   heard: boolean
 }
 
-const behaviour = table<State, [], StreamArgs>({
+const behaviour = table<State, [], SchedulerStreamArgs>({
   label: 'scheduler-stream',
   messages: [],
   init(args, cx) {
@@ -57,16 +57,16 @@ const behaviour = table<State, [], StreamArgs>({
     if (framework_id !== undefined) listen(state, framework_id.value, cx)
     const subject = state.subjects.frameworkCall(framework_id?.value ?? newFramework)
     cx.request(subject, encode(args.call), { timeoutMs: args.timeoutMs }, (outcome) => {
-      if (outcome.ok) answered(state, outcome.value, cx)
+      if (outcome.ok) onAnswer(state, outcome.value, cx)
       else refuse(state, new CallRefused(outcome.error), cx)
     })
     // The stream ends with this actor, for whatever reason.
     cx.job(
       (signal) => {
-        signal.addEventListener('abort', () => args.outlet.end())
-        return args.outlet.left
+        signal.addEventListener('abort', () => args.output.end())
+        return args.output.disconnected
       },
-      () => clientLeft(state, cx),
+      () => onDisconnect(state, cx),
     )
     return state
   },
@@ -86,7 +86,7 @@ function listen(state: State, framework: string, cx: Context): void {
   })
 }
 
-function answered(state: State, data: Uint8Array, cx: Context): void {
+function onAnswer(state: State, data: Uint8Array, cx: Context): void {
   const answer = read<Event & SubscribeReply & { error?: { code: string; message: string } }>(data)
   if (answer === undefined) {
     const problem = 'the answer to SUBSCRIBE could not be read'
@@ -132,8 +132,12 @@ function forward(state: State, stream: SubscribeReply, event: Event, cx: Context
 
 function write(state: State, event: Event, cx: Context): void {
   if (
-    state.outlet.write(
-      record(state.wire, 'scheduler.Event', schedulerEvent(event, state.master, state.agents)),
+    state.output.write(
+      encodeRecord(
+        state.wire,
+        'scheduler.Event',
+        schedulerEvent(event, state.master, state.agents),
+      ),
     )
   )
     return
@@ -156,7 +160,7 @@ function refuse(state: State, error: CallRefused, cx: Context): void {
  * As in Mesos, the failover time-out starts when the connection ends. The master would find out at its next heartbeat.
  * If another instance has taken over, the stream's id makes the master refuse this.
  */
-function clientLeft({ stream, subjects }: State, cx: Context): void {
+function onDisconnect({ stream, subjects }: State, cx: Context): void {
   if (stream !== undefined) {
     const { framework_id, stream_id } = stream
     const disconnect = { type: 'DISCONNECT', framework_id, stream_id }
@@ -170,6 +174,9 @@ function read<T = Readonly<Record<string, unknown>>>(data: Uint8Array): T | unde
   return decoded.ok ? (decoded.value.value as T) : undefined
 }
 
-export function schedulerStream(id: string, args: StreamArgs): ChildSpec<StreamArgs> {
+export function schedulerStream(
+  id: string,
+  args: SchedulerStreamArgs,
+): ChildSpec<SchedulerStreamArgs> {
   return { id: `scheduler-stream-${id}`, behaviour, args, restart: 'temporary' }
 }

@@ -2,10 +2,10 @@
 import { type CallOf, validateCall } from '../../../protocol/scheduler.ts'
 import { onBehalfOf } from '../../../protocol/speaker.ts'
 import { frameworkIdProblem } from '../../../protocol/v1/ids.ts'
-import type { Services } from '../context.ts'
-import { record } from '../http/recordio.ts'
-import { Outlet } from '../http/response-stream.ts'
-import { CallRefused, empty, refusal, stream, text } from '../http/responses.ts'
+import type { GatewayContext } from '../context.ts'
+import { encodeRecord } from '../http/recordio.ts'
+import { ResponseStream } from '../http/response-stream.ts'
+import { CallRefused, empty, refusal, streamResponse, text } from '../http/responses.ts'
 import { schedulerStatus } from '../http/status-codes.ts'
 import type { Wire } from './protobuf/index.ts'
 import { answerWire, readCall } from './requests.ts'
@@ -16,12 +16,12 @@ const streamHeader = 'mesos-stream-id'
 /** The master never gives this id to a stream. */
 const noStream = '0-0'
 
-export function schedulerCall(request: Request, services: Services): Promise<Response> {
-  return services.cluster.traffic.count('scheduler', answerCall(request, services))
+export function handleSchedulerCall(request: Request, context: GatewayContext): Promise<Response> {
+  return context.cluster.traffic.count('scheduler', answerCall(request, context))
 }
 
-async function answerCall(request: Request, services: Services): Promise<Response> {
-  const document = await readCall(request, 'scheduler.Call', services.options.body_bytes_max)
+async function answerCall(request: Request, context: GatewayContext): Promise<Response> {
+  const document = await readCall(request, 'scheduler.Call', context.options.body_bytes_max)
   if (document instanceof Response) return document
   const idProblem = subscriberIdProblem(document)
   const checked = validateCall(
@@ -31,13 +31,13 @@ async function answerCall(request: Request, services: Services): Promise<Respons
     const { code } = checked.error
     return refusal(new CallRefused(checked.error), code === 'UNSUPPORTED_CALL' ? 501 : 400)
   }
-  const call = onBehalfOf(checked.value, services.principal)
+  const call = onBehalfOf(checked.value, context.principal)
   const uuid = request.headers.get(streamHeader)
   if (call.type === 'SUBSCRIBE') {
     const wire = answerWire(request.headers)
     if (wire instanceof Response) return wire
     if (uuid !== null) return text(400, 'SUBSCRIBE starts a new stream: omit Mesos-Stream-Id.')
-    return idProblem === undefined ? subscribe(call, wire, services) : errorStream(idProblem, wire)
+    return idProblem === undefined ? subscribe(call, wire, context) : errorStream(idProblem, wire)
   }
   if (call.type === 'RECONCILE_OPERATIONS') {
     const wire = answerWire(request.headers)
@@ -46,10 +46,10 @@ async function answerCall(request: Request, services: Services): Promise<Respons
   // Also without a valid header, because the master first checks whether the framework is subscribed.
   const stream_id = fromUuid(uuid ?? '') ?? noStream
   try {
-    const subject = services.subjects.frameworkCall(call.framework_id.value)
-    const send = () => services.cluster.call(subject, { ...call, stream_id })
+    const subject = context.subjects.frameworkCall(call.framework_id.value)
+    const send = () => context.cluster.call(subject, { ...call, stream_id })
     if (call.type === 'RECONCILE' || call.type === 'RECONCILE_OPERATIONS') {
-      await services.cluster.repeats.send(send)
+      await context.cluster.retries.send(send)
     } else {
       await send()
     }
@@ -66,21 +66,21 @@ async function answerCall(request: Request, services: Services): Promise<Respons
 async function subscribe(
   call: CallOf<'SUBSCRIBE'>,
   wire: Wire,
-  services: Services,
+  context: GatewayContext,
 ): Promise<Response> {
-  const { agents, traffic } = services.cluster
-  const outlet = traffic.stream('scheduler')
+  const { agents, traffic } = context.cluster
+  const output = traffic.stream('scheduler')
   try {
-    await agents.load(services.reads)
-    const streamId = await services.cluster.turn<string>((cx, begun, refused) => {
-      const { call_timeout_ms: timeoutMs } = services.options
-      const master = services.address()
-      const args = { call, wire, timeoutMs, outlet, master, agents, begun, refused }
+    await agents.load(context.reads)
+    const streamId = await context.cluster.turn<string>((cx, begun, refused) => {
+      const { call_timeout_ms: timeoutMs } = context.options
+      const master = context.address()
+      const args = { call, wire, timeoutMs, output, master, agents, begun, refused }
       cx.spawn(schedulerStream(cx.newId(), args))
     })
-    return stream(outlet.body, { 'content-type': wire, [streamHeader]: toUuid(streamId) })
+    return streamResponse(output.body, { 'content-type': wire, [streamHeader]: toUuid(streamId) })
   } catch (error) {
-    outlet.end()
+    output.end()
     if (!(error instanceof CallRefused)) throw error
     if (['INVALID_FRAMEWORK', 'FRAMEWORK_REMOVED'].includes(error.code))
       return errorStream(error.message, wire)
@@ -90,10 +90,10 @@ async function subscribe(
 
 /** Mesos reports an invalid framework in a stream that opens successfully. */
 function errorStream(message: string, wire: Wire): Response {
-  const outlet = new Outlet()
-  outlet.write(record(wire, 'scheduler.Event', { type: 'ERROR', error: { message } }))
-  outlet.end()
-  return stream(outlet.body, { 'content-type': wire })
+  const output = new ResponseStream()
+  output.write(encodeRecord(wire, 'scheduler.Event', { type: 'ERROR', error: { message } }))
+  output.end()
+  return streamResponse(output.body, { 'content-type': wire })
 }
 
 interface Subscribing {

@@ -2,10 +2,10 @@
 import { LRUCache } from 'lru-cache'
 
 const wrongMax = 5
-const forgivenMs = 1000
+const refillMs = 1000
 const clientsMax = 10_000
 
-export class Attempts {
+export class LoginAttempts {
   readonly #nowMs: () => number
   /** When a client's last wrong attempt expires. */
   readonly #until = new LRUCache<string, number>({ max: clientsMax })
@@ -18,12 +18,12 @@ export class Attempts {
   /** Whether the client must wait before its next attempt is checked. */
   mustWait(client: string): boolean {
     const until = this.#until.get(keyOf(client)) ?? 0
-    return until - this.#nowMs() > (wrongMax - 1) * forgivenMs
+    return until - this.#nowMs() > (wrongMax - 1) * refillMs
   }
 
   wrong(client: string): void {
     const key = keyOf(client)
-    this.#until.set(key, Math.max(this.#until.get(key) ?? 0, this.#nowMs()) + forgivenMs)
+    this.#until.set(key, Math.max(this.#until.get(key) ?? 0, this.#nowMs()) + refillMs)
   }
 }
 

@@ -34,7 +34,7 @@ export function digestOf(secret: string): string {
   return createHash('sha256').update(secret).digest('hex')
 }
 
-/** The error names the place in the document, and never a secret. */
+/** The error names the location in the document, and never a secret. */
 export function parseCredentials(document: unknown): Result<Credential[]> {
   if (!Value.Check(Document, document)) {
     const [first] = Value.Errors(Document, document)

@@ -4,7 +4,7 @@
  * login from `loginOf`.
  */
 import type { Clock, Random } from '../../runtime/ports.ts'
-import { Attempts } from './attempts.ts'
+import { LoginAttempts } from './attempts.ts'
 import type { Login, Logins } from './credentials.ts'
 import { Sessions } from './sessions.ts'
 import { signInPage } from './sign-in-page.ts'
@@ -15,7 +15,7 @@ export { type Login, Logins, parseCredentials } from './credentials.ts'
  * `free` needs no login. `call` may read or write, depending on its body; before a write the server
  * calls `writeRefusal`.
  */
-export type Wish = 'free' | 'read' | 'write' | 'call' | 'sign-in' | 'sign-out'
+export type AccessLevel = 'free' | 'read' | 'write' | 'call' | 'sign-in' | 'sign-out'
 
 /** How long a removed login may still work. */
 const keptMs = 5000
@@ -37,7 +37,7 @@ export function writeRefusal(request: Request): Response | undefined {
   })
 }
 
-export interface AccessWays {
+export interface AccessDependencies {
   readonly clock: Pick<Clock, 'monotonic'>
   readonly random: Pick<Random, 'bytes'>
   /** The current logins. */
@@ -47,23 +47,23 @@ export interface AccessWays {
 }
 
 export class HttpAccess {
-  readonly #ways: AccessWays
-  readonly #attempts: Attempts
+  readonly #deps: AccessDependencies
+  readonly #attempts: LoginAttempts
   readonly #sessions: Sessions
   #logins: Logins | undefined
   #loadedMs = Number.NEGATIVE_INFINITY
 
-  constructor(ways: AccessWays) {
-    this.#ways = ways
-    this.#attempts = new Attempts(() => ways.clock.monotonic())
-    this.#sessions = new Sessions(ways.clock, ways.random)
+  constructor(deps: AccessDependencies) {
+    this.#deps = deps
+    this.#attempts = new LoginAttempts(() => deps.clock.monotonic())
+    this.#sessions = new Sessions(deps.clock, deps.random)
   }
 
   /** The answer to a refused request; undefined if the request may continue. */
-  async admit(request: Request, wish: Wish, client: string): Promise<Response | undefined> {
-    if (wish === 'free') return undefined
-    if (wish === 'sign-in') return this.#signIn(request, client)
-    if (wish === 'sign-out') return this.#signOut(request)
+  async admit(request: Request, level: AccessLevel, client: string): Promise<Response | undefined> {
+    if (level === 'free') return undefined
+    if (level === 'sign-in') return this.#signIn(request, client)
+    if (level === 'sign-out') return this.#signOut(request)
     const { headers } = request
     const present = await this.#present()
     const authorization = headers.get('authorization')
@@ -71,14 +71,14 @@ export class HttpAccess {
     const login =
       authorization === null
         ? session && present.present(session)
-        : this.#check(present, ...sentIn(authorization), client)
+        : this.#check(present, ...credentialsIn(authorization), client)
     if (login === 'wait') return tooMany()
     if (login === undefined) return unknown(request)
     logins.set(request, login)
     // Another site could load it as a script, with the login stored in the browser.
     if (new URL(request.url).searchParams.has('jsonp'))
       return plain(403, 'JSONP is not available when logins are required.')
-    return wish === 'write' ? writeRefusal(request) : undefined
+    return level === 'write' ? writeRefusal(request) : undefined
   }
 
   async #signIn(request: Request, client: string): Promise<Response> {
@@ -110,21 +110,21 @@ export class HttpAccess {
     const login = present.find(principal, secret)
     if (login === undefined) {
       this.#attempts.wrong(client)
-      this.#ways.warn('wrong login', { client })
+      this.#deps.warn('wrong login', { client })
     }
     return login
   }
 
   /** Rejects if they have never been read successfully. */
   async #present(): Promise<Logins> {
-    const nowMs = this.#ways.clock.monotonic()
+    const nowMs = this.#deps.clock.monotonic()
     if (this.#logins !== undefined && nowMs - this.#loadedMs < keptMs) return this.#logins
     this.#loadedMs = nowMs
     try {
-      this.#logins = await this.#ways.load()
+      this.#logins = await this.#deps.load()
     } catch (error) {
       if (this.#logins === undefined) throw error
-      this.#ways.warn('could not read the logins; the previous ones stay valid', {
+      this.#deps.warn('could not read the logins; the previous ones stay valid', {
         error: String(error),
       })
     }
@@ -133,7 +133,7 @@ export class HttpAccess {
 }
 
 /** Name and secret; a token has no name. Unreadable text counts as a wrong login. */
-function sentIn(authorization: string): [principal: string, secret: string] {
+function credentialsIn(authorization: string): [principal: string, secret: string] {
   const [, scheme = '', value = ''] = /^(\S+) +(\S+) *$/.exec(authorization) ?? []
   if (scheme.toLowerCase() === 'bearer') return ['', value]
   if (scheme.toLowerCase() !== 'basic') return ['', '']
@@ -143,14 +143,15 @@ function sentIn(authorization: string): [principal: string, secret: string] {
 }
 
 function unknown({ url, headers }: Request): Response {
-  const ways = ['Bearer realm="meseta"', 'Basic realm="meseta", charset="UTF-8"']
+  const schemes = ['Bearer realm="meseta"', 'Basic realm="meseta", charset="UTF-8"']
   // Browsers open their own dialog for Basic, but the pages have a sign-in form.
   const isPage = new URL(url).pathname.includes('/ui/') || headers.has('origin')
   const answer = plain(
     401,
     'A login is required.\nSend a token as "Authorization: Bearer TOKEN", or a name and secret with Basic authentication. Operators create tokens with: meseta security token',
   )
-  for (const way of isPage ? ways.slice(0, 1) : ways) answer.headers.append('www-authenticate', way)
+  for (const scheme of isPage ? schemes.slice(0, 1) : schemes)
+    answer.headers.append('www-authenticate', scheme)
   return answer
 }
 

@@ -22,7 +22,7 @@ const policy = [
 
 /** @param problem why the last attempt failed */
 export function signInPage(status: number, problem?: string): Response {
-  const told = problem === undefined ? '' : `<p role="alert">${problem}</p>\n`
+  const alert = problem === undefined ? '' : `<p role="alert">${problem}</p>\n`
   const html = `<!doctype html>
 <html lang="en">
 <head>
@@ -34,7 +34,7 @@ export function signInPage(status: number, problem?: string): Response {
 <body>
 <form method="post">
 <h1>Sign in to meseta</h1>
-${told}<label>Name, if you have no token
+${alert}<label>Name, if you have no token
 <input name="principal" autocomplete="username" autocapitalize="none"></label>
 <label>Token or password
 <input name="secret" type="password" autocomplete="current-password" required autofocus></label>

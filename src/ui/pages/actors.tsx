@@ -1,9 +1,9 @@
+import { Bar, Count, PageHeader } from '../components.tsx'
 import { valueIn } from '../fields.ts'
-import { Bar, Count, Head } from '../parts.tsx'
-import { hrefWith, type Place } from '../place.ts'
+import { count, duration, plural } from '../format.ts'
+import { hrefWith, type PageLocation } from '../location.ts'
 import { type Column, Filter, Table } from '../table.tsx'
 import type { ActorRow, ActorsView, LinesView } from '../view-models.ts'
-import { count, duration, plural } from '../words.ts'
 
 const columns: readonly Column<ActorRow>[] = [
   {
@@ -41,15 +41,15 @@ const columns: readonly Column<ActorRow>[] = [
   },
 ]
 
-export function ActorsPage({ view, place }: { view: ActorsView; place: Place }) {
+export function ActorsPage({ view, location }: { view: ActorsView; location: PageLocation }) {
   const { node, total, backlog, deadLetters, lost, rows } = view
   return (
     <>
-      <Head title="Actors">
+      <PageHeader title="Actors">
         {count(total)} on {node}, {plural(backlog, 'message')} waiting,{' '}
         {plural(deadLetters, 'dead letter')}
-      </Head>
-      <NodeTools view={view} place={place} label="Name or kind" />
+      </PageHeader>
+      <NodeTools view={view} location={location} label="Name or kind" />
       <Table
         label="Actors"
         look="long"
@@ -74,13 +74,13 @@ export function ActorsPage({ view, place }: { view: ActorsView; place: Place }) 
 
 interface NodeToolsProps {
   readonly view: ActorsView | LinesView
-  readonly place: Place
+  readonly location: PageLocation
   /** The filters of the list. */
   readonly label: string
 }
 
 /** Links between a node's actors and its log, and to other nodes. */
-export function NodeTools({ view, place, label }: NodeToolsProps) {
+export function NodeTools({ view, location, label }: NodeToolsProps) {
   const tabs = [
     ['actors', '', 'Actors'],
     ['lines', 'log', 'Log lines'],
@@ -91,7 +91,7 @@ export function NodeTools({ view, place, label }: NodeToolsProps) {
         {tabs.map(([page, tab, title]) => (
           <a
             key={page}
-            href={hrefWith(place, { tab, q: '' })}
+            href={hrefWith(location, { tab, q: '' })}
             aria-current={page === view.page ? 'page' : undefined}
           >
             {title}
@@ -99,14 +99,14 @@ export function NodeTools({ view, place, label }: NodeToolsProps) {
         ))}
       </nav>
       <div class="tools">
-        <Filter place={place} label={label} />
+        <Filter location={location} label={label} />
         <label class="small">
           Node{' '}
           <select
             class="field"
             value={view.node}
             onChange={(event) => {
-              location.hash = hrefWith(place, { node: valueIn(event) })
+              window.location.hash = hrefWith(location, { node: valueIn(event) })
             }}
           >
             {view.nodes.map((name) => (

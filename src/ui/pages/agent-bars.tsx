@@ -1,9 +1,9 @@
 /** The agents of a small cluster: one bar for each, divided into its tasks. */
 import { useState } from 'hono/jsx/dom'
+import { memory, plural } from '../format.ts'
+import { href } from '../location.ts'
 import { State } from '../marks.tsx'
-import { href } from '../place.ts'
 import type { AgentBar } from '../view-models.ts'
-import { memory, plural } from '../words.ts'
 
 interface AgentBarsProps {
   readonly bars: readonly AgentBar[]
@@ -15,7 +15,7 @@ interface AgentBarsProps {
 export function AgentBars({ bars, resource, lit }: AgentBarsProps) {
   // Instances of one service have the same name, and are highlighted together.
   const [pointed, setPointed] = useState('')
-  const told = (amount: number) => (resource === 'mem' ? memory(amount) : plural(amount, 'CPU'))
+  const format = (amount: number) => (resource === 'mem' ? memory(amount) : plural(amount, 'CPU'))
   return (
     <ul class="agent-bars">
       {bars.map(({ host, condition, total, tasks }) => (
@@ -23,7 +23,7 @@ export function AgentBars({ bars, resource, lit }: AgentBarsProps) {
           <p>
             <a href={href('agents', host)}>{host}</a>
             {condition === 'active' ? (
-              <span class="muted">{told(total)}</span>
+              <span class="muted">{format(total)}</span>
             ) : (
               <State state={condition} />
             )}
@@ -35,7 +35,7 @@ export function AgentBars({ bars, resource, lit }: AgentBarsProps) {
                 href={`#${link}`}
                 class={`${lit !== '' && framework !== lit ? 'dim' : ''} ${name === pointed ? 'same' : ''}`}
                 style={{ width: `${total > 0 ? (100 * amount) / total : 0}%` }}
-                title={`${name} of ${frameworkName}: ${told(amount)}`}
+                title={`${name} of ${frameworkName}: ${format(amount)}`}
                 onPointerEnter={() => setPointed(name)}
                 onPointerLeave={() => setPointed('')}
                 onFocus={() => setPointed(name)}

@@ -3,13 +3,13 @@
  * take seconds.
  */
 import { useEffect, useRef, useState } from 'hono/jsx/dom'
+import { PageHeader } from '../components.tsx'
+import { count, plural } from '../format.ts'
+import { href, hrefWith, type PageLocation } from '../location.ts'
 import { State } from '../marks.tsx'
-import { Head } from '../parts.tsx'
-import { href, hrefWith, type Place } from '../place.ts'
 import type { AgentCondition, MapView } from '../view-models.ts'
-import { count, plural } from '../words.ts'
 import { AgentBars } from './agent-bars.tsx'
-import { ListOrMap } from './agents.tsx'
+import { ListOrMap } from './agent-list.tsx'
 
 const conditions: Readonly<Record<string, AgentCondition>> = {
   a: 'active',
@@ -35,18 +35,18 @@ interface Pointed {
   readonly step: number
 }
 
-export function MapPage({ view, place }: { view: MapView; place: Place }) {
+export function MapPage({ view, location }: { view: MapView; location: PageLocation }) {
   const [pointed, setPointed] = useState<Pointed>()
   const { total, by, groups, frameworks } = view
   const size = total > 3000 ? 12 : total > 800 ? 18 : 26
-  const shade = place.query.get('shade') ?? 'cpus'
-  const lit = place.query.get('framework') ?? ''
+  const shade = location.query.get('shade') ?? 'cpus'
+  const lit = location.query.get('framework') ?? ''
   return (
     <>
-      <Head title="Agents">
+      <PageHeader title="Agents">
         {plural(total, 'agent')}
         {groups.length > 1 && `, by ${by}`}
-      </Head>
+      </PageHeader>
       <div class="tools">
         <span class="gap" />
         <ListOrMap isMap />
@@ -91,7 +91,7 @@ export function MapPage({ view, place }: { view: MapView; place: Place }) {
               {shades.map(([name, title]) => (
                 <a
                   key={name}
-                  href={hrefWith(place, { shade: name === 'cpus' ? '' : name })}
+                  href={hrefWith(location, { shade: name === 'cpus' ? '' : name })}
                   aria-current={name === shade ? 'true' : undefined}
                 >
                   {title}
@@ -118,7 +118,7 @@ export function MapPage({ view, place }: { view: MapView; place: Place }) {
               {frameworks.map(({ id, name, agents }) => (
                 <a
                   key={id}
-                  href={hrefWith(place, { framework: id === lit ? '' : id })}
+                  href={hrefWith(location, { framework: id === lit ? '' : id })}
                   aria-current={id === lit ? 'true' : undefined}
                 >
                   {name}
@@ -174,7 +174,7 @@ function Cells({ group, size, point }: CellsProps) {
   }
   const open = (index: number) => {
     const host = group.hosts[index]
-    if (host !== undefined) location.hash = href('agents', host)
+    if (host !== undefined) window.location.hash = href('agents', host)
   }
   const press = (event: KeyboardEvent) => {
     const step = { ArrowRight: 1, ArrowLeft: -1, ArrowDown: columns, ArrowUp: -columns }[event.key]

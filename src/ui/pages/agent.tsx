@@ -1,10 +1,10 @@
 import { call } from '../calls.ts'
+import { Command, Confirm, Facts, factsOf, PageHeader, Resources } from '../components.tsx'
+import { clockTime, plural, sentence, stateLabel } from '../format.ts'
 import { MarkOf } from '../marks.tsx'
-import { Command, Confirm, Facts, factsOf, Head, Resources } from '../parts.tsx'
 import { Age, Time } from '../times.tsx'
 import type { AgentView } from '../view-models.ts'
-import { clockTime, plural, said, sentence } from '../words.ts'
-import { TaskTable } from './tasks.tsx'
+import { TaskTable } from './task-list.tsx'
 
 /** Maximum time for tasks to end, unless their own policy is shorter. */
 const graceSeconds = 600
@@ -16,7 +16,7 @@ export function AgentPage({ view }: { view: AgentView }) {
   const isRegistered = condition !== 'unreachable' && condition !== 'recovering'
   return (
     <>
-      <Head
+      <PageHeader
         above={<a href="#/agents">Agents</a>}
         title={
           <>
@@ -64,9 +64,9 @@ export function AgentPage({ view }: { view: AgentView }) {
       >
         {condition === 'draining' && until !== undefined
           ? `Drains until ${clockTime(until).slice(0, 5)}`
-          : sentence(said(condition)[1])}
+          : sentence(stateLabel(condition)[1])}
         , {plural(tasks, 'active task')}
-      </Head>
+      </PageHeader>
       <div class="columns">
         <div>
           {amounts.length > 0 && <Resources amounts={amounts} />}

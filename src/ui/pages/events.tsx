@@ -1,24 +1,24 @@
 import { useRef, useState } from 'hono/jsx/dom'
 import { read } from '../calls.ts'
-import { Head, Nothing } from '../parts.tsx'
-import { hrefWith, type Place } from '../place.ts'
+import { EmptyState, PageHeader } from '../components.tsx'
+import { count, plural, sentence } from '../format.ts'
+import { hrefWith, type PageLocation } from '../location.ts'
 import { Filter } from '../table.tsx'
 import type { EventRow, EventsView } from '../view-models.ts'
-import { count, plural, sentence } from '../words.ts'
 import { EventLine } from './overview.tsx'
 
 const kinds = ['', 'task', 'agent', 'framework', 'leader'] as const
 
-export function EventsPage({ view, place }: { view: EventsView; place: Place }) {
+export function EventsPage({ view, location }: { view: EventsView; location: PageLocation }) {
   const [isPaused, setPaused] = useState(false)
   const kept = useRef(view)
   if (!isPaused) kept.current = view
   const shown = kept.current
   const missed = isPaused ? view.total - shown.total : 0
-  const kind = place.query.get('kind') ?? ''
+  const kind = location.query.get('kind') ?? ''
   return (
     <>
-      <Head
+      <PageHeader
         title="Events"
         actions={
           <button
@@ -32,14 +32,14 @@ export function EventsPage({ view, place }: { view: EventsView; place: Place }) 
         }
       >
         {plural(view.total, 'event')} since this gateway started
-      </Head>
+      </PageHeader>
       <div class="tools">
-        <Filter place={place} label="Name or text" />
+        <Filter location={location} label="Name or text" />
         <span class="choice">
           {kinds.map((each) => (
             <a
               key={each}
-              href={hrefWith(place, { kind: each })}
+              href={hrefWith(location, { kind: each })}
               aria-current={each === kind ? 'true' : undefined}
             >
               {each === '' ? 'All' : `${sentence(each)}s`}
@@ -54,7 +54,7 @@ export function EventsPage({ view, place }: { view: EventsView; place: Place }) 
           ))}
         </ul>
       </section>
-      {shown.rows.length === 0 && <Nothing>No such event yet.</Nothing>}
+      {shown.rows.length === 0 && <EmptyState>No such event yet.</EmptyState>}
     </>
   )
 }

@@ -1,7 +1,7 @@
 /** A shell in the container of a task. */
 import { useEffect, useRef, useState } from 'hono/jsx/dom'
+import { Command, EmptyState } from '../components.tsx'
 import { isChecked, valueIn } from '../fields.ts'
-import { Command, Nothing } from '../parts.tsx'
 import { Terminal } from '../terminal/terminal.ts'
 import type { Container, TaskView } from '../view-models.ts'
 
@@ -22,11 +22,11 @@ export function Exec({ task: { agent, id, container, over } }: { task: TaskView 
     return <Opened agent={agent} id={id} container={known.current} over={container === undefined} />
   }
   return (
-    <Nothing>
+    <EmptyState>
       {over
         ? 'The task and its container have ended. Its output and files are still available.'
         : 'The task is not running yet. A shell opens here when it starts.'}
-    </Nothing>
+    </EmptyState>
   )
 }
 
@@ -72,7 +72,10 @@ function Opened({ agent, id, container, over }: OpenedProps) {
           {isBusy ? 'End' : 'Run'}
         </button>
         <label class="state small">
-          <input type="checkbox" onChange={(event) => terminal.speak(isChecked(event))} />
+          <input
+            type="checkbox"
+            onChange={(event) => terminal.setScreenReaderMode(isChecked(event))}
+          />
           Screen reader
         </label>
         <span class="gap" />

@@ -1,12 +1,12 @@
 /** The sandbox of a task. */
 import { useEffect, useState } from 'hono/jsx/dom'
 import { downloadAddress, Refused, read } from '../calls.ts'
-import { Nothing } from '../parts.tsx'
-import { href, hrefWith, type Place } from '../place.ts'
+import { EmptyState } from '../components.tsx'
+import { bytes, plural } from '../format.ts'
+import { href, hrefWith, type PageLocation } from '../location.ts'
 import { type Column, Table } from '../table.tsx'
 import { Time } from '../times.tsx'
 import type { TaskView } from '../view-models.ts'
-import { bytes, plural } from '../words.ts'
 
 /** In the order of the gateway's files.ts. */
 interface FileRow {
@@ -18,8 +18,8 @@ interface FileRow {
   readonly owner?: string
 }
 
-export function Files({ task, place }: { task: TaskView; place: Place }) {
-  const path = place.query.get('path') ?? task.sandbox
+export function Files({ task, location }: { task: TaskView; location: PageLocation }) {
+  const path = location.query.get('path') ?? task.sandbox
   const [files, setFiles] = useState<readonly FileRow[]>()
   const [problem, setProblem] = useState('')
   useEffect(() => {
@@ -38,7 +38,7 @@ export function Files({ task, place }: { task: TaskView; place: Place }) {
       look: 'cell rest',
       cell: (file) =>
         file.isFolder ? (
-          <a href={hrefWith(place, { path: file.path })}>{file.name}/</a>
+          <a href={hrefWith(location, { path: file.path })}>{file.name}/</a>
         ) : (
           <a
             href={`${href('tasks', task.framework, task.id, 'output')}?file=${encodeURIComponent(file.path)}`}
@@ -76,11 +76,11 @@ export function Files({ task, place }: { task: TaskView; place: Place }) {
   return (
     <>
       <p class="above">
-        <a href={hrefWith(place, { path: '' })}>Sandbox</a>
+        <a href={hrefWith(location, { path: '' })}>Sandbox</a>
         {folders.map(({ name, path: to }) => (
           <span key={to}>
             {' / '}
-            <a href={hrefWith(place, { path: to })}>{name}</a>
+            <a href={hrefWith(location, { path: to })}>{name}</a>
           </span>
         ))}
       </p>
@@ -88,7 +88,7 @@ export function Files({ task, place }: { task: TaskView; place: Place }) {
       {files.length > 0 && (
         <Table label="Files" columns={columns} rows={files} keyOf={({ path: key }) => key} />
       )}
-      {files.length === 0 && !problem && <Nothing>This folder is empty.</Nothing>}
+      {files.length === 0 && !problem && <EmptyState>This folder is empty.</EmptyState>}
       {files.length > 0 && <p class="foot">{plural(files.length, 'file')}</p>}
     </>
   )

@@ -1,13 +1,21 @@
 import { call } from '../calls.ts'
+import {
+  Command,
+  Confirm,
+  Facts,
+  factsOf,
+  PageHeader,
+  resourceNames,
+  Usage,
+} from '../components.tsx'
+import { duration, percent, plural, sentence, stateLabel } from '../format.ts'
+import { href } from '../location.ts'
 import { MarkOf } from '../marks.tsx'
-import { Command, Confirm, Facts, factsOf, Head, resourceNames, Usage } from '../parts.tsx'
-import { href } from '../place.ts'
 import { Time } from '../times.tsx'
 import type { FrameworkView } from '../view-models.ts'
-import { duration, percent, plural, said, sentence } from '../words.ts'
-import { activeTasks } from './frameworks.tsx'
-import { TaskTable } from './tasks.tsx'
-import { WhyPanel } from './why.tsx'
+import { activeTasks } from './framework-list.tsx'
+import { WhyPanel } from './offer-reasons.tsx'
+import { TaskTable } from './task-list.tsx'
 
 export function FrameworkPage({ view }: { view: FrameworkView }) {
   const { id, name, condition, roles, share, webui, rows, constraints } = view
@@ -16,7 +24,7 @@ export function FrameworkPage({ view }: { view: FrameworkView }) {
   const isOver = condition === 'ended'
   return (
     <>
-      <Head
+      <PageHeader
         above={<a href="#/frameworks">Frameworks</a>}
         title={
           <>
@@ -49,9 +57,9 @@ export function FrameworkPage({ view }: { view: FrameworkView }) {
             Ended <Time at={view.ended} />
           </>
         ) : (
-          `${sentence(said(condition)[1])}, ${plural(running, 'active task')}`
+          `${sentence(stateLabel(condition)[1])}, ${plural(running, 'active task')}`
         )}
-      </Head>
+      </PageHeader>
       {!isOver && <WhyPanel framework={id} name={name} />}
       <div class="columns">
         <div>

@@ -1,11 +1,11 @@
 import { callScheduler } from '../calls.ts'
+import { Command, Confirm, Facts, factsOf, PageHeader } from '../components.tsx'
+import { count } from '../format.ts'
 import { MarkOf, State } from '../marks.tsx'
-import { Command, Confirm, Facts, factsOf, Head } from '../parts.tsx'
 import { type Column, Table } from '../table.tsx'
 import { Time, Until } from '../times.tsx'
-import { count } from '../words.ts'
 import type { JobView, RunRow } from '../workload-view-models.ts'
-import { Took } from './jobs.tsx'
+import { Took } from './job-list.tsx'
 
 const tasksShown = 3
 
@@ -56,7 +56,7 @@ export function JobPage({ view }: { view: JobView }) {
   const state = paused ? 'paused' : (last?.state ?? 'waiting')
   return (
     <>
-      <Head
+      <PageHeader
         above={<a href="#/jobs">Jobs</a>}
         title={
           <>
@@ -92,7 +92,7 @@ export function JobPage({ view }: { view: JobView }) {
             , next <Until at={next} />
           </>
         )}
-      </Head>
+      </PageHeader>
       <div class="columns">
         <div>
           <h2>Runs</h2>

@@ -1,11 +1,11 @@
 import { useState } from 'hono/jsx/dom'
 import { ask, call } from '../calls.ts'
+import { Command, Confirm, EmptyState, PageHeader } from '../components.tsx'
 import { valueIn } from '../fields.ts'
+import { clockTime, duration, exactTime, plural, time } from '../format.ts'
 import { now, useNow } from '../live.ts'
-import { Command, Confirm, Head, Nothing } from '../parts.tsx'
-import { href } from '../place.ts'
+import { href } from '../location.ts'
 import type { MaintenanceView } from '../view-models.ts'
-import { clockTime, duration, exactTime, plural, time } from '../words.ts'
 import { isUtc } from '../zone.ts'
 
 type Window = MaintenanceView['windows'][number]
@@ -36,7 +36,7 @@ export function MaintenancePage({ view: { windows } }: { view: MaintenanceView }
   const under = windows.filter(({ down }) => down.length > 0).length
   return (
     <>
-      <Head
+      <PageHeader
         title="Maintenance"
         actions={
           !planning && (
@@ -49,16 +49,16 @@ export function MaintenancePage({ view: { windows } }: { view: MaintenanceView }
         {windows.length === 0
           ? 'No maintenance is planned'
           : `${plural(windows.length, 'window')}, ${under} under way`}
-      </Head>
+      </PageHeader>
       {planning && <Plan close={() => setPlanning(false)} />}
       {windows.length === 0 ? (
-        <Nothing>
+        <EmptyState>
           <p>
             Before maintenance starts, frameworks are asked to give the machines back. In a
             terminal:
           </p>
           <Command>meseta maintenance schedule HOST --in 2h --for 30m</Command>
-        </Nothing>
+        </EmptyState>
       ) : (
         <div class="windows">
           <div class="window scale" aria-hidden="true">

@@ -1,9 +1,9 @@
 import { Spark } from '../chart.tsx'
-import { Head, Nothing } from '../parts.tsx'
-import type { Place } from '../place.ts'
+import { EmptyState, PageHeader } from '../components.tsx'
+import { count, plural } from '../format.ts'
+import type { PageLocation } from '../location.ts'
 import { type Column, Filter, Table } from '../table.tsx'
 import type { MetricsView } from '../view-models.ts'
-import { count, plural } from '../words.ts'
 
 type Row = MetricsView['rows'][number]
 
@@ -17,12 +17,12 @@ const columns: readonly Column<Row>[] = [
   },
 ]
 
-export function MetricsPage({ view, place }: { view: MetricsView; place: Place }) {
+export function MetricsPage({ view, location }: { view: MetricsView; location: PageLocation }) {
   return (
     <>
-      <Head title="Metrics">{plural(view.total, 'metric')} of the leading master</Head>
+      <PageHeader title="Metrics">{plural(view.total, 'metric')} of the leading master</PageHeader>
       <div class="tools">
-        <Filter place={place} label="Name" />
+        <Filter location={location} label="Name" />
       </div>
       {view.rows.length > 0 ? (
         <Table
@@ -34,11 +34,11 @@ export function MetricsPage({ view, place }: { view: MetricsView; place: Place }
           keyOf={({ name }) => name}
         />
       ) : (
-        <Nothing>
-          {place.query.has('q')
+        <EmptyState>
+          {location.query.has('q')
             ? 'No metric matches.'
             : 'No metrics yet. They arrive every 5 seconds.'}
-        </Nothing>
+        </EmptyState>
       )}
       {view.total > view.rows.length && (
         <p class="foot">

@@ -1,10 +1,10 @@
 import { call } from '../calls.ts'
 import { Charts } from '../chart.tsx'
-import { Confirm, Count, Head, Memory } from '../parts.tsx'
-import { href, type Place } from '../place.ts'
-import { type Column, Facets, Filter, Foot, Table } from '../table.tsx'
+import { Confirm, Count, Memory, PageHeader } from '../components.tsx'
+import { plural } from '../format.ts'
+import { href, type PageLocation } from '../location.ts'
+import { type Column, Facets, Filter, Table, TableFooter } from '../table.tsx'
 import type { OfferRow, OffersView } from '../view-models.ts'
-import { plural } from '../words.ts'
 
 const columns: readonly Column<OfferRow>[] = [
   {
@@ -37,17 +37,17 @@ const columns: readonly Column<OfferRow>[] = [
   },
 ]
 
-export function OffersPage({ view, place }: { view: OffersView; place: Place }) {
+export function OffersPage({ view, location }: { view: OffersView; location: PageLocation }) {
   return (
     <>
-      <Head title="Offers">
+      <PageHeader title="Offers">
         {view.total === 0 ? 'No offer is' : plural(view.total, 'offer is', 'offers are')} waiting
         for an answer
-      </Head>
+      </PageHeader>
       <Charts series={view.series} />
       <div class="tools section">
-        <Filter place={place} label="Framework or host" />
-        <Facets facets={view.facets} place={place} />
+        <Filter location={location} label="Framework or host" />
+        <Facets facets={view.facets} location={location} />
       </div>
       {view.rows.length > 0 && (
         <Table
@@ -58,7 +58,13 @@ export function OffersPage({ view, place }: { view: OffersView; place: Place }) 
           keyOf={({ id }) => id}
         />
       )}
-      <Foot part={view} place={place} noun="offer" command="meseta offer ls" rows={view.rows} />
+      <TableFooter
+        part={view}
+        location={location}
+        noun="offer"
+        command="meseta offer ls"
+        rows={view.rows}
+      />
     </>
   )
 }

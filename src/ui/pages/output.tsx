@@ -3,11 +3,11 @@
 import { useEffect, useRef, useState } from 'hono/jsx/dom'
 import { downloadAddress, Refused, readPiece } from '../calls.ts'
 import { isChecked, valueIn } from '../fields.ts'
+import { bytes, count } from '../format.ts'
+import { hrefWith, type PageLocation } from '../location.ts'
 import { Icon } from '../marks.tsx'
 import { LineReader, spansOf } from '../output-text.ts'
-import { hrefWith, type Place } from '../place.ts'
 import type { TaskView } from '../view-models.ts'
-import { bytes, count } from '../words.ts'
 
 const pieceBytes = 256 * 1024
 /** Number of lines kept in the page. The whole file can be downloaded. */
@@ -83,8 +83,8 @@ function useTail(agent: string, path: string, over: boolean, lastBytes: number):
   return text
 }
 
-export function Output({ task, place }: { task: TaskView; place: Place }) {
-  const file = place.query.get('file') ?? 'stdout'
+export function Output({ task, location }: { task: TaskView; location: PageLocation }) {
+  const file = location.query.get('file') ?? 'stdout'
   const path = file.startsWith('/') ? file : `${task.sandbox}/${file}`
   const [tailBytes, setTailBytes] = useState(pieceBytes)
   const text = useTail(task.agent, path, task.over, tailBytes)
@@ -130,14 +130,14 @@ export function Output({ task, place }: { task: TaskView; place: Place }) {
           {['stdout', 'stderr'].map((name) => (
             <a
               key={name}
-              href={hrefWith(place, { file: name === 'stdout' ? '' : name })}
+              href={hrefWith(location, { file: name === 'stdout' ? '' : name })}
               aria-current={name === file ? 'true' : undefined}
             >
               {name}
             </a>
           ))}
           {file.startsWith('/') && (
-            <a href={hrefWith(place, {})} aria-current="true">
+            <a href={hrefWith(location, {})} aria-current="true">
               {file.slice(file.lastIndexOf('/') + 1)}
             </a>
           )}
@@ -311,8 +311,8 @@ export function LastLines({ task, whole }: { task: TaskView; whole: string }) {
       <pre>
         {lines.slice(-summaryLines).map((line, index) => (
           <div key={index}>
-            {spansOf(line).map(({ text: part, look }, place) => (
-              <span key={place} class={look}>
+            {spansOf(line).map(({ text: part, look }, location) => (
+              <span key={location} class={look}>
                 {part}
               </span>
             ))}

@@ -1,11 +1,11 @@
 import type { Child } from 'hono/jsx'
 import { Charts } from '../chart.tsx'
+import { Command, PageHeader, Resources, Share } from '../components.tsx'
+import { count, stateLabel } from '../format.ts'
+import { href } from '../location.ts'
 import { Icon, MarkOf } from '../marks.tsx'
-import { Command, Head, Resources, Share } from '../parts.tsx'
-import { href } from '../place.ts'
 import { Age, Time } from '../times.tsx'
-import type { EventRow, Frame, Matter, OverviewView } from '../view-models.ts'
-import { count, said } from '../words.ts'
+import type { Alert, EventRow, Frame, OverviewView } from '../view-models.ts'
 
 interface OverviewProps {
   readonly view: OverviewView
@@ -18,7 +18,7 @@ export function OverviewPage({ view, frame }: OverviewProps) {
   if (frame && Object.keys(frame.agents).length === 0) return <Empty master={master} />
   return (
     <>
-      <Head title="Overview">
+      <PageHeader title="Overview">
         {master ? (
           <>
             Leader {master} since <Time at={elected} />
@@ -28,7 +28,7 @@ export function OverviewPage({ view, frame }: OverviewProps) {
         ) : (
           'No leading master'
         )}
-      </Head>
+      </PageHeader>
       {frame && (
         <div class="figures">
           <Figures
@@ -60,8 +60,8 @@ export function OverviewPage({ view, frame }: OverviewProps) {
           <section class="list">
             <h2>Needs attention</h2>
             <ul>
-              {matters.map((matter) => (
-                <MatterRow key={matter.link + matter.text} matter={matter} />
+              {matters.map((alert) => (
+                <AlertRow key={alert.link + alert.text} alert={alert} />
               ))}
               {matters.length === 0 && <li class="muted">No problems.</li>}
             </ul>
@@ -133,7 +133,7 @@ function Figures({ title, counts, always, link }: FiguresProps) {
                 <b>{count(value)}</b>
                 <span>
                   <MarkOf state={state} />
-                  {said(state)[1]}
+                  {stateLabel(state)[1]}
                 </span>
               </a>
             </li>
@@ -144,11 +144,11 @@ function Figures({ title, counts, always, link }: FiguresProps) {
   )
 }
 
-function MatterRow({ matter: { state, kind, name, text, link, since } }: { matter: Matter }) {
+function AlertRow({ alert: { state, kind, name, text, link, since } }: { alert: Alert }) {
   return (
     <li>
       <MarkOf state={state} />
-      <a class="matter" href={`#${link}`}>
+      <a class="alert" href={`#${link}`}>
         {kind} <b>{name}</b> {text}
       </a>
       <span class="muted">{since !== undefined && <Age since={since} />}</span>

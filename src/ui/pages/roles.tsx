@@ -1,9 +1,9 @@
 import { useState } from 'hono/jsx/dom'
-import { Count, Head, Nothing } from '../parts.tsx'
+import { Count, EmptyState, PageHeader } from '../components.tsx'
+import { count, memory, memoryUnit, plural } from '../format.ts'
 import { RoleForm } from '../role-form.tsx'
 import { type Column, Table } from '../table.tsx'
 import type { RoleRow, RolesView } from '../view-models.ts'
-import { count, memory, memoryUnit, plural } from '../words.ts'
 
 type Amount = RoleRow['amounts'][number]
 
@@ -16,7 +16,7 @@ function Quota({ of }: { of: Amount | undefined }) {
   const { name, total, allocated, offered, guarantee, limit } = of
   const isSize = name === 'mem' || name === 'disk'
   const [unit, size] = isSize ? memoryUnit(limit ?? total) : ['', 1]
-  const told = (value: number) => count(Math.round((value / size) * 10) / 10)
+  const format = (value: number) => count(Math.round((value / size) * 10) / 10)
   const whole = limit ?? total
   const part = (value: number) => `${whole > 0 ? Math.min(100, (100 * value) / whole) : 0}%`
   return (
@@ -24,14 +24,14 @@ function Quota({ of }: { of: Amount | undefined }) {
       <span class="bar" style={{ '--allocated': part(allocated), '--offered': part(offered) }}>
         {offered > 0 && <i />}
         {guarantee !== undefined && (
-          <u style={{ left: part(guarantee) }} title={`guarantee ${told(guarantee)} ${unit}`} />
+          <u style={{ left: part(guarantee) }} title={`guarantee ${format(guarantee)} ${unit}`} />
         )}
       </span>
       <span>
-        {limit === undefined && isSize ? memory(allocated) : told(allocated)}{' '}
+        {limit === undefined && isSize ? memory(allocated) : format(allocated)}{' '}
         {limit !== undefined && (
           <span class="muted">
-            of {told(limit)} {unit}
+            of {format(limit)} {unit}
           </span>
         )}
       </span>
@@ -97,15 +97,15 @@ export function RolesPage({ view }: { view: RolesView }) {
   const chosen = view.rows.find(({ name }) => name === edited)
   return (
     <>
-      <Head title="Roles">
+      <PageHeader title="Roles">
         {plural(view.rows.length, 'role')}, {limited.length === 0 ? 'none' : count(limited.length)}{' '}
         with a limit
-      </Head>
+      </PageHeader>
       {chosen && <RoleForm key={edited} role={chosen} close={() => setEdited(undefined)} />}
       {view.rows.length > 0 ? (
         <Table label="Roles" columns={columns} rows={view.rows} keyOf={({ name }) => name} />
       ) : (
-        <Nothing>No framework is subscribed, and no role has a quota or a weight.</Nothing>
+        <EmptyState>No framework is subscribed, and no role has a quota or a weight.</EmptyState>
       )}
       <p class="foot">
         <span>

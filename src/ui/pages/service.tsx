@@ -1,12 +1,12 @@
 import { useState } from 'hono/jsx/dom'
 import { callScheduler } from '../calls.ts'
+import { Command, Confirm, Facts, factsOf, PageHeader } from '../components.tsx'
 import { valueIn } from '../fields.ts'
+import { count, plural, sentence, stateLabel } from '../format.ts'
+import { href } from '../location.ts'
 import { MarkOf, State } from '../marks.tsx'
-import { Command, Confirm, Facts, factsOf, Head } from '../parts.tsx'
-import { href } from '../place.ts'
 import { type Column, Table } from '../table.tsx'
 import { Age, Time } from '../times.tsx'
-import { count, plural, said, sentence } from '../words.ts'
 import type { InstanceRow, ServiceView } from '../workload-view-models.ts'
 import { TrafficShares } from './traffic.tsx'
 
@@ -29,7 +29,7 @@ const columns: readonly Column<InstanceRow>[] = [
     look: 'cell right end',
     // A running instance becomes available after a while.
     cell: ({ state }) => (
-      <State state={state === 'running' ? 'starting' : state}>{said(state)[1]}</State>
+      <State state={state === 'running' ? 'starting' : state}>{stateLabel(state)[1]}</State>
     ),
   },
   {
@@ -62,7 +62,7 @@ export function ServicePage({ view }: { view: ServiceView }) {
   const earlier = versions.filter((each) => each !== version).at(-1)
   return (
     <>
-      <Head
+      <PageHeader
         above={<a href="#/services">Services</a>}
         title={
           <>
@@ -99,9 +99,10 @@ export function ServicePage({ view }: { view: ServiceView }) {
           </>
         }
       >
-        {sentence(said(state)[1])}, {count(available)} of {plural(wanted, 'instance')} available
+        {sentence(stateLabel(state)[1])}, {count(available)} of {plural(wanted, 'instance')}{' '}
+        available
         {reason && `: ${reason}`}
-      </Head>
+      </PageHeader>
       {changing.has(state) && <Update view={view} />}
       <div class="columns">
         <div>

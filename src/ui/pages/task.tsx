@@ -1,14 +1,14 @@
+import { Command, Confirm, Facts, factsOf, PageHeader } from '../components.tsx'
+import { duration, memory, momentTime, sentence, stateLabel } from '../format.ts'
 import { now } from '../live.ts'
+import { href, type PageLocation } from '../location.ts'
 import { MarkOf } from '../marks.tsx'
-import { Command, Confirm, Facts, factsOf, Head } from '../parts.tsx'
-import { href, type Place } from '../place.ts'
 import { Age, isoTime, Time } from '../times.tsx'
 import type { Step, TaskView } from '../view-models.ts'
-import { duration, memory, momentTime, said, sentence } from '../words.ts'
 import { Exec } from './exec.tsx'
 import { Files } from './files.tsx'
 import { LastLines, Output } from './output.tsx'
-import { kill } from './tasks.tsx'
+import { kill } from './task-list.tsx'
 import { UsageCharts } from './usage.tsx'
 
 const tabs = [
@@ -18,15 +18,15 @@ const tabs = [
   ['exec', 'Exec'],
 ] as const
 
-export function TaskPage({ view, place }: { view: TaskView; place: Place }) {
+export function TaskPage({ view, location }: { view: TaskView; location: PageLocation }) {
   const { framework, frameworkName, id, name, state, over } = view
-  const tab = place.path[3] ?? ''
-  const begun = place.query.get('begun')
+  const tab = location.path[3] ?? ''
+  const begun = location.query.get('begun')
   const address = (path: string) =>
     `${href(...['tasks', framework, id, path].filter(Boolean))}${begun ? `?begun=${begun}` : ''}`
   return (
     <>
-      <Head
+      <PageHeader
         above={
           <>
             <a href="#/tasks">Tasks</a> /{' '}
@@ -48,7 +48,7 @@ export function TaskPage({ view, place }: { view: TaskView; place: Place }) {
         }
       >
         <Sentence view={view} />
-      </Head>
+      </PageHeader>
       <nav class="tabs" aria-label="Parts of the task">
         {tabs.map(([path, title]) => (
           <a key={path} href={address(path)} aria-current={path === tab ? 'page' : undefined}>
@@ -57,9 +57,9 @@ export function TaskPage({ view, place }: { view: TaskView; place: Place }) {
         ))}
       </nav>
       {tab === 'output' ? (
-        <Output key={view.sandbox} task={view} place={place} />
+        <Output key={view.sandbox} task={view} location={location} />
       ) : tab === 'files' ? (
-        <Files task={view} place={place} />
+        <Files task={view} location={location} />
       ) : tab === 'exec' ? (
         <Exec task={view} />
       ) : (
@@ -71,7 +71,7 @@ export function TaskPage({ view, place }: { view: TaskView; place: Place }) {
 
 /** `Failed after 2 m 3 s on host12: exit 3` */
 function Sentence({ view: { state, started, ended, agent, host, result } }: { view: TaskView }) {
-  const [, word] = said(state)
+  const [, word] = stateLabel(state)
   const after =
     started !== undefined && ended !== undefined && ` after ${duration(ended - started)}`
   const isRunning = started !== undefined && ended === undefined
@@ -183,7 +183,7 @@ function StepLine({ step, before }: { step: Step; before: Step | undefined }) {
       </time>
       <MarkOf state={state} />
       <b>
-        {said(state)[1]}
+        {stateLabel(state)[1]}
         {healthy === false && ', unhealthy'}
       </b>
       <span class="muted number">{pause !== undefined && `+${duration(pause)}`}</span>

@@ -1,9 +1,9 @@
 /** How clients reach a service, and the share of traffic for each version. */
 import { useState } from 'hono/jsx/dom'
 import { callScheduler } from '../calls.ts'
+import { Confirm } from '../components.tsx'
 import { valueIn } from '../fields.ts'
-import { Confirm } from '../parts.tsx'
-import { count } from '../words.ts'
+import { count } from '../format.ts'
 import type { Traffic } from '../workload-view-models.ts'
 
 export function TrafficShares({

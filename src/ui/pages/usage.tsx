@@ -2,8 +2,8 @@
 import { useEffect, useState } from 'hono/jsx/dom'
 import { read } from '../calls.ts'
 import { Charts } from '../chart.tsx'
+import { memoryUnit } from '../format.ts'
 import type { Series, TaskView, Usage } from '../view-models.ts'
-import { memoryUnit } from '../words.ts'
 
 const pauseMs = 2000
 /** Ten minutes. */

@@ -1,5 +1,5 @@
 /**
- * A command beside a task, with a terminal, like `meseta task exec -it` but over HTTP. The agent
+ * A command in a task's container, with a terminal, like `meseta task exec -it` but over HTTP. The agent
  * ends it when nobody has read its output for 20 s, so a closed page leaves nothing behind.
  */
 

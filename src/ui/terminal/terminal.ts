@@ -77,7 +77,7 @@ export class Terminal {
   }
 
   /** Reads output to screen readers. On-screen keyboards work better without it. */
-  async speak(isOn: boolean): Promise<void> {
+  async setScreenReaderMode(isOn: boolean): Promise<void> {
     const emulator = await this.#emulator
     if (emulator) emulator.options.screenReaderMode = isOn
   }

@@ -1,7 +1,7 @@
 /** Which requests need a login, and which of them change something. */
-import { callRefusal, wishOf } from '../../../actors/gateway/access/index.ts'
-import { demandPage } from '../../../actors/gateway/access/viewers.ts'
-import type { Services } from '../../../actors/gateway/context.ts'
+import { callRefusal, requiredAccessLevel } from '../../../actors/gateway/access/index.ts'
+import { authorizeEndpoint } from '../../../actors/gateway/access/viewers.ts'
+import type { GatewayContext } from '../../../actors/gateway/context.ts'
 import { routeOf } from '../../../actors/gateway/http/paths.ts'
 import type { CallRefused } from '../../../actors/gateway/http/responses.ts'
 import { parseAcls } from '../../../src/security/acl/index.ts'
@@ -16,7 +16,7 @@ const request = (line: string, type = 'application/json') => {
   return new Request(`http://localhost${path}`, { method, headers })
 }
 
-test('only pages that reveal nothing of the cluster need no login, however the path is written', () => {
+test('only paths that reveal nothing about the cluster need no login, however the path is written', () => {
   const rows: Record<string, string> = {
     'GET /': 'free',
     'GET /master/health': 'free',
@@ -36,8 +36,9 @@ test('only pages that reveal nothing of the cluster need no login, however the p
     'POST /ui/sign-in': 'sign-in',
     'POST /ui/sign-out': 'sign-out',
   }
-  for (const [line, wish] of Object.entries(rows)) assert.is(wishOf(request(line)), wish, line)
-  assert.is(wishOf(request('POST /agents/A1/api/v1', 'application/recordio')), 'write')
+  for (const [line, wish] of Object.entries(rows))
+    assert.is(requiredAccessLevel(request(line)), wish, line)
+  assert.is(requiredAccessLevel(request('POST /agents/A1/api/v1', 'application/recordio')), 'write')
 })
 
 test('a read-only login may query, subscribe and read files, and nothing else', async () => {
@@ -48,7 +49,7 @@ test('a read-only login may query, subscribe and read files, and nothing else', 
     warn() {},
   })
   const asked = request('POST /api/v1')
-  assert.is(await access.admit(asked, wishOf(asked), ''), undefined)
+  assert.is(await access.admit(asked, requiredAccessLevel(asked), ''), undefined)
   for (const type of ['GET_STATE', 'SUBSCRIBE', 'READ_FILE'])
     assert.is(callRefusal(asked, 'master.Call', { type }), undefined, type)
   for (const type of ['TEARDOWN', 'SET_LOGGING_LEVEL', 'LAUNCH_NESTED_CONTAINER', undefined])
@@ -56,7 +57,7 @@ test('a read-only login may query, subscribe and read files, and nothing else', 
   assert.is(callRefusal(asked, 'scheduler.Call', { type: 'SUBSCRIBE' })?.status, 403)
 })
 
-test('get_endpoints decides on the pages that Mesos names, also those of agents', () => {
+test('get_endpoints guards the endpoints that Mesos lists, including those of agents', () => {
   const rules = [
     { principals: { values: ['ops'] }, paths: { values: ['/containers'] } },
     { principals: { type: 'ANY' }, paths: { type: 'NONE' } },
@@ -64,9 +65,9 @@ test('get_endpoints decides on the pages that Mesos names, also those of agents'
   const acls = parseAcls({ get_endpoints: rules })
   assert.ok(acls.ok)
   const denied = (path: string, principal?: string) => {
-    const services = { acls: acls.value, principal } as unknown as Services
+    const context = { acls: acls.value, principal } as unknown as GatewayContext
     try {
-      demandPage(services, routeOf(path))
+      authorizeEndpoint(context, routeOf(path))
       return false
     } catch (error) {
       assert.is((error as CallRefused).code, 'DENIED')

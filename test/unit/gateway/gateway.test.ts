@@ -1,9 +1,9 @@
 import { acceptsGzip } from '../../../actors/gateway/http/compression.ts'
-import { jsonPieces, lazily } from '../../../actors/gateway/http/lazy-json.ts'
-import { embeddingProblem, guardProblem } from '../../../actors/gateway/http/origin-check.ts'
-import { isKnown, routeOf } from '../../../actors/gateway/http/paths.ts'
+import { jsonPieces, lazyMap } from '../../../actors/gateway/http/lazy-json.ts'
+import { embeddingProblem, originProblem } from '../../../actors/gateway/http/origin-check.ts'
+import { isKnownPath, routeOf } from '../../../actors/gateway/http/paths.ts'
 import { jsonRecord, readRecords } from '../../../actors/gateway/http/recordio.ts'
-import { Outlet } from '../../../actors/gateway/http/response-stream.ts'
+import { ResponseStream } from '../../../actors/gateway/http/response-stream.ts'
 import { operatorStatus, schedulerStatus } from '../../../actors/gateway/http/status-codes.ts'
 import {
   addressNumber,
@@ -33,7 +33,7 @@ test('the longest known path wins, however it is written', () => {
   for (const [pathname, [path, rest]] of Object.entries(rows)) {
     assert.equal(routeOf(pathname), { path, rest }, pathname)
   }
-  assert.not.ok(isKnown('/api/v10'))
+  assert.not.ok(isKnownPath('/api/v10'))
 })
 
 test('answers are compressed for clients that accept it', () => {
@@ -50,11 +50,11 @@ test('answers are compressed for clients that accept it', () => {
 })
 
 test('a document whose lists are written lazily is the same text', () => {
-  const items = [{ a: 1 }, { b: lazily([2, 3], (n) => ({ n })) }]
-  const text = [...jsonPieces({ x: 'ü', none: undefined, items: lazily(items, (each) => each) })]
+  const items = [{ a: 1 }, { b: lazyMap([2, 3], (n) => ({ n })) }]
+  const text = [...jsonPieces({ x: 'ü', none: undefined, items: lazyMap(items, (each) => each) })]
   const whole = { x: 'ü', items: [{ a: 1 }, { b: [{ n: 2 }, { n: 3 }] }] }
   assert.is(text.join(''), JSON.stringify(whole))
-  assert.is([...jsonPieces({ empty: lazily([], () => ({})) })].join(''), '{"empty":[]}')
+  assert.is([...jsonPieces({ empty: lazyMap([], () => ({})) })].join(''), '{"empty":[]}')
 })
 
 test('the most specific entry of Accept decides', () => {
@@ -71,7 +71,7 @@ test('the most specific entry of Accept decides', () => {
   }
 })
 
-test('a stream is labelled as its client asks, whatever else it takes', () => {
+test('a stream is labelled as its client asks, whatever else the client accepts', () => {
   const [json, protobuf, recordio] = ['json', 'x-protobuf', 'recordio'].map(
     (name) => `application/${name}`,
   ) as [string, string, string]
@@ -91,7 +91,7 @@ test('a stream is labelled as its client asks, whatever else it takes', () => {
 
 test('hosts by address and localhost are served, other names and origins only if allowed', () => {
   const allowed = { hosts: ['gate.example'], origins: ['https://dash.example'] }
-  const problem = (headers: Record<string, string>) => guardProblem(new Headers(headers), allowed)
+  const problem = (headers: Record<string, string>) => originProblem(new Headers(headers), allowed)
   for (const host of ['localhost:5050', '127.0.0.1', '[::1]:5050', 'GATE.example:80']) {
     assert.is(problem({ host }), undefined, host)
   }
@@ -141,11 +141,11 @@ test('refusals have the HTTP statuses of Mesos', () => {
 })
 
 test('a client that does not read loses its stream, not single events', async () => {
-  const outlet = new Outlet()
+  const output = new ResponseStream()
   const record = new Uint8Array(1024 * 1024)
-  const written = Array.from({ length: 9 }, () => outlet.write(record))
+  const written = Array.from({ length: 9 }, () => output.write(record))
   assert.equal([written.indexOf(false), written.length], [8, 9])
-  const error = await outlet.body.getReader().read().catch(String)
+  const error = await output.body.getReader().read().catch(String)
   assert.match(error, 'does not read')
 })
 

@@ -1,6 +1,6 @@
 /** The logs of nodes as files that grow. */
 
-import type { Services } from '../../../actors/gateway/context.ts'
+import type { GatewayContext } from '../../../actors/gateway/context.ts'
 import { logFiles } from '../../../actors/gateway/files/logs.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import { assert, suite } from '../../support/suite.ts'
@@ -19,8 +19,11 @@ function nodeWith(messages: string[]) {
     }))
     return { lines: all.slice(after).slice(-Math.min(3, lines)) }
   }
-  const ways = { cluster: { call, traffic: {} }, subjects: subjects('test') } as unknown as Services
-  return logFiles('/master/log', () => 'master@master-1', ways)
+  const context = {
+    cluster: { call, traffic: {} },
+    subjects: subjects('test'),
+  } as unknown as GatewayContext
+  return logFiles('/master/log', () => 'master@master-1', context)
 }
 
 const line = (text: string) => `2026-01-02T00:00:00.000Z INFO  ${text}\n`
@@ -44,7 +47,7 @@ test('a log is a file that grows, over gaps and restarts of its node', async () 
   assert.is(file?.size, (await text()).length)
 })
 
-test('there is no other file', async () => {
+test('the log is the only file of a node', async () => {
   const log = nodeWith(['one'])
   const codeOf = (reading: Promise<unknown>) =>
     reading.then(

@@ -2,8 +2,8 @@
 
 import { askMaster } from '../../../actors/gateway/cluster/ask-master.ts'
 import type { Cluster } from '../../../actors/gateway/cluster/client.ts'
-import { SharedReads } from '../../../actors/gateway/cluster/read-cache.ts'
-import { Repeats } from '../../../actors/gateway/cluster/retries.ts'
+import { ReadCache } from '../../../actors/gateway/cluster/read-cache.ts'
+import { Retries } from '../../../actors/gateway/cluster/retries.ts'
 import { CallRefused } from '../../../actors/gateway/http/responses.ts'
 import { subjects } from '../../../protocol/index.ts'
 import { GetRoles } from '../../../protocol/operator.ts'
@@ -31,8 +31,8 @@ test('frameworks that do not fit into one answer come in pages, with their offer
       return { type: call.type, get_frameworks, next_page_token }
     },
   } as unknown as Cluster
-  const ways = { cluster, subjects: subjects('meseta') }
-  const answer = await askMaster({ type: 'GET_FRAMEWORKS' }, ways)
+  const context = { cluster, subjects: subjects('meseta') }
+  const answer = await askMaster({ type: 'GET_FRAMEWORKS' }, context)
   assert.equal(answer, {
     type: 'GET_FRAMEWORKS',
     get_frameworks: {
@@ -48,7 +48,7 @@ test('frameworks that do not fit into one answer come in pages, with their offer
 test('simultaneous readers share an answer; a refusal is not kept', async () => {
   const clock = virtualClock()
   let calls = 0
-  const reads = new SharedReads(
+  const reads = new ReadCache(
     async () => {
       if (++calls === 1) throw refuse('NO_LEADER')
       return { type: 'GET_ROLES', calls }
@@ -66,16 +66,16 @@ test('simultaneous readers share an answer; a refusal is not kept', async () => 
   assert.is(calls, 3)
 })
 
-test('a call that has to wait is repeated until it is accepted', async () => {
+test('a rate-limited call is retried until it is accepted', async () => {
   const clock = virtualClock()
   let calls = 0
-  await new Repeats(clock).send(async () => {
+  await new Retries(clock).send(async () => {
     if (++calls < 4) throw refuse('RATE_LIMITED')
   })
   assert.is(calls, 1)
   await clock.advance(10_000)
   assert.is(calls, 4)
-  const other = new Repeats(clock).send(async () => Promise.reject(refuse('NO_LEADER')))
+  const other = new Retries(clock).send(async () => Promise.reject(refuse('NO_LEADER')))
   assert.is(await other.catch(({ code }) => code), 'NO_LEADER')
 })
 

@@ -1,6 +1,11 @@
 /** Logins over HTTP, without a server. */
 import { digestOf, Logins, parseCredentials } from '../../../src/security/http/credentials.ts'
-import { HttpAccess, loginOf, type Wish, writeRefusal } from '../../../src/security/http/index.ts'
+import {
+  type AccessLevel,
+  HttpAccess,
+  loginOf,
+  writeRefusal,
+} from '../../../src/security/http/index.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('logins over HTTP')
@@ -32,7 +37,7 @@ function world(given: object[] = credentials) {
       },
       warn: (message) => warnings.push(message),
     }),
-    async ask(headers: Record<string, string>, wish: Wish = 'read', path = '/state') {
+    async ask(headers: Record<string, string>, wish: AccessLevel = 'read', path = '/state') {
       const request = new Request(`http://localhost:5050${path}`, {
         headers: { host: 'localhost:5050', ...headers },
       })
@@ -70,11 +75,11 @@ test('a name with its secret, or a token alone, is a login', async () => {
   }
 })
 
-test("a refusal names the ways to log in, and does not open the browser's own dialog on pages", async () => {
-  const ways = async (path: string) =>
+test("a refusal names the authentication schemes, and does not open the browser's own dialog on pages", async () => {
+  const schemes = async (path: string) =>
     (await world().ask({}, 'read', path)).answer?.headers.get('www-authenticate')
-  assert.is(await ways('/state'), 'Bearer realm="meseta", Basic realm="meseta", charset="UTF-8"')
-  assert.is(await ways('/ui/live'), 'Bearer realm="meseta"')
+  assert.is(await schemes('/state'), 'Bearer realm="meseta", Basic realm="meseta", charset="UTF-8"')
+  assert.is(await schemes('/ui/live'), 'Bearer realm="meseta"')
 })
 
 test('after five wrong guesses a client waits, even with the right secret', async () => {

@@ -104,7 +104,7 @@ if (chromium === undefined) {
     )
   }
 
-  test('a long list comes in parts, and the address keeps the filter', slow, async () => {
+  test('a long list is paginated, and the address keeps the filter', slow, async () => {
     const { page } = await open(at('/tasks'))
     const rows = page.getByRole('table', { name: 'Tasks' }).locator('tbody tr')
     // Those in sight come first.

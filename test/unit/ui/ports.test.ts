@@ -4,7 +4,7 @@ import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('the port of the web pages')
 
-test('a port in use gives way to the next', async () => {
+test('a port in use is skipped', async () => {
   const server = createServer()
   const taken = await new Promise<number>((resolve) => {
     server.listen(0, '127.0.0.1', () => resolve((server.address() as { port: number }).port))

@@ -18,7 +18,7 @@ test('an unchanged quota is not sent', () => {
   assert.is(changedQuota(role(), texts, touched), undefined)
 })
 
-test('a change leaves the rest of the quota as it is by now', () => {
+test('a change keeps the current values of the rest of the quota', () => {
   const after = { guarantees: { disk: '' }, limits: { ...texts.limits, mem: '64000' } }
   const meanwhile = role({ guarantees, limits: { ...limits, cpus: 90 } })
   assert.equal(changedQuota(meanwhile, texts, after), {

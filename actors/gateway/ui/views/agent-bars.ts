@@ -16,7 +16,7 @@ export function agentBars(contents: Contents, resource: 'cpus' | 'mem'): AgentBa
   if (agents.size === 0 || agents.size > agentsMax) return undefined
   const ofAgents = new Map<string, AgentBar['tasks'][number][]>()
   for (const row of tasks) {
-    if (row.place === 'completed') continue
+    if (row.list === 'completed') continue
     const { id, name, framework, frameworkName, [resource]: amount } = taskRow(row, contents)
     const own = entryOf(ofAgents, row.agent, () => [])
     if (own.length >= tasksMax) continue

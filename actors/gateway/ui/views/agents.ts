@@ -10,20 +10,28 @@ import type {
   MissingView,
 } from '../../../../src/ui/view-models.ts'
 import type { Contents } from '../../mirror/index.ts'
-import type { Place } from '../location.ts'
+import type { PageLocation } from '../location.ts'
 import {
   byText,
   countedValues,
   entryOf,
-  fromOf,
-  increase,
-  partOf,
-  partSize,
+  increment,
+  offsetOf,
+  pageOfRows,
+  pageSize,
   textFilter,
 } from '../pagination.ts'
-import { agentRow, agentSums, conditionOf, frameworkName, known, msOf, rounded } from '../rows.ts'
+import {
+  agentRow,
+  agentSums,
+  conditionOf,
+  frameworkName,
+  msOf,
+  rounded,
+  withoutUndefined,
+} from '../rows.ts'
 import { agentBars } from './agent-bars.ts'
-import type { Sources } from './sources.ts'
+import type { ViewSources } from './sources.ts'
 import { latestTasks } from './tasks.ts'
 
 /** Problems first. */
@@ -45,7 +53,7 @@ interface Entry {
   readonly row: () => AgentRow
 }
 
-function entriesOf(contents: Contents, { history }: Sources): Entry[] {
+function entriesOf(contents: Contents, { history }: ViewSources): Entry[] {
   const entries: Entry[] = []
   for (const agent of contents.agents.values()) {
     const { hostname } = agent.agent_info
@@ -54,7 +62,7 @@ function entriesOf(contents: Contents, { history }: Sources): Entry[] {
   }
   const absent = (id: string, host: string, condition: AgentCondition, since?: number) => {
     const tasks = contents.tasks.countsOfAgent(id).TASK_UNREACHABLE ?? 0
-    const row = { id, host, condition, tasks, amounts: [], ...known({ since }) }
+    const row = { id, host, condition, tasks, amounts: [], ...withoutUndefined({ since }) }
     entries.push({ host, condition, row: () => row })
   }
   for (const { id, hostname } of contents.recoveredAgents) {
@@ -66,12 +74,12 @@ function entriesOf(contents: Contents, { history }: Sources): Entry[] {
   return entries
 }
 
-export function agentConditions(contents: Contents, sources: Sources) {
+export function agentConditions(contents: Contents, sources: ViewSources) {
   const counts = new Map<string, number>()
-  for (const agent of contents.agents.values()) increase(counts, conditionOf(agent))
+  for (const agent of contents.agents.values()) increment(counts, conditionOf(agent))
   if (contents.recoveredAgents.length > 0) counts.set('recovering', contents.recoveredAgents.length)
   for (const { id } of sources.history.lostAgents.values()) {
-    if (!contents.agents.has(id)) increase(counts, 'unreachable')
+    if (!contents.agents.has(id)) increment(counts, 'unreachable')
   }
   return counts
 }
@@ -79,16 +87,20 @@ export function agentConditions(contents: Contents, sources: Sources) {
 /** Attributes that distinguish agents, as filters of the list. */
 const facetsMax = 4
 
-export function agentsView(place: Place, contents: Contents, sources: Sources): AgentsView {
-  const { query } = place
-  const matches = textFilter(place)
+export function agentsView(
+  location: PageLocation,
+  contents: Contents,
+  sources: ViewSources,
+): AgentsView {
+  const { query } = location
+  const matches = textFilter(location)
   const all = entriesOf(contents, sources)
   const conditions = new Map<string, number>()
   const attributes = new Map<string, Map<string, number>>()
   const wanted = [...query].filter(([name]) => name.startsWith('a.'))
   const condition = query.get('state') ?? ''
   const rows = all.filter(({ agent, host, condition: own }) => {
-    const values = agent === undefined ? [] : placesOf(agent)
+    const values = agent === undefined ? [] : topologyOf(agent)
     if (
       matches !== undefined &&
       !matches(host, agent?.agent_info.id?.value ?? '', ...values.map(([, value]) => value))
@@ -100,24 +112,24 @@ export function agentsView(place: Place, contents: Contents, sources: Sources): 
       )
     )
       return false
-    increase(conditions, own)
+    increment(conditions, own)
     if (condition !== '' && condition !== own) return false
     for (const [name, value] of values) {
-      increase(
+      increment(
         entryOf(attributes, name, () => new Map()),
         value,
       )
     }
     return true
   })
-  const from = Math.min(fromOf(place), Math.max(0, rows.length - 1))
+  const from = Math.min(offsetOf(location), Math.max(0, rows.length - 1))
   const order = orders[query.get('sort') ?? ''] ?? orders.trouble!
   return {
     page: 'agents',
     total: all.length,
     matching: rows.length,
     from,
-    size: partSize,
+    size: pageSize,
     facets: [
       { field: 'state', title: 'State', values: countedValues(conditions) },
       ...[...attributes]
@@ -130,7 +142,7 @@ export function agentsView(place: Place, contents: Contents, sources: Sources): 
           values: countedValues(counts),
         })),
     ],
-    rows: partOf(rows, from, order).map(({ row }) => row()),
+    rows: pageOfRows(rows, from, order).map(({ row }) => row()),
   }
 }
 
@@ -152,39 +164,39 @@ function shareOf({ agent }: Entry, name: 'cpus' | 'mem' | 'disk' | 'gpus'): numb
 }
 
 /** Region, zone and text attributes. */
-function placesOf({ agent_info }: AgentState): Array<readonly [string, string]> {
+function topologyOf({ agent_info }: AgentState): Array<readonly [string, string]> {
   const { fault_domain } = agent_info.domain ?? {}
-  const places: Array<readonly [string, string]> = []
+  const topology: Array<readonly [string, string]> = []
   if (fault_domain !== undefined) {
-    places.push(['region', fault_domain.region.name], ['zone', fault_domain.zone.name])
+    topology.push(['region', fault_domain.region.name], ['zone', fault_domain.zone.name])
   }
   for (const { name, text } of agent_info.attributes ?? []) {
-    if (text !== undefined) places.push([name, text.value])
+    if (text !== undefined) topology.push([name, text.value])
   }
-  return places
+  return topology
 }
 
 /** Maximum number of groups on the map; the others are combined. */
 const groupsMax = 200
-const frameworksLit = 12
+const highlightsMax = 12
 const steps = 6
 
 /** `/agents/map?by=rack&shade=mem&framework=ID` */
-export function mapView(place: Place, contents: Contents, sources: Sources): MapView {
-  const { query } = place
+export function mapView(location: PageLocation, contents: Contents, sources: ViewSources): MapView {
+  const { query } = location
   const shade =
     (['mem', 'disk', 'gpus'] as const).find((name) => name === query.get('shade')) ?? 'cpus'
   const entries = entriesOf(contents, sources)
-  const by = query.get('by') ?? commonPlace(entries)
+  const by = query.get('by') ?? defaultGrouping(entries)
   const lit = query.get('framework') ?? ''
   const agentsOf = new Map<string, Set<string>>()
-  for (const { framework, agent, place: list } of contents.tasks) {
+  for (const { framework, agent, list } of contents.tasks) {
     if (list === 'completed') continue
     entryOf(agentsOf, framework, () => new Set()).add(agent)
   }
   const groups = new Map<string, Entry[]>()
   for (const entry of entries.sort(orders.host)) {
-    const name = (entry.agent && placesOf(entry.agent).find(([each]) => each === by)?.[1]) ?? ''
+    const name = (entry.agent && topologyOf(entry.agent).find(([each]) => each === by)?.[1]) ?? ''
     const key = groups.has(name) || groups.size < groupsMax ? name : ''
     entryOf(groups, key, () => []).push(entry)
   }
@@ -212,8 +224,8 @@ export function mapView(place: Place, contents: Contents, sources: Sources): Map
     frameworks: [...agentsOf]
       .map(([id, agents]) => ({ id, name: frameworkName(id, contents), agents: agents.size }))
       .sort((left, right) => right.agents - left.agents)
-      .slice(0, frameworksLit),
-    ...known({
+      .slice(0, highlightsMax),
+    ...withoutUndefined({
       bars: shade === 'cpus' || shade === 'mem' ? agentBars(contents, shade) : undefined,
     }),
   }
@@ -230,11 +242,11 @@ const letters: Readonly<Record<AgentCondition, string>> = {
 }
 
 /** The most common grouping: the zone, or an attribute such as the rack. */
-function commonPlace(entries: readonly Entry[]): string {
+function defaultGrouping(entries: readonly Entry[]): string {
   const names = new Set(
     entries
       .slice(0, 100)
-      .flatMap(({ agent }) => (agent ? placesOf(agent) : []).map(([name]) => name)),
+      .flatMap(({ agent }) => (agent ? topologyOf(agent) : []).map(([name]) => name)),
   )
   return ['rack', 'zone', ...names].find((name) => names.has(name)) ?? ''
 }
@@ -243,9 +255,9 @@ const tasksShown = 50
 
 /** `/agents/ID`, or `/agents/HOST`. */
 export function agentView(
-  { path }: Place,
+  { path }: PageLocation,
   contents: Contents,
-  sources: Sources,
+  sources: ViewSources,
 ): AgentView | MissingView {
   const wanted = path[1] ?? ''
   const entry = entriesOf(contents, sources).find(
@@ -266,10 +278,10 @@ export function agentView(
     page: 'agent',
     ...row,
     attributes:
-      agent === undefined ? [] : placesOf(agent).map(([name, value]) => ({ name, value })),
+      agent === undefined ? [] : topologyOf(agent).map(([name, value]) => ({ name, value })),
     reserved: agent === undefined ? [] : reservationsOf(agent),
     rows: latestTasks(contents, ({ agent: id }) => id === row.id, tasksShown),
-    ...known({
+    ...withoutUndefined({
       address: info?.port ? `${info.hostname}:${info.port}` : undefined,
       registered: msOf(agent?.reregistered_time ?? agent?.registered_time),
     }),

@@ -1,44 +1,44 @@
 /** Problems that need attention, for the overview. */
 import type { AgentState } from '../../../../protocol/v1/state.ts'
-import type { AgentCondition, Matter } from '../../../../src/ui/view-models.ts'
+import type { AgentCondition, Alert } from '../../../../src/ui/view-models.ts'
 import type { Contents } from '../../mirror/index.ts'
 import { link } from '../location.ts'
 import { entryOf } from '../pagination.ts'
-import { conditionOf, frameworkName, known } from '../rows.ts'
-import { soon } from '../soon.ts'
-import type { Sources } from './sources.ts'
-import { allWork, type Work } from './work.ts'
+import { conditionOf, frameworkName, withoutUndefined } from '../rows.ts'
+import { withTimeout } from '../timeout.ts'
+import type { ViewSources } from './sources.ts'
+import { listWorkloads, type Workloads } from './workloads.ts'
 
-const mattersMax = 8
+const alertsMax = 8
 /** Maximum time that the page waits for the scheduler of services and jobs. */
 const schedulerMs = 500
 
 /** The worst first. */
-export async function mattersOf(contents: Contents, sources: Sources): Promise<Matter[]> {
-  const { history, now, services } = sources
-  const work = await soon(allWork(sources), services.cluster.clock, schedulerMs)
-  const matters: Matter[] = []
+export async function listAlerts(contents: Contents, sources: ViewSources): Promise<Alert[]> {
+  const { history, now, context } = sources
+  const workloads = await withTimeout(listWorkloads(sources), context.cluster.clock, schedulerMs)
+  const alerts: Alert[] = []
   for (const { id, host, at } of history.lostAgents.values()) {
     if (contents.agents.has(id)) continue
     const lost = contents.tasks.countsOfAgent(id).TASK_UNREACHABLE ?? 0
     const text = lost === 0 ? 'is unreachable' : `is unreachable, with ${lost} of its tasks`
-    matters.push({ state: 'unreachable', name: host, text, link: link('agents', id), since: at })
+    alerts.push({ state: 'unreachable', name: host, text, link: link('agents', id), since: at })
   }
   for (const framework of contents.frameworks.values()) {
     const { id, name } = framework.framework_info
     if (framework.connected) continue
     const page = link('frameworks', id?.value ?? '')
-    matters.push({ state: 'disconnected', name, text: 'has lost its connection', link: page })
+    alerts.push({ state: 'disconnected', name, text: 'has lost its connection', link: page })
   }
-  matters.push(...(work === undefined ? [] : waitingOf(work)))
-  matters.push(...failuresOf(contents, now()), ...absencesOf(contents))
-  return matters.slice(0, mattersMax)
+  alerts.push(...(workloads === undefined ? [] : workloadAlerts(workloads)))
+  alerts.push(...taskFailureAlerts(contents, now()), ...inactiveAgentAlerts(contents))
+  return alerts.slice(0, alertsMax)
 }
 
 /** Services that lack instances for a known reason, and jobs whose last run failed. */
-function waitingOf({ services, jobs }: Work): Matter[] {
+function workloadAlerts({ services, jobs }: Workloads): Alert[] {
   return [
-    ...services.flatMap(({ name, state, available, count, reason }): Matter[] =>
+    ...services.flatMap(({ name, state, available, count, reason }): Alert[] =>
       available >= count || reason === undefined
         ? []
         : [
@@ -48,14 +48,14 @@ function waitingOf({ services, jobs }: Work): Matter[] {
             },
           ],
     ),
-    ...jobs.flatMap(({ name, last }): Matter[] =>
+    ...jobs.flatMap(({ name, last }): Alert[] =>
       last?.state !== 'failed' && last?.state !== 'missed'
         ? []
         : [
             {
               ...{ state: last.state, kind: 'job', name, link: link('jobs', name) },
               text: `${last.state === 'failed' ? 'failed' : 'missed its start time'}${last.reason ? `: ${last.reason}` : ''}`,
-              ...known({ since: last.ended && Math.round(last.ended * 1000) }),
+              ...withoutUndefined({ since: last.ended && Math.round(last.ended * 1000) }),
             },
           ],
     ),
@@ -70,10 +70,10 @@ const texts: Readonly<Partial<Record<AgentCondition, readonly [one: string, many
 }
 
 /** Agents that get no tasks, grouped by state. */
-function absencesOf({ agents }: Contents): Matter[] {
+function inactiveAgentAlerts({ agents }: Contents): Alert[] {
   const groups = new Map<AgentCondition, AgentState[]>()
   for (const agent of agents.values()) entryOf(groups, conditionOf(agent), () => []).push(agent)
-  return Object.entries(texts).flatMap(([state, [one, many]]): Matter[] => {
+  return Object.entries(texts).flatMap(([state, [one, many]]): Alert[] => {
     const [first, ...others] = groups.get(state as AgentCondition) ?? []
     if (first === undefined) return []
     const { hostname, id } = first.agent_info
@@ -86,7 +86,7 @@ const failureMs = 15 * 60_000
 const failuresShown = 4
 
 /** Frameworks with recently failed tasks, newest first. */
-function failuresOf(contents: Contents, nowMs: number): Matter[] {
+function taskFailureAlerts(contents: Contents, nowMs: number): Alert[] {
   const failures = new Map<string, { count: number; at: number }>()
   for (const { state, updated, framework } of contents.tasks) {
     const at = updated * 1000

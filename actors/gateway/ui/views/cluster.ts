@@ -14,40 +14,40 @@ import type {
   Series,
 } from '../../../../src/ui/view-models.ts'
 import type { Contents } from '../../mirror/index.ts'
-import type { Place } from '../location.ts'
-import { byText, countedValues, fromOf, increase, partSize, textFilter } from '../pagination.ts'
-import { clusterSums, frameworkName, known, rounded, sumsOf } from '../rows.ts'
-import { fewer } from './overview.ts'
-import type { Sources } from './sources.ts'
+import type { PageLocation } from '../location.ts'
+import { byText, countedValues, increment, offsetOf, pageSize, textFilter } from '../pagination.ts'
+import { clusterSums, frameworkName, rounded, sumsOf, withoutUndefined } from '../rows.ts'
+import { downsample } from './overview.ts'
+import type { ViewSources } from './sources.ts'
 
 export async function offersView(
-  place: Place,
+  location: PageLocation,
   contents: Contents,
-  { services, history }: Sources,
+  { context, history }: ViewSources,
 ): Promise<OffersView> {
-  const { get_offers } = await services.reads.read(GetOffers)
-  const matches = textFilter(place)
-  const framework = place.query.get('framework') ?? ''
+  const { get_offers } = await context.reads.read(GetOffers)
+  const matches = textFilter(location)
+  const framework = location.query.get('framework') ?? ''
   const frameworks = new Map<string, number>()
   const offers = get_offers.offers.filter(({ framework_id: { value }, hostname }) => {
     if (matches !== undefined && !matches(hostname, frameworkName(value, contents))) return false
-    increase(frameworks, value)
+    increment(frameworks, value)
     return framework === '' || framework === value
   })
-  const from = Math.min(fromOf(place), Math.max(0, offers.length - 1))
+  const from = Math.min(offsetOf(location), Math.max(0, offers.length - 1))
   const series = ([name, metric]: readonly [string, string]): Series => ({
     name,
     unit: 'a second',
     from: history.from ?? 0,
     to: history.to ?? 0,
-    values: fewer(history.rates(metric)).map(rounded),
+    values: downsample(history.rates(metric)).map(rounded),
   })
   return {
     page: 'offers',
     total: get_offers.offers.length,
     matching: offers.length,
     from,
-    size: partSize,
+    size: pageSize,
     facets: [
       {
         field: 'framework',
@@ -63,7 +63,7 @@ export async function offersView(
         ['Rescinded', 'master/offers_rescinded'],
       ] as const
     ).map(series),
-    rows: offers.slice(from, from + partSize).map((offer) => {
+    rows: offers.slice(from, from + pageSize).map((offer) => {
       const { cpus, mem, disk } = sumsOf(offer.resources)
       return {
         id: offer.id.value,
@@ -83,11 +83,11 @@ export async function offersView(
 type Scalars = Readonly<Record<string, ValueScalar>> | undefined
 
 export async function rolesView(
-  _: Place,
+  _: PageLocation,
   contents: Contents,
-  { services }: Sources,
+  { context }: ViewSources,
 ): Promise<RolesView> {
-  const { get_roles } = await services.reads.read(GetRoles)
+  const { get_roles } = await context.reads.read(GetRoles)
   const { total } = clusterSums(contents)
   const rows = (get_roles.roles ?? []).map((role): RoleRow => {
     const { name, weight, frameworks = [], quota } = role
@@ -106,7 +106,7 @@ export async function rolesView(
           total: rounded(total[of]),
           allocated: value(role.allocated, of) ?? 0,
           offered: value(role.offered, of) ?? 0,
-          ...known({
+          ...withoutUndefined({
             guarantee: value(quota?.guarantees, of),
             limit: value(quota?.limits, of),
           }),
@@ -118,13 +118,13 @@ export async function rolesView(
 }
 
 export async function maintenanceView(
-  _: Place,
+  _: PageLocation,
   contents: Contents,
-  { services }: Sources,
+  { context }: ViewSources,
 ): Promise<MaintenanceView> {
   const [{ get_maintenance_schedule }, { get_maintenance_status }] = await Promise.all([
-    services.reads.read(GetMaintenanceSchedule),
-    services.reads.read(GetMaintenanceStatus),
+    context.reads.read(GetMaintenanceSchedule),
+    context.reads.read(GetMaintenanceStatus),
   ])
   const { draining_machines = [], down_machines = [] } = get_maintenance_status.status
   const down = new Set(down_machines.map(({ hostname = '' }) => hostname))
@@ -148,7 +148,7 @@ export async function maintenanceView(
         framework: frameworkName(id, contents),
         answer,
       })),
-      ...known({ end: duration === undefined ? undefined : begin + duration / 1e6 }),
+      ...withoutUndefined({ end: duration === undefined ? undefined : begin + duration / 1e6 }),
     }
   })
   return {

@@ -3,9 +3,16 @@ import type { AttributeConstraint } from '../../../../protocol/v1/framework.ts'
 import type { FrameworkState } from '../../../../protocol/v1/state.ts'
 import type { FrameworksView, FrameworkView, MissingView } from '../../../../src/ui/view-models.ts'
 import type { Contents } from '../../mirror/index.ts'
-import type { Place } from '../location.ts'
+import type { PageLocation } from '../location.ts'
 import { byText, textFilter } from '../pagination.ts'
-import { amountsOf, clusterSums, frameworkRow, frameworkSums, known, sumsOf } from '../rows.ts'
+import {
+  amountsOf,
+  clusterSums,
+  frameworkRow,
+  frameworkSums,
+  sumsOf,
+  withoutUndefined,
+} from '../rows.ts'
 import { latestTasks } from './tasks.ts'
 
 /** Use the search to find more. */
@@ -13,8 +20,8 @@ const activeMax = 500
 const endedMax = 50
 const tasksShown = 50
 
-export function frameworksView(place: Place, contents: Contents): FrameworksView {
-  const matches = textFilter(place)
+export function frameworksView(location: PageLocation, contents: Contents): FrameworksView {
+  const matches = textFilter(location)
   const whole = clusterSums(contents).total
   const listed = (frameworks: Iterable<FrameworkState>, ended: boolean) =>
     [...frameworks]
@@ -32,7 +39,10 @@ export function frameworksView(place: Place, contents: Contents): FrameworksView
 }
 
 /** `/frameworks/ID`, or `/frameworks/NAME`. */
-export function frameworkView({ path }: Place, contents: Contents): FrameworkView | MissingView {
+export function frameworkView(
+  { path }: PageLocation,
+  contents: Contents,
+): FrameworkView | MissingView {
   const wanted = path[1] ?? ''
   const named = (list: ReadonlyMap<string, FrameworkState>) =>
     list.get(wanted) ?? [...list.values()].find((each) => each.framework_info.name === wanted)
@@ -63,7 +73,7 @@ export function frameworkView({ path }: Place, contents: Contents): FrameworkVie
     ),
     amounts: amountsOf(total, frameworkSums(framework), sumsOf(offered_resources)),
     rows: latestTasks(contents, ({ framework: id }) => id === row.id, tasksShown),
-    ...known({
+    ...withoutUndefined({
       host: info.hostname || undefined,
       principal: info.principal,
       webui: webAddress(info.webui_url),

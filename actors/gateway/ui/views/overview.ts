@@ -6,33 +6,33 @@ import type { Counts, Frame, OverviewView, Series } from '../../../../src/ui/vie
 import type { Contents } from '../../mirror/index.ts'
 import { eventRow } from '../event-rows.ts'
 import type { History } from '../history.ts'
-import type { Place } from '../location.ts'
+import type { PageLocation } from '../location.ts'
 import { byText } from '../pagination.ts'
 import {
   activeCounts,
   amountsOf,
   clusterSums,
   frameworkSums,
-  known,
   rounded,
   shareOf,
+  withoutUndefined,
 } from '../rows.ts'
 import { agentConditions } from './agents.ts'
-import { mattersOf } from './alerts.ts'
-import type { Sources } from './sources.ts'
+import { listAlerts } from './alerts.ts'
+import type { ViewSources } from './sources.ts'
 
 const endStates = ['FINISHED', 'FAILED', 'KILLED', 'LOST', 'ERROR', 'GONE', 'DROPPED'] as const
 
-export function frameOf(contents: Contents, sources: Sources): Frame {
-  const { services, history } = sources
-  const leader = services.leader()
+export function frameOf(contents: Contents, sources: ViewSources): Frame {
+  const { context, history } = sources
+  const leader = context.leader()
   return {
-    cluster: services.subjects.cluster,
+    cluster: context.subjects.cluster,
     agents: Object.fromEntries(agentConditions(contents, sources)),
     tasks: activeCounts(contents.tasks.counts()),
     ended: endedLately(history),
     frameworks: contents.frameworks.size,
-    ...known({
+    ...withoutUndefined({
       leader: leader && parsePid(leader.pid).node,
       lostAt: leader === undefined ? history.lostAt : undefined,
     }),
@@ -53,15 +53,15 @@ const eventsShown = 9
 const frameworksShown = 5
 
 export async function overviewView(
-  _: Place,
+  _: PageLocation,
   contents: Contents,
-  sources: Sources,
+  sources: ViewSources,
 ): Promise<OverviewView> {
-  const { services, history } = sources
+  const { context, history } = sources
   // Without a leader nobody would answer.
-  const isLed = services.leader() !== undefined
-  const master = isLed ? await services.reads.read(GetMaster) : undefined
-  const version = isLed ? await services.reads.read(GetVersion) : undefined
+  const hasLeader = context.leader() !== undefined
+  const master = hasLeader ? await context.reads.read(GetMaster) : undefined
+  const version = hasLeader ? await context.reads.read(GetVersion) : undefined
   const { total, allocated, offered } = clusterSums(contents)
   const { elected_time, masters } = master?.get_master ?? {}
   if (masters !== undefined) history.masters = [...masters].sort(byText)
@@ -69,7 +69,7 @@ export async function overviewView(
     page: 'overview',
     resources: amountsOf(total, allocated, offered),
     series: seriesOf(history),
-    matters: await mattersOf(contents, sources),
+    matters: await listAlerts(contents, sources),
     frameworks: [...contents.frameworks.values()]
       .map((framework) => ({
         id: framework.framework_info.id?.value ?? '',
@@ -79,7 +79,7 @@ export async function overviewView(
       .sort((left, right) => right.share - left.share)
       .slice(0, frameworksShown),
     events: history.events(eventsShown).map((heard) => eventRow(heard, contents, history)),
-    ...known({
+    ...withoutUndefined({
       elected: elected_time && Math.round(elected_time * 1000),
       version: version?.get_version.version_info.version,
       masters: masters?.length,
@@ -90,7 +90,7 @@ export async function overviewView(
 const pointsMax = 72
 
 /** Averages neighbouring values if there are more than a chart can show. */
-export function fewer(values: readonly number[]): number[] {
+export function downsample(values: readonly number[]): number[] {
   const size = Math.ceil(values.length / pointsMax)
   if (size <= 1) return [...values]
   // Counted from the end, so that the latest value always keeps the same neighbours.
@@ -106,7 +106,7 @@ function seriesOf(history: History): Series[] {
   const { from, to } = history
   if (from === undefined || to === undefined) return []
   const series = (name: string, unit: string, values: number[]) =>
-    ({ name, unit, from, to, values: fewer(values).map(rounded) }) satisfies Series
+    ({ name, unit, from, to, values: downsample(values).map(rounded) }) satisfies Series
   return [
     series('Offers made', 'a second', history.rates('master/offers_made')),
     series('Allocation run', 'ms', history.values('allocator/mesos/allocation_run_ms')),

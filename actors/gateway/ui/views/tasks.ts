@@ -9,17 +9,17 @@ import type {
   TaskView,
 } from '../../../../src/ui/view-models.ts'
 import type { Contents, TaskRow as MirrorRow } from '../../mirror/index.ts'
-import type { Place } from '../location.ts'
+import type { PageLocation } from '../location.ts'
 import {
   byText,
   countedValues,
-  fromOf,
-  increase,
-  partOf,
-  partSize,
+  increment,
+  offsetOf,
+  pageOfRows,
+  pageSize,
   textFilter,
 } from '../pagination.ts'
-import { frameworkName, hostName, known, rounded, taskRow } from '../rows.ts'
+import { frameworkName, hostName, rounded, taskRow, withoutUndefined } from '../rows.ts'
 
 type Tab = 'all' | 'active' | 'waiting' | 'unreachable' | 'failed' | 'finished' | 'killed'
 
@@ -42,9 +42,9 @@ const orders: Readonly<Record<string, (left: MirrorRow, right: MirrorRow) => num
   state: (left, right) => byText(left.state, right.state) || right.updated - left.updated,
 }
 
-export function tasksView(place: Place, contents: Contents): TasksView {
-  const { query } = place
-  const matches = textFilter(place)
+export function tasksView(location: PageLocation, contents: Contents): TasksView {
+  const { query } = location
+  const matches = textFilter(location)
   const [framework, agent, tab] = ['framework', 'agent', 'tab'].map((name) => query.get(name) ?? '')
   const rows: MirrorRow[] = []
   const tabs: Record<string, number> = { all: 0, active: 0 }
@@ -58,8 +58,8 @@ export function tasksView(place: Place, contents: Contents): TasksView {
     const ofFramework = framework === '' || row.framework === framework
     const ofAgent = agent === '' || row.agent === agent
     // Each filter counts the entries that match the others.
-    if (ofAgent) increase(frameworks, row.framework)
-    if (ofFramework) increase(agents, row.agent)
+    if (ofAgent) increment(frameworks, row.framework)
+    if (ofFramework) increment(agents, row.agent)
     if (!ofFramework || !ofAgent) continue
     const own = tabOf(row.state)
     const isActive = !isTerminal(row.state)
@@ -68,14 +68,14 @@ export function tasksView(place: Place, contents: Contents): TasksView {
     if (own !== undefined) tabs[own] = (tabs[own] ?? 0) + 1
     if (tab === '' || tab === 'all' || tab === own || (tab === 'active' && isActive)) rows.push(row)
   }
-  const from = Math.min(fromOf(place), Math.max(0, rows.length - 1))
+  const from = Math.min(offsetOf(location), Math.max(0, rows.length - 1))
   const order = orders[query.get('sort') ?? ''] ?? orders.changed!
   return {
     page: 'tasks',
     total: contents.tasks.size,
     matching: rows.length,
     from,
-    size: partSize,
+    size: pageSize,
     tabs,
     facets: [
       {
@@ -89,7 +89,7 @@ export function tasksView(place: Place, contents: Contents): TasksView {
         values: countedValues(agents, (id) => hostName(id, contents)),
       },
     ],
-    rows: partOf(rows, from, order).map((row) => taskRow(row, contents)),
+    rows: pageOfRows(rows, from, order).map((row) => taskRow(row, contents)),
   }
 }
 
@@ -107,7 +107,7 @@ export function latestTasks(
   count: number,
 ): ReturnType<typeof taskRow>[] {
   const rows = [...contents.tasks].filter(wanted)
-  return partOf(rows, 0, orders.changed!)
+  return pageOfRows(rows, 0, orders.changed!)
     .slice(0, count)
     .map((row) => taskRow(row, contents))
 }
@@ -115,7 +115,10 @@ export function latestTasks(
 const runsShown = 5
 
 /** `/tasks/FRAMEWORK/TASK`; `?begun=` selects one of several runs with the same id. */
-export function taskView({ path, query }: Place, contents: Contents): TaskView | MissingView {
+export function taskView(
+  { path, query }: PageLocation,
+  contents: Contents,
+): TaskView | MissingView {
   const [, framework = '', id = ''] = path
   const found: MirrorRow[] = []
   const runs: MirrorRow[] = []
@@ -147,7 +150,7 @@ export function taskView({ path, query }: Place, contents: Contents): TaskView |
         state,
         source: source?.replace('SOURCE_', '').toLowerCase() ?? '',
         message: message ?? '',
-        ...known({ at: timestamp && Math.round(timestamp * 1000), healthy }),
+        ...withoutUndefined({ at: timestamp && Math.round(timestamp * 1000), healthy }),
       }),
     ),
     facts: factsOf(task),
@@ -167,7 +170,7 @@ export function taskView({ path, query }: Place, contents: Contents): TaskView |
       .sort(orders.begun)
       .slice(0, runsShown)
       .map((each) => taskRow(each, contents)),
-    ...known({
+    ...withoutUndefined({
       role: task.resources?.find(({ allocation_info }) => allocation_info)?.allocation_info?.role,
       user: task.user,
       container: row.state === 'TASK_RUNNING' ? containerOf(task)?.container_id : undefined,

@@ -14,34 +14,34 @@ import type {
   MetricsView,
   ReplicaRow,
 } from '../../../../src/ui/view-models.ts'
-import { demand } from '../../access/viewers.ts'
+import { authorize } from '../../access/viewers.ts'
 import type { Cluster } from '../../cluster/client.ts'
 import type { Contents } from '../../mirror/index.ts'
 import { eventRow } from '../event-rows.ts'
 import { samplesMax } from '../history.ts'
-import type { Place } from '../location.ts'
+import type { PageLocation } from '../location.ts'
 import { nodeNames } from '../nodes.ts'
 import { byText, entryOf, textFilter } from '../pagination.ts'
-import { known, rounded } from '../rows.ts'
-import type { Sources } from './sources.ts'
+import { rounded, withoutUndefined } from '../rows.ts'
+import type { ViewSources } from './sources.ts'
 
 const answerMs = 700
 /** Id of the masters' log on their nodes. */
 const logId = 'log'
 
 export async function logView(
-  _: Place,
+  _: PageLocation,
   __: Contents,
-  { services, history }: Sources,
+  { context, history }: ViewSources,
 ): Promise<LogView> {
   // Replicas answer without a leader, which is when this page matters most.
-  if (services.leader() !== undefined || history.masters.length === 0) {
-    const { get_master } = await services.reads.read(GetMaster)
+  if (context.leader() !== undefined || history.masters.length === 0) {
+    const { get_master } = await context.reads.read(GetMaster)
     history.masters = [...(get_master.masters ?? [])].sort(byText)
   }
   return {
     page: 'log',
-    replicas: await Promise.all(history.masters.map((node) => replica(node, services.cluster))),
+    replicas: await Promise.all(history.masters.map((node) => replica(node, context.cluster))),
   }
 }
 
@@ -59,7 +59,7 @@ async function replica(node: string, cluster: Cluster): Promise<ReplicaRow> {
     learned,
     end,
     promised,
-    ...known({ holder: lease?.holder, leaseMs: lease?.remaining_ms }),
+    ...withoutUndefined({ holder: lease?.holder, leaseMs: lease?.remaining_ms }),
   }
 }
 
@@ -81,17 +81,24 @@ function ask<M extends Message>(
 const actorsMax = 300
 
 /** All nodes, including the one in the address. */
-async function nodesOf({ query }: Place, { services: { cluster, subjects }, now }: Sources) {
+async function nodesOf(
+  { query }: PageLocation,
+  { context: { cluster, subjects }, now }: ViewSources,
+) {
   const nodes = await nodeNames(cluster, subjects.cluster, now)
   return { nodes, node: query.get('node') ?? nodes[0] ?? '' }
 }
 
 /** `/actors?node=master-1` */
-export async function actorsView(place: Place, _: Contents, sources: Sources): Promise<ActorsView> {
-  const { cluster, subjects } = sources.services
-  const { nodes, node } = await nodesOf(place, sources)
+export async function actorsView(
+  location: PageLocation,
+  _: Contents,
+  sources: ViewSources,
+): Promise<ActorsView> {
+  const { cluster, subjects } = sources.context
+  const { nodes, node } = await nodesOf(location, sources)
   const info = (await cluster.call(subjects.nodeActors(node), {})) as unknown as NodeInfo
-  const matches = textFilter(place)
+  const matches = textFilter(location)
   const rows = treeOf(info.actors).filter(
     ({ id, label }) => matches === undefined || matches(id, label),
   )
@@ -110,13 +117,17 @@ export async function actorsView(place: Place, _: Contents, sources: Sources): P
 const linesShown = 300
 
 /** `/actors?node=master-1&tab=log` */
-export async function linesView(place: Place, _: Contents, sources: Sources): Promise<LinesView> {
-  demand(sources.services, 'access_mesos_logs')
-  const { cluster, subjects } = sources.services
-  const { nodes, node } = await nodesOf(place, sources)
+export async function linesView(
+  location: PageLocation,
+  _: Contents,
+  sources: ViewSources,
+): Promise<LinesView> {
+  authorize(sources.context, 'access_mesos_logs')
+  const { cluster, subjects } = sources.context
+  const { nodes, node } = await nodesOf(location, sources)
   const answer = await cluster.call(subjects.nodeLog(node), { lines: linesShown })
   const { level, lines } = answer as unknown as Reply<typeof ReadLog>
-  const matches = textFilter(place)
+  const matches = textFilter(location)
   return {
     page: 'lines',
     nodes,
@@ -162,9 +173,13 @@ function treeOf(actors: readonly ActorInfo[]): ActorRow[] {
 const eventsShown = 200
 
 /** `/events?kind=task` */
-export function eventsView(place: Place, contents: Contents, { history }: Sources): EventsView {
-  const kind = place.query.get('kind') ?? ''
-  const matches = textFilter(place)
+export function eventsView(
+  location: PageLocation,
+  contents: Contents,
+  { history }: ViewSources,
+): EventsView {
+  const kind = location.query.get('kind') ?? ''
+  const matches = textFilter(location)
   const wanted = ({ type }: ClusterEvent) =>
     kind === '' || type.toLowerCase().startsWith(`${kind}_`)
   const heard = history.events(matches === undefined ? eventsShown : eventsShown * 10, wanted)
@@ -182,8 +197,12 @@ const metricsShown = 200
 /** Number of points in the small chart next to a value. */
 const linePoints = 60
 
-export function metricsView(place: Place, _: Contents, { history }: Sources): MetricsView {
-  const matches = textFilter(place)
+export function metricsView(
+  location: PageLocation,
+  _: Contents,
+  { history }: ViewSources,
+): MetricsView {
+  const matches = textFilter(location)
   const names = [...history.latest.keys()].filter((name) => matches === undefined || matches(name))
   const step = Math.ceil(samplesMax / linePoints)
   return {

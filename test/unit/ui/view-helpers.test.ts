@@ -1,31 +1,31 @@
-import { link, parsePlace } from '../../../actors/gateway/ui/location.ts'
-import { entryOf, partOf, partSize } from '../../../actors/gateway/ui/pagination.ts'
-import { fewer } from '../../../actors/gateway/ui/views/overview.ts'
-import { grouped } from '../../../actors/gateway/ui/views/why.ts'
+import { link, parseLocation } from '../../../actors/gateway/ui/location.ts'
+import { entryOf, pageOfRows, pageSize } from '../../../actors/gateway/ui/pagination.ts'
+import { groupByReason } from '../../../actors/gateway/ui/views/offer-reasons.ts'
+import { downsample } from '../../../actors/gateway/ui/views/overview.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('parts of the web pages')
 
-test('a part of a list equals that part of the fully sorted list', () => {
+test('a page of a list equals the same slice of the fully sorted list', () => {
   const byValue = (left: number, right: number) => left - right
   fc.assert(
     fc.property(fc.array(fc.nat(), { maxLength: 9000, size: 'max' }), fc.nat(300), (rows, from) => {
-      const sorted = [...rows].sort(byValue).slice(from, from + partSize)
-      assert.equal(partOf(rows, from, byValue), sorted)
+      const sorted = [...rows].sort(byValue).slice(from, from + pageSize)
+      assert.equal(pageOfRows(rows, from, byValue), sorted)
     }),
     { numRuns: 50 },
   )
 })
 
-test('an address leads back to the names that it was made from', () => {
+test('a link parses back into the names that it was made from', () => {
   fc.assert(
     fc.property(fc.string({ minLength: 1, unit: 'grapheme' }), (name) => {
-      assert.equal(parsePlace(link('tasks', name)).path, ['tasks', name])
+      assert.equal(parseLocation(link('tasks', name)).path, ['tasks', name])
     }),
   )
-  assert.equal(parsePlace('/tasks/%E0?tab=failed').path, ['tasks', '%E0'])
-  assert.is(parsePlace('/tasks?q=a?b').query.get('q'), 'a?b')
+  assert.equal(parseLocation('/tasks/%E0?tab=failed').path, ['tasks', '%E0'])
+  assert.is(parseLocation('/tasks?q=a?b').query.get('q'), 'a?b')
 })
 
 test('agents with the same reason are counted together, the most frequent first', () => {
@@ -37,7 +37,11 @@ test('agents with the same reason are counted together, the most frequent first'
     message: `${reason} on ${host}`,
     ...(seconds !== undefined && { until: { nanoseconds: seconds * 1e9 } }),
   })
-  const groups = grouped([told('a', 'HELD'), told('b', 'REFUSED', 9), told('c', 'REFUSED', 5)])
+  const groups = groupByReason([
+    told('a', 'HELD'),
+    told('b', 'REFUSED', 9),
+    told('c', 'REFUSED', 5),
+  ])
   assert.equal(
     groups.map(({ reason, agents, host, until }) => [reason, agents, host, until]),
     [
@@ -48,9 +52,9 @@ test('agents with the same reason are counted together, the most frequent first'
 })
 
 test('a chart has fewer points than samples, and ends with the latest', () => {
-  assert.equal(fewer([1, 2, 3]), [1, 2, 3])
+  assert.equal(downsample([1, 2, 3]), [1, 2, 3])
   const values = Array.from({ length: 721 }, (_, index) => index)
-  const points = fewer(values)
+  const points = downsample(values)
   assert.ok(points.length <= 72)
   assert.is(points.at(-1), 715)
 })

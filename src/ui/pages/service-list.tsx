@@ -1,9 +1,9 @@
 import type { Child } from 'hono/jsx'
+import { Bar, Command, EmptyState, PageHeader } from '../components.tsx'
+import { count, plural } from '../format.ts'
+import { href, type PageLocation } from '../location.ts'
 import { State } from '../marks.tsx'
-import { Bar, Command, Head, Nothing } from '../parts.tsx'
-import { href, type Place } from '../place.ts'
 import { type Column, Filter, Table } from '../table.tsx'
-import { count, plural } from '../words.ts'
 import type { ServiceRow, ServicesView } from '../workload-view-models.ts'
 
 /** `▓▓░ 2 of 3` */
@@ -29,33 +29,33 @@ const columns: readonly Column<ServiceRow>[] = [
   },
 ]
 
-export function ServicesPage({ view, place }: { view: ServicesView; place: Place }) {
+export function ServicesPage({ view, location }: { view: ServicesView; location: PageLocation }) {
   const { rows, total, hasScheduler } = view
   const waiting = rows.filter(({ available, count: wanted }) => available < wanted).length
   return (
     <>
-      <Head title="Services">
+      <PageHeader title="Services">
         {total === 0
           ? 'Programs that are kept running'
           : `${plural(total, 'service')}, ${waiting === 0 ? 'all available' : `${count(waiting)} not fully available`}`}
-      </Head>
+      </PageHeader>
       {total > 0 && (
         <div class="tools">
-          <Filter place={place} label="Name or description" />
+          <Filter location={location} label="Name or description" />
         </div>
       )}
       {rows.length > 0 ? (
         <Table label="Services" columns={columns} rows={rows} keyOf={({ name }) => name} />
       ) : (
-        <NoWork hasScheduler={hasScheduler} isFiltered={total > 0} noun="service">
+        <NoWorkloads hasScheduler={hasScheduler} isFiltered={total > 0} noun="service">
           meseta service run --count 3 --port http web 'python3 -m http.server $PORT'
-        </NoWork>
+        </NoWorkloads>
       )}
     </>
   )
 }
 
-interface NoWorkProps {
+interface NoWorkloadsProps {
   readonly hasScheduler: boolean
   readonly isFiltered: boolean
   readonly noun: string
@@ -64,17 +64,17 @@ interface NoWorkProps {
 }
 
 /** Why a list of services or jobs is empty, with advice. */
-export function NoWork({ hasScheduler, isFiltered, noun, children }: NoWorkProps): Child {
-  if (isFiltered) return <Nothing>No {noun} matches.</Nothing>
+export function NoWorkloads({ hasScheduler, isFiltered, noun, children }: NoWorkloadsProps): Child {
+  if (isFiltered) return <EmptyState>No {noun} matches.</EmptyState>
   return hasScheduler ? (
-    <Nothing>
+    <EmptyState>
       <p>No {noun}s yet. Start one from a terminal:</p>
       <Command>{children}</Command>
-    </Nothing>
+    </EmptyState>
   ) : (
-    <Nothing>
+    <EmptyState>
       <p>This cluster has no scheduler for services and jobs. Start one on any host:</p>
       <Command>meseta start scheduler</Command>
-    </Nothing>
+    </EmptyState>
   )
 }

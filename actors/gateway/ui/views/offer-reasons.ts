@@ -3,27 +3,30 @@
  * reason.
  */
 import type { OfferExplanation } from '../../../../protocol/operator.ts'
-import type { Why } from '../../../../src/ui/view-models.ts'
+import type { OfferReasons } from '../../../../src/ui/view-models.ts'
 import { askMaster } from '../../cluster/ask-master.ts'
-import { known, msOf } from '../rows.ts'
-import type { Sources } from './sources.ts'
+import { msOf, withoutUndefined } from '../rows.ts'
+import type { ViewSources } from './sources.ts'
 
-type Reason = Why['reasons'][number]
+type Reason = OfferReasons['reasons'][number]
 
 /** Rejects with CallRefused. */
-export async function why(frameworkId: string, { services, now }: Sources): Promise<Why> {
+export async function explainOffers(
+  frameworkId: string,
+  { context, now }: ViewSources,
+): Promise<OfferReasons> {
   const explain_offers = { framework_id: { value: frameworkId } }
-  const answer = await askMaster({ type: 'EXPLAIN_OFFERS', explain_offers }, services)
+  const answer = await askMaster({ type: 'EXPLAIN_OFFERS', explain_offers }, context)
   const { explanations } = answer.explain_offers as { explanations: readonly OfferExplanation[] }
   return {
     at: now(),
     agents: new Set(explanations.map(({ agent_id }) => agent_id.value)).size,
-    reasons: grouped(explanations),
+    reasons: groupByReason(explanations),
   }
 }
 
 /** The most frequent reasons first. For a filter, includes when the first one ends. */
-export function grouped(explanations: readonly OfferExplanation[]): Reason[] {
+export function groupByReason(explanations: readonly OfferExplanation[]): Reason[] {
   const groups = new Map<string, Reason>()
   for (const { reason, role, message, hostname, until } of explanations) {
     const key = `${reason}\n${role}`
@@ -39,7 +42,7 @@ export function grouped(explanations: readonly OfferExplanation[]): Reason[] {
       agents: (group?.agents ?? 0) + 1,
       message: group?.message ?? message,
       host: group?.host ?? hostname,
-      ...known({ until: Number.isFinite(first) ? first : undefined }),
+      ...withoutUndefined({ until: Number.isFinite(first) ? first : undefined }),
     })
   }
   return [...groups.values()].sort((left, right) => right.agents - left.agents)

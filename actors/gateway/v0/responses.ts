@@ -9,14 +9,14 @@ const wholeLengthMax = 1024 * 1024
 /** About 5 ms of work, after which other requests are served. */
 const sliceLength = 256 * 1024
 
-export interface Asked {
+export interface RequestContext {
   readonly headers: Headers
   readonly query: URLSearchParams
 }
 
-export function documentAnswer(
+export function documentResponse(
   document: unknown,
-  { headers, query }: Asked,
+  { headers, query }: RequestContext,
   clock: Clock,
 ): Response {
   const callback = query.get('jsonp')

@@ -1,12 +1,20 @@
 import { useState } from 'hono/jsx/dom'
 import { call } from '../calls.ts'
+import { Confirm, Copy, Count, Memory, PageHeader } from '../components.tsx'
+import { count, duration, plural } from '../format.ts'
+import { href, hrefWith, type PageLocation } from '../location.ts'
 import { Icon, State } from '../marks.tsx'
-import { Confirm, Copy, Count, Head, Memory } from '../parts.tsx'
-import { href, hrefWith, type Place } from '../place.ts'
-import { type Column, Facets, Filter, Foot, Fresh, Table, useSteady } from '../table.tsx'
+import {
+  type Column,
+  Facets,
+  Filter,
+  NewRowsNotice,
+  Table,
+  TableFooter,
+  useStableRows,
+} from '../table.tsx'
 import { Age, Time } from '../times.tsx'
 import type { TaskRow, TasksView } from '../view-models.ts'
-import { count, duration, plural } from '../words.ts'
 
 const columns = {
   name: {
@@ -86,22 +94,22 @@ const tabs = [
   ['killed', 'Killed'],
 ] as const
 
-export function TasksPage({ view, place }: { view: TasksView; place: Place }) {
+export function TasksPage({ view, location }: { view: TasksView; location: PageLocation }) {
   const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set())
-  const { rows, fresh, show } = useSteady(view.rows, keyOf, place.address, chosen.size > 0)
-  const current = place.query.get('tab') ?? 'all'
+  const { rows, fresh, show } = useStableRows(view.rows, keyOf, location.address, chosen.size > 0)
+  const current = location.query.get('tab') ?? 'all'
   const picked = rows.filter((row) => chosen.has(keyOf(row)))
-  const framework = place.query.get('framework')
+  const framework = location.query.get('framework')
   return (
     <>
-      <Head title="Tasks">
+      <PageHeader title="Tasks">
         {count(view.tabs.active ?? 0)} active, {count(view.tabs.failed ?? 0)} failed
-      </Head>
+      </PageHeader>
       <nav class="tabs" aria-label="Tasks by state">
         {tabs.map(([tab, title]) => (
           <a
             key={tab}
-            href={hrefWith(place, { tab: tab === 'all' ? '' : tab })}
+            href={hrefWith(location, { tab: tab === 'all' ? '' : tab })}
             aria-current={tab === current ? 'page' : undefined}
           >
             {title} <span>{count(view.tabs[tab] ?? 0)}</span>
@@ -109,10 +117,10 @@ export function TasksPage({ view, place }: { view: TasksView; place: Place }) {
         ))}
       </nav>
       <div class="tools">
-        <Filter place={place} label="Name, id or host" />
-        <Facets facets={view.facets} place={place} />
+        <Filter location={location} label="Name, id or host" />
+        <Facets facets={view.facets} location={location} />
         <span class="gap" />
-        <Fresh fresh={fresh} show={show} />
+        <NewRowsNotice fresh={fresh} show={show} />
       </div>
       {rows.length > 0 && (
         <Table
@@ -122,15 +130,15 @@ export function TasksPage({ view, place }: { view: TasksView; place: Place }) {
           columns={Object.values(columns)}
           rows={rows}
           keyOf={keyOf}
-          place={place}
+          location={location}
           sorted="changed"
           chosen={chosen}
           onChoose={setChosen}
         />
       )}
-      <Foot
+      <TableFooter
         part={view}
-        place={place}
+        location={location}
         noun="task"
         rows={rows}
         begin="meseta run -- sh -c 'echo hello'"

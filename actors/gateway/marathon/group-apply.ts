@@ -1,14 +1,14 @@
 /** Applies changes of groups. All apps are checked before any is changed. */
 import { ApplyWork, RemoveService, type WorkChange } from '../../../protocol/work.ts'
 import { nameOf } from '../../../src/workloads/import/marathon.ts'
-import { Refused } from './answers.ts'
 import { type App, appOf, idOf, type Service } from './app-definition.ts'
-import { notValid } from './checked.ts'
-import { documentFrom, mergedDocument, stamped, withPort } from './definitions.ts'
-import { pathsOf, type Ways } from './dependencies.ts'
+import { type Dependencies, pathsOf } from './dependencies.ts'
 import { newId } from './fields.ts'
 import type { GroupPlan } from './group-plan.ts'
 import { isBelow } from './paths.ts'
+import { MarathonError } from './responses.ts'
+import { documentFrom, mergedDocument, withPort, withVersionTime } from './service-documents.ts'
+import { validationError } from './validate-body.ts'
 
 type Documents = Record<string, Record<string, unknown>>
 
@@ -21,23 +21,26 @@ interface Prepared {
 export async function applyGroup(
   plan: GroupPlan,
   present: readonly Service[],
-  ways: Ways,
+  deps: Dependencies,
 ): Promise<string[]> {
-  const { documents, changes } = await prepare(plan, present, ways)
+  const { documents, changes } = await prepare(plan, present, deps)
   const service: Documents = {}
   for (const { name, change } of changes) {
     const document = documents[name] ?? {}
     const isNew = change === 'create' || change === 'replace'
-    if (change !== 'none') service[name] = isNew ? stamped(document, ways) : document
+    if (change !== 'none') service[name] = isNew ? withVersionTime(document, deps) : document
   }
   if (Object.keys(service).length > 0)
-    await ways.ask(ApplyWork, { apply_work: { work: { service } } })
-  await removeAll(plan.removed, ways)
+    await deps.ask(ApplyWork, { apply_work: { work: { service } } })
+  await removeAll(plan.removed, deps)
   const changed = plan.apps.filter(({ id }) => service[nameFor(id, present)] !== undefined)
   return [...changed.map(({ id }) => id), ...plan.removed.map(idOf)]
 }
 
-export async function removeAll(services: readonly Service[], { ask }: Ways): Promise<void> {
+export async function removeAll(
+  services: readonly Service[],
+  { ask }: Dependencies,
+): Promise<void> {
   for (const { state } of services)
     await ask(RemoveService, { remove_service: { name: state.name } })
 }
@@ -52,9 +55,9 @@ const actions = {
 export async function stepsOf(
   plan: GroupPlan,
   present: readonly Service[],
-  ways: Ways,
+  deps: Dependencies,
 ): Promise<object[]> {
-  const { changes } = await prepare(plan, present, ways)
+  const { changes } = await prepare(plan, present, deps)
   const paths = new Map(plan.apps.map(({ id }) => [nameFor(id, present), id]))
   const made = changes.flatMap(({ name, change }) =>
     change === 'none' ? [] : { action: actions[change], app: paths.get(name) },
@@ -66,7 +69,7 @@ export async function stepsOf(
 async function prepare(
   { apps, removed }: GroupPlan,
   present: readonly Service[],
-  ways: Ways,
+  deps: Dependencies,
 ): Promise<Prepared> {
   const pathOf = pathsOf(present)
   const names = new Map(present.map((each) => [idOf(each), each.state.name]))
@@ -86,18 +89,21 @@ async function prepare(
   }
   if (apps.length === 0) return { documents, changes: [] }
   const apply_work = { work: { service: documents }, plan: true }
-  return { documents, changes: (await ways.ask(ApplyWork, { apply_work })).apply_work.changes }
+  return { documents, changes: (await deps.ask(ApplyWork, { apply_work })).apply_work.changes }
 }
 
 /** Chooses the name of a new service. */
 function enter(id: string, names: Map<string, string>): void {
   if (names.has(id)) return
   const problems = newId(id, '/apps/id')
-  if (problems.length > 0) throw notValid(problems)
+  if (problems.length > 0) throw validationError(problems)
   const name = nameOf(id)
   const [other] = [...names].find(([, each]) => each === name) ?? []
   if (other !== undefined)
-    throw new Refused(409, `The service ${name} is already the app ${other}: choose another id.`)
+    throw new MarathonError(
+      409,
+      `The service ${name} is already the app ${other}: choose another id.`,
+    )
   names.set(id, name)
 }
 
@@ -111,7 +117,7 @@ function dependenciesOf(app: App, staying: readonly string[]): string[] {
     const apps = staying.filter((id) => id === path || isBelow(id, path))
     if (apps.length > 0) return apps
     const problem = `${app.id} depends on ${path}: there is no such app or group`
-    throw notValid([{ path: '/dependencies', problem }])
+    throw validationError([{ path: '/dependencies', problem }])
   })
   return [...new Set(found)].filter((id) => id !== app.id)
 }

@@ -85,9 +85,9 @@ export function exactTime(ms: number): string {
 /** Symbol and colour of a state, which is also written in words. */
 export type Mark = 'run' | 'start' | 'stage' | 'done' | 'fail' | 'kill' | 'lost' | 'drain' | 'off'
 
-type Said = readonly [mark: Mark, word: string]
+type StateLabel = readonly [mark: Mark, word: string]
 
-const states: Readonly<Record<TaskState | AgentCondition | FrameworkCondition, Said>> = {
+const states: Readonly<Record<TaskState | AgentCondition | FrameworkCondition, StateLabel>> = {
   TASK_STAGING: ['stage', 'staging'],
   TASK_STARTING: ['start', 'starting'],
   TASK_RUNNING: ['run', 'running'],
@@ -114,7 +114,7 @@ const states: Readonly<Record<TaskState | AgentCondition | FrameworkCondition, S
 }
 
 /** For services, their instances, and runs of jobs. */
-const workStates: Readonly<Record<string, Said>> = {
+const workloadStates: Readonly<Record<string, StateLabel>> = {
   running: ['run', 'running'],
   starting: ['start', 'starting'],
   available: ['run', 'available'],
@@ -131,6 +131,9 @@ const workStates: Readonly<Record<string, Said>> = {
   skipped: ['kill', 'skipped'],
 }
 
-export function said(state: string): Said {
-  return (states as Readonly<Record<string, Said>>)[state] ?? workStates[state] ?? ['lost', state]
+export function stateLabel(state: string): StateLabel {
+  return (
+    (states as Readonly<Record<string, StateLabel>>)[state] ??
+    workloadStates[state] ?? ['lost', state]
+  )
 }

@@ -1,7 +1,7 @@
 /** The current address: `#/tasks?tab=failed`. It contains everything that determines a page. */
 import { useEffect, useState } from 'hono/jsx/dom'
 
-export interface Place {
+export interface PageLocation {
   /** Path and query for the gateway. */
   readonly address: string
   /** Decoded parts of the path. */
@@ -9,8 +9,8 @@ export interface Place {
   readonly query: URLSearchParams
 }
 
-function here(): Place {
-  const address = location.hash.replace(/^#/, '') || '/'
+function currentLocation(): PageLocation {
+  const address = window.location.hash.replace(/^#/, '') || '/'
   const [path = '', query = ''] = address.split(/\?(.*)/s)
   const parts = path.split('/').filter((part) => part !== '')
   return { address, path: parts.map(decoded), query: new URLSearchParams(query) }
@@ -24,14 +24,14 @@ function decoded(part: string): string {
   }
 }
 
-export function usePlace(): Place {
-  const [place, setPlace] = useState(here)
+export function useLocation(): PageLocation {
+  const [location, setLocation] = useState(currentLocation)
   useEffect(() => {
-    const moved = () => setPlace(here())
+    const moved = () => setLocation(currentLocation())
     addEventListener('hashchange', moved)
     return () => removeEventListener('hashchange', moved)
   }, [])
-  return place
+  return location
 }
 
 /** @example href('tasks', 'shop', 'api/7') // '#/tasks/shop/api%2F7' */
@@ -44,7 +44,7 @@ export function href(...parts: readonly string[]): string {
  * again.
  */
 export function hrefWith(
-  { path, query }: Place,
+  { path, query }: PageLocation,
   changes: Readonly<Record<string, string>>,
 ): string {
   const changed = new URLSearchParams(query)
@@ -58,7 +58,7 @@ export function hrefWith(
 }
 
 /** Changes the address without a new entry in the history, for changes with each key. */
-export function replacePlace(address: string): void {
+export function replaceLocation(address: string): void {
   history.replaceState(history.state, '', address)
   dispatchEvent(new HashChangeEvent('hashchange'))
 }

@@ -1,10 +1,10 @@
 /** Why a framework gets offers or not: all agents, grouped by reason. */
 import { useEffect, useState } from 'hono/jsx/dom'
 import { Refused, read } from '../calls.ts'
-import { href } from '../place.ts'
+import { clockTime, count, plural } from '../format.ts'
+import { href } from '../location.ts'
 import { Age } from '../times.tsx'
-import type { Why } from '../view-models.ts'
-import { clockTime, count, plural } from '../words.ts'
+import type { OfferReasons } from '../view-models.ts'
 
 /** Describes agents with the same reason. The master's own explanation follows. */
 const reasons: Readonly<Record<string, string>> = {
@@ -32,12 +32,12 @@ const good: ReadonlySet<string> = new Set(['HELD', 'OFFERABLE'])
 const shades = ['--used', '--pale', '--edge', '--muted', '--line']
 
 export function WhyPanel({ framework, name }: { framework: string; name: string }) {
-  const [why, setWhy] = useState<Why>()
+  const [why, setWhy] = useState<OfferReasons>()
   const [problem, setProblem] = useState('')
   const ask = async () => {
     try {
       setProblem('')
-      setWhy(await read<Why>('why', { framework }))
+      setWhy(await read<OfferReasons>('why', { framework }))
     } catch (error) {
       setProblem(error instanceof Refused ? `${error.message} ${error.advice}` : String(error))
     }

@@ -1,8 +1,8 @@
+import { Bar, Count, EmptyState, PageHeader } from '../components.tsx'
+import { count, duration, plural } from '../format.ts'
 import { State } from '../marks.tsx'
-import { Bar, Count, Head, Nothing } from '../parts.tsx'
 import { type Column, Table } from '../table.tsx'
 import type { LogView, ReplicaRow } from '../view-models.ts'
-import { count, duration, plural } from '../words.ts'
 
 const states: Readonly<Record<string, readonly [string, string]>> = {
   VOTING: ['active', 'voting'],
@@ -54,15 +54,15 @@ export function LogPage({ view: { replicas } }: { view: LogView }) {
   ]
   return (
     <>
-      <Head title="Log">
+      <PageHeader title="Log">
         {leased
           ? `${leased.holder} holds the lease${leased.leaseMs === undefined ? '' : ` for another ${duration(leased.leaseMs)}`}`
           : 'No master holds the lease'}
-      </Head>
+      </PageHeader>
       {replicas.length > 0 ? (
         <Table label="Replicas" columns={columns} rows={replicas} keyOf={({ node }) => node} />
       ) : (
-        <Nothing>No replica answered.</Nothing>
+        <EmptyState>No replica answered.</EmptyState>
       )}
       <p class="foot">
         The log contains the registry, which outlives every master. A change needs the votes of{' '}

@@ -3,10 +3,10 @@ import type { Child } from 'hono/jsx'
 import { useEffect, useRef, useState } from 'hono/jsx/dom'
 import { Refused } from './calls.ts'
 import { copyText } from './clipboard.ts'
+import { count, memory, memoryUnit, percent } from './format.ts'
 import type { Amount, Fact } from './view-models.ts'
-import { count, memory, memoryUnit, percent } from './words.ts'
 
-interface HeadProps {
+interface PageHeaderProps {
   readonly title: Child
   /** A link back to the parent page. */
   readonly above?: Child
@@ -14,7 +14,7 @@ interface HeadProps {
   readonly children?: Child
 }
 
-export function Head({ title, above, actions, children }: HeadProps) {
+export function PageHeader({ title, above, actions, children }: PageHeaderProps) {
   return (
     <header class="head">
       <div>
@@ -66,15 +66,15 @@ export function Usage({ of, noun = '' }: { of: Amount | undefined; noun?: string
   if (of === undefined || of.total === 0) return <span class="muted">–</span>
   const isBytes = of.name === 'mem' || of.name === 'disk'
   const [unit, size] = isBytes ? memoryUnit(of.total) : ['', 1]
-  const told = (value: number) => count(Math.round((value / size) * 10) / 10)
+  const format = (value: number) => count(Math.round((value / size) * 10) / 10)
   // A small fraction stays visible.
   const isLittle = isBytes && of.allocated > 0 && of.allocated < size / 10
   return (
     <span class="usage">
       <Bar {...of} />
-      <span>{isLittle ? memory(of.allocated) : told(of.allocated)}</span>
+      <span>{isLittle ? memory(of.allocated) : format(of.allocated)}</span>
       <Unit>
-        of {told(of.total)} {unit}
+        of {format(of.total)} {unit}
         {noun && <span class="phone-only"> {noun}</span>}
       </Unit>
     </span>
@@ -89,7 +89,7 @@ export const resourceNames = { cpus: 'CPUs', mem: 'Memory', disk: 'Disk', gpus: 
 
 /** All resources with their numbers; the header explains the colours of the bars. */
 export function Resources({ amounts }: { amounts: readonly Amount[] }) {
-  const told = (name: string, value: number) =>
+  const format = (name: string, value: number) =>
     name === 'mem' || name === 'disk' ? (
       <Memory mb={value} />
     ) : (
@@ -133,12 +133,12 @@ export function Resources({ amounts }: { amounts: readonly Amount[] }) {
                   <Bar {...each} />
                 </td>
                 <td class="number cell right">
-                  {told(name, allocated)}
-                  <span class="phone-only muted"> of {told(name, total)}</span>
+                  {format(name, allocated)}
+                  <span class="phone-only muted"> of {format(name, total)}</span>
                 </td>
-                <td class="number">{told(name, offered)}</td>
-                <td class="number">{told(name, Math.max(0, total - allocated - offered))}</td>
-                <td class="number">{told(name, total)}</td>
+                <td class="number">{format(name, offered)}</td>
+                <td class="number">{format(name, Math.max(0, total - allocated - offered))}</td>
+                <td class="number">{format(name, total)}</td>
               </tr>
             )
           })}
@@ -283,6 +283,6 @@ export function Confirm({
   )
 }
 
-export function Nothing({ children }: { children: Child }) {
+export function EmptyState({ children }: { children: Child }) {
   return <div class="nothing">{children}</div>
 }

@@ -1,10 +1,10 @@
+import { EmptyState, PageHeader } from '../components.tsx'
+import { momentTime } from '../format.ts'
 import { now } from '../live.ts'
+import type { PageLocation } from '../location.ts'
 import { MarkOf } from '../marks.tsx'
-import { Head, Nothing } from '../parts.tsx'
-import type { Place } from '../place.ts'
 import { isoTime } from '../times.tsx'
 import type { LinesView } from '../view-models.ts'
-import { momentTime } from '../words.ts'
 import { NodeTools } from './actors.tsx'
 
 /** Symbols for normal lines, warnings and errors. */
@@ -30,14 +30,14 @@ function wordOf(value: unknown): string {
 }
 
 /** The log lines of a node. */
-export function LinesPage({ view, place }: { view: LinesView; place: Place }) {
+export function LinesPage({ view, location }: { view: LinesView; location: PageLocation }) {
   const { node, level, rows } = view
   return (
     <>
-      <Head title="Actors">
+      <PageHeader title="Actors">
         Last log lines of {node}, at level {level} and above
-      </Head>
-      <NodeTools view={view} place={place} label="Text" />
+      </PageHeader>
+      <NodeTools view={view} location={location} label="Text" />
       <section class="list">
         <ul>
           {rows.map(({ id, at, level: own, message, fields }) => (
@@ -54,7 +54,7 @@ export function LinesPage({ view, place }: { view: LinesView; place: Place }) {
           ))}
         </ul>
       </section>
-      {rows.length === 0 && <Nothing>No line matches.</Nothing>}
+      {rows.length === 0 && <EmptyState>No line matches.</EmptyState>}
     </>
   )
 }

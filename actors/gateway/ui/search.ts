@@ -1,11 +1,11 @@
 /** Searches everything that has a name. */
 
-import type { Finding } from '../../../src/ui/view-models.ts'
+import type { SearchResult } from '../../../src/ui/view-models.ts'
 import type { Contents } from '../mirror/index.ts'
 import { link } from './location.ts'
 import { byText } from './pagination.ts'
 import { conditionOf, frameworkCondition, frameworkName, hostName } from './rows.ts'
-import type { Work } from './views/work.ts'
+import type { Workloads } from './views/workloads.ts'
 
 /** Number of results of each kind. */
 const foundMax = 6
@@ -13,7 +13,11 @@ const foundMax = 6
 const candidatesMax = 500
 
 /** Entries with the text in their name or id. Those that begin with it come first. */
-export function find(text: string, contents: Contents, { services, jobs }: Work): Finding[] {
+export function search(
+  text: string,
+  contents: Contents,
+  { services, jobs }: Workloads,
+): SearchResult[] {
   const wanted = text.trim().toLowerCase()
   if (wanted === '') return []
   const { agents, frameworks, completedFrameworks, tasks } = contents
@@ -85,8 +89,8 @@ function best<T>(
   wanted: string,
   all: Iterable<T>,
   names: (each: T) => readonly string[],
-  finding: (each: T) => Finding,
-): Finding[] {
+  finding: (each: T) => SearchResult,
+): SearchResult[] {
   const found: Array<{ rank: number; name: string; each: T }> = []
   for (const each of all) {
     const ranks = names(each).flatMap((name) => {

@@ -1,10 +1,10 @@
+import { Count, EmptyState, PageHeader, Share } from '../components.tsx'
+import { count, plural } from '../format.ts'
+import { href, type PageLocation } from '../location.ts'
 import { Icon, State } from '../marks.tsx'
-import { Count, Head, Nothing, Share } from '../parts.tsx'
-import { href, type Place } from '../place.ts'
 import { type Column, Filter, Table } from '../table.tsx'
 import { Age, Time } from '../times.tsx'
 import type { FrameworkRow, FrameworksView } from '../view-models.ts'
-import { count, plural } from '../words.ts'
 
 const active = [
   'TASK_STAGING',
@@ -76,25 +76,31 @@ const endedColumns: readonly Column<FrameworkRow>[] = [
   { title: 'Ended', look: 'number cell right end', cell: ({ ended }) => <Time at={ended} /> },
 ]
 
-export function FrameworksPage({ view, place }: { view: FrameworksView; place: Place }) {
+export function FrameworksPage({
+  view,
+  location,
+}: {
+  view: FrameworksView
+  location: PageLocation
+}) {
   const { rows, ended, endedTotal } = view
-  const isFiltered = place.query.has('q')
+  const isFiltered = location.query.has('q')
   return (
     <>
-      <Head title="Frameworks">
+      <PageHeader title="Frameworks">
         {rows.length === 0 ? 'None registered' : `${count(rows.length)} registered`}
-      </Head>
+      </PageHeader>
       <div class="tools">
-        <Filter place={place} label="Name or id" />
+        <Filter location={location} label="Name or id" />
       </div>
       {rows.length > 0 ? (
         <Table label="Frameworks" columns={columns} rows={rows} keyOf={({ id }) => id} />
       ) : (
-        <Nothing>
+        <EmptyState>
           {isFiltered
             ? 'No registered framework matches.'
             : "Nothing runs yet. Try in a terminal: meseta run -- sh -c 'echo hello'"}
-        </Nothing>
+        </EmptyState>
       )}
       {ended.length > 0 && (
         <details class="section" open={rows.length === 0}>

@@ -1,7 +1,7 @@
 /** What a login sees of the gateway's copy of the cluster. */
 import { Contents } from '../../../actors/gateway/mirror/contents.ts'
+import { FilteredMirror } from '../../../actors/gateway/mirror/filtered.ts'
 import { Mirror } from '../../../actors/gateway/mirror/index.ts'
-import { SeenMirror } from '../../../actors/gateway/mirror/seen.ts'
 import type { ClusterEvent } from '../../../protocol/events.ts'
 import type { FrameworkState, Task } from '../../../protocol/v1/index.ts'
 import { mayOf, parseAcls } from '../../../src/security/acl/index.ts'
@@ -38,11 +38,11 @@ function scene() {
   assert.ok(acls.ok)
   const access = { acls: acls.value, authenticate: true }
   const seenBy = (principal: string) =>
-    new SeenMirror(whole, mayOf({ access }, { principal, kind: 'operator' }))
+    new FilteredMirror(whole, mayOf({ access }, { principal, kind: 'operator' }))
   return { whole, seenBy }
 }
 
-test('frameworks and tasks of others are not there, nor in sums', async () => {
+test('hidden frameworks and tasks appear neither in lists nor in sums', async () => {
   const { seenBy } = scene()
   const { frameworks, tasks } = await seenBy('web').read()
   assert.equal([...frameworks.keys()], ['F-web'])
@@ -54,7 +54,7 @@ test('frameworks and tasks of others are not there, nor in sums', async () => {
   assert.is((await seenBy('ops').read()).tasks.size, 2)
 })
 
-test('reservations for hidden roles are not there, in lists or in events', async () => {
+test('reservations for hidden roles appear neither in lists nor in events', async () => {
   const all = new Contents()
   const cpus = (role: string) => ({
     ...{ name: 'cpus', type: 'SCALAR' as const, scalar: { value: 1 } },
@@ -67,7 +67,7 @@ test('reservations for hidden roles are not there, in lists or in events', async
   all.apply(event)
   const whole = new Mirror()
   whole.show(all, true)
-  const seen = new SeenMirror(whole, (_, role) => role !== 'db')
+  const seen = new FilteredMirror(whole, (_, role) => role !== 'db')
   assert.equal((await seen.read()).agents.get('A')?.total_resources, [cpus('web')])
   const heard: ClusterEvent[] = []
   const stop = seen.listen((each) => heard.push(each))
@@ -78,7 +78,7 @@ test('reservations for hidden roles are not there, in lists or in events', async
   stop()
 })
 
-test('nor are their events', async () => {
+test('events of hidden frameworks are filtered out', async () => {
   const { whole, seenBy } = scene()
   const web = seenBy('web')
   const heard: string[] = []

@@ -9,21 +9,21 @@ import type { Result } from '../../../protocol/result.ts'
 import { sessionCalls } from '../../../protocol/sessions.ts'
 import { validateWorkCall } from '../../../protocol/work.ts'
 import { askAgent } from '../agent/calls.ts'
-import type { Services } from '../context.ts'
+import { sendToScheduler } from '../cluster/ask-scheduler.ts'
+import type { GatewayContext } from '../context.ts'
 import { CallRefused, empty, json, refusal, text } from '../http/responses.ts'
 import { operatorStatus } from '../http/status-codes.ts'
 import { readBody } from '../v1/requests.ts'
-import { sendToScheduler } from './work-calls.ts'
 
-type PageCall = (request: Request, services: Services) => Promise<Response>
+type UiCall = (request: Request, context: GatewayContext) => Promise<Response>
 
 /** Passes a call on if it is valid. */
-function pageCall<Call>(
+function uiCall<Call>(
   validate: (value: unknown) => Result<Call, Failure>,
-  pass: (call: Call, query: URLSearchParams, services: Services) => Promise<Response>,
-): PageCall {
-  return async (request, services) => {
-    const bytesMax = services.options.body_bytes_max
+  pass: (call: Call, query: URLSearchParams, context: GatewayContext) => Promise<Response>,
+): UiCall {
+  return async (request, context) => {
+    const bytesMax = context.options.body_bytes_max
     const body = await readBody(request, bytesMax)
     if (body === undefined) return text(413, `The limit is ${bytesMax} bytes.`)
     const decoded = decode(body, { ...callLimits, bytesMax })
@@ -31,7 +31,7 @@ function pageCall<Call>(
     try {
       const call = validate(decoded.value.value)
       if (!call.ok) throw new CallRefused(call.error)
-      return await pass(call.value, new URL(request.url).searchParams, services)
+      return await pass(call.value, new URL(request.url).searchParams, context)
     } catch (error) {
       if (!(error instanceof CallRefused)) throw error
       return refusal(error, operatorStatus(error.code, ''))
@@ -40,13 +40,13 @@ function pageCall<Call>(
 }
 
 /** By their names below `/ui/`. All of them are changes, so a read-only login cannot send them. */
-export const pageCalls: Readonly<Record<string, PageCall>> = {
-  work: pageCall(validateWorkCall, async (call, _, services) => {
-    await sendToScheduler(call, services)
+export const uiCalls: Readonly<Record<string, UiCall>> = {
+  work: uiCall(validateWorkCall, async (call, _, context) => {
+    await sendToScheduler(call, context)
     return empty(200)
   }),
   /** `?agent=ID` */
-  shell: pageCall(validator(sessionCalls, { noun: 'call' }), async (call, query, services) =>
-    json(await askAgent(query.get('agent') ?? '', call, services)),
+  shell: uiCall(validator(sessionCalls, { noun: 'call' }), async (call, query, context) =>
+    json(await askAgent(query.get('agent') ?? '', call, context)),
   ),
 }

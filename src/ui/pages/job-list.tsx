@@ -1,11 +1,11 @@
+import { PageHeader } from '../components.tsx'
+import { count, duration, plural } from '../format.ts'
+import { href, type PageLocation } from '../location.ts'
 import { State } from '../marks.tsx'
-import { Head } from '../parts.tsx'
-import { href, type Place } from '../place.ts'
 import { type Column, Filter, Table } from '../table.tsx'
 import { Age, Until } from '../times.tsx'
-import { count, duration, plural } from '../words.ts'
 import type { JobRow, JobsView, RunRow } from '../workload-view-models.ts'
-import { NoWork } from './services.tsx'
+import { NoWorkloads } from './service-list.tsx'
 
 /** How a run ended, or when it started. */
 export function Took({ run: { begun, ended } }: { run: RunRow }) {
@@ -51,27 +51,27 @@ const columns: readonly Column<JobRow>[] = [
   },
 ]
 
-export function JobsPage({ view, place }: { view: JobsView; place: Place }) {
+export function JobsPage({ view, location }: { view: JobsView; location: PageLocation }) {
   const { rows, total, hasScheduler } = view
   const running = rows.filter(({ last }) => last?.state === 'running').length
   return (
     <>
-      <Head title="Jobs">
+      <PageHeader title="Jobs">
         {total === 0
           ? 'Commands that run on a schedule or on request'
           : `${plural(total, 'job')}, ${count(running)} running`}
-      </Head>
+      </PageHeader>
       {total > 0 && (
         <div class="tools">
-          <Filter place={place} label="Name or description" />
+          <Filter location={location} label="Name or description" />
         </div>
       )}
       {rows.length > 0 ? (
         <Table label="Jobs" columns={columns} rows={rows} keyOf={({ name }) => name} />
       ) : (
-        <NoWork hasScheduler={hasScheduler} isFiltered={total > 0} noun="job">
+        <NoWorkloads hasScheduler={hasScheduler} isFiltered={total > 0} noun="job">
           meseta job run --schedule '0 3 * * *' backup -- ./backup.sh
-        </NoWork>
+        </NoWorkloads>
       )}
     </>
   )

@@ -8,18 +8,18 @@ import { type May, seenAgent, seenInfo } from '../../../src/security/acl/index.t
 import { Contents } from './contents.ts'
 import { Mirror } from './index.ts'
 
-export class SeenMirror extends Mirror {
+export class FilteredMirror extends Mirror {
   readonly #whole: Mirror
   readonly #may: May
   readonly #agents = new WeakMap<AgentState, AgentState>()
-  #seen: { readonly whole: Contents; readonly version: number; readonly contents: Contents }
+  #filtered: { readonly whole: Contents; readonly version: number; readonly contents: Contents }
 
   constructor(whole: Mirror, may: May) {
     super()
     this.#whole = whole
     this.#may = may
     const nothing = new Contents()
-    this.#seen = { whole: nothing, version: -1, contents: nothing }
+    this.#filtered = { whole: nothing, version: -1, contents: nothing }
   }
 
   override get version(): number {
@@ -33,9 +33,9 @@ export class SeenMirror extends Mirror {
 
   override get contents(): Contents {
     const { contents: whole, version } = this.#whole
-    if (this.#seen.whole !== whole || this.#seen.version !== version)
-      this.#seen = { whole, version, contents: this.#seenOf(whole) }
-    return this.#seen.contents
+    if (this.#filtered.whole !== whole || this.#filtered.version !== version)
+      this.#filtered = { whole, version, contents: this.#filter(whole) }
+    return this.#filtered.contents
   }
 
   override changed(version: number, signal?: AbortSignal): Promise<void> {
@@ -52,7 +52,7 @@ export class SeenMirror extends Mirror {
     this.#whole.outdated()
   }
 
-  #seenOf(whole: Contents): Contents {
+  #filter(whole: Contents): Contents {
     const contents = new Contents()
     const sees = ({ framework_info }: FrameworkState) =>
       this.#may('view_frameworks', framework_info.user)

@@ -1,8 +1,8 @@
 /** Turns definitions of apps into documents for the scheduler. */
 import { isDeepStrictEqual } from 'node:util'
 import { type App, documentOf, type Service, versionOf } from './app-definition.ts'
-import { notValid } from './checked.ts'
-import { timeOf, type Ways } from './dependencies.ts'
+import { currentTime, type Dependencies } from './dependencies.ts'
+import { validationError } from './validate-body.ts'
 
 /** As in Marathon, an app without ports has one. */
 export function withPort(app: App): App {
@@ -14,7 +14,7 @@ export function withPort(app: App): App {
 export function documentFrom(app: App, version: string | undefined): Record<string, unknown> {
   const { cmd, args = [], container, healthChecks = [] } = app as App & Together
   const document = documentOf(app, version)
-  const refuse = (path: string, problem: string) => notValid([{ path, problem }])
+  const refuse = (path: string, problem: string) => validationError([{ path, problem }])
   if (args.length > 0) {
     if (cmd) throw refuse('/cmd', 'cannot be combined with args')
     if (container?.docker?.image)
@@ -59,18 +59,20 @@ export function mergedDocument(
 }
 
 /** Fields that replace each other. */
-const rivals = [
+const exclusiveFields = [
   ['cmd', 'args'],
   ['ports', 'portDefinitions'],
   ['uris', 'fetch'],
 ]
 
-export function without(app: App, change: Partial<App>): App {
-  const gone = rivals.flatMap((pair) => (pair.some((field) => field in change) ? pair : []))
+export function withoutReplacedFields(app: App, change: Partial<App>): App {
+  const gone = exclusiveFields.flatMap((pair) =>
+    pair.some((field) => field in change) ? pair : [],
+  )
   return Object.fromEntries(Object.entries(app).filter(([field]) => !gone.includes(field))) as App
 }
 
-export function stamped(document: object, ways: Ways): Record<string, unknown> {
+export function withVersionTime(document: object, deps: Dependencies): Record<string, unknown> {
   const { env } = document as { env?: object }
-  return { ...document, env: { ...env, MARATHON_APP_VERSION: timeOf(ways) } }
+  return { ...document, env: { ...env, MARATHON_APP_VERSION: currentTime(deps) } }
 }

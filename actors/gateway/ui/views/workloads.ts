@@ -23,40 +23,40 @@ import type {
   ServiceView,
   Traffic,
 } from '../../../../src/ui/workload-view-models.ts'
+import { askScheduler } from '../../cluster/ask-scheduler.ts'
 import { CallRefused } from '../../http/responses.ts'
 import type { Contents } from '../../mirror/index.ts'
-import { link, type Place } from '../location.ts'
+import { link, type PageLocation } from '../location.ts'
 import { textFilter } from '../pagination.ts'
-import { known, rounded } from '../rows.ts'
-import { askScheduler } from '../work-calls.ts'
-import type { Sources } from './sources.ts'
-import { factsOf } from './work-document.ts'
+import { rounded, withoutUndefined } from '../rows.ts'
+import type { ViewSources } from './sources.ts'
+import { factsOf } from './workload-facts.ts'
 
 /** Undefined if the answer is one of these refusals. */
 async function askUnless<M extends Message>(
   codes: readonly string[],
   call: M,
   fields: Omit<Payload<M>, 'type'>,
-  { services }: Sources,
+  { context }: ViewSources,
 ): Promise<Reply<M> | undefined> {
   try {
-    return await askScheduler(call, fields, services)
+    return await askScheduler(call, fields, context)
   } catch (error) {
     if (error instanceof CallRefused && codes.includes(error.code)) return undefined
     throw error
   }
 }
 
-export interface Work {
+export interface Workloads {
   readonly services: readonly ServiceState[]
   readonly jobs: readonly JobState[]
 }
 
 /** All services and jobs. Rejects with CallRefused. */
-export async function allWork({ services }: Pick<Sources, 'services'>): Promise<Work> {
+export async function listWorkloads({ context }: Pick<ViewSources, 'context'>): Promise<Workloads> {
   const [{ get_services }, { get_jobs }] = await Promise.all([
-    askScheduler(GetServices, {}, services),
-    askScheduler(GetJobs, {}, services),
+    askScheduler(GetServices, {}, context),
+    askScheduler(GetJobs, {}, context),
   ])
   return { services: get_services.services, jobs: get_jobs.jobs }
 }
@@ -65,13 +65,13 @@ export async function allWork({ services }: Pick<Sources, 'services'>): Promise<
 const rowsMax = 500
 
 export async function servicesView(
-  place: Place,
+  location: PageLocation,
   _: Contents,
-  sources: Sources,
+  sources: ViewSources,
 ): Promise<ServicesView> {
   const answer = await askUnless(['NO_RESPONDERS'], GetServices, {}, sources)
   const services = answer?.get_services.services ?? []
-  const matches = textFilter(place)
+  const matches = textFilter(location)
   return {
     page: 'services',
     hasScheduler: answer !== undefined,
@@ -85,14 +85,22 @@ export async function servicesView(
 
 function serviceRow(service: ServiceState): ServiceRow {
   const { name, state, count, running, available, version, description, reason } = service
-  return { name, state, count, running, available, version, ...known({ description, reason }) }
+  return {
+    name,
+    state,
+    count,
+    running,
+    available,
+    version,
+    ...withoutUndefined({ description, reason }),
+  }
 }
 
 /** `/services/NAME` */
 export async function serviceView(
-  { path }: Place,
+  { path }: PageLocation,
   contents: Contents,
-  sources: Sources,
+  sources: ViewSources,
 ): Promise<ServiceView | MissingView> {
   const name = path[1] ?? ''
   const gone = ['NO_RESPONDERS', 'NOT_FOUND', 'INVALID_MESSAGE']
@@ -128,7 +136,7 @@ export async function serviceView(
         .join(', '),
       launched: each.launched * 1000,
     })),
-    ...known({
+    ...withoutUndefined({
       outcome: outcome && { ...outcome, ended: outcome.ended * 1000 },
       traffic: route && trafficOf(route),
     }),
@@ -152,13 +160,13 @@ function trafficOf({ kind, listen, hosts, path, targets }: Route): Traffic {
 }
 
 export async function jobsView(
-  place: Place,
+  location: PageLocation,
   contents: Contents,
-  sources: Sources,
+  sources: ViewSources,
 ): Promise<JobsView> {
   const answer = await askUnless(['NO_RESPONDERS'], GetJobs, {}, sources)
   const jobs = answer?.get_jobs.jobs ?? []
-  const matches = textFilter(place)
+  const matches = textFilter(location)
   const shown = jobs
     .filter(({ name, description = '' }) => matches === undefined || matches(name, description))
     .slice(0, rowsMax)
@@ -181,7 +189,7 @@ function jobRow(job: JobState, linkTo: LinkTo): JobRow {
   return {
     name,
     paused,
-    ...known({
+    ...withoutUndefined({
       description,
       trigger,
       next: next && next * 1000,
@@ -203,15 +211,15 @@ function runRow(run: RunState, linkTo: LinkTo): RunRow {
       host: hostname,
       link: linkTo(task_id),
     })),
-    ...known({ begun: begun && begun * 1000, ended: ended && ended * 1000, reason }),
+    ...withoutUndefined({ begun: begun && begun * 1000, ended: ended && ended * 1000, reason }),
   }
 }
 
 /** `/jobs/NAME` */
 export async function jobView(
-  { path }: Place,
+  { path }: PageLocation,
   contents: Contents,
-  sources: Sources,
+  sources: ViewSources,
 ): Promise<JobView | MissingView> {
   const name = path[1] ?? ''
   const gone = ['NO_RESPONDERS', 'NOT_FOUND', 'INVALID_MESSAGE']

@@ -1,10 +1,18 @@
+import { amount, Count, PageHeader, Usage } from '../components.tsx'
+import { clockTime, count, stateLabel } from '../format.ts'
+import { href, type PageLocation } from '../location.ts'
 import { State } from '../marks.tsx'
-import { amount, Count, Head, Usage } from '../parts.tsx'
-import { href, type Place } from '../place.ts'
-import { type Column, Facets, Filter, Foot, Fresh, Table, useSteady } from '../table.tsx'
+import {
+  type Column,
+  Facets,
+  Filter,
+  NewRowsNotice,
+  Table,
+  TableFooter,
+  useStableRows,
+} from '../table.tsx'
 import { Age } from '../times.tsx'
 import type { AgentRow, AgentsView, Frame } from '../view-models.ts'
-import { clockTime, count, said } from '../words.ts'
 
 const has = (name: 'disk' | 'gpus') => (rows: readonly AgentRow[]) =>
   rows.some(({ amounts }) => (amount(amounts, name)?.total ?? 0) > 0)
@@ -63,30 +71,30 @@ export function Condition({ agent: { condition, until } }: { agent: AgentRow }) 
     <State state={condition}>
       {condition === 'draining' && until !== undefined
         ? `drains until ${clockTime(until).slice(0, 5)}`
-        : said(condition)[1]}
+        : stateLabel(condition)[1]}
     </State>
   )
 }
 
 interface AgentsProps {
   readonly view: AgentsView
-  readonly place: Place
+  readonly location: PageLocation
   readonly frame: Frame | undefined
 }
 
-export function AgentsPage({ view, place, frame }: AgentsProps) {
-  const { rows, fresh, show } = useSteady(view.rows, ({ id }) => id, place.address, false)
+export function AgentsPage({ view, location, frame }: AgentsProps) {
+  const { rows, fresh, show } = useStableRows(view.rows, ({ id }) => id, location.address, false)
   const { active = 0, ...others } = frame?.agents ?? {}
   const away = Object.values(others).reduce((sum, each) => sum + each, 0)
   return (
     <>
-      <Head title="Agents">
+      <PageHeader title="Agents">
         {count(view.total)} in the cluster{away > 0 && `, ${count(away)} not in service`}
-      </Head>
+      </PageHeader>
       <div class="tools">
-        <Filter place={place} label="Host, id or attribute" />
-        <Facets facets={view.facets} place={place} />
-        <Fresh fresh={fresh} show={show} />
+        <Filter location={location} label="Host, id or attribute" />
+        <Facets facets={view.facets} location={location} />
+        <NewRowsNotice fresh={fresh} show={show} />
         <span class="gap" />
         <ListOrMap isMap={false} />
       </div>
@@ -98,13 +106,13 @@ export function AgentsPage({ view, place, frame }: AgentsProps) {
           columns={columns.filter(({ among }) => among === undefined || among(rows))}
           rows={rows}
           keyOf={({ id }) => id}
-          place={place}
+          location={location}
           sorted="trouble"
         />
       )}
-      <Foot
+      <TableFooter
         part={view}
-        place={place}
+        location={location}
         noun="agent"
         command="meseta agent ls"
         begin="meseta start agent --nats nats://BROKER:4222"

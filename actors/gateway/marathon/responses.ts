@@ -2,7 +2,7 @@
 import { withBody } from '../http/responses.ts'
 
 /** Ends a request with a status and a message. */
-export class Refused extends Error {
+export class MarathonError extends Error {
   readonly status: number
   readonly details: readonly object[] | undefined
 
@@ -14,7 +14,7 @@ export class Refused extends Error {
   }
 }
 
-export function answer(
+export function marathonResponse(
   status: number,
   document: object,
   headers: Readonly<Record<string, string>> = {},
@@ -23,7 +23,7 @@ export function answer(
   return withBody(status, body, { 'content-type': 'application/json', ...headers })
 }
 
-export function refusal({ status, message, details }: Refused): Response {
+export function errorResponse({ status, message, details }: MarathonError): Response {
   const again = status === 503 ? { 'retry-after': '1' } : {}
-  return answer(status, { message, ...(details !== undefined && { details }) }, again)
+  return marathonResponse(status, { message, ...(details !== undefined && { details }) }, again)
 }
