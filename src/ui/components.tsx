@@ -3,8 +3,9 @@ import type { Child } from 'hono/jsx'
 import { useEffect, useRef, useState } from 'hono/jsx/dom'
 import { Refused } from './calls.ts'
 import { copyText } from './clipboard.ts'
+import type { Fact } from './fact.ts'
 import { count, memory, memoryUnit, percent } from './format.ts'
-import type { Amount, Fact } from './view-models.ts'
+import type { Amount } from './view-models.ts'
 
 interface PageHeaderProps {
   readonly title: Child

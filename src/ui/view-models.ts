@@ -3,6 +3,7 @@
  * milliseconds since the Unix epoch, memory and disk are in MB. An absent field is unknown.
  */
 
+import type { Fact } from './fact.ts'
 import type { JobsView, JobView, ServicesView, ServiceView } from './workload-view-models.ts'
 
 /** The same as in the protocol, whose modules do not work in browsers. */
@@ -223,11 +224,6 @@ export interface MapView {
   readonly frameworks: readonly { id: string; name: string; agents: number }[]
   /** Shown instead of the cells if there are few agents. */
   readonly bars?: readonly AgentBar[]
-}
-
-export interface Fact {
-  readonly name: string
-  readonly value: string
 }
 
 export interface AgentView extends AgentRow {

@@ -1,5 +1,5 @@
 /** The content of the pages for services and jobs; see view-models.ts. */
-import type { Fact } from './view-models.ts'
+import type { Fact } from './fact.ts'
 
 export interface ServiceRow {
   readonly name: string

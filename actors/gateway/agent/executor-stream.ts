@@ -2,16 +2,17 @@
  * One subscription of an executor over HTTP: an actor that lives as long as the stream. When the
  * executor must subscribe again, because its agent restarted or is silent, the stream ends.
  */
+
 import { decode, encode } from '../../../protocol/codec.ts'
 import { failure } from '../../../protocol/errors.ts'
 import type { CallOf, Event } from '../../../protocol/executor.ts'
+import type { ExecutorAddress } from '../../../protocol/subjects.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import { type ChildSpec, type Context, table } from '../../../src/runtime/index.ts'
 import { encodeRecord } from '../http/recordio.ts'
 import type { ResponseStream } from '../http/response-stream.ts'
 import { CallRefused } from '../http/responses.ts'
 import type { Wire } from '../v1/protobuf/index.ts'
-import type { ExecutorSubscription } from './executors.ts'
 
 /** As in Mesos. Heartbeats are so rare that some executors consider one an error. */
 const heartbeatMs = 30 * 60_000
@@ -127,4 +128,12 @@ export function executorStream(
   args: ExecutorStreamArgs,
 ): ChildSpec<ExecutorStreamArgs> {
   return { id: `executor-stream-${id}`, behaviour, args, restart: 'temporary' }
+}
+
+export interface ExecutorSubscription {
+  readonly address: ExecutorAddress
+  /** The open stream, if there is one. */
+  output: ResponseStream | undefined
+  /** Mark of the last forwarded event, which tells the agent what has arrived. */
+  mark: string | undefined
 }

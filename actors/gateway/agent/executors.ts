@@ -2,30 +2,21 @@
  * `POST /api/v1/executor` of an agent: SUBSCRIBE opens a stream of events, and all other calls are
  * answered at once.
  */
+
 import { LRUCache } from 'lru-cache'
 import { failure } from '../../../protocol/errors.ts'
 import { type Call, type CallOf, validateCall } from '../../../protocol/executor.ts'
 import { GetContainers } from '../../../protocol/operator.ts'
-import type { ExecutorAddress } from '../../../protocol/subjects.ts'
 import type { GatewayContext } from '../context.ts'
-import type { ResponseStream } from '../http/response-stream.ts'
 import { CallRefused, empty, refusal, streamResponse } from '../http/responses.ts'
 import { executorStatus } from '../http/status-codes.ts'
 import type { Wire } from '../v1/protobuf/index.ts'
 import { answerWire, readCall } from '../v1/requests.ts'
-import { executorStream } from './executor-stream.ts'
+import { type ExecutorSubscription, executorStream } from './executor-stream.ts'
 import { agentReader } from './reads.ts'
 
 /** What is known of executors that have subscribed here. A forgotten one is looked up again. */
 const knownMax = 100_000
-
-export interface ExecutorSubscription {
-  readonly address: ExecutorAddress
-  /** The open stream, if there is one. */
-  output: ResponseStream | undefined
-  /** Mark of the last forwarded event, which tells the agent what has arrived. */
-  mark: string | undefined
-}
 
 export class Executors {
   readonly #agent: string

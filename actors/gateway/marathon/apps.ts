@@ -9,14 +9,13 @@ import {
   allServices,
   appNamed,
   type Dependencies,
-  deploymentOf,
   deploymentResponse,
-  isDeploying,
   pathsOf,
   requireService,
   serviceNamed,
   serviceOf,
 } from './dependencies.ts'
+import { deploymentOf, isDeploying } from './deployment-state.ts'
 import { appFields, newId } from './fields.ts'
 import { parseLabelSelector } from './labels.ts'
 import type { RequestContext } from './request-context.ts'

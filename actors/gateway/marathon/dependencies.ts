@@ -1,7 +1,7 @@
 /** What the routes need from the cluster, and how they read services. */
 import type { ClusterEvent } from '../../../protocol/events.ts'
 import type { Message, Payload, Reply } from '../../../protocol/message.ts'
-import { GetInstances, GetService, GetServices, type ServiceState } from '../../../protocol/work.ts'
+import { GetInstances, GetService, GetServices } from '../../../protocol/work.ts'
 import type { Clock } from '../../../src/runtime/ports.ts'
 import { nameOf } from '../../../src/workloads/import/marathon.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
@@ -84,15 +84,6 @@ export async function appNamed(service: Service, deps: Dependencies): Promise<Ap
 export function pathsOf(services: readonly Service[]): (name: string) => string {
   const paths = new Map(services.map((service) => [service.state.name, idOf(service)]))
   return (name) => paths.get(name) ?? `/${name}`
-}
-
-/** The current deployment, if there is one. It keeps its id as long as the version is the same. */
-export function deploymentOf({ name, version }: Pick<ServiceState, 'name' | 'version'>): string {
-  return `${name}.${version}`
-}
-
-export function isDeploying({ state }: ServiceState): boolean {
-  return state !== 'running' && state !== 'stopped'
 }
 
 /** Marathon's answer to all changes. */

@@ -5,7 +5,8 @@
  */
 import { GetServices, type ServiceState } from '../../../protocol/work.ts'
 import { appOf, idOf } from './app-definition.ts'
-import { type Dependencies, deploymentOf, isDeploying, serviceNamed } from './dependencies.ts'
+import { type Dependencies, serviceNamed } from './dependencies.ts'
+import { deploymentOf, isDeploying } from './deployment-state.ts'
 import { deploymentDocument } from './deployments.ts'
 
 export const deploymentEvents = [

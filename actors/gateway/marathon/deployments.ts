@@ -6,13 +6,12 @@ import { RetryService, RevertService, type ServiceState } from '../../../protoco
 import { appOf, idOf, type Service, versionOf } from './app-definition.ts'
 import {
   allServices,
-  deploymentOf,
   deploymentResponse,
-  isDeploying,
   pathsOf,
   requireService,
   serviceNamed,
 } from './dependencies.ts'
+import { deploymentOf, isDeploying } from './deployment-state.ts'
 import type { RequestContext } from './request-context.ts'
 import { MarathonError, marathonResponse } from './responses.ts'
 import { validationError } from './validate-body.ts'

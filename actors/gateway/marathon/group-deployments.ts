@@ -3,7 +3,7 @@
  * as long as that of any of its services.
  */
 import type { ServiceState } from '../../../protocol/work.ts'
-import { deploymentOf, isDeploying } from './dependencies.ts'
+import { deploymentOf, isDeploying } from './deployment-state.ts'
 
 /** The oldest are forgotten first. */
 const deploymentsMax = 1000

@@ -6,10 +6,10 @@ import {
   allServices,
   currentTime,
   type Dependencies,
-  deploymentOf,
   deploymentResponse,
   pathsOf,
 } from './dependencies.ts'
+import { deploymentOf } from './deployment-state.ts'
 import { applyGroup, removeAll, stepsOf } from './group-apply.ts'
 import { type GroupUpdate, groupFields, planGroup } from './group-plan.ts'
 import { fullPath, isBelow, parentOf } from './paths.ts'

@@ -5,10 +5,10 @@ import { idOf, type Service, versionOf } from './app-definition.ts'
 import {
   allServices,
   type Dependencies,
-  deploymentOf,
   deploymentResponse,
   requireService,
 } from './dependencies.ts'
+import { deploymentOf } from './deployment-state.ts'
 import type { RequestContext } from './request-context.ts'
 import { MarathonError, marathonResponse } from './responses.ts'
 

@@ -1,11 +1,11 @@
 /** The list of agents, their map, and one agent. */
 import type { AgentState } from '../../../../protocol/v1/state.ts'
+import type { Fact } from '../../../../src/ui/fact.ts'
 import type {
   AgentCondition,
   AgentRow,
   AgentsView,
   AgentView,
-  Fact,
   MapView,
   MissingView,
 } from '../../../../src/ui/view-models.ts'

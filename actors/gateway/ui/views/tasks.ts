@@ -1,13 +1,8 @@
 /** The list of tasks, and one task. */
 import { exitStatusLabel, isTerminal, type TaskState } from '../../../../protocol/v1/status.ts'
 import type { Task } from '../../../../protocol/v1/task.ts'
-import type {
-  Fact,
-  MissingView,
-  Step,
-  TasksView,
-  TaskView,
-} from '../../../../src/ui/view-models.ts'
+import type { Fact } from '../../../../src/ui/fact.ts'
+import type { MissingView, Step, TasksView, TaskView } from '../../../../src/ui/view-models.ts'
 import type { Contents, TaskRow as MirrorRow } from '../../mirror/index.ts'
 import type { PageLocation } from '../location.ts'
 import {

@@ -1,5 +1,5 @@
 /** The document of a service or job as names and values. */
-import type { Fact } from '../../../../src/ui/view-models.ts'
+import type { Fact } from '../../../../src/ui/fact.ts'
 
 type Document = Readonly<Record<string, unknown>>
 
