@@ -33,7 +33,7 @@ export function callScheduler(type: string, payload: object): Promise<void> {
   return post('ui/work', type, payload)
 }
 
-/** Sends a call about a command in a task's container, and returns the answer. Rejects with Refused. */
+/** Sends a call about a shell in a container, and returns the answer. Rejects with Refused. */
 export async function callShell<T>(agent: string, type: string, payload: object): Promise<T> {
   const name = type.toLowerCase()
   const path = `ui/shell?agent=${encodeURIComponent(agent)}`

@@ -1,6 +1,6 @@
 /**
- * A command in a task's container, with a terminal, like `meseta task exec -it` but over HTTP. The agent
- * ends it when nobody has read its output for 20 s, so a closed page leaves nothing behind.
+ * A command in a task's container, with a terminal, like `meseta task exec -it` but over HTTP. The
+ * agent ends it when nobody has read its output for 20 s, so a closed page leaves nothing behind.
  */
 
 import { InputSender, withRetry } from '../../client/retrying.ts'
