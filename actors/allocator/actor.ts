@@ -22,8 +22,8 @@ import { endInverseOffers, planMaintenance } from './maintenance.ts'
 import { measure } from './metrics.ts'
 import { setQuotas } from './quota-accounts.ts'
 import { countAgents, recover } from './recovery.ts'
-import { beginRun, trigger } from './runs.ts'
 import type { AllocatorArgs, AllocatorState } from './state.ts'
+import { beginRun, trigger } from './triggers.ts'
 import { unsatisfiable } from './unsatisfiable.ts'
 
 const handlers: Handlers<AllocatorState, typeof messages> = {

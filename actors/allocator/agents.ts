@@ -12,7 +12,7 @@ import {
 } from '../../src/resources/index.ts'
 import { type Bundle, bundleOf, EMPTY } from './bundle.ts'
 import { type Cluster, touch } from './cluster.ts'
-import { natureOf } from './eligibility.ts'
+import { profileOf } from './eligibility.ts'
 import { refusalMs, refuse } from './filters.ts'
 import { refresh, requireClient, requireFramework } from './frameworks.ts'
 import { hold, release, releaseAll, use } from './ledger.ts'
@@ -40,7 +40,7 @@ export function addAgent(cluster: Cluster, added: NewAgent): Agent {
     active,
     listed: isListed(cluster, hostname),
     gone: false,
-    nature: natureOf({ domain, capabilities }, total, cluster.settings),
+    profile: profileOf({ domain, capabilities }, total, cluster.settings),
     total,
     holdings: [],
     available: total,
@@ -174,7 +174,7 @@ export function setTotal(cluster: Cluster, agent: Agent, total: Bundle): void {
   countTotal(cluster, agent, agent.total, -1)
   countTotal(cluster, agent, total, 1)
   agent.total = total
-  agent.nature = natureOf(agent, total, cluster.settings)
+  agent.profile = profileOf(agent, total, cluster.settings)
   touch(agent)
 }
 

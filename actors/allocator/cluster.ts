@@ -71,7 +71,7 @@ export function open(cluster: Cluster, client: Client): void {
 }
 
 /** Marks every client as eligible. */
-export function openToAll(cluster: Cluster): void {
+export function markAllEligible(cluster: Cluster): void {
   cluster.openedToAll = ++cluster.openings
 }
 

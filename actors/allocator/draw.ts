@@ -19,7 +19,7 @@ export function shuffle<T>(list: T[], random: Random): void {
  * two children. The sums along the path are recomputed whenever a leaf changes, so that rounding
  * errors do not accumulate.
  */
-export class Urn {
+export class WeightedSampler {
   readonly #weights: Float64Array
   /** A power of 2: the number of the first leaf. */
   readonly #leaves: number

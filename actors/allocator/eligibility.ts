@@ -18,7 +18,7 @@ import {
 } from '../../src/resources/index.ts'
 import type { Minimum } from './bundle.ts'
 import { type Bundle, bundleOf, type ResourceNames, Trait } from './bundle.ts'
-import type { Agent, Client, Nature, Settings } from './model.ts'
+import type { Agent, AgentProfile, Client, Settings } from './model.ts'
 
 /**
  * Capabilities of frameworks that affect offers, as bits. The first three have the bits of the
@@ -44,11 +44,11 @@ export function capabilityMask(capabilities: readonly FrameworkCapabilityType[])
   return mask
 }
 
-export function natureOf(
+export function profileOf(
   { domain, capabilities }: Pick<Agent, 'domain' | 'capabilities'>,
   total: Bundle,
   settings: Settings,
-): Nature {
+): AgentProfile {
   const region = domain?.fault_domain?.region.name
   const hasGpus = total.resources.some((resource) => resource.name === 'gpus')
   const remote = region !== undefined && settings.region !== undefined && region !== settings.region
@@ -84,7 +84,7 @@ export function minimumsOf(
 /**
  * Whether the framework has all capabilities that the agent requires, and none that it excludes.
  */
-export function suits({ nature: { needs, bars } }: Agent, { framework }: Client): boolean {
+export function suits({ profile: { needs, bars } }: Agent, { framework }: Client): boolean {
   const { capabilities } = framework
   return (needs & ~capabilities) === 0 && (bars & capabilities) === 0
 }
@@ -94,7 +94,7 @@ export function suits({ nature: { needs, bars } }: Agent, { framework }: Client)
  * none.
  */
 export function missingCapability(agent: Agent, client: Client): string | undefined {
-  const { needs, bars, flatRolesOnly } = agent.nature
+  const { needs, bars, flatRolesOnly } = agent.profile
   const { capabilities } = client.framework
   for (const [name, bit] of Object.entries(Capability)) {
     if ((needs & bit & ~capabilities) !== 0)
@@ -127,7 +127,11 @@ export function portionOf(
 }
 
 /** The bundle without resources that the framework has not opted in to. */
-export function shownTo({ framework }: Client, bundle: Bundle, names: ResourceNames): Bundle {
+export function stripIncapableResources(
+  { framework }: Client,
+  bundle: Bundle,
+  names: ResourceNames,
+): Bundle {
   const hidden = bundle.traits & OPT_IN & ~framework.capabilities
   if (hidden === 0) return bundle
   const shown = filter(
@@ -143,7 +147,7 @@ export function shownTo({ framework }: Client, bundle: Bundle, names: ResourceNa
 }
 
 /** Whether the scalars of a bundle reach one of the minimums. True if there are none. */
-export function isWorthwhile(bundle: Bundle, minimums: readonly Minimum[]): boolean {
+export function isAllocatable(bundle: Bundle, minimums: readonly Minimum[]): boolean {
   return minimums.length === 0 ? bundle.resources.length > 0 : reachesAny(bundle.millis, minimums)
 }
 

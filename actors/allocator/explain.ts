@@ -22,7 +22,13 @@ import {
 import { type Bundle, bundleOf, EMPTY } from './bundle.ts'
 import { chop } from './chop.ts'
 import type { Cluster } from './cluster.ts'
-import { isWorthwhile, missingCapability, portionOf, shownTo } from './eligibility.ts'
+import {
+  isAllocatable,
+  missingCapability,
+  portionOf,
+  stripIncapableResources,
+} from './eligibility.ts'
+import { explainOrder } from './explain-order.ts'
 import { refusedUntil } from './filters.ts'
 import { addFramework, removeFramework } from './frameworks.ts'
 import { availableOf, holdingOf } from './ledger.ts'
@@ -30,7 +36,6 @@ import type { Agent, Client, Holding, Requests } from './model.ts'
 import { formatNeed } from './need.ts'
 import { ALL, type Allowance, NOTHING } from './quota.ts'
 import { requestedOf } from './requests.ts'
-import { rivalry } from './rivalry.ts'
 import type { Awaited } from './state.ts'
 
 /** The agent and client in question. */
@@ -157,8 +162,8 @@ function obstacleOf(
     return { reason: 'RESERVED', message: `the free resources are reserved for ${roles}` }
   }
   const { allowed, bar } = withinQuota(cluster, client, portion)
-  const shown = shownTo(client, allowed, cluster.names)
-  if (!isWorthwhile(shown, client.minimums ?? cluster.settings.minAllocatable)) {
+  const shown = stripIncapableResources(client, allowed, cluster.names)
+  if (!isAllocatable(shown, client.minimums ?? cluster.settings.minAllocatable)) {
     if (bar !== undefined) return bar
     const reason = shown === allowed ? 'BELOW_MINIMUM' : 'CAPABILITY'
     const message =
@@ -233,7 +238,7 @@ function rivals(
   if (obstacle !== undefined) return obstacle
   const [first] = given
   const { framework, role } = first!.client
-  const why = rivalry(cluster, first!.client, client)
+  const why = explainOrder(cluster, first!.client, client)
   const message = `framework ${framework.id} in role '${role}' came first ${why}`
   return { reason: 'NOT_NEXT', message }
 }

@@ -30,7 +30,11 @@ export type InverseOffers = Payload<typeof InverseAllocation>['inverse_offers']
  * Asks the connected frameworks that hold resources on these agents, unless they have already been asked or
  * have refused.
  */
-export function askBack(cluster: Cluster, agents: Iterable<Agent>, nowMs: number): InverseOffers {
+export function requestInverseOffers(
+  cluster: Cluster,
+  agents: Iterable<Agent>,
+  nowMs: number,
+): InverseOffers {
   const inverseOffers: InverseOffers = []
   if (cluster.inMaintenance.size === 0) return inverseOffers
   for (const agent of agents) {

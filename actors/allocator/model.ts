@@ -42,7 +42,7 @@ export interface Agent {
   /** It was removed. Runs that still have it on their list skip it. */
   gone: boolean
   /** Determines which frameworks it suits. Derived from domain, capabilities and total. */
-  nature: Nature
+  profile: AgentProfile
   total: Bundle
   /** Holdings on the agent, offered or in use; one entry per client. */
   readonly holdings: Holding[]
@@ -119,7 +119,7 @@ export interface Client {
 }
 
 /** The properties that determine which frameworks an agent suits. */
-export interface Nature {
+export interface AgentProfile {
   /** Bits of `Capability` that a framework must have. */
   readonly needs: number
   /** Bits of `Capability` that it must not have. */

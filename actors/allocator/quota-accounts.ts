@@ -5,7 +5,7 @@
 import type { QuotaConfig } from '../../protocol/v1/quota.ts'
 import { distinct, isReserved, quantityMillis, reservationRole } from '../../src/resources/index.ts'
 import { type Bundle, Trait } from './bundle.ts'
-import { type Cluster, openToAll } from './cluster.ts'
+import { type Cluster, markAllEligible } from './cluster.ts'
 import type { Agent, Client } from './model.ts'
 
 /** Replaces the quotas of the named roles. Other roles keep theirs. */
@@ -22,7 +22,7 @@ export function setQuotas(cluster: Cluster, configs: readonly QuotaConfig[]): vo
       for (const { client, bundle } of agent.holdings) charge(cluster, agent, client, bundle, 1)
     }
   }
-  openToAll(cluster)
+  markAllEligible(cluster)
 }
 
 /** Adds the total of an agent to the cluster, or subtracts it if `sign` is -1. */
@@ -30,7 +30,7 @@ export function countTotal(cluster: Cluster, agent: Agent, total: Bundle, sign: 
   cluster.tree.changeTotals(total.millis, sign)
   if (cluster.quotas.size === 0) return
   countForQuotas(cluster, agent, total, sign)
-  openToAll(cluster)
+  markAllEligible(cluster)
 }
 
 /** Charges resources of the agent to a client, or refunds them if `sign` is -1. */
@@ -46,7 +46,7 @@ export function charge(
   const { pending } = quotas
   if (isInService(agent)) quotas.changeFree(plain, sign === 1 ? -1 : 1)
   if (client.quota !== undefined) quotas.charge(client.quota, plain, sign)
-  if (sign === -1 || (pending && !quotas.pending)) openToAll(cluster)
+  if (sign === -1 || (pending && !quotas.pending)) markAllEligible(cluster)
 }
 
 /** Sets whether an agent is offered from the next run on. */
@@ -64,7 +64,7 @@ export function setInService(
   for (const { bundle } of agent.holdings) {
     cluster.quotas.changeFree(bundle.plain, after ? -1 : 1)
   }
-  openToAll(cluster)
+  markAllEligible(cluster)
 }
 
 /**

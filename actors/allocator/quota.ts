@@ -176,7 +176,7 @@ export class Quotas {
 }
 
 /** Whether an unmet guarantee needs any of these amounts. */
-export function advances({ guarantees, consumed }: Quota, amounts: Float64Array): boolean {
+export function helpsGuarantee({ guarantees, consumed }: Quota, amounts: Float64Array): boolean {
   const length = Math.min(amounts.length, consumed.length)
   for (let i = 0; i < length; i++) {
     if (amounts[i]! > 0 && guarantees[i]! > consumed[i]!) return true

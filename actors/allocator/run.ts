@@ -8,11 +8,17 @@ import { add, filter, isShared, none, type Resources, subtract } from '../../src
 import { type Bundle, bundleOf, EMPTY, Trait } from './bundle.ts'
 import { chop } from './chop.ts'
 import type { Cluster } from './cluster.ts'
-import { isWorthwhile, portionOf, reachesAny, shownTo, suits } from './eligibility.ts'
+import {
+  isAllocatable,
+  portionOf,
+  reachesAny,
+  stripIncapableResources,
+  suits,
+} from './eligibility.ts'
 import { refusedUntil } from './filters.ts'
 import { availableOf, enter } from './ledger.ts'
 import { type Agent, type Client, NEVER } from './model.ts'
-import { ALL, advances, NOTHING, type Quota } from './quota.ts'
+import { ALL, helpsGuarantee, NOTHING, type Quota } from './quota.ts'
 import { charge } from './quota-accounts.ts'
 import { addOffered, requestedOf } from './requests.ts'
 import type { Role } from './roles.ts'
@@ -150,7 +156,7 @@ export class Run implements Visitor {
     if (this.#toGuarantee && !role.quota?.unmet) return false
     if (role.quota?.exhausted && this.#onlyWithinQuota) return false
     if (members === undefined) return true
-    if (this.#agent!.nature.flatRolesOnly && members.parent !== undefined) return false
+    if (this.#agent!.profile.flatRolesOnly && members.parent !== undefined) return false
     this.#role = members
     return this.#setPortion()
   }
@@ -199,13 +205,13 @@ export class Run implements Visitor {
     if (minimums === undefined && !this.#worthwhile) return undefined
     if (client.admits !== undefined && !client.admits(agent)) return undefined
     const portion = this.#choppedPortion()
-    const shown = shownTo(client, portion, this.#cluster.names)
-    const judged = minimums === undefined && shown === this.#portion
-    if (!judged && !isWorthwhile(shown, minimums ?? minAllocatable)) return undefined
+    const shown = stripIncapableResources(client, portion, this.#cluster.names)
+    const alreadyChecked = minimums === undefined && shown === this.#portion
+    if (!alreadyChecked && !isAllocatable(shown, minimums ?? minAllocatable)) return undefined
     const { requests } = client
     const offer = requests ? requestedOf(requests, agent, shown, this.#cluster.names) : shown
     if (offer === EMPTY) return undefined
-    if (this.#toGuarantee && !advances(client.quota!, offer.plain)) return undefined
+    if (this.#toGuarantee && !helpsGuarantee(client.quota!, offer.plain)) return undefined
     const untilMs = refusedUntil(client.filters, agent, offer, this.#queuedMs)
     if (untilMs === undefined) return offer
     if (untilMs < this.#untilMs) this.#untilMs = untilMs
@@ -221,7 +227,7 @@ export class Run implements Visitor {
     this.#chopped = undefined
     if (this.#portion === EMPTY) return false
     if (quota === undefined && !quotas.pending) {
-      this.#worthwhile = isWorthwhile(this.#portion, settings.minAllocatable)
+      this.#worthwhile = isAllocatable(this.#portion, settings.minAllocatable)
       return true
     }
     return this.#limitPortion(quota)

@@ -9,7 +9,7 @@
  */
 import type { Random } from '../../src/runtime/ports.ts'
 import type { ResourceNames } from './bundle.ts'
-import { Urn } from './draw.ts'
+import { WeightedSampler } from './draw.ts'
 import type { Policy } from './policies.ts'
 
 export const ROOT = 0
@@ -72,7 +72,7 @@ export class ShareTree {
   #activeCount = new Int32Array(64)
   readonly #children: Int32Array[] = []
   /** Weights of the active children, for policies with random draws. Created on demand. */
-  readonly #urns: Array<Urn | undefined> = []
+  readonly #urns: Array<WeightedSampler | undefined> = []
   readonly #name: string[] = []
   /** Holdings of the subtree. Each row is as long as `#totals`. */
   #held = new Float64Array(64 * 8)
@@ -224,9 +224,9 @@ export class ShareTree {
     if (!drawn && this.#sortedAt[parent] !== this.#version) this.#sort(parent)
     const children = drawn ? this.#drawn(parent, visitor) : this.#children[parent]!
     const active = drawn ? children.length : this.#activeCount[parent]!
-    const urn = drawn ? this.#urn(parent, children, visitor) : undefined
+    const sampler = drawn ? this.#urn(parent, children, visitor) : undefined
     for (let i = 0; i < active; i++) {
-      const node = children[urn?.draw(this.#random) ?? i]!
+      const node = children[sampler?.draw(this.#random) ?? i]!
       // Inner nodes without active children are never active, so this node is a leaf.
       if (this.#activeCount[node] === 0) {
         const verdict = visitor.visit(node)
@@ -251,14 +251,14 @@ export class ShareTree {
     return visitor.selective ? active.filter((node) => !visitor.ignores(node)) : active
   }
 
-  /** A full urn with the weights of these children. Cached if they are all active children. */
-  #urn(parent: number, children: Int32Array, { selective }: Visitor): Urn {
+  /** A full sampler with the weights of these children. Cached if they are all active children. */
+  #urn(parent: number, children: Int32Array, { selective }: Visitor): WeightedSampler {
     const known = selective ? undefined : this.#urns[parent]
     known?.refill()
     if (known !== undefined) return known
-    const urn = new Urn(Float64Array.from(children, (node) => this.#weight[node]!))
-    if (!selective) this.#urns[parent] = urn
-    return urn
+    const sampler = new WeightedSampler(Float64Array.from(children, (node) => this.#weight[node]!))
+    if (!selective) this.#urns[parent] = sampler
+    return sampler
   }
 
   #evaluate(node: number): void {

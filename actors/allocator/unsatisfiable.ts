@@ -2,7 +2,7 @@
 import type { Request, UnsatisfiableRequest } from '../../protocol/v1/framework.ts'
 import { formatScalar } from '../../src/resources/index.ts'
 import type { Cluster } from './cluster.ts'
-import { portionOf, shownTo, suits } from './eligibility.ts'
+import { portionOf, stripIncapableResources, suits } from './eligibility.ts'
 import type { Amount, Client, Need } from './model.ts'
 import { admits, needOf, stockOf, tasksIn } from './need.ts'
 
@@ -35,7 +35,11 @@ function obstacleTo(cluster: Cluster, client: Client, need: Need): string | unde
     admitted++
     if (!suits(agent, client)) continue
     suited++
-    const whole = shownTo(client, portionOf(agent.total, client.role, false, names), names)
+    const whole = stripIncapableResources(
+      client,
+      portionOf(agent.total, client.role, false, names),
+      names,
+    )
     const stock = stockOf(whole, names)
     places += tasksIn(stock, need, enough)
     if (places >= enough) return limitOf(client, need, enough)

@@ -7,8 +7,8 @@ import { type Body, Chosen, WriteRequest } from '../../protocol/log.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { voteOf } from './catch-up.ts'
 import * as coordinators from './coordinator.ts'
-import { drawn, replicaOf, timing } from './state.ts'
-import { heard } from './telling.ts'
+import { randomDuration, replicaOf, timing } from './state.ts'
+import { heard } from './vote-reports.ts'
 import { notWriter, stepDown, type WriterState, whyLost, writes } from './writer-state.ts'
 
 /** Maximum number of batches in flight, and the size limits of one. */
@@ -19,7 +19,7 @@ const BATCH_BYTES_MAX = 1024 * 1024
 const PENDING_MAX = 65_536
 const PENDING_BYTES_MAX = 64 * 1024 * 1024
 /** Queues a body, or refuses the current request. */
-export function take(state: WriterState, cx: Context, epoch: number, body: Body): void {
+export function enqueueAppend(state: WriterState, cx: Context, epoch: number, body: Body): void {
   if (!writes(state, epoch)) {
     cx.refuse(notWriter(state, epoch, 'it is not the epoch of the current writer'))
     return
@@ -76,7 +76,7 @@ function send(state: WriterState, cx: Context, batch: coordinators.Batch): void 
       if (!open()) return
       if (vote.type === 'FAILED' || vote.type === 'IGNORED') {
         // The replica may vote again before the batch times out. Writing twice does no harm.
-        const delayMs = drawn(timing.writeRetryMs, cx.random)
+        const delayMs = randomDuration(timing.writeRetryMs, cx.random)
         cx.after(`write ${batch.first} ${node}`, delayMs, () => {
           if (open() && !batch.chosen) write(node)
         })

@@ -22,7 +22,7 @@ import {
 } from '../../src/runtime/index.ts'
 import { type FillStep, newFill, onPromise, onWrite } from './fill.ts'
 import { Intervals, type Range } from './intervals.ts'
-import { drawn, type LogArgs, replicaOf, timing } from './state.ts'
+import { type LogArgs, randomDuration, replicaOf, timing } from './state.ts'
 
 /** Number of positions that are filled at the same time. */
 const FILLS_MAX = 16
@@ -159,10 +159,10 @@ function fetchFrom(
   const [from, to] = [Math.max(gap[0], cursor), gap[1]]
   const { log } = state.args
   const options = { timeoutMs: timing.requestMs }
-  const patience = `patience ${other}`
-  cx.after(patience, timing.fetchPatienceMs, then)
+  const fetchTimer = `patience ${other}`
+  cx.after(fetchTimer, timing.fetchTimeoutMs, then)
   cx.ask(replicaOf(log, other), Fetch, { from, to }, options, (outcome) => {
-    cx.cancel(patience)
+    cx.cancel(fetchTimer)
     if (!outcome.ok) {
       then()
       return
@@ -210,7 +210,7 @@ function fill(state: State, cx: Context, position: number): void {
       case 'WRITE':
         return write()
       case 'RETRY':
-        cx.after(`fill ${position}`, drawn(timing.fillRetryMs, cx.random), promise)
+        cx.after(`fill ${position}`, randomDuration(timing.fillRetryMs, cx.random), promise)
         return
       case 'TRUNCATED':
         return ended(() => deliver(state, cx, [], step.begin))

@@ -13,12 +13,12 @@ import {
   PromiseRequest,
 } from '../../protocol/log.ts'
 import type { Context } from '../../src/runtime/index.ts'
-import { canvass } from './canvassing.ts'
 import { voteOf } from './catch-up.ts'
 import * as coordinators from './coordinator.ts'
+import { preVote } from './pre-vote.ts'
 import { Tally, type Verdict } from './quorum.ts'
 import { replicaOf, timing } from './state.ts'
-import { heard } from './telling.ts'
+import { heard } from './vote-reports.ts'
 import { notWriter, stepDown, type WriterState, whyLost } from './writer-state.ts'
 
 /** Number of times that a lease is renewed within its duration. */
@@ -28,7 +28,7 @@ const EXTENSIONS = 4
 export function elect(state: WriterState, cx: Context): void {
   state.term++
   if (state.lease === undefined) askLocal(state, cx)
-  else canvass(state, state.lease, sameTerm(state), () => askLocal(state, cx), cx)
+  else preVote(state, state.lease, sameTerm(state), () => askLocal(state, cx), cx)
 }
 
 /** Returns a function that tells whether the current election or term is still in progress. */
@@ -89,7 +89,7 @@ function complete(state: WriterState, index: number, askedMs: number, cx: Contex
       return
     }
     const until_ms = lease === undefined ? undefined : endOf(lease, askedMs)
-    if (until_ms !== undefined && until_ms + timing.patienceMs <= cx.monotonic()) {
+    if (until_ms !== undefined && until_ms + timing.leaseGraceMs <= cx.monotonic()) {
       stepDown(state, cx, 'completing the log took much longer than the lease')
       return
     }
@@ -171,7 +171,7 @@ function endOf({ ms }: Lease, askedMs: number): number {
 /** The end of a lease ends the term only if the lease is not extended after all. */
 function endAt(state: WriterState, untilMs: number, cx: Context): void {
   state.leasedUntilMs = untilMs
-  cx.after('lease end', untilMs + timing.patienceMs - cx.monotonic(), () =>
+  cx.after('lease end', untilMs + timing.leaseGraceMs - cx.monotonic(), () =>
     stepDown(state, cx, 'no quorum of replicas extended its lease'),
   )
 }

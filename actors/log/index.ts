@@ -11,15 +11,15 @@
 import { MesetaError } from '../../protocol/errors.ts'
 import { replicaMessages } from '../../protocol/log.ts'
 import { type ChildSpec, child, statechart, supervisor } from '../../src/runtime/index.ts'
-import { catchingUp } from './catching-up.ts'
-import { leasing } from './leasing.ts'
+import { leaseHandlers } from './lease-handlers.ts'
 import { lifecycle } from './machine.ts'
 import { ensembleOf } from './quorum.ts'
 import { reading } from './reading.ts'
-import { recovering } from './recovering.ts'
+import { recoveryHandlers } from './recovery-handlers.ts'
 import { returning } from './returning.ts'
 import type { LogArgs, ReplicaState } from './state.ts'
 import { voting } from './voting.ts'
+import { catchUpHandlers } from './waiters.ts'
 import { writer } from './writer.ts'
 
 export { logOptions, logSettings } from './settings.ts'
@@ -87,5 +87,12 @@ const behaviour = statechart<ReplicaState, typeof replicaMessages, LogArgs>({
   label: 'log replica',
   messages: replicaMessages,
   machine: lifecycle,
-  handlers: { ...voting, ...leasing, ...recovering, ...returning, ...catchingUp, ...reading },
+  handlers: {
+    ...voting,
+    ...leaseHandlers,
+    ...recoveryHandlers,
+    ...returning,
+    ...catchUpHandlers,
+    ...reading,
+  },
 })

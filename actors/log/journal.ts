@@ -6,7 +6,7 @@
 
 import { type ChecksummedStore, isCorrupt } from '../../src/adapters/storage/checksummed-store.ts'
 import type { Context, StoreOperation } from '../../src/runtime/index.ts'
-import { condemnation, removal, takeOperations } from './records.ts'
+import { corruptMarker, removal, takeOperations } from './records.ts'
 import { type LogArgs, type ReplicaState, timing } from './state.ts'
 
 /** Maximum number of truncated records that one commit removes. */
@@ -51,7 +51,7 @@ export function endDamaged({ args }: ReplicaState, cx: Context, reason: string):
   cx.stop(undefined, { kind: 'shutdown', detail, lasting: true })
 }
 
-export function isOnly({ ensemble }: LogArgs): boolean {
+export function isOnlyReplica({ ensemble }: LogArgs): boolean {
   return ensemble.replicas.length === 1
 }
 
@@ -59,16 +59,16 @@ export function isOnly({ ensemble }: LogArgs): boolean {
  * Handles data on disk that differs from what was written: the replica reports it, stops voting and restarts as
  * CORRUPT. The other replicas then refill it.
  */
-export function condemn(state: ReplicaState, cx: Context, reason: string): void {
+export function markCorrupt(state: ReplicaState, cx: Context, reason: string): void {
   const { node, path } = state.args
-  if (isOnly(state.args)) {
+  if (isOnlyReplica(state.args)) {
     endDamaged(state, cx, reason)
     return
   }
   cx.log('error', 'the log on this disk is corrupt; the replica stops voting', { path, reason })
   state.replica.status = 'CORRUPT'
   cx.job(
-    () => storeOf(state).commit([condemnation(node)]),
+    () => storeOf(state).commit([corruptMarker(node)]),
     () => {
       throw new Error(`log ${path} is corrupt: ${reason}`)
     },
@@ -80,7 +80,7 @@ export function condemn(state: ReplicaState, cx: Context, reason: string): void 
  */
 export function unreadable(state: ReplicaState, cx: Context, cause: Error): void {
   if (!isCorrupt(cause)) throw new Error(`cannot read the log: ${cause.message}`, { cause })
-  condemn(state, cx, cause.message)
+  markCorrupt(state, cx, cause.message)
 }
 
 function flush(state: ReplicaState, cx: Context): void {

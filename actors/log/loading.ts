@@ -5,10 +5,10 @@
 
 import { ChecksummedStore, isCorrupt } from '../../src/adapters/storage/checksummed-store.ts'
 import { type Context, DiskError, type Storage } from '../../src/runtime/index.ts'
-import { endDamaged, isOnly } from './journal.ts'
-import { waitForForgotten } from './leasing.ts'
-import { PositionSeals } from './position-seals.ts'
-import { condemnation, type Loaded, load as loadStore, ownerOf } from './records.ts'
+import { endDamaged, isOnlyReplica } from './journal.ts'
+import { waitForForgotten } from './lease-handlers.ts'
+import { PositionChecksums } from './position-checksums.ts'
+import { corruptMarker, type Loaded, load as loadStore, ownerOf } from './records.ts'
 import { type LogArgs, type ReplicaState, timing } from './state.ts'
 
 const REOPEN_ATTEMPTS_MAX = 100
@@ -23,7 +23,7 @@ export function load(state: ReplicaState, cx: Context, attempt = 1): void {
     } catch (error) {
       if (!isCorrupt(error)) throw error
       const reason = error.message
-      if (isOnly(state.args)) return { damage: { reason, aside: undefined } }
+      if (isOnlyReplica(state.args)) return { damage: { reason, aside: undefined } }
       const aside = await storage.replace(path, begin(state.args))
       return { ...(await openStore(storage, state.args, signal)), damage: { reason, aside } }
     }
@@ -49,7 +49,7 @@ export function load(state: ReplicaState, cx: Context, attempt = 1): void {
     state.replica = loaded.replica
     state.first = loaded.first
     const { replica, args } = state
-    if (replica.status === 'VOTING' && !isOnly(args)) replica.status = 'RETURNING'
+    if (replica.status === 'VOTING' && !isOnlyReplica(args)) replica.status = 'RETURNING'
     if (replica.status !== 'EMPTY') waitForForgotten(state, cx)
     cx.log('info', 'log replica loaded', { status: replica.status, end: replica.end })
     cx.raise({ type: replica.status })
@@ -76,7 +76,7 @@ type Opened =
  */
 async function openStore(storage: Storage, args: LogArgs, signal: AbortSignal): Promise<Readable> {
   const { path, node } = args
-  const store = new ChecksummedStore(await storage.open(path), path, new PositionSeals())
+  const store = new ChecksummedStore(await storage.open(path), path, new PositionChecksums())
   try {
     const owner = await ownerOf(store)
     // The votes of another replica must neither be used nor deleted.
@@ -88,7 +88,7 @@ async function openStore(storage: Storage, args: LogArgs, signal: AbortSignal): 
     if (!loaded.ok) throw new DiskError('CORRUPT', path, loaded.error)
     const { replica } = loaded.value
     // The mark is from an earlier start. A store that was replaced since then contains only the mark.
-    const isOld = isOnly(args) || (await store.keys('', '\u{10ffff}', 2)).length > 1
+    const isOld = isOnlyReplica(args) || (await store.keys('', '\u{10ffff}', 2)).length > 1
     if (replica.status === 'CORRUPT' && isOld)
       throw new DiskError('CORRUPT', path, 'it was already marked as corrupt')
     // Closed when this actor ends for any reason.
@@ -104,7 +104,7 @@ async function openStore(storage: Storage, args: LogArgs, signal: AbortSignal): 
 
 /** The initial state of a replica that has lost its votes. */
 function begin({ path, node }: LogArgs): Parameters<Storage['replace']>[1] {
-  return (store) => new ChecksummedStore(store, path).commit([condemnation(node)])
+  return (store) => new ChecksummedStore(store, path).commit([corruptMarker(node)])
 }
 
 function isHeld(error: Error): boolean {

@@ -12,8 +12,8 @@ import { setup } from 'xstate'
 import { replicaMessages, type Status } from '../../protocol/log.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { load } from './loading.ts'
-import { recover } from './recovering.ts'
-import { comeBack } from './returning.ts'
+import { recover } from './recovery-handlers.ts'
+import { verifyOwnVotes } from './returning.ts'
 import { type LogArgs, newState, type ReplicaState } from './state.ts'
 
 interface Life {
@@ -32,7 +32,7 @@ export const lifecycle = setup({
   actions: {
     load: ({ context }) => load(context.state, context.cx),
     recover: ({ context }) => recover(context.state, context.cx),
-    comeBack: ({ context }) => comeBack(context.state, context.cx),
+    comeBack: ({ context }) => verifyOwnVotes(context.state, context.cx),
   },
 }).createMachine({
   id: 'log-replica',

@@ -2,7 +2,7 @@
 import { failure } from '../../protocol/errors.ts'
 import type { Body, Fetch, Positions, Read } from '../../protocol/log.ts'
 import type { Context, Handlers } from '../../src/runtime/index.ts'
-import { condemn, storeOf, unreadable, whenDurable } from './journal.ts'
+import { markCorrupt, storeOf, unreadable, whenDurable } from './journal.ts'
 import { decodeRecord, recordKey } from './records.ts'
 import { learnedTo } from './replica.ts'
 import type { ReplicaState } from './state.ts'
@@ -95,7 +95,7 @@ function readLearned(
       if (!outcome.ok) return unreadable(state, cx, outcome.error)
       const { found, next, fault } = outcome.value
       // A truncation may have overtaken the read. Entries that it removed are not damaged.
-      if (fault !== undefined && next >= state.replica.begin) condemn(state, cx, fault)
+      if (fault !== undefined && next >= state.replica.begin) markCorrupt(state, cx, fault)
       else then(found, Math.max(next, Math.min(to + 1, state.replica.begin)))
     }),
   )

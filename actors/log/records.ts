@@ -5,7 +5,7 @@
  *     progress      {begin, learned: [[from, to], ...]}
  *     a/<position>  {promised, performed?, body?, learned?}
  *
- * The store is sealed, which reveals records that were changed, truncated, moved or replaced. A replica that
+ * The store has checksums, which reveal records that were changed, truncated, moved or replaced. A replica that
  * finds one cannot trust its votes: it becomes CORRUPT, and does not vote until the other replicas have
  * refilled it.
  */
@@ -92,7 +92,7 @@ export function takeOperations(replica: Replica): StoreOperation[] {
 }
 
 /** The operations that mark a store as corrupt. */
-export function condemnation(node: string): StoreOperation {
+export function corruptMarker(node: string): StoreOperation {
   const metadata: Metadata = { node, status: 'CORRUPT', promised: 0, generations: {}, votes: {} }
   return put(METADATA, metadata)
 }

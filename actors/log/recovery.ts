@@ -9,7 +9,7 @@
  */
 import type { Generations, RecoverReply, Status, Votes } from '../../protocol/log.ts'
 import { type Ensemble, latestGenerations } from './quorum.ts'
-import { isVote, latestVotes } from './voted.ts'
+import { isVote, latestVotes } from './stale-disk.ts'
 
 export interface Survey {
   readonly ensemble: Ensemble

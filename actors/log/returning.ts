@@ -1,14 +1,14 @@
 /**
  * Lets a replica that voted before a restart vote again, and informs replicas of each other's
- * votes. The decisions are in voted.ts.
+ * votes. The decisions are in stale-disk.ts.
  */
 import type { Heard, Voted } from '../../protocol/log.ts'
 import type { Context, Handlers } from '../../src/runtime/index.ts'
-import { condemn, whenDurable } from './journal.ts'
-import { askOthers } from './recovering.ts'
+import { markCorrupt, whenDurable } from './journal.ts'
+import { askOthers } from './recovery-handlers.ts'
 import { collects } from './replica.ts'
-import { drawn, type ReplicaState, timing } from './state.ts'
-import { hear, isBehind, ownVotes } from './voted.ts'
+import { hear, isBehind, ownVotes } from './stale-disk.ts'
+import { type ReplicaState, randomDuration, timing } from './state.ts'
 
 export const returning: Handlers<ReplicaState, readonly [typeof Heard]> = {
   HEARD(state, { votes }, cx) {
@@ -23,7 +23,11 @@ export const returning: Handlers<ReplicaState, readonly [typeof Heard]> = {
  * Asks the other replicas until enough have answered and none knows of later votes. Later answers
  * are still checked.
  */
-export function comeBack(state: ReplicaState, cx: Context, agreeing = new Set<string>()): void {
+export function verifyOwnVotes(
+  state: ReplicaState,
+  cx: Context,
+  agreeing = new Set<string>(),
+): void {
   const { replica, args } = state
   askOthers(state, cx, timing.returnAttemptMs, (other, answer, outstanding) => {
     const own = answer?.votes?.[args.node]
@@ -35,8 +39,8 @@ export function comeBack(state: ReplicaState, cx: Context, agreeing = new Set<st
       cx.log('info', 'log replica is VOTING', { before: 'RETURNING', end: replica.end })
       cx.raise({ type: 'VOTING' })
     } else if (outstanding === 0) {
-      const pauseMs = drawn(timing.recoverRetryMs, cx.random)
-      cx.after('survey', pauseMs, () => comeBack(state, cx, agreeing))
+      const pauseMs = randomDuration(timing.recoverRetryMs, cx.random)
+      cx.after('survey', pauseMs, () => verifyOwnVotes(state, cx, agreeing))
     }
   })
 }
@@ -51,7 +55,7 @@ function lookBack(state: ReplicaState, heard: Voted, by: string, cx: Context): v
   if ((status !== 'VOTING' && status !== 'RETURNING') || !isBehind(ownVotes(replica), heard)) return
   const { promised, end } = heard
   const known = `a promise for ${replica.promised} and the end ${replica.end}`
-  condemn(
+  markCorrupt(
     state,
     cx,
     `the disk is an outdated copy: it has ${known}, but ${by} knows of ${promised} and ${end}`,

@@ -15,7 +15,7 @@ export const timing = {
   /** Time-out of one request to one replica. */
   requestMs: 3_000,
   /** Time until another replica is asked for learned positions if one does not answer. */
-  fetchPatienceMs: 200,
+  fetchTimeoutMs: 200,
   fillRetryMs: [100, 200],
   recoverAttemptMs: 10_000,
   recoverRetryMs: [500, 1_000],
@@ -31,7 +31,7 @@ export const timing = {
    * How long a writer whose lease has expired may still have it extended, while other candidates wait. A busy
    * machine may delay a process, and a new writer causes more work than the old one.
    */
-  patienceMs: 3_000,
+  leaseGraceMs: 3_000,
   /** How long chosen positions may be missing before a voter fetches them. */
   lagMs: 1_000,
   /** How often a reader checks whether a writer has announced its entries. */
@@ -119,7 +119,7 @@ export function replicaOf({ id }: Pick<LogArgs, 'id'>, node: string): Pid {
 }
 
 /** A duration from the range. */
-export function drawn(
+export function randomDuration(
   [low, high]: readonly [number, number],
   random: { int(bound: number): number },
 ): number {

@@ -2,13 +2,13 @@
 import type { Chosen, Learn, Learned, PromiseRequest, WriteRequest } from '../../protocol/log.ts'
 import type { Payload } from '../../protocol/message.ts'
 import type { Context, Handlers } from '../../src/runtime/index.ts'
-import { afterLearning } from './catching-up.ts'
-import { condemn, storeOf, unreadable, whenDurable } from './journal.ts'
+import { markCorrupt, storeOf, unreadable, whenDurable } from './journal.ts'
 import { granted, leased, remainingFor } from './lease.ts'
-import { isTooLong } from './leasing.ts'
+import { isTooLong } from './lease-handlers.ts'
 import { readBody } from './records.ts'
 import * as replicas from './replica.ts'
 import type { ReplicaState } from './state.ts'
+import { afterLearning } from './waiters.ts'
 
 type Messages = readonly [
   typeof PromiseRequest,
@@ -52,7 +52,7 @@ export const voting: Handlers<ReplicaState, Messages> = {
           } else if (read.value.ok) {
             const body = read.value.value
             cx.answer(held, { type: 'ACCEPT', generations, learned: true, body })
-          } else condemn(state, cx, read.value.error)
+          } else markCorrupt(state, cx, read.value.error)
         },
       )
     }

@@ -9,7 +9,7 @@
 import { failure } from '../../protocol/errors.ts'
 import { writerMessages } from '../../protocol/log.ts'
 import { type ChildSpec, child, table } from '../../src/runtime/index.ts'
-import { take } from './appending.ts'
+import { enqueueAppend } from './appending.ts'
 import { confirm, elect, skipEpochs } from './electing.ts'
 import type { LogArgs } from './state.ts'
 import {
@@ -52,7 +52,7 @@ const behaviour = table<WriterState, typeof writerMessages, LogArgs>({
     APPEND(state, { epoch, data }, cx) {
       if (data.length > ENTRY_BYTES_MAX) {
         cx.refuse(failure('TOO_LARGE', { size: data.length, limit: ENTRY_BYTES_MAX }))
-      } else take(state, cx, epoch, { type: 'APPEND', data })
+      } else enqueueAppend(state, cx, epoch, { type: 'APPEND', data })
     },
 
     TRUNCATE(state, { epoch, to }, cx) {
@@ -60,7 +60,7 @@ const behaviour = table<WriterState, typeof writerMessages, LogArgs>({
       if (writes(state, epoch) && to > chosen + 1) {
         const reason = `the log ends at ${chosen}`
         cx.refuse(failure('LOG_POSITION', { log: state.args.id, position: to, reason }))
-      } else take(state, cx, epoch, { type: 'TRUNCATE', to })
+      } else enqueueAppend(state, cx, epoch, { type: 'TRUNCATE', to })
     },
 
     CONFIRM(state, { epoch }, cx) {

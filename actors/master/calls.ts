@@ -10,7 +10,7 @@ import { forPrincipalOf } from '../../protocol/speaker.ts'
 import { newFramework as newSubject } from '../../protocol/subjects.ts'
 import { encodeAnswer } from '../../src/paging/index.ts'
 import type { Context } from '../../src/runtime/index.ts'
-import { strangerProblem, withPrincipal } from './access/principals.ts'
+import { validatePrincipal, withPrincipal } from './access/principals.ts'
 import { count, counterNames } from './books/counters.ts'
 import type { Framework, MasterState } from './books/state.ts'
 import { disconnectFramework, removeFramework } from './frameworks/end.ts'
@@ -22,7 +22,7 @@ import { accept } from './offers/accept.ts'
 import { answerInverseOffers } from './offers/inverse-offers.ts'
 import { decline } from './offers/making.ts'
 import type { Answer } from './operator/answer.ts'
-import { operate } from './operator/calls.ts'
+import { handleOperatorCall } from './operator/calls.ts'
 import { shutdownExecutor, toExecutor } from './tasks/executors.ts'
 import { kill } from './tasks/kill.ts'
 import { acknowledgeOperation, reconcileOperations } from './tasks/operations.ts'
@@ -46,7 +46,7 @@ export function serveCall(state: MasterState, raw: RawCall, cx: Context): void {
   if (!decoded.ok) answer(err(failure('INVALID_MESSAGE', { problem: decoded.error })))
   else if (raw.subject === state.subjects.masterCall) {
     const { value } = decoded.value
-    operate(state, value, raw.caller ?? forPrincipalOf(value), format, answer, cx)
+    handleOperatorCall(state, value, raw.caller ?? forPrincipalOf(value), format, answer, cx)
   } else serveFramework(state, raw, decoded.value.value, format, answer, cx)
 }
 
@@ -65,7 +65,7 @@ function serveFramework(
   if (problem !== undefined) return answer(err(failure('INVALID_MESSAGE', { problem })))
   const speaker = caller === undefined ? forPrincipalOf(value) : undefined
   const refusalFor = (framework: Framework) =>
-    strangerProblem(state, framework, call.value, { caller, speaker }, cx)
+    validatePrincipal(state, framework, call.value, { caller, speaker }, cx)
   if (call.value.type === 'SUBSCRIBE') {
     const again = call.value.framework_id === undefined ? '' : 're'
     count(state, `master/messages_${again}register_framework`)
@@ -73,13 +73,16 @@ function serveFramework(
     if (!subscription.ok) return answer(subscription)
     const known = state.frameworks.get(call.value.subscribe.framework_info.id?.value ?? '')
     // A framework that has a principal is safe already, because that never changes.
-    const stranger = known && known.info.principal === undefined ? refusalFor(known) : undefined
-    return answer(stranger ? err(stranger) : subscribe(state, subscription.value, format, cx))
+    const principalError =
+      known && known.info.principal === undefined ? refusalFor(known) : undefined
+    return answer(
+      principalError ? err(principalError) : subscribe(state, subscription.value, format, cx),
+    )
   }
   const framework = frameworkOf(state, call.value)
   if (!framework.ok) return answer(framework)
-  const stranger = refusalFor(framework.value)
-  if (stranger !== undefined) return answer(err(stranger))
+  const principalError = refusalFor(framework.value)
+  if (principalError !== undefined) return answer(err(principalError))
   if (call.value.type === 'REQUEST') {
     return requestResources(state, framework.value, call.value, answer, cx)
   }

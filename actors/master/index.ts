@@ -28,13 +28,13 @@ import { election } from '../election/index.ts'
 import { log, logOptions } from '../log/index.ts'
 import { registrar } from '../registrar/index.ts'
 import { learnDiskAge } from './agents/disk-ages.ts'
-import { agentExited, pong } from './agents/health.ts'
+import { onAgentExited, pong } from './agents/health.ts'
 import { registerAgent, unregisterAgent } from './agents/registration.ts'
 import { parsePercent, removalIntervalMs } from './agents/removal-rate.ts'
 import { reregisterAgent } from './agents/reregistration.ts'
 import { count } from './books/counters.ts'
 import type { MasterArgs } from './books/new-state.ts'
-import { oversubscribedUpdated, resourcesUpdated } from './books/reports.ts'
+import { onOversubscribedUpdate, onResourcesUpdate } from './books/reports.ts'
 import type { Agent, MasterState } from './books/state.ts'
 import { serveCall } from './calls.ts'
 import { foreignLeader, strongerLeader } from './exclusive.ts'
@@ -48,8 +48,8 @@ import { makeOffers } from './offers/making.ts'
 import { settleDrains } from './operator/drain.ts'
 import { configuredWeights } from './operator/weights.ts'
 import { domainOf, MasterOptions } from './options.ts'
-import { executorExited, fromExecutor } from './tasks/executors.ts'
-import { operationUpdated } from './tasks/operations.ts'
+import { fromExecutor, onExecutorExited } from './tasks/executors.ts'
+import { onOperationUpdate } from './tasks/operations.ts'
 import { updateStatus } from './tasks/statuses.ts'
 
 export { MasterOptions } from './options.ts'
@@ -94,11 +94,11 @@ const behaviour = statechart<MasterState, typeof messages, MasterArgs>({
     REGISTER_AGENT: registerAgent,
     REREGISTER_AGENT: reregisterAgent,
     UNREGISTER_AGENT: ofAgent(unregisterAgent, 'unregister_slave'),
-    OPERATION_UPDATE: ofAgent(operationUpdated, 'operation_status_update'),
-    UPDATE_RESOURCES: ofAgent(resourcesUpdated, 'update_slave'),
-    UPDATE_OVERSUBSCRIBED: ofAgent(oversubscribedUpdated, 'update_slave'),
+    OPERATION_UPDATE: ofAgent(onOperationUpdate, 'operation_status_update'),
+    UPDATE_RESOURCES: ofAgent(onResourcesUpdate, 'update_slave'),
+    UPDATE_OVERSUBSCRIBED: ofAgent(onOversubscribedUpdate, 'update_slave'),
     STATUS_UPDATE: ofAgent(updateStatus, 'status_update'),
-    EXITED_EXECUTOR: ofAgent(executorExited, 'exited_executor'),
+    EXITED_EXECUTOR: ofAgent(onExecutorExited, 'exited_executor'),
     EXECUTOR_MESSAGE: ofAgent(fromExecutor, 'executor_to_framework'),
     DISK_AGED: ofAgent(learnDiskAge),
     PONG: ofAgent(pong),
@@ -112,7 +112,7 @@ const behaviour = statechart<MasterState, typeof messages, MasterArgs>({
   },
   settled: settleDrains,
   exited(state, notice, cx) {
-    agentExited(state, notice, cx)
+    onAgentExited(state, notice, cx)
     if (isIntake(notice.pid, cx) && !isOrderly(notice.reason)) {
       throw new Error(`${notice.pid} ended: ${describe(notice.reason)}`)
     }

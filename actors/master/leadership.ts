@@ -11,7 +11,7 @@ import { markMissing } from './agents/unreachable.ts'
 import { announce } from './books/events.ts'
 import { store } from './books/registry.ts'
 import type { MasterState } from './books/state.ts'
-import { doubtFrameworks, listenForSilence } from './frameworks/liveness.ts'
+import { listenForSilence, suspectAllFrameworks } from './frameworks/liveness.ts'
 import { CONTROL, openIntakes } from './intake/intake.ts'
 import { configuredWeights } from './operator/weights.ts'
 import { watchWhitelist } from './operator/whitelist.ts'
@@ -48,7 +48,7 @@ export function lead(state: MasterState, cx: Context): void {
   cx.whenReconnected(() => {
     // Frameworks that missed it would wait for the former leader until its heartbeats have failed.
     announceLeader(state, cx)
-    doubtFrameworks(state, cx)
+    suspectAllFrameworks(state, cx)
   })
   cx.after('recovered agents', state.options.agent_reregister_timeout_ms, () =>
     markMissing(state, known, cx),

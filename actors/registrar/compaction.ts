@@ -18,7 +18,7 @@ const WRITTEN_MIN = 2_000
 const RATIO = 3
 
 /** Starts a compaction if it is worth it. */
-export function shorten(state: RegistrarState, cx: Context): void {
+export function compactIfNeeded(state: RegistrarState, cx: Context): void {
   if (state.shortening || state.written < WRITTEN_MIN) return
   if (state.written < RATIO * countRecords(state.contents)) return
   state.shortening = true

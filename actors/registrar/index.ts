@@ -32,7 +32,7 @@ import {
 } from '../../src/runtime/index.ts'
 import { backUpChanges, backUpDaily } from './backup.ts'
 import { capabilityProblem, settleCapabilities } from './capabilities.ts'
-import { shorten } from './compaction.ts'
+import { compactIfNeeded } from './compaction.ts'
 import { lifecycle } from './machine.ts'
 import { APPEND_TIMEOUT_MS, type RegistrarArgs, type RegistrarState } from './state.ts'
 
@@ -97,7 +97,7 @@ const behaviour = statechart<RegistrarState, typeof registrarMessages, Registrar
       const all = [...changes, ...settleCapabilities(state.contents)]
       append(state, all, cx, () => cx.answer(held, { applied }))
       backUpChanges(state, changes, cx)
-      shorten(state, cx)
+      compactIfNeeded(state, cx)
     },
 
     RESTORE_REGISTRY(state, { registry, force = false }, cx) {

@@ -47,7 +47,7 @@ export function store(
   append(state, variable, record, cx, {
     done(position) {
       if (isDiff) variable.positions.push(position)
-      else stands(state, name, variable, position)
+      else recordSnapshot(state, name, variable, position)
       done(version)
     },
     fail,
@@ -77,7 +77,7 @@ export function expunge(
  * Records a new snapshot at this position, and makes the variable the last in the order of
  * snapshots.
  */
-export function stands(
+export function recordSnapshot(
   state: StateActor,
   name: string,
   variable: Variable,

@@ -5,7 +5,7 @@
  */
 import { Truncate } from '../../protocol/log.ts'
 import type { Context } from '../../src/runtime/index.ts'
-import { APPEND_TIMEOUT_MS, append, stands } from './changing.ts'
+import { APPEND_TIMEOUT_MS, append, recordSnapshot } from './changing.ts'
 import { readValue } from './reading.ts'
 import { inTerm, type StateActor, type Variable } from './state.ts'
 
@@ -16,7 +16,7 @@ const LENGTH_RATIO = 4
 const TRUNCATE_MIN = 256
 
 /** Takes one step of compaction if it is worth it and none is under way. */
-export function shorten(state: StateActor, cx: Context): void {
+export function compactIfNeeded(state: StateActor, cx: Context): void {
   if (state.shortening || state.phase !== 'open') return
   const length = state.chosen - state.begin + 1
   if (length < Math.max(LENGTH_MIN, LENGTH_RATIO * state.variables.size)) return
@@ -58,7 +58,7 @@ function rewrite(state: StateActor, name: string, variable: Variable, cx: Contex
       Object.assign(variable, { diffs: 0, diffBytes: 0, snapshotBytes: value.length })
       append(state, variable, { type: 'SNAPSHOT', name, version, value }, cx, {
         done(position) {
-          stands(state, name, variable, position)
+          recordSnapshot(state, name, variable, position)
           end()
         },
         fail: end,

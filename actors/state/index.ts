@@ -21,7 +21,7 @@ import {
 } from '../../src/runtime/index.ts'
 import { log, logOptions, logSettings } from '../log/index.ts'
 import { expunge, store } from './changing.ts'
-import { shorten } from './compaction.ts'
+import { compactIfNeeded } from './compaction.ts'
 import { whenConfirmed } from './confirming.ts'
 import { whenOpen } from './opening.ts'
 import { readValue } from './reading.ts'
@@ -88,7 +88,7 @@ const behaviour = table<StateActor, readonly [...typeof stateMessages, typeof De
         store(state, name, value, cx, {
           done(version) {
             cx.answer(held, { changed: true, version })
-            shorten(state, cx)
+            compactIfNeeded(state, cx)
           },
           fail: (error) => cx.deny(held, error),
         })

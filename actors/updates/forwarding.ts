@@ -95,10 +95,10 @@ export function acknowledge(
 ): void {
   const key = streams.streamKey(framework_id.value, task_id.value)
   const stream = state.streams.get(key)
-  const judgement = streams.judge(stream, uuid)
+  const kind = streams.classifyAcknowledgement(stream, uuid)
   const entry = stream?.pending[0]
-  if (judgement !== 'ACKNOWLEDGE' || stream === undefined || entry === undefined) {
-    cx.log('debug', 'ignored an acknowledgement', { key, judgement })
+  if (kind !== 'ACKNOWLEDGE' || stream === undefined || entry === undefined) {
+    cx.log('debug', 'ignored an acknowledgement', { key, judgement: kind })
     return
   }
   stream.acknowledging = true

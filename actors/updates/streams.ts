@@ -66,10 +66,13 @@ export function append(
   return { entry, operation: put(stream, entry, false) }
 }
 
-export type Judgement = 'ACKNOWLEDGE' | 'DUPLICATE' | 'NOT_IN_FLIGHT' | 'UNKNOWN_STREAM'
+export type AcknowledgementKind = 'ACKNOWLEDGE' | 'DUPLICATE' | 'NOT_IN_FLIGHT' | 'UNKNOWN_STREAM'
 
 /** What an acknowledgement with this uuid means to the stream. */
-export function judge(stream: Stream | undefined, uuid: Uint8Array): Judgement {
+export function classifyAcknowledgement(
+  stream: Stream | undefined,
+  uuid: Uint8Array,
+): AcknowledgementKind {
   if (stream === undefined) return 'UNKNOWN_STREAM'
   const first = stream.pending[0]
   const text = hex(uuid)

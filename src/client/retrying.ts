@@ -4,7 +4,7 @@
  * How long to retry an agent that does not answer. After this time it would end the session of its
  * caller.
  */
-const patienceMs = 15_000
+const retryTimeoutMs = 15_000
 const pauseMs = 250
 
 /** Errors without a code come from a browser that cannot reach its gateway. */
@@ -15,7 +15,7 @@ export async function withRetry<T>(
   attempt: () => Promise<T>,
   codes: readonly string[] = away,
 ): Promise<T> {
-  const endMs = performance.now() + patienceMs
+  const endMs = performance.now() + retryTimeoutMs
   for (;;) {
     try {
       return await attempt()

@@ -19,15 +19,15 @@ const PAUSE_MS = 100
 export class SchedulerCalls {
   readonly #clock: Clock
   readonly #random: Random
-  readonly #patienceMs: number
+  readonly #retryTimeoutMs: number
   /** Whether the present scheduler knows ids, according to its last answer. */
   #isRepeatable = false
 
-  /** @param patienceMs how long to wait for a leading scheduler */
-  constructor(clock: Clock, random: Random, patienceMs: number) {
+  /** @param retryTimeoutMs how long to wait for a leading scheduler */
+  constructor(clock: Clock, random: Random, retryTimeoutMs: number) {
     this.#clock = clock
     this.#random = random
-    this.#patienceMs = patienceMs
+    this.#retryTimeoutMs = retryTimeoutMs
   }
 
   async send(call: { readonly type: string }, send: Send): Promise<object> {
@@ -45,7 +45,7 @@ export class SchedulerCalls {
         const { code } = error as { code?: unknown }
         if (code === 'TIMEOUT' && isChange && this.#isRepeatable) lost = error
         else if (code !== 'NO_RESPONDERS') throw error
-        const limitMs = lost === undefined ? this.#patienceMs : REPEAT_MS
+        const limitMs = lost === undefined ? this.#retryTimeoutMs : REPEAT_MS
         if (this.#clock.monotonic() - beginMs >= limitMs) throw lost ?? error
       }
       await new Promise<void>((resolve) => this.#clock.setTimeout(resolve, PAUSE_MS))

@@ -208,7 +208,7 @@ export class Driver {
 
   /**
    * The scheduler calls this itself after each subscription, because the answer to SUBSCRIBE does
-   * not judge needs.
+   * not check needs.
    */
   repeatRequest(): void {
     if (this.#needs !== undefined) this.#request(this.#needs, false)
@@ -223,13 +223,13 @@ export class Driver {
         // Without an answer there will soon be a new subscription.
         const reply = outcome.ok ? decode(outcome.value) : undefined
         if (reply?.ok && (dryRun || needs === this.#needs)) {
-          this.#judged(needs, reply.value.value as RequestReply)
+          this.#reportUnsatisfiable(needs, reply.value.value as RequestReply)
         }
       })
     })
   }
 
-  #judged(needs: readonly Need[], reply: RequestReply & Partial<ErrorReply>): void {
+  #reportUnsatisfiable(needs: readonly Need[], reply: RequestReply & Partial<ErrorReply>): void {
     const { error, unsatisfiable = [] } = reply
     if (error !== undefined) this.#cx.log('error', 'request refused', { reason: error.message })
     const all = unsatisfiable.flatMap(({ index, reason }) => {

@@ -39,19 +39,19 @@ export class KnownOperations {
   }
 
   /** Marks all of them for reconciliation. */
-  doubtAll(): void {
+  markAllUnreconciled(): void {
     for (const known of this.#operations.values()) known.asked = true
   }
 
   /** Marks operations without an update for `silenceMs`: the call or its result may be lost. */
-  doubtSilent(nowMs: number, silenceMs: number): void {
+  markSilentUnreconciled(nowMs: number, silenceMs: number): void {
     for (const known of this.#operations.values()) {
       if (nowMs - known.heardMs >= silenceMs) known.asked = true
     }
   }
 
   /** The operations to reconcile, in the format of the call. */
-  doubtful(): Array<{ operation_id: { value: string }; agent_id: { value: string } }> {
+  unreconciled(): Array<{ operation_id: { value: string }; agent_id: { value: string } }> {
     const asked = []
     for (const [value, known] of this.#operations) {
       if (known.asked) asked.push({ operation_id: { value }, agent_id: { value: known.agentId } })

@@ -84,19 +84,19 @@ export class KnownTasks {
   }
 
   /** Marks all of them for reconciliation. */
-  doubtAll(): void {
+  markAllUnreconciled(): void {
     for (const known of this.#tasks.values()) known.asked = true
   }
 
   /** Marks tasks in a temporary state without an update for `silenceMs`. */
-  doubtSilent(nowMs: number, silenceMs: number): void {
+  markSilentUnreconciled(nowMs: number, silenceMs: number): void {
     for (const known of this.#tasks.values()) {
       if (passing.has(known.state) && nowMs - known.heardMs >= silenceMs) known.asked = true
     }
   }
 
   /** The tasks to reconcile, in the format of the call. */
-  doubtful(): Array<{ task_id: { value: string }; agent_id: { value: string } }> {
+  unreconciled(): Array<{ task_id: { value: string }; agent_id: { value: string } }> {
     const asked = []
     for (const [taskId, known] of this.#tasks) {
       if (known.asked)

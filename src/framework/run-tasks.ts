@@ -3,7 +3,7 @@
  * For programs that want work done without scheduling it themselves, such as `meseta run`.
  *
  * A task that was never launched is launched again under a new id (`wasNeverLaunched`). One with an
- * uncertain fate is not, so that no command runs twice.
+ * uncertain outcome is not, so that no command runs twice.
  */
 import type {
   CommandUri,

@@ -26,7 +26,7 @@ import { giveOffers, handle } from './events.ts'
 import { KnownOperations } from './known-operations.ts'
 import { KnownTasks } from './known-tasks.ts'
 import { OldTasks } from './old-tasks.ts'
-import { RECONCILE_FIRST_MS, settleIn, watchHeartbeat } from './upkeep.ts'
+import { RECONCILE_FIRST_MS, startUpkeep, watchHeartbeat } from './upkeep.ts'
 
 export type { SchedulerCallbacks, SchedulerOptions }
 
@@ -113,7 +113,7 @@ export const lifecycle = setup({
     listen: ({ context: { cx, state } }) => listen(state, cx),
     subscribe: ({ context: { cx, state } }) => subscribe(state, cx),
     retryLater: ({ context: { cx, state } }) => retryLater(state, cx),
-    settleIn: ({ context: { cx, state } }) => settleIn(state, cx),
+    settleIn: ({ context: { cx, state } }) => startUpkeep(state, cx),
     tellDisconnected: ({ context: { state } }, params: { reason: string }) =>
       state.options.callbacks.disconnected?.(params.reason, state.driver),
     tellError: ({ context: { cx, state, error } }) => {

@@ -12,24 +12,25 @@ const RECONCILE_PART = 1000
 /** Number of missing heartbeats after which the master is considered lost. */
 const HEARTBEATS_MISSED = 3
 
-export function settleIn(state: SchedulerState, cx: Context): void {
+export function startUpkeep(state: SchedulerState, cx: Context): void {
   watchHeartbeat(state, cx)
   state.driver.repeatRequest()
   askAboutAll(state, cx)
   state.oldTasks?.ask()
   const { silenceMs = 30_000 } = state.options
   const look = () => {
-    state.tasks.doubtSilent(cx.monotonic(), silenceMs)
-    state.operations.doubtSilent(cx.monotonic(), silenceMs)
-    if (state.tasks.doubtful().length + state.operations.doubtful().length > 0) reconcile(state, cx)
+    state.tasks.markSilentUnreconciled(cx.monotonic(), silenceMs)
+    state.operations.markSilentUnreconciled(cx.monotonic(), silenceMs)
+    if (state.tasks.unreconciled().length + state.operations.unreconciled().length > 0)
+      reconcile(state, cx)
     cx.after('silence', silenceMs, look)
   }
   cx.after('silence', silenceMs, look)
 }
 
 function askAboutAll(state: SchedulerState, cx: Context): void {
-  state.tasks.doubtAll()
-  state.operations.doubtAll()
+  state.tasks.markAllUnreconciled()
+  state.operations.markAllUnreconciled()
   state.reconcileMs = RECONCILE_FIRST_MS
   reconcile(state, cx)
   const { reconcileEveryMs = 900_000 } = state.options
@@ -44,8 +45,8 @@ export function watchHeartbeat(state: SchedulerState, cx: Context): void {
 
 /** Repeats its questions with growing pauses until all are answered. */
 function reconcile(state: SchedulerState, cx: Context): void {
-  const tasks = state.tasks.doubtful()
-  const operations = state.operations.doubtful()
+  const tasks = state.tasks.unreconciled()
+  const operations = state.operations.unreconciled()
   if (tasks.length + operations.length === 0) {
     state.reconcileMs = RECONCILE_FIRST_MS
     return

@@ -107,12 +107,12 @@ export function answerList(
   }
   const id = cx.newId()
   const entries = sum(listsIn(answer).map(({ items }) => items.length))
-  makeRoom(open, entries, cx)
+  evictLists(open, entries, cx)
   open.paged.set(id, { type, answer, pageSize: page_size, entries })
   tell(ok(goOn(open, id, page.answer, page.next, cx)))
 }
 
-function makeRoom(open: OpenLists, entries: number, cx: Context): void {
+function evictLists(open: OpenLists, entries: number, cx: Context): void {
   let kept = entries + sum([...open.paged.values()].map((list) => list.entries))
   for (const [oldest, list] of open.paged) {
     if (open.paged.size < OPEN_MAX && kept <= ENTRIES_MAX) break

@@ -23,13 +23,13 @@ import {
   type TimerHandle,
   TransportError,
 } from './ports.ts'
-import { BrokerNews } from './remote/connection-events.ts'
+import { ConnectionEvents } from './remote/connection-events.ts'
 import { type ConnectionOptions, Connections } from './remote/connections.ts'
-import { Inlet } from './remote/frame-receiver.ts'
+import { FrameReceiver } from './remote/frame-receiver.ts'
 import { Peers } from './remote/peers.ts'
 import { denied } from './remote/refusals.ts'
 import { Requests } from './remote/requests.ts'
-import { Post } from './remote/router.ts'
+import { Router } from './remote/router.ts'
 
 export type { Interceptor }
 
@@ -79,7 +79,7 @@ export async function startNode(options: NodeOptions): Promise<Node> {
   try {
     node.boot()
     await connections.flush()
-    const refusal = node.news.mailboxRefusal
+    const refusal = node.connectionEvents.mailboxRefusal
     if (refusal !== undefined) throw new TransportError('DENIED', denied(refusal).message)
   } catch (error) {
     await node.stop()
@@ -98,13 +98,13 @@ export class Node {
   readonly subjects: Subjects
   readonly peers: Peers
   /** For frames to all nodes except the near ones. */
-  readonly inlet: Inlet
+  readonly receiver: FrameReceiver
   readonly registry: Registry
   readonly requests: Requests
-  readonly news: BrokerNews
+  readonly connectionEvents: ConnectionEvents
   readonly startedMs: number
   readonly turns: Turns
-  readonly post: Post
+  readonly router: Router
 
   readonly vouched: Vouched | undefined
 
@@ -133,12 +133,12 @@ export class Node {
     this.deadLetters = new DeadLetters(this.ports.log)
     this.registry = new Registry(this)
     this.requests = new Requests(connections.lane(), clock, this.incarnation)
-    this.news = new BrokerNews(this, (reason) =>
+    this.connectionEvents = new ConnectionEvents(this, (reason) =>
       this.#fail({ kind: 'noconnection', detail: reason }),
     )
     this.turns = new Turns(this, () => this.#afterSlice())
-    this.post = new Post(this)
-    this.inlet = new Inlet({
+    this.router = new Router(this)
+    this.receiver = new FrameReceiver({
       clock,
       decode: (delivery) => this.peers.receive(delivery),
       schedule: () => this.turns.schedule(),
@@ -157,7 +157,7 @@ export class Node {
   /** @throws what a child's init threw. */
   boot(): void {
     const { name, subjects } = this
-    const receive = (delivery: Delivery) => this.inlet.receive(delivery)
+    const receive = (delivery: Delivery) => this.receiver.receive(delivery)
     const { actors, near } = this.connections
     if (this.#options.reachable !== false)
       this.#mailboxes = [actors.subscribe(subjects.nodeWildcard(name), receive)]
@@ -166,7 +166,7 @@ export class Node {
       this.#mailboxes = [...this.#mailboxes, mailbox]
     }
     if (near !== undefined) {
-      // Their few messages bypass the inlet, so that they never wait.
+      // Their few messages bypass the frame receiver, so that they never wait.
       const mailbox = near.subscribe(subjects.nearWildcard(name), (delivery) =>
         this.peers.receive(delivery),
       )
@@ -174,7 +174,8 @@ export class Node {
     }
     this.connections.onStatus((which, status) => {
       // A connection that was closed on purpose is not reported.
-      if (status.type !== 'closed' || this.#stopped === undefined) this.news.hear(which, status)
+      if (status.type !== 'closed' || this.#stopped === undefined)
+        this.connectionEvents.hear(which, status)
     })
     this.connections.onReconnected(() => {
       for (const cell of this.cells()) cell.brokerReconnected()
@@ -212,7 +213,7 @@ export class Node {
   #end(): void {
     this.ports.clock.clearTimeout(this.#heartbeat)
     for (const mailbox of this.#mailboxes) mailbox.close()
-    this.inlet.close()
+    this.receiver.close()
     for (const subscription of this.#service) subscription.close()
     this.requests.close()
     this.#flush()
@@ -220,7 +221,7 @@ export class Node {
 
   #afterSlice(): boolean {
     this.#flush()
-    return this.inlet.round()
+    return this.receiver.round()
   }
 
   #flush(): void {
@@ -296,7 +297,7 @@ export class Node {
   /** Runs a function as a turn of the cell. With `bounded`, false if its mailbox is full. */
   call(cell: Cell, run: () => void, bounded = false, urgent = false): boolean {
     if (bounded && cell.mailbox.size >= cell.mailboxMax) return false
-    this.post.enqueue(cell, call(run, cell.self, urgent))
+    this.router.enqueue(cell, call(run, cell.self, urgent))
     return true
   }
 }

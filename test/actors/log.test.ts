@@ -122,7 +122,7 @@ test('without a quorum no append succeeds, and the writer gives up', async () =>
   assert.is(outcome.ok ? 'appended' : outcome.error.code, 'LOG_NOT_WRITER')
   const again = await probe.ask(pid('log-writer', 'a'), Elect, {}, { timeoutMs: 60_000 })
   assert.is(again.ok ? 'elected' : again.error.code, 'LOG_NOT_ELECTED')
-  // What had no answer may be in the log: the next writer finds out, and nobody sees it change (L9).
+  // What had no answer may be in the log: the next writer finds out, and nobody sees it change.
   await c.start('b')
   await c.untilStatus('b', 'VOTING')
   const next = await elect(c, probe, 'a')
@@ -186,7 +186,7 @@ test('the next election fills holes that a lost writer left', async () => {
   await c.w.stop()
 })
 
-test('late accept (§4.1): an accept raises the promise, so that a delayed write replaces nothing', async () => {
+test('late accept: an accept raises the promise, so that a delayed write replaces nothing', async () => {
   const c = await cluster(3)
   const probe = await c.probe('a')
   const to = (name: string) => pid('log', name)

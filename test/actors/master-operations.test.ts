@@ -92,7 +92,7 @@ async function total(m: MasterWorld): Promise<string> {
   return formatResources(resources(agent.total_resources))
 }
 
-test('reserve, create and launch in one ACCEPT (worked example E1)', async () => {
+test('reserve, create and launch in one ACCEPT', async () => {
   const { m, agent, framework, offer } = await set()
   m.told.length = 0
   const launched = task('t1', offer, [scalar('cpus', 1.5), scalar('mem', 1024), volume('v1', 512)])
@@ -253,7 +253,7 @@ test('a volume in use is not destroyed; when its task has ended it is', async ()
   await m.stop()
 })
 
-test('a shared volume serves any number of tasks (worked example E9)', async () => {
+test('a shared volume serves any number of tasks', async () => {
   const { m, agent, framework, offer } = await set()
   const shared = { ...volume('v1', 512), shared: {} }
   const uses = (id: string) => task(id, offer, [scalar('cpus', 1), shared])

@@ -256,7 +256,7 @@ test('an update is relayed with its uuid, and its acknowledgement reaches the ag
   await m.stop()
 })
 
-test('resources are free at the first terminal status, once; the task stays until it is acknowledged (T1)', async () => {
+test('resources are free at the first terminal status, once; the task stays until it is acknowledged', async () => {
   const { m, agent, framework, offer } = await set()
   await framework.accept(offer, [launch(task('t1', offer))])
   m.told.length = 0
@@ -422,7 +422,7 @@ test('a non-existent task is reported as unknown, and killing it gives the same 
   await m.stop()
 })
 
-test('while agents are missing, reconciliation is silent about tasks that they may have (T4)', async () => {
+test('while agents are missing, reconciliation is silent about tasks that they may have', async () => {
   const { m, agent, framework } = await set(AWARE)
   await m.failOver()
   await framework.subscribe()

@@ -46,7 +46,7 @@ test('a node that may not receive its messages does not start, unless it need no
   })
   const node = await w.start('a', { reachable: false })
   assert.equal(w.troubles('a').length, 1, 'only the first is in trouble')
-  assert.is(node.news.mailboxRefusal, undefined)
+  assert.is(node.connectionEvents.mailboxRefusal, undefined)
   await w.stop()
 })
 

@@ -126,7 +126,7 @@ test('when a broker loses messages, the framework subscribes again and gets its 
   }
 })
 
-test('a framework that missed the news of a new leader learns it when that master is back', async () => {
+test('a framework that missed the announcement of a new leader learns of it when that master is back', async () => {
   const m = await masterWorld()
   let subscriptions = 0
   const { close } = await program(m, { callbacks: { subscribed: () => void subscriptions++ } })

@@ -356,7 +356,7 @@ test('it reports operations, acknowledges those with a uuid, and reconciles the 
   await w.stop()
 })
 
-test('it reconciles an operation without news: its call may have been lost', async () => {
+test('it reconciles an operation without a status: its call may have been lost', async () => {
   const { w, master, turn } = await setUp({ silenceMs: 5000 })
   await w.settle()
   const cpus = operations.reserved('cpus', 1, 'eng')

@@ -2,7 +2,7 @@
 import { recordKey, type StoredRecord } from '../../actors/log/records.ts'
 import { unpack } from '../../protocol/codec.ts'
 import type { Generations, Status, Votes } from '../../protocol/log.ts'
-import { unseal } from '../../src/adapters/storage/checksummed-store.ts'
+import { stripChecksum } from '../../src/adapters/storage/checksummed-store.ts'
 
 export type Contents = ReadonlyMap<string, Uint8Array>
 
@@ -31,6 +31,6 @@ export function readRecord(contents: Contents, position: number): StoredRecord |
 
 function read<T>(key: string, contents: Contents): T | undefined {
   const value = contents.get(key)
-  const content = value && unseal(key, value)
+  const content = value && stripChecksum(key, value)
   return content && (unpack(content) as T)
 }

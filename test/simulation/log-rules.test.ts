@@ -2,7 +2,7 @@
 import { recordKey } from '../../actors/log/records.ts'
 import { emptyReplica } from '../../actors/log/replica.ts'
 import { encode } from '../../protocol/codec.ts'
-import { seal } from '../../src/adapters/storage/checksummed-store.ts'
+import { addChecksum } from '../../src/adapters/storage/checksummed-store.ts'
 import { assert, suite } from '../support/suite.ts'
 import { broken } from './broken.ts'
 import { LogHistory } from './log-rules.ts'
@@ -24,7 +24,7 @@ function disk(
     ['metadata', { status, promised, generations }],
     ...contents,
   ]
-  return new Map(all.map(([key, record]) => [key, seal(key, encode(record))]))
+  return new Map(all.map(([key, record]) => [key, addChecksum(key, encode(record))]))
 }
 const append = (text: string) => ({ type: 'APPEND' as const, data: new TextEncoder().encode(text) })
 

@@ -1,11 +1,11 @@
 /** Sets disks back to old copies. */
 import { positionOf } from '../../actors/log/records.ts'
-import { heardOf, isBehind } from '../../actors/log/voted.ts'
+import { heardOf, isBehind } from '../../actors/log/stale-disk.ts'
 import type { RegistrarState } from '../../actors/registrar/state.ts'
 import { unpack } from '../../protocol/codec.ts'
 import type { Voted } from '../../protocol/log.ts'
 import type { Backup } from '../../src/adapters/memory/memory-store.ts'
-import { unseal } from '../../src/adapters/storage/checksummed-store.ts'
+import { stripChecksum } from '../../src/adapters/storage/checksummed-store.ts'
 import type { Cluster } from './cluster.ts'
 import type { SimulatedHost } from './host.ts'
 import { type Contents, readMetadata, readProgress } from './log-disk.ts'
@@ -14,7 +14,7 @@ import { agentIdIn, agentIdOf, agentStateOf, agentStore, leaderOf, stateOf } fro
 
 /**
  * Sets a disk back if that must be noticed: the disks of all other replicas show that this one has
- * voted since the copy was made (actors/log/voted.ts). Otherwise leaves it unchanged.
+ * voted since the copy was made (actors/log/stale-disk.ts). Otherwise leaves it unchanged.
  */
 export function setBack(cluster: Cluster, host: SimulatedHost, backup: Backup): void {
   const { name, storage } = host
@@ -82,7 +82,7 @@ function knownAge(cluster: Cluster, id: string): number | undefined {
 
 function ageIn(contents: Contents): number {
   const value = contents.get('age')
-  const content = value && unseal('age', value)
+  const content = value && stripChecksum('age', value)
   return content === undefined ? 0 : (unpack(content) as number)
 }
 

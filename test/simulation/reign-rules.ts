@@ -8,7 +8,7 @@ import { CLOCK_DRIFT } from '../../protocol/log.ts'
 import { Violation } from './history.ts'
 
 /** How long a leader may wait for its lease, ms of true time. Two clocks may disagree on this. */
-const patienceMs = timing.patienceMs * (1 + 2 * CLOCK_DRIFT)
+const leaseGraceMs = timing.leaseGraceMs * (1 + 2 * CLOCK_DRIFT)
 
 interface Epochs {
   readonly epoch: number
@@ -31,7 +31,7 @@ export class ReignHistory {
   leases(holder: string | undefined, nowMs: number): void {
     if (holder === undefined) return
     const { master, lastMs } = this.#reign
-    const goesOn = holder === master && nowMs - lastMs <= patienceMs
+    const goesOn = holder === master && nowMs - lastMs <= leaseGraceMs
     this.#reign = { master: holder, sinceMs: goesOn ? this.#reign.sinceMs : nowMs, lastMs: nowMs }
   }
 

@@ -5,7 +5,7 @@ import type { ReplicaState } from '../../actors/log/state.ts'
 import type { MasterState } from '../../actors/master/state.ts'
 import { unpack } from '../../protocol/codec.ts'
 import type { AgentInfo } from '../../protocol/v1/agent.ts'
-import { unseal } from '../../src/adapters/storage/checksummed-store.ts'
+import { stripChecksum } from '../../src/adapters/storage/checksummed-store.ts'
 import type { Cluster } from './cluster.ts'
 import type { TaskHistory } from './history.ts'
 import type { SimulatedHost } from './host.ts'
@@ -72,7 +72,7 @@ export function agentIdIn(contents: ReadonlyMap<string, Uint8Array>): string | u
   if (value === undefined) return undefined
   const known = idsOf.get(value)
   if (known !== undefined) return known.id
-  const content = unseal('agent', value)
+  const content = stripChecksum('agent', value)
   const id = content && (unpack(content) as AgentInfo).id?.value
   idsOf.set(value, { id })
   return id

@@ -9,9 +9,9 @@ import type { Permission } from './index.ts'
 /** Read-only calls. */
 const reading = /^(?:GET|EXPLAIN|WATCH)_/
 
-export function noting(
+export function withAuditLog(
   call: MasterCall,
-  demands: readonly Permission[],
+  permissions: readonly Permission[],
   caller: string | undefined,
   answer: Answer,
   cx: Context,
@@ -21,17 +21,22 @@ export function noting(
   return (outcome) => {
     const by = caller === undefined ? {} : { by: caller }
     const refused = outcome.ok ? {} : { refused: outcome.error.code }
-    cx.log('info', 'operator call', { call: type, ...by, of: objectsOf(call, demands), ...refused })
+    cx.log('info', 'operator call', {
+      call: type,
+      ...by,
+      of: objectsOf(call, permissions),
+      ...refused,
+    })
     return answer(outcome)
   }
 }
 
 /** Ids and roles in the call, as many as fit into one line. */
-function objectsOf(call: MasterCall, demands: readonly Permission[]): string {
+function objectsOf(call: MasterCall, permissions: readonly Permission[]): string {
   const body = (call as unknown as Record<string, Readonly<Record<string, { value?: unknown }>>>)[
     call.type.toLowerCase()
   ]
   const ids = ['agent_id', 'framework_id', 'task_id'].map((field) => body?.[field]?.value)
-  const names = [...ids, ...demands.map(([, object]) => object)]
+  const names = [...ids, ...permissions.map(([, object]) => object)]
   return [...new Set(names.filter((name) => name !== undefined))].slice(0, 10).join(', ')
 }

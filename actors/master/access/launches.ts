@@ -5,9 +5,9 @@ import type { OfferOperation, TaskInfo, TaskStatusReason } from '../../../protoc
 import { sendStatus } from '../books/events.ts'
 import { masterStatus } from '../books/statuses.ts'
 import { countRefusal } from '../books/tasks.ts'
-import type { Acceptance } from '../offers/acceptance.ts'
-import { permissionsForTask } from './demands.ts'
+import type { Acceptance } from '../offers/accept-state.ts'
 import { askerOf, refusalOf } from './index.ts'
+import { permissionsForTask } from './permissions.ts'
 
 /** The operation without refused tasks. A group is launched as a whole or not at all. */
 export function permittedLaunch(acceptance: Acceptance, operation: OfferOperation): OfferOperation {

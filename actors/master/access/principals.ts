@@ -8,8 +8,8 @@ import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { Call, CallOf } from '../../../protocol/scheduler.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import type { Framework, MasterState } from '../books/state.ts'
-import { permissionsForOtherPrincipal } from './demands.ts'
 import { denied, refusalOf } from './index.ts'
+import { permissionsForOtherPrincipal } from './permissions.ts'
 
 type Subscribe = CallOf<'SUBSCRIBE'>
 
@@ -43,7 +43,7 @@ export interface Sender {
  * all frameworks, because "meseta run" has a new id each time. They must not gain the rights of
  * another principal that way, or those of a framework without one, such as the scheduler of services.
  */
-export function strangerProblem(
+export function validatePrincipal(
   state: MasterState,
   framework: Framework,
   call: Call,

@@ -51,7 +51,7 @@ export function pong(_state: MasterState, agent: Agent): void {
  * The link to an agent broke. It has `agent_reregister_timeout` to register again, even if it
  * answers pings.
  */
-export function agentExited(state: MasterState, { pid, reason }: ExitNotice, cx: Context): void {
+export function onAgentExited(state: MasterState, { pid, reason }: ExitNotice, cx: Context): void {
   const agent = state.agentsByPid.get(pid)
   if (agent === undefined) return
   cx.log('info', 'agent disconnected', { agent: agent.id, reason })

@@ -4,7 +4,7 @@ import { failure } from '../../../protocol/errors.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import type { RegistryOperation } from '../../../protocol/registrar.ts'
 import { type Context, deepFreeze, nameOf } from '../../../src/runtime/index.ts'
-import { type Arrival, addAgents, newAgentId, removeAgent } from '../books/agents.ts'
+import { type AgentRegistration, addAgents, newAgentId, removeAgent } from '../books/agents.ts'
 import { announce } from '../books/events.ts'
 import { internReport, type Report } from '../books/interning.ts'
 import { beginTransition, endTransition, store, storeTransition } from '../books/registry.ts'
@@ -50,9 +50,9 @@ export function registerAgent(
     cx.reply(registered(state, known.id))
     return
   }
-  const objection = downProblem(state, report.agent_info)
-  if (objection !== undefined) {
-    refuseAgent(state, objection, cx)
+  const problem = downProblem(state, report.agent_info)
+  if (problem !== undefined) {
+    refuseAgent(state, problem, cx)
     return
   }
   const silent = state.silent.get(pid)
@@ -113,7 +113,7 @@ function* arrivals(
   batch: readonly Admission[],
   admitted: readonly boolean[],
   cx: Context,
-): Generator<Arrival, void> {
+): Generator<AgentRegistration, void> {
   for (const [index, { pid, report, info, former, held }] of batch.entries()) {
     state.admissions.pending.delete(pid)
     if (former !== undefined) {

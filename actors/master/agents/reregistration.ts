@@ -35,7 +35,7 @@ import { addOperation } from '../books/operations.ts'
 import { storeTransition } from '../books/registry.ts'
 import { adoptReport } from '../books/reports.ts'
 import { type Agent, downProblem, isActive, isAwaited, type MasterState } from '../books/state.ts'
-import { lastToldState, masterStatus } from '../books/statuses.ts'
+import { lastReportedState, masterStatus } from '../books/statuses.ts'
 import { addTask, takeFormerTask } from '../books/tasks.ts'
 import { awaitFailover, failoverMsOf } from '../frameworks/end.ts'
 import { sendDrain } from '../operator/drain.ts'
@@ -62,9 +62,9 @@ export function reregisterAgent(state: MasterState, said: Return, cx: Context): 
   // with the data of the old copy.
   if (refuseOldCopy(state, id, report.disk_age, cx)) return
   const known = state.agents.get(id)
-  const objection = objectionTo(state, known, report.agent_info, id)
-  if (objection !== undefined) {
-    refuseAgent(state, objection, cx)
+  const problem = reregistrationProblem(state, known, report.agent_info, id)
+  if (problem !== undefined) {
+    refuseAgent(state, problem, cx)
     return
   }
   if (state.transitions.has(id)) return
@@ -92,7 +92,7 @@ export function reregisterAgent(state: MasterState, said: Return, cx: Context): 
   })
 }
 
-function objectionTo(
+function reregistrationProblem(
   state: MasterState,
   known: Agent | undefined,
   info: AgentInfo,
@@ -124,7 +124,7 @@ function admit(
   const id = back.agent_info.id!.value
   cx.answer(held, { ...registered(state, id), reconcile: [] })
   learnFrameworks(state, back, cx)
-  const tasks = back.tasks.filter((task) => isNews(state, task, id))
+  const tasks = back.tasks.filter((task) => isUnreported(state, task, id))
   // After a failover, the agents' unacknowledged updates report the states of their tasks.
   if (!recovered) for (const task of tasks) resurrect(state, task, cx)
   const executors = back.executors.filter((each) => state.frameworks.has(each.framework_id.value))
@@ -155,7 +155,7 @@ function learnFrameworks(state: MasterState, { frameworks }: Return, cx: Context
  * Whether a reported task is missing in the books, while its framework exists and its id is not in
  * use.
  */
-function isNews(state: MasterState, task: Task, agentId: string): boolean {
+function isUnreported(state: MasterState, task: Task, agentId: string): boolean {
   const framework = state.frameworks.get(task.framework_id.value)
   if (framework === undefined || task.agent_id.value !== agentId) return false
   return !framework.tasks.has(task.task_id.value)
@@ -166,7 +166,7 @@ function resurrect(state: MasterState, task: Task, cx: Context): void {
   const framework = state.frameworks.get(task.framework_id.value)!
   const id = task.task_id.value
   inheritKill(state, task, takeFormerTask(framework, id))
-  const told = lastToldState(task)
+  const told = lastReportedState(task)
   // The agent will report the end itself, after the preceding statuses.
   if (told === undefined) return
   const status = {
@@ -272,7 +272,7 @@ function forgetExecutors(state: MasterState, agent: Agent, back: Return, cx: Con
 function learnWork(state: MasterState, agent: Agent, back: Return, cx: Context): void {
   let learnt = false
   for (const task of back.tasks) {
-    if (isTerminal(task.state) || !isNews(state, task, agent.id)) continue
+    if (isTerminal(task.state) || !isUnreported(state, task, agent.id)) continue
     resurrect(state, task, cx)
     addTask(state, state.frameworks.get(task.framework_id.value)!, agent, task, cx)
     learnt = true

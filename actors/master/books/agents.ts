@@ -32,13 +32,13 @@ import { addOperation, loseOperations } from './operations.ts'
 import { capabilitiesOf, totalOf } from './reports.ts'
 import { agentShares, holdsResources } from './shares.ts'
 import { type Agent, isInService, type MasterState, unavailabilityOf } from './state.ts'
-import { fateOf } from './statuses.ts'
+import { stateForFramework } from './statuses.ts'
 import { noEntries } from './tables.ts'
 import { addTask, completeTask, declareTask, keepUnreachable } from './tasks.ts'
 import { type OpenAgent, open } from './write.ts'
 
 /** The data that an agent registers with. */
-export interface Arrival {
+export interface AgentRegistration {
   /** Interned, with the agent's id. */
   readonly report: Report
   readonly pid: Pid
@@ -63,13 +63,17 @@ export function isOfEarlierMaster(state: MasterState, id: string): boolean {
  * Adds agents that are not in the books. The allocator gets all of them at once, with their used
  * resources. `arrivals` is resumed when the last yielded agent is in the books.
  */
-export function addAgents(state: MasterState, arrivals: Iterable<Arrival>, cx: Context): void {
+export function addAgents(
+  state: MasterState,
+  arrivals: Iterable<AgentRegistration>,
+  cx: Context,
+): void {
   const agents: Agent[] = []
   for (const arrival of arrivals) agents.push(addAgent(state, arrival, cx))
   if (agents.length > 0) tellAllocator(state, agents, cx)
 }
 
-function addAgent(state: MasterState, arrival: Arrival, cx: Context): Agent {
+function addAgent(state: MasterState, arrival: AgentRegistration, cx: Context): Agent {
   const { report, pid } = arrival
   const { agent_info: info, version } = report
   const unavailability = unavailabilityOf(state, info)
@@ -211,7 +215,7 @@ export function reregisterTimer({ id }: Agent): string {
 }
 
 /** The reason for removing an agent, which determines the states of its tasks. */
-export interface Departure {
+export interface RemovalReason {
   readonly reason: TaskStatusReason
   readonly message: string
   /**
@@ -229,10 +233,10 @@ export interface Departure {
 export function removeAgent(
   state: MasterState,
   agent: Agent,
-  departure: Departure,
+  removal: RemovalReason,
   cx: Context,
 ): void {
-  const isUnreachable = departure.unreachableMs !== undefined
+  const isUnreachable = removal.unreachableMs !== undefined
   state.pings.delete(agent)
   cx.cancel(reregisterTimer(agent))
   if (agent.connected) cx.unlink(agent.pid)
@@ -242,26 +246,26 @@ export function removeAgent(
   cx.send(state.allocator, RemoveAgent, { agent_id: agent.id })
   rescindOffers(state, [...agent.offers], cx)
   rescindInverseOffers(state, (offer) => offer.agent === agent, cx)
-  for (const task of [...agent.tasks]) loseTask(state, task, departure, cx)
-  const fate = isUnreachable ? 'OPERATION_UNREACHABLE' : 'OPERATION_GONE_BY_OPERATOR'
-  loseOperations(state, agent, fate, cx)
+  for (const task of [...agent.tasks]) loseTask(state, task, removal, cx)
+  const outcome = isUnreachable ? 'OPERATION_UNREACHABLE' : 'OPERATION_GONE_BY_OPERATOR'
+  loseOperations(state, agent, outcome, cx)
   sendAgentFailure(state, agent.id, cx)
   count(state, 'master/agents_removed')
   count(state, 'master/slave_removals')
-  const left = departure.replaced === true ? 'registered' : 'unregistered'
+  const left = removal.replaced === true ? 'registered' : 'unregistered'
   const reason = isUnreachable ? 'unhealthy' : left
   count(state, `master/slave_removals/reason_${reason}`)
 }
 
-function loseTask(state: MasterState, task: Task, departure: Departure, cx: Context): void {
+function loseTask(state: MasterState, task: Task, removal: RemovalReason, cx: Context): void {
   const framework = state.frameworks.get(task.framework_id.value)
   if (framework === undefined) return
-  const { unreachableMs, gone = false } = departure
+  const { unreachableMs, gone = false } = removal
   const isUnreachable = unreachableMs !== undefined && holdsResources(task)
   const aware =
     unreachableMs !== undefined ? 'TASK_UNREACHABLE' : gone ? 'TASK_GONE_BY_OPERATOR' : 'TASK_LOST'
-  const fate = { ...departure, state: fateOf(framework, aware) }
-  if (!isTerminal(task.state)) declareTask(state, framework, task, fate, cx)
+  const outcome = { ...removal, state: stateForFramework(framework, aware) }
+  if (!isTerminal(task.state)) declareTask(state, framework, task, outcome, cx)
   if (isUnreachable) keepUnreachable(framework, task)
   else completeTask(state, framework, task)
 }

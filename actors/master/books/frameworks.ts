@@ -170,7 +170,7 @@ export function connectFramework(state: MasterState, framework: Framework, cx: C
 }
 
 /** An event had no subscriber. Stops offers until the framework proves that it listens. */
-export function doubtFramework(state: MasterState, framework: Framework, cx: Context): void {
+export function markSuspect(state: MasterState, framework: Framework, cx: Context): void {
   open(framework).phase = 'subscribing'
   rescindOffers(state, [...framework.offers], cx)
   cx.send(state.allocator, DeactivateFramework, { framework_id: framework.id })

@@ -69,14 +69,14 @@ export function removeOperation(state: MasterState, agent: Agent, key: string): 
 export function loseOperations(
   state: MasterState,
   agent: Agent,
-  fate: 'OPERATION_UNREACHABLE' | 'OPERATION_GONE_BY_OPERATOR',
+  outcome: 'OPERATION_UNREACHABLE' | 'OPERATION_GONE_BY_OPERATOR',
   cx: Context,
 ): void {
   for (const [key, { framework_id, latest_status }] of [...agent.operations]) {
     const framework = framework_id && state.frameworks.get(framework_id.value)
     const { operation_id } = latest_status
     if (framework !== undefined && operation_id !== undefined) {
-      const status = { operation_id, state: fate, agent_id: { value: agent.id } }
+      const status = { operation_id, state: outcome, agent_id: { value: agent.id } }
       sendOperationStatus(state, framework, status, cx)
     }
     removeOperation(state, agent, key)

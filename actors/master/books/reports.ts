@@ -61,7 +61,7 @@ export function adoptReport(state: MasterState, agent: Agent, report: Report, cx
 }
 
 /** UPDATE_RESOURCES: operations whose effect is missing in the report have failed. */
-export function resourcesUpdated(
+export function onResourcesUpdate(
   state: MasterState,
   agent: Agent,
   { total_resources, resource_version }: Payload<typeof UpdateResources>,
@@ -72,7 +72,7 @@ export function resourcesUpdated(
 }
 
 /** UPDATE_OVERSUBSCRIBED: the agent's revocable resources have changed, so their offers end. */
-export function oversubscribedUpdated(
+export function onOversubscribedUpdate(
   state: MasterState,
   agent: Agent,
   { resources: lent }: Payload<typeof UpdateOversubscribed>,
@@ -84,7 +84,7 @@ export function oversubscribedUpdated(
   open(agent).total = deepFreeze(total)
   const stale = [...agent.offers].filter(({ share }) => share.resources.some(isRevocable))
   rescindOffers(state, stale, cx)
-  tellTotal(state, agent, cx)
+  sendTotalToAllocator(state, agent, cx)
 }
 
 /**
@@ -105,11 +105,11 @@ function setTotal(
   if (!infoChanged && equals(agent.total, total)) return
   open(agent).total = state.interned.of(total)
   rescindOffers(state, [...agent.offers], cx)
-  tellTotal(state, agent, cx)
+  sendTotalToAllocator(state, agent, cx)
 }
 
 /** Sends the agent's total to the allocator. */
-export function tellTotal(state: MasterState, agent: Agent, cx: Context): void {
+export function sendTotalToAllocator(state: MasterState, agent: Agent, cx: Context): void {
   const { attributes = [] } = agent.info
   cx.send(state.allocator, UpdateAgent, {
     agent_id: agent.id,

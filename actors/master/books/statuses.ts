@@ -14,7 +14,7 @@ export function masterStatus(taskId: string, state: TaskState, cx: Context): Tas
 }
 
 /** `aware` for frameworks with PARTITION_AWARE, otherwise TASK_LOST. */
-export function fateOf(framework: Framework, aware: TaskState): TaskState {
+export function stateForFramework(framework: Framework, aware: TaskState): TaskState {
   return isPartitionAware(framework) ? aware : 'TASK_LOST'
 }
 
@@ -23,6 +23,9 @@ export function fateOf(framework: Framework, aware: TaskState): TaskState {
  * after a re-registration the books may contain the end of a task while its statuses are still on
  * their way.
  */
-export function lastToldState({ state, status_update_state: told }: Task): TaskState | undefined {
+export function lastReportedState({
+  state,
+  status_update_state: told,
+}: Task): TaskState | undefined {
   return told ?? (isTerminal(state) ? undefined : state)
 }

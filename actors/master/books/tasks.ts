@@ -17,7 +17,7 @@ import { count, counterNames } from './counters.ts'
 import { announce, sendStatus } from './events.ts'
 import { holdsResources, taskShares } from './shares.ts'
 import { type Agent, type Framework, type MasterState, type Task, toTimeInfo } from './state.ts'
-import { fateOf, masterStatus } from './statuses.ts'
+import { masterStatus, stateForFramework } from './statuses.ts'
 import { open } from './write.ts'
 
 /** Adds a task to its agent and to the active tasks of its framework. */
@@ -115,7 +115,7 @@ export function reportTask(
 }
 
 /** Why a task ends or becomes unreachable without a report from its agent. */
-export interface Fate {
+export interface TaskOutcome {
   readonly state: TaskState
   readonly reason: TaskStatusReason
   readonly message: string
@@ -127,7 +127,7 @@ export function declareTask(
   state: MasterState,
   framework: Framework,
   task: Task,
-  { state: next, reason, message, unreachableMs }: Fate,
+  { state: next, reason, message, unreachableMs }: TaskOutcome,
   cx: Context,
 ): void {
   const status: TaskStatus = {
@@ -220,14 +220,14 @@ export function endTasks(state: MasterState, framework: Framework, cx: Context):
 export function loseUnreachableTasks(
   state: MasterState,
   agentId: string,
-  why: Omit<Fate, 'state'>,
+  why: Omit<TaskOutcome, 'state'>,
   cx: Context,
 ): void {
   for (const framework of state.frameworks.values()) {
     for (const task of [...framework.unreachable.values()]) {
       if (task.agent_id.value !== agentId) continue
-      const fate = { ...why, state: fateOf(framework, 'TASK_GONE_BY_OPERATOR') }
-      declareTask(state, framework, task, fate, cx)
+      const outcome = { ...why, state: stateForFramework(framework, 'TASK_GONE_BY_OPERATOR') }
+      declareTask(state, framework, task, outcome, cx)
       completeTask(state, framework, task)
     }
   }

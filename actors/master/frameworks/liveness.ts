@@ -16,7 +16,7 @@
  */
 import { type Context, type Delivery, inSlices } from '../../../src/runtime/index.ts'
 import { NO_PROBE, sendEvent, silencePrefix, silenceSubject } from '../books/events.ts'
-import { connectFramework, doubtFramework } from '../books/frameworks.ts'
+import { connectFramework, markSuspect } from '../books/frameworks.ts'
 import type { Framework, MasterState } from '../books/state.ts'
 import { disconnectFramework } from './end.ts'
 import { heartbeatTimer, stopTimers } from './timers.ts'
@@ -35,17 +35,17 @@ export interface Probe {
 }
 
 export function listenForSilence(state: MasterState, cx: Context): void {
-  cx.subscribe(`${silencePrefix(state)}.*.*.*`, (delivery) => judge(state, delivery, cx))
+  cx.subscribe(`${silencePrefix(state)}.*.*.*`, (delivery) => onProbeReply(state, delivery, cx))
 }
 
 /** Makes every framework prove that it listens. */
-export function doubtFrameworks(state: MasterState, cx: Context): void {
-  inSlices(doubtEach(state, cx), cx)
+export function suspectAllFrameworks(state: MasterState, cx: Context): void {
+  inSlices(suspectEach(state, cx), cx)
 }
 
-function* doubtEach(state: MasterState, cx: Context): Generator<void, void> {
+function* suspectEach(state: MasterState, cx: Context): Generator<void, void> {
   for (const framework of state.frameworks.values()) {
-    if (framework.phase === 'connected') doubt(state, framework, cx)
+    if (framework.phase === 'connected') suspect(state, framework, cx)
     else if (framework.phase === 'subscribing') {
       stopTimers(framework, cx)
       awaitListener(state, framework, cx)
@@ -72,12 +72,12 @@ function probe(state: MasterState, framework: Framework, next: Probe, cx: Contex
   cx.publish(subject, new Uint8Array(0))
 }
 
-function judge(state: MasterState, { subject, noResponders }: Delivery, cx: Context): void {
+function onProbeReply(state: MasterState, { subject, noResponders }: Delivery, cx: Context): void {
   const [id, streamId, number] = subject.slice(silencePrefix(state).length + 1).split('.')
   const framework = state.frameworks.get(id!)
   if (framework === undefined || framework.streamId !== streamId) return
   if (Number(number) === NO_PROBE) {
-    if (noResponders && framework.phase === 'connected') doubt(state, framework, cx)
+    if (noResponders && framework.phase === 'connected') suspect(state, framework, cx)
     return
   }
   if (framework.probe?.number !== Number(number)) return
@@ -101,9 +101,9 @@ function probeLater(
 }
 
 /** An event had no subscriber, so the framework must prove that it listens. */
-function doubt(state: MasterState, framework: Framework, cx: Context): void {
+function suspect(state: MasterState, framework: Framework, cx: Context): void {
   stopTimers(framework, cx)
-  doubtFramework(state, framework, cx)
+  markSuspect(state, framework, cx)
   const deadlineMs = cx.monotonic() + SILENCE_MS_MAX
   probe(state, framework, { number: 1, waitMs: PROBE_MS_MIN, deadlineMs }, cx)
 }

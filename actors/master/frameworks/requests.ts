@@ -50,16 +50,16 @@ export function requestsProblem(
 ): string | undefined {
   if (requests.length > REQUESTS_MAX) return `requests: must not be more than ${REQUESTS_MAX}`
   for (const [index, { role, resources = [], attribute_constraints = [] }] of requests.entries()) {
-    const place = `requests[${index}]`
+    const fieldPath = `requests[${index}]`
     if (role !== undefined && !roles.includes(role)) {
-      return `${place}.role: the framework is not subscribed to role '${role}'`
+      return `${fieldPath}.role: the framework is not subscribed to role '${role}'`
     }
-    if (resources.length === 0) return `${place}.resources: must not be empty`
-    const fault = validateResources(resources, `${place}.resources`)
+    if (resources.length === 0) return `${fieldPath}.resources: must not be empty`
+    const fault = validateResources(resources, `${fieldPath}.resources`)
     if (fault !== undefined) return formatFault(fault)
     for (const constraint of attribute_constraints) {
       const problem = attributeProblem(constraint)
-      if (problem !== undefined) return `${place}.attribute_constraints: ${problem}`
+      if (problem !== undefined) return `${fieldPath}.attribute_constraints: ${problem}`
     }
   }
   return undefined

@@ -15,8 +15,8 @@ import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { CallOf, SubscribeReply } from '../../../protocol/scheduler.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
 import { type Context, inSlices } from '../../../src/runtime/index.ts'
-import { permissionsForSubscription } from '../access/demands.ts'
 import { askerOf, refusalOf } from '../access/index.ts'
+import { permissionsForSubscription } from '../access/permissions.ts'
 import { sendEvent } from '../books/events.ts'
 import * as books from '../books/frameworks.ts'
 import { endInverseOffersOf } from '../books/inverse-offers.ts'
@@ -147,9 +147,9 @@ export function setSuppression(
   suppressed: boolean,
   cx: Context,
 ): Failure | undefined {
-  const stranger = roles.find((role) => !framework.roles.includes(role))
-  if (stranger !== undefined) {
-    const problem = `roles: the framework is not subscribed to role '${stranger}'`
+  const unsubscribedRole = roles.find((role) => !framework.roles.includes(role))
+  if (unsubscribedRole !== undefined) {
+    const problem = `roles: the framework is not subscribed to role '${unsubscribedRole}'`
     return failure('INVALID_MESSAGE', { problem })
   }
   books.suppressFramework(state, framework, roles, suppressed, cx)

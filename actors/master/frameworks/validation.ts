@@ -75,11 +75,11 @@ function failoverProblem(seconds = 0): string | undefined {
 function filtersProblem({ offer_filters = {} }: FrameworkInfo): string | undefined {
   for (const [role, filters] of Object.entries(offer_filters)) {
     for (const { quantities = {} } of filters.min_allocatable_resources?.quantities ?? []) {
-      const place = `framework_info.offer_filters.${role}.min_allocatable_resources`
+      const fieldPath = `framework_info.offer_filters.${role}.min_allocatable_resources`
       const values = Object.values(quantities)
-      if (values.length === 0) return `${place}: must have quantities`
+      if (values.length === 0) return `${fieldPath}: must have quantities`
       if (values.some(({ value }) => !(value >= 0 && Number.isFinite(value)))) {
-        return `${place}: quantities must not be negative`
+        return `${fieldPath}: quantities must not be negative`
       }
     }
   }
@@ -90,9 +90,9 @@ function suppressedProblem(
   suppressed: readonly string[],
   roles: readonly string[],
 ): string | undefined {
-  const stranger = suppressed.find((role) => !roles.includes(role))
-  if (stranger === undefined) return undefined
-  return `suppressed_roles: the framework is not subscribed to role '${stranger}'`
+  const unsubscribedRole = suppressed.find((role) => !roles.includes(role))
+  if (unsubscribedRole === undefined) return undefined
+  return `suppressed_roles: the framework is not subscribed to role '${unsubscribedRole}'`
 }
 
 const predicates = [
@@ -109,14 +109,14 @@ function constraintsProblem(
   roles: readonly string[],
 ): string | undefined {
   for (const [role, { groups = [] }] of Object.entries(constraints?.role_constraints ?? {})) {
-    const place = `offer_constraints.${role}`
-    if (!roles.includes(role)) return `${place}: the framework is not subscribed to this role`
-    if (groups.length === 0) return `${place}.groups: must not be empty`
+    const fieldPath = `offer_constraints.${role}`
+    if (!roles.includes(role)) return `${fieldPath}: the framework is not subscribed to this role`
+    if (groups.length === 0) return `${fieldPath}.groups: must not be empty`
     for (const { attribute_constraints: list = [] } of groups) {
-      if (list.length === 0) return `${place}.groups: must not contain an empty group`
+      if (list.length === 0) return `${fieldPath}.groups: must not contain an empty group`
       for (const constraint of list) {
         const problem = attributeProblem(constraint)
-        if (problem !== undefined) return `${place}: ${problem}`
+        if (problem !== undefined) return `${fieldPath}: ${problem}`
       }
     }
   }

@@ -38,7 +38,7 @@ import {
 import { join, leave, metricsOf, noTallies, type Tallies, type Tally } from './tally.ts'
 
 /** A call and the tally that counts it. */
-interface Arrival {
+interface AgentRegistration {
   readonly call: RawCall
   readonly tally: Tally | undefined
 }
@@ -60,10 +60,10 @@ interface State {
   readonly subjects: Subjects
   /** Only for urgent calls. */
   readonly lane: string | undefined
-  readonly queue: FairQueue<Arrival>
-  readonly limiters: Limiters<Arrival>
+  readonly queue: FairQueue<AgentRegistration>
+  readonly limiters: Limiters<AgentRegistration>
   /** Rate limits by subject, only for subscribed frameworks. */
-  readonly limited: Map<string, Limiter<Arrival>>
+  readonly limited: Map<string, Limiter<AgentRegistration>>
   readonly tallies: Tallies
   /**
    * Unreported drops, by subject. `capacity`: the capacity of the rate limit, if it was exceeded.
@@ -189,7 +189,12 @@ function receive(state: State, { subject, data, reply, caller }: Delivery, cx: C
   else throttle(state, limiter, arrival, cx)
 }
 
-function throttle(state: State, limiter: Limiter<Arrival>, arrival: Arrival, cx: Context): void {
+function throttle(
+  state: State,
+  limiter: Limiter<AgentRegistration>,
+  arrival: AgentRegistration,
+  cx: Context,
+): void {
   const verdict = admit(limiter, arrival, cx.monotonic())
   if (verdict === 'turn') enqueue(state, arrival, cx)
   else if (verdict === 'full') drop(state, arrival.call, limiter, cx)
@@ -197,14 +202,14 @@ function throttle(state: State, limiter: Limiter<Arrival>, arrival: Arrival, cx:
   else if (limiter.waiting.length === 1) awaitTurn(state, limiter, cx)
 }
 
-function awaitTurn(state: State, limiter: Limiter<Arrival>, cx: Context): void {
+function awaitTurn(state: State, limiter: Limiter<AgentRegistration>, cx: Context): void {
   cx.after(limiter.name, Math.max(0, limiter.nextMs - cx.monotonic()), () => {
     for (const arrival of takeTurns(limiter, cx.monotonic())) enqueue(state, arrival, cx)
     if (limiter.waiting.length > 0) awaitTurn(state, limiter, cx)
   })
 }
 
-function enqueue(state: State, arrival: Arrival, cx: Context): void {
+function enqueue(state: State, arrival: AgentRegistration, cx: Context): void {
   const { call } = arrival
   if (!push(state.queue, call.subject, arrival)) drop(state, call, undefined, cx)
   else if (!state.busy) serve(state, cx)
@@ -214,7 +219,7 @@ function enqueue(state: State, arrival: Arrival, cx: Context): void {
 function drop(
   state: State,
   { subject, reply }: RawCall,
-  limiter: Limiter<Arrival> | undefined,
+  limiter: Limiter<AgentRegistration> | undefined,
   cx: Context,
 ): void {
   if (reply === undefined) {

@@ -99,23 +99,23 @@ function ratesProblem({ limits = [], ...rest }: RateLimits): string | undefined 
   const { aggregate_default_qps: qps, aggregate_default_capacity: capacity } = rest
   const seen = new Set<string>()
   for (const [index, limit] of limits.entries()) {
-    const place = `rate_limits.limits.${index}`
+    const fieldPath = `rate_limits.limits.${index}`
     if (seen.has(limit.principal))
-      return `${place}.principal: duplicate principal ${limit.principal}`
+      return `${fieldPath}.principal: duplicate principal ${limit.principal}`
     seen.add(limit.principal)
-    const problem = rateProblem(place, '', limit.qps, limit.capacity)
+    const problem = rateProblem(fieldPath, '', limit.qps, limit.capacity)
     if (problem !== undefined) return problem
   }
   return rateProblem('rate_limits', 'aggregate_default_', qps, capacity)
 }
 
 function rateProblem(
-  place: string,
+  fieldPath: string,
   prefix: string,
   qps: number | undefined,
   capacity: number | undefined,
 ): string | undefined {
-  if (qps !== undefined && qps <= 0) return `${place}.${prefix}qps: must be above 0`
+  if (qps !== undefined && qps <= 0) return `${fieldPath}.${prefix}qps: must be above 0`
   if (capacity === undefined || qps !== undefined) return undefined
-  return `${place}.${prefix}capacity: requires ${prefix}qps`
+  return `${fieldPath}.${prefix}capacity: requires ${prefix}qps`
 }

@@ -12,9 +12,9 @@ import { permittedLaunch } from '../access/launches.ts'
 import { sendStatus } from '../books/events.ts'
 import { acceptOffer, endOffers, settleOffers } from '../books/offers.ts'
 import type { Framework, MasterState, Offer } from '../books/state.ts'
-import { fateOf, masterStatus } from '../books/statuses.ts'
+import { masterStatus, stateForFramework } from '../books/statuses.ts'
 import { operationError } from '../tasks/operations.ts'
-import { type Acceptance, newAcceptance } from './acceptance.ts'
+import { type Acceptance, newAcceptance } from './accept-state.ts'
 import { convert } from './conversion.ts'
 import { launch, launchGroup } from './launch.ts'
 import { refuseSeconds } from './making.ts'
@@ -35,7 +35,7 @@ export function accept(
   const offered = merge(offers.value.flatMap((offer) => offer.share.resources))
   const { role } = share
   const acceptance = newAcceptance({ state, framework, agent, role, cx, offered })
-  for (const operation of operations) operate(acceptance, operation)
+  for (const operation of operations) handleOperatorCall(acceptance, operation)
   settleOffers(state, acceptance, refuseSeconds(filters), cx)
   return undefined
 }
@@ -100,7 +100,7 @@ function refuse(
     for (const { task_id, agent_id, executor } of tasksOf(operation)) {
       if (isRepeated && isLaunched(framework, task_id.value)) continue
       const status = {
-        ...masterStatus(task_id.value, fateOf(framework, 'TASK_DROPPED'), cx),
+        ...masterStatus(task_id.value, stateForFramework(framework, 'TASK_DROPPED'), cx),
         reason: 'REASON_INVALID_OFFERS',
         message,
         agent_id,
@@ -120,7 +120,7 @@ function isLaunch({ type }: OfferOperation): boolean {
   return type === 'LAUNCH' || type === 'LAUNCH_GROUP'
 }
 
-function operate(acceptance: Acceptance, given: OfferOperation): void {
+function handleOperatorCall(acceptance: Acceptance, given: OfferOperation): void {
   const operation = permittedLaunch(acceptance, given)
   switch (operation.type) {
     case 'LAUNCH':

@@ -14,70 +14,80 @@ import type {
 
 export type Problem = string | undefined
 
-export function checkProblem(check: CheckInfo, place: string): Problem {
+export function checkProblem(check: CheckInfo, fieldPath: string): Problem {
   switch (check.type) {
     case 'COMMAND':
-      if (check.command === undefined) return `${place}.command: is missing`
-      return probeCommandProblem(check.command.command, place) ?? timesProblem(check, place)
+      if (check.command === undefined) return `${fieldPath}.command: is missing`
+      return probeCommandProblem(check.command.command, fieldPath) ?? timesProblem(check, fieldPath)
     case 'HTTP':
-      if (check.http === undefined) return `${place}.http: is missing`
-      return pathProblem(check.http.path, `${place}.http.path`) ?? timesProblem(check, place)
+      if (check.http === undefined) return `${fieldPath}.http: is missing`
+      return (
+        pathProblem(check.http.path, `${fieldPath}.http.path`) ?? timesProblem(check, fieldPath)
+      )
     case 'TCP':
-      return check.tcp === undefined ? `${place}.tcp: is missing` : timesProblem(check, place)
+      return check.tcp === undefined
+        ? `${fieldPath}.tcp: is missing`
+        : timesProblem(check, fieldPath)
     default:
-      return `${place}.type: must be COMMAND, HTTP or TCP`
+      return `${fieldPath}.type: must be COMMAND, HTTP or TCP`
   }
 }
 
-export function healthCheckProblem(check: HealthCheck, place: string): Problem {
-  const times = timesProblem(check, place)
+export function healthCheckProblem(check: HealthCheck, fieldPath: string): Problem {
+  const times = timesProblem(check, fieldPath)
   const grace = check.grace_period_seconds
   const graceProblem =
     grace !== undefined && !(grace >= 0)
-      ? `${place}.grace_period_seconds: must not be negative`
+      ? `${fieldPath}.grace_period_seconds: must not be negative`
       : undefined
   switch (check.type) {
     case 'COMMAND':
-      if (check.command === undefined) return `${place}.command: is missing`
-      return probeCommandProblem(check.command, place) ?? times ?? graceProblem
+      if (check.command === undefined) return `${fieldPath}.command: is missing`
+      return probeCommandProblem(check.command, fieldPath) ?? times ?? graceProblem
     case 'HTTP': {
-      if (check.http === undefined) return `${place}.http: is missing`
+      if (check.http === undefined) return `${fieldPath}.http: is missing`
       const { path, scheme } = check.http
       if (scheme !== undefined && scheme !== 'http' && scheme !== 'https') {
-        return `${place}.http.scheme: must be http or https`
+        return `${fieldPath}.http.scheme: must be http or https`
       }
-      return pathProblem(path, `${place}.http.path`) ?? times ?? graceProblem
+      return pathProblem(path, `${fieldPath}.http.path`) ?? times ?? graceProblem
     }
     case 'TCP':
-      return check.tcp === undefined ? `${place}.tcp: is missing` : (times ?? graceProblem)
+      return check.tcp === undefined ? `${fieldPath}.tcp: is missing` : (times ?? graceProblem)
     default:
-      return `${place}.type: must be COMMAND, HTTP or TCP`
+      return `${fieldPath}.type: must be COMMAND, HTTP or TCP`
   }
 }
 
-function probeCommandProblem(command: CommandInfo, place: string): Problem {
-  if (command.value === undefined) return `${place}.command.value: is missing`
-  return environmentProblem(command.environment, `${place}.command.environment`)
+function probeCommandProblem(command: CommandInfo, fieldPath: string): Problem {
+  if (command.value === undefined) return `${fieldPath}.command.value: is missing`
+  return environmentProblem(command.environment, `${fieldPath}.command.environment`)
 }
 
-function pathProblem(path: string | undefined, place: string): Problem {
-  return path === undefined || path.startsWith('/') ? undefined : `${place}: must begin with "/"`
+function pathProblem(path: string | undefined, fieldPath: string): Problem {
+  return path === undefined || path.startsWith('/')
+    ? undefined
+    : `${fieldPath}: must begin with "/"`
 }
 
 function timesProblem(
   check: { delay_seconds?: number; interval_seconds?: number; timeout_seconds?: number },
-  place: string,
+  fieldPath: string,
 ): Problem {
   for (const name of ['delay_seconds', 'interval_seconds', 'timeout_seconds'] as const) {
     const seconds = check[name]
-    if (seconds !== undefined && !(seconds >= 0)) return `${place}.${name}: must not be negative`
+    if (seconds !== undefined && !(seconds >= 0))
+      return `${fieldPath}.${name}: must not be negative`
   }
   return undefined
 }
 
-export function environmentProblem(environment: Environment | undefined, place: string): Problem {
+export function environmentProblem(
+  environment: Environment | undefined,
+  fieldPath: string,
+): Problem {
   for (const { name, type = 'VALUE', value, secret } of environment?.variables ?? []) {
-    const where = `${place}.variables '${name}'`
+    const where = `${fieldPath}.variables '${name}'`
     if (type === 'UNKNOWN') return `${where}: type must be VALUE or SECRET`
     if (type === 'VALUE') {
       if (value === undefined) return `${where}: must have a value`
@@ -97,23 +107,24 @@ export function environmentProblem(environment: Environment | undefined, place: 
   return undefined
 }
 
-export function containerProblem(container: ContainerInfo | undefined, place: string): Problem {
+export function containerProblem(container: ContainerInfo | undefined, fieldPath: string): Problem {
   if (container === undefined) return undefined
   for (const volume of container.volumes ?? []) {
-    const problem = volumeProblem(volume, `${place}.volumes '${volume.container_path}'`)
+    const problem = volumeProblem(volume, `${fieldPath}.volumes '${volume.container_path}'`)
     if (problem !== undefined) return problem
   }
   if (container.type !== 'DOCKER') return undefined
-  if (container.docker === undefined) return `${place}.docker: is missing`
+  if (container.docker === undefined) return `${fieldPath}.docker: is missing`
   return container.docker.parameters?.some(({ key }) => key === 'name')
-    ? `${place}.docker.parameters: must not contain "name"`
+    ? `${fieldPath}.docker.parameters: must not contain "name"`
     : undefined
 }
 
-function volumeProblem({ host_path, image, source }: Volume, place: string): Problem {
+function volumeProblem({ host_path, image, source }: Volume, fieldPath: string): Problem {
   const given = [host_path, image, source].filter((each) => each !== undefined)
-  if (given.length !== 1) return `${place}: must have exactly one of host_path, image and source`
-  return source === undefined ? undefined : sourceProblem(source, place)
+  if (given.length !== 1)
+    return `${fieldPath}: must have exactly one of host_path, image and source`
+  return source === undefined ? undefined : sourceProblem(source, fieldPath)
 }
 
 const payloads: Readonly<Record<string, keyof VolumeSource>> = {
@@ -124,12 +135,12 @@ const payloads: Readonly<Record<string, keyof VolumeSource>> = {
   CSI_VOLUME: 'csi_volume',
 }
 
-function sourceProblem(source: VolumeSource, place: string): Problem {
+function sourceProblem(source: VolumeSource, fieldPath: string): Problem {
   const payload = payloads[source.type ?? 'UNKNOWN']
-  if (payload === undefined) return `${place}: source.type is missing or unknown`
-  if (source[payload] === undefined) return `${place}: source.${payload} is missing`
+  if (payload === undefined) return `${fieldPath}: source.type is missing or unknown`
+  if (source[payload] === undefined) return `${fieldPath}: source.${payload} is missing`
   if (source.csi_volume !== undefined && source.csi_volume.static_provisioning === undefined) {
-    return `${place}: source.csi_volume.static_provisioning is missing`
+    return `${fieldPath}: source.csi_volume.static_provisioning is missing`
   }
   return undefined
 }

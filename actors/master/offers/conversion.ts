@@ -28,8 +28,8 @@ import {
   unallocatedOperation,
 } from '../../../src/resources/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
-import { permissionsForOperation } from '../access/demands.ts'
 import { askerOf, refusalOf } from '../access/index.ts'
+import { permissionsForOperation } from '../access/permissions.ts'
 import { rescindOffers } from '../books/offers.ts'
 import { expectTotal } from '../books/reports.ts'
 import { usedOnAgent } from '../books/shares.ts'
@@ -40,7 +40,7 @@ import {
   operationIdProblem,
   sendOperation,
 } from '../tasks/operations.ts'
-import type { Acceptance } from './acceptance.ts'
+import type { Acceptance } from './accept-state.ts'
 
 /**
  * Maximum number of resources into which operations may split those of one agent. Each operation
@@ -69,7 +69,7 @@ function carryOut(acceptance: Acceptance, operation: OfferOperation): string | u
     capacityProblem(agent) ??
     operationIdProblem(agent, framework, operation) ??
     problemOf(operation, contextOf(agent, framework)) ??
-    strangerProblem(operation, role) ??
+    foreignRoleProblem(operation, role) ??
     refusalOf(state, askerOf(framework), permissionsForOperation(operation), cx)?.message
   if (problem !== undefined) return problem
   const plain = unallocatedOperation(operation)
@@ -144,11 +144,11 @@ function isResize({ type }: OfferOperation): boolean {
   return type === 'GROW_VOLUME' || type === 'SHRINK_VOLUME'
 }
 
-function strangerProblem(operation: OfferOperation, role: string): string | undefined {
-  for (const { place, resources } of operationResources(operation)) {
+function foreignRoleProblem(operation: OfferOperation, role: string): string | undefined {
+  for (const { place: fieldPath, resources } of operationResources(operation)) {
     const other = resources.find(({ allocation_info }) => allocation_info?.role !== role)
     if (other === undefined) continue
-    return `${place}: is allocated to role '${other.allocation_info?.role}', but the offers to '${role}'`
+    return `${fieldPath}: is allocated to role '${other.allocation_info?.role}', but the offers to '${role}'`
   }
   return undefined
 }

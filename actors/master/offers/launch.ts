@@ -13,14 +13,14 @@ import { addExecutor, hasExecutor } from '../books/executors.ts'
 import type { Framework } from '../books/state.ts'
 import { masterStatus } from '../books/statuses.ts'
 import { addTask, countRefusal } from '../books/tasks.ts'
-import { type Acceptance, availableTo, use } from './acceptance.ts'
+import { type Acceptance, availableTo, use } from './accept-state.ts'
 import {
   type Claimed,
-  judgeGroup,
-  judgeTask,
   type LaunchContext,
   normaliseExecutor,
   normaliseTask,
+  validateTask,
+  validateTaskGroup,
 } from './task-validation.ts'
 
 /**
@@ -36,7 +36,7 @@ export function launch(acceptance: Acceptance, { id, launch }: OfferOperation): 
     task.resources = acceptance.state.interned.of(task.resources ?? [])
     const verdict =
       id === undefined
-        ? judgeTask(task, context, availableTo(acceptance))
+        ? validateTask(task, context, availableTo(acceptance))
         : ({ ok: false, problem: 'operation.id: must not be set for LAUNCH' } as const)
     if (!verdict.ok) {
       taskError(acceptance, task, 'REASON_TASK_INVALID', verdict.problem)
@@ -68,7 +68,7 @@ export function launchGroup(
   const tasks = members.map((task) => normaliseTask(task, context))
   const verdict =
     id === undefined
-      ? judgeGroup(executor, tasks, context, acceptance.remaining)
+      ? validateTaskGroup(executor, tasks, context, acceptance.remaining)
       : ({ ok: false, problem: 'operation.id: must not be set for LAUNCH_GROUP' } as const)
   if (!verdict.ok) {
     for (const task of tasks) {

@@ -58,14 +58,18 @@ export type Verdict =
   | { readonly ok: false; readonly problem: string }
 
 /** Checks one task of LAUNCH, after `normaliseTask`, against the remaining offered resources. */
-export function judgeTask(task: TaskInfo, context: LaunchContext, remaining: Resources): Verdict {
+export function validateTask(
+  task: TaskInfo,
+  context: LaunchContext,
+  remaining: Resources,
+): Verdict {
   const problem = taskProblem(task, context, false) ?? ownExecutorProblem(task, context)
   if (problem !== undefined) return { ok: false, problem }
-  return judgeClaim([task], task.executor, false, context, remaining)
+  return validateResourceUse([task], task.executor, false, context, remaining)
 }
 
 /** Checks all tasks of LAUNCH_GROUP together. */
-export function judgeGroup(
+export function validateTaskGroup(
   executor: ExecutorInfo,
   tasks: readonly TaskInfo[],
   context: LaunchContext,
@@ -73,7 +77,7 @@ export function judgeGroup(
 ): Verdict {
   const problem = groupProblem(executor, tasks, context)
   if (problem !== undefined) return { ok: false, problem }
-  return judgeClaim(tasks, executor, true, context, remaining)
+  return validateResourceUse(tasks, executor, true, context, remaining)
 }
 
 /** Fills in optional fields. */
@@ -258,7 +262,7 @@ const examined = oncePerDocument((resources: readonly Resource[]) => {
 })
 
 /** Checks the resources of tasks and executor, and that the offers contain them. */
-function judgeClaim(
+function validateResourceUse(
   tasks: readonly TaskInfo[],
   executor: ExecutorInfo | undefined,
   isGroup: boolean,
@@ -269,8 +273,8 @@ function judgeClaim(
   for (const { resources = [] } of tasks) {
     const { checked, claim } = examined(resources)
     if (!checked.ok) return { ok: false, problem: formatFault(checked.error) }
-    const stranger = strangerRole(checked.value, context.role)
-    if (stranger !== undefined) return { ok: false, problem: stranger }
+    const roleProblem = foreignRoleProblem(checked.value, context.role)
+    if (roleProblem !== undefined) return { ok: false, problem: roleProblem }
     claims.push(claim)
   }
   let executorResources = none
@@ -279,8 +283,8 @@ function judgeClaim(
     if (!checked.ok) return { ok: false, problem: formatFault(checked.error) }
     const tooSmall = isGroup ? executorMinimumFault(checked.value, true) : undefined
     if (tooSmall !== undefined) return { ok: false, problem: formatFault(tooSmall) }
-    const stranger = strangerRole(checked.value, context.role)
-    if (stranger !== undefined) return { ok: false, problem: stranger }
+    const roleProblem = foreignRoleProblem(checked.value, context.role)
+    if (roleProblem !== undefined) return { ok: false, problem: roleProblem }
     executorResources = transform(checked.value, withoutAllocation)
   }
   const runs =
@@ -295,7 +299,7 @@ function judgeClaim(
   return { ok: true, claimed: { tasks: claims, executor: runs ? none : executorResources } }
 }
 
-function strangerRole(resources: Resources, role: string): Problem {
+function foreignRoleProblem(resources: Resources, role: string): Problem {
   const other = resources.find(({ allocation_info }) => allocation_info?.role !== role)
   if (other === undefined) return undefined
   return `resources: are allocated to role '${other.allocation_info?.role}', but the offers to '${role}'`

@@ -6,9 +6,9 @@ import { err, ok, type Result } from '../../../protocol/result.ts'
 import { answerList, continueList, entries, isPaged } from '../../../src/paging/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { versionInfo } from '../../../src/version.ts'
-import { noting } from '../access/audit.ts'
-import { requiredPermissions } from '../access/demands.ts'
+import { withAuditLog } from '../access/audit.ts'
 import { type May, mayOf, refusalOf } from '../access/index.ts'
+import { requiredPermissions } from '../access/permissions.ts'
 import { count } from '../books/counters.ts'
 import { offerDocument } from '../books/encoding.ts'
 import type { MasterState } from '../books/state.ts'
@@ -31,7 +31,7 @@ import {
   stopMaintenance,
   updateSchedule,
 } from './maintenance.ts'
-import { tellMetrics } from './metrics.ts'
+import { answerMetrics } from './metrics.ts'
 import { rescindSelected, watchOffers } from './offers.ts'
 import { updateQuota } from './quota.ts'
 import { changeResources } from './resources.ts'
@@ -41,7 +41,7 @@ import { removeWeights, updateWeights } from './weights.ts'
 import { explainOffers } from './why.ts'
 
 /** Handles a decoded call. It is answered once, in this turn or later. */
-export function operate(
+export function handleOperatorCall(
   state: MasterState,
   value: unknown,
   caller: string | undefined,
@@ -52,9 +52,9 @@ export function operate(
   const call = validateMasterCall(value)
   if (!call.ok) return tell(call)
   const asker = { principal: caller, kind: 'operator' } as const
-  const demands = requiredPermissions(state, call.value, caller)
-  const answer = noting(call.value, demands, caller, tell, cx)
-  const refusal = refusalOf(state, asker, demands, cx)
+  const permissions = requiredPermissions(state, call.value, caller)
+  const answer = withAuditLog(call.value, permissions, caller, tell, cx)
+  const refusal = refusalOf(state, asker, permissions, cx)
   if (refusal !== undefined) return answer(err(refusal))
   count(state, `master/operator_calls/${call.value.type.toLowerCase()}`)
   if ('page_token' in call.value) {
@@ -98,7 +98,7 @@ function carryOut(
       return answer(ok({ type, get_acls: { acls: state.access.document ?? {} } }))
     case 'GET_METRICS':
       return whenSurveyed(() =>
-        tellMetrics(state, (metrics) => list({ get_metrics: { metrics } }), cx),
+        answerMetrics(state, (metrics) => list({ get_metrics: { metrics } }), cx),
       )
     case 'GET_MASTER':
       return answer(ok({ type, get_master: masterDocument(state) }))

@@ -26,8 +26,8 @@ export function drainAgent(
   cx: Context,
 ): undefined {
   const id = agent_id.value
-  const objection = drainProblem(state, id)
-  if (objection !== undefined) return answer(objection)
+  const problem = drainProblem(state, id)
+  if (problem !== undefined) return answer(problem)
   const nanoseconds = grace && grace.seconds * 1e9 + (grace.nanos ?? 0)
   const config: DrainConfig = {
     ...(nanoseconds !== undefined && { max_grace_period: { nanoseconds } }),

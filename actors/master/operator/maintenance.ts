@@ -55,15 +55,15 @@ export function updateSchedule(
   answer: Answer,
   cx: Context,
 ): undefined {
-  const place = 'update_maintenance_schedule.schedule.windows'
+  const fieldPath = 'update_maintenance_schedule.schedule.windows'
   const problem = scheduleProblem(windows)
   if (problem !== undefined) {
-    return answer(fail('INVALID_MESSAGE', { problem: `${place}${problem}` }))
+    return answer(fail('INVALID_MESSAGE', { problem: `${fieldPath}${problem}` }))
   }
   const machines = windows.flatMap(({ machine_ids, unavailability }) =>
     machine_ids.map((id) => ({ id, unavailability })),
   )
-  change(state, { type: 'UPDATE_SCHEDULE', machines }, place, answer, cx, () =>
+  change(state, { type: 'UPDATE_SCHEDULE', machines }, fieldPath, answer, cx, () =>
     followSchedule(state, cx),
   )
 }
@@ -74,14 +74,14 @@ export function updateSchedule(
 function change(
   state: MasterState,
   operation: RegistryOperation,
-  place: string,
+  fieldPath: string,
   answer: Answer,
   cx: Context,
   then: () => void,
 ): undefined {
   const refusal = (decision: Decision | undefined, code: 'INVALID_MESSAGE' | 'CONFLICT') =>
     decision?.outcome === 'refused'
-      ? fail(code, { problem: `${place}: ${decision.because}` })
+      ? fail(code, { problem: `${fieldPath}: ${decision.because}` })
       : undefined
   const refused = refusal(decide(state.registry, operation), 'INVALID_MESSAGE')
   if (refused !== undefined) return answer(refused)
@@ -102,9 +102,9 @@ export function startMaintenance(
   answer: Answer,
   cx: Context,
 ): undefined {
-  const place = 'start_maintenance.machines'
-  if (machines.length === 0) return answer(noMachine(place))
-  change(state, { type: 'START_MAINTENANCE', machines }, place, answer, cx, () => {
+  const fieldPath = 'start_maintenance.machines'
+  if (machines.length === 0) return answer(noMachine(fieldPath))
+  change(state, { type: 'START_MAINTENANCE', machines }, fieldPath, answer, cx, () => {
     for (const agent of agentsOn(state, machines)) leaveIfDown(state, agent, cx)
     cx.log('info', 'maintenance started', { machines: machines.map(machineKey) })
   })
@@ -117,15 +117,15 @@ export function stopMaintenance(
   answer: Answer,
   cx: Context,
 ): undefined {
-  const place = 'stop_maintenance.machines'
-  if (machines.length === 0) return answer(noMachine(place))
-  change(state, { type: 'STOP_MAINTENANCE', machines }, place, answer, cx, () =>
+  const fieldPath = 'stop_maintenance.machines'
+  if (machines.length === 0) return answer(noMachine(fieldPath))
+  change(state, { type: 'STOP_MAINTENANCE', machines }, fieldPath, answer, cx, () =>
     cx.log('info', 'maintenance ended', { machines: machines.map(machineKey) }),
   )
 }
 
-function noMachine(place: string) {
-  return fail('INVALID_MESSAGE', { problem: `${place}: must contain a machine` })
+function noMachine(fieldPath: string) {
+  return fail('INVALID_MESSAGE', { problem: `${fieldPath}: must contain a machine` })
 }
 
 function agentsOn({ agents }: MasterState, machines: readonly MachineId[]): Agent[] {
@@ -137,17 +137,17 @@ function agentsOn({ agents }: MasterState, machines: readonly MachineId[]): Agen
 export function scheduleProblem(windows: readonly MaintenanceWindow[]): string | undefined {
   const seen = new Set<string>()
   for (const [at, { machine_ids, unavailability }] of windows.entries()) {
-    const place = `[${at}]`
-    if (machine_ids.length === 0) return `${place}.machine_ids: must contain a machine`
+    const fieldPath = `[${at}]`
+    if (machine_ids.length === 0) return `${fieldPath}.machine_ids: must contain a machine`
     if ((unavailability.duration?.nanoseconds ?? 0) < 0) {
-      return `${place}.unavailability.duration: must not be negative`
+      return `${fieldPath}.unavailability.duration: must not be negative`
     }
     for (const [index, id] of machine_ids.entries()) {
       const key = machineKey(id)
       if (key === '') {
-        return `${place}.machine_ids[${index}].hostname: is missing; agents are identified by it`
+        return `${fieldPath}.machine_ids[${index}].hostname: is missing; agents are identified by it`
       }
-      if (seen.has(key)) return `${place}.machine_ids[${index}]: duplicate machine ${key}`
+      if (seen.has(key)) return `${fieldPath}.machine_ids[${index}]: duplicate machine ${key}`
       seen.add(key)
     }
   }

@@ -19,7 +19,7 @@ import { survey, type Usage } from './usage.ts'
  * Answers with the metrics of the master and, if they respond in time, of its allocator and its
  * intake.
  */
-export function tellMetrics(
+export function answerMetrics(
   state: MasterState,
   tell: (metrics: Metric[]) => void,
   cx: Context,

@@ -51,25 +51,25 @@ export function updateQuota(
     ...(guarantees !== undefined && { guarantees }),
     ...(limits !== undefined && { limits }),
   }))
-  const makeRoomForAll = function* (usage: Usage) {
+  const rescindForAll = function* (usage: Usage) {
     const accounts = yield* accountsOf(state, usage)
-    for (const config of quota_configs) yield* makeRoom(state, accounts, config, cx)
+    for (const config of quota_configs) yield* rescindOffersForQuota(state, accounts, config, cx)
     answer(ok({}))
   }
   const write = (): undefined => {
     store(state, [{ type: 'UPDATE_QUOTA', quota_configs }], cx, () => {
       cx.send(state.allocator, UpdateQuota, { quota_configs })
-      survey(state, makeRoomForAll, cx)
+      survey(state, rescindForAll, cx)
     })
   }
   if (force) return write()
-  const judge = function* (usage: Usage) {
+  const checkAgainstUsage = function* (usage: Usage) {
     const accounts = yield* accountsOf(state, usage)
     const excess = yield* excessProblem(state, usage, accounts, configs)
     if (excess === undefined) write()
     else answer(fail('NOT_AVAILABLE', { problem: excess }))
   }
-  survey(state, judge, cx)
+  survey(state, checkAgainstUsage, cx)
 }
 
 /** Megabytes for mem and disk, units for the others. */
@@ -83,30 +83,34 @@ export function quotaProblem(configs: readonly QuotaConfig[]): string | undefine
   if (configs.length === 0) return ': must contain a role'
   const seen = new Set<string>()
   for (const [index, { role, guarantees = {}, limits = {} }] of configs.entries()) {
-    const place = `[${index}]`
+    const fieldPath = `[${index}]`
     const problem = roleNameError(role)
-    if (problem !== undefined) return `${place}.role: ${problem}`
-    if (isHierarchical(role)) return `${place}.role: only roles without '/' can have a quota`
-    if (seen.has(role)) return `${place}.role: duplicate role ${role}`
+    if (problem !== undefined) return `${fieldPath}.role: ${problem}`
+    if (isHierarchical(role)) return `${fieldPath}.role: only roles without '/' can have a quota`
+    if (seen.has(role)) return `${fieldPath}.role: duplicate role ${role}`
     seen.add(role)
     const amount =
-      amountProblem(`${place}.guarantees`, guarantees) ?? amountProblem(`${place}.limits`, limits)
+      amountProblem(`${fieldPath}.guarantees`, guarantees) ??
+      amountProblem(`${fieldPath}.limits`, limits)
     if (amount !== undefined) return amount
     for (const [name, { value }] of Object.entries(guarantees)) {
       const limit = Object.hasOwn(limits, name) ? limits[name]! : undefined
       if (limit !== undefined && value > limit.value) {
-        return `${place}.guarantees.${name}: must not be above the limit`
+        return `${fieldPath}.guarantees.${name}: must not be above the limit`
       }
     }
   }
   return undefined
 }
 
-function amountProblem(place: string, amounts: Record<string, ValueScalar>): string | undefined {
+function amountProblem(
+  fieldPath: string,
+  amounts: Record<string, ValueScalar>,
+): string | undefined {
   for (const [name, { value }] of Object.entries(amounts)) {
     const max = name === 'mem' || name === 'disk' ? MEGABYTES_MAX : AMOUNT_MAX
     if (value === 0 || (value >= AMOUNT_MIN && value <= max)) continue
-    return `${place}.${name}: must be 0 or from ${AMOUNT_MIN} to ${max}`
+    return `${fieldPath}.${name}: must be 0 or from ${AMOUNT_MIN} to ${max}`
   }
   return undefined
 }
@@ -162,7 +166,7 @@ function isPlain(resource: Resource): boolean {
  * Rescinds offers to the role until it is within its limits, then offers to other roles for its
  * guarantees.
  */
-function* makeRoom(
+function* rescindOffersForQuota(
   state: MasterState,
   accounts: Accounts,
   { role, guarantees, limits }: QuotaConfig,

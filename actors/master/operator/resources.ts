@@ -19,7 +19,7 @@ import {
 } from '../../../src/resources/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { conversionDocument, rescindOffers } from '../books/offers.ts'
-import { tellTotal } from '../books/reports.ts'
+import { sendTotalToAllocator } from '../books/reports.ts'
 import { usedOnAgent } from '../books/shares.ts'
 import type { Agent, MasterState } from '../books/state.ts'
 import { applyToTotal, contextOf, problemOf } from '../offers/conversion.ts'
@@ -56,7 +56,7 @@ interface Change {
 
 function attempt(state: MasterState, change: Change, attempts: number, cx: Context): undefined {
   const { agent, operation, answer } = change
-  const room = makeRoom(state, agent, operation, cx)
+  const room = rescindConflictingOffers(state, agent, operation, cx)
   if (!room.ok) return answer(fail('NOT_AVAILABLE', { problem: formatFault(room.error) }))
   const conversions = room.value.map(conversionDocument)
   const update = { agent_id: agent.id, conversions }
@@ -77,7 +77,7 @@ function attempt(state: MasterState, change: Change, attempts: number, cx: Conte
  * Returns its conversions. If it would not fit even without any offers, rescinds none and returns
  * the reason.
  */
-function makeRoom(
+function rescindConflictingOffers(
   state: MasterState,
   agent: Agent,
   operation: OfferOperation,
@@ -107,7 +107,7 @@ function carryOut(
   const { id: agent_id } = agent
   if (state.agents.get(agent_id) !== agent) return fail('UNKNOWN_AGENT', { agent_id })
   if (agent.resourceVersion !== resourceVersion) {
-    tellTotal(state, agent, cx)
+    sendTotalToAllocator(state, agent, cx)
     const problem = 'the agent has re-registered in the meantime'
     return fail('NOT_AVAILABLE', { problem })
   }

@@ -15,7 +15,7 @@ import { endExecutor, hasExecutor } from '../books/executors.ts'
 import type { Agent, Framework, MasterState } from '../books/state.ts'
 
 /** EXITED_EXECUTOR of a registered agent. The framework is notified once. */
-export function executorExited(
+export function onExecutorExited(
   state: MasterState,
   agent: Agent,
   { framework_id, executor_id, status }: Payload<typeof ExitedExecutor>,

@@ -108,7 +108,7 @@ export function sendOperation(
  * OPERATION_UPDATE of a registered agent: forwards it to the framework, or acknowledges it on the
  * framework's behalf.
  */
-export function operationUpdated(
+export function onOperationUpdate(
   state: MasterState,
   agent: Agent,
   update: Payload<typeof OperationUpdate>,
@@ -188,14 +188,14 @@ export function reconcileOperations(
       ? withoutUuid(known.latest_status)
       : {
           operation_id,
-          state: strangerState(state, agent_id?.value),
+          state: unknownOperationState(state, agent_id?.value),
           ...(agent_id && { agent_id }),
         }
     sendOperationStatus(state, framework, status, cx)
   }
 }
 
-function strangerState(state: MasterState, agentId: string | undefined): OperationState {
+function unknownOperationState(state: MasterState, agentId: string | undefined): OperationState {
   if (agentId === undefined) return 'OPERATION_UNKNOWN'
   if (isAwaited(state, agentId)) return 'OPERATION_RECOVERING'
   if (state.agents.has(agentId)) return 'OPERATION_UNKNOWN'

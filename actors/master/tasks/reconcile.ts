@@ -11,7 +11,7 @@ import { type Context, inSlices } from '../../../src/runtime/index.ts'
 import { isOfEarlierMaster } from '../books/agents.ts'
 import { sendStatus } from '../books/events.ts'
 import { type Framework, isActive, isAwaited, type MasterState, type Task } from '../books/state.ts'
-import { fateOf, lastToldState, masterStatus } from '../books/statuses.ts'
+import { lastReportedState, masterStatus, stateForFramework } from '../books/statuses.ts'
 
 type Named = CallOf<'RECONCILE'>['reconcile']['tasks'] & object
 
@@ -104,14 +104,14 @@ export function reconcileTask(
   const task = framework.tasks.get(taskId)
   const status =
     task === undefined
-      ? strangerStatus(state, framework, taskId, agentId?.value, cx)
+      ? unknownTaskStatus(state, framework, taskId, agentId?.value, cx)
       : knownStatus(task, cx)
   if (status !== undefined) sendStatus(state, framework, status, cx)
 }
 
 /** No answer if the framework does not know yet that the task ended: the agent will report it. */
 function knownStatus(task: Task, cx: Context): TaskStatus | undefined {
-  const told = lastToldState(task)
+  const told = lastReportedState(task)
   if (told === undefined) return undefined
   const last = task.statuses?.at(-1)
   // The final status may have been lost, so its reason is repeated.
@@ -129,7 +129,7 @@ function knownStatus(task: Task, cx: Context): TaskStatus | undefined {
 }
 
 /** No answer while an agent that may have the task has not returned after a failover. */
-function strangerStatus(
+function unknownTaskStatus(
   state: MasterState,
   framework: Framework,
   taskId: string,
@@ -137,7 +137,7 @@ function strangerStatus(
   cx: Context,
 ): TaskStatus | undefined {
   const answer = (aware: TaskState, message: string): TaskStatus => ({
-    ...masterStatus(taskId, fateOf(framework, aware), cx),
+    ...masterStatus(taskId, stateForFramework(framework, aware), cx),
     reason: 'REASON_RECONCILIATION',
     message: `reconciliation: ${message}`,
     ...(agentId !== undefined && { agent_id: { value: agentId } }),

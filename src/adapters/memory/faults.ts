@@ -90,10 +90,10 @@ export class Faults {
   }
 
   /**
-   * The fate of a message: the extra delay in ms of each copy that arrives, where 0 means in order.
+   * The extra delay in ms of each copy that arrives, where 0 means in order.
    * Empty: it is lost.
    */
-  fate(passing: Passing): readonly number[] {
+  deliveryDelays(passing: Passing): readonly number[] {
     if (this.#rules.size === 0) return untouched
     let delayMs = 0
     const copies: number[] = []

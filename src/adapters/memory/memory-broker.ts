@@ -292,7 +292,7 @@ class Broker implements MemoryBroker, BrokerSide {
     const { subject, reply, data } = message
     const target = to.connection
     const passing: Passing = { from: from.owner, to: target.owner, subject, reply, data }
-    const copies = this.#faults.fate(passing)
+    const copies = this.#faults.deliveryDelays(passing)
     if (copies.length === 0) this.#stats.dropped++
     for (const astrayMs of copies) {
       this.#stats.delivered++

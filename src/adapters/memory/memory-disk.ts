@@ -146,13 +146,13 @@ export class MemoryDisk implements Disk {
 
   makeDirectory(path: string, mode?: number): Promise<void> {
     return this.#calls.run('makeDirectory', path, () => {
-      let place = ''
+      let current = ''
       for (const name of path.split('/').filter((part) => part !== '')) {
-        place = `${place}/${name}`
-        const node = this.#tree.find(place, true)
+        current = `${current}/${name}`
+        const node = this.#tree.find(current, true)
         if (node?.kind === 'directory') continue
-        if (node !== undefined) throw notADirectory(path, place)
-        this.#tree.link(place, newDirectory(this.#clock.now(), mode), this.#clock.now())
+        if (node !== undefined) throw notADirectory(path, current)
+        this.#tree.link(current, newDirectory(this.#clock.now(), mode), this.#clock.now())
       }
     })
   }
@@ -238,7 +238,7 @@ export class MemoryDisk implements Disk {
   }
 }
 
-function notADirectory(path: string, place: string): DiskError {
-  const code = place === path ? 'EXISTS' : 'NOT_A_DIRECTORY'
-  return new DiskError(code, path, `not a directory: ${place}`)
+function notADirectory(path: string, current: string): DiskError {
+  const code = current === path ? 'EXISTS' : 'NOT_A_DIRECTORY'
+  return new DiskError(code, path, `not a directory: ${current}`)
 }

@@ -15,7 +15,7 @@ export class FileContent {
   /** Sectors to be written by the next sync. */
   readonly #dirty = new Set<number>()
   /** Sectors whose sync failed: marked clean by the kernel, and perhaps never written. */
-  readonly #doubtful = new Set<number>()
+  readonly #maybeLost = new Set<number>()
 
   get size(): number {
     return this.#live.size
@@ -48,22 +48,22 @@ export class FileContent {
 
   /** The kernel forgets that these pages are dirty: no later sync writes them. */
   failSync(): void {
-    for (const sector of this.#dirty) this.#doubtful.add(sector)
+    for (const sector of this.#dirty) this.#maybeLost.add(sector)
     this.#dirty.clear()
   }
 
   /** The host dies: each unsynced sector, and the size, is the old or the new one. */
   crash(random: Random): void {
-    const unsynced = [...new Set([...this.#dirty, ...this.#doubtful])].sort((a, b) => a - b)
+    const unsynced = [...new Set([...this.#dirty, ...this.#maybeLost])].sort((a, b) => a - b)
     if (unsynced.length > 0 || this.size !== this.#durable.size) {
-      const survives = fate(random, unsynced)
+      const survives = chooseSurvivors(random, unsynced)
       this.#durable.resize(crashedSize(random, this.#durable.size, this.size))
       for (const sector of unsynced)
         if (survives(sector)) this.#durable.copySector(this.#live, sector)
     }
     this.#live.become(this.#durable)
     this.#dirty.clear()
-    this.#doubtful.clear()
+    this.#maybeLost.clear()
   }
 
   /** Silent corruption: the bit is wrong on disk and in memory, without an error. */
@@ -125,7 +125,7 @@ function crashedSize(random: Random, before: number, after: number): number {
  * Chooses which of the unsynced items survive: all, none, a prefix, or each independently.
  * Independent choices alone would almost never produce the first three, which are the common cases.
  */
-export function fate<T>(random: Random, items: readonly T[]): (item: T) => boolean {
+export function chooseSurvivors<T>(random: Random, items: readonly T[]): (item: T) => boolean {
   const choice = random.int(4)
   if (choice === 0) return () => true
   if (choice === 1) return () => false

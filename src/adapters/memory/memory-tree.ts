@@ -4,7 +4,7 @@
  */
 import { basename, dirname, join } from 'node:path'
 import { DiskError, type Random } from '../../runtime/ports.ts'
-import { FileContent, fate } from './memory-file.ts'
+import { chooseSurvivors, FileContent } from './memory-file.ts'
 
 /** Numbers of a user and a group. */
 export interface Owner {
@@ -73,16 +73,16 @@ export class MemoryTree {
 
   /** Where a file that is opened for writing would be created, after following symbolic links. */
   createFile(path: string, nowMs: number): FileNode {
-    let place = path
+    let current = path
     for (let hops = 0; hops <= symlinksMax; hops += 1) {
-      const node = this.#walk(place, false, 0)
+      const node = this.#walk(current, false, 0)
       if (node?.kind !== 'symlink') break
-      place = join(dirname(place), node.target)
-      if (node.target.startsWith('/')) place = node.target
+      current = join(dirname(current), node.target)
+      if (node.target.startsWith('/')) current = node.target
     }
     const content = new FileContent()
     const file: FileNode = { kind: 'file', content, mtimeMs: nowMs, owner: root }
-    this.link(place, file, nowMs)
+    this.link(current, file, nowMs)
     return file
   }
 
@@ -132,7 +132,7 @@ export class MemoryTree {
 
   /** The host dies: each unsynced change of entries and contents survives or is lost. */
   crash(random: Random): void {
-    const survives = fate(random, this.#unsynced)
+    const survives = chooseSurvivors(random, this.#unsynced)
     for (const transaction of this.#unsynced) if (survives(transaction)) applyDurably(transaction)
     this.#unsynced = []
     crashNode(this.#root, random, new Set())

@@ -17,7 +17,7 @@ import type { ProcessHandle, SpawnOptions } from '../../runtime/ports.ts'
 import { formatIdentity, suffixes } from '../../runtime/process-record.ts'
 import { clearGroup, inGroups, makeGroup, setLimits, usableFolder } from './cgroups.ts'
 import { decodeLaunch, type Launch, readFrames } from './launch-frame.ts'
-import { giveOutput } from './namespaces.ts'
+import { chownOutput } from './namespaces.ts'
 import { copyOutput, makePipes, removePipes } from './output-pipes.ts'
 import { hasProc } from './process-table.ts'
 import { type Exit, start } from './start-process.ts'
@@ -81,7 +81,7 @@ async function begin(
     let command: SpawnOptions = { ...rest, cwd }
     if (uid !== undefined && gid !== undefined) {
       for (const path of [rest.stdoutPath, rest.stderrPath])
-        if (path) giveOutput(path, { uid, gid })
+        if (path) chownOutput(path, { uid, gid })
       command = await asUser(command, { uid, gid, groups })
     }
     if (group !== undefined)

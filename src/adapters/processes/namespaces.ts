@@ -29,17 +29,17 @@ exec "$@"`
 /** The working directory must be entered again, because the process still uses that of the host. */
 const entering = 'cd "$1" || exit 126; shift; exec "$@"'
 
-export function hasSurroundings({ mounts, namespaces, rights }: SpawnOptions): boolean {
+export function needsNamespaces({ mounts, namespaces, rights }: SpawnOptions): boolean {
   return mounts !== undefined || namespaces !== undefined || rights !== undefined
 }
 
-export async function inSurroundings(options: SpawnOptions): Promise<SpawnOptions> {
+export async function withNamespaces(options: SpawnOptions): Promise<SpawnOptions> {
   const { mounts, namespaces, rights = {}, uid, gid = uid, groups = [], ...rest } = options
   const privileges = privilegesOf(rights)
   let command = plain(rest)
   if (uid !== undefined && gid !== undefined) {
     const ids = { uid, gid, groups }
-    for (const path of [rest.stdoutPath, rest.stderrPath]) if (path) giveOutput(path, ids)
+    for (const path of [rest.stdoutPath, rest.stderrPath]) if (path) chownOutput(path, ids)
     const switched = await asUser(rest, ids, privileges)
     command = [switched.command, ...switched.args]
   } else if (privileges.length > 0) command = ['setpriv', ...privileges, ...command]
@@ -82,7 +82,7 @@ function limitArgument([resource, limit]: [string, ResourceLimit]): string {
 }
 
 /** Makes the user its owner, because the user may want to open it again. */
-export function giveOutput(
+export function chownOutput(
   path: string,
   ids: { readonly uid: number; readonly gid: number },
 ): void {

@@ -21,7 +21,7 @@ function byPs(): Map<number, PsEntry> {
   return seen.all
 }
 
-export function lookAt(pid: number): ProcessFacts | undefined {
+export function readProcess(pid: number): ProcessFacts | undefined {
   if (hasProc) return readProcStat(pid)
   const known = byPs().get(pid)
   if (known !== undefined) return known
@@ -38,7 +38,7 @@ export function isRunning<Facts extends ProcessFacts>(facts: Facts | undefined):
 /** The running processes. Examines every process of the machine, which takes some ms. */
 export function running(): Map<number, ProcessFacts> {
   const pids = hasProc ? readProcPids() : [...byPs().keys()]
-  const found = pids.map((pid) => [pid, lookAt(pid)] as const)
+  const found = pids.map((pid) => [pid, readProcess(pid)] as const)
   return new Map(
     found.filter((entry): entry is readonly [number, ProcessFacts] => isRunning(entry[1])),
   )

@@ -14,7 +14,7 @@ import { forceEnd, runningFor } from './process-table.ts'
 const pauseMs = 100
 const looksMax = 100
 
-export class Remains {
+export class Reaper {
   readonly #clock: Clock
   readonly #records = new Set<string>()
   readonly #groups = new Set<string>()

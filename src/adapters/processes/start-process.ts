@@ -5,7 +5,7 @@
 import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process'
 import { closeSync, existsSync, openSync, statSync } from 'node:fs'
 import { ProcessError, type ProcessHandle, type SpawnOptions } from '../../runtime/ports.ts'
-import { lookAt } from './process-table.ts'
+import { readProcess } from './process-table.ts'
 
 export type Exit = Awaited<ProcessHandle['exited']>
 
@@ -41,7 +41,7 @@ export async function start(options: SpawnOptions): Promise<ProcessHandle> {
   child.on('error', () => undefined)
   if (detached) child.unref()
   // Even if it has already ended, it remains a zombie until this turn is over.
-  return { pid, startTime: lookAt(pid)?.startTime ?? '', exited }
+  return { pid, startTime: readProcess(pid)?.startTime ?? '', exited }
 }
 
 function output(path: string | undefined, opened: number[]): number | 'ignore' {

@@ -16,12 +16,12 @@ import {
 } from '../../runtime/ports.ts'
 import { clearGroup, groupFolders } from './cgroups.ts'
 import { Launcher } from './launcher.ts'
-import { hasSurroundings, inSurroundings } from './namespaces.ts'
+import { needsNamespaces, withNamespaces } from './namespaces.ts'
 import { copyOutput, removePipes } from './output-pipes.ts'
 import { perlProgram } from './perl-program.ts'
 import { readProcName } from './proc-stat.ts'
-import { hasProc, isRunning, lookAt, someRunningInGroup } from './process-table.ts'
-import { Remains } from './reaper.ts'
+import { hasProc, isRunning, readProcess, someRunningInGroup } from './process-table.ts'
+import { Reaper } from './reaper.ts'
 import { type Exit, start } from './start-process.ts'
 
 /** Maximum number of pending starts; another one is refused with SPAWN_FAILED. */
@@ -79,7 +79,7 @@ export function systemProcesses(options: SystemProcessesOptions): SystemProcesse
   const waiting: Array<() => void> = []
   const adopted = new Set<Adopted>()
   let pollTimer: unknown
-  const remains = new Remains(clock)
+  const remains = new Reaper(clock)
   /** What stops the copying of output that a killed launcher has left, by record. */
   const copying = new Map<string, () => void>()
   const watcher = { awaitEnd, endRemains }
@@ -101,7 +101,7 @@ export function systemProcesses(options: SystemProcessesOptions): SystemProcesse
   function poll(): void {
     pollTimer = undefined
     for (const process of adopted) {
-      const stat = lookAt(process.pid)
+      const stat = readProcess(process.pid)
       if (isRunning(stat) && stat.startTime === process.startTime) {
         keepOutput(process, stat.parent)
         continue
@@ -142,7 +142,7 @@ export function systemProcesses(options: SystemProcessesOptions): SystemProcesse
       const ended = (): void => resolve({ code: null, signal: null })
       const process = { pid, startTime, ended, output }
       adopted.add(process)
-      if (output !== undefined) keepOutput(process, lookAt(pid)?.parent)
+      if (output !== undefined) keepOutput(process, readProcess(pid)?.parent)
       watch()
     })
   }
@@ -153,8 +153,8 @@ export function systemProcesses(options: SystemProcessesOptions): SystemProcesse
       if (underWay >= waitingStartsMax)
         return Promise.reject(new ProcessError('SPAWN_FAILED', `${underWay} starts are waiting`))
       if (spawnOptions.record !== undefined) {
-        return hasSurroundings(spawnOptions)
-          ? inSurroundings(spawnOptions).then((options) => launcher.start(options))
+        return needsNamespaces(spawnOptions)
+          ? withNamespaces(spawnOptions).then((options) => launcher.start(options))
           : launcher.start(spawnOptions)
       }
       return new Promise((resolve, reject) => {
@@ -163,7 +163,7 @@ export function systemProcesses(options: SystemProcessesOptions): SystemProcesse
       })
     },
     async adopt(pid, startTime, output) {
-      const stat = lookAt(pid)
+      const stat = readProcess(pid)
       if (!isRunning(stat) || stat.startTime !== startTime) return undefined
       return { pid, startTime, exited: awaitEnd(pid, startTime, output) }
     },
@@ -174,7 +174,7 @@ export function systemProcesses(options: SystemProcessesOptions): SystemProcesse
     groupAlive(pgid) {
       requirePid(pgid)
       if (!send(-pgid, 0)) return false
-      const leader = lookAt(pgid)
+      const leader = readProcess(pgid)
       if (isRunning(leader) && leader.processGroup === pgid) return true
       // Signal 0 reaches zombies too.
       return someRunningInGroup(pgid)

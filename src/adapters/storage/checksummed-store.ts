@@ -1,10 +1,10 @@
 /**
  * A store that may fail, but never returns anything except the last value written.
  *
- * Each value begins with a seal, the CRC-32 of its key and content. It reveals values that were changed,
+ * Each value begins with a checksum, the CRC-32 of its key and content. It reveals values that were changed,
  * truncated or moved to another key. (LevelDB does not check its own checksums when it reads.) Each commit
- * also records the number of values and the sum of their seals. When all values have been read, these reveal
- * outdated and missing ones. From then on memory holds the seals, at least four bytes each, and every read is
+ * also records the number of values and the sum of their checksums. When all values have been read, these reveal
+ * outdated and missing ones. From then on memory holds the checksums, at least four bytes each, and every read is
  * checked against them.
  */
 import { crc32 } from 'node:zlib'
@@ -12,7 +12,7 @@ import { DiskError, type Store, type StoreOperation } from '../../runtime/ports.
 
 /** Sorts after the keys of all values. */
 const lastKey = '\u{10ffff}'
-/** Key of the record of all seals, outside all ranges of values. */
+/** Key of the record of all checksums, outside all ranges of values. */
 export const sumKey = `${lastKey}seals`
 
 const checksumBytes = 4
@@ -22,49 +22,49 @@ const scanChunk = 512
 const readsMax = 10
 
 /** The value to store for `content` under `key`. */
-export function seal(key: string, content: Uint8Array): Uint8Array {
+export function addChecksum(key: string, content: Uint8Array): Uint8Array {
   // From Node's pool, because allocating a small buffer takes longer than all the rest.
   const { buffer, byteOffset, length } = Buffer.allocUnsafe(checksumBytes + content.length)
   const value = new Uint8Array(buffer, byteOffset, length)
   value.set(content, checksumBytes)
-  viewOf(value).setInt32(0, checksum(key, content))
+  viewOf(value).setInt32(0, computeChecksum(key, content))
   return value
 }
 
-/** The sealed content; undefined if the seal does not match. */
-export function unseal(key: string, value: Uint8Array): Uint8Array | undefined {
+/** The content without its checksum; undefined if the checksum does not match. */
+export function stripChecksum(key: string, value: Uint8Array): Uint8Array | undefined {
   if (value.length < checksumBytes) return undefined
   const content = value.subarray(checksumBytes)
-  return sealOf(value) === checksum(key, content) ? content : undefined
+  return storedChecksum(value) === computeChecksum(key, content) ? content : undefined
 }
 
-/** The expected seal of each value by key; never 0. */
+/** The expected checksum of each value by key; never 0. */
 export interface Checksums {
   get(key: string): number | undefined
-  set(key: string, seal: number): unknown
+  set(key: string, checksum: number): unknown
   delete(key: string): unknown
 }
 
 /**
- * A sealed store whose values have all been read.
+ * A checksummed store whose values have all been read.
  * @throws DiskError CORRUPT if one of them is not the last one written; `store` is then closed
  */
 export async function openChecksummed(store: Store, path: string): Promise<ChecksummedStore> {
-  const sealed = new ChecksummedStore(store, path)
+  const checked = new ChecksummedStore(store, path)
   try {
     let from: string | undefined = ''
     while (from !== undefined) {
-      const chunk = await sealed.range(from, lastKey, scanChunk)
+      const chunk = await checked.range(from, lastKey, scanChunk)
       const [last] = chunk.at(scanChunk - 1) ?? []
       // The first key after the last one.
       from = last && `${last}\0`
     }
-    await sealed.verify()
+    await checked.verify()
   } catch (error) {
     await store.close()
     throw error
   }
-  return sealed
+  return checked
 }
 
 /**
@@ -74,8 +74,8 @@ export async function openChecksummed(store: Store, path: string): Promise<Check
 export class ChecksummedStore implements Store {
   readonly #store: Store
   readonly #path: string
-  readonly #seals: Checksums
-  /** Number of known seals, and their combination by exclusive or. */
+  readonly #checksums: Checksums
+  /** Number of known checksums, and their combination by exclusive or. */
   #count = 0
   #sum = 0
   #underWay = 0
@@ -85,18 +85,18 @@ export class ChecksummedStore implements Store {
   /** Every value is known. */
   #isVerified = false
 
-  /** @param seals an empty table; a map needs more memory than a table for one form of keys */
-  constructor(store: Store, path: string, seals: Checksums = new Map()) {
+  /** @param checksums an empty table; a map needs more memory than a table for one form of keys */
+  constructor(store: Store, path: string, checksums: Checksums = new Map()) {
     this.#store = store
     this.#path = path
-    this.#seals = seals
+    this.#checksums = checksums
   }
 
   get(key: string): Promise<Uint8Array | undefined> {
     return this.#read(async () => {
       const value = await this.#store.get(key)
       if (value !== undefined) return this.#open(key, value)
-      if (this.#seals.get(key) !== undefined) throw this.#corrupt(`${key} is missing`)
+      if (this.#checksums.get(key) !== undefined) throw this.#corrupt(`${key} is missing`)
       return undefined
     })
   }
@@ -123,7 +123,7 @@ export class ChecksummedStore implements Store {
       const value = await this.#store.get(sumKey)
       // A store that was never written to has no such record.
       if (value !== undefined || this.#count > 0) {
-        const content = value && unseal(sumKey, value)
+        const content = value && stripChecksum(sumKey, value)
         if (content === undefined || Buffer.compare(content, this.#summary()) !== 0)
           throw this.#corrupt('its values are not those that were written last')
       }
@@ -133,11 +133,11 @@ export class ChecksummedStore implements Store {
 
   async commit(operations: readonly StoreOperation[]): Promise<void> {
     if (this.#refusal !== undefined) throw this.#refusal
-    const sealed = operations.map((operation) => this.#take(operation))
-    sealed.push({ type: 'put', key: sumKey, value: seal(sumKey, this.#summary()) })
+    const checked = operations.map((operation) => this.#take(operation))
+    checked.push({ type: 'put', key: sumKey, value: addChecksum(sumKey, this.#summary()) })
     this.#issued++
     this.#underWay++
-    const written = this.#store.commit(sealed)
+    const written = this.#store.commit(checked)
     this.#written = written.catch(() => undefined)
     try {
       await written
@@ -170,36 +170,36 @@ export class ChecksummedStore implements Store {
   }
 
   #open(key: string, value: Uint8Array): Uint8Array {
-    const content = unseal(key, value)
+    const content = stripChecksum(key, value)
     if (content === undefined) throw this.#corrupt(`${key} does not match its checksum`)
-    const known = this.#seals.get(key)
-    if (known === sealOf(value)) return content
+    const known = this.#checksums.get(key)
+    if (known === storedChecksum(value)) return content
     if (known !== undefined || this.#isVerified)
       throw this.#corrupt(`${key} is not what was written last`)
-    this.#put(key, sealOf(value))
+    this.#put(key, storedChecksum(value))
     return content
   }
 
   #take(operation: StoreOperation): StoreOperation {
     this.#drop(operation.key)
     if (operation.type === 'delete') return operation
-    const value = seal(operation.key, operation.value)
-    this.#put(operation.key, sealOf(value))
+    const value = addChecksum(operation.key, operation.value)
+    this.#put(operation.key, storedChecksum(value))
     return { ...operation, value }
   }
 
-  #put(key: string, seal: number): void {
-    this.#seals.set(key, seal)
+  #put(key: string, checksum: number): void {
+    this.#checksums.set(key, checksum)
     this.#count++
-    this.#sum ^= seal
+    this.#sum ^= checksum
   }
 
   #drop(key: string): void {
-    const seal = this.#seals.get(key)
-    if (seal === undefined) return
-    this.#seals.delete(key)
+    const checksum = this.#checksums.get(key)
+    if (checksum === undefined) return
+    this.#checksums.delete(key)
     this.#count--
-    this.#sum ^= seal
+    this.#sum ^= checksum
   }
 
   #summary(): Uint8Array {
@@ -219,13 +219,13 @@ export function isCorrupt(error: unknown): error is DiskError {
 }
 
 /** Never 0, which tables use for missing entries. */
-function checksum(key: string, content: Uint8Array): number {
+function computeChecksum(key: string, content: Uint8Array): number {
   const start = crc32(key)
   // For an empty buffer zlib may return 0, depending on its address.
   return (content.length === 0 ? start : crc32(content, start)) | 0 || 1
 }
 
-function sealOf(value: Uint8Array): number {
+function storedChecksum(value: Uint8Array): number {
   return viewOf(value).getInt32(0)
 }
 

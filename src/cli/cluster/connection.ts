@@ -151,7 +151,7 @@ async function connect(transport: Transport): Promise<Connection> {
 }
 
 /** How long to wait while no scheduler leads: one may be starting or taking over. */
-const schedulerPatienceMs = 6000
+const schedulerTimeoutMs = 6000
 
 function client(connection: Connection, cluster: string, defaultTimeoutMs: number): ClusterClient {
   const names = subjects(cluster)
@@ -178,7 +178,7 @@ function client(connection: Connection, cluster: string, defaultTimeoutMs: numbe
   return {
     connection,
     subjects: names,
-    scheduler: new SchedulerCalls(systemClock, random, schedulerPatienceMs),
+    scheduler: new SchedulerCalls(systemClock, random, schedulerTimeoutMs),
     request: (subject, document, timeoutMs = defaultTimeoutMs) =>
       askOnce(carrier(timeoutMs), subject, document),
     async master<M extends Message>(call: M, fields = {}) {

@@ -15,7 +15,7 @@ import { followFile } from './sandbox.ts'
 const askedMax = 32
 const waitMs = 2000
 
-export interface Place {
+export interface ContainerRef {
   readonly agentId: string
   readonly container_id: ContainerId
   readonly name: string
@@ -44,24 +44,27 @@ export async function findContainer(
   client: ClusterClient,
   name: string,
   agent: string,
-): Promise<Place> {
+): Promise<ContainerRef> {
   const waiting =
     agent === '' ? (await agentsOf(client)).map(idOf) : [idOf(await findAgent(client, agent))]
-  const found: Place[] = []
+  const found: ContainerRef[] = []
   const worker = async () => {
     for (let agentId = waiting.pop(); agentId !== undefined; agentId = waiting.pop()) {
-      const place = { agentId, container_id: containerIdOf(name), name }
-      if (await isThere(client, place)) found.push(place)
+      const ref = { agentId, container_id: containerIdOf(name), name }
+      if (await isThere(client, ref)) found.push(ref)
     }
   }
   await Promise.all(Array.from({ length: askedMax }, worker))
-  const [place, ...more] = found
-  if (place === undefined) throw commandError('NOT_FOUND', { kind: 'container', id: name })
-  if (more.length === 0) return place
+  const [ref, ...more] = found
+  if (ref === undefined) throw commandError('NOT_FOUND', { kind: 'container', id: name })
+  if (more.length === 0) return ref
   throw usage(`--agent: several agents have a container ${name}`, 'Choose one of them.')
 }
 
-async function isThere(client: ClusterClient, { agentId, container_id }: Place): Promise<boolean> {
+async function isThere(
+  client: ClusterClient,
+  { agentId, container_id }: ContainerRef,
+): Promise<boolean> {
   try {
     await client.agent(agentId, WaitContainer, { wait_container: { container_id } })
     return true
@@ -73,7 +76,7 @@ async function isThere(client: ClusterClient, { agentId, container_id }: Place):
 }
 
 /** The end of a container: the exit code, or undefined if unknown, and the reason in words. */
-export async function endOf(client: ClusterClient, { agentId, container_id }: Place) {
+export async function endOf(client: ClusterClient, { agentId, container_id }: ContainerRef) {
   for (;;) {
     const wait_container = { container_id, wait_ms: waitMs }
     const answer = await client.agent(agentId, WaitContainer, { wait_container })
@@ -86,7 +89,7 @@ export async function endOf(client: ClusterClient, { agentId, container_id }: Pl
 /** Passes its output on until `ended` returns true or the container has ended. */
 export async function showOutput(
   client: ClusterClient,
-  { agentId, name }: Place,
+  { agentId, name }: ContainerRef,
   terminal: Terminal,
   ended: () => boolean,
   outputs: ReadonlyArray<'stdout' | 'stderr'> = ['stdout', 'stderr'],

@@ -108,9 +108,9 @@ export function typeInto(
 const leaving = Buffer.from([16, 17])
 
 /** Sends input for the command of a task. */
-export function inputOf(place: Pick<SessionOptions, 'client' | 'agentId' | 'containerId'>) {
-  const call = callTo(place)
-  return (part: Input) => writeSession(call, place.containerId, part)
+export function inputOf(target: Pick<SessionOptions, 'client' | 'agentId' | 'containerId'>) {
+  const call = callTo(target)
+  return (part: Input) => writeSession(call, target.containerId, part)
 }
 
 function callTo({ client, agentId }: Pick<SessionOptions, 'client' | 'agentId'>): SessionCall {

@@ -38,7 +38,7 @@ export interface FollowOptions {
 /** Pause between two attempts while the file does not exist or the agent does not answer. */
 const pauseMs = 200
 /** How long to retry an agent that does not answer after the task's end. */
-const patienceMs = 10_000
+const retryTimeoutMs = 10_000
 
 /**
  * Prints a file as it grows, and resolves once the task has ended and everything has been passed
@@ -68,7 +68,7 @@ export async function followFile({ write, ended, ...file }: FollowOptions): Prom
         if (last) return
       } else {
         troubleMs ??= performance.now()
-        if (last && performance.now() - troubleMs > patienceMs) throw error
+        if (last && performance.now() - troubleMs > retryTimeoutMs) throw error
       }
     }
     await new Promise((resolve) => setTimeout(resolve, pauseMs))

@@ -91,18 +91,18 @@ const run = command({
     return withCluster(options, async (client) => {
       const { container_id } = launch_container
       const agentId = await agentFor(client, options.agent)
-      const place = { agentId, container_id, name: containerName(container_id) }
+      const ref = { agentId, container_id, name: containerName(container_id) }
       const launch = () => client.agent(agentId, LaunchContainer, { launch_container })
       const first = await launch()
       if (first.already_launched)
         throw new CommandError(
           'CONFLICT',
-          `the container ${place.name} already exists`,
-          `Choose another name, or remove it: meseta container rm ${place.name}`,
+          `the container ${ref.name} already exists`,
+          `Choose another name, or remove it: meseta container rm ${ref.name}`,
         )
       for (let last = first; last.starting; ) last = await launch()
       if (detach) {
-        terminal.out(`${place.name}\n`)
+        terminal.out(`${ref.name}\n`)
         return exitCodes.ok
       }
       const kill = () => client.agent(agentId, KillContainer, { kill_container: { container_id } })
@@ -113,12 +113,12 @@ const run = command({
       }
       process.on('SIGINT', interrupt)
       const [{ code, message }] = await Promise.all([
-        endOf(client, place),
-        showOutput(client, place, terminal, () => false),
+        endOf(client, ref),
+        showOutput(client, ref, terminal, () => false),
       ]).finally(() => process.off('SIGINT', interrupt))
       if (rm) await client.agent(agentId, RemoveContainer, { remove_container: { container_id } })
       if (isInterrupted) return exitCodes.interrupted
-      if (code !== 0) terminal.note(`${place.name}: ${message}`)
+      if (code !== 0) terminal.note(`${ref.name}: ${message}`)
       return code ?? exitCodes.failure
     })
   },
@@ -200,8 +200,8 @@ const logs = command({
   },
   run: ({ options, operands, terminal }) =>
     withCluster(options, async (client) => {
-      const place = await findContainer(client, operands[0]!, options.agent)
-      await showOutput(client, place, terminal, () => !options.follow)
+      const ref = await findContainer(client, operands[0]!, options.agent)
+      await showOutput(client, ref, terminal, () => !options.follow)
     }),
 })
 
@@ -215,9 +215,9 @@ const wait = command({
   own: agentSetting,
   run: ({ options, operands, terminal }) =>
     withCluster(options, async (client) => {
-      const place = await findContainer(client, operands[0]!, options.agent)
-      const { code, message } = await endOf(client, place)
-      if (code !== 0) terminal.note(`${place.name}: ${message}`)
+      const ref = await findContainer(client, operands[0]!, options.agent)
+      const { code, message } = await endOf(client, ref)
+      if (code !== 0) terminal.note(`${ref.name}: ${message}`)
       return code ?? exitCodes.failure
     }),
 })

@@ -13,7 +13,7 @@ import { usage } from '../errors.ts'
 import { command } from '../options/command.ts'
 import { systemConfigDirectory, userConfigDirectory } from '../options/config-file.ts'
 import type { Terminal } from '../output/terminal.ts'
-import { type Invitation, readInvitation } from './security/join-token.ts'
+import { decodeJoinToken, type JoinToken } from './security/join-token.ts'
 
 export const joinCommand = command({
   name: 'join',
@@ -37,31 +37,31 @@ export const joinCommand = command({
   },
   async run({ options, operands, terminal }) {
     const [given = ''] = operands
-    const invitation = readInvitation(given === '-' ? readFileSync(0, 'utf8') : given)
-    if (!invitation.ok)
-      throw usage(invitation.error, 'Copy the complete output of "meseta security issue --join".')
-    const { name, cluster, credentials, role } = invitation.value
+    const joinToken = decodeJoinToken(given === '-' ? readFileSync(0, 'utf8') : given)
+    if (!joinToken.ok)
+      throw usage(joinToken.error, 'Copy the complete output of "meseta security issue --join".')
+    const { name, cluster, credentials, role } = joinToken.value
     const usual =
       process.getuid?.() === 0 ? systemConfigDirectory : userConfigDirectory(terminal.env)
     const directory = resolve(options.dir || usual)
     mkdirSync(directory, { recursive: true })
     const nats_credentials = join(directory, `${name}.creds`)
-    const { config, present, mode } = placeFor(invitation.value, nats_credentials, terminal)
+    const { config, present, mode } = configTargetFor(joinToken.value, nats_credentials, terminal)
     writeFileSync(nats_credentials, credentials, { mode: 0o600 })
     if (role === 'master' || role === 'node') giveToService(nats_credentials)
-    rewrite(config, configurationOf(invitation.value, nats_credentials, present), mode)
+    rewrite(config, configurationOf(joinToken.value, nats_credentials, present), mode)
     const isFound = options.dir === '' && config.endsWith('config.toml')
-    const unit = unitOf(invitation.value)
+    const unit = unitOf(joinToken.value)
     const next =
       unit !== undefined && directory === systemConfigDirectory
         ? `${isFound ? '' : `echo MESETA_CONFIG=${config} >/etc/default/${unit} && `}systemctl enable --now ${unit}`
-        : `${isFound ? '' : `MESETA_CONFIG=${config} `}meseta ${useOf(invitation.value)}`
+        : `${isFound ? '' : `MESETA_CONFIG=${config} `}meseta ${useOf(joinToken.value)}`
     terminal.out(`${name} can use ${cluster}: ${next}\n`)
   },
 })
 
 /** The unit of the Debian package for it, if that is installed. */
-function unitOf({ role }: Invitation): string | undefined {
+function unitOf({ role }: JoinToken): string | undefined {
   const units: Readonly<Record<string, string>> = {
     master: 'meseta-master',
     agent: 'meseta-agent',
@@ -76,7 +76,7 @@ function giveToService(path: string): void {
   if (process.getuid?.() === 0 && status === 0) chownSync(path, Number(stdout), 0)
 }
 
-interface Place {
+interface ConfigTarget {
   readonly config: string
   /** The settings to keep. */
   readonly present: string
@@ -89,16 +89,20 @@ interface Place {
  * package, or those of this login. Otherwise a file of its own, which starts with the settings of
  * the host, unless they are for another node or cluster.
  */
-function placeFor({ name, cluster }: Invitation, credentials: string, { note }: Terminal): Place {
+function configTargetFor(
+  { name, cluster }: JoinToken,
+  credentials: string,
+  { note }: Terminal,
+): ConfigTarget {
   const usual = join(dirname(credentials), 'config.toml')
   const own = join(dirname(credentials), `${name}.toml`)
-  const ownPlace = () => ({ config: own, present: readConfiguration(own) })
+  const ownTarget = () => ({ config: own, present: readConfiguration(own) })
   let present: string
   try {
     present = readConfiguration(usual)
   } catch (error) {
     note(`Not using ${usual}: ${(error as Error).message}`)
-    return ownPlace()
+    return ownTarget()
   }
   const node = settingIn(present, 'start', 'name')
   const login = settingIn(present, undefined, 'nats_credentials')
@@ -108,13 +112,13 @@ function placeFor({ name, cluster }: Invitation, credentials: string, { note }: 
   const isOfAnother =
     (node ?? login) !== undefined ||
     (settingIn(present, undefined, 'cluster') ?? cluster) !== cluster
-  if (isOfAnother || existsSync(own)) return ownPlace()
+  if (isOfAnother || existsSync(own)) return ownTarget()
   note(`${own} starts with a copy of the settings in ${usual}.`)
   return { config: own, present, mode: statSync(usual).mode }
 }
 
 /** What the user does next. */
-function useOf({ role }: Invitation): string {
+function useOf({ role }: JoinToken): string {
   if (role === 'master' || role === 'agent') return `start ${role}`
   return role === 'node' ? 'start gateway' : 'status'
 }

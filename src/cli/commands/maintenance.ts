@@ -78,7 +78,7 @@ const schedule = command({
           duration: { nanoseconds: parseDuration(options.for, '--for') * 1e6 },
         }),
       }
-      await warnOfStrangers(client, hosts, terminal)
+      await warnOfUnknownHosts(client, hosts, terminal)
       const others = without(await windowsOf(client), hosts)
       const machine_ids = hosts.map((hostname) => ({ hostname }))
       await update(client, [...others, { machine_ids, unavailability }])
@@ -99,9 +99,9 @@ const cancel = command({
       const hosts = namesIn(operands)
       const windows = await windowsOf(client)
       const planned = windows.flatMap(({ machine_ids }) => machine_ids.map(machineKey))
-      const stranger = hosts.find((hostname) => !planned.includes(machineKey({ hostname })))
-      if (stranger !== undefined) {
-        throw commandError('NOT_FOUND', { kind: 'scheduled machine', id: stranger })
+      const unscheduled = hosts.find((hostname) => !planned.includes(machineKey({ hostname })))
+      if (unscheduled !== undefined) {
+        throw commandError('NOT_FOUND', { kind: 'scheduled machine', id: unscheduled })
       }
       await update(client, without(windows, hosts))
       terminal.out(`cancelled the maintenance of ${hosts.join(', ')}\n`)
@@ -152,7 +152,7 @@ export const maintenanceCommand = noun(
 )
 
 /** The machine may join later, so this is only a warning. Usually it is a typing error. */
-async function warnOfStrangers(
+async function warnOfUnknownHosts(
   client: ClusterClient,
   hostnames: readonly string[],
   terminal: Terminal,

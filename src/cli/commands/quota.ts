@@ -85,7 +85,7 @@ const set = command({
         ...(limit !== '' && { limits: parseAmounts(limit, '--limit') }),
       }
       await client.master(UpdateQuota, { update_quota: { force, quota_configs: [config] } })
-      await warnOfStrangers(client, config, terminal)
+      await warnOfUnknownResources(client, config, terminal)
       const parts = [
         config.guarantees && `is guaranteed ${scalarsText(config.guarantees)}`,
         config.limits && `is limited to ${scalarsText(config.limits)}`,
@@ -131,7 +131,7 @@ export const quotaCommand = noun('quota', 'Manage quotas, the guarantees and lim
 /**
  * A future agent may have such a resource, so this is only a warning. Usually it is a typing error.
  */
-async function warnOfStrangers(
+async function warnOfUnknownResources(
   client: ClusterClient,
   { guarantees = {}, limits = {} }: QuotaConfig,
   terminal: Terminal,

@@ -60,7 +60,7 @@ function withState<T>(
     const node = options.node || (nodes[0]?.node ?? '')
     return asNode(options, async (ask) => {
       await requireOneLog(ask, logsOf(nodes, options.state), `states called ${options.state}`)
-      return use(patient(ask), pid(options.state, node))
+      return use(retrying(ask), pid(options.state, node))
     })
   })
 }
@@ -80,7 +80,7 @@ function logsOf(nodes: readonly NodeInfo[], state: string): Map<string, string> 
  * Retries a request that had no effect and may succeed a little later, for as long as one request
  * may take.
  */
-function patient(ask: Ask): Ask {
+function retrying(ask: Ask): Ask {
   const untilMs = performance.now() + timeoutMs
   return async (...request) => {
     for (;;) {

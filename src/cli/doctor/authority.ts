@@ -26,11 +26,11 @@ const directoryOf = (credentials: string) => dirname(dirname(resolve(credentials
 /** Looks at that authority, or at the credentials alone if it is elsewhere. */
 export function checkAuthority(credentials: string, nowMs: number): Finding[] {
   const authority = authorityOf(credentials)
-  if (authority === undefined) return judgeLogin(credentials)
+  if (authority === undefined) return checkLoginFile(credentials)
   const directory = directoryOf(credentials)
   return [
-    ...judgeOutdated(authority, directory),
-    ...judgeEnds(authority.issued, directory, nowMs),
+    ...checkOutdated(authority, directory),
+    ...checkExpiryDates(authority.issued, directory, nowMs),
     ...authority.dueCertificates(new Date(nowMs)).map(
       (what): Finding => ({
         check: 'certificates',
@@ -42,7 +42,7 @@ export function checkAuthority(credentials: string, nowMs: number): Finding[] {
   ]
 }
 
-function judgeLogin(path: string): Finding[] {
+function checkLoginFile(path: string): Finding[] {
   let credentials: string
   try {
     credentials = readFileSync(path, 'utf8')
@@ -61,7 +61,7 @@ function judgeLogin(path: string): Finding[] {
   ]
 }
 
-function judgeOutdated({ outdated, issued }: Authority, directory: string): Finding[] {
+function checkOutdated({ outdated, issued }: Authority, directory: string): Finding[] {
   if (outdated.length === 0) return []
   const holders = issued.filter(({ role, revoked }) => outdated.includes(role) && !revoked)
   const names = [...new Set(holders.map(({ name }) => name))]
@@ -78,7 +78,7 @@ function judgeOutdated({ outdated, issued }: Authority, directory: string): Find
 }
 
 /** Later credentials of a name replace earlier ones. */
-function judgeEnds(issued: readonly Issued[], directory: string, nowMs: number): Finding[] {
+function checkExpiryDates(issued: readonly Issued[], directory: string, nowMs: number): Finding[] {
   const latest = new Map(issued.map((each) => [each.name, each]))
   const ending = [...latest.values()].filter(
     ({ revoked, expires }) =>

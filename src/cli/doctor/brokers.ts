@@ -18,7 +18,7 @@ export async function checkBrokers(authority: Authority, now: Date): Promise<Fin
   const names = [...new Set(revoked.map(({ name }) => name))].slice(0, namesMax)
   const danger =
     names.length === 0 ? '' : `; revoked logins may still work there: ${names.join(', ')}`
-  const judge = async (broker: Broker): Promise<Finding> => {
+  const checkBroker = async (broker: Broker): Promise<Finding> => {
     const check = 'broker-files'
     const who = `the broker ${broker.host}:${broker.port}`
     const error = await refusalOf(broker, revision.credentials, authority.certificatePath)
@@ -43,7 +43,7 @@ export async function checkBrokers(authority: Authority, now: Date): Promise<Fin
       next: `${copy}Reload it with "nats-server --signal reload". If its log says "Failed to reload", restart it.`,
     }
   }
-  return Promise.all(authority.brokers.map(judge))
+  return Promise.all(authority.brokers.map(checkBroker))
 }
 
 /** Why this very broker does not accept a login; undefined if it does. */

@@ -42,7 +42,7 @@ export function checkDisk(directory: string): Finding[] {
 function checkSync(directory: string): Finding[] {
   const path = join(directory, `.doctor-${process.pid}`)
   try {
-    return [judgeSync(timeSyncs(path))]
+    return [checkSyncTime(timeSyncs(path))]
   } catch {
     return []
   } finally {
@@ -65,7 +65,7 @@ function timeSyncs(path: string): number {
   }
 }
 
-export function judgeSync(ms: number): Finding {
+export function checkSyncTime(ms: number): Finding {
   const what = `a synchronous write takes ${ms.toFixed(1)} ms`
   const next = 'Masters are as slow as their disks: use an SSD without other load.'
   if (ms < slowMs.warn) return { check: 'disk-sync', level: 'ok', what }
@@ -80,12 +80,12 @@ export function checkService(): Finding[] {
     { encoding: 'utf8', timeout: 2000 },
   )
   return status === 0 && stdout.includes('LoadState=loaded')
-    ? [judgeKillMode(stdout), ...judgeNotifying(stdout)]
+    ? [checkKillMode(stdout), ...checkNotifySettings(stdout)]
     : []
 }
 
 /** @param properties the output of `systemctl show` */
-export function judgeKillMode(properties: string): Finding {
+export function checkKillMode(properties: string): Finding {
   const [, mode = 'unknown'] = /^KillMode=(.*)$/m.exec(properties) ?? []
   const what = `systemd stops the agent with KillMode=${mode}`
   if (mode === 'process') return { check: 'kill-mode', level: 'ok', what }
@@ -94,7 +94,7 @@ export function judgeKillMode(properties: string): Finding {
 }
 
 /** Only root can report in the name of the main process. */
-export function judgeNotifying(properties: string): Finding[] {
+export function checkNotifySettings(properties: string): Finding[] {
   const [, user = ''] = /^User=(.*)$/m.exec(properties) ?? []
   const isHeard = user === '' || user === 'root' || !properties.includes('NotifyAccess=main')
   if (isHeard || !properties.includes('Type=notify')) return []

@@ -15,7 +15,7 @@ export function checkMasters(masters: readonly Master[]): Finding[] {
   const silent = namesOf((status) => status === 'no answer')
   const late = masters.filter(({ status }) => status !== 'VOTING' && status !== 'no answer')
   const findings: Finding[] = []
-  if (silent.length > 0) findings.push(judgeSilent(silent, masters.length))
+  if (silent.length > 0) findings.push(checkSilentMasters(silent, masters.length))
   if (late.length > 0)
     findings.push({
       check: 'replicas',
@@ -42,7 +42,7 @@ export function checkMasters(masters: readonly Master[]): Finding[] {
   return findings
 }
 
-function judgeSilent(silent: readonly string[], count: number): Finding {
+function checkSilentMasters(silent: readonly string[], count: number): Finding {
   const names = silent.join(', ')
   const majority = Math.floor(count / 2) + 1
   const look = 'If it runs, its log says what is wrong: journalctl -u meseta-master'

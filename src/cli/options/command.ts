@@ -48,7 +48,7 @@ export interface CommandOptions<Shared extends TProperties, Own extends TPropert
    */
   readonly passThrough?: boolean | 'name'
   /** Advice about unknown options, in addition to `--help`. */
-  readonly strangers?: string
+  readonly unknownOptionHint?: string
   /** Returns the exit code; nothing means 0. */
   run(
     invocation: Invocation<Static<TObject<Shared>> & Static<TObject<Own>>>,
@@ -149,14 +149,14 @@ interface Described {
   readonly summary: string
   readonly about?: string
   readonly examples: readonly Example[]
-  readonly strangers?: string
+  readonly unknownOptionHint?: string
 }
 
 /** Adds help to a commander command, and errors that show its usage. */
 export function describe(built: Command, described: Described): void {
-  const { summary, about, examples, strangers } = described
+  const { summary, about, examples, unknownOptionHint } = described
   built.exitOverride((error) => {
-    throw refusal(built, examples, error, strangers)
+    throw refusal(built, examples, error, unknownOptionHint)
   })
   built.summary(summary)
   built.description(about === undefined ? summary : `${summary}\n\n${about}`)

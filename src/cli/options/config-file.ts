@@ -156,7 +156,7 @@ export function valueIn(
     if (!isSameName(name, section)) continue
     const found = entries.find(([each]) => isSameName(each, key))
     if (found !== undefined)
-      return { value: found[1], origin: `${path}: ${placeOf(name, found[0])}` }
+      return { value: found[1], origin: `${path}: ${qualifiedKey(name, found[0])}` }
   }
   return undefined
 }
@@ -180,13 +180,13 @@ export function checkKeys(
     if (known.length === 0 && name !== undefined) checkName(file, name, entries, names, sections)
     if (known.length === 0) continue
     for (const [key] of entries) {
-      const place = placeOf(name, key)
-      const id = plain(place)!
-      if (seen.has(id)) throw usage(`${file.path}: ${place}: stands twice`)
+      const keyPath = qualifiedKey(name, key)
+      const id = plain(keyPath)!
+      if (seen.has(id)) throw usage(`${file.path}: ${keyPath}: stands twice`)
       seen.add(id)
       const settings = known.flatMap((section) => section.settings)
       if (settings.some((setting) => isSameName(setting.key, key))) continue
-      throw unknownKey(file, place, adviceFor(name, key, settings, sections, names))
+      throw unknownKey(file, keyPath, adviceFor(name, key, settings, sections, names))
     }
   }
 }
@@ -224,7 +224,7 @@ function adviceFor(
   sections: readonly Section[],
   names: readonly string[],
 ): string {
-  const places = settings.map((setting) => placeOf(section, setting.key))
+  const keyPaths = settings.map((setting) => qualifiedKey(section, setting.key))
   const byFlag = settings.find(({ flag }) => isSameName(flag.slice(2), key))
   const near =
     byFlag?.key ??
@@ -232,7 +232,7 @@ function adviceFor(
       plain(key)!,
       settings.map((setting) => setting.key),
     )
-  if (near !== undefined) return `Did you mean ${placeOf(section, near)}?`
+  if (near !== undefined) return `Did you mean ${qualifiedKey(section, near)}?`
   const owners = sections.filter(({ settings: all }) =>
     all.some((each) => isSameName(each.key, key)),
   )
@@ -243,10 +243,10 @@ function adviceFor(
   if (owner !== undefined) return `Put it into its section, [${owner.name}].`
   const nearName = section === undefined ? nearest(plain(key)!, names) : undefined
   if (nearName !== undefined) return `Did you mean ${nearName}?`
-  return `Known keys: ${[...new Set(places)].join(', ')}.`
+  return `Known keys: ${[...new Set(keyPaths)].join(', ')}.`
 }
 
-function placeOf(section: string | undefined, key: string): string {
+function qualifiedKey(section: string | undefined, key: string): string {
   return section === undefined ? key : `${section}.${key}`
 }
 

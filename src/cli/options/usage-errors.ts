@@ -19,15 +19,15 @@ export function refusal(
   command: Command,
   examples: readonly Example[],
   error: CommanderError,
-  strangers?: string,
+  unknownOptionHint?: string,
 ): Error {
   if (error.exitCode === 0 || error.code === 'commander.help') return error
   const problem = error.message.replace(/^error: /, '').replaceAll(/\s*\n\s*/g, ' ')
   const name = fullName(command)
   const sentence = problem.startsWith(name) ? problem : `${name}: ${problem}`
   const unknown = error.code === 'commander.unknownOption' ? flagIn(problem) : undefined
-  const place = unknown && (placeOf(unknown, command) ?? strangers)
-  return usage(sentence, place ?? guidance(command, examples, problem))
+  const hint = unknown && (whereOptionBelongs(unknown, command) ?? unknownOptionHint)
+  return usage(sentence, hint ?? guidance(command, examples, problem))
 }
 
 /** Adds an example to a usage error without advice. Other errors stay as they are. */
@@ -61,7 +61,7 @@ function flagIn(text: string): string | undefined {
 }
 
 /** Names the subcommands that have the option, because it must follow their names. */
-function placeOf(flag: string, command: Command): string | undefined {
+function whereOptionBelongs(flag: string, command: Command): string | undefined {
   const owners = below(command).flatMap((each) => {
     const option = each.options.find(({ long, short }) => long === flag || short === flag)
     return option === undefined ? [] : [`${fullName(each)} ${usageOf(flag, option)}`]

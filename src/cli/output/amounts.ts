@@ -17,7 +17,7 @@ export function amountsOf(list: readonly Resource[] = []): Quantities {
 }
 
 /** Thousandths by name of the revocable resources. */
-export function lentOf(list: readonly Resource[] = []): Quantities {
+export function revocableAmountsOf(list: readonly Resource[] = []): Quantities {
   return quantitiesOf(filter(resources(list), isRevocable))
 }
 
@@ -25,7 +25,7 @@ export function lentOf(list: readonly Resource[] = []): Quantities {
  * One line such as `cpus:2; mem:1024` or `cpus:1; lent: cpus:2`. Ports are counted; `-` means none.
  */
 export function amountsText(list: readonly Resource[] = []): string {
-  const lent = formatQuantities(lentOf(list))
+  const lent = formatQuantities(revocableAmountsOf(list))
   const parts = [formatQuantities(amountsOf(list)), lent && `lent: ${lent}`]
   return parts.filter(Boolean).join('; ') || '-'
 }

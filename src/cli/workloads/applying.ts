@@ -16,7 +16,7 @@ import { type Listing, type OutputFormat, renderListing } from '../output/listin
 import type { Terminal } from '../output/terminal.ts'
 import { timestampWithZone } from '../output/times.ts'
 import { callScheduler } from './client.ts'
-import { misfits } from './fitting.ts'
+import { findUnplaceable } from './fitting.ts'
 
 /**
  * The combined contents of the files; `-` is standard input.
@@ -99,7 +99,7 @@ export async function applyWork(
   const fields = { apply_work: { work: documents as Record<string, unknown>, plan } }
   const { changes } = (await callScheduler(client, ApplyWork, fields)).apply_work
   if (!plan) return changes
-  const excess = misfits(documents, (await client.master(GetAgents)).get_agents.agents)
+  const excess = findUnplaceable(documents, (await client.master(GetAgents)).get_agents.agents)
   return changes.map((change) => {
     const found = excess.get(`${change.kind}/${change.name}`)
     return found === undefined

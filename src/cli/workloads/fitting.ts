@@ -13,7 +13,7 @@ type Agents = ReadonlyArray<
 >
 
 /** By `service/NAME` or `job/NAME`: what is too much. */
-export function misfits(work: Partial<Work>, agents: Agents): Map<string, string> {
+export function findUnplaceable(work: Partial<Work>, agents: Agents): Map<string, string> {
   const all = [
     ...Object.entries(work.service ?? {}).map(([name, each]) => [`service/${name}`, each] as const),
     ...Object.entries(work.job ?? {}).map(([name, each]) => [`job/${name}`, each] as const),

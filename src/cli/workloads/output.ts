@@ -19,7 +19,7 @@ export const followSettings = {
 /** How often to look up a followed task, to notice its end. */
 const lookMs = 500
 /** How long a followed task may be unknown to the master. */
-const patienceMs = 10_000
+const retryTimeoutMs = 10_000
 
 /** Prints the output of a task; with `follow` until it has ended. */
 export async function followTask(
@@ -29,7 +29,7 @@ export async function followTask(
   terminal: Terminal,
 ): Promise<void> {
   // The master may not know the task yet, although the scheduler has recorded it, or another is being elected.
-  const untilMs = performance.now() + (follow ? patienceMs : 0)
+  const untilMs = performance.now() + (follow ? retryTimeoutMs : 0)
   const find = () =>
     taskOf(client, taskId).catch((error) => {
       if (performance.now() >= untilMs) throw error

@@ -9,7 +9,7 @@ import type { Node } from '../node.ts'
 import type { Pid } from '../pid.ts'
 import type { Behaviour, ChildSpec } from './behaviour.ts'
 import type { ReplyTo } from './context.ts'
-import { Recorder } from './effects.ts'
+import { EffectRecorder } from './effects.ts'
 import { call, type Envelope, type Outcome, REPLY } from './envelope.ts'
 import type { ExitReason } from './exit.ts'
 import type { Link } from './links.ts'
@@ -34,7 +34,7 @@ interface ActorInternals {
   readonly system: { _relay(source: unknown, target: unknown, event: unknown): void }
 }
 
-export class Cell extends Recorder {
+export class Cell extends EffectRecorder {
   readonly serial: number
   readonly spec: ChildSpec
   readonly parent: Cell | undefined
@@ -140,7 +140,7 @@ export class Cell extends Recorder {
   /** One turn. Returns the error if it threw; none of its effects may be carried out then. */
   serve(envelope: Envelope): Failure | undefined {
     if (this.#done) {
-      this.owner.post.undeliverable(envelope)
+      this.owner.router.undeliverable(envelope)
       return undefined
     }
     let event = envelope

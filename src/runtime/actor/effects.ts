@@ -29,7 +29,7 @@ const ASK_TIMEOUT_MS = 5000
 /** A recorded effect: an envelope to route, or a function to call. */
 type Effect = Envelope | (() => void)
 
-export abstract class Recorder implements RuntimeContext {
+export abstract class EffectRecorder implements RuntimeContext {
   readonly self: Pid
   readonly id: string
   readonly owner: Node
@@ -63,7 +63,7 @@ export abstract class Recorder implements RuntimeContext {
     this.self = exactPid(id, node.name, node.incarnation, serial)
     this.ownTimers = new Timers(clock, (run) => node.call(this.cell, run))
     this.asks = new Asks(clock, (ask, outcome) =>
-      node.post.enqueue(this.cell, new Envelope(REPLY, outcome, this.self, this.self, ask)),
+      node.router.enqueue(this.cell, new Envelope(REPLY, outcome, this.self, this.self, ask)),
     )
   }
 
@@ -76,7 +76,7 @@ export abstract class Recorder implements RuntimeContext {
         if (typeof effect === 'function') effect()
         else {
           if (effect.type === REPLY) this.asks.answered(effect)
-          this.owner.post.route(effect)
+          this.owner.router.route(effect)
         }
       }
       effects.length = 0
@@ -159,7 +159,7 @@ export abstract class Recorder implements RuntimeContext {
   }
 
   send<M extends Message>(to: Pid, message: M, body: Payload<M>): void {
-    this.#effects.push(this.owner.post.seal(message.name, body, this.self, to, 0))
+    this.#effects.push(this.owner.router.toEnvelope(message.name, body, this.self, to, 0))
   }
 
   reply(body: unknown): void {
@@ -188,7 +188,7 @@ export abstract class Recorder implements RuntimeContext {
   #respond(held: ReplyTo | undefined, outcome: Outcome<unknown>): void {
     if (held === undefined) return
     const { to, ask, urgent } = held
-    this.#effects.push(this.owner.post.seal(REPLY, outcome, this.self, to, ask, urgent))
+    this.#effects.push(this.owner.router.toEnvelope(REPLY, outcome, this.self, to, ask, urgent))
   }
 
   ask<M extends Message>(
@@ -200,12 +200,19 @@ export abstract class Recorder implements RuntimeContext {
   ): void {
     const ask = ++this.#nextAsk
     const timeoutMs = options.timeoutMs ?? ASK_TIMEOUT_MS
-    const envelope = this.owner.post.seal(message.name, body, this.self, to, ask, options.urgent)
+    const envelope = this.owner.router.toEnvelope(
+      message.name,
+      body,
+      this.self,
+      to,
+      ask,
+      options.urgent,
+    )
     this.#effects.push(() => {
       const what = `${message.name} from ${to}`
-      const group = this.owner.post.asksTo(to)
+      const group = this.owner.router.asksTo(to)
       this.asks.expect(ask, timeoutMs, what, then as (outcome: Outcome<never>) => void, group)
-      this.owner.post.route(envelope)
+      this.owner.router.route(envelope)
     })
   }
 
@@ -255,14 +262,14 @@ export abstract class Recorder implements RuntimeContext {
     this.#effects.push(() => {
       const target = this.monitors.get(ref)
       if (target === undefined) return
-      this.owner.post.watch(new Envelope(DEMONITOR, ref, this.self, target, 0), this.cell)
+      this.owner.router.watch(new Envelope(DEMONITOR, ref, this.self, target, 0), this.cell)
     })
   }
 
   #control(type: string, to: Pid, ref: number): void {
     parsePid(to)
     this.#effects.push(() =>
-      this.owner.post.watch(new Envelope(type, ref, this.self, to, 0), this.cell),
+      this.owner.router.watch(new Envelope(type, ref, this.self, to, 0), this.cell),
     )
   }
 
@@ -318,7 +325,7 @@ export abstract class Recorder implements RuntimeContext {
     if (reply === undefined) return
     const message = `the mailbox of ${id} is full (${mailboxMax} messages): try again later`
     const refusal = JSON.stringify({ error: { code: 'MAILBOX_FULL', message } })
-    this.owner.post.publish(this.cell, reply, new TextEncoder().encode(refusal), { lane })
+    this.owner.router.publish(this.cell, reply, new TextEncoder().encode(refusal), { lane })
   }
 
   unsubscribe(subject: string): void {
@@ -350,7 +357,7 @@ export abstract class Recorder implements RuntimeContext {
   }
 
   publish(subject: string, data: Uint8Array, options: RawPublish = {}): void {
-    this.#effects.push(() => this.owner.post.publish(this.cell, subject, data, options))
+    this.#effects.push(() => this.owner.router.publish(this.cell, subject, data, options))
   }
 
   request(

@@ -48,14 +48,14 @@ export function part(child: Cell, parent: Cell): void {
 function add(node: Node, cell: Cell, other: Pid, me: Pid): void {
   const key = linkKey(other, me)
   cell.links.set(key, { other, me })
-  if (node.post.isRemote(other)) node.peers.watched(other).links.set(key, { cell, other, me })
+  if (node.router.isRemote(other)) node.peers.watched(other).links.set(key, { cell, other, me })
 }
 
 /** Returns whether there was such a link. */
 function remove(node: Node, cell: Cell, other: Pid, me: Pid): boolean {
   const key = linkKey(other, me)
   if (!cell.links.delete(key)) return false
-  if (node.post.isRemote(other)) node.peers.watched(other).links.delete(key)
+  if (node.router.isRemote(other)) node.peers.watched(other).links.delete(key)
   return true
 }
 
@@ -78,14 +78,14 @@ export function request(node: Node, envelope: Envelope, from: Cell): void {
       break
     case MONITOR:
       from.monitors.set(ref, to)
-      if (node.post.isRemote(to)) {
+      if (node.router.isRemote(to)) {
         const key = `${from.self} ${ref}`
         node.peers.watched(to).monitors.set(key, { cell: from, ref, target: to })
       }
       break
     case DEMONITOR:
       from.monitors.delete(ref)
-      if (node.post.isRemote(to)) node.peers.watched(to).monitors.delete(`${from.self} ${ref}`)
+      if (node.router.isRemote(to)) node.peers.watched(to).monitors.delete(`${from.self} ${ref}`)
       break
   }
   tell(node, type, ref, from.self, to)
@@ -96,7 +96,7 @@ export function request(node: Node, envelope: Envelope, from: Cell): void {
  * death.
  */
 function isFamily(node: Node, cell: Cell, other: Pid): boolean {
-  if (node.post.isRemote(other)) return false
+  if (node.router.isRemote(other)) return false
   const relative = node.registry.find(other)
   return relative !== undefined && (relative === cell.parent || relative.parent === cell)
 }
@@ -119,7 +119,7 @@ export function receive(node: Node, cell: Cell | undefined, envelope: Envelope):
     case DEMONITOR: {
       const key = `${from} ${String(body)}`
       cell?.watchers.delete(key)
-      if (cell !== undefined && node.post.isRemote(from))
+      if (cell !== undefined && node.router.isRemote(from))
         node.peers.watched(from).watchers.delete(`${key} ${cell.self}`)
       break
     }
@@ -134,8 +134,9 @@ export function receive(node: Node, cell: Cell | undefined, envelope: Envelope):
       const { ref, reason } = (body ?? {}) as Partial<DownNotice>
       if (cell === undefined || typeof ref !== 'number' || !cell.monitors.has(ref)) break
       if (typeof reason?.kind !== 'string') break
-      if (node.post.isRemote(from)) node.peers.watched(from).monitors.delete(`${cell.self} ${ref}`)
-      node.post.enqueue(cell, envelope)
+      if (node.router.isRemote(from))
+        node.peers.watched(from).monitors.delete(`${cell.self} ${ref}`)
+      node.router.enqueue(cell, envelope)
       break
     }
   }
@@ -150,7 +151,7 @@ function receiveMonitor(node: Node, cell: Cell | undefined, { from, to, body }: 
   }
   const key = `${from} ${ref}`
   cell.watchers.set(key, { pid: from, ref })
-  if (node.post.isRemote(from)) {
+  if (node.router.isRemote(from)) {
     node.peers.watched(from).watchers.set(`${key} ${cell.self}`, { cell, key })
   }
 }
@@ -162,7 +163,7 @@ function isCrowded(cell: Cell): boolean {
 /** A link has ended and is already removed. Its local end gets a notice. */
 export function notifyExit(node: Node, cell: Cell, other: Pid, me: Pid, reason: ExitReason): void {
   cell.exits.add(linkKey(other, me))
-  node.post.enqueue(cell, new Envelope(EXIT, { pid: other, reason }, other, me, 0))
+  node.router.enqueue(cell, new Envelope(EXIT, { pid: other, reason }, other, me, 0))
 }
 
 /** Whether a notice about to be served is still wanted: not after `unlink` or `demonitor`. */
@@ -178,7 +179,7 @@ export function announceEnd(node: Node, cell: Cell, reason: ExitReason): void {
     tell(node, EXIT, { pid: me, reason }, cell.self, other)
   }
   for (const [key, { pid, ref }] of cell.watchers) {
-    if (node.post.isRemote(pid)) node.peers.watched(pid).watchers.delete(`${key} ${cell.self}`)
+    if (node.router.isRemote(pid)) node.peers.watched(pid).watchers.delete(`${key} ${cell.self}`)
     tell(node, DOWN, { ref, pid: cell.self, reason }, cell.self, pid)
   }
   cell.watchers.clear()
@@ -202,6 +203,6 @@ export function overload(node: Node, cell: Cell, sender: Pid): void {
 }
 
 function tell(node: Node, type: string, body: unknown, from: Pid, to: Pid): void {
-  if (node.post.isRemote(to)) node.peers.post(node.post.seal(type, body, from, to, 0))
+  if (node.router.isRemote(to)) node.peers.send(node.router.toEnvelope(type, body, from, to, 0))
   else receive(node, node.registry.find(to), new Envelope(type, body, from, to, 0))
 }

@@ -136,7 +136,7 @@ export class Registry {
         const shutdownMs = cell.spec.shutdownMs ?? SHUTDOWN_MS
         const kill = () => this.bury(cell, KILLED)
         stop.killTimer = this.#node.ports.clock.setTimeout(kill, shutdownMs)
-        this.#node.post.enqueueFirst(
+        this.#node.router.enqueueFirst(
           cell,
           new Envelope(STOPPING, undefined, '' as Pid, cell.self, 0),
         )
@@ -190,11 +190,11 @@ export class Registry {
       envelope !== undefined;
       envelope = cell.mailbox.take()
     ) {
-      node.post.undeliverable(envelope)
+      node.router.undeliverable(envelope)
     }
     const error = { code: 'ACTOR_DIED', message: `${cell.id} ended: ${describe(reason)}` }
     for (const { to, ask } of owed) {
-      node.post.route(node.post.seal(REPLY, { ok: false, error }, cell.self, to, ask))
+      node.router.route(node.router.toEnvelope(REPLY, { ok: false, error }, cell.self, to, ask))
     }
     links.announceEnd(node, cell, reason)
     stop?.onEnd?.()

@@ -10,7 +10,7 @@ import type { Refusal } from './refusals.ts'
 const REFUSAL_AGAIN_MS = 60_000
 const REFUSALS_MAX = 1000
 
-export class BrokerNews {
+export class ConnectionEvents {
   readonly #node: Node
   /** A connection has ended unexpectedly, so the node no longer works. */
   readonly #ended: (reason: string) => void

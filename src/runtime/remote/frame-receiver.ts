@@ -12,20 +12,20 @@ const ROUND_MS = 2
 /** Limit of waiting frames. Beyond it decoding continues without a pause, and the sockets wait. */
 const WAITING_BYTES_MAX = 64 * 1024 * 1024
 
-export interface InletOptions {
+export interface FrameReceiverOptions {
   readonly clock: Clock
   readonly decode: (delivery: Delivery) => void
   /** Requests another call of `round` soon. */
   readonly schedule: () => void
 }
 
-export class Inlet {
-  readonly #options: InletOptions
+export class FrameReceiver {
+  readonly #options: FrameReceiverOptions
   readonly #waiting = new Ring<Delivery>(64)
   #bytes = 0
   #spentMs = 0
 
-  constructor(options: InletOptions) {
+  constructor(options: FrameReceiverOptions) {
     this.#options = options
   }
 

@@ -93,7 +93,7 @@ export class FrameSender {
 
   #publish({ to, id, envelopes, bytes, probe }: Batch): void {
     const { name } = this.#node
-    const { connection, mailbox } = this.#node.post.wayTo(to.name)
+    const { connection, mailbox } = this.#node.router.wayTo(to.name)
     const subject = mailbox(to.name, id)
     const reply = probe ? mailbox(name, `${ABSENT}${to.name}`) : undefined
     const { maxPayload } = connection

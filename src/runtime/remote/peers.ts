@@ -21,7 +21,7 @@ import type { Node } from '../node.ts'
 import { type Pid, parsePid, pid } from '../pid.ts'
 import type { Delivery } from '../ports.ts'
 import { type Address, FrameSender } from './frame-sender.ts'
-import { Assemblies } from './reassembly.ts'
+import { Reassembler } from './reassembly.ts'
 import { denied, type Refusal } from './refusals.ts'
 import {
   decodeFrame,
@@ -93,7 +93,7 @@ export class Peers {
   readonly #options: PeerOptions
   readonly #peers = new Map<string, Peer>()
   readonly #sender: FrameSender
-  readonly #assemblies = new Assemblies()
+  readonly #reassembler = new Reassembler()
   /** Peers that still have to get the current heartbeat. */
   #round: Iterator<Peer> | undefined
   /** First stream of a new peer: higher than any stream of a forgotten peer. */
@@ -158,7 +158,7 @@ export class Peers {
   /** The known incarnation may turn out to be the later one, so it is not marked as past. */
   #forget(peer: Peer): void {
     this.#sender.discard(peer)
-    this.#assemblies.drop(peer.name)
+    this.#reassembler.drop(peer.name)
     peer.stream++
     peer.sent = 0
     peer.incarnation = ''
@@ -178,7 +178,7 @@ export class Peers {
     for (const peer of this.#peers.values()) {
       if (isWatched(peer) || peer.asks.size > 0) continue
       this.#firstStream = Math.max(this.#firstStream, peer.stream + 1)
-      this.#assemblies.drop(peer.name)
+      this.#reassembler.drop(peer.name)
       this.#peers.delete(peer.name)
       return
     }
@@ -187,7 +187,7 @@ export class Peers {
   // ---- outgoing
 
   /** Queues an envelope (with its `wire`) for its node. Sent at the end of the slice. */
-  post(envelope: Envelope): void {
+  send(envelope: Envelope): void {
     const to = parsePid(envelope.to)
     // For requests the broker reports whether anything is listening.
     const probe = envelope.ask !== 0 || envelope.type.startsWith('@')
@@ -302,11 +302,11 @@ export class Peers {
     peer.incarnation = incarnation
     peer.seen = 0
     peer.received = 0
-    this.#assemblies.drop(peer.name)
+    this.#reassembler.drop(peer.name)
   }
 
   #assemble(peer: Peer, value: unknown): unknown[] {
-    const assembled = this.#assemblies.add(peer.name, readPiece(value))
+    const assembled = this.#reassembler.add(peer.name, readPiece(value))
     return assembled ?? []
   }
 
@@ -321,7 +321,7 @@ export class Peers {
         if (envelope.body === LOST && peer.asks.size > 0) this.#end(peer, 'told')
       } else {
         repeat ||= stale && links.isControl(envelope.type)
-        this.#node.post.deliverRemote(id, envelope, stale)
+        this.#node.router.deliverRemote(id, envelope, stale)
       }
     }
     // It asks, or does not know of the break yet, and still has links that this side has dropped.
@@ -352,8 +352,8 @@ export class Peers {
   #beatOne(peer: Peer): void {
     const silentMs = this.#node.ports.clock.monotonic() - peer.heardMs
     // Its messages may be among the waiting frames.
-    const silent = !this.#node.inlet.isBehind && silentMs > this.#options.silenceMs
-    if (silent) this.#assemblies.drop(peer.name)
+    const silent = !this.#node.receiver.isBehind && silentMs > this.#options.silenceMs
+    if (silent) this.#reassembler.drop(peer.name)
     if (!isWatched(peer)) {
       if (peer.asks.size > 0) this.#sender.queue(peer, NODE_ID, question, true)
       return
@@ -379,12 +379,12 @@ export class Peers {
     const node = this.#node
     const reason = { kind: 'noconnection', detail } as const
     if (isWatched(peer)) this.breaks++
-    this.#assemblies.drop(peer.name)
+    this.#reassembler.drop(peer.name)
     for (const [key, { cell, other, me }] of peer.links) {
       if (cell.links.delete(key)) links.notifyExit(node, cell, other, me, reason)
     }
     for (const { cell, ref, target } of peer.monitors.values()) {
-      node.post.enqueue(
+      node.router.enqueue(
         cell,
         new Envelope(DOWN, { ref, pid: target, reason }, target, cell.self, 0),
       )

@@ -8,14 +8,14 @@ import { concat, decodeArray, FRAME_BYTES_MAX, type Piece } from './wire.ts'
 /** Maximum size of all unfinished frames together, bytes. */
 const ASSEMBLY_BYTES_MAX = 4 * FRAME_BYTES_MAX
 
-interface Assembly {
+interface PartialFrame {
   readonly count: number
   readonly pieces: Uint8Array[]
   bytes: number
 }
 
-export class Assemblies {
-  readonly #assemblies = new Map<string, Assembly>()
+export class Reassembler {
+  readonly #partial = new Map<string, PartialFrame>()
   #bytes = 0
 
   /** Current size of all unfinished frames, bytes. */
@@ -30,9 +30,9 @@ export class Assemblies {
   add(peer: string, { count, index, bytes }: Piece): unknown[] | undefined {
     if (index === 0) {
       this.drop(peer)
-      this.#assemblies.set(peer, { count, pieces: [], bytes: 0 })
+      this.#partial.set(peer, { count, pieces: [], bytes: 0 })
     }
-    const assembly = this.#assemblies.get(peer)
+    const assembly = this.#partial.get(peer)
     // The rest of a frame whose beginning was lost. The frame count has already revealed the loss.
     if (assembly === undefined) return undefined
     if (assembly.count !== count || assembly.pieces.length !== index) {
@@ -52,9 +52,9 @@ export class Assemblies {
   }
 
   drop(peer: string): void {
-    const assembly = this.#assemblies.get(peer)
+    const assembly = this.#partial.get(peer)
     if (assembly === undefined) return
     this.#bytes -= assembly.bytes
-    this.#assemblies.delete(peer)
+    this.#partial.delete(peer)
   }
 }

@@ -1,5 +1,5 @@
 /**
- * The path of messages between actors: sealed by the sender's node, routed to a local mailbox or to
+ * The path of messages between actors: put into an envelope by the sender's node, routed to a local mailbox or to
  * another node, and delivered or refused.
  */
 import type { PendingAsk } from '../actor/asks.ts'
@@ -19,7 +19,7 @@ interface Way {
   readonly mailbox: (node: string, id: string) => string
 }
 
-export class Post {
+export class Router {
   readonly #node: Node
   readonly #mailbox: Way['mailbox']
 
@@ -43,7 +43,7 @@ export class Post {
   }
 
   /** Makes the envelope of a message: a copy for a local actor, bytes for a remote one. */
-  seal(
+  toEnvelope(
     type: string,
     body: unknown,
     from: Pid,
@@ -66,7 +66,7 @@ export class Post {
 
   /** Carries out a recorded send. */
   route(envelope: Envelope): void {
-    if (envelope.wire !== undefined) this.#node.peers.post(envelope)
+    if (envelope.wire !== undefined) this.#node.peers.send(envelope)
     else this.#deliver(this.#node.registry.find(envelope.to), envelope)
   }
 
@@ -143,7 +143,7 @@ export class Post {
   #refuse(envelope: Envelope, error: AskError): void {
     if (envelope.ask === 0 || envelope.from === '') return
     const outcome = { ok: false, error }
-    this.route(this.seal(REPLY, outcome, envelope.to, envelope.from, envelope.ask))
+    this.route(this.toEnvelope(REPLY, outcome, envelope.to, envelope.from, envelope.ask))
   }
 
   publish(cell: Cell, subject: string, data: Uint8Array, options: RawPublish): void {

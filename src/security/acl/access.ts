@@ -83,12 +83,12 @@ export function mayOf({ access }: Guarded, asker: Asker): May {
 export function refusalOf(
   { access }: Guarded,
   asker: Asker,
-  demands: Iterable<Permission>,
+  permissions: Iterable<Permission>,
   cx: Pick<Context, 'log'>,
 ): Failure | undefined {
-  for (const demand of demands) {
-    if (mayDo(access, asker, demand)) continue
-    const [action, object] = demand
+  for (const permission of permissions) {
+    if (mayDo(access, asker, permission)) continue
+    const [action, object] = permission
     return denied(asker.principal, action, object, cx)
   }
   return undefined

@@ -49,9 +49,9 @@ export function parseAcls(document: unknown): Result<Acls> {
 
 function ruleOf(given: unknown, field: ObjectField): Result<Rule> {
   if (!isObject(given)) return err(': must be an object')
-  const stranger = Object.keys(given).find((key) => key !== 'principals' && key !== field)
-  if (stranger !== undefined)
-    return err(`.${stranger}: a rule may contain only principals and ${field}`)
+  const unknownKey = Object.keys(given).find((key) => key !== 'principals' && key !== field)
+  if (unknownKey !== undefined)
+    return err(`.${unknownKey}: a rule may contain only principals and ${field}`)
   const principals = namesOf(given.principals)
   if (!principals.ok) return err(`.principals${principals.error}`)
   const objects = namesOf(given[field])
@@ -64,8 +64,8 @@ function namesOf(given: unknown): Result<Names> {
   if (!isObject(given))
     return err(': must be {"values": [...]}, {"type": "ANY"} or {"type": "NONE"}')
   const { type = 'SOME', values = [], ...rest } = given
-  const [stranger] = Object.keys(rest)
-  if (stranger !== undefined) return err(`.${stranger}: unknown field`)
+  const [unknownKey] = Object.keys(rest)
+  if (unknownKey !== undefined) return err(`.${unknownKey}: unknown field`)
   if (type === 'ANY' || type === 'NONE') return ok(type)
   if (type !== 'SOME') return err('.type: must be SOME, ANY or NONE')
   const isList = Array.isArray(values) && values.every((each) => typeof each === 'string')

@@ -8,7 +8,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
-import { isRunning, lookAt } from '../../../src/adapters/processes/process-table.ts'
+import { isRunning, readProcess } from '../../../src/adapters/processes/process-table.ts'
 import { systemProcesses } from '../../../src/adapters/processes/system-processes.ts'
 import { systemClock } from '../../../src/adapters/system/system-clock.ts'
 import { assert, suite } from '../../support/suite.ts'
@@ -43,7 +43,7 @@ async function start(processes, script) {
     ...{ command: '/bin/sh', args: ['-c', script], cwd, env: { PATH: '/usr/bin:/bin' } },
     ...{ detached: true, pipesOutput: true, ...output },
   })
-  ends.push(() => isRunning(lookAt(handle.pid)) && processes.kill(handle.pid, 'SIGKILL', true))
+  ends.push(() => isRunning(readProcess(handle.pid)) && processes.kill(handle.pid, 'SIGKILL', true))
   return {
     ...handle,
     cwd,
@@ -56,10 +56,10 @@ async function start(processes, script) {
 
 async function killLauncher(task) {
   await until(() => task.said() !== '', { what: 'its first line' })
-  const { parent } = lookAt(task.pid)
+  const { parent } = readProcess(task.pid)
   assert.is(readFileSync(`/proc/${parent}/comm`, 'utf8'), 'meseta-launcher\n')
   process.kill(parent, 'SIGKILL')
-  await until(() => lookAt(task.pid).parent !== parent, { what: 'the end of the launcher' })
+  await until(() => readProcess(task.pid).parent !== parent, { what: 'the end of the launcher' })
 }
 
 for (const [how, kind] of Object.entries({ 'with Perl': {}, 'without Perl': { perl: '' } })) {

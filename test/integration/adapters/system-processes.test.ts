@@ -10,7 +10,7 @@ import {
 } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { groupFolders } from '../../../src/adapters/processes/cgroups.ts'
-import { isRunning, lookAt } from '../../../src/adapters/processes/process-table.ts'
+import { isRunning, readProcess } from '../../../src/adapters/processes/process-table.ts'
 import { systemProcesses } from '../../../src/adapters/processes/system-processes.ts'
 import { systemDisk } from '../../../src/adapters/storage/disk.ts'
 import { systemClock } from '../../../src/adapters/system/system-clock.ts'
@@ -92,7 +92,7 @@ test('both outputs may share one file', async () => {
 
 test('a detached process leads its own session and group', async () => {
   const process = await processes.spawn(command(root, 'sleep 600'))
-  const stat = lookAt(process.pid)
+  const stat = readProcess(process.pid)
   assert.is(stat?.processGroup, process.pid)
   assert.is(stat?.startTime, process.startTime)
   processes.kill(process.pid, 'SIGKILL', true)
@@ -136,10 +136,10 @@ test('an adopted zombie counts as ended, and so does a group of zombies', async 
     what: 'the pid of the child',
   })
   await until(() => processes.groupAlive(child), { what: 'the group of the child' })
-  const adopted = await processes.adopt(child, lookAt(child)!.startTime)
+  const adopted = await processes.adopt(child, readProcess(child)!.startTime)
   await systemDisk.writeFile(`${root}/go`, new Uint8Array())
   assert.equal(await adopted!.exited, { code: null, signal: null })
-  assert.is(lookAt(child)?.state, 'Z')
+  assert.is(readProcess(child)?.state, 'Z')
   assert.not(processes.groupAlive(child))
   processes.kill(parent.pid, 'SIGKILL', true)
   await parent.exited
@@ -255,7 +255,9 @@ function workingIn(directory: string): number[] {
     .map(Number)
     .filter((pid) => {
       try {
-        return pid > 0 && readlinkSync(`/proc/${pid}/cwd`) === directory && isRunning(lookAt(pid))
+        return (
+          pid > 0 && readlinkSync(`/proc/${pid}/cwd`) === directory && isRunning(readProcess(pid))
+        )
       } catch {
         return false
       }
@@ -289,7 +291,7 @@ for (const perl of [undefined, '']) {
     assert.ok(starter.kill(pid, 'SIGKILL', false))
     await exited
     await until(() => !existsSync(group), { what: 'the end of the group' })
-    assert.not(isRunning(lookAt(child)))
+    assert.not(isRunning(readProcess(child)))
     starter.close()
   })
 

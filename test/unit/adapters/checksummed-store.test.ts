@@ -1,17 +1,17 @@
 import { memoryStorage } from '../../../src/adapters/memory/memory-store.ts'
 import { virtualClock } from '../../../src/adapters/memory/virtual-clock.ts'
 import {
+  addChecksum,
   openChecksummed,
-  seal,
+  stripChecksum,
   sumKey,
-  unseal,
 } from '../../../src/adapters/storage/checksummed-store.ts'
 import type { Storage, Store, StoreOperation } from '../../../src/runtime/ports.ts'
 import { bytes, refusal, text } from '../../support/contracts/disk.ts'
 import { storeContract } from '../../support/contracts/store.ts'
 import { assert, suite } from '../../support/suite.ts'
 
-const test = suite('sealed store')
+const test = suite('checksummed store')
 
 storeContract(test, () => {
   const clock = virtualClock()
@@ -34,17 +34,17 @@ storeContract(test, () => {
   return { storage, path: '/meta', wait, damage: inner.damage }
 })
 
-test('every flipped bit of a sealed value, truncation and a wrong key are noticed', () => {
-  const value = seal('a', bytes('content'))
-  assert.is(text(unseal('a', value)!), 'content')
+test('every flipped bit of a checksummed value, truncation and a wrong key are noticed', () => {
+  const value = addChecksum('a', bytes('content'))
+  assert.is(text(stripChecksum('a', value)!), 'content')
   for (let bit = 0; bit < 8 * value.length; bit += 1) {
     const flipped = value.slice()
     flipped[bit >> 3]! ^= 1 << (bit & 7)
-    assert.is(unseal('a', flipped), undefined)
+    assert.is(stripChecksum('a', flipped), undefined)
   }
-  assert.is(unseal('a', value.subarray(0, -1)), undefined)
-  assert.is(unseal('a', value.subarray(0, 3)), undefined)
-  assert.is(unseal('b', value), undefined)
+  assert.is(stripChecksum('a', value.subarray(0, -1)), undefined)
+  assert.is(stripChecksum('a', value.subarray(0, 3)), undefined)
+  assert.is(stripChecksum('b', value), undefined)
 })
 
 const put = (key: string, value: string): StoreOperation => ({
@@ -53,7 +53,7 @@ const put = (key: string, value: string): StoreOperation => ({
   value: bytes(value),
 })
 
-/** A sealed store with some values, and what lies under it. */
+/** A checksummed store with some values, and what lies under it. */
 async function make(operations: readonly StoreOperation[]) {
   const clock = virtualClock()
   const storage = memoryStorage({ clock })
@@ -89,7 +89,7 @@ const notLast = 'store /meta is corrupt: its values are not those that were writ
 
 test('a value that differs from what was written is refused by name', async () => {
   const { inner, store, write, again } = await make([put('task/1', 'a')])
-  await write(inner, [put('task/1', 'no seal')])
+  await write(inner, [put('task/1', 'no checksum')])
   assert.is(await refusal(store.get('task/1')), 'CORRUPT')
   const said = 'store /meta is corrupt: task/1 does not match its checksum'
   assert.is(await store.range('a', 'z').then(String, problem), said)
@@ -156,7 +156,7 @@ test('changed values are refused, whatever is being written', async () => {
   const first = store.commit([put('a', '1')])
   await clock.advance(20)
   await first
-  const changed = inner.commit([put('a', 'no seal')])
+  const changed = inner.commit([put('a', 'no checksum')])
   await clock.advance(20)
   await changed
   write()

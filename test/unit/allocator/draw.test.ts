@@ -1,6 +1,6 @@
 /** Drawing lots in proportion to weights. */
 
-import { Urn } from '../../../actors/allocator/draw.ts'
+import { WeightedSampler } from '../../../actors/allocator/draw.ts'
 import { stream } from '../../../src/adapters/memory/seeded-random.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
@@ -8,7 +8,7 @@ import { assert, suite } from '../../support/suite.ts'
 const test = suite('allocator lots')
 
 test('weights 1 to 5 are drawn first in the proportions of the table', () => {
-  const urn = new Urn(Float64Array.of(1, 2, 3, 4, 5))
+  const urn = new WeightedSampler(Float64Array.of(1, 2, 3, 4, 5))
   const random = stream(7)
   const first = [0, 0, 0, 0, 0]
   for (let i = 0; i < 10_000; i++) {
@@ -24,7 +24,7 @@ test('each is drawn once, and again after refilling', () => {
   const weights = fc.array(fc.double({ min: 1e-6, max: 1e6, noNaN: true }), { maxLength: 40 })
   fc.assert(
     fc.property(weights, fc.integer(), (list, seed) => {
-      const urn = new Urn(Float64Array.from(list))
+      const urn = new WeightedSampler(Float64Array.from(list))
       const random = stream(seed)
       for (let round = 0; round < 2; round++) {
         const drawn = list.map(() => urn.draw(random))

@@ -1,10 +1,10 @@
 /** Which agents could take a task of `meseta run`, and what a run that waits says of it. */
 import type { AgentState } from '../../../protocol/v1/state.ts'
 import {
-  prospects,
+  type ClusterSnapshot,
+  feasibility,
+  type PlacementOptions,
   requireVolumes,
-  type Surroundings,
-  type Wants,
 } from '../../../src/cli/commands/run/feasibility.ts'
 import { summaryOf } from '../../../src/cli/commands/run/waiting.ts'
 import { parseResources } from '../../../src/resources/index.ts'
@@ -12,7 +12,7 @@ import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('prospects')
 
-const wants: Wants = {
+const placement: PlacementOptions = {
   image: '',
   net: '',
   limit: [],
@@ -49,9 +49,9 @@ function agent(id: string, text: string, volumes: readonly string[] = []): Agent
   }
 }
 
-function judged(more: Partial<Surroundings>, wish: Partial<Wants> = {}) {
+function judged(more: Partial<ClusterSnapshot>, wish: Partial<PlacementOptions> = {}) {
   const all = { agents: [agent('a', 'cpus:4;mem:1024')], quotas: [], explanations: [], ...more }
-  return prospects(all, { ...wants, ...wish })
+  return feasibility(all, { ...placement, ...wish })
 }
 
 test('the command counts resources that are free for the role, not those reserved for others', () => {
@@ -72,10 +72,10 @@ test('a volume elsewhere, or of another role, rules out an agent', () => {
 
 test('a missing volume ends a run, unless agents are still expected', () => {
   const agents = [agent('a', 'cpus:4', ['db'])]
-  const wish = { ...wants, volume: ['nope'] }
+  const wish = { ...placement, volume: ['nope'] }
   assert.throws(() => requireVolumes({ agents, awaited: 0 }, wish), 'role eng has no volume nope')
   requireVolumes({ agents, awaited: 1 }, wish)
-  requireVolumes({ agents, awaited: 0 }, { ...wants, volume: ['db'] })
+  requireVolumes({ agents, awaited: 0 }, { ...placement, volume: ['db'] })
 })
 
 test('the limit of a parent role counts too', () => {

@@ -1,5 +1,5 @@
 /** What a plan says of services and jobs that can run nowhere. */
-import { misfits } from '../../../src/cli/workloads/fitting.ts'
+import { findUnplaceable } from '../../../src/cli/workloads/fitting.ts'
 import { parseResources } from '../../../src/resources/index.ts'
 import { work } from '../../../src/workloads/spec.ts'
 import { assert, suite } from '../../support/suite.ts'
@@ -17,7 +17,7 @@ function fault(given: object): string | undefined {
   const read = work.read({ service: { web: { command: 'x', ...given } } })
   if (!read.ok) throw new Error(JSON.stringify(read.error))
   const agents = [agent('cpus:4;mem:1024;ports:[31000-31009]'), agent('cpus:1;mem:4096')]
-  return misfits(read.value, agents).get('service/web')
+  return findUnplaceable(read.value, agents).get('service/web')
 }
 
 test('the largest agent decides, and the ports that agents offer', () => {
@@ -34,7 +34,7 @@ test('a host or an attribute that no agent has is named', () => {
 
 test('a cluster without agents says nothing about what will fit', () => {
   const read = work.read({ job: { a: { command: 'x', cpus: 500 } } })
-  assert.is(read.ok && misfits(read.value, []).size, 0)
+  assert.is(read.ok && findUnplaceable(read.value, []).size, 0)
 })
 
 test.run()

@@ -3,7 +3,7 @@ import type { TaskStatus } from '../../../protocol/v1/status.ts'
 import { exitCodeOf, exitStatusOf } from '../../../src/cli/commands/run/exit-status.ts'
 import { hintFor } from '../../../src/cli/commands/run/hints.ts'
 import { linesOf } from '../../../src/cli/commands/run/lines.ts'
-import { hasAttribute, judge } from '../../../src/cli/commands/run/plan.ts'
+import { checkFit, hasAttribute } from '../../../src/cli/commands/run/plan.ts'
 import { agentShare } from '../../../src/cli/commands/up/shares.ts'
 import { CommandError, describeError, exitCodeFor } from '../../../src/cli/errors.ts'
 import { sizeText } from '../../../src/cli/output/amounts.ts'
@@ -85,7 +85,7 @@ function agent(fields: Partial<AgentState> = {}): AgentState {
 }
 
 test('a plan counts how many tasks fit', () => {
-  const verdict = judge(agent(), { request: { cpus: 1, mem: 512 }, attributes: [] })
+  const verdict = checkFit(agent(), { request: { cpus: 1, mem: 512 }, attributes: [] })
   assert.is(verdict.fits, 2)
   assert.equal(verdict.lacks, [])
 })
@@ -95,7 +95,7 @@ test('a plan names every insufficient resource, and by how much', () => {
     allocated_resources: scalars('cpus:3'),
     offered_resources: scalars('cpus:0.5;mem:100'),
   })
-  const { fits, lacks } = judge(busy, {
+  const { fits, lacks } = checkFit(busy, {
     request: { cpus: 1, mem: 2000, disk: 5 },
     attributes: ['rack:r7'],
   })
@@ -116,7 +116,7 @@ test('a plan for revocable tasks counts revocable resources', () => {
     allocated_resources: lend(1),
   })
   const fits = (revocable: boolean) =>
-    judge(lending, { request: { cpus: 1.5, mem: 1, revocable }, attributes: [] }).fits
+    checkFit(lending, { request: { cpus: 1.5, mem: 1, revocable }, attributes: [] }).fits
   assert.equal([fits(false), fits(true)], [0, 2])
 })
 
@@ -126,8 +126,8 @@ test('a plan includes only active agents with the wanted attributes', () => {
     hostname: 'h',
     attributes: [{ name: 'rack', type: 'TEXT' as const, text: { value: 'r7' } }],
   }
-  assert.ok(judge(agent({ agent_info: info }), wish).fits > 0)
-  assert.is(judge(agent({ agent_info: info, active: false }), wish).fits, 0)
+  assert.ok(checkFit(agent({ agent_info: info }), wish).fits > 0)
+  assert.is(checkFit(agent({ agent_info: info, active: false }), wish).fits, 0)
 })
 
 test('attributes are matched in the notation used for agents', () => {

@@ -101,32 +101,32 @@ const status = (id: string, state: 'TASK_RUNNING' | 'TASK_FINISHED') => ({
   state,
 })
 
-test('after a doubt each live task is reconciled until it is answered', () => {
+test('once all are marked unreconciled, each live task is reconciled until it is answered', () => {
   const tasks = new KnownTasks()
   tasks.launched('t1', 'a1', 0)
   tasks.launched('t2', 'a1', 0)
   tasks.launched('t3', 'a1', 0)
   tasks.heard(status('t3', 'TASK_FINISHED'), 1)
-  assert.equal(tasks.doubtful(), [])
-  tasks.doubtAll()
+  assert.equal(tasks.unreconciled(), [])
+  tasks.markAllUnreconciled()
   assert.equal(
-    tasks.doubtful().map(({ task_id }) => task_id.value),
+    tasks.unreconciled().map(({ task_id }) => task_id.value),
     ['t1', 't2'],
   )
   tasks.heard(status('t1', 'TASK_RUNNING'), 2)
-  assert.equal(tasks.doubtful(), [{ task_id: { value: 't2' }, agent_id: { value: 'a1' } }])
+  assert.equal(tasks.unreconciled(), [{ task_id: { value: 't2' }, agent_id: { value: 'a1' } }])
 })
 
-test('only a task that should be starting is doubted for its silence', () => {
+test('only a task that should be starting is reconciled when no status arrives', () => {
   const tasks = new KnownTasks()
   tasks.launched('silent', 'a1', 0)
   tasks.launched('running', 'a1', 0)
   tasks.heard(status('running', 'TASK_RUNNING'), 10)
-  tasks.doubtSilent(29_999, 30_000)
-  assert.equal(tasks.doubtful(), [])
-  tasks.doubtSilent(30_000, 30_000)
+  tasks.markSilentUnreconciled(29_999, 30_000)
+  assert.equal(tasks.unreconciled(), [])
+  tasks.markSilentUnreconciled(30_000, 30_000)
   assert.equal(
-    tasks.doubtful().map(({ task_id }) => task_id.value),
+    tasks.unreconciled().map(({ task_id }) => task_id.value),
     ['silent'],
   )
 })

@@ -6,7 +6,7 @@
 import * as coordinators from '../../../actors/log/coordinator.ts'
 import * as fills from '../../../actors/log/fill.ts'
 import { type Ensemble, ensembleOf } from '../../../actors/log/quorum.ts'
-import { condemnation, load, readBody, takeOperations } from '../../../actors/log/records.ts'
+import { corruptMarker, load, readBody, takeOperations } from '../../../actors/log/records.ts'
 import { decide } from '../../../actors/log/recovery.ts'
 import * as replicas from '../../../actors/log/replica.ts'
 import type { Body, Entry, PromiseReply, RecoverReply, WriteReply } from '../../../protocol/log.ts'
@@ -451,7 +451,7 @@ export class Walk {
     this.#note('disks lost')
     this.#crash(node)
     node.disk = new Disk()
-    if (this.#random.int(2) === 0) node.disk.apply([condemnation(node.name)])
+    if (this.#random.int(2) === 0) node.disk.apply([corruptMarker(node.name)])
     node.replica = replicas.emptyReplica(node.name, node.disk.values.size > 0 ? 'CORRUPT' : 'EMPTY')
   }
 

@@ -4,7 +4,7 @@ import { newFill, onPromise, onWrite } from '../../../actors/log/fill.ts'
 import { ensembleOf, Tally } from '../../../actors/log/quorum.ts'
 import { decide, type Survey } from '../../../actors/log/recovery.ts'
 import * as replicas from '../../../actors/log/replica.ts'
-import { hear, heardOf, isBehind } from '../../../actors/log/voted.ts'
+import { hear, heardOf, isBehind } from '../../../actors/log/stale-disk.ts'
 import type { Body, RecoverReply } from '../../../protocol/log.ts'
 import { assert, suite } from '../../support/suite.ts'
 
@@ -26,7 +26,7 @@ function promised(replica: replicas.Replica, proposal: number, position?: number
 const write = (replica: replicas.Replica, proposal: number, position: number, body: Body) =>
   replicas.write(replica, { proposal, entries: [{ position, body }] })
 
-test('a promise is granted once; the same proposal may write again (§4: <= and <)', () => {
+test('a promise is granted once; the same proposal may write again', () => {
   const replica = voter()
   assert.equal(promised(replica, 3), { ...accept, end: 0 })
   assert.equal(promised(replica, 3), { type: 'REJECT', promised: 3 })
@@ -35,7 +35,7 @@ test('a promise is granted once; the same proposal may write again (§4: <= and 
   assert.equal(write(replica, 2, 2, Y), { type: 'REJECT', promised: 3 })
 })
 
-test('an explicit promise concerns its position alone, and returns what was written there (§4)', () => {
+test('an explicit promise concerns its position alone, and returns what was written there', () => {
   const replica = voter()
   promised(replica, 3)
   write(replica, 3, 1, X)
@@ -46,7 +46,7 @@ test('an explicit promise concerns its position alone, and returns what was writ
   assert.equal(write(replica, 3, 2, Y), accept)
 })
 
-test('a hole answers an explicit promise with the promise for all (§4)', () => {
+test('a hole answers an explicit promise with the promise for all', () => {
   const replica = voter()
   promised(replica, 3)
   assert.equal(promised(replica, 3, 5), { type: 'REJECT', promised: 3 })
@@ -54,7 +54,7 @@ test('a hole answers an explicit promise with the promise for all (§4)', () => 
   assert.is(replica.end, 5, 'a position that holds a promise only is in use (§2)')
 })
 
-test('late accept (§4.1): accepting a write raises the promise of its position', () => {
+test('late accept: accepting a write raises the promise of its position', () => {
   const replica = voter()
   promised(replica, 3)
   assert.equal(write(replica, 5, 7, Y), accept)
@@ -62,7 +62,7 @@ test('late accept (§4.1): accepting a write raises the promise of its position'
   assert.equal(replica.open.get(7)?.body, Y)
 })
 
-test('a replica without a vote ignores promises and writes, whatever it holds (§2, L6)', () => {
+test('a replica without a vote ignores promises and writes, whatever it holds', () => {
   for (const status of ['EMPTY', 'STARTING', 'RECOVERING', 'CORRUPT'] as const) {
     const replica = replicas.emptyReplica('a', status)
     assert.equal(promised(replica, 1), { type: 'IGNORED' })
@@ -92,7 +92,7 @@ test('CHOSEN applies to entries written under its proposal; others stay open', (
   assert.equal(replicas.missing(replica, 2), [[0, 1]])
 })
 
-test('a learned truncation moves the beginning, and answers for earlier positions (§4, §7)', () => {
+test('a learned truncation moves the beginning, and answers for earlier positions', () => {
   const replica = voter()
   replicas.learn(replica, { position: 4, body: { type: 'TRUNCATE', to: 3 } })
   assert.is(replica.begin, 3)
@@ -100,7 +100,7 @@ test('a learned truncation moves the beginning, and answers for earlier position
   assert.equal(write(replica, 9, 2, X), { type: 'IGNORED' })
 })
 
-test('a filled position gets the body of the highest proposal in a quorum (§5, §14)', () => {
+test('a filled position gets the body of the highest proposal in a quorum', () => {
   const fill = newFill(three, 7, 9)
   onPromise(fill, 'a', { ...accept, performed: 3, body: X })
   assert.equal(onPromise(fill, 'b', { ...accept, performed: 5, body: Y }), { type: 'WRITE' })
@@ -111,7 +111,7 @@ test('a filled position gets the body of the highest proposal in a quorum (§5, 
   assert.equal(reverse.body, Y)
 })
 
-test('a position without writes is filled with a NOP; a promise is not a body (§5)', () => {
+test('a position without writes is filled with a NOP; a promise is not a body', () => {
   const fill = newFill(three, 7, 9)
   onPromise(fill, 'a', accept)
   onPromise(fill, 'b', accept)
@@ -120,20 +120,20 @@ test('a position without writes is filled with a NOP; a promise is not a body (�
   assert.equal(onWrite(fill, 'b', accept), { type: 'CHOSEN', body: { type: 'NOP' } })
 })
 
-test('a learned body ends a fill at once, before a quorum has answered (§5)', () => {
+test('a learned body ends a fill at once, before a quorum has answered', () => {
   const fill = newFill(three, 7, 9)
   const vote = { ...accept, learned: true, body: X }
   assert.equal(onPromise(fill, 'c', vote), { type: 'CHOSEN', body: X })
 })
 
-test('a rejected fill begins again with a higher proposal (§5)', () => {
+test('a rejected fill begins again with a higher proposal', () => {
   const fill = newFill(three, 7, 2)
   onPromise(fill, 'a', { type: 'REJECT', promised: 40 })
   assert.equal(onPromise(fill, 'b', { type: 'REJECT', promised: 8 }), { type: 'RETRY' })
   assert.is(fill.proposal, 41)
 })
 
-test('a round fails as soon as a quorum is impossible, and never hangs on mixed answers (§5)', () => {
+test('a round fails as soon as a quorum is impossible, and never hangs on mixed answers', () => {
   const five = ensembleOf(['a', 'b', 'c', 'd', 'e'])
   const tally = new Tally(five)
   tally.add('a', accept)
@@ -158,7 +158,7 @@ test('an answer from before a disk was lost does not count beside one that knows
   assert.is(after.verdict, 'ACCEPTED')
 })
 
-test('an impossible quorum size is refused (§1)', () => {
+test('an impossible quorum size is refused', () => {
   assert.is(ensembleOf(['a']).quorum, 1)
   assert.is(ensembleOf(['a', 'b', 'c', 'd', 'e']).quorum, 3)
   assert.throws(() => ensembleOf(['a', 'b', 'c'], 1), /not a majority/)
@@ -178,13 +178,13 @@ function elected(): coordinators.Coordinator {
   return coordinator
 }
 
-test('an election outbids the durable promise, and begins behind the highest end of a quorum (§6)', () => {
+test('an election outbids the durable promise, and begins behind the highest end of a quorum', () => {
   const coordinator = elected()
   assert.is(coordinator.proposal, 5)
   assert.equal(coordinators.propose(coordinator, [X]).entries, [{ position: 7, body: X }])
 })
 
-test('pipelined batches are reported chosen in order of position, however they complete (§6)', () => {
+test('pipelined batches are reported chosen in order of position, however they complete', () => {
   const coordinator = elected()
   const one = coordinators.propose(coordinator, [X, Y])
   const two = coordinators.propose(coordinator, [X])
@@ -198,7 +198,7 @@ test('pipelined batches are reported chosen in order of position, however they c
   })
 })
 
-test('after a refused write nothing more is written under that proposal (§6, the trap)', () => {
+test('after a refused write nothing more is written under that proposal', () => {
   const coordinator = elected()
   const batch = coordinators.propose(coordinator, [X])
   coordinators.onWrite(coordinator, batch, 'a', { type: 'REJECT', promised: 11 })
@@ -233,7 +233,7 @@ const voting = (more: Partial<RecoverReply> = {}): RecoverReply => ({
   ...more,
 })
 
-test('a new log begins in two phases, and only if all replicas are there (§8)', () => {
+test('a new log begins in two phases, and only if all replicas are there', () => {
   const EMPTY = { status: 'EMPTY' } as const
   const STARTING = { status: 'STARTING' } as const
   assert.equal(decide(survey('EMPTY', { b: EMPTY })), { type: 'WAIT' })
@@ -257,7 +257,7 @@ test('next to a quorum of voters a new disk is first announced, with an unused g
   })
 })
 
-test('a new disk catches up with what a quorum that knows of it reports (§8)', () => {
+test('a new disk catches up with what a quorum that knows of it reports', () => {
   const generations = { a: 3 }
   const half = { b: voting({ generations }), c: voting({ generations: { a: 2 } }) }
   assert.equal(decide(survey('EMPTY', half, { generation: 3 })), { type: 'WAIT' })
@@ -275,7 +275,7 @@ test('a new disk catches up with what a quorum that knows of it reports (§8)', 
   })
 })
 
-test('a disk that has not got its vote yet is announced as a new one (§8)', () => {
+test('a disk that has not got its vote yet is announced as a new one', () => {
   const answers = (end: number) => {
     const voted = { a: { generation: 3, promised: 0, end } }
     const told = voting({ generations: { a: 3 }, votes: voted })

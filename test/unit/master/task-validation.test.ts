@@ -1,9 +1,9 @@
 /** The rules for launching a task. */
 import {
-  judgeGroup,
-  judgeTask,
   type LaunchContext,
   normaliseTask,
+  validateTask,
+  validateTaskGroup,
 } from '../../../actors/master/offers/task-validation.ts'
 import type { ExecutorInfo, TaskInfo } from '../../../protocol/v1/index.ts'
 import { resources } from '../../../src/resources/index.ts'
@@ -40,12 +40,12 @@ const good: TaskInfo = {
 function problem(change: Partial<TaskInfo>, without: readonly (keyof TaskInfo)[] = []): string {
   const task = { ...good, ...change }
   for (const name of without) delete task[name]
-  const verdict = judgeTask(normaliseTask(task, context), context, remaining)
+  const verdict = validateTask(normaliseTask(task, context), context, remaining)
   return verdict.ok ? 'valid' : verdict.problem
 }
 
 test('a plain command is valid, and claims what it asks for', () => {
-  const verdict = judgeTask(normaliseTask(good, context), context, remaining)
+  const verdict = validateTask(normaliseTask(good, context), context, remaining)
   assert.equal(verdict.ok && verdict.claimed.tasks, [[scalar('cpus', 1)]])
 })
 
@@ -95,7 +95,7 @@ for (const [rule, change, expected, without] of rules) {
 test('an executor that already runs claims nothing more', () => {
   const task = { ...good, executor: { executor_id: { value: 'running' }, command: { value: 'x' } } }
   delete (task as Partial<TaskInfo>).command
-  const verdict = judgeTask(normaliseTask(task, context), context, remaining)
+  const verdict = validateTask(normaliseTask(task, context), context, remaining)
   assert.equal(verdict.ok && verdict.claimed.executor, [])
 })
 
@@ -111,7 +111,7 @@ const pod: ExecutorInfo = {
 
 function groupVerdict(executor: ExecutorInfo, ...tasks: TaskInfo[]): string {
   const members = tasks.map((task) => normaliseTask(task, context))
-  const verdict = judgeGroup(executor, members, context, remaining)
+  const verdict = validateTaskGroup(executor, members, context, remaining)
   return verdict.ok ? 'valid' : verdict.problem
 }
 

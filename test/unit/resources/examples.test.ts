@@ -1,4 +1,4 @@
-/** Worked examples of operations on resources. */
+/** Sequences of operations on resources. */
 import type { OfferOperation } from '../../../protocol/v1/offer.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import {
@@ -46,7 +46,7 @@ import {
   volume,
 } from './support.ts'
 
-const test = suite('worked examples')
+const test = suite('resources: sequences of operations')
 
 const apply = (available: Resources, operation: OfferOperation) =>
   must(applyOperation(available, operation))
@@ -55,7 +55,7 @@ const ownDisk = (size: number) => reserved(scalar('disk', size), dynamic('eng', 
 const engVolume = (size: number, path = '/data') =>
   ({ ...volume('v1', size, 'eng', { path }), reservations: [dynamic('eng', 'p')] }) as Resource
 
-test('E1: reserve, create and launch in one ACCEPT', () => {
+test('reserve, create and launch in one ACCEPT', () => {
   const eng = (...list: Resource[]) => allocate(collect(...list), 'eng')
   const offered = eng(...parse('cpus:8;mem:16384;disk:10000;ports:[31000-31099]'))
 
@@ -79,7 +79,7 @@ test('E1: reserve, create and launch in one ACCEPT', () => {
   same(declined, untouched)
 })
 
-test('E2: a refined reservation is removed again, a static one is not', () => {
+test('a refined reservation is removed again, a static one is not', () => {
   const start = parse('cpus(eng):4')
   const refined = reserved(scalar('cpus', 1), fixed('eng'), dynamic('eng/prod'))
   const after = apply(start, reserve([refined]))
@@ -92,7 +92,7 @@ test('E2: a refined reservation is removed again, a static one is not', () => {
   )
 })
 
-test('E3: a volume grows and shrinks', () => {
+test('a volume grows and shrinks', () => {
   const start = collect(ownDisk(1536), engVolume(512))
   const grown = apply(start, {
     type: 'GROW_VOLUME',
@@ -108,7 +108,7 @@ test('E3: a volume grows and shrinks', () => {
   refused(applyOperation(shrunk, shrink(640, 640)), 'SHRINK_VOLUME', 'shrink_volume.subtract')
 })
 
-test('E4: a MOUNT disk becomes a volume as a whole, and never merges', () => {
+test('a MOUNT disk becomes a volume as a whole, and never merges', () => {
   const disk = reserved(mountDisk(1000), dynamic('eng'))
   const source = { type: 'MOUNT' as const, mount: { root: '/mnt/a' } }
   refused(applyOperation(collect(disk), create(volume('v', 400, 'eng', { source }))), 'OPERATION')
@@ -117,7 +117,7 @@ test('E4: a MOUNT disk becomes a volume as a whole, and never merges', () => {
   assert.is(collect(mountDisk(1000), mountDisk(1000)).length, 2)
 })
 
-test('E5: ports are split and joined', () => {
+test('ports are split and joined', () => {
   const left = subtract(
     subtract(parse('ports:[31000-32000]'), parse('ports:[31005-31005]')),
     parse('ports:[31007-31007]'),
@@ -126,18 +126,18 @@ test('E5: ports are split and joined', () => {
   assert.equal(add(left, parse('ports:[31005-31005]')), [ports([31000, 31006], [31008, 32000])])
 })
 
-test('E6: subtracting too much leaves nothing and affects nothing else', () => {
+test('subtracting too much leaves nothing and affects nothing else', () => {
   assert.equal(subtract(parse('cpus:2'), parse('cpus:3')), none)
   same(subtract(parse('cpus:2;cpus(eng):2'), parse('cpus:3')), parse('cpus(eng):2'))
 })
 
-test('E7: containment does not add up over roles', () => {
+test('containment does not add up over roles', () => {
   const all = parse('cpus:2;cpus(eng):2')
   assert.not(contains(all, parse('cpus:3')))
   assert.ok(contains(all, parse('cpus:2;cpus(eng):1')))
 })
 
-test('E8: resources allocated to one role do not fit another, or none', () => {
+test('resources allocated to one role do not fit another, or none', () => {
   const eng = allocate(parse('cpus:1'), 'eng')
   const ops = allocate(parse('cpus:1'), 'ops')
   assert.not(contains(eng, ops))
@@ -145,7 +145,7 @@ test('E8: resources allocated to one role do not fit another, or none', () => {
   assert.not(contains(parse('cpus:1'), ops))
 })
 
-test('E9: one offered copy of a shared volume serves three tasks', () => {
+test('one offered copy of a shared volume serves three tasks', () => {
   const shared = allocated(sharedVolume('v', 64, 'eng'), 'eng')
   const offered = resources([allocated(scalar('cpus', 3), 'eng'), shared])
   const task = resources([allocated(scalar('cpus', 1), 'eng'), shared])
@@ -173,7 +173,7 @@ test('E9: one offered copy of a shared volume serves three tasks', () => {
   accepted(checkOperation(destroy(shared), { ...context, used: none }))
 })
 
-test('E10: a task may mount a volume elsewhere', () => {
+test('a task may mount a volume elsewhere', () => {
   const offered = collect(engVolume(512, '/data'))
   const task = collect(engVolume(512, '/mnt'))
   assert.ok(contains(offered, task))
@@ -181,12 +181,12 @@ test('E10: a task may mount a volume elsewhere', () => {
   assert.equal(subtract(offered, task), none)
 })
 
-test('E11: persistence ids are unique in a role', () => {
+test('persistence ids are unique in a role', () => {
   accepted(checkPersistenceIds([volume('v1', 1, 'eng'), volume('v1', 1, 'ops')], 'r'))
   refused(checkPersistenceIds([volume('v1', 1, 'eng'), volume('v1', 2, 'eng')], 'r'), 'S1')
 })
 
-test('E12: gpus are whole in the task and in the executor', () => {
+test('gpus are whole in the task and in the executor', () => {
   must(checkResources([scalar('gpus', 1)], 'task'))
   refused(checkResources([scalar('gpus', 0.5)], 'executor'), 'M1', 'executor')
 })

@@ -16,10 +16,10 @@ function many(count: number) {
   const node = {
     name: 'm',
     incarnation: 'now',
-    inlet: { isBehind: false },
+    receiver: { isBehind: false },
     ports: { clock: { monotonic: () => now.ms } },
     turns: { schedule() {} },
-    post: {
+    router: {
       wayTo: () => ({ connection, mailbox: (name: string, id: string) => `${name} ${id}` }),
     },
   } as unknown as Node

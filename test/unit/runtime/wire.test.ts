@@ -1,5 +1,5 @@
 import { exactPid, pid } from '../../../src/runtime/pid.ts'
-import { Assemblies } from '../../../src/runtime/remote/reassembly.ts'
+import { Reassembler } from '../../../src/runtime/remote/reassembly.ts'
 import {
   decodeFrame,
   EnvelopeReader,
@@ -103,7 +103,7 @@ test('names that cannot form a pid are refused', () => {
 test('a frame in pieces is put together again', () => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 40_000 }), (size) => {
-      const assemblies = new Assemblies()
+      const reassembler = new Reassembler()
       const body = { data: new Uint8Array(size).fill(7) }
       const envelope = encodeEnvelope('M', sender, pid('y', 'b'), 0, body, '')
       const pieces = encodePieces(() => ({ ...header, kind: KIND_PIECE }), [envelope], 4096)
@@ -112,29 +112,29 @@ test('a frame in pieces is put together again', () => {
         assert.ok(piece.length <= 4096)
         assert.is(whole, undefined)
         const { values } = decodeFrame(piece)
-        whole = assemblies.add('a', readPiece(values[0]))
+        whole = reassembler.add('a', readPiece(values[0]))
       }
       assert.equal(readEnvelope(whole?.[0], header).body, body)
-      assert.is(assemblies.bytes, 0)
+      assert.is(reassembler.bytes, 0)
     }),
   )
 })
 
 test('pieces without their beginning are ignored, and unfinished frames are bounded', () => {
-  const assemblies = new Assemblies()
+  const reassembler = new Reassembler()
   const piece = (count: number, index: number, size: number) => ({
     count,
     index,
     bytes: new Uint8Array(size),
   })
-  assert.is(assemblies.add('a', piece(3, 1, 10)), undefined)
-  assemblies.add('a', piece(3, 0, 10))
-  assert.throws(() => assemblies.add('a', piece(3, 2, 10)), /out of order/)
-  assert.is(assemblies.bytes, 0)
+  assert.is(reassembler.add('a', piece(3, 1, 10)), undefined)
+  reassembler.add('a', piece(3, 0, 10))
+  assert.throws(() => reassembler.add('a', piece(3, 2, 10)), /out of order/)
+  assert.is(reassembler.bytes, 0)
   const huge = 33 * 1024 * 1024
-  assemblies.add('a', piece(3, 0, huge))
-  assert.throws(() => assemblies.add('a', piece(3, 1, huge)), /too large/)
-  assert.is(assemblies.bytes, 0)
+  reassembler.add('a', piece(3, 0, huge))
+  assert.throws(() => reassembler.add('a', piece(3, 1, huge)), /too large/)
+  assert.is(reassembler.bytes, 0)
 })
 
 test.run()

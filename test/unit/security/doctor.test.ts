@@ -5,10 +5,10 @@ import { withoutSecrets } from '../../../src/cli/commands/debug.ts'
 import { checkExpiry, checkLogin } from '../../../src/cli/commands/doctor.ts'
 import { checkAuthority } from '../../../src/cli/doctor/authority.ts'
 import {
+  checkKillMode,
+  checkNotifySettings,
   checkSecrecy,
-  judgeKillMode,
-  judgeNotifying,
-  judgeSync,
+  checkSyncTime,
 } from '../../../src/cli/doctor/host.ts'
 import { checkMasters, checkVersions } from '../../../src/cli/doctor/masters.ts'
 import { Authority } from '../../../src/security/broker/authority.ts'
@@ -74,13 +74,13 @@ test('secrets that others on the host can read are reported, with the remedy', (
 })
 
 test('a unit that ends tasks or cannot become ready, and a slow disk, are reported', () => {
-  assert.is(judgeKillMode('LoadState=loaded\nKillMode=control-group\n').level, 'bad')
-  assert.is(judgeKillMode('KillMode=process\n').level, 'ok')
+  assert.is(checkKillMode('LoadState=loaded\nKillMode=control-group\n').level, 'bad')
+  assert.is(checkKillMode('KillMode=process\n').level, 'ok')
   const unit = (user: string) => `Type=notify\nNotifyAccess=main\nUser=${user}\n`
-  assert.equal(judgeNotifying(unit('')), [])
-  assert.match(judgeNotifying(unit('batch'))[0]?.next, 'NotifyAccess=all')
+  assert.equal(checkNotifySettings(unit('')), [])
+  assert.match(checkNotifySettings(unit('batch'))[0]?.next, 'NotifyAccess=all')
   assert.equal(
-    [5, 50, 500].map((ms) => judgeSync(ms).level),
+    [5, 50, 500].map((ms) => checkSyncTime(ms).level),
     ['ok', 'warn', 'bad'],
   )
 })

@@ -1,4 +1,4 @@
-import { invitationOf, readInvitation } from '../../../src/cli/commands/security/join-token.ts'
+import { decodeJoinToken, encodeJoinToken } from '../../../src/cli/commands/security/join-token.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('invitation to a cluster')
@@ -11,17 +11,17 @@ const invitation = {
 }
 
 test('it can be read with the line breaks of a terminal', () => {
-  const text = invitationOf(invitation).replaceAll(/(.{40})/g, '$1\r\n ')
-  assert.equal(readInvitation(text), { ok: true, value: invitation })
+  const text = encodeJoinToken(invitation).replaceAll(/(.{40})/g, '$1\r\n ')
+  assert.equal(decodeJoinToken(text), { ok: true, value: invitation })
 })
 
 test('other texts, and incomplete ones, are refused with the reason', () => {
   const problem = (text: string) => {
-    const read = readInvitation(text)
+    const read = decodeJoinToken(text)
     return read.ok ? 'none' : read.error
   }
   assert.match(problem('hello'), 'must begin with')
-  assert.match(problem(invitationOf(invitation).slice(0, -20)), 'incomplete')
+  assert.match(problem(encodeJoinToken(invitation).slice(0, -20)), 'incomplete')
 })
 
 test.run()

@@ -2,14 +2,14 @@
 import { chmodSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parse } from 'smol-toml'
-import { invitationOf } from '../../../src/cli/commands/security/join-token.ts'
+import { encodeJoinToken } from '../../../src/cli/commands/security/join-token.ts'
 import { meseta } from '../../support/meseta.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
 
 const test = suite('join')
 const member = { name: 'm1', role: 'master', cluster: 'prod', nats_url: 'tls://new:4222' }
-const token = invitationOf({ ...member, replicas: 'm1,m2,m3', credentials: 'new' })
+const token = encodeJoinToken({ ...member, replicas: 'm1,m2,m3', credentials: 'new' })
 
 function hostWith(files: Record<string, string | Buffer>) {
   const directory = temporaryDirectory('join')

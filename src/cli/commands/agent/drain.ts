@@ -128,7 +128,7 @@ const gone = command({
     }),
 })
 
-export const serviceCommands = [drain, deactivate, activate, gone] as const
+export const drainCommands = [drain, deactivate, activate, gone] as const
 
 /**
  * Finds an agent by prefix of its id or by host name, or an unlisted agent by its whole id.

@@ -18,7 +18,7 @@ import {
 } from '../../output/listing.ts'
 import type { Terminal } from '../../output/terminal.ts'
 import { age, timeMs, timestamp } from '../../output/times.ts'
-import { serviceCommands } from './drain.ts'
+import { drainCommands } from './drain.ts'
 import { prune } from './images.ts'
 
 const ls = command({
@@ -86,7 +86,7 @@ const info = command({
 export const agentCommand = noun('agent', 'Manage agents, the machines that offer resources.', [
   ls,
   info,
-  ...serviceCommands,
+  ...drainCommands,
   prune,
 ])
 

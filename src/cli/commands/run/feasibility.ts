@@ -15,13 +15,13 @@ import { type VolumeEntry, volumesOf } from '../../cluster/reserved.ts'
 import { CommandError } from '../../errors.ts'
 import { amountText } from '../../output/amounts.ts'
 import { isHostVolume, portsOf } from './container.ts'
-import { featuresWanted, lackOf } from './features.ts'
+import { featuresWanted, missingFeature } from './features.ts'
 import { frameworkOf } from './framework.ts'
 import type { RunOptions } from './index.ts'
-import { judge, type Verdict } from './plan.ts'
+import { checkFit, type Verdict } from './plan.ts'
 
 /** What decides where a task of `run` can be placed. */
-export type Wants = Pick<
+export type PlacementOptions = Pick<
   RunOptions,
   | 'image'
   | 'publish'
@@ -39,15 +39,18 @@ export type Wants = Pick<
 >
 
 /** The state of the cluster. */
-export interface Surroundings {
+export interface ClusterSnapshot {
   readonly agents: readonly AgentState[]
   readonly quotas: readonly QuotaState[]
   readonly explanations: readonly OfferExplanation[]
 }
 
 /** @throws CommandError INVALID_FRAMEWORK for an invalid role */
-export async function surroundings(client: ClusterClient, wants: Wants): Promise<Surroundings> {
-  const framework_info = frameworkOf(wants, 'plan')
+export async function readClusterSnapshot(
+  client: ClusterClient,
+  placement: PlacementOptions,
+): Promise<ClusterSnapshot> {
+  const framework_info = frameworkOf(placement, 'plan')
   const [agents, { get_quota }, { explain_offers }] = await Promise.all([
     agentsOf(client),
     client.master(GetQuota),
@@ -69,39 +72,42 @@ const passing: ReadonlySet<OfferReason> = new Set<OfferReason>([
 ])
 
 /** One result for each agent. */
-export function prospects({ agents, quotas, explanations }: Surroundings, wants: Wants): Verdict[] {
-  const { cpus, mem, disk, gpus, revocable, attribute: attributes, role } = wants
+export function feasibility(
+  { agents, quotas, explanations }: ClusterSnapshot,
+  placement: PlacementOptions,
+): Verdict[] {
+  const { cpus, mem, disk, gpus, revocable, attribute: attributes, role } = placement
   const request = { cpus, mem, disk, gpus, revocable }
   const volumes = volumesOf(agents)
-  const features = featuresWanted(wants)
-  const quota = quotaRoom(quotas, wants)
+  const features = featuresWanted(placement)
+  const quota = quotaRoom(quotas, placement)
   const bars = new Map(
     explanations
       .filter(({ reason }) => !passing.has(reason))
       .map(({ agent_id, message }) => [agent_id.value, message] as const),
   )
   return agents.map((agent) => {
-    const verdict = judge(seenBy(agent, role), { request, attributes })
+    const verdict = checkFit(seenBy(agent, role), { request, attributes })
     const bar = bars.get(verdict.agentId)
-    const lack = lackOf(agent, features)
+    const lack = missingFeature(agent, features)
     const lacks = [
       ...(bar === undefined ? [] : [bar]),
       ...(lack === undefined ? [] : [lack]),
-      ...portLacks(agent, wants),
+      ...portLacks(agent, placement),
       ...verdict.lacks.filter((lack) => bar === undefined || lack !== 'the agent is not active'),
-      ...volumesWanted(wants).flatMap(({ id }) =>
+      ...volumesWanted(placement).flatMap(({ id }) =>
         volumeProblem(volumes, verdict.agentId, id, role),
       ),
       ...quota.lacks,
     ]
     // A volume is in one place, and most have one user at a time.
-    const most = volumesWanted(wants).length > 0 ? 1 : quota.fits
+    const most = volumesWanted(placement).length > 0 ? 1 : quota.fits
     return { ...verdict, lacks, fits: lacks.length > 0 ? 0 : Math.min(verdict.fits, most) }
   })
 }
 
 /** `db:data`: the volume db, mounted at data. */
-export function volumesWanted({ volume }: Pick<Wants, 'volume'>): VolumeRequest[] {
+export function volumesWanted({ volume }: Pick<PlacementOptions, 'volume'>): VolumeRequest[] {
   const persistent = volume.filter((text) => !isHostVolume(text))
   return persistent.map((text) => {
     const [id = '', path, mode] = text.split(':')
@@ -115,17 +121,17 @@ export function volumesWanted({ volume }: Pick<Wants, 'volume'>): VolumeRequest[
  */
 export function requireVolumes(
   { agents, awaited }: { agents: readonly AgentState[]; awaited: number },
-  wants: Wants,
+  placement: PlacementOptions,
 ): void {
   if (awaited > 0) return
   const volumes = volumesOf(agents)
-  for (const { id } of volumesWanted(wants)) {
+  for (const { id } of volumesWanted(placement)) {
     const named = volumes.filter((volume) => volume.id === id)
-    if (named.some(({ resource }) => isAllocatableTo(resource, wants.role))) continue
+    if (named.some(({ resource }) => isAllocatableTo(resource, placement.role))) continue
     const [other] = named
     throw new CommandError(
       'NOT_FOUND',
-      `role ${wants.role} has no volume ${id}`,
+      `role ${placement.role} has no volume ${id}`,
       other === undefined
         ? 'To list volumes: meseta volume ls'
         : `Role ${other.role} has one: add --role ${other.role}`,
@@ -167,12 +173,12 @@ function volumeProblem(
 }
 
 /** Requested host ports that the agent does not have free. */
-function portLacks({ total_resources = [] }: AgentState, wants: Wants): string[] {
+function portLacks({ total_resources = [] }: AgentState, placement: PlacementOptions): string[] {
   const ranges = total_resources.flatMap(({ name, ranges }) =>
     name === 'ports' ? (ranges?.range ?? []) : [],
   )
   const offered = ranges.map(({ begin, end }) => `${begin}-${end}`).join(', ') || 'none'
-  return portsOf(wants).flatMap(({ host }) =>
+  return portsOf(placement).flatMap(({ host }) =>
     host === undefined || ranges.some(({ begin, end }) => begin <= host && host <= end)
       ? []
       : [`port ${host}: the agent offers ${offered}`],
@@ -180,14 +186,14 @@ function portLacks({ total_resources = [] }: AgentState, wants: Wants): string[]
 }
 
 /** How many such tasks fit into the limits of the role and its parents. */
-function quotaRoom(quotas: readonly QuotaState[], wants: Wants) {
+function quotaRoom(quotas: readonly QuotaState[], placement: PlacementOptions) {
   const lacks: string[] = []
   let fits = Number.POSITIVE_INFINITY
   for (const { role, limits = {}, consumed = {} } of quotas) {
-    if (role !== wants.role && !wants.role.startsWith(`${role}/`)) continue
+    if (role !== placement.role && !placement.role.startsWith(`${role}/`)) continue
     for (const name of ['cpus', 'mem', 'disk'] as const) {
       const limit = limits[name]?.value
-      const wanted = wants[name]
+      const wanted = placement[name]
       if (limit === undefined || wanted === 0) continue
       const left = Math.max(0, limit - (consumed[name]?.value ?? 0))
       // Both are in thousandths.

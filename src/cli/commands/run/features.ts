@@ -45,7 +45,10 @@ export function featuresWanted({
  * `images: it does not run as root`, or undefined. An agent that does not report its features may
  * have all.
  */
-export function lackOf({ agent_info }: AgentState, wanted: readonly Feature[]): string | undefined {
+export function missingFeature(
+  { agent_info }: AgentState,
+  wanted: readonly Feature[],
+): string | undefined {
   for (const { name, missing } of agent_info.features ?? []) {
     if (missing !== undefined && wanted.includes(name as Feature))
       return `${agentFeatures[name as Feature]}: ${missing}`
@@ -62,7 +65,7 @@ export async function unableAgents(client: ClusterClient, options: Options): Pro
   if (wanted.length === 0) return new Set()
   const { agents, recovered_agents } = (await client.master(GetAgents)).get_agents
   const lacks = agents.flatMap((agent) => {
-    const lack = lackOf(agent, wanted)
+    const lack = missingFeature(agent, wanted)
     return lack === undefined ? [] : [{ id: agent.agent_info.id?.value ?? '', lack }]
   })
   if (lacks.length > 0 && lacks.length === agents.length && recovered_agents.length === 0) {

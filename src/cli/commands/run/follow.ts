@@ -42,7 +42,7 @@ export interface FollowRun {
 }
 
 /** Time after the grace period for the statuses of killed tasks to arrive. */
-const newsMs = 5000
+const statusWaitMs = 5000
 /** How long a run that timed out waits to learn why its tasks never ran. */
 const reasonMs = 2000
 
@@ -51,10 +51,10 @@ export async function follow(run: FollowRun): Promise<number> {
   const { client, options, terminal } = run
   // Fails early, with the right exit code, if there is no leader.
   await client.master(GetMaster)
-  const { specs, group, wants, helpers } = run.work ?? singleWork(run)
+  const { specs, group, wants: placement, helpers } = run.work ?? singleWork(run)
   await checkVolumes(client, options)
   const unable = new Set<string>()
-  for (const each of wants) for (const id of await unableAgents(client, each)) unable.add(id)
+  for (const each of placement) for (const id of await unableAgents(client, each)) unable.add(id)
   const single = specs.length === 1 && group === undefined
   const isHelper = ({ spec }: TaskProgress) => helpers.has(spec.name)
   const outputs: Promise<void>[] = []
@@ -117,7 +117,7 @@ export async function follow(run: FollowRun): Promise<number> {
     )
   })
   const stop = stopReason(run.timeoutMs, terminal)
-  const explanation = explainWaiting(client, wants[0] ?? options, terminal, () =>
+  const explanation = explainWaiting(client, placement[0] ?? options, terminal, () =>
     tasks.progress.every(({ state, done }) => done || state === 'WAITING'),
   )
   try {
@@ -131,7 +131,7 @@ export async function follow(run: FollowRun): Promise<number> {
         terminal.note(`timed out after ${after}${launched ? ': killing' : ''}`)
       } else if (first !== 'closed') terminal.note('killing')
       tasks.stop(connected.driver)
-      await Promise.race([finished, ended, pause(run.graceMs + newsMs)])
+      await Promise.race([finished, ended, pause(run.graceMs + statusWaitMs)])
     } else all = first
     if (first === 'closed') {
       output?.catch(() => undefined)

@@ -10,7 +10,7 @@ import { renderJson, renderTable } from '../../output/listing.ts'
 import type { Terminal } from '../../output/terminal.ts'
 import { parseDuration } from '../../output/times.ts'
 import { containerOf, portsOf } from './container.ts'
-import { prospects, surroundings } from './feasibility.ts'
+import { feasibility, readClusterSnapshot } from './feasibility.ts'
 import { follow } from './follow.ts'
 import { callerName } from './framework.ts'
 import { groupWork } from './group.ts'
@@ -264,7 +264,7 @@ export const runCommand = command({
     const times = checked(options, operands)
     if (options.plan) {
       return withCluster(options, async (client) =>
-        plan(prospects(await surroundings(client, options), options), options, terminal),
+        plan(feasibility(await readClusterSnapshot(client, options), options), options, terminal),
       )
     }
     if (operands.length === 0 && options.image === '' && options.file === '') {

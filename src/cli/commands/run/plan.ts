@@ -4,10 +4,10 @@ import type { Attribute } from '../../../../protocol/v1/resources.ts'
 import type { AgentState } from '../../../../protocol/v1/state.ts'
 import type { Request } from '../../../framework/index.ts'
 import { equalAttributes, parseAttributes } from '../../../resources/index.ts'
-import { amountsOf, amountText, lentOf } from '../../output/amounts.ts'
+import { amountsOf, amountText, revocableAmountsOf } from '../../output/amounts.ts'
 
 /** Requirements of a task other than resources. */
-export interface Wish {
+export interface Requirements {
   readonly request: Request
   /** Each must be one of the agent's, in the notation of `--attributes`: `rack:r7`. */
   readonly attributes: readonly string[]
@@ -29,12 +29,12 @@ const dimensions = ['cpus', 'mem', 'disk', 'gpus'] as const
  * Checks the resources that are neither used nor offered to a framework. Reservations of other
  * roles count as free.
  */
-export function judge(agent: AgentState, { request, attributes }: Wish): Verdict {
+export function checkFit(agent: AgentState, { request, attributes }: Requirements): Verdict {
   const total = amountsOf(agent.total_resources)
   const used = amountsOf(agent.allocated_resources)
   const offered = amountsOf(agent.offered_resources)
-  const lent = lentOf(request.revocable === true ? agent.total_resources : [])
-  const lentOut = [agent.allocated_resources, agent.offered_resources].map(lentOf)
+  const lent = revocableAmountsOf(request.revocable === true ? agent.total_resources : [])
+  const lentOut = [agent.allocated_resources, agent.offered_resources].map(revocableAmountsOf)
   const lacks: string[] = []
   let fits = Number.POSITIVE_INFINITY
   if (!agent.active) lacks.push('the agent is not active')

@@ -7,11 +7,11 @@ import type { ClusterClient } from '../../cluster/connection.ts'
 import { CommandError } from '../../errors.ts'
 import type { Terminal } from '../../output/terminal.ts'
 import {
-  prospects,
+  feasibility,
+  type PlacementOptions,
+  readClusterSnapshot,
   requireVolumes,
-  surroundings,
   volumesWanted,
-  type Wants,
 } from './feasibility.ts'
 import type { Verdict } from './plan.ts'
 
@@ -24,10 +24,13 @@ const lookMs = { first: 3000, max: 60_000 }
 const listedMax = 3
 
 /** @throws CommandError NOT_FOUND if waiting cannot help */
-export async function checkVolumes(client: ClusterClient, wants: Wants): Promise<void> {
-  if (volumesWanted(wants).length === 0) return
+export async function checkVolumes(
+  client: ClusterClient,
+  placement: PlacementOptions,
+): Promise<void> {
+  if (volumesWanted(placement).length === 0) return
   const { agents, recovered_agents } = (await client.master(GetAgents)).get_agents
-  requireVolumes({ agents, awaited: recovered_agents.length }, wants)
+  requireVolumes({ agents, awaited: recovered_agents.length }, placement)
 }
 
 export interface Explanation {
@@ -45,7 +48,7 @@ export interface Explanation {
  */
 export function explainWaiting(
   client: ClusterClient,
-  wants: Wants,
+  placement: PlacementOptions,
   terminal: Terminal,
   isWaiting: () => boolean,
 ): Explanation {
@@ -55,7 +58,7 @@ export function explainWaiting(
   let stopped = false
   const tell = async () => {
     if (!isWaiting()) return
-    const reason = await reasonFor(client, wants)
+    const reason = await reasonFor(client, placement)
     if (reason.kind !== told && isWaiting() && !stopped) terminal.note(`waiting: ${reason.text}`)
     told = reason.kind
   }
@@ -80,9 +83,9 @@ interface Reason {
   readonly text: string
 }
 
-async function reasonFor(client: ClusterClient, wants: Wants): Promise<Reason> {
+async function reasonFor(client: ClusterClient, placement: PlacementOptions): Promise<Reason> {
   try {
-    return summaryOf(prospects(await surroundings(client, wants), wants))
+    return summaryOf(feasibility(await readClusterSnapshot(client, placement), placement))
   } catch (error) {
     if (!(error instanceof CommandError)) throw error
     return { kind: error.code, text: error.message }

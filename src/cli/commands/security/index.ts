@@ -23,7 +23,7 @@ import { type Listing, renderJson, renderListing } from '../../output/listing.ts
 import { parseDuration, timestamp } from '../../output/times.ts'
 import { showFinding } from '../doctor.ts'
 import { canCommand } from './can.ts'
-import { invitationOf } from './join-token.ts'
+import { encodeJoinToken } from './join-token.ts'
 import { withOpenssl } from './openssl.ts'
 import { tokenCommand } from './token.ts'
 
@@ -289,7 +289,9 @@ const issue = command({
     const path = authority.credentialsPath(name)
     if (options.join) {
       const credentials = readFileSync(path, 'utf8')
-      return terminal.out(`${invitationOf({ ...authority.memberOf(role, name), credentials })}\n`)
+      return terminal.out(
+        `${encodeJoinToken({ ...authority.memberOf(role, name), credentials })}\n`,
+      )
     }
     terminal.out(`${path}\n`)
     terminal.note(`Use it with: ${useOf(authority, role, name)}`)

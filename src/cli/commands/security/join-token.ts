@@ -6,7 +6,7 @@ import Type, { type Static } from 'typebox'
 import { checker } from '../../../../protocol/message.ts'
 import { err, ok, type Result } from '../../../../protocol/result.ts'
 
-const Invitation = Type.Object({
+const JoinToken = Type.Object({
   /** Name in the credentials, and of the node that uses them. */
   name: Type.String(),
   role: Type.String(),
@@ -17,24 +17,24 @@ const Invitation = Type.Object({
   /** For a master: the names of all masters. */
   replicas: Type.Optional(Type.String()),
 })
-export type Invitation = Static<typeof Invitation>
+export type JoinToken = Static<typeof JoinToken>
 
-const check = checker('invitation', Invitation)
+const check = checker('invitation', JoinToken)
 const prefix = 'meseta1.'
 
-export function invitationOf(invitation: Invitation): string {
-  return prefix + Buffer.from(JSON.stringify(invitation)).toString('base64url')
+export function encodeJoinToken(joinToken: JoinToken): string {
+  return prefix + Buffer.from(JSON.stringify(joinToken)).toString('base64url')
 }
 
 /** Parses such a text, even if a terminal has broken it into lines. The error is a sentence. */
-export function readInvitation(text: string): Result<Invitation> {
+export function decodeJoinToken(text: string): Result<JoinToken> {
   const joined = text.replaceAll(/\s/g, '')
   if (!joined.startsWith(prefix)) return err(`the token must begin with ${prefix}`)
   try {
     const json = Buffer.from(joined.slice(prefix.length), 'base64url').toString()
     const value: unknown = JSON.parse(json)
     const problem = check(value)
-    return problem === undefined ? ok(value as Invitation) : err(problem)
+    return problem === undefined ? ok(value as JoinToken) : err(problem)
   } catch {
     return err('the token is incomplete')
   }

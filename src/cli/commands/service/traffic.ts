@@ -64,7 +64,7 @@ function shareIn(text: string): readonly [version: string, share: number] {
 }
 
 /** `shop.example.com/cart`, `port 8080`. */
-function placeOf({ listen, hosts, path }: Route): string {
+function addressOf({ listen, hosts, path }: Route): string {
   const shared = hosts.length === 0 && path === '/' ? [] : [`${hosts.join(', ')}${path}`]
   return [...(listen === undefined ? [] : [`port ${listen}`]), ...shared].join(', ')
 }
@@ -84,7 +84,7 @@ const listing: Listing<Route> = {
   columns: [
     { title: 'SERVICE', value: ({ service }) => service },
     { title: 'KIND', value: ({ kind }) => kind },
-    { title: 'REACHED AT', value: placeOf },
+    { title: 'REACHED AT', value: addressOf },
     { title: 'INSTANCES', value: ({ targets }) => String(targets.length), right: true },
     { title: 'TRAFFIC BY VERSION', value: (route) => sharesOf(route) || '-' },
   ],

@@ -174,7 +174,7 @@ function startFailed(name: string, error: unknown): CommandError {
  * A transport that reports once that it waits for the broker, and then waits for as long as it
  * takes.
  */
-export function patientTransport(
+export function retryingTransport(
   once: Transport,
   forEver: Transport,
   report: (problem: string) => void,

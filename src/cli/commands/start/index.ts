@@ -37,21 +37,21 @@ import {
   defaultNodeName,
   type HostOptions,
   hostModule,
-  patientTransport,
   requireDirectories,
+  retryingTransport,
 } from './host.ts'
 import { builtInModules, loadModule } from './modules.ts'
 import { serviceManager } from './systemd.ts'
 
 /** How long `connect` waits for the broker: practically for ever. */
-const patienceMs = 2 ** 40
+const retryTimeoutMs = 2 ** 40
 
 /** `meseta start MODULE [options of the module]` */
 export const startCommand: CliCommand = command({
   name: 'start',
   operands: '<module> [options...]',
   passThrough: true,
-  strangers:
+  unknownOptionHint:
     'Put options of the module after its name, as in: meseta start agent --work-dir /srv/meseta',
   summary: 'Run a node in the foreground: a master, an agent or a custom module.',
   about:
@@ -147,8 +147,8 @@ async function serve(
   process.env.MESETA_NATS_URL = settings.nats_url
   const log = pinoLog({ level, ...(format === 'auto' ? {} : { pretty: format === 'pretty' }) })
   const systemd = serviceManager(process.env, (problem) => log.write('warn', problem))
-  const [once, forEver] = [0, patienceMs].map((ms) => transportOf(settings, ms, name))
-  const transport = patientTransport(once!, forEver!, (problem) => {
+  const [once, forEver] = [0, retryTimeoutMs].map((ms) => transportOf(settings, ms, name))
+  const transport = retryingTransport(once!, forEver!, (problem) => {
     log.write('warn', problem)
     systemd.status(problem)
   })

@@ -33,8 +33,8 @@ export const attachCommand = command({
   run: ({ options, operands, terminal }) =>
     withCluster(options, async (client) => {
       const task = await findRunningTask(client, operands[0]!)
-      const place = { client, agentId: task.agent_id.value }
-      const write = inputOf({ ...place, containerId: containerOf(task) })
+      const target = { client, agentId: task.agent_id.value }
+      const write = inputOf({ ...target, containerId: containerOf(task) })
       const hasTerminal = task.container?.tty_info !== undefined
       if (hasTerminal) await write({ tty_info: windowInfo() })
       const typing = typeInto(write, { terminal: hasTerminal, closes: false })
@@ -50,11 +50,11 @@ export const attachCommand = command({
 
 /** Prints both outputs until the task has ended. */
 async function show(task: Task, lines: number, client: ClusterClient, terminal: Terminal) {
-  const place = { client, agentId: task.agent_id.value, taskId: task.task_id.value }
+  const target = { client, agentId: task.agent_id.value, taskId: task.task_id.value }
   const follow = async (name: string, write: (data: Uint8Array) => void) => {
     const path = `${sandboxPath(task)}/${name}`
-    const offset = await offsetOfLast(followCall(place), path, lines)
-    await followFile({ ...place, path, offset, write, ended: () => false })
+    const offset = await offsetOfLast(followCall(target), path, lines)
+    await followFile({ ...target, path, offset, write, ended: () => false })
   }
   await Promise.all([follow('stdout', terminal.out), follow('stderr', terminal.err)])
 }

@@ -17,7 +17,7 @@ import { SupervisedChild } from './child.ts'
 import { killProcessesIn } from './leftovers.ts'
 import { freePort } from './occupied.ts'
 import { awaitAgents } from './ready.ts'
-import { agentFace, agentFlags, masterFlags, masterNames } from './shares.ts'
+import { agentFlags, agentListenerAddress, masterFlags, masterNames } from './shares.ts'
 
 export interface ClusterOptions {
   readonly cluster: string
@@ -101,7 +101,9 @@ export class LocalCluster {
     for (const url of this.#natsUrl.split(',')) onChange(`broker       ${url}`)
     const ports = await Promise.all(range(agents).map(() => freePort(0)))
     // Starts in parallel with the masters, which others wait for, so it adds no time.
-    const gateway = this.#startGateway(ports.map((port, index) => agentFace(index, port)))
+    const gateway = this.#startGateway(
+      ports.map((port, index) => agentListenerAddress(index, port)),
+    )
     const names = masterNames(masters)
     await Promise.all(names.map((name) => this.#startChild(name, 'master', masterFlags(names))))
     const machine = { cpus: systemHost.cpus(), memoryMb: systemHost.memory() / 2 ** 20 }
@@ -139,14 +141,14 @@ export class LocalCluster {
    * A cluster without web pages is still useful, so a failure to serve them is only reported.
    * @param faces the addresses of agents
    */
-  async #startGateway(faces: readonly string[]): Promise<void> {
+  async #startGateway(listeners: readonly string[]): Promise<void> {
     const { httpPort, onChange } = this.#options
     for (let attempt = 1; ; attempt++) {
       const listen = `127.0.0.1:${await freePort(httpPort)}`
       try {
         // A port of an agent that was taken since must not prevent the web pages either.
-        const agents = attempt < gatewayAttempts ? faces : []
-        const flags = agents.map((face) => ['--agents', face] as const)
+        const agents = attempt < gatewayAttempts ? listeners : []
+        const flags = agents.map((listener) => ['--agents', listener] as const)
         await this.#startChild('gateway', 'gateway', [['--listen', listen], ...flags])
         this.#webAddress = `http://${listen}`
         return

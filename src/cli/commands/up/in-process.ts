@@ -18,7 +18,7 @@ import type { ClusterOptions } from './cluster.ts'
 import { killProcessesIn } from './leftovers.ts'
 import { freePort } from './occupied.ts'
 import { awaitAgents } from './ready.ts'
-import { agentFace, agentFlags, masterFlags, masterNames } from './shares.ts'
+import { agentFlags, agentListenerAddress, masterFlags, masterNames } from './shares.ts'
 
 /** The part of a cluster that `up` needs, wherever its nodes run. */
 export class InProcessCluster {
@@ -46,17 +46,17 @@ export class InProcessCluster {
     const names = masterNames(masters)
     await Promise.all(names.map((name) => this.#host('master', name, masterFlags(names))))
     const machine = { cpus: systemHost.cpus(), memoryMb: systemHost.memory() / 2 ** 20 }
-    const faces: string[] = []
+    const listeners: string[] = []
     for (let index = 0; index < agents; index++) {
       const port = await freePort(0)
-      faces.push(agentFace(index, port))
+      listeners.push(agentListenerAddress(index, port))
       const flags = agentFlags(machine, index, agents, this.#options.resources, port)
       await this.#host('agent', `agent-${index + 1}`, flags)
     }
     const listen = `127.0.0.1:${await freePort(this.#options.httpPort)}`
     await this.#host('gateway', 'gateway', [
       ['--listen', listen],
-      ['--agents', faces],
+      ['--agents', listeners],
     ])
     this.#webAddress = `http://${listen}`
     if (this.#options.scheduler) await this.#host('scheduler', 'scheduler', [])

@@ -75,7 +75,7 @@ export function masterFlags(names: readonly string[]): ReadonlyArray<readonly [s
 const registrationBackoffMs = 50
 
 /** The loopback address at which the gateway serves the agent with this index for Mesos clients. */
-export function agentFace(index: number, port: number): string {
+export function agentListenerAddress(index: number, port: number): string {
   return `agent-${index + 1}=${loopback}:${port}`
 }
 

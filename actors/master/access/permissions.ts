@@ -60,8 +60,10 @@ export function permissionsForOtherPrincipal(framework: Framework, call: Call): 
 /** The permissions that an operation on resources requires. */
 export function permissionsForOperation(operation: OfferOperation): Permission[] {
   const { reserve, unreserve, create, destroy, grow_volume, shrink_volume } = operation
-  const each = (list: readonly Resource[] = [], demand: (resource: Resource) => Permission) =>
-    list.map((resource) => demand(upgrade(resource)))
+  const each = (
+    list: readonly Resource[] = [],
+    permissionFor: (resource: Resource) => Permission,
+  ) => list.map((resource) => permissionFor(upgrade(resource)))
   const resized = [grow_volume?.volume, shrink_volume?.volume].filter((each) => each !== undefined)
   return [
     ...permissionsForReservation(reserve),
@@ -85,12 +87,14 @@ export function requiredPermissions(
       // Schedulers and gateways need them, and have no name in the rules.
       return caller === undefined ? [] : [['view_flags', undefined]]
     case 'TEARDOWN':
-      return demandsFor([state.frameworks.get(call.teardown.framework_id.value)])
+      return permissionsForFrameworks([state.frameworks.get(call.teardown.framework_id.value)])
     case 'KILL_TASK':
-      return demandsFor(ownersOf(state, call.kill_task))
+      return permissionsForFrameworks(ownersOf(state, call.kill_task))
     case 'RESCIND_OFFERS': {
       const offers = selectOffers(state, call.rescind_offers)
-      return demandsFor(offers.ok ? offers.value.map(({ framework }) => framework) : [])
+      return permissionsForFrameworks(
+        offers.ok ? offers.value.map(({ framework }) => framework) : [],
+      )
     }
     case 'UPDATE_QUOTA':
       return call.update_quota.quota_configs.map(({ role }) => ['update_quotas', role])
@@ -135,7 +139,7 @@ export function requiredPermissions(
  * To interfere with frameworks. If there are none, only a rule for all frameworks permits the call,
  * so that its answer tells others nothing.
  */
-function demandsFor(frameworks: readonly (Framework | undefined)[]): Permission[] {
+function permissionsForFrameworks(frameworks: readonly (Framework | undefined)[]): Permission[] {
   const principals = new Set(frameworks.map((framework) => framework?.info.principal))
   if (principals.size === 0) principals.add(undefined)
   return [...principals].map((principal) => ['teardown_frameworks', principal])

@@ -22,7 +22,7 @@ const GONE = new Set(['DISCONNECTED', 'NO_ACTOR'])
  * Calls `free` if a quorum would promise. Otherwise refuses the owner, with the time to wait if
  * known.
  */
-export function canvass(
+export function preVote(
   state: WriterState,
   { holder, ms }: Lease,
   isCurrent: () => boolean,
@@ -53,9 +53,9 @@ export function canvass(
     const willing = votes.filter(({ remaining_ms }) => remaining_ms === 0).length
     if (willing >= quorum) {
       const spareMs = former.holder === self ? 0 : former.untilMs - cx.monotonic()
-      const fate = fateOf(former.holder, outcomes.get(former.holder))
-      if (spareMs <= 0 || fate === 'GONE') end(free)
-      else if (fate === 'ALIVE') wait(former.holder, spareMs)
+      const liveness = livenessOf(former.holder, outcomes.get(former.holder))
+      if (spareMs <= 0 || liveness === 'GONE') end(free)
+      else if (liveness === 'ALIVE') wait(former.holder, spareMs)
       else cx.after('patience', Math.min(spareMs, ABSENCE_MS), () => wait(former.holder, spareMs))
     } else if (willing + replicas.length - outcomes.size < quorum) {
       const waits = votes.map(({ remaining_ms }) => remaining_ms).sort((a, b) => a - b)
@@ -70,7 +70,7 @@ export function canvass(
       outcomes.set(node, outcome)
       const told = outcome.ok ? outcome.value.former : undefined
       if (told !== undefined) {
-        const untilMs = cx.monotonic() - told.ended_ms + timing.patienceMs
+        const untilMs = cx.monotonic() - told.ended_ms + timing.leaseGraceMs
         if (untilMs > former.untilMs) former = { holder: told.holder, untilMs }
       }
       consider()
@@ -82,7 +82,7 @@ export function canvass(
  * The state of a lease holder, according to its own replica. A restarted replica has forgotten the
  * lease.
  */
-function fateOf(
+function livenessOf(
   holder: string,
   outcome: Outcome<Answer> | undefined,
 ): 'GONE' | 'ALIVE' | 'UNKNOWN' {

@@ -1,5 +1,5 @@
 /**
- * The seals of a log's records: four bytes per position. Seals of other keys are kept separately
+ * The checksums of a log's records: four bytes per position. Checksums of other keys are kept separately
  * (src/adapters/storage/checksummed-store.ts).
  */
 import type { Checksums } from '../../src/adapters/storage/checksummed-store.ts'
@@ -10,31 +10,31 @@ const TABLE = 1024
 
 interface Table {
   /** 0: none. */
-  readonly seals: Int32Array
+  readonly checksums: Int32Array
   count: number
 }
 
-export class PositionSeals implements Checksums {
+export class PositionChecksums implements Checksums {
   readonly #others = new Map<string, number>()
   readonly #tables = new Map<number, Table>()
 
   get(key: string): number | undefined {
     const position = positionOf(key)
     if (position === undefined) return this.#others.get(key)
-    return this.#tables.get(Math.floor(position / TABLE))?.seals[position % TABLE] || undefined
+    return this.#tables.get(Math.floor(position / TABLE))?.checksums[position % TABLE] || undefined
   }
 
-  set(key: string, seal: number): void {
+  set(key: string, checksum: number): void {
     const position = positionOf(key)
     if (position === undefined) {
-      this.#others.set(key, seal)
+      this.#others.set(key, checksum)
       return
     }
     const number = Math.floor(position / TABLE)
-    const table = this.#tables.get(number) ?? { seals: new Int32Array(TABLE), count: 0 }
+    const table = this.#tables.get(number) ?? { checksums: new Int32Array(TABLE), count: 0 }
     this.#tables.set(number, table)
-    if (table.seals[position % TABLE] === 0) table.count++
-    table.seals[position % TABLE] = seal
+    if (table.checksums[position % TABLE] === 0) table.count++
+    table.checksums[position % TABLE] = checksum
   }
 
   delete(key: string): void {
@@ -45,8 +45,8 @@ export class PositionSeals implements Checksums {
     }
     const number = Math.floor(position / TABLE)
     const table = this.#tables.get(number)
-    if (table === undefined || table.seals[position % TABLE] === 0) return
-    table.seals[position % TABLE] = 0
+    if (table === undefined || table.checksums[position % TABLE] === 0) return
+    table.checksums[position % TABLE] = 0
     table.count--
     if (table.count === 0) this.#tables.delete(number)
   }

@@ -9,7 +9,7 @@ import { Allocation, InverseAllocation } from '../../protocol/allocator.ts'
 import { message } from '../../protocol/message.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { shuffle } from './draw.ts'
-import { askBack } from './maintenance.ts'
+import { requestInverseOffers } from './maintenance.ts'
 import type { Agent } from './model.ts'
 import { Run } from './run.ts'
 import type { AllocatorState, RunUnderWay } from './state.ts'
@@ -110,7 +110,7 @@ function endRun(state: AllocatorState, current: RunUnderWay, cx: Context): void 
   const { agents, ofInterval, ms } = current
   state.current = undefined
   state.timings.run.add(ms)
-  const inverse_offers = askBack(state.cluster, agents, cx.monotonic())
+  const inverse_offers = requestInverseOffers(state.cluster, agents, cx.monotonic())
   if (inverse_offers.length > 0) cx.send(state.master, InverseAllocation, { inverse_offers })
   if (ofInterval) awaitInterval(state, cx)
   if (state.queuedMs !== undefined) cx.send(cx.self, RunAllocation, {})

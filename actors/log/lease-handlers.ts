@@ -1,14 +1,14 @@
 /** Handles messages about leases. The decisions are in lease.ts. */
 import type { Canvass, Grant, Lease, Release } from '../../protocol/log.ts'
 import type { Context, Handlers } from '../../src/runtime/index.ts'
-import { afterLearning } from './catching-up.ts'
 import { forgotten, granted, grantReply, holderOf, noLease, remainingFor } from './lease.ts'
 import * as replicas from './replica.ts'
 import type { ReplicaState } from './state.ts'
+import { afterLearning } from './waiters.ts'
 
 type Messages = readonly [typeof Grant, typeof Release, typeof Canvass]
 
-export const leasing: Handlers<ReplicaState, Messages> = {
+export const leaseHandlers: Handlers<ReplicaState, Messages> = {
   GRANT(state, request, cx) {
     const now = cx.monotonic()
     const reply = isTooLong(state, request.lease, cx)

@@ -5,15 +5,18 @@
 import { failure } from '../../protocol/errors.ts'
 import { type Initialize, Recover, type RecoverReply } from '../../protocol/log.ts'
 import type { Context, Handlers } from '../../src/runtime/index.ts'
-import { waitFor } from './catching-up.ts'
 import { whenDurable } from './journal.ts'
-import { waitForForgotten } from './leasing.ts'
+import { waitForForgotten } from './lease-handlers.ts'
 import { type Decision, decide } from './recovery.ts'
 import { noteGeneration, rejoin, setStatus } from './replica.ts'
-import { drawn, type ReplicaState, replicaOf, timing } from './state.ts'
-import { hear, heardOf } from './voted.ts'
+import { hear, heardOf } from './stale-disk.ts'
+import { type ReplicaState, randomDuration, replicaOf, timing } from './state.ts'
+import { waitFor } from './waiters.ts'
 
-export const recovering: Handlers<ReplicaState, readonly [typeof Recover, typeof Initialize]> = {
+export const recoveryHandlers: Handlers<
+  ReplicaState,
+  readonly [typeof Recover, typeof Initialize]
+> = {
   RECOVER(state, { node, generation, replicas, quorum }, cx) {
     const { ensemble } = state.args
     const isOne = ensemble.replicas.includes(node)
@@ -64,7 +67,7 @@ function survey(state: ReplicaState, cx: Context): void {
       state.surveys++
       act(state, cx, decision)
     } else if (outstanding === 0) {
-      cx.after('survey', drawn(timing.recoverRetryMs, cx.random), () => survey(state, cx))
+      cx.after('survey', randomDuration(timing.recoverRetryMs, cx.random), () => survey(state, cx))
     }
   }
   askOthers(state, cx, timing.recoverAttemptMs, (other, answer, outstanding) => {

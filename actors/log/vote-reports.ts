@@ -1,11 +1,11 @@
 /**
  * The writer tells all replicas how far each has voted, so that a replica with an outdated copy of
- * its disk is detected (voted.ts).
+ * its disk is detected (stale-disk.ts).
  */
 import { type Generations, Heard, type Voted } from '../../protocol/log.ts'
 import type { Context } from '../../src/runtime/index.ts'
+import { laterOf } from './stale-disk.ts'
 import { replicaOf, timing } from './state.ts'
-import { laterOf } from './voted.ts'
 import type { WriterState } from './writer-state.ts'
 
 /**

@@ -57,12 +57,12 @@ export function latestVotes(all: readonly Votes[]): Votes {
 
 /** Records a report. Returns false if it contains nothing new. */
 export function hear(replica: Replica, heard: Votes): boolean {
-  const news = Object.entries(heard).filter(([node, voted]) =>
+  const later = Object.entries(heard).filter(([node, voted]) =>
     isBehind(heardOf(replica, node), voted),
   )
-  if (news.length === 0) return false
+  if (later.length === 0) return false
   replica.votes = { ...replica.votes }
-  for (const [node, voted] of news) replica.votes[node] = laterOf(heardOf(replica, node), voted)
+  for (const [node, voted] of later) replica.votes[node] = laterOf(heardOf(replica, node), voted)
   replica.changes.push({ type: 'METADATA' })
   return true
 }

@@ -9,7 +9,7 @@ import type { Client } from './model.ts'
  * The current shares by which the policy orders the two.
  * @example `by share: role 'dev' has 40 % of the cluster now, role 'ops' 10 % at weight 2`
  */
-export function rivalry(cluster: Cluster, first: Client, other: Client): string {
+export function explainOrder(cluster: Cluster, first: Client, other: Client): string {
   const { settings, tree } = cluster
   if (settings.policy.order === 'drawn') return 'at random'
   const sides = partingOf(cluster, first, other).map(({ name, node }, index) => {

@@ -10,7 +10,7 @@ import { markSoon, whenDurable } from './journal.ts'
 import { collects, learnedTo, missing } from './replica.ts'
 import { type ReplicaState, replicaOf, timing, WAITERS_MAX } from './state.ts'
 
-export const catchingUp: Handlers<ReplicaState, readonly [typeof CatchUp, typeof CaughtUp]> = {
+export const catchUpHandlers: Handlers<ReplicaState, readonly [typeof CatchUp, typeof CaughtUp]> = {
   CATCH_UP(state, { to, proposal = 1 }, cx) {
     if (state.waiters.length >= WAITERS_MAX) {
       const details = { log: state.args.id, limit: WAITERS_MAX, what: 'requests to catch up' }
