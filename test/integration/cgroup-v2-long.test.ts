@@ -93,6 +93,11 @@ bootable('tasks are kept to their limits and disk quotas', { timeoutMs: 2 * boot
   assert.match(said, 'as root: 0', said)
   assert.match(said, 'disk quotas: 0', said)
   assert.match(said, 'as another user: 0', said)
+  assert.equal(
+    said.match(/skipped: [^\r\n]*/g),
+    ['skipped: limits: an agent can begin in its control group again while limited tasks run'],
+    'only the user who is not root leaves out a test',
+  )
 })
 
 for (const version of [1, 2]) {
@@ -103,10 +108,11 @@ for (const version of [1, 2]) {
       const swap = join(temporaryDirectory('kernel'), 'swap')
       writeFileSync(swap, '')
       truncateSync(swap, 512 * 2 ** 20)
-      await bundled('src/containers/images/main', 'images/main')
+      await bundled('src/containers/images/main', 'containers/images/main')
       const init = swapScript(await bundled('test/integration/kernel/memory'))
       const said = await boot(init, `ubd0=${swap}`, `version=${version}`)
       assert.match(said, 'with swap: 0', said)
+      assert.not.match(said, 'skipped: ', said)
     },
   )
 }

@@ -119,11 +119,14 @@ limited(
         const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').replace(/.*\) /, '').split(' ')
         return sum + Number(fields[11]) + Number(fields[12])
       }, 0)
-    const [before, beganMs] = [ticks(), performance.now()]
-    await until(() => performance.now() - beganMs > 2000, { what: 'two seconds' })
-    const share = (ticks() - before) / 100 / ((performance.now() - beganMs) / 1000)
-    // A busy machine may give it less.
-    assert.ok(share < 0.55, `it had ${share} processors`)
+    const [beganMs, before] = [performance.now(), ticks()]
+    // The kernel takes an overrun back in later periods, so only the average is limited.
+    const isLimited = () => {
+      const used = (ticks() - before) / 100
+      const seconds = (performance.now() - beganMs) / 1000
+      return seconds > 2 && used / seconds < 0.55
+    }
+    await until(isLimited, { what: 'an average of half a processor' })
   },
 )
 
