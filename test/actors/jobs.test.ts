@@ -1,5 +1,5 @@
 /** Jobs on a whole cluster in memory. */
-import { workFamilies } from '../../actors/gateway/metrics/work-families.ts'
+import { workloadFamilies } from '../../actors/gateway/metrics/workload-families.ts'
 import type { RunState } from '../../protocol/work.ts'
 import { stream } from '../../src/adapters/index.ts'
 import { exposition } from '../../src/exposition.ts'
@@ -56,7 +56,7 @@ test('runs are counted after they are no longer listed', async () => {
     await w.until(async () => (await ends(w, 'good')).at(-1) === `${number} finished`)
   }
   const { jobs } = (await w.call({ type: 'GET_JOBS' })).get_jobs
-  const text = exposition(workFamilies([], jobs))
+  const text = exposition(workloadFamilies([], jobs))
   assert.match(text, 'meseta_job_runs_ended_total{job_name="bad",outcome="failed"} 3\n')
   assert.match(text, 'meseta_job_runs_ended_total{job_name="good",outcome="failed"} 0\n')
   assert.match(text, /last_success_timestamp_seconds\{job_name="good"\} 17672\d+/)

@@ -1,7 +1,7 @@
 /** What Prometheus and exporters for Mesos read of a gateway. */
 import { readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { workFamilies } from '../../actors/gateway/metrics/work-families.ts'
+import { workloadFamilies } from '../../actors/gateway/metrics/workload-families.ts'
 import { proxyFamilies } from '../../actors/proxy/metrics.ts'
 import { systemClock } from '../../src/adapters/index.ts'
 import { ProxyServer } from '../../src/proxy/server.ts'
@@ -66,7 +66,7 @@ test('the dashboard and the alerts use series that exist', slow, async () => {
   // Only with a quota.
   names.add('meseta_quota_consumed').add('meseta_role_share_ratio')
   // Only with a scheduler of services and jobs.
-  for (const { name } of workFamilies([], [])) names.add(name)
+  for (const { name } of workloadFamilies([], [])) names.add(name)
   // Proxies have their own page.
   const idle = { clock: systemClock, host: '', port: 0, connectionsMax: 1, answerMs: 1 }
   for (const { name, type } of proxyFamilies(new ProxyServer({ ...idle, log() {} })))

@@ -17,7 +17,7 @@ import { documentResponse } from '../v0/responses.ts'
 import { clusterFamilies, type MetricValues } from './cluster-families.ts'
 import { queueMetrics, withMesosNames } from './mesos-names.ts'
 import { nodeFamilies } from './node-families.ts'
-import { workFamilies } from './work-families.ts'
+import { workloadFamilies } from './workload-families.ts'
 
 /** The gateway's own series are available even if no master answers. */
 const scrapeTimeoutMs = 2000
@@ -139,7 +139,7 @@ async function readWorkloads(context: GatewayContext): Promise<Family[]> {
     askScheduler(GetServices, {}, context),
     askScheduler(GetJobs, {}, context),
   ])
-  return workFamilies(get_services.services, get_jobs.jobs)
+  return workloadFamilies(get_services.services, get_jobs.jobs)
 }
 
 function refused(error: unknown): undefined {

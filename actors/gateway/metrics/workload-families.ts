@@ -5,7 +5,7 @@ import type { Family, Sample } from '../../../src/exposition.ts'
 /** Ends of a run. Those that have not happened yet are 0, so that an increase can be seen. */
 const outcomes = ['finished', 'failed', 'missed', 'skipped', 'stopped']
 
-export function workFamilies(
+export function workloadFamilies(
   services: readonly ServiceState[],
   jobs: readonly JobState[],
 ): Family[] {
