@@ -71,9 +71,9 @@ const behaviour = table<State, [], State>({
   messages: [],
   init(state, cx) {
     const { server } = state
-    cx.subscribe(subjects(cx.cluster).workEvent, ({ data }) => hear(server, data, cx))
-    cx.whenReconnected(() => read(server, cx))
-    read(server, cx)
+    cx.subscribe(subjects(cx.cluster).workEvent, ({ data }) => onRouteEvent(server, data, cx))
+    cx.whenReconnected(() => syncRoutes(server, cx))
+    syncRoutes(server, cx)
     return state
   },
   handlers: {},
@@ -88,7 +88,7 @@ const behaviour = table<State, [], State>({
   },
 })
 
-function hear(server: ProxyServer, data: Uint8Array, cx: Context): void {
+function onRouteEvent(server: ProxyServer, data: Uint8Array, cx: Context): void {
   const decoded = decode(data)
   const event = decoded.ok ? validateWorkEvent(decoded.value.value) : decoded
   if (!event.ok) {
@@ -109,7 +109,7 @@ interface Page {
 }
 
 /** Reads the whole table, and repeats this at intervals. */
-function read(server: ProxyServer, cx: Context): void {
+function syncRoutes(server: ProxyServer, cx: Context): void {
   const known = server.table.revisions()
   const pages: Page[] = []
   const ask = (paging: object): void => {
@@ -119,7 +119,7 @@ function read(server: ProxyServer, cx: Context): void {
       const decoded = outcome.ok ? decode(outcome.value) : undefined
       const page = decoded?.ok ? (decoded.value.value as Page) : undefined
       if (page?.get_routes === undefined) {
-        cx.after('read', READ_AGAIN_MS, () => read(server, cx))
+        cx.after('read', READ_AGAIN_MS, () => syncRoutes(server, cx))
         return
       }
       pages.push(page)
@@ -129,7 +129,7 @@ function read(server: ProxyServer, cx: Context): void {
       }
       server.table.replace(joinPages(pages).get_routes?.routes ?? [], known)
       server.update()
-      cx.after('read', READ_MS, () => read(server, cx))
+      cx.after('read', READ_MS, () => syncRoutes(server, cx))
     })
   }
   ask({})
@@ -148,7 +148,7 @@ function addressOf(options: ProxyOptions, flag: Flag): { host: string; port: num
 }
 
 /** Explains how to avoid an address that is in use. */
-async function listening<T>(flag: Flag, work: Promise<T>): Promise<T> {
+async function withListenHint<T>(flag: Flag, work: Promise<T>): Promise<T> {
   try {
     return await work
   } catch (error) {
@@ -159,7 +159,7 @@ async function listening<T>(flag: Flag, work: Promise<T>): Promise<T> {
 
 const metricsLimits = { headerBytesMax: 16_384, connectionsMax: 100 }
 
-function metricsPage(server: ProxyServer, { url }: Request): Response {
+function handleMetrics(server: ProxyServer, { url }: Request): Response {
   if (new URL(url).pathname !== '/metrics') return new Response('See /metrics.\n', { status: 404 })
   return new Response(exposition(proxyFamilies(server)), {
     headers: { 'content-type': expositionType },
@@ -183,11 +183,12 @@ export default nodeModule({
       log: (level, message) => ports.log.write(level, message),
     })
     const address = options.metrics === '' ? undefined : addressOf(options, 'metrics')
-    const port = await listening('listen', server.start())
+    const port = await withListenHint('listen', server.start())
     ports.log.write('info', `serving services on port ${port}`)
-    const page = (request: Request) => metricsPage(server, request)
+    const handler = (request: Request) => handleMetrics(server, request)
     const metrics =
-      address && (await listening('metrics', ports.http.listen(address, metricsLimits, page)))
+      address &&
+      (await withListenHint('metrics', ports.http.listen(address, metricsLimits, handler)))
     if (metrics !== undefined) ports.log.write('info', `serving metrics on port ${metrics.port}`)
     const args = { options, server, metrics }
     return [child({ id: 'proxy', behaviour, args, restart: 'permanent' })]

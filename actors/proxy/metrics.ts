@@ -1,8 +1,8 @@
 /** The proxy's counts as Prometheus' families, named as those of the gateway. */
 
 import { type Family, type Sample, single } from '../../src/exposition.ts'
+import { latencyBuckets, type VersionMetrics } from '../../src/proxy/metrics.ts'
 import type { ProxyServer } from '../../src/proxy/server.ts'
-import { bounds, type Counts } from '../../src/proxy/tally.ts'
 
 type Labels = Readonly<Record<string, string>>
 
@@ -17,7 +17,7 @@ export function proxyFamilies(server: ProxyServer): Family[] {
     type: Family['type'],
     name: string,
     help: string,
-    samples: (counts: Counts, labels: Labels) => Sample[],
+    samples: (counts: VersionMetrics, labels: Labels) => Sample[],
   ): Family => ({
     ...{ name: `meseta_proxy_${name}`, type, help },
     samples: all.flatMap(({ counts, labels }) => samples(counts, labels)),
@@ -26,7 +26,7 @@ export function proxyFamilies(server: ProxyServer): Family[] {
     type: 'counter' | 'gauge',
     name: string,
     help: string,
-    of: (c: Counts) => number,
+    of: (c: VersionMetrics) => number,
   ) => family(type, name, help, (counts, labels) => [{ labels, value: of(counts) }])
   return [
     family('counter', 'requests_total', 'Answers to clients.', ({ answers }, labels) =>
@@ -36,8 +36,8 @@ export function proxyFamilies(server: ProxyServer): Family[] {
       'counter',
       'failures_total',
       'Instances that could not be reached, broke off, or did not answer in time.',
-      ({ breakdowns }, labels) =>
-        [...breakdowns].map(([reason, value]) => ({ labels: { ...labels, reason }, value })),
+      ({ upstreamErrors }, labels) =>
+        [...upstreamErrors].map(([reason, value]) => ({ labels: { ...labels, reason }, value })),
     ),
     family(
       'histogram',
@@ -69,10 +69,10 @@ export function proxyFamilies(server: ProxyServer): Family[] {
   ]
 }
 
-function histogram({ times, answers, seconds }: Counts, labels: Labels): Sample[] {
+function histogram({ times, answers, seconds }: VersionMetrics, labels: Labels): Sample[] {
   const count = [...answers.values()].reduce((sum, value) => sum + value, 0)
   let sum = 0
-  const buckets = bounds.map((bound, index) => {
+  const buckets = latencyBuckets.map((bound, index) => {
     sum += times[index] as number
     return { suffix: '_bucket', labels: { ...labels, le: String(bound) }, value: sum }
   })

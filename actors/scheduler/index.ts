@@ -3,13 +3,8 @@
  * every framework can use.
  *
  * Of several schedulers, one leads. Each has replicas of two logs: one elects the leader, the other
- * stores the records (records.ts). If the leader is lost, its lease runs out and another one takes
+ * stores the records (store.ts). If the leader is lost, its lease runs out and another one takes
  * over. Tasks keep running meanwhile. The new leader compares what should run with what does.
- *
- * service.ts     decides for one service          pure
- * placement.ts   finds a place for a task         pure
- * desk.ts        feeds both with offers, statuses and the time
- * calls.ts       handles operators' calls
  */
 import Type from 'typebox'
 import { child, nodeModule, pid, supervisor } from '../../src/runtime/index.ts'

@@ -1,7 +1,7 @@
 /**
  * The elected scheduler. It reads the records, and subscribes with the id of its predecessor, so
  * that it gets the existing tasks. From then on everything happens in the SDK's actor, whose
- * callbacks call the desk.
+ * callbacks update the scheduler's state.
  *
  * It is supervised together with its election: if one of them fails, both start again. If the
  * cluster has an unrelated scheduler, it may end, and its node with it (exclusive.ts).
@@ -16,21 +16,28 @@ import {
   type Pid,
   table,
 } from '../../src/runtime/index.ts'
-import { serve } from './api/calls.ts'
+import { serveCalls } from './api/calls.ts'
 import { removalsIn } from './api/idempotency.ts'
-import { look } from './evaluate.ts'
+import { evaluate } from './evaluate.ts'
 import { Exclusive, whenAlone } from './exclusive.ts'
 import type { Job } from './jobs/reconciler.ts'
-import { JobWork, jobPrefix } from './jobs/workload.ts'
-import { scaleAll } from './services/autoscaler.ts'
+import { JobWorkload, jobPrefix } from './jobs/workload.ts'
+import { startAutoscaler } from './services/autoscaler.ts'
 import { followVolumes } from './services/moved-volumes.ts'
 import { hasStorage, type Service } from './services/reconciler.ts'
-import type { Homes } from './services/storage.ts'
+import type { VolumeBindings } from './services/storage.ts'
 import { storagePrefix } from './services/storage-calls.ts'
-import { isServed, ServiceWork, servicePrefix } from './services/workload.ts'
-import { type Desk, enter, lookSoon, maintenanceMs, newDesk, updated } from './state.ts'
-import { type Loaded, load, Records } from './store.ts'
-import type { Member } from './task-records.ts'
+import { isServed, ServiceWorkload, servicePrefix } from './services/workload.ts'
+import {
+  addWorkload,
+  createState,
+  maintenanceMs,
+  onStatusUpdate,
+  type SchedulerState,
+  scheduleEvaluation,
+} from './state.ts'
+import { loadRecords, RecordStore, type StoredRecord } from './store.ts'
+import type { TaskRecord } from './task-records.ts'
 
 export interface LeaderArgs {
   /** The state with the records. */
@@ -52,7 +59,7 @@ interface FrameworkRecord {
 /** Tasks survive a week without a scheduler. */
 const FAILOVER_SECONDS = 7 * 86_400
 
-const workPrefixes = [servicePrefix, jobPrefix, storagePrefix]
+const workloadPrefixes = [servicePrefix, jobPrefix, storagePrefix]
 
 export const LEADER_ID = 'scheduler-leader'
 
@@ -67,11 +74,13 @@ const behaviour = table<LeaderArgs, readonly [typeof Elected], LeaderArgs>({
   handlers: {
     ELECTED(args, _elected, cx) {
       cx.log('info', 'became the leading scheduler')
-      load(cx, args.state, (loaded) => {
+      loadRecords(cx, args.state, (loaded) => {
         const hasWork = loaded.some(({ name }) =>
-          workPrefixes.some((each) => name.startsWith(each)),
+          workloadPrefixes.some((each) => name.startsWith(each)),
         )
-        whenAlone({ hasWork, isNew: loaded.length === 0 }, cx, () => identified(args, loaded, cx))
+        whenAlone({ hasWork, isNew: loaded.length === 0 }, cx, () =>
+          ensureFrameworkId(args, loaded, cx),
+        )
       })
     },
   },
@@ -82,15 +91,15 @@ const behaviour = table<LeaderArgs, readonly [typeof Elected], LeaderArgs>({
 })
 
 /** Writes the framework's id before it is used. */
-function identified(args: LeaderArgs, loaded: readonly Loaded[], cx: Context): void {
+function ensureFrameworkId(args: LeaderArgs, loaded: readonly StoredRecord[], cx: Context): void {
   const known = loaded.find(({ name }) => name === frameworkRecord)
   if (known !== undefined) {
     subscribe(args, loaded, known.document as FrameworkRecord, cx)
     return
   }
   const record: FrameworkRecord = { id: cx.newId(), isUnused: true }
-  new Records(cx, args.state, loaded).put(frameworkRecord, record, () =>
-    load(cx, args.state, (all) => subscribe(args, all, record, cx)),
+  new RecordStore(cx, args.state, loaded).put(frameworkRecord, record, () =>
+    loadRecords(cx, args.state, (all) => subscribe(args, all, record, cx)),
   )
 }
 
@@ -100,7 +109,7 @@ function identified(args: LeaderArgs, loaded: readonly Loaded[], cx: Context): v
  */
 function subscribe(
   args: LeaderArgs,
-  loaded: readonly Loaded[],
+  loaded: readonly StoredRecord[],
   { id, isUnused = false }: FrameworkRecord,
   cx: Context,
 ): void {
@@ -113,13 +122,13 @@ function subscribe(
   const runs = jobs.flatMap(({ runs }) => runs)
   const members = [...services, ...runs].flatMap(({ members }) => members)
   // The last leader may have died before it sent the kill, so decide again.
-  for (const member of members) delete member.ending
-  let desk: Desk | undefined
-  const kept = loaded.filter(({ name }) => name.startsWith(storagePrefix))
+  for (const task of members) delete task.ending
+  let state: SchedulerState | undefined
+  const retainedVolumes = loaded.filter(({ name }) => name.startsWith(storagePrefix))
   const storageRole = args.role === '*' ? args.name.replaceAll(/[^\w-]/g, '-') : args.role
   const roles = [args.role]
   // Only if needed, because access rules of the master may not allow this role.
-  if (kept.length > 0 || services.some(hasStorage)) roles.push(storageRole)
+  if (retainedVolumes.length > 0 || services.some(hasStorage)) roles.push(storageRole)
   const framework = {
     id: { value: id },
     name: args.name,
@@ -137,18 +146,18 @@ function subscribe(
       { type: 'REGION_AWARE' as const },
     ],
   }
-  const tasks = members.map(({ task_id, agent_id }: Member) => ({
+  const tasks = members.map(({ task_id, agent_id }: TaskRecord) => ({
     taskId: task_id,
     agentId: agent_id,
   }))
   const options = {
     framework,
     tasks,
-    callbacks: callbacks(() => desk as Desk),
+    callbacks: callbacks(() => state as SchedulerState),
     deferred: isUnused,
   }
   const begin = (driver: Driver, own: Context) => {
-    const records = new Records(own, args.state, loaded)
+    const records = new RecordStore(own, args.state, loaded)
     const add = (role: string) => {
       if (framework.roles.includes(role)) return
       // For later subscriptions.
@@ -162,88 +171,92 @@ function subscribe(
     const roles = { main: args.role, storage: storageRole, add }
     let isDeferred = isUnused
     const exclusive = new Exclusive(own)
-    if (kept.length > 0) exclusive.working()
+    if (retainedVolumes.length > 0) exclusive.working()
     const begin = () => {
       exclusive.working()
       if (!isDeferred) return
       isDeferred = false
       records.put(frameworkRecord, { id }, () => driver.subscribe())
     }
-    const made = newDesk({ cx: own, driver, records, exclusive, look, roles, begin })
-    desk = made
-    made.removals = removalsIn(loaded)
-    for (const { name, document } of kept) {
-      made.kept.set(name.slice(storagePrefix.length), (document as { homes: Homes }).homes)
+    const created = createState({ cx: own, driver, records, exclusive, evaluate, roles, begin })
+    state = created
+    created.removals = removalsIn(loaded)
+    for (const { name, document } of retainedVolumes) {
+      created.retainedVolumes.set(
+        name.slice(storagePrefix.length),
+        (document as { homes: VolumeBindings }).homes,
+      )
     }
-    for (const service of services) enter(made, new ServiceWork(service, isServed(made)))
-    for (const job of jobs) enter(made, new JobWork(job, made))
-    serve(made, args.user)
+    for (const service of services)
+      addWorkload(created, new ServiceWorkload(service, isServed(created)))
+    for (const job of jobs) addWorkload(created, new JobWorkload(job, created))
+    serveCalls(created, args.user)
     exclusive.check()
-    scaleAll(made)
+    startAutoscaler(created)
   }
   cx.spawn({ ...scheduler(options, begin), restart: 'temporary' })
 }
 
-function callbacks(desk: () => Desk): SchedulerCallbacks {
+function callbacks(state: () => SchedulerState): SchedulerCallbacks {
   return {
     subscribed({ masterInfo }) {
-      desk().region = masterInfo?.domain?.fault_domain?.region.name
+      state().region = masterInfo?.domain?.fault_domain?.region.name
       // It may have been cut off while another scheduler started.
-      desk().exclusive.check()
-      desk().offers.clear()
-      desk().asks.clear()
-      lookSoon(desk())
+      state().exclusive.check()
+      state().offers.clear()
+      state().isRevived.clear()
+      scheduleEvaluation(state())
     },
     offers(offers) {
       for (const offer of offers) {
-        desk().offers.set(offer.id.value, offer)
-        desk().agents.set(offer.agent_id.value, { offer, atMs: desk().cx.monotonic() })
-        if (offer.unavailability === undefined) keepAgent(desk(), offer.agent_id.value)
+        state().offers.set(offer.id.value, offer)
+        state().agents.set(offer.agent_id.value, { offer, atMs: state().cx.monotonic() })
+        if (offer.unavailability === undefined) keepAgent(state(), offer.agent_id.value)
       }
-      followVolumes(desk(), offers)
-      lookSoon(desk())
+      followVolumes(state(), offers)
+      scheduleEvaluation(state())
     },
-    unsatisfiable: (all) => desk().prospects.told(all),
-    rescinded: (offerId) => void desk().offers.delete(offerId),
+    unsatisfiable: (all) => state().feasibility.onUnsatisfiable(all),
+    rescinded: (offerId) => void state().offers.delete(offerId),
     failure({ agentId = '', executorId }) {
-      if (executorId === undefined) desk().agents.delete(agentId)
+      if (executorId === undefined) state().agents.delete(agentId)
     },
-    update: (status) => updated(desk(), status),
+    update: (status) => onStatusUpdate(state(), status),
     inverseOffers(offers, driver) {
       driver.acceptInverse(offers)
       for (const { agent_id, unavailability } of offers) {
         if (agent_id !== undefined)
-          leaveAgent(desk(), agent_id.value, maintenanceMs({ unavailability }))
+          vacateAgent(state(), agent_id.value, maintenanceMs({ unavailability }))
       }
     },
     error(error) {
       if (error.code !== 'FRAMEWORK_REMOVED') throw error
       // Its tasks are gone, too. Start again as a new framework.
-      desk().records.remove(frameworkRecord, () => {
+      state().records.remove(frameworkRecord, () => {
         throw error
       })
     },
   }
 }
 
-function leaveAgent(desk: Desk, agentId: string, beginMs: number): void {
-  desk.maintenance.set(agentId, beginMs)
-  touch(desk, agentId)
-  lookSoon(desk)
+function vacateAgent(state: SchedulerState, agentId: string, beginMs: number): void {
+  state.maintenance.set(agentId, beginMs)
+  markAgentDirty(state, agentId)
+  scheduleEvaluation(state)
 }
 
 /** Its maintenance was cancelled, or its drain has ended, so tasks may stay. */
-function keepAgent(desk: Desk, agentId: string): void {
-  if (!desk.maintenance.delete(agentId)) return
-  for (const { member } of desk.tasks.values()) {
-    if (member.agent_id === agentId) delete member.leaving
+function keepAgent(state: SchedulerState, agentId: string): void {
+  if (!state.maintenance.delete(agentId)) return
+  for (const { task } of state.tasks.values()) {
+    if (task.agent_id === agentId) delete task.leaving
   }
-  touch(desk, agentId)
+  markAgentDirty(state, agentId)
 }
 
-/** Has all services and jobs with tasks on the agent decide again. */
-function touch(desk: Desk, agentId: string): void {
-  for (const { work, member } of desk.tasks.values()) {
-    if (member.agent_id === agentId) desk.touched.add(work.record)
+/** Marks the workloads with tasks on the agent for evaluation. */
+function markAgentDirty(state: SchedulerState, agentId: string): void {
+  for (const { workload, task } of state.tasks.values()) {
+    if (task.agent_id === agentId) state.dirty.add(workload.record)
   }
 }

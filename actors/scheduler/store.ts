@@ -26,18 +26,18 @@ interface Variable {
   waiting: Array<() => void>
 }
 
-export interface Loaded {
+export interface StoredRecord {
   readonly name: string
   readonly version: string
   readonly document: object
 }
 
-export class Records {
+export class RecordStore {
   readonly #cx: Context
   readonly #state: Pid
   readonly #variables = new Map<string, Variable>()
 
-  constructor(cx: Context, state: Pid, loaded: readonly Loaded[]) {
+  constructor(cx: Context, state: Pid, loaded: readonly StoredRecord[]) {
     this.#cx = cx
     this.#state = state
     for (const { name, version, document } of loaded) {
@@ -76,7 +76,7 @@ export class Records {
 
   #write(name: string, variable: Variable): void {
     const { version, document } = variable
-    const told = variable.waiting.splice(0)
+    const callbacks = variable.waiting.splice(0)
     variable.isWriting = true
     const done = (outcome: Outcome<{ readonly changed: boolean; readonly version: string }>) => {
       if (!outcome.ok) throw new Error(`could not write ${name}: ${outcome.error.message}`)
@@ -84,7 +84,7 @@ export class Records {
       if (!changed) throw new Error(`${name} was changed by another scheduler`)
       variable.version = version
       variable.isWriting = false
-      for (const then of told) then()
+      for (const then of callbacks) then()
       if (variable.waiting.length > 0 && !variable.isWriting) this.#write(name, variable)
       else if (document === undefined && variable.document === undefined)
         this.#variables.delete(name)
@@ -102,12 +102,16 @@ export class Records {
 const READS_MAX = 100
 
 /** Reads all variables, in the order of their names. */
-export function load(cx: Context, state: Pid, then: (all: readonly Loaded[]) => void): void {
+export function loadRecords(
+  cx: Context,
+  state: Pid,
+  then: (all: readonly StoredRecord[]) => void,
+): void {
   const options = { timeoutMs: TIMEOUT_MS }
   cx.ask(state, ListVariables, {}, options, (outcome) => {
     if (!outcome.ok) throw new Error(`could not read the state: ${outcome.error.message}`)
     const { names } = outcome.value
-    const found = new Map<string, Loaded>()
+    const found = new Map<string, StoredRecord>()
     let begun = 0
     let ended = 0
     const next = () => {

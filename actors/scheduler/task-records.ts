@@ -2,7 +2,7 @@
 import type { TaskStatus } from '../../protocol/v1/status.ts'
 
 /** A task from the moment it is recorded until it has ended. */
-export interface Member {
+export interface TaskRecord {
   readonly task_id: string
   /** Within its service or run, from 0. */
   readonly index: number
@@ -31,22 +31,22 @@ export interface Member {
 }
 
 /** Applies a status that is not terminal. Returns whether anything changed. */
-export function heard(member: Member, status: TaskStatus, nowMs: number): boolean {
+export function applyStatus(task: TaskRecord, status: TaskStatus, nowMs: number): boolean {
   const state =
     status.state === 'TASK_RUNNING'
       ? 'running'
       : status.state === 'TASK_UNREACHABLE'
         ? 'unreachable'
-        : member.state === 'unreachable'
+        : task.state === 'unreachable'
           ? 'starting'
-          : member.state
-  const isLeaving = status.reason === 'REASON_AGENT_DRAINING' && member.leaving !== true
-  if (isLeaving) member.leaving = true
-  if (state === member.state && status.healthy === member.healthy) return isLeaving
+          : task.state
+  const isLeaving = status.reason === 'REASON_AGENT_DRAINING' && task.leaving !== true
+  if (isLeaving) task.leaving = true
+  if (state === task.state && status.healthy === task.healthy) return isLeaving
   // If it was unreachable, it has been running all along.
-  if (state === 'running') member.running_ms ??= nowMs
-  member.state = state
-  if (status.healthy !== undefined) member.healthy = status.healthy
+  if (state === 'running') task.running_ms ??= nowMs
+  task.state = state
+  if (status.healthy !== undefined) task.healthy = status.healthy
   return true
 }
 
@@ -54,6 +54,6 @@ export function heard(member: Member, status: TaskStatus, nowMs: number): boolea
 const PAUSE_MS = 1000
 const PAUSE_MS_MAX = 300_000
 
-export function pauseAfter(failures: number, firstMs = PAUSE_MS): number {
+export function backoffMs(failures: number, firstMs = PAUSE_MS): number {
   return Math.min(firstMs * 2 ** Math.min(failures - 1, 20), PAUSE_MS_MAX)
 }

@@ -17,17 +17,17 @@ import type { RouteTarget } from '../../protocol/routes.ts'
 import type { Clock, TimerHandle } from '../runtime/ports.ts'
 import {
   cookieIn,
-  forwarded,
-  framing,
+  endToEndHeaders,
+  framingHeaders,
   hasBody,
   headOf,
   type Resource,
   trailersOf,
   upgradeHeaders,
 } from './headers.ts'
-import { CONNECT_MS, markOf, type ProxiedService } from './service.ts'
+import type { UpstreamError } from './metrics.ts'
+import { CONNECT_MS, type ProxiedService, stickyCookieOf } from './service.ts'
 import { join } from './streams.ts'
-import type { Breakdown } from './tally.ts'
 
 /** Maximum size of the headers of a request or response. */
 export const HEADER_BYTES_MAX = 64 * 1024
@@ -61,7 +61,7 @@ export interface Upgrade {
 }
 
 /** Why an instance did not respond. `idle`: a reused connection was closed. */
-export type Failure = Breakdown | 'idle'
+export type Failure = UpstreamError | 'idle'
 
 interface Attempt {
   readonly target: RouteTarget
@@ -74,11 +74,11 @@ interface Attempt {
   readonly deny: (status: number, reason: string) => void
 }
 
-export function pass(exchange: Exchange, attempt: Attempt): void {
+export function attemptRequest(exchange: Exchange, attempt: Attempt): void {
   const { service, request, response, answerMs, upgrade } = exchange
   const { target, isFresh, failed, answered, deny } = attempt
   const { clock, balancer } = service
-  const counts = service.tally.of(target.version)
+  const counts = service.metrics.of(target.version)
   const isRepeatable = safeMethods.has(request.method ?? '') && !hasBody(request)
   let outgoing: ClientRequest
   try {
@@ -89,7 +89,7 @@ export function pass(exchange: Exchange, attempt: Attempt): void {
     return
   }
   /** What it means if the connection ends now. `client`: it is the client's doing. */
-  let blame: Breakdown | 'client' = 'unreachable'
+  let blame: UpstreamError | 'client' = 'unreachable'
   let isAnswered = false
   let unused = () => {}
   let timer = clock.setTimeout(() => outgoing.destroy(), CONNECT_MS)
@@ -289,7 +289,7 @@ function addTrailers(from: IncomingMessage, to: OutgoingMessage): void {
 /** Interim responses, such as 103 Early Hints. Node has already answered `Expect` with 100. */
 function inform({ request, response }: Exchange, information: InformationEvent): void {
   if (information.statusCode === 100 || request.httpVersion !== '1.1') return
-  response.socket?.write(headOf(statusLine(information), forwarded(information)))
+  response.socket?.write(headOf(statusLine(information), endToEndHeaders(information)))
 }
 
 function statusLine(answer: Pick<IncomingMessage, 'statusCode' | 'statusMessage'>): string {
@@ -305,7 +305,7 @@ function beginAnswer(exchange: Exchange, target: RouteTarget, answer: IncomingMe
   const headers = answerHeaders(exchange, target, answer)
   // Upgrade Required must name the protocol.
   if (status === 426 && answer.headers.upgrade) headers.push('Upgrade', answer.headers.upgrade)
-  headers.push(...framing(answer, mayChunk))
+  headers.push(...framingHeaders(answer, mayChunk))
   try {
     response.writeHead(status, statusMessage, headers)
     return true
@@ -319,11 +319,11 @@ function answerHeaders(
   target: RouteTarget,
   answer: IncomingMessage,
 ): string[] {
-  const headers = forwarded(answer)
+  const headers = endToEndHeaders(answer)
   if (!service.route.sticky) return headers
-  const mark = markOf(target)
-  if (cookieIn(request, service.cookie) !== mark)
-    headers.push('Set-Cookie', `${service.cookie}=${mark}; Path=/; HttpOnly; SameSite=Lax`)
+  const cookieValue = stickyCookieOf(target)
+  if (cookieIn(request, service.cookie) !== cookieValue)
+    headers.push('Set-Cookie', `${service.cookie}=${cookieValue}; Path=/; HttpOnly; SameSite=Lax`)
   return headers
 }
 

@@ -13,7 +13,7 @@ interface Health {
   readonly untilMs: number
 }
 
-export interface Wish {
+export interface PickOptions {
   /** Instances already tried for this request. */
   readonly tried?: ReadonlySet<string>
   /** Only instances of this version, if there are any. */
@@ -27,8 +27,8 @@ export class Balancer {
   #credit = new Map<string, number>()
   readonly #health = new Map<string, Health>()
 
-  choose({ targets }: Route, nowMs: number, wish: Wish = {}): RouteTarget | undefined {
-    const { tried, version, taskId } = wish
+  choose({ targets }: Route, nowMs: number, pick: PickOptions = {}): RouteTarget | undefined {
+    const { tried, version, taskId } = pick
     const untried =
       tried === undefined ? targets : targets.filter((each) => !tried.has(each.task_id))
     const tested = untried.filter((each) => each.version === version)

@@ -7,7 +7,7 @@ import type { Socket } from 'node:net'
 import type { IsTrusted } from './trusted.ts'
 
 /** They describe one connection or the framing on it, so the proxy writes its own. */
-const ownOfConnection = new Set([
+const hopByHopHeaders = new Set([
   'connection',
   'content-length',
   'keep-alive',
@@ -34,7 +34,10 @@ const forwarding = /^(?:forwarded$|x[-_]forwarded(?:[-_]|$)|x[-_]real[-_]ip$)/
 const withoutLength = new Set(['GET', 'HEAD', 'DELETE', 'OPTIONS', 'TRACE'])
 
 /** @param isLeftOut gets the name in lower case */
-export function without(list: readonly string[], isLeftOut: (name: string) => boolean): string[] {
+export function withoutHeaders(
+  list: readonly string[],
+  isLeftOut: (name: string) => boolean,
+): string[] {
   const kept: string[] = []
   for (let index = 0; index < list.length; index += 2) {
     const name = list[index] as string
@@ -44,14 +47,14 @@ export function without(list: readonly string[], isLeftOut: (name: string) => bo
 }
 
 /** The headers that are meant for the other end, in their order and spelling. */
-export function forwarded(
+export function endToEndHeaders(
   { rawHeaders, headers }: Pick<IncomingMessage, 'rawHeaders' | 'headers'>,
   isLeftOut: (name: string) => boolean = () => false,
 ): string[] {
   const named = tokensOf(headers.connection)
-  return without(
+  return withoutHeaders(
     rawHeaders,
-    (name) => ownOfConnection.has(name) || named.includes(name) || isLeftOut(name),
+    (name) => hopByHopHeaders.has(name) || named.includes(name) || isLeftOut(name),
   )
 }
 
@@ -60,7 +63,7 @@ export function forwarded(
  * `Content-Disposition` as UTF-8, and then changes its bytes or throws.
  * @param mayChunk the receiver understands chunks
  */
-export function framing({ headers }: IncomingMessage, mayChunk: boolean): string[] {
+export function framingHeaders({ headers }: IncomingMessage, mayChunk: boolean): string[] {
   const { 'transfer-encoding': codings, 'content-length': length, trailer } = headers
   if (codings === undefined) return length === undefined ? [] : ['Content-Length', length]
   if (!mayChunk) return []
@@ -102,7 +105,7 @@ export function requestHeaders(
   const { headers, method = '' } = request
   const client = addressOf(request.socket)
   const isBelieved = isTrusted(client)
-  const kept = forwarded(
+  const kept = endToEndHeaders(
     request,
     (name) => ownOfRequest.has(name) || (!isBelieved && forwarding.test(name)),
   )
@@ -113,7 +116,7 @@ export function requestHeaders(
   kept.push('X-Forwarded-Proto', told['x-forwarded-proto']?.toString() ?? 'http')
   if (tokensOf(headers.te?.toString()).includes('trailers')) kept.push('TE', 'trailers')
   if (isUpgrade) kept.push(...upgradeHeaders(request))
-  const frame = framing(request, true)
+  const frame = framingHeaders(request, true)
   if (frame.length === 0 && !withoutLength.has(method)) frame.push('Content-Length', '0')
   kept.push(...frame)
   return kept
@@ -126,8 +129,8 @@ export function upgradeHeaders({ headers }: IncomingMessage): string[] {
 /** The trailers of a message that has ended, without those that a server may take for headers. */
 export function trailersOf({ rawTrailers }: IncomingMessage): Array<[string, string]> {
   const isHeader = (name: string) =>
-    ownOfConnection.has(name) || ownOfRequest.has(name) || forwarding.test(name)
-  return pairsOf(without(rawTrailers, isHeader))
+    hopByHopHeaders.has(name) || ownOfRequest.has(name) || forwarding.test(name)
+  return pairsOf(withoutHeaders(rawTrailers, isHeader))
 }
 
 /** The bytes of a start line and its headers, for messages that Node does not write. */

@@ -3,9 +3,9 @@
  * has reached the first one. It is also safe if the method is (RFC 9110, 9.2.1), the request has no
  * body, and no part of a response has arrived.
  */
-import { type Exchange, type Failure, pass, refuse } from './attempt.ts'
+import { attemptRequest, type Exchange, type Failure, refuse } from './attempt.ts'
 import { cookieIn } from './headers.ts'
-import { AGAIN_MS, PATIENCE_MS } from './service.ts'
+import { RETRY_MS, RETRY_TIMEOUT_MS } from './service.ts'
 
 /** Number of instances that may fail during one request. */
 const BROKEN_MAX = 2
@@ -16,14 +16,14 @@ export function forward(exchange: Exchange): void {
   const { sticky, service: name } = service.route
   const beganMs = clock.monotonic()
   const tried = new Set<string>()
-  const mark = sticky ? cookieIn(request, service.cookie) : undefined
+  const cookieValue = sticky ? cookieIn(request, service.cookie) : undefined
   const version = service.versionFor(request.headers)
   let isFresh = false
   let isLate = false
   let broken = 0
   let last = 0
   const answered = (status: number) =>
-    service.tally.of(last).answered(status, (clock.monotonic() - beganMs) / 1000)
+    service.metrics.of(last).answered(status, (clock.monotonic() - beganMs) / 1000)
   const deny = (status: number, reason: string) => {
     answered(status)
     refuse(response, status, reason, clock)
@@ -34,11 +34,11 @@ export function forward(exchange: Exchange): void {
   }
   const attempt = (): void => {
     if (response.destroyed) return
-    const target = service.choose({ tried, version, taskId: service.targetOf(mark) })
+    const target = service.choose({ tried, version, taskId: service.targetOf(cookieValue) })
     if (target === undefined) {
       tried.clear()
       if (isLate) giveUp()
-      else if (clock.monotonic() < beganMs + PATIENCE_MS) clock.setTimeout(attempt, AGAIN_MS)
+      else if (clock.monotonic() < beganMs + RETRY_TIMEOUT_MS) clock.setTimeout(attempt, RETRY_MS)
       else deny(503, `No instance of ${name} can be reached.`)
       return
     }
@@ -53,7 +53,7 @@ export function forward(exchange: Exchange): void {
       if (mayRepeat && broken < BROKEN_MAX) attempt()
       else giveUp()
     }
-    pass(exchange, { target, isFresh, failed, answered, deny })
+    attemptRequest(exchange, { target, isFresh, failed, answered, deny })
   }
   attempt()
 }

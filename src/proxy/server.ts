@@ -9,12 +9,12 @@ import type { Clock } from '../runtime/ports.ts'
 import { CLIENT_MS, HEADER_BYTES_MAX, refuse, type Upgrade } from './attempt.ts'
 import { hasBody, type Resource, requestHeaders, resourceOf } from './headers.ts'
 import { forward } from './http.ts'
+import type { ServiceMetrics } from './metrics.ts'
 import { ProxiedService } from './service.ts'
 import { forwardConnection } from './streams.ts'
 import { RouteTable } from './table.ts'
-import type { Tally } from './tally.ts'
 import type { IsTrusted } from './trusted.ts'
-import { declineOffer, passesOffer, passOffer } from './upgrades.ts'
+import { declineUpgrade, forwardsUpgrade, forwardUpgrade } from './upgrades.ts'
 
 export interface ProxyServerOptions {
   readonly clock: Clock
@@ -33,7 +33,7 @@ export interface ProxyServerOptions {
 const KEEP_ALIVE_MS = 75_000
 /** How often to retry a port that is in use. */
 const LISTEN_AGAIN_MS = 5000
-const STOP_LOOK_MS = 20
+const STOP_POLL_MS = 20
 
 /** For errors of sockets, after which `close` follows. */
 const ignore = () => {}
@@ -116,7 +116,7 @@ export class ProxyServer {
       for (const server of servers)
         if ('closeIdleConnections' in server) server.closeIdleConnections()
       if (isLate) for (const client of this.#clients) client.destroy()
-      timer = this.#options.clock.setTimeout(look, STOP_LOOK_MS)
+      timer = this.#options.clock.setTimeout(look, STOP_POLL_MS)
     }
     let timer = this.#options.clock.setTimeout(look, 0)
     await Promise.all(closed)
@@ -125,8 +125,8 @@ export class ProxyServer {
   }
 
   /** The counts of each service. */
-  *tallies(): Iterable<readonly [service: string, Tally]> {
-    for (const [name, { tally }] of this.#services) yield [name, tally]
+  *tallies(): Iterable<readonly [service: string, ServiceMetrics]> {
+    for (const [name, { metrics }] of this.#services) yield [name, metrics]
   }
 
   #sharedService({ host, path }: Resource): ProxiedService | undefined {
@@ -175,7 +175,7 @@ export class ProxyServer {
       maxHeaderSize: HEADER_BYTES_MAX,
       // Node 26 parses the body of an offer, which then cannot be read again. Node 20 lacks the option.
       shouldUpgradeCallback: (request: IncomingMessage) =>
-        !hasBody(request) || passesOffer(request),
+        !hasBody(request) || forwardsUpgrade(request),
     }
     const answer = (request: IncomingMessage, response: ServerResponse, upgrade?: Upgrade) => {
       const resource = resourceOf(request)
@@ -210,8 +210,8 @@ export class ProxyServer {
       client.off('error', ignore).on('error', ignore)
       if (rest.length > 0) client.unshift(rest)
       const begin = () => {
-        if (!passesOffer(request)) declineOffer(server, request, client)
-        else passOffer(request, client, clock, (...way) => answer(request, ...way))
+        if (!forwardsUpgrade(request)) declineUpgrade(server, request, client)
+        else forwardUpgrade(request, client, clock, (...way) => answer(request, ...way))
       }
       // Node is still busy with the parser of this connection.
       process.nextTick(inTurn, request, begin)

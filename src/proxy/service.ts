@@ -6,21 +6,21 @@ import { Agent } from 'node:http'
 import type { Route, RouteTarget } from '../../protocol/routes.ts'
 import { compilePattern, type Pattern } from '../input/regex.ts'
 import type { Clock } from '../runtime/ports.ts'
-import { Balancer, type Wish } from './balancer.ts'
-import { Tally } from './tally.ts'
+import { Balancer, type PickOptions } from './balancer.ts'
+import { ServiceMetrics } from './metrics.ts'
 
 /** Maximum time to connect to an instance. */
 export const CONNECT_MS = 2000
 /** How long a client waits if no instance accepts it, and how often they are tried. */
-export const PATIENCE_MS = 5000
-export const AGAIN_MS = 100
+export const RETRY_TIMEOUT_MS = 5000
+export const RETRY_MS = 100
 /** Maximum number of idle connections to one instance. */
 const IDLE_MAX = 256
 
 export class ProxiedService {
   readonly clock: Clock
   readonly balancer = new Balancer()
-  readonly tally = new Tally()
+  readonly metrics = new ServiceMetrics()
   #route: Route
   #header: ReadonlyArray<readonly [string, Pattern]>
   readonly #agents = new Map<string, Agent>()
@@ -48,8 +48,8 @@ export class ProxiedService {
     }
   }
 
-  choose(wish: Wish): RouteTarget | undefined {
-    return this.balancer.choose(this.#route, this.clock.monotonic(), wish)
+  choose(pick: PickOptions): RouteTarget | undefined {
+    return this.balancer.choose(this.#route, this.clock.monotonic(), pick)
   }
 
   /** Idle connections to an instance. */
@@ -78,9 +78,9 @@ export class ProxiedService {
     return `meseta-${this.#route.service}`
   }
 
-  targetOf(mark: string | undefined): string | undefined {
-    if (mark === undefined) return undefined
-    return this.#route.targets.find((target) => markOf(target) === mark)?.task_id
+  targetOf(cookieValue: string | undefined): string | undefined {
+    if (cookieValue === undefined) return undefined
+    return this.#route.targets.find((target) => stickyCookieOf(target) === cookieValue)?.task_id
   }
 
   close(): void {
@@ -90,7 +90,7 @@ export class ProxiedService {
 }
 
 /** The value of that cookie: a digest, so that it does not reveal the task id. */
-export function markOf({ task_id }: RouteTarget): string {
+export function stickyCookieOf({ task_id }: RouteTarget): string {
   return createHash('sha256').update(task_id).digest('hex').slice(0, 16)
 }
 

@@ -4,12 +4,12 @@ import { createHash } from 'node:crypto'
 import { connect, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { RouteTarget } from '../../protocol/routes.ts'
-import { AGAIN_MS, CONNECT_MS, PATIENCE_MS, type ProxiedService } from './service.ts'
+import { CONNECT_MS, type ProxiedService, RETRY_MS, RETRY_TIMEOUT_MS } from './service.ts'
 
 /** Connects a TCP client with an instance. Tries others until one accepts the connection. */
 export function forwardConnection(service: ProxiedService, client: Socket): void {
   const { clock, balancer } = service
-  const untilMs = clock.monotonic() + PATIENCE_MS
+  const untilMs = clock.monotonic() + RETRY_TIMEOUT_MS
   const tried = new Set<string>()
   client.on('error', () => client.destroy())
   const attempt = (): void => {
@@ -20,14 +20,14 @@ export function forwardConnection(service: ProxiedService, client: Socket): void
     const target = service.choose({ tried, taskId })
     if (target === undefined) {
       tried.clear()
-      if (clock.monotonic() < untilMs) clock.setTimeout(attempt, AGAIN_MS)
+      if (clock.monotonic() < untilMs) clock.setTimeout(attempt, RETRY_MS)
       else client.destroy()
       return
     }
     tried.add(target.task_id)
     const socket = connect({ host: target.address, port: target.port, noDelay: true })
     const timer = clock.setTimeout(() => socket.destroy(new Error('no connection')), CONNECT_MS)
-    const counts = service.tally.of(target.version)
+    const counts = service.metrics.of(target.version)
     const failed = () => {
       clock.clearTimeout(timer)
       counts.failed('unreachable')

@@ -7,7 +7,7 @@ import { type IncomingMessage, type Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Clock } from '../runtime/ports.ts'
 import { CLIENT_MS, type Upgrade } from './attempt.ts'
-import { headOf, without } from './headers.ts'
+import { headOf, withoutHeaders } from './headers.ts'
 
 /** The body is kept in memory until an instance takes it. */
 const BODY_BYTES_MAX = 64 * 1024
@@ -16,7 +16,7 @@ const BODY_BYTES_MAX = 64 * 1024
  * Whether the instance gets the offer. Otherwise the request is answered in HTTP/1.1, as a server
  * may always do (RFC 9110, 7.8).
  */
-export function passesOffer({ headers, httpVersion }: IncomingMessage): boolean {
+export function forwardsUpgrade({ headers, httpVersion }: IncomingMessage): boolean {
   return (
     httpVersion === '1.1' &&
     // Further requests would pass inside these, with any host, path and forwarding headers.
@@ -28,16 +28,16 @@ export function passesOffer({ headers, httpVersion }: IncomingMessage): boolean 
 }
 
 /** Gives the connection back to the server, which reads the request again without its offer. */
-export function declineOffer(server: Server, request: IncomingMessage, client: Socket): void {
+export function declineUpgrade(server: Server, request: IncomingMessage, client: Socket): void {
   const { method, url, httpVersion, rawHeaders } = request
-  const headers = without(rawHeaders, (name) => name === 'upgrade')
+  const headers = withoutHeaders(rawHeaders, (name) => name === 'upgrade')
   client.unshift(headOf(`${method} ${url} HTTP/${httpVersion}`, headers))
   client.setTimeout(0)
   server.emit('connection', client)
 }
 
 /** Reads the body, and calls `answer`. The connection ends unless the instance accepts the offer. */
-export function passOffer(
+export function forwardUpgrade(
   request: IncomingMessage,
   client: Socket,
   clock: Clock,

@@ -1,13 +1,13 @@
 /** How many instances a change may add or end: numbers, or percentages of the current count. */
 import { ok } from '../../protocol/result.ts'
-import { type Field, mustBe, percent, whole } from './fields.ts'
+import { type Field, integer, mustBe, percent } from './fields.ts'
 
 /** A percentage stays text, as `25%`, because the count may change. */
 export type Limit = number | string
 
 export const limit: Field<Limit> = {
   read(value) {
-    const number = whole(0).read(value)
+    const number = integer(0).read(value)
     if (number.ok) return number
     const share = typeof value === 'string' && value.includes('%') ? percent().read(value) : number
     return share.ok

@@ -1,4 +1,4 @@
-/** What people write who come from Marathon, Chronos, Nomad, Kubernetes or Compose. */
+/** Hints for users who come from Marathon, Chronos, Nomad, Kubernetes or Compose. */
 
 /** Their words for fields of our documents. */
 const words: Readonly<Record<string, readonly string[]>> = {
@@ -41,7 +41,7 @@ export function counterpartOf(word: string): string | undefined {
   return fields.get(plain(word))
 }
 
-/** What to do with a document of another system; undefined if it is none, as far as one can see. */
+/** What to do with a document of another system; undefined if it does not look like one. */
 export function adviceForForeign(content: unknown, name: string): string | undefined {
   const document = Array.isArray(content) ? content[0] : content
   if (typeof document !== 'object' || document === null) return undefined

@@ -15,14 +15,14 @@ import { counterpartOf } from './counterparts.ts'
 import { isTable, plainValue, typedValue } from './literal.ts'
 
 /** An error at one place. */
-export interface Fault {
+export interface FieldError {
   readonly path: readonly string[]
   /** The end of a sentence that begins with the path. */
   readonly problem: string
 }
 
 export interface Field<T> {
-  read(value: unknown): Result<T, readonly Fault[]>
+  read(value: unknown): Result<T, readonly FieldError[]>
   /** The default value; without it the field is required. */
   readonly standard?: { readonly value: T }
   /** It reads a value without quotes as it was typed. */
@@ -47,7 +47,7 @@ export function mustBe(takes: string, value: unknown) {
 }
 
 /** Reads a value from a file, which may be a `Literal`. */
-export function readAs<T>(field: Field<T>, given: unknown): Result<T, readonly Fault[]> {
+export function readAs<T>(field: Field<T>, given: unknown): Result<T, readonly FieldError[]> {
   return field.read(field.isText ? typedValue(given) : plainValue(given))
 }
 
@@ -57,12 +57,12 @@ export function optional<T>(field: Field<T>): Field<T | undefined> {
 }
 
 /** The same field with a default value. */
-export function standard<T>(field: Field<T>, value: T): Field<T> {
+export function withDefault<T>(field: Field<T>, value: T): Field<T> {
   return { ...field, standard: { value } }
 }
 
 /** The same field with another rule, which returns the end of a sentence, or undefined. */
-export function ruled<T>(field: Field<T>, rule: (value: T) => string | undefined): Field<T> {
+export function withRule<T>(field: Field<T>, rule: (value: T) => string | undefined): Field<T> {
   return {
     ...field,
     read(value) {
@@ -87,7 +87,7 @@ export function text(takes = 'text', pattern = /./s): Field<string> {
 /** Text that may be empty. */
 export const anyText = text('text', /^/)
 
-export function whole(minimum: number, maximum = Number.MAX_SAFE_INTEGER): Field<number> {
+export function integer(minimum: number, maximum = Number.MAX_SAFE_INTEGER): Field<number> {
   const upTo =
     maximum === Number.MAX_SAFE_INTEGER ? `of at least ${minimum}` : `from ${minimum} to ${maximum}`
   return {
@@ -165,11 +165,11 @@ export function list<T>(item: Field<T>): Field<readonly T[]> {
     read(value) {
       const items = Array.isArray(value) ? value : [value]
       const read = items.map((each) => readAs(item, each))
-      const faults = read.flatMap((each, index) =>
+      const errors = read.flatMap((each, index) =>
         each.ok ? [] : below(String(index), each.error),
       )
-      return faults.length > 0
-        ? err(faults)
+      return errors.length > 0
+        ? err(errors)
         : ok(read.flatMap((each) => (each.ok ? [each.value] : [])))
     },
   }
@@ -181,21 +181,21 @@ export function mapOf<T>(
   {
     takes = 'a name',
     key = /./s,
-    whole = 'a table',
+    whole: integer = 'a table',
   }: { readonly takes?: string; readonly key?: RegExp; readonly whole?: string } = {},
 ): Field<Readonly<Record<string, T>>> {
   return {
     read(value) {
-      if (!isTable(value)) return mustBe(whole, value)
-      const faults: Fault[] = []
+      if (!isTable(value)) return mustBe(integer, value)
+      const errors: FieldError[] = []
       const entries: Array<[string, T]> = []
       for (const [name, each] of Object.entries(value)) {
         const read = readAs(item, each)
-        if (!key.test(name)) faults.push({ path: [name], problem: `the name must be ${takes}` })
+        if (!key.test(name)) errors.push({ path: [name], problem: `the name must be ${takes}` })
         else if (read.ok) entries.push([name, read.value])
-        else faults.push(...below(name, read.error))
+        else errors.push(...below(name, read.error))
       }
-      return faults.length > 0 ? err(faults) : ok(Object.fromEntries(entries))
+      return errors.length > 0 ? err(errors) : ok(Object.fromEntries(entries))
     },
   }
 }
@@ -206,27 +206,27 @@ export function table<F extends Fields>(fields: F): Field<Values<F>> {
   return {
     read(value) {
       if (!isTable(value)) return mustBe('a table', value)
-      const faults: Fault[] = []
+      const errors: FieldError[] = []
       const given = new Map<string, readonly [written: string, value: unknown]>()
       for (const [written, each] of Object.entries(value)) {
         const name = written.replaceAll('-', '_')
         if (Object.hasOwn(fields, name)) given.set(name, [written, each])
-        else faults.push({ path: [written], problem: unknownField(name, names) })
+        else errors.push({ path: [written], problem: unknownField(name, names) })
       }
       const values: Record<string, unknown> = {}
       for (const [name, field] of Object.entries(fields)) {
         const [written, each] = given.get(name) ?? [name, undefined]
         // An empty value in YAML counts as missing.
         if (each === undefined || plainValue(each) === null) {
-          if (field.standard === undefined) faults.push({ path: [name], problem: 'is missing' })
+          if (field.standard === undefined) errors.push({ path: [name], problem: 'is missing' })
           else if (field.standard.value !== undefined) values[name] = field.standard.value
           continue
         }
         const read = readAs(field, each)
-        if (!read.ok) faults.push(...below(written, read.error))
+        if (!read.ok) errors.push(...below(written, read.error))
         else if (read.value !== undefined) values[name] = read.value
       }
-      return faults.length > 0 ? err(faults) : ok(values as Values<F>)
+      return errors.length > 0 ? err(errors) : ok(values as Values<F>)
     },
   }
 }
@@ -240,6 +240,6 @@ function unknownField(name: string, names: readonly string[]): string {
     : `is unknown; did you mean ${near}?`
 }
 
-function below(name: string, faults: readonly Fault[]): Fault[] {
-  return faults.map(({ path, problem }) => ({ path: [name, ...path], problem }))
+function below(name: string, errors: readonly FieldError[]): FieldError[] {
+  return errors.map(({ path, problem }) => ({ path: [name, ...path], problem }))
 }

@@ -5,7 +5,7 @@ import type { Node } from 'yaml'
 import { err, ok, type Result } from '../../protocol/result.ts'
 import { decodeText } from '../input/file-text.ts'
 import { strictJson } from '../input/json-text.ts'
-import type { Fault } from './fields.ts'
+import type { FieldError } from './fields.ts'
 import { isTable, Literal } from './literal.ts'
 
 /** Loaded on demand: most commands read no documents, and would take twice as long. */
@@ -177,8 +177,12 @@ function keysOf(dotted: string): string[] {
 }
 
 /** `web.toml:4: service.web.cpus must be ...`, one line for each error. */
-export function faultLines(name: string, file: DocumentFile, faults: readonly Fault[]): string[] {
-  return faults.map(({ path, problem }) =>
+export function faultLines(
+  name: string,
+  file: DocumentFile,
+  errors: readonly FieldError[],
+): string[] {
+  return errors.map(({ path, problem }) =>
     `${name}:${file.lineOf(path)}: ${path.join('.')} ${problem}`.replace(':  ', ': '),
   )
 }

@@ -8,12 +8,12 @@
  * [task.test]
  * command = "curl localhost:8000"
  */
-import { amount, flag, mapOf, optional, type Read, ruled, standard, table } from './fields.ts'
-import { NAME, NAME_TAKES, template, templateFault } from './spec.ts'
+import { amount, flag, mapOf, optional, type Read, table, withDefault, withRule } from './fields.ts'
+import { NAME, NAME_TAKES, template, validateTemplate } from './spec.ts'
 
 const { ports: _, health: __, gpus: ___, net: ____, ...fields } = template
 
-const task = ruled(
+const task = withRule(
   table({
     ...fields,
     /** Default: what the command line says. */
@@ -21,10 +21,10 @@ const task = ruled(
     mem: optional(amount('mem', 1)),
     disk: optional(amount('disk')),
     /** It ends when all others have ended. */
-    helper: standard(flag(), false),
+    helper: withDefault(flag(), false),
   }),
   ({ cpus = 0, mem = 0, disk = 0, ...given }) =>
-    templateFault({
+    validateTemplate({
       ...given,
       cpus,
       mem,
@@ -38,7 +38,7 @@ const task = ruled(
 export type GroupedTask = Read<typeof task>
 
 export const taskGroup = table({
-  task: ruled(mapOf(task, { takes: NAME_TAKES, key: NAME }), (tasks) =>
+  task: withRule(mapOf(task, { takes: NAME_TAKES, key: NAME }), (tasks) =>
     Object.values(tasks).every(({ helper }) => helper)
       ? 'needs a task that is not a helper'
       : undefined,

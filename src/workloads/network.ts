@@ -2,14 +2,14 @@
 import { ok } from '../../protocol/result.ts'
 import {
   type Field,
+  integer,
   mapOf,
   mustBe,
   type Read,
-  ruled,
-  standard,
   table,
   text,
-  whole,
+  withDefault,
+  withRule,
 } from './fields.ts'
 
 /** Names are also used in names of variables. */
@@ -20,7 +20,7 @@ const PORT_NAME = {
 }
 
 /** A port of the host that leads to a port in the task's own network. */
-const mapping = table({ host: standard(whole(0, 65_535), 0), to: whole(1, 65_535) })
+const mapping = table({ host: withDefault(integer(0, 65_535), 0), to: integer(1, 65_535) })
 
 /** A port of the host; 0 means any free one. */
 type Port = number | Read<typeof mapping>
@@ -29,7 +29,7 @@ const port: Field<Port> = {
   read(value) {
     if (typeof value === 'object' && value !== null && !Array.isArray(value))
       return mapping.read(value)
-    const number = whole(0, 65_535).read(value)
+    const number = integer(0, 65_535).read(value)
     return number.ok
       ? ok(number.value)
       : mustBe('a port up to 65535, or a table as in { to = 80 }', value)
@@ -50,7 +50,7 @@ export const ports: Field<Ports> = {
   },
 }
 
-export const net = ruled(text('host, none, bridge, or the name of a network'), (name) =>
+export const net = withRule(text('host, none, bridge, or the name of a network'), (name) =>
   /^[\w.-]+$/.test(name) ? undefined : `is not the name of a network: ${name}`,
 )
 
@@ -90,7 +90,7 @@ export function networkOf({ net, ports }: Networked): string | undefined {
 }
 
 /** The end of a sentence. */
-export function networkFault({ net, ports }: Networked): string | undefined {
+export function validateNetwork({ net, ports }: Networked): string | undefined {
   if (net === 'none' && Object.keys(ports).length > 0) return 'has ports, but no network'
   const mapped = Object.entries(ports).find(([, port]) => typeof port === 'object')
   return net === 'host' && mapped !== undefined

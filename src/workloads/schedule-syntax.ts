@@ -12,7 +12,7 @@ import { Cron } from 'croner'
 import { err, ok, type Result } from '../../protocol/result.ts'
 import { parseDuration } from '../input/duration.ts'
 import { nearest } from '../input/suggestions.ts'
-import { type Field, ruled, text } from './fields.ts'
+import { type Field, text, withRule } from './fields.ts'
 
 export type ScheduleRule =
   | { readonly kind: 'cron'; readonly cron: Cron }
@@ -88,7 +88,7 @@ function parseInterval(rule: string): Result<ScheduleRule> {
   return ok({ kind: 'interval', runs, start: { ms, hasOffset }, period })
 }
 
-export const schedule: Field<string> = ruled(text('a schedule'), (given) => {
+export const schedule: Field<string> = withRule(text('a schedule'), (given) => {
   const rule = parseSchedule(given, 'UTC')
   if (!rule.ok) return `cannot be read: ${rule.error}`
   return rule.value.kind === 'cron' && rule.value.cron.nextRun(new Date(0)) === null
@@ -96,7 +96,7 @@ export const schedule: Field<string> = ruled(text('a schedule'), (given) => {
     : undefined
 })
 
-export const zone: Field<string> = ruled(text('a time zone'), (name) =>
+export const zone: Field<string> = withRule(text('a time zone'), (name) =>
   isZone(name) ? undefined : `is not a time zone: ${name}; ${suggestZone(name)}`,
 )
 

@@ -17,25 +17,25 @@ import {
   amount,
   anyText,
   duration,
-  type Fault,
   type Field,
+  type FieldError,
   flag,
+  integer,
   list,
   mapOf,
   oneOf,
   optional,
   percent,
   type Read,
-  ruled,
-  standard,
   table,
   text,
   type Values,
-  whole,
+  withDefault,
+  withRule,
 } from './fields.ts'
-import { net, networkFault, ports } from './network.ts'
+import { net, ports, validateNetwork } from './network.ts'
 import { schedule, zone } from './schedule-syntax.ts'
-import { pattern, route, scale, shortened } from './traffic.ts'
+import { pattern, route, scale, withShortForm } from './traffic.ts'
 
 export const NAME = /^[A-Za-z0-9](?:[A-Za-z0-9_-]{0,62}[A-Za-z0-9])?$/
 export const NAME_TAKES =
@@ -53,21 +53,21 @@ const command: Field<string | readonly string[]> = {
   },
 }
 
-const words = ruled(list(anyText), ([program]) =>
+const words = withRule(list(anyText), ([program]) =>
   program === '' ? 'must begin with a program' : undefined,
 )
 
 const place = table({
   /** Attribute over whose values the tasks are spread. Every agent has `host`. */
-  spread: standard(text('the name of an attribute'), 'host'),
-  on: standard(mapOf(pattern), {}),
-  not_on: standard(mapOf(pattern), {}),
-  max_per: standard(mapOf(whole(1)), {}),
+  spread: withDefault(text('the name of an attribute'), 'host'),
+  on: withDefault(mapOf(pattern), {}),
+  not_on: withDefault(mapOf(pattern), {}),
+  max_per: withDefault(mapOf(integer(1)), {}),
 })
 
 /** The health check: a path, or a table with `http`, `tcp` or `command`. */
-const health = ruled(
-  shortened(
+const health = withRule(
+  withShortForm(
     table({
       /** Must return a status from 200 to 399. */
       http: optional(text('a path, as in /health', /^\//)),
@@ -77,15 +77,15 @@ const health = ruled(
       command: optional(command),
       /** Name of the port for `http`; default: the first one. */
       port: optional(text('the name of a port')),
-      interval: standard(duration(), 10),
-      timeout: standard(duration(), 10),
+      interval: withDefault(duration(), 10),
+      timeout: withDefault(duration(), 10),
       /**
        * Number of consecutive failures after which the task is killed. 0: never; it gets no
        * requests while it is unhealthy.
        */
-      failures: standard(whole(0, 2 ** 32 - 1), 3),
+      failures: withDefault(integer(0, 2 ** 32 - 1), 3),
       /** Failures are ignored until the task was healthy once, or this time has passed. */
-      grace: standard(duration(), 60),
+      grace: withDefault(duration(), 60),
     }),
     (value) => (typeof value === 'string' ? { http: value } : value),
   ),
@@ -96,7 +96,7 @@ const health = ruled(
 )
 export type HealthDocument = Read<typeof health>
 
-const image = ruled(text('an image, as in docker://nginx:1.27'), (name) => {
+const image = withRule(text('an image, as in docker://nginx:1.27'), (name) => {
   const source = imageSource(name)
   return source.ok ? undefined : `is not an image: ${name}`
 })
@@ -104,14 +104,14 @@ const image = ruled(text('an image, as in docker://nginx:1.27'), (name) => {
 /** A directory of the agent's host, and its path for the task. */
 const volume = text('HOST:TASK or HOST:TASK:ro, as in /srv/data:/data', /^\/[^:]*:[^:]+(:ro|:rw)?$/)
 
-const uri = ruled(text('an address or a path'), (value) => {
+const uri = withRule(text('an address or a path'), (value) => {
   const source = sourceOf({ value })
   return source.ok ? undefined : source.error
 })
 
 /** By variable, or by path of a file: the name of a secret, whose value only the agents have. */
 const secrets = mapOf(
-  ruled(text('the name of a secret on the agents'), (name) =>
+  withRule(text('the name of a secret on the agents'), (name) =>
     referenceProblem({ name }) === undefined
       ? undefined
       : 'is not the name of a secret: put the value on the agents, and give its name here',
@@ -134,14 +134,14 @@ export const template = {
       disk: optional(amount('disk')),
     }),
   ),
-  cpus: standard(amount('cpus', 0.01), 0.1),
-  mem: standard(amount('mem', 1), 32),
-  disk: standard(amount('disk'), 0),
-  gpus: optional(whole(0, 1000)),
-  ports: standard(ports, {}),
+  cpus: withDefault(amount('cpus', 0.01), 0.1),
+  mem: withDefault(amount('mem', 1), 32),
+  disk: withDefault(amount('disk'), 0),
+  gpus: optional(integer(0, 1000)),
+  ports: withDefault(ports, {}),
   /** Default: that of the host, or `bridge` if a port leads to another one. */
   net: optional(net),
-  env: standard(
+  env: withDefault(
     mapOf(anyText, {
       takes: 'free of "="',
       key: /^[^=\0]+$/,
@@ -158,8 +158,8 @@ export const template = {
  * Data that outlives its instance: size in MB by directory in the instance's sandbox. A size alone
  * belongs to `data`.
  */
-const storage = ruled(
-  shortened(
+const storage = withRule(
+  withShortForm(
     mapOf(amount('disk', 1), { takes: 'the name of a directory', key: /^[A-Za-z0-9][\w.-]*$/ }),
     (value) => (typeof value === 'object' ? value : { data: value }),
   ),
@@ -169,7 +169,7 @@ const storage = ruled(
 const serviceTemplate = { ...template, storage: optional(storage) }
 
 /** An error in the combination of a template's fields: the end of a sentence. */
-export function templateFault(given: Values<typeof template>): string | undefined {
+export function validateTemplate(given: Values<typeof template>): string | undefined {
   const { command, image, limits, env, secrets = {} } = given
   if (command === undefined && image === undefined) return 'needs a command or an image'
   const twice = Object.keys(secrets).find((name) => Object.hasOwn(env, name))
@@ -179,11 +179,11 @@ export function templateFault(given: Values<typeof template>): string | undefine
     if (limit !== undefined && limit < given[name])
       return `has a limit of ${limit} for ${name}, less than the requested ${given[name]}`
   }
-  return networkFault(given) ?? healthFault(given)
+  return validateNetwork(given) ?? validateHealth(given)
 }
 
 /** The port of a health check must belong to the task. */
-function healthFault({ health, ports }: Values<typeof template>): string | undefined {
+function validateHealth({ health, ports }: Values<typeof template>): string | undefined {
   if (health === undefined || health.command !== undefined) return undefined
   const wanted = health.tcp ?? health.port
   const names = Object.keys(ports)
@@ -197,29 +197,29 @@ const handling = {
   description: optional(anyText),
   /** Priority when resources are scarce; default `normal`. */
   class: optional(oneOf('preferred', 'normal', 'spare')),
-  place: standard(place, { spread: 'host', on: {}, not_on: {}, max_per: {} }),
+  place: withDefault(place, { spread: 'host', on: {}, not_on: {}, max_per: {} }),
   /** Time between SIGTERM and SIGKILL; default: that of the agent. */
   kill_grace: optional(duration()),
 }
 
 const update = table({
   /** Number of new instances that run beside all old ones until they are promoted. */
-  canary: standard(whole(0), 0),
+  canary: withDefault(integer(0), 0),
   /** Their share of the traffic; default: like any other instance. */
   traffic: optional(percent()),
   /** Maximum number of instances beyond `count`, or a percentage of it. */
-  surge: standard(limit, 1),
+  surge: withDefault(limit, 1),
   /** Instances that stay available during any change: a number or percentage; default: all. */
   min_available: optional(limit),
   /** How long an instance must run to count as available. */
-  healthy_after: standard(duration(), 10),
+  healthy_after: withDefault(duration(), 10),
   /** An update without progress for this long has failed. */
-  deadline: standard(duration(), 600),
+  deadline: withDefault(duration(), 600),
   /** Number of consecutive failures of one new instance after which the update has failed. */
-  failures: standard(whole(1), 3),
-  on_failure: standard(oneOf('revert', 'pause'), 'revert'),
+  failures: withDefault(integer(1), 3),
+  on_failure: withDefault(oneOf('revert', 'pause'), 'revert'),
 })
-const updateStandard = valueFrom(update.read({}))
+const updateDefaults = valueFrom(update.read({}))
 
 interface ServiceParts extends Values<typeof serviceTemplate> {
   readonly count: number | undefined
@@ -228,7 +228,7 @@ interface ServiceParts extends Values<typeof serviceTemplate> {
   readonly update: Read<typeof update>
 }
 
-function serviceFault(given: ServiceParts): string | undefined {
+function validateService(given: ServiceParts): string | undefined {
   const { storage, route, ports, update } = given
   if (storage !== undefined && update.canary > 0)
     return 'has storage, which canaries cannot share: leave out update.canary'
@@ -239,21 +239,21 @@ function serviceFault(given: ServiceParts): string | undefined {
   return `has a route to the port ${route.port}; its ports are ${names.join(', ')}`
 }
 
-export const service = ruled(
+export const service = withRule(
   table({
     ...serviceTemplate,
     ...handling,
     /** Default: the current count, or 1. */
-    count: optional(whole(0, 10_000)),
+    count: optional(integer(0, 10_000)),
     /** Adjusts the count to the load. */
     scale: optional(scale),
     /** How clients reach it through proxies. */
     route: optional(route),
     /** Its instances wait until these services have an available one. */
-    after: standard(list(name), []),
-    update: standard(update, updateStandard),
+    after: withDefault(list(name), []),
+    update: withDefault(update, updateDefaults),
   }),
-  (document) => templateFault(document) ?? serviceFault(document),
+  (document) => validateTemplate(document) ?? validateService(document),
 )
 export type ServiceDocument = Read<typeof service>
 export type Template = Pick<ServiceDocument, keyof typeof serviceTemplate>
@@ -263,48 +263,48 @@ export type Place = ServiceDocument['place']
 export const templateFields = Object.keys(serviceTemplate) as ReadonlyArray<keyof Template>
 
 const after = list({
-  ...shortened(
-    table({ job: name, on: standard(oneOf('success', 'failure', 'end'), 'success') }),
+  ...withShortForm(
+    table({ job: name, on: withDefault(oneOf('success', 'failure', 'end'), 'success') }),
     (value) => (typeof value === 'string' ? { job: value } : value),
   ),
   isText: true,
 })
 
-export const job = ruled(
+export const job = withRule(
   table({
     ...template,
     ...handling,
     /** When it runs: one of these, or only on request. */
     schedule: optional(schedule),
-    after: standard(after, []),
-    zone: standard(zone, 'UTC'),
+    after: withDefault(after, []),
+    zone: withDefault(zone, 'UTC'),
     /** Number of tasks in a run; all must succeed. */
-    count: standard(whole(1, 10_000), 1),
+    count: withDefault(integer(1, 10_000), 1),
     /** All tasks start together or not at all, and end when one fails. */
-    together: standard(flag(), false),
-    overlap: standard(oneOf('wait', 'skip', 'replace', 'allow'), 'wait'),
+    together: withDefault(flag(), false),
+    overlap: withDefault(oneOf('wait', 'skip', 'replace', 'allow'), 'wait'),
     /** A run that has not started this long after its due time is missed. */
-    start_within: standard(duration(), 3600),
+    start_within: withDefault(duration(), 3600),
     time_limit: optional(duration()),
-    retries: standard(whole(0, 100), 2),
+    retries: withDefault(integer(0, 100), 2),
     /** Number of runs that are kept. */
-    keep: standard(whole(1, 1000), 10),
+    keep: withDefault(integer(1, 1000), 10),
   }),
   (document) =>
     document.schedule !== undefined && document.after.length > 0
       ? 'has a schedule and runs after other jobs: leave out one of them'
-      : templateFault(document),
+      : validateTemplate(document),
 )
 export type JobDocument = Read<typeof job>
 
 /** A file: services and jobs by name. */
 export const work = table({
-  service: standard(mapOf(service, { takes: NAME_TAKES, key: NAME }), {}),
-  job: standard(mapOf(job, { takes: NAME_TAKES, key: NAME }), {}),
+  service: withDefault(mapOf(service, { takes: NAME_TAKES, key: NAME }), {}),
+  job: withDefault(mapOf(job, { takes: NAME_TAKES, key: NAME }), {}),
 })
 export type Work = Read<typeof work>
 
-function valueFrom<T>(read: Result<T, readonly Fault[]>): T {
+function valueFrom<T>(read: Result<T, readonly FieldError[]>): T {
   if (!read.ok) throw new Error('a field without a value has no default')
   return read.value
 }

@@ -4,26 +4,26 @@ import {
   duration,
   type Field,
   flag,
+  integer,
   list,
   mapOf,
   oneOf,
   optional,
   percent,
   type Read,
-  ruled,
-  standard,
   table,
   text,
-  whole,
+  withDefault,
+  withRule,
 } from './fields.ts'
 
 /** A field that also accepts a short form. */
-export function shortened<T>(field: Field<T>, full: (value: unknown) => unknown): Field<T> {
+export function withShortForm<T>(field: Field<T>, full: (value: unknown) => unknown): Field<T> {
   return { ...field, read: (value) => field.read(full(value)) }
 }
 
 /** Text, or an RE2 pattern that must match the whole value. */
-export const pattern = ruled(text('a text or a pattern'), (source) => {
+export const pattern = withRule(text('a text or a pattern'), (source) => {
   const compiled = compilePattern(source)
   return compiled.ok ? undefined : `is not a pattern: ${compiled.error}`
 })
@@ -34,26 +34,26 @@ const host = text(
 )
 
 /** A port number or host name alone is a complete route. */
-export const route = ruled(
-  shortened(
+export const route = withRule(
+  withShortForm(
     table({
-      kind: standard(oneOf('http', 'tcp'), 'http'),
+      kind: withDefault(oneOf('http', 'tcp'), 'http'),
       /** Name of the instances' port; default: the first one. */
       port: optional(text('the name of a port')),
       /** Port on which proxies serve only this service. */
-      listen: optional(whole(1, 65_535)),
+      listen: optional(integer(1, 65_535)),
       /** Host names of the service on the shared port. */
-      hosts: standard(list(host), []),
+      hosts: withDefault(list(host), []),
       /** Prefix of the paths that belong to the service. */
-      path: standard(text('a path, as in /shop', /^\//), '/'),
-      sticky: standard(flag(), false),
+      path: withDefault(text('a path, as in /shop', /^\//), '/'),
+      sticky: withDefault(flag(), false),
       /** Requests with one of these headers go to the canaries. */
-      header: standard(
+      header: withDefault(
         mapOf(pattern, { takes: 'the name of a header', key: /^[\w!#$&'*+.^`|~-]+$/ }),
         {},
       ),
       /** Time between the last new request for an instance that must end, and its SIGTERM. */
-      drain: standard(duration(), 5),
+      drain: withDefault(duration(), 5),
     }),
     (value) => {
       if (typeof value === 'number') return { listen: value }
@@ -74,8 +74,8 @@ export const route = ruled(
 export type RouteDocument = Read<typeof route>
 
 /** A bare percentage is the target for cpus. */
-const target = ruled(
-  shortened(table({ cpu: optional(percent()), mem: optional(percent()) }), (value) =>
+const target = withRule(
+  withShortForm(table({ cpu: optional(percent()), mem: optional(percent()) }), (value) =>
     typeof value === 'object' ? value : { cpu: value },
   ),
   ({ cpu, mem }) => {
@@ -84,12 +84,12 @@ const target = ruled(
   },
 )
 
-export const scale = ruled(
+export const scale = withRule(
   table({
-    min: standard(whole(1, 10_000), 1),
-    max: whole(1, 10_000),
+    min: withDefault(integer(1, 10_000), 1),
+    max: integer(1, 10_000),
     /** Target for the average usage, relative to the instances' requests. */
-    target: standard(target, { cpu: 70, mem: undefined }),
+    target: withDefault(target, { cpu: 70, mem: undefined }),
   }),
   ({ min, max }) =>
     min > max ? `has a min of ${min}, which is above its max of ${max}` : undefined,

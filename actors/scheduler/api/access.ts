@@ -27,8 +27,8 @@ import {
   type ServiceDocument,
 } from '../../../src/workloads/spec.ts'
 import { jobOf } from '../jobs/workload.ts'
-import { documentOf, revertTarget, ServiceWork, servicePrefix } from '../services/workload.ts'
-import type { Desk } from '../state.ts'
+import { documentOf, revertTarget, ServiceWorkload, servicePrefix } from '../services/workload.ts'
+import type { SchedulerState } from '../state.ts'
 
 /** A login, and what its calls are checked with. */
 export interface Caller {
@@ -39,17 +39,17 @@ export interface Caller {
 }
 
 /** The fields of a document that need permissions. */
-type Wanted = Partial<Pick<ServiceDocument, 'user' | 'volumes' | 'storage' | 'class'>>
+type GuardedFields = Partial<Pick<ServiceDocument, 'user' | 'volumes' | 'storage' | 'class'>>
 
 /** A service or job that exists. */
-export interface Present {
+export interface ExistingWorkload {
   readonly owner: string | undefined
   /** Its tasks: those that should run, and those of other versions that still do. */
-  readonly tasks: readonly Wanted[]
+  readonly tasks: readonly GuardedFields[]
 }
 
 /** A permission, and the field of a document that needs it. */
-type Need = readonly [demand: Permission, field?: string]
+type Need = readonly [permission: Permission, field?: string]
 
 export function masterAcls(cx: Context): MasterAcls {
   const { cluster } = cx
@@ -68,11 +68,15 @@ export function masterAcls(cx: Context): MasterAcls {
 }
 
 /** Why the call is refused; undefined if it is allowed. Lists are filtered instead, by `maySee`. */
-export function refusalOfCall(desk: Desk, caller: Caller, call: WorkCall): Failure | undefined {
+export function refusalOfCall(
+  state: SchedulerState,
+  caller: Caller,
+  call: WorkCall,
+): Failure | undefined {
   const [guarded, asker] = asked(caller)
-  for (const [subject, needs] of needsOfCall(desk, caller, call)) {
-    for (const [demand, field] of needs) {
-      const refusal = refusalOf(guarded, asker, [demand], desk.cx)
+  for (const [subject, needs] of needsOfCall(state, caller, call)) {
+    for (const [permission, field] of needs) {
+      const refusal = refusalOf(guarded, asker, [permission], state.cx)
       if (refusal === undefined) continue
       const place = field === undefined ? subject : `${subject}.${field}`
       return { ...refusal, message: `${place}: ${refusal.message}` }
@@ -82,10 +86,10 @@ export function refusalOfCall(desk: Desk, caller: Caller, call: WorkCall): Failu
 }
 
 /** Whether the caller may read a service or job. Undefined is a caller without a login. */
-export function maySee(caller: Caller | undefined, present: Present): boolean {
+export function maySee(caller: Caller | undefined, present: ExistingWorkload): boolean {
   if (caller === undefined) return true
   const [{ access }, asker] = asked(caller)
-  return toRead(caller, present).every(([demand]) => mayDo(access, asker, demand))
+  return toRead(caller, present).every(([permission]) => mayDo(access, asker, permission))
 }
 
 function asked({ acls, principal }: Caller) {
@@ -93,7 +97,7 @@ function asked({ acls, principal }: Caller) {
   return [{ access: { acls, authenticate: true } }, { principal, kind: 'operator' }] as const
 }
 
-export function presentService({ document: service }: ServiceWork): Present {
+export function existingService({ document: service }: ServiceWorkload): ExistingWorkload {
   const { owner, versions, members, target } = service
   const document = documentOf(service)
   const running = new Set(members.map(({ version }) => version))
@@ -101,34 +105,43 @@ export function presentService({ document: service }: ServiceWork): Present {
   return { owner, tasks: [document, ...others.map(({ template }) => template)] }
 }
 
-export function presentJob(job: { owner?: string; document: JobDocument }): Present {
+export function existingJob(job: { owner?: string; document: JobDocument }): ExistingWorkload {
   return { owner: job.owner, tasks: [job.document] }
 }
 
 /** The permissions of a call, by service or job, as in `job.backup`. */
-function needsOfCall(desk: Desk, caller: Caller, call: WorkCall): Array<[string, Need[]]> {
-  const toRun = (...tasks: readonly Wanted[]) =>
-    tasks.flatMap((each) => toLaunch(desk, caller, each))
-  const toStart = (present: Present) => [...toStop(caller, present), ...toRun(...present.tasks)]
-  const read = (present: Present) => toRead(caller, present)
-  const stop = (present: Present) => toStop(caller, present)
+function needsOfCall(
+  state: SchedulerState,
+  caller: Caller,
+  call: WorkCall,
+): Array<[string, Need[]]> {
+  const toRun = (...tasks: readonly GuardedFields[]) =>
+    tasks.flatMap((each) => toLaunch(state, caller, each))
+  const toStart = (present: ExistingWorkload) => [
+    ...toStop(caller, present),
+    ...toRun(...present.tasks),
+  ]
+  const read = (present: ExistingWorkload) => toRead(caller, present)
+  const stop = (present: ExistingWorkload) => toStop(caller, present)
   const serviceOf = (name: string) => {
-    const work = desk.work.get(servicePrefix + name)
-    return work instanceof ServiceWork ? work : undefined
+    const workload = state.workloads.get(servicePrefix + name)
+    return workload instanceof ServiceWorkload ? workload : undefined
   }
   const service = (
     { name }: { readonly name: string },
-    needs: (present: Present, work: ServiceWork) => Need[],
+    needs: (present: ExistingWorkload, workload: ServiceWorkload) => Need[],
   ): Array<[string, Need[]]> => {
-    const work = serviceOf(name)
-    return [[`service.${name}`, work === undefined ? [] : needs(presentService(work), work)]]
+    const workload = serviceOf(name)
+    return [
+      [`service.${name}`, workload === undefined ? [] : needs(existingService(workload), workload)],
+    ]
   }
   const job = (
     { name }: { readonly name: string },
-    needs: (present: Present) => Need[],
+    needs: (present: ExistingWorkload) => Need[],
   ): Array<[string, Need[]]> => {
-    const work = jobOf(desk, name)
-    return [[`job.${name}`, work === undefined ? [] : needs(presentJob(work.document))]]
+    const workload = jobOf(state, name)
+    return [[`job.${name}`, workload === undefined ? [] : needs(existingJob(workload.document))]]
   }
   switch (call.type) {
     case 'APPLY_WORK': {
@@ -136,10 +149,10 @@ function needsOfCall(desk: Desk, caller: Caller, call: WorkCall): Array<[string,
       // The handler refuses it, and says why.
       if (!given.ok) return []
       // The new tasks inherit the data, the routes and the pending runs of the old ones.
-      const replace = (present: Present) =>
+      const replace = (present: ExistingWorkload) =>
         present.owner === caller.principal ? [] : toStart(present)
       return Object.entries({ service, job }).flatMap(([kind, existing]) =>
-        Object.entries<Wanted>(given.value[kind as 'service' | 'job']).flatMap(
+        Object.entries<GuardedFields>(given.value[kind as 'service' | 'job']).flatMap(
           ([name, document]): Array<[string, Need[]]> => [
             ...existing({ name }, replace),
             [`${kind}.${name}`, toRun(document)],
@@ -162,7 +175,7 @@ function needsOfCall(desk: Desk, caller: Caller, call: WorkCall): Array<[string,
     case 'GET_STORAGE':
       return [
         ...service(call.get_storage, read),
-        [`service.${call.get_storage.name}`, [[['view_roles', desk.roles.storage], 'storage']]],
+        [`service.${call.get_storage.name}`, [[['view_roles', state.roles.storage], 'storage']]],
       ]
     case 'RETRY_SERVICE':
       return service(call.retry_service, toStart)
@@ -203,15 +216,15 @@ function needsOfCall(desk: Desk, caller: Caller, call: WorkCall): Array<[string,
   }
 }
 
-function toRead({ principal, defaultUser }: Caller, { owner, tasks }: Present): Need[] {
+function toRead({ principal, defaultUser }: Caller, { owner, tasks }: ExistingWorkload): Need[] {
   return owner === principal ? [] : tasks.map(({ user }) => [['view_tasks', user || defaultUser]])
 }
 
-function toStop({ principal }: Caller, { owner }: Present): Need[] {
+function toStop({ principal }: Caller, { owner }: ExistingWorkload): Need[] {
   return owner === principal ? [] : [[['teardown_frameworks', owner]]]
 }
 
-function toLaunch({ roles }: Desk, caller: Caller, wanted: Wanted): Need[] {
+function toLaunch({ roles }: SchedulerState, caller: Caller, wanted: GuardedFields): Need[] {
   const { user, volumes = [], storage } = wanted
   const needs: Need[] = [
     [['run_tasks', user || caller.defaultUser], 'user'],
@@ -223,14 +236,16 @@ function toLaunch({ roles }: Desk, caller: Caller, wanted: Wanted): Need[] {
     needs.push([['reserve_resources', roles.storage], 'storage'])
     needs.push([['create_volumes', roles.storage], 'storage'])
   }
-  // It ends the tasks of any other service or job to make room.
+  // It preempts the tasks of any other service or job.
   if (wanted.class === 'preferred') needs.push([['teardown_frameworks', undefined], 'class'])
   return needs
 }
 
 /** The agent mounts any path with the rights of root. So without a rule for the path, it takes those. */
 function toMount({ acls, principal }: Caller, volume: string): Permission {
-  const demand = permissionForHostPath(volume.slice(0, volume.indexOf(':')))
+  const permission = permissionForHostPath(volume.slice(0, volume.indexOf(':')))
   const isOpen = acls.permissive !== false || !acls.rules.has('mount_host_paths')
-  return isOpen && decide(acls, principal, ...demand) === undefined ? ['run_tasks', 'root'] : demand
+  return isOpen && decide(acls, principal, ...permission) === undefined
+    ? ['run_tasks', 'root']
+    : permission
 }

@@ -12,15 +12,15 @@ import { jobCalls } from '../jobs/calls.ts'
 import { serviceCalls } from '../services/calls.ts'
 import { storageCalls } from '../services/storage-calls.ts'
 import { trafficCalls } from '../services/traffic-calls.ts'
-import { changed, type Desk, type Work, written } from '../state.ts'
+import { type SchedulerState, saveWorkload, type Workload, whenSaved } from '../state.ts'
 import { type Caller, masterAcls, refusalOfCall } from './access.ts'
-import { changesOf, circleIn } from './diff.ts'
+import { changesOf, findDependencyCycle } from './diff.ts'
 import {
   answerIn,
   answerTo,
-  type Removing,
-  remember,
-  rememberRemoval,
+  type PendingRemoval,
+  recordAnswer,
+  recordRemoval,
   removalsRecord,
 } from './idempotency.ts'
 
@@ -31,20 +31,25 @@ export interface Answer {
   /** For a body with lists, which may be sent in pages. */
   listed(body: object): void
   /** Writes a changed service or job, and then answers. */
-  changed(work: Work, body?: () => object): void
+  save(workload: Workload, body?: () => object): void
   /** Answers when a record is removed. */
-  removing(record: string, body?: object): Removing
+  removing(record: string, body?: object): PendingRemoval
 }
 
 type CallOf<Type extends WorkCall['type']> = Extract<WorkCall, { type: Type }>
 
 export type Handlers<Type extends WorkCall['type'] = WorkCall['type']> = {
-  readonly [K in Type]: (desk: Desk, call: CallOf<K>, answer: Answer, caller?: Caller) => void
+  readonly [K in Type]: (
+    state: SchedulerState,
+    call: CallOf<K>,
+    answer: Answer,
+    caller?: Caller,
+  ) => void
 }
 
 const handlers: Handlers = {
   APPLY_WORK(
-    desk,
+    state,
     { apply_work: { work: given, plan = false }, request_id: id = '' },
     answer,
     caller,
@@ -55,27 +60,27 @@ const handlers: Handlers = {
       answer.refused(invalid(problems.join('; ')).error)
       return
     }
-    const circle = circleIn(desk, read.value)
-    if (circle !== undefined) {
-      answer.refused(invalid(`each of these services waits for the next one: ${circle}`).error)
+    const cycle = findDependencyCycle(state, read.value)
+    if (cycle !== undefined) {
+      answer.refused(invalid(`each of these services waits for the next one: ${cycle}`).error)
       return
     }
-    const all = changesOf(desk, read.value, caller?.principal)
-    const changes = all.map(({ told, work, document, make }) => {
-      const before = answerIn(work.document, id)
-      if (before !== undefined || plan) return before ?? told
-      if (id !== '') remember(document, { id, at_ms: desk.cx.now(), answer: told })
-      make()
-      return told
+    const all = changesOf(state, read.value, caller?.principal)
+    const changes = all.map(({ summary, workload, document, apply }) => {
+      const before = answerIn(workload.document, id)
+      if (before !== undefined || plan) return before ?? summary
+      if (id !== '') recordAnswer(document, { id, at_ms: state.cx.now(), answer: summary })
+      apply()
+      return summary
     })
-    written(
-      desk,
-      all.map(({ work }) => work),
+    whenSaved(
+      state,
+      all.map(({ workload }) => workload),
       () => answer.done({ apply_work: { changes } }),
     )
   },
-  GET_SCHEDULER(desk, { get_scheduler }, answer) {
-    answer.done({ get_scheduler: { scheduler: desk.exclusive.identify(get_scheduler?.asker) } })
+  GET_SCHEDULER(state, { get_scheduler }, answer) {
+    answer.done({ get_scheduler: { scheduler: state.exclusive.identify(get_scheduler?.asker) } })
   },
   ...serviceCalls,
   ...storageCalls,
@@ -83,18 +88,18 @@ const handlers: Handlers = {
   ...jobCalls,
 }
 
-type Tell = (outcome: Result<object, Failure>) => void
+type Respond = (outcome: Result<object, Failure>) => void
 
 /**
- * Answers operators until the desk's actor ends.
+ * Answers operators until the scheduler's actor ends.
  * @param defaultUser the user of tasks that do not name one
  */
-export function serve(desk: Desk, defaultUser: string): void {
-  const { cx, lists } = desk
+export function serveCalls(state: SchedulerState, defaultUser: string): void {
+  const { cx, lists } = state
   const rules = masterAcls(cx)
   cx.subscribe(subjects(cx.cluster).workCall, ({ data, reply, caller: login }) => {
     const format = formatOf(data)
-    const respond: Tell = (outcome) => {
+    const respond: Respond = (outcome) => {
       const body = outcome.ok ? outcome.value : errorReply(outcome.error)
       if (reply !== undefined) cx.publish(reply, encodeAnswer(body, format, cx))
     }
@@ -105,28 +110,28 @@ export function serve(desk: Desk, defaultUser: string): void {
     const call = checked.value
     if ('page_token' in call) return respond(continueList(lists, call, format, cx))
     const principal = login ?? forPrincipalOf(decoded.value.value)
-    const tell = audited(call, principal, respond, cx)
+    const send = withAuditLog(call, principal, respond, cx)
     // Admins and nodes could launch anything without the scheduler.
-    if (principal === undefined) return carryOut(desk, call, undefined, format, tell)
+    if (principal === undefined) return dispatch(state, call, undefined, format, send)
     rules.read((acls) => {
-      if (!acls.ok) return tell(acls)
+      if (!acls.ok) return send(acls)
       const caller = { principal, acls: acls.value, defaultUser }
-      const refusal = refusalOfCall(desk, caller, call)
-      if (refusal !== undefined) tell(err(refusal))
-      else carryOut(desk, call, caller, format, tell)
+      const refusal = refusalOfCall(state, caller, call)
+      if (refusal !== undefined) send(err(refusal))
+      else dispatch(state, call, caller, format, send)
     })
   })
 }
 
 /** Logs each change with its caller and its outcome, as the masters do. */
-function audited(call: WorkCall, by: string | undefined, tell: Tell, cx: Context): Tell {
+function withAuditLog(call: WorkCall, by: string | undefined, send: Respond, cx: Context): Respond {
   if (call.type.startsWith('GET_') || (call.type === 'APPLY_WORK' && call.apply_work.plan))
-    return tell
+    return send
   return (outcome) => {
     const refused = outcome.ok ? {} : { refused: outcome.error.code }
     const of = namesIn(call).slice(0, 10).join(', ')
     cx.log('info', 'operator call', { call: call.type, ...(by && { by }), of, ...refused })
-    tell(outcome)
+    send(outcome)
   }
 }
 
@@ -140,52 +145,53 @@ function namesIn(call: WorkCall): string[] {
   return [fields[call.type.toLowerCase()]!.name]
 }
 
-function carryOut(
-  desk: Desk,
+function dispatch(
+  state: SchedulerState,
   call: WorkCall,
   caller: Caller | undefined,
   format: Format,
-  tell: Tell,
+  send: Respond,
 ): void {
-  const { cx, lists } = desk
+  const { cx, lists } = state
   const { type } = call
-  const done = (answer: object) => tell(ok({ repeatable: true, ...answer }))
+  const done = (answer: object) => send(ok({ repeatable: true, ...answer }))
   const id = 'request_id' in call ? call.request_id : undefined
   // APPLY_WORK looks up each service and job by itself.
-  const before = id === undefined || type === 'APPLY_WORK' ? undefined : answerTo(desk, id)
+  const before = id === undefined || type === 'APPLY_WORK' ? undefined : answerTo(state, id)
   if (before !== undefined) {
-    desk.records.whenWritten(removalsRecord, () =>
-      desk.records.whenWritten(before.record, () => done(before.answer)),
+    state.records.whenWritten(removalsRecord, () =>
+      state.records.whenWritten(before.record, () => done(before.answer)),
     )
     return
   }
   const whole = (body?: object) => (body === undefined ? {} : { type, ...body })
   const answer: Answer = {
     done: (body) => done(whole(body)),
-    refused: (error) => tell({ ok: false, error }),
+    refused: (error) => send({ ok: false, error }),
     listed: (body) =>
-      answerList(lists, call, { type, repeatable: true, ...body }, format, cx, tell),
-    changed(work, body) {
+      answerList(lists, call, { type, repeatable: true, ...body }, format, cx, send),
+    save(workload, body) {
       const answer = () => whole(body?.())
-      if (id !== undefined) remember(work.document, { id, at_ms: cx.now(), answer: answer() })
-      changed(desk, work, () => done(answer()))
+      if (id !== undefined)
+        recordAnswer(workload.document, { id, at_ms: cx.now(), answer: answer() })
+      saveWorkload(state, workload, () => done(answer()))
     },
     removing(record, body) {
       const answer = whole(body)
-      const noted =
+      const whenRecorded =
         id === undefined
           ? (then: () => void) => then()
-          : rememberRemoval(desk, record, { id, at_ms: cx.now(), answer })
-      return { noted, done: () => done(answer) }
+          : recordRemoval(state, record, { id, at_ms: cx.now(), answer })
+      return { whenRecorded, done: () => done(answer) }
     },
   }
   const handle = handlers[type] as (
-    desk: Desk,
+    state: SchedulerState,
     call: WorkCall,
     answer: Answer,
     caller?: Caller,
   ) => void
-  handle(desk, call, answer, caller)
+  handle(state, call, answer, caller)
 }
 
 function invalid(problem: string) {

@@ -1,76 +1,87 @@
 /** Finds out what a document changes. */
 import type { WorkChange } from '../../../protocol/work.ts'
 import type { Work as Documents } from '../../../src/workloads/spec.ts'
-import { applyJob, JobWork, jobOf, nextOf, scheduleOf } from '../jobs/workload.ts'
+import { applyJob, JobWorkload, jobOf, nextDueTimes, scheduleOf } from '../jobs/workload.ts'
 import type { Service } from '../services/reconciler.ts'
-import { homesReturned, returnHomes } from '../services/storage-calls.ts'
-import { applyDocument, isServed, ServiceWork, servicePrefix } from '../services/workload.ts'
-import { changed, type Desk, enter, type Work } from '../state.ts'
+import { adoptRetainedVolumes, forgetRetainedVolumes } from '../services/storage-calls.ts'
+import { applyDocument, isServed, ServiceWorkload, servicePrefix } from '../services/workload.ts'
+import { addWorkload, type SchedulerState, saveWorkload, type Workload } from '../state.ts'
 
 type Owned = Pick<Service, 'owner'>
 
 export interface Change {
-  readonly told: WorkChange
-  readonly work: Work
-  readonly document: Work['document']
-  readonly make: () => void
+  readonly summary: WorkChange
+  readonly workload: Workload
+  readonly document: Workload['document']
+  readonly apply: () => void
 }
 
 /** @param owner of the services and jobs that do not exist yet */
-export function changesOf(desk: Desk, { service, job }: Documents, owner?: string): Change[] {
+export function changesOf(
+  state: SchedulerState,
+  { service, job }: Documents,
+  owner?: string,
+): Change[] {
   const owned = owner === undefined ? {} : { owner }
-  return [...serviceChanges(desk, service, owned), ...jobChanges(desk, job, owned)]
+  return [...serviceChanges(state, service, owned), ...jobChanges(state, job, owned)]
 }
 
 /** Services that would wait for each other for ever, as `a, b, a`. */
-export function circleIn(desk: Desk, { service }: Documents): string | undefined {
+export function findDependencyCycle(
+  state: SchedulerState,
+  { service }: Documents,
+): string | undefined {
   const after = (name: string): readonly string[] => {
-    const present = desk.work.get(servicePrefix + name) as ServiceWork | undefined
+    const present = state.workloads.get(servicePrefix + name) as ServiceWorkload | undefined
     return (service[name] ?? present?.document.document)?.after ?? []
   }
   const done = new Set<string>()
-  const walk = (name: string, way: readonly string[]): string | undefined => {
-    const from = way.indexOf(name)
-    if (from >= 0) return [...way.slice(from), name].join(', ')
+  const walk = (name: string, path: readonly string[]): string | undefined => {
+    const from = path.indexOf(name)
+    if (from >= 0) return [...path.slice(from), name].join(', ')
     if (done.has(name)) return undefined
     done.add(name)
     for (const other of after(name)) {
-      const circle = walk(other, [...way, name])
-      if (circle !== undefined) return circle
+      const cycle = walk(other, [...path, name])
+      if (cycle !== undefined) return cycle
     }
     return undefined
   }
   for (const name of Object.keys(service)) {
-    const circle = walk(name, [])
-    if (circle !== undefined) return circle
+    const cycle = walk(name, [])
+    if (cycle !== undefined) return cycle
   }
   return undefined
 }
 
-function serviceChanges(desk: Desk, services: Documents['service'], owned: Owned): Change[] {
+function serviceChanges(
+  state: SchedulerState,
+  services: Documents['service'],
+  owned: Owned,
+): Change[] {
   return Object.entries(services).map(([name, document]) => {
-    const present = desk.work.get(servicePrefix + name) as ServiceWork | undefined
+    const present = state.workloads.get(servicePrefix + name) as ServiceWorkload | undefined
     const { service, change, fields } = applyDocument(
       name,
       document,
       present?.document,
-      desk.cx.now(),
+      state.cx.now(),
     )
-    const work = present ?? new ServiceWork(Object.assign(service, owned), isServed(desk))
+    const workload = present ?? new ServiceWorkload(Object.assign(service, owned), isServed(state))
     const missing = document.after.filter(
-      (other) => !Object.hasOwn(services, other) && !desk.work.has(servicePrefix + other),
+      (other) => !Object.hasOwn(services, other) && !state.workloads.has(servicePrefix + other),
     )
     const warnings = missing.map((other) => `waits for the service ${other}, which does not exist`)
     return {
-      told: { kind: 'service', name, change, fields: [...fields], ...warned(warnings) },
-      work,
+      summary: { kind: 'service', name, change, fields: [...fields], ...warned(warnings) },
+      workload,
       document: service,
-      make() {
+      apply() {
         if (change === 'none') return
-        work.document = service
-        if (present === undefined) returnHomes(desk, work)
-        enter(desk, work)
-        changed(desk, work, () => homesReturned(desk, name))
+        workload.document = service
+        if (present === undefined) adoptRetainedVolumes(state, workload)
+        addWorkload(state, workload)
+        saveWorkload(state, workload, () => forgetRetainedVolumes(state, name))
       },
     }
   })
@@ -83,14 +94,14 @@ function warned(warnings: string[]): Pick<WorkChange, 'warnings'> {
 /** Enough due times to spot most mistakes in a schedule. */
 const NEXT_SHOWN = 5
 
-function jobChanges(desk: Desk, jobs: Documents['job'], owned: Owned): Change[] {
+function jobChanges(state: SchedulerState, jobs: Documents['job'], owned: Owned): Change[] {
   return Object.entries(jobs).map(([name, document]) => {
-    const present = jobOf(desk, name)
-    const others = (other: string) => jobOf(desk, other)?.document
-    const nowMs = desk.cx.now()
+    const present = jobOf(state, name)
+    const others = (other: string) => jobOf(state, other)?.document
+    const nowMs = state.cx.now()
     const { job, change, fields } = applyJob(name, document, present?.document, others, nowMs)
-    const work = present ?? new JobWork(Object.assign(job, owned), desk)
-    const next = nextOf(scheduleOf(document, job.anchor_ms), nowMs, NEXT_SHOWN)
+    const workload = present ?? new JobWorkload(Object.assign(job, owned), state)
+    const next = nextDueTimes(scheduleOf(document, job.anchor_ms), nowMs, NEXT_SHOWN)
     const warnings = document.after
       .filter((other) => !Object.hasOwn(jobs, other.job) && others(other.job) === undefined)
       .map((other) => `runs after the job ${other.job}, which does not exist`)
@@ -98,14 +109,14 @@ function jobChanges(desk: Desk, jobs: Documents['job'], owned: Owned): Change[] 
       warnings.push('never runs by itself: all times of its schedule are over')
     const fixed = { kind: 'job' as const, name, change, fields: [...fields] }
     return {
-      told: { ...fixed, ...(next.length > 0 && { next }), ...warned(warnings) },
-      work,
+      summary: { ...fixed, ...(next.length > 0 && { next }), ...warned(warnings) },
+      workload,
       document: job,
-      make() {
+      apply() {
         if (change === 'none') return
-        work.document = job
-        enter(desk, work)
-        changed(desk, work)
+        workload.document = job
+        addWorkload(state, workload)
+        saveWorkload(state, workload)
       },
     }
   })

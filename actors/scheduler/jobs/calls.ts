@@ -2,82 +2,89 @@
 import { failure } from '../../../protocol/errors.ts'
 import type { JobState, RunState } from '../../../protocol/work.ts'
 import { entries } from '../../../src/paging/index.ts'
-import { maySee, presentJob } from '../api/access.ts'
+import { existingJob, maySee } from '../api/access.ts'
 import type { Answer, Handlers } from '../api/calls.ts'
-import { objectionsTo } from '../placement/failures.ts'
-import { type Desk, leave } from '../state.ts'
-import { end, isActive, lastSuccessMs, type Run, request, totals } from './reconciler.ts'
-import { JobWork, jobOf, nextOf } from './workload.ts'
+import { explainPlacementFailure } from '../placement/failures.ts'
+import { removeWorkload, type SchedulerState } from '../state.ts'
+import { countRuns, endRun, isActive, lastSuccessMs, type Run, requestRun } from './reconciler.ts'
+import { JobWorkload, jobOf, nextDueTimes } from './workload.ts'
 
 type Types = 'GET_JOBS' | 'GET_JOB' | 'START_JOB' | 'PAUSE_JOB' | 'STOP_RUN' | 'REMOVE_JOB'
 
 const NEXT_SHOWN = 5
 
 export const jobCalls: Handlers<Types> = {
-  GET_JOBS(desk, _call, answer, caller) {
-    const all = [...desk.work.values()]
-      .filter((work) => work instanceof JobWork)
-      .filter((work) => maySee(caller, presentJob(work.document)))
+  GET_JOBS(state, _call, answer, caller) {
+    const all = [...state.workloads.values()]
+      .filter((workload) => workload instanceof JobWorkload)
+      .filter((workload) => maySee(caller, existingJob(workload.document)))
       .sort((a, b) => (a.record < b.record ? -1 : 1))
-    answer.listed({ get_jobs: { jobs: entries(all, (work) => jobState(desk, work)) } })
+    answer.listed({ get_jobs: { jobs: entries(all, (workload) => jobState(state, workload)) } })
   },
 
-  GET_JOB(desk, { get_job: { name } }, answer) {
-    withJob(desk, name, answer, (work) => {
-      const { document, runs, paused } = work.document
-      const next = paused ? [] : nextOf(work.schedule, desk.cx.now(), NEXT_SHOWN)
-      const told = runs.map((run) => runState(desk, name, run)).reverse()
-      answer.done({ get_job: { job: jobState(desk, work), document, next, runs: told } })
+  GET_JOB(state, { get_job: { name } }, answer) {
+    withJob(state, name, answer, (workload) => {
+      const { document, runs, paused } = workload.document
+      const next = paused ? [] : nextDueTimes(workload.schedule, state.cx.now(), NEXT_SHOWN)
+      const summary = runs.map((run) => runState(state, name, run)).reverse()
+      answer.done({ get_job: { job: jobState(state, workload), document, next, runs: summary } })
     })
   },
 
-  START_JOB(desk, { start_job: { name, env = {} } }, answer) {
-    withJob(desk, name, answer, (work) => {
-      const nowMs = desk.cx.now()
-      const run = request(work.document, nowMs, 'by hand', env, nowMs)
-      answer.changed(work, () => ({ start_job: { run: runState(desk, name, run) } }))
+  START_JOB(state, { start_job: { name, env = {} } }, answer) {
+    withJob(state, name, answer, (workload) => {
+      const nowMs = state.cx.now()
+      const run = requestRun(workload.document, nowMs, 'by hand', env, nowMs)
+      answer.save(workload, () => ({ start_job: { run: runState(state, name, run) } }))
     })
   },
 
-  PAUSE_JOB(desk, { pause_job: { name, paused } }, answer) {
-    withJob(desk, name, answer, (work) => {
-      work.document.paused = paused
-      answer.changed(work)
+  PAUSE_JOB(state, { pause_job: { name, paused } }, answer) {
+    withJob(state, name, answer, (workload) => {
+      workload.document.paused = paused
+      answer.save(workload)
     })
   },
 
-  STOP_RUN(desk, { stop_run: { name, run: number } }, answer) {
-    withJob(desk, name, answer, (work) => {
-      const run = work.document.runs.find((each) => each.number === number && isActive(each))
+  STOP_RUN(state, { stop_run: { name, run: number } }, answer) {
+    withJob(state, name, answer, (workload) => {
+      const run = workload.document.runs.find((each) => each.number === number && isActive(each))
       if (run === undefined) {
         answer.refused(failure('NOT_FOUND', { kind: 'active run', id: `${name} ${number}` }))
         return
       }
-      end(run, 'stopped', 'stopped by an operator', desk.cx.now())
-      answer.changed(work)
+      endRun(run, 'stopped', 'stopped by an operator', state.cx.now())
+      answer.save(workload)
     })
   },
 
-  REMOVE_JOB(desk, { remove_job: { name } }, answer) {
-    withJob(desk, name, answer, (work) => leave(desk, work, answer.removing(work.record)))
+  REMOVE_JOB(state, { remove_job: { name } }, answer) {
+    withJob(state, name, answer, (workload) =>
+      removeWorkload(state, workload, answer.removing(workload.record)),
+    )
   },
 }
 
-function withJob(desk: Desk, name: string, answer: Answer, then: (work: JobWork) => void): void {
-  const work = jobOf(desk, name)
-  if (work !== undefined) then(work)
+function withJob(
+  state: SchedulerState,
+  name: string,
+  answer: Answer,
+  then: (workload: JobWorkload) => void,
+): void {
+  const workload = jobOf(state, name)
+  if (workload !== undefined) then(workload)
   else answer.refused(failure('NOT_FOUND', { kind: 'job', id: name }))
 }
 
-function jobState(desk: Desk, work: JobWork): JobState {
-  const { name, owner, document, paused, runs } = work.document
+function jobState(state: SchedulerState, workload: JobWorkload): JobState {
+  const { name, owner, document, paused, runs } = workload.document
   const { description, schedule, after, zone } = document
   const trigger = schedule === undefined ? after.map(({ job }) => job).join(', ') : schedule
   const place = schedule === undefined ? 'after ' : ''
   const where = schedule === undefined || zone === 'UTC' ? '' : ` ${zone}`
-  const [next] = paused ? [] : nextOf(work.schedule, desk.cx.now(), 1)
+  const [next] = paused ? [] : nextDueTimes(workload.schedule, state.cx.now(), 1)
   const last = runs.at(-1)
-  const succeededMs = lastSuccessMs(work.document, runs)
+  const succeededMs = lastSuccessMs(workload.document, runs)
   return {
     name,
     ...(owner !== undefined && { owner }),
@@ -85,27 +92,28 @@ function jobState(desk: Desk, work: JobWork): JobState {
     ...(trigger !== '' && { trigger: `${place}${trigger}${where}` }),
     paused,
     ...(next !== undefined && { next }),
-    ...(last && { last: runState(desk, name, last) }),
-    ended: totals(
-      work.document,
+    ...(last && { last: runState(state, name, last) }),
+    ended: countRuns(
+      workload.document,
       runs.filter((run) => !isActive(run)),
     ),
     ...(succeededMs !== undefined && { succeeded: succeededMs / 1000 }),
   }
 }
 
-function runState(desk: Desk, job: string, run: Run): RunState {
-  const { number, due_ms, cause, state, begun_ms, ended_ms, failures, tasks, members } = run
+function runState(state: SchedulerState, job: string, run: Run): RunState {
+  const { number, due_ms, cause, begun_ms, ended_ms, failures, tasks, members } = run
   const present = members.map(({ index, task_id, host }) => ({ index, task_id, host }))
   const isLive = (index: number) => present.some((task) => task.index === index)
   const all = [...tasks.filter(({ index }) => !isLive(index)), ...present]
   const isWaiting = isActive(run) && members.length === 0
-  const reason = (isWaiting ? objectionsTo(desk, `${job}-${number}`) : undefined) ?? run.reason
+  const reason =
+    (isWaiting ? explainPlacementFailure(state, `${job}-${number}`) : undefined) ?? run.reason
   return {
     number,
     due: due_ms / 1000,
     cause,
-    state,
+    state: run.state,
     ...(begun_ms !== undefined && { begun: begun_ms / 1000 }),
     ...(ended_ms !== undefined && { ended: ended_ms / 1000 }),
     ...(reason !== undefined && { reason }),

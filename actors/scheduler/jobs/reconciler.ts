@@ -8,9 +8,9 @@
 
 import type { Schedule } from '../../../src/workloads/schedule.ts'
 import type { JobDocument } from '../../../src/workloads/spec.ts'
-import type { Remembering } from '../api/idempotency.ts'
-import type { Want } from '../services/reconciler.ts'
-import type { Member } from '../task-records.ts'
+import type { HasIdempotencyRecords } from '../api/idempotency.ts'
+import type { PendingTask } from '../services/reconciler.ts'
+import type { TaskRecord } from '../task-records.ts'
 
 export interface Run {
   /** From 1. */
@@ -30,14 +30,14 @@ export interface Run {
   retry_ms: number
   /** Indices of successful tasks. */
   done: number[]
-  members: Member[]
+  members: TaskRecord[]
   /** The other tasks of a gang are ending. Then all start again. */
   clearing?: boolean
   /** The last task of each index, to find its output. */
   tasks: Array<{ readonly index: number; readonly task_id: string; readonly host: string }>
 }
 
-export interface Job extends Remembering {
+export interface Job extends HasIdempotencyRecords {
   readonly name: string
   readonly created_ms: number
   /** The login that created it. Absent: an admin, a cluster without logins, or release 0.2.0. */
@@ -69,7 +69,7 @@ export function isActive({ state }: Run): boolean {
   return state === 'waiting' || state === 'running'
 }
 
-export interface JobSurroundings {
+export interface JobEvaluationContext {
   readonly nowMs: number
   readonly schedule: Schedule | undefined
   /** Looks up another job. */
@@ -77,14 +77,14 @@ export interface JobSurroundings {
 }
 
 /** Starts and ends runs. Returns whether the job changed. */
-export function settle(job: Job, surroundings: JobSurroundings): boolean {
-  const { nowMs } = surroundings
+export function settle(job: Job, context: JobEvaluationContext): boolean {
+  const { nowMs } = context
   const before = job.number
   // First, since a run that can no longer start must not keep the next one from waiting.
   const isContinued = continueRuns(job, nowMs)
-  beginDue(job, surroundings)
-  beginFollowing(job, surroundings)
-  forget(job)
+  beginDue(job, context)
+  beginFollowing(job, context)
+  pruneRuns(job)
   return isContinued || job.number > before
 }
 
@@ -104,13 +104,13 @@ function continueRuns(job: Job, nowMs: number): boolean {
     }
     const reason = overdue(job, run, nowMs)
     if (reason === undefined) continue
-    end(run, run.state === 'waiting' ? 'missed' : 'failed', reason, nowMs)
+    endRun(run, run.state === 'waiting' ? 'missed' : 'failed', reason, nowMs)
     isChanged = true
   }
   return isChanged
 }
 
-function beginDue(job: Job, { nowMs, schedule }: JobSurroundings): void {
+function beginDue(job: Job, { nowMs, schedule }: JobEvaluationContext): void {
   const dueMs = schedule?.last(nowMs)
   if (schedule === undefined || dueMs === undefined || dueMs <= job.seen_ms) return
   let passed = 0
@@ -131,14 +131,14 @@ function beginDue(job: Job, { nowMs, schedule }: JobSurroundings): void {
         : passed === 1
           ? 'one run'
           : `${passed} runs`
-    const run = begin(job, missedMs, 'schedule', {}, nowMs)
-    end(run, 'missed', `${many} had no scheduler`, nowMs)
+    const run = addRun(job, missedMs, 'schedule', {}, nowMs)
+    endRun(run, 'missed', `${many} had no scheduler`, nowMs)
   }
-  request(job, dueMs, 'schedule', {}, nowMs)
+  requestRun(job, dueMs, 'schedule', {}, nowMs)
 }
 
 /** Starts a run when every job in `after` has a new result. */
-function beginFollowing(job: Job, { nowMs, job: other }: JobSurroundings): void {
+function beginFollowing(job: Job, { nowMs, job: other }: JobEvaluationContext): void {
   const { after } = job.document
   if (after.length === 0) return
   const found = after.map(({ job: name, on }) => {
@@ -155,11 +155,11 @@ function beginFollowing(job: Job, { nowMs, job: other }: JobSurroundings): void 
     job.followed[name] = number
     return `${name} ${number}`
   })
-  if (!job.paused) request(job, nowMs, `after ${causes.join(', ')}`, {}, nowMs)
+  if (!job.paused) requestRun(job, nowMs, `after ${causes.join(', ')}`, {}, nowMs)
 }
 
 /** Adds a run. Whether it may start beside others depends on `overlap`. */
-export function request(
+export function requestRun(
   job: Job,
   dueMs: number,
   cause: string,
@@ -168,21 +168,21 @@ export function request(
 ): Run {
   const { overlap } = job.document
   const others = job.runs.filter(isActive)
-  const run = begin(job, dueMs, cause, env, nowMs)
+  const run = addRun(job, dueMs, cause, env, nowMs)
   const [first] = others
   if (first === undefined || overlap === 'allow') return run
-  if (overlap === 'skip') end(run, 'skipped', `run ${first.number} had not ended`, nowMs)
+  if (overlap === 'skip') endRun(run, 'skipped', `run ${first.number} had not ended`, nowMs)
   else if (overlap === 'replace') {
-    for (const other of others) end(other, 'stopped', `replaced by run ${run.number}`, nowMs)
+    for (const other of others) endRun(other, 'stopped', `replaced by run ${run.number}`, nowMs)
   } else {
     const waiting = others.find(({ state }) => state === 'waiting')
     if (waiting !== undefined)
-      end(run, 'skipped', `run ${waiting.number} is already waiting`, nowMs)
+      endRun(run, 'skipped', `run ${waiting.number} is already waiting`, nowMs)
   }
   return run
 }
 
-function begin(
+function addRun(
   job: Job,
   due_ms: number,
   cause: string,
@@ -205,7 +205,7 @@ function begin(
   return run
 }
 
-export function end(
+export function endRun(
   run: Run,
   state: Run['state'],
   reason: string | undefined,
@@ -231,18 +231,18 @@ function limitMs({ start_within, time_limit }: JobDocument, run: Run): number | 
 }
 
 /** Drops old runs, except for those whose tasks are still ending. */
-function forget(job: Job): void {
+function pruneRuns(job: Job): void {
   const ended = job.runs.filter((run) => !isActive(run) && run.members.length === 0)
   const old = new Set(ended.slice(0, Math.max(0, ended.length - job.document.keep)))
   if (old.size === 0) return
-  job.forgotten = totals(job, old)
+  job.forgotten = countRuns(job, old)
   const succeededMs = lastSuccessMs(job, old)
   if (succeededMs !== undefined) job.succeeded_ms = succeededMs
   job.runs = job.runs.filter((run) => !old.has(run))
 }
 
 /** Number of runs by state since the job exists: the forgotten ones and these. */
-export function totals({ forgotten = {} }: Job, runs: Iterable<Run>) {
+export function countRuns({ forgotten = {} }: Job, runs: Iterable<Run>) {
   const counts = { ...forgotten }
   for (const { state } of runs) counts[state] = (counts[state] ?? 0) + 1
   return counts
@@ -257,16 +257,16 @@ export function lastSuccessMs({ succeeded_ms }: Job, runs: Iterable<Run>): numbe
 }
 
 export interface JobDecision {
-  readonly wants: ReadonlyMap<Run, readonly Want[]>
-  readonly kills: readonly Member[]
-  readonly lookMs: number
+  readonly pending: ReadonlyMap<Run, readonly PendingTask[]>
+  readonly kills: readonly TaskRecord[]
+  readonly nextEvaluationMs: number
 }
 
-export function decide(job: Job, { nowMs, schedule }: JobSurroundings): JobDecision {
-  const wants = new Map<Run, readonly Want[]>()
-  const kills: Member[] = []
+export function decide(job: Job, { nowMs, schedule }: JobEvaluationContext): JobDecision {
+  const pending = new Map<Run, readonly PendingTask[]>()
+  const kills: TaskRecord[] = []
   const { document } = job
-  let lookMs = schedule?.next(Math.max(nowMs, job.seen_ms)) ?? Number.POSITIVE_INFINITY
+  let nextEvaluationMs = schedule?.next(Math.max(nowMs, job.seen_ms)) ?? Number.POSITIVE_INFINITY
   // The next run waits until the tasks of replaced and stopped ones are gone.
   let isFree = true
   for (const run of job.runs) {
@@ -276,16 +276,16 @@ export function decide(job: Job, { nowMs, schedule }: JobSurroundings): JobDecis
       isFree &&= run.members.length === 0
       continue
     }
-    lookMs = Math.min(lookMs, limitMs(document, run) ?? lookMs)
+    nextEvaluationMs = Math.min(nextEvaluationMs, limitMs(document, run) ?? nextEvaluationMs)
     if (run.clearing) kills.push(...alive)
-    else if (run.retry_ms > nowMs) lookMs = Math.min(lookMs, run.retry_ms)
-    else if (isFree || document.overlap === 'allow') wants.set(run, missing(document, run))
+    else if (run.retry_ms > nowMs) nextEvaluationMs = Math.min(nextEvaluationMs, run.retry_ms)
+    else if (isFree || document.overlap === 'allow') pending.set(run, missing(document, run))
     isFree = false
   }
-  return { wants, kills, lookMs }
+  return { pending, kills, nextEvaluationMs }
 }
 
-function missing({ count }: JobDocument, { members, done, failures }: Run): Want[] {
+function missing({ count }: JobDocument, { members, done, failures }: Run): PendingTask[] {
   const there = new Set([...done, ...members.map(({ index }) => index)])
   return Array.from({ length: count }, (_, index) => index)
     .filter((index) => !there.has(index))
@@ -298,20 +298,20 @@ export type Outcome = 'finished' | 'never ran' | 'moved' | 'failed' | 'lost'
 export function taskEnded(
   { document }: Job,
   run: Run,
-  member: Member,
+  task: TaskRecord,
   outcome: Outcome,
   reason: string,
   nowMs: number,
 ): void {
-  run.members.splice(run.members.indexOf(member), 1)
-  const { index, task_id, host } = member
+  run.members.splice(run.members.indexOf(task), 1)
+  const { index, task_id, host } = task
   if (outcome !== 'never ran') {
     run.tasks = [...run.tasks.filter((task) => task.index !== index), { index, task_id, host }]
   }
   if (!isActive(run)) return
   if (outcome === 'finished') {
     run.done.push(index)
-    if (run.done.length >= document.count) end(run, 'finished', undefined, nowMs)
+    if (run.done.length >= document.count) endRun(run, 'finished', undefined, nowMs)
     return
   }
   if (outcome === 'never ran' || outcome === 'moved') {
@@ -319,11 +319,11 @@ export function taskEnded(
     return
   }
   // It was killed because another task of its gang had failed.
-  if (member.ending === true) return
+  if (task.ending === true) return
   run.failures++
   run.reason = document.count > 1 ? `task ${index}: ${reason}` : reason
   if (outcome === 'lost' || run.failures > document.retries) {
-    end(run, 'failed', undefined, nowMs)
+    endRun(run, 'failed', undefined, nowMs)
     return
   }
   run.retry_ms = nowMs + Math.min(RETRY_MS * 2 ** (run.failures - 1), RETRY_MS_MAX)

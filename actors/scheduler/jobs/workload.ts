@@ -1,28 +1,28 @@
-/** Connects jobs (job.ts) with the desk, and applies documents to them. */
+/** Wraps a job (reconciler.ts) as a workload, and applies documents to it. */
 import type { TaskStatus } from '../../../protocol/v1/status.ts'
 import { readSchedule, type Schedule } from '../../../src/workloads/schedule.ts'
 import type { JobDocument, Template } from '../../../src/workloads/spec.ts'
-import type { Group } from '../placement/groups.ts'
-import { rankOf } from '../placement/preemption.ts'
-import type { Surroundings, Want } from '../services/reconciler.ts'
+import type { TaskGroup } from '../placement/groups.ts'
+import { priorityOf } from '../placement/victims.ts'
+import type { EvaluationContext, PendingTask } from '../services/reconciler.ts'
 import { differences } from '../services/workload.ts'
-import type { Desk, Todo, Work } from '../state.ts'
-import type { Member } from '../task-records.ts'
+import type { Plan, SchedulerState, Workload } from '../state.ts'
+import type { TaskRecord } from '../task-records.ts'
 import { decide, type Job, type Outcome, type Run, settle, taskEnded } from './reconciler.ts'
 
 export const jobPrefix = 'job/'
 
-export class JobWork implements Work {
+export class JobWorkload implements Workload {
   readonly record: string
   document: Job
-  readonly #desk: Desk
+  readonly #state: SchedulerState
   /** Parsed once for each document. */
   #schedule: { readonly of: JobDocument; readonly schedule: Schedule | undefined } | undefined
 
-  constructor(job: Job, desk: Desk) {
+  constructor(job: Job, state: SchedulerState) {
     this.record = jobPrefix + job.name
     this.document = job
-    this.#desk = desk
+    this.#state = state
   }
 
   get schedule(): Schedule | undefined {
@@ -34,52 +34,57 @@ export class JobWork implements Work {
   }
 
   settle(nowMs: number): boolean {
-    return settle(this.document, this.#surroundings(nowMs))
+    return settle(this.document, this.#context(nowMs))
   }
 
-  decide({ nowMs }: Surroundings): Todo {
-    const { wants, kills, lookMs } = decide(this.document, this.#surroundings(nowMs))
-    return { groups: [...wants].map(([run, missing]) => this.#group(run, missing)), kills, lookMs }
+  decide({ nowMs }: EvaluationContext): Plan {
+    const { pending, kills, nextEvaluationMs } = decide(this.document, this.#context(nowMs))
+    return {
+      groups: [...pending].map(([run, missing]) => this.#group(run, missing)),
+      kills,
+      nextEvaluationMs,
+    }
   }
 
-  #surroundings(nowMs: number) {
+  #context(nowMs: number) {
     const { schedule } = this
-    const job = (name: string) => jobOf(this.#desk, name)?.document
+    const job = (name: string) => jobOf(this.#state, name)?.document
     return { nowMs, schedule, job }
   }
 
   get rank(): number {
-    return rankOf(this.document.document)
+    return priorityOf(this.document.document)
   }
 
   templateOf(): Template {
     return { ...this.document.document, storage: undefined }
   }
 
-  *members(): Iterable<Member> {
+  *members(): Iterable<TaskRecord> {
     for (const { members } of this.document.runs) yield* members
   }
 
-  ended(member: Member, status: TaskStatus, nowMs: number): void {
+  ended(task: TaskRecord, status: TaskStatus, nowMs: number): void {
     const { name, runs } = this.document
-    const run = runs.find(({ members }) => members.includes(member))
+    const run = runs.find(({ members }) => members.includes(task))
     if (run === undefined) return
     const reason = status.message ?? status.state
-    taskEnded(this.document, run, member, outcomeOf(member, status), reason, nowMs)
+    taskEnded(this.document, run, task, outcomeOf(task, status), reason, nowMs)
     // Jobs that run after this one may start now.
-    for (const work of this.#desk.work.values()) {
+    for (const workload of this.#state.workloads.values()) {
       const follows =
-        work instanceof JobWork && work.document.document.after.some(({ job }) => job === name)
-      if (follows) this.#desk.touched.add(work.record)
+        workload instanceof JobWorkload &&
+        workload.document.document.after.some(({ job }) => job === name)
+      if (follows) this.#state.dirty.add(workload.record)
     }
   }
 
-  #group(run: Run, wants: readonly Want[]): Group {
+  #group(run: Run, pending: readonly PendingTask[]): TaskGroup {
     const { name, document } = this.document
     return {
       record: this.record,
       name: `${name}-${run.number}`,
-      wants,
+      pending,
       members: run.members,
       place: document.place,
       killGrace: document.kill_grace,
@@ -98,19 +103,19 @@ export class JobWork implements Work {
   }
 }
 
-function outcomeOf(member: Member, { state, reason }: TaskStatus): Outcome {
+function outcomeOf(task: TaskRecord, { state, reason }: TaskStatus): Outcome {
   if (state === 'TASK_FINISHED') return 'finished'
   const isUnknown = state === 'TASK_GONE' && reason === 'REASON_RECONCILIATION'
   // Agents forget a task only after they have reported its end. One that was never heard of has not
   // arrived.
-  if (state === 'TASK_DROPPED' || (isUnknown && member.running_ms === undefined)) return 'never ran'
+  if (state === 'TASK_DROPPED' || (isUnknown && task.running_ms === undefined)) return 'never ran'
   if (reason === 'REASON_AGENT_DRAINING') return 'moved'
   return state === 'TASK_UNKNOWN' ? 'lost' : 'failed'
 }
 
-export function jobOf(desk: Desk, name: string): JobWork | undefined {
-  const work = desk.work.get(jobPrefix + name)
-  return work instanceof JobWork ? work : undefined
+export function jobOf(state: SchedulerState, name: string): JobWorkload | undefined {
+  const workload = state.workloads.get(jobPrefix + name)
+  return workload instanceof JobWorkload ? workload : undefined
 }
 
 export function scheduleOf(
@@ -123,7 +128,11 @@ export function scheduleOf(
 }
 
 /** The next due times, seconds since the Unix epoch. */
-export function nextOf(schedule: Schedule | undefined, nowMs: number, count: number): number[] {
+export function nextDueTimes(
+  schedule: Schedule | undefined,
+  nowMs: number,
+  count: number,
+): number[] {
   const next: number[] = []
   for (
     let at = schedule?.next(nowMs);

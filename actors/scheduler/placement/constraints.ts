@@ -5,13 +5,13 @@ import { attributePattern } from '../../../src/workloads/attribute-pattern.ts'
 import type { Place } from '../../../src/workloads/spec.ts'
 
 /** A place for a task. */
-interface Spot {
+interface Candidate {
   readonly region: string | undefined
   valueOf(attribute: string): string | undefined
 }
 
 /** Counts the tasks of a service or run by the attributes of their agents. */
-export class Counts {
+export class SpreadCounts {
   readonly #counts = new Map<string, number>()
 
   constructor(all: Iterable<{ readonly places: Readonly<Record<string, string>> }>) {
@@ -31,7 +31,7 @@ export class Counts {
 }
 
 /** The rules in `place`, compiled. */
-export class Rules {
+export class Constraints {
   readonly spread: string
   /** Names of the attributes whose tasks are counted. */
   readonly attributes: readonly string[]
@@ -39,10 +39,10 @@ export class Rules {
   readonly #notOn: ReadonlyArray<readonly [string, Pattern, string]>
   readonly #maxPer: ReadonlyArray<readonly [string, number]>
   /** The only region that tasks may use. */
-  readonly #home: string | undefined
+  readonly #region: string | undefined
 
-  /** @param home region of the master; tasks leave it only if the rules name regions */
-  constructor({ spread, on, not_on, max_per }: Place, home?: string) {
+  /** @param region of the master; tasks leave it only if the rules name regions */
+  constructor({ spread, on, not_on, max_per }: Place, region?: string) {
     this.spread = spread
     this.#on = patterns(on)
     this.#notOn = patterns(not_on)
@@ -50,24 +50,24 @@ export class Rules {
     this.attributes = [...new Set([spread, ...Object.keys(max_per)])]
     const named = [spread, ...[on, not_on, max_per].flatMap((rule) => Object.keys(rule))]
     const isAnywhere = named.includes('region') || Object.hasOwn(on, 'zone')
-    this.#home = isAnywhere ? undefined : home
+    this.#region = isAnywhere ? undefined : region
   }
 
   /** In a few words, the first rule against this place. */
-  broken(space: Spot, counts: Counts): string | undefined {
-    if (this.#home !== undefined && (space.region ?? this.#home) !== this.#home)
-      return `is in the region ${space.region}, not ${this.#home}`
+  broken(candidate: Candidate, counts: SpreadCounts): string | undefined {
+    if (this.#region !== undefined && (candidate.region ?? this.#region) !== this.#region)
+      return `is in the region ${candidate.region}, not ${this.#region}`
     for (const [name, matches, wanted] of this.#on) {
-      const value = space.valueOf(name)
+      const value = candidate.valueOf(name)
       if (!matches(value ?? ''))
         return value === undefined ? `has no ${name}` : `${name} is ${value}, not ${wanted}`
     }
     for (const [name, matches] of this.#notOn) {
-      const value = space.valueOf(name)
+      const value = candidate.valueOf(name)
       if (value !== undefined && matches(value)) return `${name} is excluded`
     }
     for (const [name, most] of this.#maxPer)
-      if (counts.of(name, space.valueOf(name) ?? '') >= most)
+      if (counts.of(name, candidate.valueOf(name) ?? '') >= most)
         return `already has ${most} of them, limited by ${name}`
     return undefined
   }

@@ -7,8 +7,8 @@
 import type { Need, Unsatisfiable } from '../../../src/framework/index.ts'
 import { hostPorts } from '../../../src/workloads/network.ts'
 import type { Place } from '../../../src/workloads/spec.ts'
-import type { Desk } from '../state.ts'
-import type { Group } from './groups.ts'
+import type { SchedulerState } from '../state.ts'
+import type { TaskGroup } from './groups.ts'
 
 interface GroupNeed extends Need {
   readonly group: string
@@ -18,7 +18,7 @@ const AGAIN_MS = 10_000
 /** In one request. */
 const NEEDS_MAX = 100
 
-export class Prospects {
+export class Feasibility {
   readonly #reasons = new Map<string, string>()
   #againMs = 0
 
@@ -28,25 +28,25 @@ export class Prospects {
   }
 
   /** @param isNew something is wanted that was not wanted before */
-  look(desk: Desk, groups: readonly Group[], isNew: boolean): void {
-    const nowMs = desk.cx.monotonic()
+  check(state: SchedulerState, groups: readonly TaskGroup[], isNew: boolean): void {
+    const nowMs = state.cx.monotonic()
     if (!isNew && (this.#reasons.size === 0 || nowMs < this.#againMs)) return
     this.#againMs = nowMs + AGAIN_MS
     this.#reasons.clear()
-    const needs = groups.flatMap((group) => needsOf(desk, group))
+    const needs = groups.flatMap((group) => needsOf(state, group))
     for (let at = 0; at < needs.length; at += NEEDS_MAX) {
-      desk.driver.request(needs.slice(at, at + NEEDS_MAX), { dryRun: true })
+      state.driver.request(needs.slice(at, at + NEEDS_MAX), { dryRun: true })
     }
   }
 
-  told(all: readonly Unsatisfiable[]): void {
+  onUnsatisfiable(all: readonly Unsatisfiable[]): void {
     for (const { need, reason } of all) this.#reasons.set((need as GroupNeed).group, reason)
   }
 }
 
 /** One for each wanted version. Storage is left out, because it ties a task to one agent. */
-function needsOf({ roles, work }: Desk, group: Group): GroupNeed[] {
-  const versions = [...new Set(group.wants.map(({ version }) => version))]
+function needsOf({ roles, workloads }: SchedulerState, group: TaskGroup): GroupNeed[] {
+  const versions = [...new Set(group.pending.map(({ version }) => version))]
   return versions.flatMap((version) => {
     const { cpus, mem, disk, gpus = 0, ports, storage } = group.template(version)
     if (storage !== undefined) return []
@@ -56,8 +56,8 @@ function needsOf({ roles, work }: Desk, group: Group): GroupNeed[] {
       ...{ cpus, mem, disk, gpus, role: roles.main, on: attributesIn(group.place.on) },
       ports: numbers.filter((number) => number === 0).length,
       publish: numbers.filter((number) => number > 0).map((host) => ({ host, container: host })),
-      ...(work.get(group.record)?.rank === 0 && { revocable: true }),
-      ...(group.together && { together: true, count: group.wants.length }),
+      ...(workloads.get(group.record)?.rank === 0 && { revocable: true }),
+      ...(group.together && { together: true, count: group.pending.length }),
     }
     return [need]
   })

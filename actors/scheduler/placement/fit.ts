@@ -7,22 +7,28 @@ import { Room } from '../../../src/framework/index.ts'
 import { formatValue } from '../../../src/resources/index.ts'
 import { hostPorts } from '../../../src/workloads/network.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
-import { canHouse, type Home, homeOf, house, housingObjection } from '../services/storage.ts'
-import type { Counts, Rules } from './constraints.ts'
+import {
+  bindingFailure,
+  bindingIdOf,
+  bindVolumes,
+  canBind,
+  type VolumeBinding,
+} from '../services/storage.ts'
+import type { Constraints, SpreadCounts } from './constraints.ts'
 
-export interface Placed {
+export interface Placement {
   readonly offer: Offer
   readonly resources: readonly Resource[]
   readonly ports: Readonly<Record<string, number>>
   /** The attributes that matter for its siblings. */
   readonly places: Readonly<Record<string, string>>
   /** Where its data is, if it has storage. */
-  readonly home?: Home
+  readonly binding?: VolumeBinding
   readonly operations: readonly OfferOperation[]
 }
 
 /** What is left of an offer. */
-export class Space {
+export class RemainingOffer {
   readonly offer: Offer
   /** A task was placed on it. */
   used = false
@@ -53,10 +59,10 @@ export class Space {
     ])
   }
 
-  /** For trying something out. */
-  copy(): Space {
+  /** For a trial placement. */
+  copy(): RemainingOffer {
     const ports = this.#ports.map(({ resource, free }) => ({ resource, free: [...free] }))
-    const copy = new Space(this.offer, this.#room.copy(), ports)
+    const copy = new RemainingOffer(this.offer, this.#room.copy(), ports)
     copy.used = this.used
     return copy
   }
@@ -66,11 +72,17 @@ export class Space {
   }
 
   /** In a few words, why the task does not fit; undefined if it does. */
-  objection({ template, rules, counts, home, isSpare }: Request): string | undefined {
-    const broken = rules.broken(this, counts)
+  placementFailure({
+    template,
+    constraints,
+    counts,
+    binding,
+    isSpare,
+  }: PlacementRequest): string | undefined {
+    const broken = constraints.broken(this, counts)
     if (broken !== undefined) return broken
     if (template.storage !== undefined) {
-      const problem = housingObjection(template, home, this.offer, this.#room)
+      const problem = bindingFailure(template, binding, this.offer, this.#room)
       if (problem !== undefined) return problem
     } else {
       const lacks = this.#room.lacks(amountsOf(template, isSpare))
@@ -84,24 +96,31 @@ export class Space {
   }
 
   /** Call this only if the task fits. */
-  take({ template, rules, luck, home, newHome, isSpare }: Request): Placed {
+  take({
+    template,
+    constraints,
+    random,
+    binding,
+    newBindingId,
+    isSpare,
+  }: PlacementRequest): Placement {
     this.used = true
-    const housing =
+    const bound =
       template.storage === undefined
         ? undefined
-        : house(template, home, this.offer, this.#room, newHome)
-    const resources = [...(housing?.resources ?? this.#room.take(amountsOf(template, isSpare)))]
+        : bindVolumes(template, binding, this.offer, this.#room, newBindingId)
+    const resources = [...(bound?.resources ?? this.#room.take(amountsOf(template, isSpare)))]
     const wanted = Object.entries(hostPorts(template.ports))
     const ports: Record<string, number> = {}
     // Fixed ports first, before a random one takes their number.
     for (const [name, number] of wanted.sort(([, a], [, b]) => b - a)) {
-      const taken = this.#takePort(number, luck)
+      const taken = this.#takePort(number, random)
       if (taken === undefined) throw new Error(`the offer ${this.offer.id.value} has no port left`)
       ports[name] = taken.port
       resources.push(taken.resource)
     }
     const places = Object.fromEntries(
-      rules.attributes.map((name) => [name, this.valueOf(name) ?? '']),
+      constraints.attributes.map((name) => [name, this.valueOf(name) ?? '']),
     )
     const ordered = Object.keys(template.ports).map((name) => [name, ports[name] as number])
     return {
@@ -109,17 +128,17 @@ export class Space {
       resources,
       ports: Object.fromEntries(ordered),
       places,
-      operations: housing?.operations ?? [],
-      ...(housing !== undefined && { home: housing.home }),
+      operations: bound?.operations ?? [],
+      ...(bound !== undefined && { binding: bound.binding }),
     }
   }
 
   #takePort(
     wanted: number,
-    luck: number,
+    random: number,
   ): { readonly port: number; readonly resource: Resource } | undefined {
     for (const { resource, free } of this.#ports) {
-      const port = wanted > 0 ? wanted : nthPort(free, Math.floor(luck * sizeOf(free)))
+      const port = wanted > 0 ? wanted : nthPort(free, Math.floor(random * sizeOf(free)))
       if (port === undefined || !holds(free, port)) continue
       const range = free.find(({ begin, end }) => begin <= port && port <= end) as Range
       const parts = [
@@ -142,7 +161,7 @@ function amountsOf({ cpus, mem, disk, gpus = 0 }: Template, isSpare = false) {
 
 /** Without what is reserved for instances with storage. */
 function roomOf(offer: Offer): Room {
-  const resources = (offer.resources ?? []).filter((each) => homeOf(each) === undefined)
+  const resources = (offer.resources ?? []).filter((each) => bindingIdOf(each) === undefined)
   return new Room({ ...offer, resources })
 }
 
@@ -179,20 +198,20 @@ function sizeOf(ranges: readonly Range[]): number {
   return ranges.reduce((sum, { begin, end }) => sum + end - begin + 1, 0)
 }
 
-export interface Request {
+export interface PlacementRequest {
   readonly template: Template
-  readonly rules: Rules
+  readonly constraints: Constraints
   /** Of its siblings. Placing a task adds to them. */
-  readonly counts: Counts
+  readonly counts: SpreadCounts
   /**
    * Random, from 0 to 1: picks one of the free ports. If another program on the host uses it, the
    * next attempt gets a different one.
    */
-  readonly luck: number
+  readonly random: number
   /** Where its data is, if it has run before. */
-  readonly home?: Home | undefined
-  /** Id for a new home. */
-  readonly newHome: string
+  readonly binding?: VolumeBinding | undefined
+  /** Id for a new volume binding. */
+  readonly newBindingId: string
   /** It runs on revocable resources. */
   readonly isSpare?: boolean
 }
@@ -202,15 +221,20 @@ export interface Request {
  * fits nowhere, returns the reason for each host.
  */
 export function place(
-  request: Request,
-  spaces: readonly Space[],
-): Placed | ReadonlyMap<string, string> {
+  request: PlacementRequest,
+  candidates: readonly RemainingOffer[],
+): Placement | ReadonlyMap<string, string> {
   const fitting =
-    request.template.storage === undefined ? spaces : spaces.filter(({ offer }) => canHouse(offer))
+    request.template.storage === undefined
+      ? candidates
+      : candidates.filter(({ offer }) => canBind(offer))
   const best = bestOf(request, fitting)
   if (best === undefined) {
     return new Map(
-      fitting.map((space) => [space.offer.hostname, space.objection(request) ?? ''] as const),
+      fitting.map(
+        (candidate) =>
+          [candidate.offer.hostname, candidate.placementFailure(request) ?? ''] as const,
+      ),
     )
   }
   const placed = best.take(request)
@@ -219,28 +243,33 @@ export function place(
 }
 
 /** Other tasks use hosts with GPUs only if they fit nowhere else. */
-function bestOf(request: Request, spaces: readonly Space[]): Space | undefined {
-  const isPlain = !request.template.gpus && spaces.some(({ hasGpus }) => hasGpus)
-  return (isPlain ? bestAmong(request, spaces, true) : undefined) ?? bestAmong(request, spaces)
+function bestOf(
+  request: PlacementRequest,
+  candidates: readonly RemainingOffer[],
+): RemainingOffer | undefined {
+  const isPlain = !request.template.gpus && candidates.some(({ hasGpus }) => hasGpus)
+  return (
+    (isPlain ? bestAmong(request, candidates, true) : undefined) ?? bestAmong(request, candidates)
+  )
 }
 
 function bestAmong(
-  request: Request,
-  spaces: readonly Space[],
+  request: PlacementRequest,
+  candidates: readonly RemainingOffer[],
   withoutGpus = false,
-): Space | undefined {
-  const { rules, counts } = request
-  let best: Space | undefined
+): RemainingOffer | undefined {
+  const { constraints, counts } = request
+  let best: RemainingOffer | undefined
   let least = Number.POSITIVE_INFINITY
   for (const used of [true, false]) {
-    for (const space of spaces) {
-      if (space.used !== used || (withoutGpus && space.hasGpus)) continue
-      const crowd = counts.of(rules.spread, space.valueOf(rules.spread) ?? '')
-      if (crowd >= least || space.objection(request) !== undefined) continue
+    for (const candidate of candidates) {
+      if (candidate.used !== used || (withoutGpus && candidate.hasGpus)) continue
+      const siblings = counts.of(constraints.spread, candidate.valueOf(constraints.spread) ?? '')
+      if (siblings >= least || candidate.placementFailure(request) !== undefined) continue
       // Nothing can be better.
-      if (crowd === 0) return space
-      best = space
-      least = crowd
+      if (siblings === 0) return candidate
+      best = candidate
+      least = siblings
     }
   }
   return best

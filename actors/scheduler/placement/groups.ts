@@ -1,16 +1,16 @@
 /** What launching needs to know about a service, or a run of a job. */
 import type { Place, Template } from '../../../src/workloads/spec.ts'
-import type { Want } from '../services/reconciler.ts'
-import type { Member } from '../task-records.ts'
+import type { PendingTask } from '../services/reconciler.ts'
+import type { TaskRecord } from '../task-records.ts'
 
-export interface Group {
+export interface TaskGroup {
   /** The record to write before a task is launched. */
   readonly record: string
   /** Prefix of its task ids. */
   readonly name: string
-  readonly wants: readonly Want[]
+  readonly pending: readonly PendingTask[]
   /** Its tasks. Launching adds to them. */
-  readonly members: Member[]
+  readonly members: TaskRecord[]
   readonly place: Place
   readonly killGrace: number | undefined
   /** How long a draining agent waits for the replacement of a task, s; default: 0. */
@@ -21,5 +21,5 @@ export interface Group {
   /** Whether its image must not come from the agent's store. */
   isFresh?(version: number): boolean
   /** Environment variables that tell a task who it is. */
-  variables(want: Want): Readonly<Record<string, string>>
+  variables(pendingTask: PendingTask): Readonly<Record<string, string>>
 }

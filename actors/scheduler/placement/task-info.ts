@@ -10,27 +10,27 @@ import type {
 import type { Secret, Volume } from '../../../protocol/v1/resources.ts'
 import { networkOf, ownPorts } from '../../../src/workloads/network.ts'
 import type { HealthDocument, Template } from '../../../src/workloads/spec.ts'
-import type { Want } from '../services/reconciler.ts'
-import type { Placed } from './fit.ts'
-import type { Group } from './groups.ts'
+import type { PendingTask } from '../services/reconciler.ts'
+import type { Placement } from './fit.ts'
+import type { TaskGroup } from './groups.ts'
 
 export function taskInfo(
-  group: Group,
-  want: Want,
+  group: TaskGroup,
+  pendingTask: PendingTask,
   taskId: string,
-  placed: Placed,
+  placed: Placement,
   peers: Readonly<Record<string, string>>,
 ): TaskInfo {
-  const template = group.template(want.version)
+  const template = group.template(pendingTask.version)
   const { offer, resources, ports } = placed
   const own = ownPorts(template.ports, ports)
   const { command, env, user, health, fetch } = template
-  const container = containerOf(template, ports, group.isFresh?.(want.version))
+  const container = containerOf(template, ports, group.isFresh?.(pendingTask.version))
   const limits = Object.entries(template.limits ?? {})
   const variables = {
     ...portVariables(own),
     HOST: offer.hostname,
-    ...group.variables(want),
+    ...group.variables(pendingTask),
     ...peers,
     ...Object.fromEntries(secretsOf(template).filter(([name]) => !isFile(name))),
     // Last, because a run may replace a secret with a value of its own.
@@ -71,7 +71,7 @@ export function taskInfo(
   }
 }
 
-function killPolicy({ killGrace, drainDelay }: Group): Pick<TaskInfo, 'kill_policy'> {
+function killPolicy({ killGrace, drainDelay }: TaskGroup): Pick<TaskInfo, 'kill_policy'> {
   if (killGrace === undefined && drainDelay === undefined) return {}
   const period = (seconds: number) => ({ nanoseconds: Math.round(seconds * 1e9) })
   return {
@@ -96,7 +96,7 @@ function isFile(name: string): boolean {
 
 function containerOf(
   template: Template,
-  ports: Placed['ports'],
+  ports: Placement['ports'],
   isFresh = false,
 ): ContainerInfo | undefined {
   const { image, volumes = [] } = template
@@ -126,7 +126,7 @@ function containerOf(
   }
 }
 
-function networkInfo(template: Template, ports: Placed['ports']): NetworkInfo | undefined {
+function networkInfo(template: Template, ports: Placement['ports']): NetworkInfo | undefined {
   const name = networkOf(template)
   if (name === undefined) return undefined
   const own = ownPorts(template.ports, ports)
@@ -146,7 +146,7 @@ function commandOf(command: Template['command']): CommandInfo {
 
 function healthCheck(
   { http, tcp, command, port, interval, timeout, failures, grace }: HealthDocument,
-  ports: Placed['ports'],
+  ports: Placement['ports'],
   environment: NonNullable<CommandInfo['environment']>,
 ): HealthCheck {
   const number = ports[tcp ?? port ?? ''] ?? Object.values(ports)[0] ?? 0

@@ -3,7 +3,7 @@ import type { ScaleDocument } from '../../../src/workloads/traffic.ts'
 import type { Service } from './reconciler.ts'
 
 /** Usage of one instance, in percent of its request. */
-export interface Use {
+export interface Usage {
   readonly cpu?: number
   readonly mem?: number
 }
@@ -14,17 +14,19 @@ export interface Estimate {
 }
 
 /** Fewer instances must have been enough for this long before any is removed. */
-export const CALM_MS = 300_000
+export const STABILIZATION_MS = 300_000
 /** Smaller differences from the target are ignored, as a fraction. */
 const TOLERANCE = 0.1
 
 /** The number of instances that would bring usage to its target, within the limits. */
-export function estimate({ min, max, target }: ScaleDocument, uses: readonly Use[]): number {
+export function estimate({ min, max, target }: ScaleDocument, usages: readonly Usage[]): number {
   const needs = (['cpu', 'mem'] as const).flatMap((name) => {
     const aim = target[name]
     if (aim === undefined) return []
-    const ratio = uses.reduce((sum, use) => sum + (use[name] ?? 0), 0) / aim
-    return Math.abs(ratio - uses.length) <= TOLERANCE * uses.length ? uses.length : Math.ceil(ratio)
+    const ratio = usages.reduce((sum, use) => sum + (use[name] ?? 0), 0) / aim
+    return Math.abs(ratio - usages.length) <= TOLERANCE * usages.length
+      ? usages.length
+      : Math.ceil(ratio)
   })
   return Math.min(max, Math.max(min, ...needs))
 }
@@ -35,7 +37,7 @@ export function estimate({ min, max, target }: ScaleDocument, uses: readonly Use
  */
 export function scaledCount(
   service: Service,
-  uses: readonly Use[],
+  usages: readonly Usage[],
   estimates: Estimate[],
   nowMs: number,
 ): number {
@@ -46,13 +48,14 @@ export function scaledCount(
     estimates.length = 0
     return count
   }
-  if (uses.length === 0) return count
-  const needed = estimate(scale, uses)
+  if (usages.length === 0) return count
+  const needed = estimate(scale, usages)
   estimates.push({ atMs: nowMs, count: needed })
   if (needed > count) return needed
-  const isLong = nowMs - (estimates[0]?.atMs ?? nowMs) >= CALM_MS
-  while (estimates.length > 1 && nowMs - (estimates[1]?.atMs ?? nowMs) >= CALM_MS) estimates.shift()
+  const isLong = nowMs - (estimates[0]?.atMs ?? nowMs) >= STABILIZATION_MS
+  while (estimates.length > 1 && nowMs - (estimates[1]?.atMs ?? nowMs) >= STABILIZATION_MS)
+    estimates.shift()
   // Instances that were not measured may carry load, too.
-  if (!isLong || uses.length < count) return count
+  if (!isLong || usages.length < count) return count
   return Math.min(count, Math.max(...estimates.map((each) => each.count)))
 }

@@ -3,11 +3,11 @@ import { decode, encode } from '../../../protocol/codec.ts'
 import { joinPages } from '../../../protocol/paging.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import type { ContainerState } from '../../../protocol/v1/state.ts'
-import { changed, type Desk } from '../state.ts'
-import { type Estimate, scaledCount, type Use } from './autoscale-policy.ts'
-import { ServiceWork } from './workload.ts'
+import { type SchedulerState, saveWorkload } from '../state.ts'
+import { type Estimate, scaledCount, type Usage } from './autoscale-policy.ts'
+import { ServiceWorkload } from './workload.ts'
 
-const LOOK_MS = 15_000
+const POLL_MS = 15_000
 const TIMEOUT_MS = 5000
 const PAGE_SIZE = 1000
 const MEBIBYTE = 2 ** 20
@@ -18,62 +18,63 @@ interface Reading {
   readonly at: number
 }
 
-export function scaleAll(desk: Desk): void {
-  const { cx } = desk
+export function startAutoscaler(state: SchedulerState): void {
+  const { cx } = state
   const estimates = new Map<string, Estimate[]>()
   let before = new Map<string, Reading>()
-  const look = () => {
-    const works = [...desk.work.values()].filter(
-      (work) => work instanceof ServiceWork && work.document.document.scale !== undefined,
-    ) as ServiceWork[]
+  const poll = () => {
+    const workloads = [...state.workloads.values()].filter(
+      (workload) =>
+        workload instanceof ServiceWorkload && workload.document.document.scale !== undefined,
+    ) as ServiceWorkload[]
     for (const record of estimates.keys())
-      if (!works.some((work) => work.record === record)) estimates.delete(record)
+      if (!workloads.some((workload) => workload.record === record)) estimates.delete(record)
     const agents = new Set(
-      works.flatMap(({ document }) => document.members.map(({ agent_id }) => agent_id)),
+      workloads.flatMap(({ document }) => document.members.map(({ agent_id }) => agent_id)),
     )
     const now = new Map<string, Reading>()
-    const uses = new Map<string, Use>()
+    const usages = new Map<string, Usage>()
     let left = agents.size
     const done = () => {
       before = now
-      for (const work of works) scale(desk, work, uses, estimates)
-      cx.after('scale', LOOK_MS, look)
+      for (const workload of workloads) scale(state, workload, usages, estimates)
+      cx.after('scale', POLL_MS, poll)
     }
     if (left === 0) done()
     for (const agent of agents) {
-      containersOf(desk, agent, (containers) => {
-        for (const container of containers) measure(desk, container, before, now, uses)
+      containersOf(state, agent, (containers) => {
+        for (const container of containers) measure(state, container, before, now, usages)
         if (--left === 0) done()
       })
     }
   }
-  cx.after('scale', LOOK_MS, look)
+  cx.after('scale', POLL_MS, poll)
 }
 
 function scale(
-  desk: Desk,
-  work: ServiceWork,
-  uses: ReadonlyMap<string, Use>,
+  state: SchedulerState,
+  workload: ServiceWorkload,
+  usages: ReadonlyMap<string, Usage>,
   estimates: Map<string, Estimate[]>,
 ): void {
   // It was removed while the agents were asked.
-  if (desk.work.get(work.record) !== work) return
-  const { document: service } = work
-  const own = estimates.get(work.record) ?? []
-  estimates.set(work.record, own)
-  const known = service.members.flatMap((member) =>
-    member.ending === true ? [] : (uses.get(member.task_id) ?? []),
+  if (state.workloads.get(workload.record) !== workload) return
+  const { document: service } = workload
+  const own = estimates.get(workload.record) ?? []
+  estimates.set(workload.record, own)
+  const known = service.members.flatMap((task) =>
+    task.ending === true ? [] : (usages.get(task.task_id) ?? []),
   )
-  const count = scaledCount(service, known, own, desk.cx.now())
+  const count = scaledCount(service, known, own, state.cx.now())
   if (count === service.count) return
-  desk.cx.log('info', `${service.name} is scaled by its load`, { from: service.count, to: count })
+  state.cx.log('info', `${service.name} is scaled by its load`, { from: service.count, to: count })
   service.count = count
-  changed(desk, work)
+  saveWorkload(state, workload)
 }
 
 /** None if the agent does not answer. */
 function containersOf(
-  { cx }: Desk,
+  { cx }: SchedulerState,
   agent: string,
   then: (containers: readonly ContainerState[]) => void,
 ): void {
@@ -97,17 +98,17 @@ function containersOf(
 }
 
 export function measure(
-  desk: Pick<Desk, 'tasks'>,
+  state: Pick<SchedulerState, 'tasks'>,
   { executor_id, resource_statistics: statistics }: ContainerState,
   before: ReadonlyMap<string, Reading>,
   now: Map<string, Reading>,
-  uses: Map<string, Use>,
+  usages: Map<string, Usage>,
 ): void {
   // A task with a plain command has its own executor, of the same id.
   const id = executor_id?.value ?? ''
-  const known = desk.tasks.get(id)
+  const known = state.tasks.get(id)
   if (known === undefined || statistics === undefined) return
-  const { cpus, mem } = known.work.templateOf(known.member)
+  const { cpus, mem } = known.workload.templateOf(known.task)
   const { timestamp: at, cpus_user_time_secs: user, cpus_system_time_secs: system = 0 } = statistics
   const last = before.get(id)
   if (user !== undefined) now.set(id, { used: user + system, at })
@@ -115,5 +116,5 @@ export function measure(
   if (!isMeasured) return
   const cpu = Math.max(0, user + system - last.used) / (at - last.at)
   const memory = (statistics.mem_rss_bytes ?? 0) / MEBIBYTE
-  uses.set(id, { cpu: (100 * cpu) / (cpus || 1), mem: (100 * memory) / (mem || 1) })
+  usages.set(id, { cpu: (100 * cpu) / (cpus || 1), mem: (100 * memory) / (mem || 1) })
 }

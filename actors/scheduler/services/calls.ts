@@ -1,14 +1,21 @@
 /** Calls about services. */
 import { type Failure, failure } from '../../../protocol/errors.ts'
 import { entries } from '../../../src/paging/index.ts'
-import { maySee, presentService } from '../api/access.ts'
+import { existingService, maySee } from '../api/access.ts'
 import type { Answer, Handlers } from '../api/calls.ts'
-import { type Desk, leave } from '../state.ts'
+import { removeWorkload, type SchedulerState } from '../state.ts'
 import { revert, type Service } from './reconciler.ts'
 import { forgetRoute } from './routing.ts'
 import { instances, serviceState } from './status.ts'
-import { keepHomes } from './storage-calls.ts'
-import { begin, documentOf, restart, revertTarget, ServiceWork, servicePrefix } from './workload.ts'
+import { retainVolumes } from './storage-calls.ts'
+import {
+  beginUpdate,
+  documentOf,
+  restart,
+  revertTarget,
+  ServiceWorkload,
+  servicePrefix,
+} from './workload.ts'
 
 type Types =
   | 'GET_SERVICES'
@@ -23,49 +30,51 @@ type Types =
   | 'REMOVE_SERVICE'
 
 export const serviceCalls: Handlers<Types> = {
-  GET_SERVICES(desk, _call, answer, caller) {
-    const all = [...desk.work.values()]
-      .filter((work) => work instanceof ServiceWork)
-      .filter((work) => maySee(caller, presentService(work)))
+  GET_SERVICES(state, _call, answer, caller) {
+    const all = [...state.workloads.values()]
+      .filter((workload) => workload instanceof ServiceWorkload)
+      .filter((workload) => maySee(caller, existingService(workload)))
       .sort((a, b) => (a.record < b.record ? -1 : 1))
-    answer.listed({ get_services: { services: entries(all, (work) => serviceState(desk, work)) } })
-  },
-
-  GET_SERVICE(desk, { get_service: { name } }, answer) {
-    withService(desk, name, answer, (work) => {
-      const versions = work.document.versions.map(({ number }) => number)
-      const document = documentOf(work.document)
-      answer.done({ get_service: { service: serviceState(desk, work), document, versions } })
+    answer.listed({
+      get_services: { services: entries(all, (workload) => serviceState(state, workload)) },
     })
   },
 
-  GET_VERSIONS(desk, { get_versions: { name } }, answer, caller) {
-    withService(desk, name, answer, ({ document: { owner, versions } }) => {
+  GET_SERVICE(state, { get_service: { name } }, answer) {
+    withService(state, name, answer, (workload) => {
+      const versions = workload.document.versions.map(({ number }) => number)
+      const document = documentOf(workload.document)
+      answer.done({ get_service: { service: serviceState(state, workload), document, versions } })
+    })
+  },
+
+  GET_VERSIONS(state, { get_versions: { name } }, answer, caller) {
+    withService(state, name, answer, ({ document: { owner, versions } }) => {
       const seen = versions.filter(({ template }) => maySee(caller, { owner, tasks: [template] }))
-      const told = seen.map(({ number, created_ms, template }) => ({
+      const summary = seen.map(({ number, created_ms, template }) => ({
         number,
         created: created_ms / 1000,
         document: template as unknown as Record<string, unknown>,
       }))
-      answer.done({ get_versions: { versions: told } })
+      answer.done({ get_versions: { versions: summary } })
     })
   },
 
-  RETRY_SERVICE(desk, { retry_service: { name } }, answer) {
-    change(desk, name, answer, (service) => {
+  RETRY_SERVICE(state, { retry_service: { name } }, answer) {
+    changeService(state, name, answer, (service) => {
       service.failures = {}
       return undefined
     })
   },
 
-  GET_INSTANCES(desk, { get_instances: { name } }, answer) {
-    withService(desk, name, answer, ({ document }) =>
-      answer.listed({ get_instances: { instances: instances(document, desk.cx.now()) } }),
+  GET_INSTANCES(state, { get_instances: { name } }, answer) {
+    withService(state, name, answer, ({ document }) =>
+      answer.listed({ get_instances: { instances: instances(document, state.cx.now()) } }),
     )
   },
 
-  SCALE_SERVICE(desk, { scale_service: { name, count } }, answer) {
-    change(desk, name, answer, (service) => {
+  SCALE_SERVICE(state, { scale_service: { name, count } }, answer) {
+    changeService(state, name, answer, (service) => {
       const { scale } = service.document
       if (scale !== undefined && (count < scale.min || count > scale.max)) {
         return refusal(
@@ -77,20 +86,20 @@ export const serviceCalls: Handlers<Types> = {
     })
   },
 
-  PROMOTE_SERVICE(desk, { promote_service: { name } }, answer) {
-    change(desk, name, answer, (service) => {
+  PROMOTE_SERVICE(state, { promote_service: { name } }, answer) {
+    changeService(state, name, answer, (service) => {
       const { update } = service
       if (update === undefined || update.promoted) return refusal(`${name} has no canaries`)
       // The old version loses its instances, and could not keep up with a fixed share.
       delete service.shares
-      Object.assign(update, { promoted: true, progress_ms: desk.cx.now() })
+      Object.assign(update, { promoted: true, progress_ms: state.cx.now() })
       return undefined
     })
   },
 
-  REVERT_SERVICE(desk, { revert_service: { name, version } }, answer) {
-    const nowMs = desk.cx.now()
-    change(desk, name, answer, (service) => {
+  REVERT_SERVICE(state, { revert_service: { name, version } }, answer) {
+    const nowMs = state.cx.now()
+    changeService(state, name, answer, (service) => {
       const { update, versions, target } = service
       if (version === undefined && update?.from !== undefined) {
         service.outcome = { version: target, ended_ms: nowMs, reason: 'reverted by an operator' }
@@ -102,23 +111,26 @@ export const serviceCalls: Handlers<Types> = {
         const numbers = versions.map(({ number }) => number)
         return refusal(`${name} has the versions ${numbers.join(', ')}, and runs ${target}`)
       }
-      begin(service, wanted.number, nowMs)
+      beginUpdate(service, wanted.number, nowMs)
       return undefined
     })
   },
 
-  RESTART_SERVICE(desk, { restart_service: { name } }, answer) {
-    change(desk, name, answer, (service) => {
-      restart(service, desk.cx.now())
+  RESTART_SERVICE(state, { restart_service: { name } }, answer) {
+    changeService(state, name, answer, (service) => {
+      restart(service, state.cx.now())
       return undefined
     })
   },
 
-  REMOVE_SERVICE(desk, { remove_service: { name } }, answer) {
-    withService(desk, name, answer, (work) => {
-      const { noted, done } = answer.removing(work.record)
-      leave(desk, work, { noted: (then) => keepHomes(desk, work, () => noted(then)), done })
-      forgetRoute(desk, name)
+  REMOVE_SERVICE(state, { remove_service: { name } }, answer) {
+    withService(state, name, answer, (workload) => {
+      const { whenRecorded, done } = answer.removing(workload.record)
+      removeWorkload(state, workload, {
+        whenRecorded: (then) => retainVolumes(state, workload, () => whenRecorded(then)),
+        done,
+      })
+      forgetRoute(state, name)
     })
   },
 }
@@ -128,26 +140,26 @@ export function refusal(problem: string): Failure {
 }
 
 export function withService(
-  desk: Desk,
+  state: SchedulerState,
   name: string,
   answer: Answer,
-  then: (work: ServiceWork) => void,
+  then: (workload: ServiceWorkload) => void,
 ): void {
-  const work = desk.work.get(servicePrefix + name)
-  if (work instanceof ServiceWork) then(work)
+  const workload = state.workloads.get(servicePrefix + name)
+  if (workload instanceof ServiceWorkload) then(workload)
   else answer.refused(failure('NOT_FOUND', { kind: 'service', id: name }))
 }
 
-/** Answers when the change is written, or with the refusal that `make` returns. */
-export function change(
-  desk: Desk,
+/** Answers when the change is written, or with the refusal that `apply` returns. */
+export function changeService(
+  state: SchedulerState,
   name: string,
   answer: Answer,
-  make: (service: Service) => Failure | undefined,
+  apply: (service: Service) => Failure | undefined,
 ): void {
-  withService(desk, name, answer, (work) => {
-    const problem = make(work.document)
-    if (problem === undefined) answer.changed(work)
+  withService(state, name, answer, (workload) => {
+    const problem = apply(workload.document)
+    if (problem === undefined) answer.save(workload)
     else answer.refused(problem)
   })
 }

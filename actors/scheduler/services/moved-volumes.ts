@@ -3,29 +3,29 @@
  * anew after maintenance, after it was marked gone, and after a reboot with other settings.
  */
 import type { Offer } from '../../../protocol/v1/index.ts'
-import { changed, type Desk, updated } from '../state.ts'
+import { onStatusUpdate, type SchedulerState, saveWorkload } from '../state.ts'
 import { askAgent } from './hosts.ts'
-import { type Home, holdsVolumes, isVolume } from './storage.ts'
-import { ServiceWork } from './workload.ts'
+import { holdsVolumes, isVolume, type VolumeBinding } from './storage.ts'
+import { ServiceWorkload } from './workload.ts'
 
 /** Looks in the offers for the volumes of waiting instances. */
-export function followVolumes(desk: Desk, all: readonly Offer[]): void {
+export function followVolumes(state: SchedulerState, all: readonly Offer[]): void {
   const offers = all.filter(({ resources = [] }) => resources.some(isVolume))
   if (offers.length === 0) return
-  for (const { groups } of desk.todo.values()) {
-    for (const { record, name, wants } of groups) {
-      for (const { index, home } of wants) {
-        if (home === undefined) {
-          warnOfOrphans(desk, `${name}-${index}-`, offers)
+  for (const { groups } of state.plans.values()) {
+    for (const { record, name, pending } of groups) {
+      for (const { index, binding } of pending) {
+        if (binding === undefined) {
+          warnOfOrphans(state, `${name}-${index}-`, offers)
           continue
         }
         const offer = offers.find(
-          (each) => each.agent_id.value !== home.agent_id && holdsVolumes(each, home),
+          (each) => each.agent_id.value !== binding.agent_id && holdsVolumes(each, binding),
         )
         if (offer === undefined) continue
         // If the former agent still runs, the offer is for a copy of its directory.
-        askAgent(desk.cx, home.agent_id, (info) => {
-          if (info === undefined) move(desk, record, index, home, offer)
+        askAgent(state.cx, binding.agent_id, (info) => {
+          if (info === undefined) move(state, record, index, binding, offer)
         })
       }
     }
@@ -36,7 +36,7 @@ export function followVolumes(desk: Desk, all: readonly Offer[]): void {
  * A scheduler that replaces a lost one has no records of its volumes. They stay untouched, because
  * they may also be left from data that was given up.
  */
-function warnOfOrphans({ cx }: Desk, prefix: string, offers: readonly Offer[]): void {
+function warnOfOrphans({ cx }: SchedulerState, prefix: string, offers: readonly Offer[]): void {
   for (const { hostname, resources = [] } of offers) {
     for (const { disk } of resources) {
       const volume = disk?.persistence?.id
@@ -47,23 +47,29 @@ function warnOfOrphans({ cx }: Desk, prefix: string, offers: readonly Offer[]): 
   }
 }
 
-function move(desk: Desk, record: string, index: number, home: Home, offer: Offer): void {
-  const work = desk.work.get(record)
-  if (!(work instanceof ServiceWork) || work.document.homes?.[index] !== home) return
-  const members = work.document.members.filter((member) => member.index === index)
+function move(
+  state: SchedulerState,
+  record: string,
+  index: number,
+  binding: VolumeBinding,
+  offer: Offer,
+): void {
+  const workload = state.workloads.get(record)
+  if (!(workload instanceof ServiceWorkload) || workload.document.homes?.[index] !== binding) return
+  const members = workload.document.members.filter((task) => task.index === index)
   if (members.some(({ state }) => state !== 'unreachable')) return
-  const moved = { ...home, agent_id: offer.agent_id.value, host: offer.hostname }
-  work.document.homes = { ...work.document.homes, [index]: moved }
-  desk.cx.log('info', 'found the volumes of an instance on a new agent', {
-    service: work.document.name,
+  const moved = { ...binding, agent_id: offer.agent_id.value, host: offer.hostname }
+  workload.document.homes = { ...workload.document.homes, [index]: moved }
+  state.cx.log('info', 'found the volumes of an instance on a new agent', {
+    service: workload.document.name,
     index,
-    former: home.agent_id,
+    former: binding.agent_id,
     agent: moved.agent_id,
   })
   // Their agent never returns to report their end.
   for (const { task_id } of members) {
-    void updated(desk, { task_id: { value: task_id }, state: 'TASK_GONE' })
+    void onStatusUpdate(state, { task_id: { value: task_id }, state: 'TASK_GONE' })
   }
   // The offer may have been declined in the meantime.
-  changed(desk, work, () => desk.driver.revive([desk.roles.storage]))
+  saveWorkload(state, workload, () => state.driver.revive([state.roles.storage]))
 }

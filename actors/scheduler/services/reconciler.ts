@@ -1,7 +1,7 @@
 /**
  * Decides what to do for one service, by comparing what should run with what does. Starting,
- * healing, scaling, updating, reverting and vacating an agent all follow from that. There is no
- * stored plan, so a new leader simply goes on.
+ * healing, scaling, rolling updates, reverts and vacating an agent all follow from that. There is
+ * no stored plan, so a new leader simply continues.
  *
  * settle   advances an update: progress, success, failure
  * decide   returns the tasks to launch and to kill, and when to decide again
@@ -10,9 +10,9 @@
  */
 import { budgetOf } from '../../../src/workloads/budget.ts'
 import type { ServiceDocument, Template } from '../../../src/workloads/spec.ts'
-import type { Remembering } from '../api/idempotency.ts'
-import type { Member } from '../task-records.ts'
-import type { Home } from './storage.ts'
+import type { HasIdempotencyRecords } from '../api/idempotency.ts'
+import type { TaskRecord } from '../task-records.ts'
+import type { VolumeBinding } from './storage.ts'
 
 export interface Version {
   readonly number: number
@@ -31,13 +31,13 @@ export interface Update {
   /** When `available` last grew. */
   progress_ms: number
   available: number
-  /** This is the way back to `from`, which has no deadline. */
+  /** It reverts to `from`, and has no deadline. */
   readonly reverts?: boolean
   /** Why it waits for somebody to revert or update. */
   paused?: string
 }
 
-export interface Service extends Remembering {
+export interface Service extends HasIdempotencyRecords {
   readonly name: string
   readonly created_ms: number
   /** The login that created it. Absent: an admin, a cluster without logins, or release 0.2.0. */
@@ -56,9 +56,9 @@ export interface Service extends Remembering {
   outcome?: { readonly version: number; readonly ended_ms: number; readonly reason: string }
   /** By instance. */
   failures: Record<string, Failures>
-  members: Member[]
+  members: TaskRecord[]
   /** Where its instances keep their data. */
-  homes?: Record<string, Home>
+  homes?: Record<string, VolumeBinding>
   /** Percentages of the traffic by version, set by an operator. The next update resets them. */
   shares?: Readonly<Record<string, number>>
 }
@@ -71,36 +71,34 @@ export interface Failures {
   readonly reason: string
 }
 
-export interface Surroundings {
+export interface EvaluationContext {
   readonly nowMs: number
   /** Ids of agents to vacate. */
   readonly leaving: ReadonlySet<string>
 }
 
-export interface Want {
+export interface PendingTask {
   readonly index: number
   readonly version: number
   /** Where its data is, if it has any. */
-  readonly home?: Home
+  readonly binding?: VolumeBinding
 }
 
 export interface Decision {
-  readonly wants: readonly Want[]
-  readonly kills: readonly Member[]
+  readonly pending: readonly PendingTask[]
+  readonly kills: readonly TaskRecord[]
   /** When to decide again if nothing happens before; Infinity: not at all. */
-  readonly lookMs: number
+  readonly nextEvaluationMs: number
 }
 
-export function isAvailable(service: Service, member: Member, nowMs: number): boolean {
-  return isReady(service, member) && nowMs >= availableMs(service.document, member)
+export function isAvailable(service: Service, task: TaskRecord, nowMs: number): boolean {
+  return isReady(service, task) && nowMs >= availableMs(service.document, task)
 }
 
 /** Whether it can serve requests. */
-export function isReady(service: Service, member: Member): boolean {
+export function isReady(service: Service, task: TaskRecord): boolean {
   return (
-    member.state === 'running' &&
-    member.ending !== true &&
-    (member.healthy ?? !isChecked(service, member))
+    task.state === 'running' && task.ending !== true && (task.healthy ?? !isChecked(service, task))
   )
 }
 
@@ -108,30 +106,30 @@ export function hasStorage({ versions, target }: Service): boolean {
   return versions.find(({ number }) => number === target)?.template.storage !== undefined
 }
 
-function isChecked({ versions }: Service, { version }: Member): boolean {
+function isChecked({ versions }: Service, { version }: TaskRecord): boolean {
   return versions.find(({ number }) => number === version)?.template.health !== undefined
 }
 
-function availableMs({ update }: ServiceDocument, { running_ms }: Member): number {
+function availableMs({ update }: ServiceDocument, { running_ms }: TaskRecord): number {
   return (running_ms ?? Number.POSITIVE_INFINITY) + update.healthy_after * 1000
 }
 
 /** Advances the update. Returns whether the service changed. */
 export function settle(service: Service, nowMs: number): boolean {
-  const isMovedIn = moveIn(service)
-  return advance(service, nowMs) || isMovedIn
+  const hasMarked = markVolumesUsed(service)
+  return advanceUpdate(service, nowMs) || hasMarked
 }
 
-/** A started instance may have written data, which ties it to its home. */
-function moveIn({ homes = {}, members }: Service): boolean {
-  const moved = members.filter(
+/** A started instance may have written data, which ties it to its agent. */
+function markVolumesUsed({ homes = {}, members }: Service): boolean {
+  const started = members.filter(
     ({ index, running_ms }) => running_ms !== undefined && homes[index]?.used === false,
   )
-  for (const { index } of moved) (homes[index] as Home).used = true
-  return moved.length > 0
+  for (const { index } of started) (homes[index] as VolumeBinding).used = true
+  return started.length > 0
 }
 
-function advance(service: Service, nowMs: number): boolean {
+function advanceUpdate(service: Service, nowMs: number): boolean {
   const { update, target, count } = service
   if (count === 0) {
     // Nothing runs, so nothing shows whether the version works.
@@ -140,17 +138,17 @@ function advance(service: Service, nowMs: number): boolean {
   }
   const available = new Set(
     service.members
-      .filter((member) => member.version === target && isAvailable(service, member, nowMs))
+      .filter((task) => task.version === target && isAvailable(service, task, nowMs))
       .map(({ index }) => index),
   )
-  const isWhole = numbers(count).every((index) => available.has(index))
+  const isComplete = numbers(count).every((index) => available.has(index))
   if (update === undefined) {
-    if (!isWhole || service.stable === target) return false
+    if (!isComplete || service.stable === target) return false
     service.stable = target
     return true
   }
   if (update.paused !== undefined) return false
-  if (update.promoted && isWhole && service.members.every(({ version }) => version === target)) {
+  if (update.promoted && isComplete && service.members.every(({ version }) => version === target)) {
     service.stable = target
     delete service.update
     // After a revert, the reason of the failure stays visible.
@@ -160,7 +158,7 @@ function advance(service: Service, nowMs: number): boolean {
   const advances = available.size > update.available
   if (advances) Object.assign(update, { available: available.size, progress_ms: nowMs })
   const reason = failureOf(service, update, nowMs)
-  if (reason !== undefined) fail(service, update, reason, nowMs)
+  if (reason !== undefined) failUpdate(service, update, reason, nowMs)
   return advances || reason !== undefined
 }
 
@@ -169,7 +167,10 @@ function numbers(count: number): number[] {
 }
 
 /** Whether the canaries work, and wait for somebody to promote them. */
-export function areTried({ document, count }: Service, { promoted, available }: Update): boolean {
+export function awaitsPromotion(
+  { document, count }: Service,
+  { promoted, available }: Update,
+): boolean {
   return !promoted && available >= Math.min(document.update.canary, count)
 }
 
@@ -184,12 +185,12 @@ function failureOf(service: Service, update: Update, nowMs: number): string | un
     return `instance ${index} failed ${count} times: ${reason}`
   }
   // It waits for a person, who may take any time.
-  if (areTried(service, update)) return undefined
+  if (awaitsPromotion(service, update)) return undefined
   const isLate = nowMs - update.progress_ms >= deadline * 1000
   return isLate ? `no further instance became available within ${deadline} s` : undefined
 }
 
-function fail(service: Service, update: Update, reason: string, nowMs: number): void {
+function failUpdate(service: Service, update: Update, reason: string, nowMs: number): void {
   service.outcome = { version: service.target, ended_ms: nowMs, reason }
   if (service.document.update.on_failure === 'pause') update.paused = reason
   else revert(service, nowMs)
@@ -206,100 +207,101 @@ export function revert(service: Service, nowMs: number): void {
   service.update = { from: update.from, promoted: true, reverts: true, ...progress }
 }
 
-export function decide(service: Service, { nowMs, leaving }: Surroundings): Decision {
+export function decide(service: Service, { nowMs, leaving }: EvaluationContext): Decision {
   const { count, target, update, document } = service
   const { canary } = document.update
   // Instances with data cannot move, and cannot run beside their replacement.
-  const isTied = hasStorage(service)
+  const isStateful = hasStorage(service)
   const budget = budgetOf(document.update, count)
-  const surge = isTied ? 0 : budget.surge
+  const surge = isStateful ? 0 : budget.surge
   // While canaries are on trial, or an update is paused, missing instances get the old version.
   const isPaused = update?.paused !== undefined
   const from = update !== undefined && (isPaused || !update.promoted) ? update.from : undefined
   const normal = from ?? target
   const canaries = from === undefined || isPaused ? 0 : Math.min(canary, count)
-  const isCanary = ({ version }: Member) => canaries > 0 && version === target
-  const present = service.members.filter((member) => !isCanary(member))
+  const isCanary = ({ version }: TaskRecord) => canaries > 0 && version === target
+  const present = service.members.filter((task) => !isCanary(task))
   const alive = present.filter(({ ending }) => ending !== true)
-  const isFresh = ({ version, agent_id }: Member) =>
-    (version === normal || (isPaused && version === target)) && (isTied || !leaving.has(agent_id))
-  const available = (member: Member) => isAvailable(service, member, nowMs)
+  const isUpToDate = ({ version, agent_id }: TaskRecord) =>
+    (version === normal || (isPaused && version === target)) &&
+    (isStateful || !leaving.has(agent_id))
+  const available = (task: TaskRecord) => isAvailable(service, task, nowMs)
 
-  const wants: Want[] = []
-  const kills: Member[] = []
-  let lookMs = nextAvailable(service, nowMs)
+  const pending: PendingTask[] = []
+  const kills: TaskRecord[] = []
+  let nextEvaluationMs = nextAvailable(service, nowMs)
   /** How many more instances may run now. Unreachable ones do not count. */
-  let room = count + surge - present.filter(({ state }) => state !== 'unreachable').length
+  let capacity = count + surge - present.filter(({ state }) => state !== 'unreachable').length
   /** How many available instances may end now. */
   const minimum = Math.min(budget.minimum, count + surge - 1)
   let spare = alive.filter(available).length - Math.max(minimum, 0)
-  const end = (member: Member) => {
-    if (available(member)) {
+  const end = (task: TaskRecord) => {
+    if (available(task)) {
       if (spare <= 0) return false
       spare--
     }
-    kills.push(member)
+    kills.push(task)
     return true
   }
   const launch = (index: number, version: number) => {
-    const waitMs = pauseOf(service, index, version)
-    const home = service.homes?.[index]
-    if (waitMs <= nowMs) wants.push({ index, version, ...(home !== undefined && { home }) })
-    else lookMs = Math.min(lookMs, waitMs)
+    const waitMs = backoffUntilMs(service, index, version)
+    const binding = service.homes?.[index]
+    if (waitMs <= nowMs) pending.push({ index, version, ...(binding !== undefined && { binding }) })
+    else nextEvaluationMs = Math.min(nextEvaluationMs, waitMs)
   }
 
   // Fewer canaries are wanted than before. One that is still needed counts as an instance.
-  for (const member of service.members.filter((each) => isCanary(each) && each.index >= canaries)) {
-    if (member.ending === true) continue
-    if (spare >= 0 || !available(member)) kills.push(member)
-    else room--
+  for (const task of service.members.filter((each) => isCanary(each) && each.index >= canaries)) {
+    if (task.ending === true) continue
+    if (spare >= 0 || !available(task)) kills.push(task)
+    else capacity--
   }
   // Scaling down: the highest numbers end first.
-  for (const member of alive
+  for (const task of alive
     .filter(({ index }) => index >= count)
     .sort((a, b) => b.index - a.index)) {
-    end(member)
+    end(task)
   }
-  const slots: Member[][] = numbers(count).map(() => [])
-  for (const member of alive) slots[member.index]?.push(member)
-  const outdated: Array<readonly [index: number, members: Member[]]> = []
+  const slots: TaskRecord[][] = numbers(count).map(() => [])
+  for (const task of alive) slots[task.index]?.push(task)
+  const outdated: Array<readonly [index: number, members: TaskRecord[]]> = []
   for (const [index, members] of slots.entries()) {
     const reachable = members.filter(({ state }) => state !== 'unreachable')
-    const fresh = reachable
-      .filter(isFresh)
+    const upToDate = reachable
+      .filter(isUpToDate)
       .sort((a, b) => rank(b) - rank(a) || a.launched_ms - b.launched_ms)
-    const [keeper] = fresh
+    const [keeper] = upToDate
     if (keeper !== undefined) {
       // Its predecessors served until it was ready.
       if (available(keeper)) for (const other of members) if (other !== keeper) end(other)
       continue
     }
     if (reachable.length > 0) outdated.push([index, reachable])
-    else if (room > 0) {
-      room--
+    else if (capacity > 0) {
+      capacity--
       launch(index, normal)
     }
   }
   for (const [index, members] of outdated) {
-    const replaceable = members.every((member) => !available(member)) || spare > 0
-    if (room > 0) {
-      room--
+    const replaceable = members.every((task) => !available(task)) || spare > 0
+    if (capacity > 0) {
+      capacity--
       launch(index, normal)
-    } else if (replaceable) for (const member of members) end(member)
+    } else if (replaceable) for (const task of members) end(task)
   }
   for (let index = 0; index < canaries; index++) {
-    const there = service.members.some((member) => isCanary(member) && member.index === index)
-    // Without room, canaries of an earlier update have to end first.
-    if (!there && room >= 0) launch(index, target)
+    const there = service.members.some((task) => isCanary(task) && task.index === index)
+    // Without spare capacity, canaries of an earlier update have to end first.
+    if (!there && capacity >= 0) launch(index, target)
   }
-  return { wants, kills, lookMs }
+  return { pending, kills, nextEvaluationMs }
 
-  function rank(member: Member): number {
-    return available(member) ? 2 : member.state === 'running' ? 1 : 0
+  function rank(task: TaskRecord): number {
+    return available(task) ? 2 : task.state === 'running' ? 1 : 0
   }
 }
 
-function pauseOf({ failures }: Service, index: number, version: number): number {
+function backoffUntilMs({ failures }: Service, index: number, version: number): number {
   const failed = failures[index]
   return failed?.version === version ? failed.until_ms : 0
 }
@@ -308,7 +310,7 @@ function pauseOf({ failures }: Service, index: number, version: number): number 
 function nextAvailable({ members, document, update }: Service, nowMs: number): number {
   const times = members
     .filter(({ state, ending }) => state === 'running' && ending !== true)
-    .map((member) => availableMs(document, member))
+    .map((task) => availableMs(document, task))
   if (update !== undefined && update.paused === undefined && !update.reverts) {
     times.push(update.progress_ms + document.update.deadline * 1000)
   }

@@ -1,16 +1,16 @@
 /** Describes services to operators. */
 import type { ServiceState, WorkTask } from '../../../protocol/work.ts'
-import { objectionsTo } from '../placement/failures.ts'
-import type { Desk } from '../state.ts'
-import type { Member } from '../task-records.ts'
-import { areTried, isAvailable, isReady, type Service } from './reconciler.ts'
-import { availableCount, checkText, type ServiceWork, servicePrefix } from './workload.ts'
+import { explainPlacementFailure } from '../placement/failures.ts'
+import type { SchedulerState } from '../state.ts'
+import type { TaskRecord } from '../task-records.ts'
+import { awaitsPromotion, isAvailable, isReady, type Service } from './reconciler.ts'
+import { availableCount, checkText, type ServiceWorkload, servicePrefix } from './workload.ts'
 
-export function serviceState(desk: Desk, work: ServiceWork): ServiceState {
-  const nowMs = desk.cx.now()
-  const service = work.document
+export function serviceState(state: SchedulerState, workload: ServiceWorkload): ServiceState {
+  const nowMs = state.cx.now()
+  const service = workload.document
   const { name, owner, document, count, members, target, outcome } = service
-  const reason = reasonOf(desk, work)
+  const reason = reasonOf(state, workload)
   const [failing] = failureOf(service.failures, target, nowMs) ?? []
   return {
     name,
@@ -34,26 +34,28 @@ function stateOf(service: Service, nowMs: number): ServiceState['state'] {
   if (count === 0 && members.length === 0) return 'stopped'
   if (update?.paused !== undefined) return 'paused'
   if (update?.reverts) return 'reverting'
-  if (update !== undefined) return areTried(service, update) ? 'canary' : 'updating'
+  if (update !== undefined) return awaitsPromotion(service, update) ? 'canary' : 'updating'
   return availableCount(service, nowMs) >= count ? 'running' : 'starting'
 }
 
 /** Why the service is not running as it should. The most direct cause wins. */
-function reasonOf(desk: Desk, work: ServiceWork): string | undefined {
-  const { name, failures, target, update } = work.document
+function reasonOf(state: SchedulerState, workload: ServiceWorkload): string | undefined {
+  const { name, failures, target, update } = workload.document
   if (update?.paused !== undefined) return update.paused
-  const wanted = desk.todo.get(work.record)?.groups.some(({ wants }) => wants.length > 0)
-  const awaited = work
+  const wanted = state.plans.get(workload.record)?.groups.some(({ pending }) => pending.length > 0)
+  const awaited = workload
     .awaited()
-    .map((each) => (desk.work.has(servicePrefix + each) ? each : `${each}, which does not exist`))
+    .map((each) =>
+      state.workloads.has(servicePrefix + each) ? each : `${each}, which does not exist`,
+    )
   if (awaited.length > 0) return `waits for ${awaited.join(', ')}`
-  const failure = failureOf(failures, target, desk.cx.now())
+  const failure = failureOf(failures, target, state.cx.now())
   if (failure !== undefined) {
     const [index, { count, reason }] = failure
     return `instance ${index} failed ${count === 1 ? 'once' : `${count} times`}: ${reason}`
   }
-  if (!wanted) return uncheckedOf(work)
-  return objectionsTo(desk, name) ?? 'waits for an offer'
+  if (!wanted) return uncheckedOf(workload)
+  return explainPlacementFailure(state, name) ?? 'waits for an offer'
 }
 
 /** A failed instance that waits to be started again. */
@@ -64,19 +66,19 @@ function failureOf(failures: Service['failures'], target: number, nowMs: number)
 }
 
 /** A running instance that has not passed its health check. Perhaps it never will. */
-function uncheckedOf(work: ServiceWork): string | undefined {
-  const service = work.document
+function uncheckedOf(workload: ServiceWorkload): string | undefined {
+  const service = workload.document
   const unready = service.members.find(
-    (member) => member.state === 'running' && member.ending !== true && !isReady(service, member),
+    (task) => task.state === 'running' && task.ending !== true && !isReady(service, task),
   )
   if (unready === undefined) return undefined
-  const check = checkText(work.templateOf(unready))
+  const check = checkText(workload.templateOf(unready))
   const how = unready.healthy === false ? 'fails its' : 'has not passed its first'
   return `instance ${unready.index} ${how} health check${check}`
 }
 
-export function taskState(member: Member, isReady: boolean): WorkTask {
-  const { index, version, task_id, agent_id, host, ports, state, launched_ms } = member
+export function taskState(task: TaskRecord, isReady: boolean): WorkTask {
+  const { index, version, task_id, agent_id, host, ports, state, launched_ms } = task
   return {
     index,
     version,
@@ -84,7 +86,7 @@ export function taskState(member: Member, isReady: boolean): WorkTask {
     agent_id,
     hostname: host,
     ports: { ...ports },
-    state: member.ending === true ? 'ending' : isReady ? 'available' : state,
+    state: task.ending === true ? 'ending' : isReady ? 'available' : state,
     launched: launched_ms / 1000,
   }
 }
@@ -92,5 +94,5 @@ export function taskState(member: Member, isReady: boolean): WorkTask {
 export function instances(service: Service, nowMs: number): WorkTask[] {
   return [...service.members]
     .sort((a, b) => a.index - b.index || a.launched_ms - b.launched_ms)
-    .map((member) => taskState(member, isAvailable(service, member, nowMs)))
+    .map((task) => taskState(task, isAvailable(service, task, nowMs)))
 }

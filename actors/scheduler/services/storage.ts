@@ -1,14 +1,15 @@
 /**
- * Data that outlives its instance. An instance with storage has a home: an agent where resources
- * and volumes are reserved for it by a label. It runs nowhere else, unless somebody gives up the
- * data. The agent's id may change (moved-volumes.ts). Pure, except that a placed instance uses up its part of the offer.
+ * Data that outlives its instance. An instance with storage is bound to one agent, where
+ * resources and volumes are reserved for it by a label. It runs nowhere else, unless an operator
+ * gives up the data. The agent's id may change (moved-volumes.ts). Pure, except that a placed
+ * instance uses up its part of the offer.
  */
 import type { Offer, OfferOperation, Resource } from '../../../protocol/v1/index.ts'
 import { homeLabel } from '../../../protocol/work.ts'
 import { operations, type Room } from '../../../src/framework/index.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 
-export interface Home {
+export interface VolumeBinding {
   /** In the label of its reservations, and at the beginning of its volume ids. */
   readonly id: string
   readonly agent_id: string
@@ -20,58 +21,58 @@ export interface Home {
 }
 
 /** By index of the instance. */
-export type Homes = Readonly<Record<string, Home>>
+export type VolumeBindings = Readonly<Record<string, VolumeBinding>>
 
-export interface Housing {
-  readonly home: Home
+export interface BoundVolumes {
+  readonly binding: VolumeBinding
   readonly resources: readonly Resource[]
   readonly operations: readonly OfferOperation[]
 }
 
 const AMOUNTS = ['cpus', 'mem', 'disk', 'gpus'] as const
 
-/** The id of the home that a resource is reserved for. */
-export function homeOf({ reservations = [] }: Resource): string | undefined {
+/** The id of the binding that a resource is reserved for. */
+export function bindingIdOf({ reservations = [] }: Resource): string | undefined {
   return reservations.at(-1)?.labels?.labels?.find(({ key }) => key === homeLabel)?.value
 }
 
-export function volumeId(home: Pick<Home, 'id'>, folder: string): string {
-  return `${home.id}-${folder}`
+export function volumeId(binding: Pick<VolumeBinding, 'id'>, folder: string): string {
+  return `${binding.id}-${folder}`
 }
 
-/** Whether an offer contains volumes of a home. Their ids are unique in the cluster. */
-export function holdsVolumes({ resources = [] }: Offer, home: Home): boolean {
-  return Object.keys(home.volumes).some(
-    (folder) => volumeIn(resources, volumeId(home, folder)) !== undefined,
+/** Whether an offer contains volumes of a binding. Their ids are unique in the cluster. */
+export function holdsVolumes({ resources = [] }: Offer, binding: VolumeBinding): boolean {
+  return Object.keys(binding.volumes).some(
+    (folder) => volumeIn(resources, volumeId(binding, folder)) !== undefined,
   )
 }
 
 /** Only resources of a named role can be reserved. */
-export function canHouse({ allocation_info }: Offer): boolean {
+export function canBind({ allocation_info }: Offer): boolean {
   return (allocation_info?.role ?? '*') !== '*'
 }
 
 /** In a few words, why the instance does not fit; undefined if it does. */
-export function housingObjection(
+export function bindingFailure(
   template: Template,
-  home: Home | undefined,
+  binding: VolumeBinding | undefined,
   offer: Offer,
   room: Room,
 ): string | undefined {
-  const own = ownResources(offer, home)
-  if (home?.used === true) {
-    if (home.agent_id !== offer.agent_id.value) return `its data is on ${home.host}`
-    const lost = Object.keys(home.volumes).find(
-      (folder) => volumeIn(own, volumeId(home, folder)) === undefined,
+  const own = ownResources(offer, binding)
+  if (binding?.used === true) {
+    if (binding.agent_id !== offer.agent_id.value) return `its data is on ${binding.host}`
+    const lost = Object.keys(binding.volumes).find(
+      (folder) => volumeIn(own, volumeId(binding, folder)) === undefined,
     )
-    if (lost !== undefined) return `the volume ${volumeId(home, lost)} is in use or missing`
+    if (lost !== undefined) return `the volume ${volumeId(binding, lost)} is in use or missing`
   }
   const lacks = room.lacks(missingAmounts(template, own))
   if (lacks.length > 0) return `lacks ${lacks.join(', ')}`
   const trial = room.copy()
   trial.take(missingAmounts(template, own))
   for (const [folder, megabytes] of Object.entries(template.storage ?? {})) {
-    if (home !== undefined && volumeIn(own, volumeId(home, folder)) !== undefined) continue
+    if (binding !== undefined && volumeIn(own, volumeId(binding, folder)) !== undefined) continue
     const disk = { cpus: 0, mem: 0, disk: megabytes }
     if (trial.lacks(disk).length > 0) return 'lacks disk'
     // A volume cannot span several resources.
@@ -80,14 +81,14 @@ export function housingObjection(
   return undefined
 }
 
-/** Call this only if the instance fits. `newId` is for a new home. */
-export function house(
+/** Call this only if the instance fits. `newId` is for a new binding. */
+export function bindVolumes(
   template: Template,
-  known: Home | undefined,
+  known: VolumeBinding | undefined,
   offer: Offer,
   room: Room,
   newId: string,
-): Housing {
+): BoundVolumes {
   const own = ownResources(offer, known)
   const id = known !== undefined && (known.used || own.length > 0) ? known.id : newId
   const role = offer.allocation_info?.role as string
@@ -132,7 +133,7 @@ export function house(
     volumes[folder] = megabytes
   }
   return {
-    home: {
+    binding: {
       id,
       agent_id: offer.agent_id.value,
       host: offer.hostname,
@@ -147,12 +148,12 @@ export function house(
   }
 }
 
-function ownResources({ resources = [] }: Offer, home: Home | undefined): Resource[] {
-  if (home === undefined) return []
+function ownResources({ resources = [] }: Offer, binding: VolumeBinding | undefined): Resource[] {
+  if (binding === undefined) return []
   // A volume on a statically reserved disk has no label.
-  const ids = Object.keys(home.volumes).map((folder) => volumeId(home, folder))
+  const ids = Object.keys(binding.volumes).map((folder) => volumeId(binding, folder))
   return resources.filter(
-    (each) => homeOf(each) === home.id || ids.includes(each.disk?.persistence?.id ?? ''),
+    (each) => bindingIdOf(each) === binding.id || ids.includes(each.disk?.persistence?.id ?? ''),
   )
 }
 

@@ -1,19 +1,20 @@
 /** Calls about traffic. */
 import { entries } from '../../../src/paging/index.ts'
 import type { Handlers } from '../api/calls.ts'
-import { change, refusal } from './calls.ts'
-import { tellRoute } from './routing.ts'
+import { changeService, refusal } from './calls.ts'
+import { publishRoute } from './routing.ts'
 
 export const trafficCalls: Handlers<'GET_ROUTES' | 'SHARE_TRAFFIC'> = {
-  GET_ROUTES(desk, _call, answer) {
-    // Right after an election, some services have not been looked at yet.
-    for (const [record, work] of desk.work) if (!desk.todo.has(record)) tellRoute(desk, work)
-    const all = [...desk.routes.values()].sort((a, b) => (a.service < b.service ? -1 : 1))
+  GET_ROUTES(state, _call, answer) {
+    // Right after an election, some services have not been evaluated yet.
+    for (const [record, workload] of state.workloads)
+      if (!state.plans.has(record)) publishRoute(state, workload)
+    const all = [...state.routes.values()].sort((a, b) => (a.service < b.service ? -1 : 1))
     answer.listed({ get_routes: { routes: entries(all, (route) => route) } })
   },
 
-  SHARE_TRAFFIC(desk, { share_traffic: { name, shares } }, answer) {
-    change(desk, name, answer, (service) => {
+  SHARE_TRAFFIC(state, { share_traffic: { name, shares } }, answer) {
+    changeService(state, name, answer, (service) => {
       const { versions, members, document } = service
       if (document.route === undefined) {
         return refusal(`${name} has no route: traffic reaches its instances without proxies`)

@@ -4,7 +4,7 @@
  * An instance gets traffic from the moment it is ready until it is to end.
  */
 import type { Route, RouteTarget } from '../../../protocol/routes.ts'
-import type { Member } from '../task-records.ts'
+import type { TaskRecord } from '../task-records.ts'
 import { isReady, type Service } from './reconciler.ts'
 
 /** Undefined: the service has no route. */
@@ -30,12 +30,12 @@ export function routeOf(service: Service, revision: number): Route | undefined {
 
 function targetsOf(service: Service): RouteTarget[] {
   const { members, document } = service
-  const ready = members.filter((member) => isReady(service, member))
+  const ready = members.filter((task) => isReady(service, task))
   // If nothing else is left, try unreachable ones: perhaps only the master cannot reach them.
   const serving = ready.length > 0 ? ready : members.filter(({ state }) => state === 'unreachable')
   const weights = weightsOf(serving, sharesOf(service))
-  return serving.map((member) => {
-    const { task_id, index, version, host, ports, address = host } = member
+  return serving.map((task) => {
+    const { task_id, index, version, host, ports, address = host } = task
     const port = ports[document.route?.port ?? ''] ?? Object.values(ports)[0] ?? 0
     return { task_id, index, version, address, port, weight: weights.get(version) ?? 0 }
   })
@@ -55,7 +55,7 @@ function sharesOf({ shares, update, document, target }: Service): Readonly<Recor
  * their instances, and so does the share of a version that has none.
  */
 export function weightsOf(
-  serving: ReadonlyArray<Pick<Member, 'version'>>,
+  serving: ReadonlyArray<Pick<TaskRecord, 'version'>>,
   shares: Readonly<Record<string, number>>,
 ): Map<number, number> {
   const counts = new Map<number, number>()

@@ -1,22 +1,22 @@
-/** Connects services (service.ts) with the desk, and applies documents to them. */
+/** Wraps a service (reconciler.ts) as a workload, applies documents to it, and begins its updates. */
 import { isDeepStrictEqual } from 'node:util'
 import type { TaskStatus } from '../../../protocol/v1/status.ts'
 import { type ServiceDocument, type Template, templateFields } from '../../../src/workloads/spec.ts'
-import type { Group } from '../placement/groups.ts'
-import { rankOf } from '../placement/preemption.ts'
-import type { Desk, Todo, Work } from '../state.ts'
-import { type Member, pauseAfter } from '../task-records.ts'
+import type { TaskGroup } from '../placement/groups.ts'
+import { priorityOf } from '../placement/victims.ts'
+import type { Plan, SchedulerState, Workload } from '../state.ts'
+import { backoffMs, type TaskRecord } from '../task-records.ts'
 import {
   decide,
+  type EvaluationContext,
   hasStorage,
   isAvailable,
   isReady,
   type Service,
-  type Surroundings,
   settle,
   type Version,
 } from './reconciler.ts'
-import type { Home } from './storage.ts'
+import type { VolumeBinding } from './storage.ts'
 
 const VERSIONS_MAX = 10
 /** An instance that ran for this long did work, so its failures are counted from 1 again. */
@@ -24,7 +24,7 @@ const PROVEN_MS = 600_000
 
 export const servicePrefix = 'service/'
 
-export class ServiceWork implements Work {
+export class ServiceWorkload implements Workload {
   readonly record: string
   document: Service
   /** Whether a service has an available instance; undefined if it does not exist. */
@@ -40,15 +40,15 @@ export class ServiceWork implements Work {
     return settle(this.document, nowMs)
   }
 
-  decide(surroundings: Surroundings): Todo {
-    const { wants, kills, lookMs } = decide(this.document, surroundings)
+  decide(context: EvaluationContext): Plan {
+    const { pending, kills, nextEvaluationMs } = decide(this.document, context)
     const isBlocked = this.awaited().length > 0
     // Nothing tells it when the service that it waits for is available.
-    const soonMs = isBlocked && wants.length > 0 ? surroundings.nowMs + 1000 : lookMs
+    const soonMs = isBlocked && pending.length > 0 ? context.nowMs + 1000 : nextEvaluationMs
     return {
-      groups: [this.#group(isBlocked ? [] : wants)],
+      groups: [this.#group(isBlocked ? [] : pending)],
       kills,
-      lookMs: Math.min(lookMs, soonMs),
+      nextEvaluationMs: Math.min(nextEvaluationMs, soonMs),
     }
   }
 
@@ -57,50 +57,50 @@ export class ServiceWork implements Work {
     return this.document.document.after.filter((name) => this.#isServed(name) !== true)
   }
 
-  members(): Iterable<Member> {
+  members(): Iterable<TaskRecord> {
     return this.document.members
   }
 
-  ended(member: Member, status: TaskStatus, nowMs: number): void {
+  ended(task: TaskRecord, status: TaskStatus, nowMs: number): void {
     const { members, failures, homes = {} } = this.document
-    members.splice(members.indexOf(member), 1)
-    const home = homes[member.index]
+    members.splice(members.indexOf(task), 1)
+    const binding = homes[task.index]
     // Unless the task never arrived, it may have written data.
-    if (home !== undefined && !['TASK_DROPPED', 'TASK_ERROR'].includes(status.state))
-      home.used = true
-    const reason = failureOf(member, status, this.templateOf(member))
+    if (binding !== undefined && !['TASK_DROPPED', 'TASK_ERROR'].includes(status.state))
+      binding.used = true
+    const reason = failureOf(task, status, this.templateOf(task))
     if (reason === undefined) return
-    const before = failures[member.index]
-    const isProven = nowMs - (member.running_ms ?? nowMs) >= PROVEN_MS
-    const count = before?.version === member.version && !isProven ? before.count + 1 : 1
-    const until_ms = nowMs + pauseAfter(count)
-    failures[member.index] = { version: member.version, count, until_ms, reason }
+    const before = failures[task.index]
+    const isProven = nowMs - (task.running_ms ?? nowMs) >= PROVEN_MS
+    const count = before?.version === task.version && !isProven ? before.count + 1 : 1
+    const until_ms = nowMs + backoffMs(count)
+    failures[task.index] = { version: task.version, count, until_ms, reason }
   }
 
-  housed({ index }: Member, home: Home): void {
-    this.document.homes = { ...this.document.homes, [index]: home }
+  onBound({ index }: TaskRecord, binding: VolumeBinding): void {
+    this.document.homes = { ...this.document.homes, [index]: binding }
   }
 
-  drainMs(member: Member): number {
+  drainMs(task: TaskRecord): number {
     const { route } = this.document.document
-    return route !== undefined && isReady(this.document, member) ? route.drain * 1000 : 0
+    return route !== undefined && isReady(this.document, task) ? route.drain * 1000 : 0
   }
 
   get rank(): number {
-    return rankOf(this.document.document)
+    return priorityOf(this.document.document)
   }
 
-  templateOf({ version }: Member): Template {
+  templateOf({ version }: TaskRecord): Template {
     return this.document.versions.find(({ number }) => number === version)?.template as Template
   }
 
-  #group(wants: Group['wants']): Group {
+  #group(pending: TaskGroup['pending']): TaskGroup {
     const { name, members, versions, document } = this.document
     const version = (wanted: number) => versions.find(({ number }) => number === wanted) as Version
     return {
       record: this.record,
       name,
-      wants,
+      pending,
       members,
       place: document.place,
       killGrace: document.kill_grace,
@@ -120,7 +120,7 @@ export class ServiceWork implements Work {
 
 /** Undefined if the end was requested, or not the fault of the service. */
 function failureOf(
-  { ending }: Member,
+  { ending }: TaskRecord,
   { state, message, reason }: TaskStatus,
   template: Template,
 ): string | undefined {
@@ -180,14 +180,14 @@ export function applyDocument(
   if (same.some(({ number }) => number === present.target)) {
     return { service, change: fields.length > 0 ? 'change' : 'none', fields }
   }
-  begin(service, same.at(-1)?.number ?? addVersion(service, template, nowMs), nowMs)
+  beginUpdate(service, same.at(-1)?.number ?? addVersion(service, template, nowMs), nowMs)
   return { service, change: 'replace', fields }
 }
 
 /** Replaces all instances by new ones with the same template. */
 export function restart(service: Service, nowMs: number): void {
   const { template } = versionOf(service) as Version
-  begin(service, addVersion(service, template, nowMs, template.image !== undefined), nowMs)
+  beginUpdate(service, addVersion(service, template, nowMs, template.image !== undefined), nowMs)
 }
 
 /** Returns its number. */
@@ -216,7 +216,7 @@ export function revertTarget(service: Service, version: number | undefined): Ver
   const wanted = version ?? update?.from
   if (wanted !== undefined) return versions.find(({ number }) => number === wanted)
   const template = versionOf(service)?.template
-  // A restart is nothing to return from.
+  // Skip versions that only restarted the same template.
   return versions.findLast(
     (each) => each.number < target && !isDeepStrictEqual(each.template, template),
   )
@@ -232,17 +232,17 @@ export function differences<T extends object>(before: T, after: T): string[] {
   return [...names].filter((name) => !isDeepStrictEqual(before[name], after[name])).sort()
 }
 
-/** Starts to move all instances to a version. */
-export function begin(service: Service, version: number, nowMs: number): void {
+/** Begins a rolling update to a version. */
+export function beginUpdate(service: Service, version: number, nowMs: number): void {
   const from = service.stable === version ? undefined : service.stable
   service.target = version
   service.failures = {}
   delete service.outcome
   delete service.shares
   const progress = { started_ms: nowMs, progress_ms: nowMs, available: 0 }
-  const isTried = service.document.update.canary > 0 && from !== undefined
-  service.update = { ...(from !== undefined && { from }), promoted: !isTried, ...progress }
-  const used = new Set([version, from, ...service.members.map((member) => member.version)])
+  const hasCanaries = service.document.update.canary > 0 && from !== undefined
+  service.update = { ...(from !== undefined && { from }), promoted: !hasCanaries, ...progress }
+  const used = new Set([version, from, ...service.members.map((task) => task.version)])
   // Restarts repeat a template, and must not displace versions that can be restored.
   const isLast = ({ number, template }: Version) =>
     !service.versions.some(
@@ -267,15 +267,15 @@ function isOfTemplate(field: string): boolean {
 }
 
 export function availableCount(service: Service, nowMs: number): number {
-  return service.members.filter((member) => isAvailable(service, member, nowMs)).length
+  return service.members.filter((task) => isAvailable(service, task, nowMs)).length
 }
 
 /** Returns whether a service has an available instance; undefined if it does not exist. */
-export function isServed(desk: Desk): (name: string) => boolean | undefined {
+export function isServed(state: SchedulerState): (name: string) => boolean | undefined {
   return (name) => {
-    const work = desk.work.get(servicePrefix + name)
-    return work instanceof ServiceWork
-      ? availableCount(work.document, desk.cx.now()) > 0
+    const workload = state.workloads.get(servicePrefix + name)
+    return workload instanceof ServiceWorkload
+      ? availableCount(workload.document, state.cx.now()) > 0
       : undefined
   }
 }

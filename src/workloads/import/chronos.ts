@@ -2,7 +2,7 @@
 import { type Constraint, placeFrom } from './constraints.ts'
 import type { Imported } from './index.ts'
 import { nameOf } from './marathon.ts'
-import { type Fates, unconverted } from './unconverted.ts'
+import { type FieldMappings, unconvertedNotes } from './unconverted.ts'
 
 /** The used fields of a job in Chronos' API. */
 export interface ChronosJob {
@@ -28,7 +28,7 @@ export interface ChronosJob {
   readonly highPriority?: boolean
 }
 
-const fields: Fates = {
+const fields: FieldMappings = {
   ...{ name: true, command: true, arguments: true, shell: true, description: true },
   ...{ schedule: true, scheduleTimeZone: true, parents: true, softError: true, disabled: true },
   ...{ cpus: true, mem: true, disk: true, retries: true, concurrent: true, highPriority: true },
@@ -58,7 +58,7 @@ export function chronosJobsOf(content: unknown): ChronosJob[] {
 
 /** @param all all jobs of the document, to determine how parents may end */
 export function fromChronos(job: ChronosJob, all: readonly ChronosJob[]): Imported {
-  const notes = unconverted(job, fields)
+  const notes = unconvertedNotes(job, fields)
   const { name, command = '', arguments: words = [], shell = true, schedule, parents = [] } = job
   if (job.disabled) notes.push(`it was disabled: "meseta job pause ${nameOf(name)}" does the same`)
   if (/CHRONOS_/.test(command))

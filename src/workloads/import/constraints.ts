@@ -2,7 +2,7 @@
 
 export type Constraint = readonly [field: string, operator: string, value?: string | null]
 
-export interface Converted {
+export interface ConvertedConstraints {
   readonly place: Readonly<Record<string, unknown>>
   readonly notes: readonly string[]
 }
@@ -15,7 +15,7 @@ const names: Readonly<Record<string, string>> = {
   '@zone': 'zone',
 }
 
-export function placeFrom(constraints: readonly Constraint[]): Converted {
+export function placeFrom(constraints: readonly Constraint[]): ConvertedConstraints {
   const notes: string[] = []
   const on = new Map<string, string>()
   const notOn = new Map<string, string[]>()

@@ -1,5 +1,5 @@
 /** What becomes of the fields of Marathon's apps. */
-import type { Fates } from './unconverted.ts'
+import type { FieldMappings } from './unconverted.ts'
 
 const oneRole = 'the scheduler has one role for all services'
 const available = 'an instance is available after running for update.healthy_after'
@@ -7,13 +7,13 @@ const registries = 'agents have the credentials of registries'
 const backOff = 'failed instances restart with a back-off of 1 s to 5 min'
 const unreachable = 'an unreachable instance is replaced at once'
 
-const port: Fates = {
+const port: FieldMappings = {
   ...{ port: true, hostPort: true, containerPort: true, servicePort: true, name: true },
   protocol: ['tcp', 'ports are for TCP'],
   labels: 'ports have no labels',
 }
 
-const docker: Fates = {
+const docker: FieldMappings = {
   ...{ image: true, portMappings: port, network: true },
   privileged: 'containers run without privileges',
   parameters: "images run without Docker's engine",
@@ -22,12 +22,12 @@ const docker: Fates = {
   pullConfig: registries,
 }
 
-const volume: Fates = {
+const volume: FieldMappings = {
   ...{ containerPath: true, hostPath: true, mode: true, external: true, secret: true },
   persistent: { size: true, type: ['root', "storage is on the agent's own disk"] },
 }
 
-const healthCheck: Fates = {
+const healthCheck: FieldMappings = {
   ...{ protocol: true, path: true, portIndex: true, command: true },
   ...{ intervalSeconds: true, timeoutSeconds: true, gracePeriodSeconds: true },
   maxConsecutiveFailures: true,
@@ -37,7 +37,7 @@ const healthCheck: Fates = {
   ipProtocol: ['IPv4', 'checks use IPv4'],
 }
 
-export const marathonFields: Fates = {
+export const marathonFields: FieldMappings = {
   ...{ id: true, cmd: true, args: true, instances: true, user: true, env: true, labels: true },
   ...{ cpus: true, mem: true, disk: true, gpus: true, constraints: true, dependencies: true },
   ...{ ports: true, portDefinitions: port, requirePorts: true, uris: true },

@@ -2,14 +2,14 @@
 
 type Labels = Readonly<Record<string, string>>
 
-export interface Published {
+export interface ConvertedLabels {
   /** Undefined: it was not published, or on a port only, which clients must choose anew. */
   readonly route?: Readonly<Record<string, unknown>>
   readonly notes: readonly string[]
 }
 
 /** `ports`: names of the app's ports, in order. */
-export function published(labels: Labels, ports: readonly string[]): Published {
+export function routeFromLabels(labels: Labels, ports: readonly string[]): ConvertedLabels {
   const names = Object.keys(labels).filter((name) => name.startsWith('HAPROXY_'))
   if (names.length === 0) return { notes: [] }
   const indexes = [...new Set(names.flatMap((name) => /^HAPROXY_(\d+)_/.exec(name)?.[1] ?? []))]

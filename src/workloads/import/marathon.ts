@@ -3,8 +3,8 @@ import { referenceProblem } from '../../security/secrets/index.ts'
 import { type Constraint, placeFrom } from './constraints.ts'
 import type { Imported } from './index.ts'
 import { marathonFields } from './marathon-fields.ts'
-import { published } from './marathon-lb.ts'
-import { unconverted } from './unconverted.ts'
+import { routeFromLabels } from './marathon-lb.ts'
+import { unconvertedNotes } from './unconverted.ts'
 
 /** The used fields of an app in Marathon's API. */
 interface App {
@@ -110,7 +110,7 @@ function secretsOf(env: NonNullable<App['env']>, notes: string[]): Record<string
 }
 
 export function fromMarathon(app: App): Imported {
-  const notes = unconverted(app, marathonFields)
+  const notes = unconvertedNotes(app, marathonFields)
   const { cmd, args, env = {}, instances = 1, user, dependencies = [] } = app
   const texts = Object.entries(env).filter(([, value]) => typeof value === 'string')
   const secrets = secretsOf(env, notes)
@@ -124,7 +124,7 @@ export function fromMarathon(app: App): Imported {
     notes.push('the command uses MARATHON_ variables: use MESETA_SERVICE and similar variables')
   }
   const ports = portsOf(app)
-  const { route, notes: unpublished } = published(app.labels ?? {}, Object.keys(ports))
+  const { route, notes: unpublished } = routeFromLabels(app.labels ?? {}, Object.keys(ports))
   notes.push(...unpublished)
   const net = networkOf(app, notes)
   const others = Object.keys(app.labels ?? {}).filter((name) => !name.startsWith('HAPROXY_'))

@@ -1,4 +1,4 @@
-/** Finds the fields that an import leaves out, so that none is lost in silence. */
+/** Finds the fields that an import leaves out, so that none is lost silently. */
 
 /**
  * What becomes of a field:
@@ -7,34 +7,36 @@
  * - a value and a text: the same, unless it has this usual value
  * - a table: of its fields, also in each entry of a list
  */
-export type Fate = true | string | readonly [usual: unknown, advice: string] | Fates
-export interface Fates {
-  readonly [field: string]: Fate
+export type FieldMapping = true | string | readonly [usual: unknown, advice: string] | FieldMappings
+export interface FieldMappings {
+  readonly [field: string]: FieldMapping
 }
 
 /** A sentence for each field that is left out. */
-export function unconverted(given: unknown, fates: Fates): string[] {
-  return [...new Set(notesOf(given, fates, ''))]
+export function unconvertedNotes(given: unknown, mappings: FieldMappings): string[] {
+  return [...new Set(notesOf(given, mappings, ''))]
 }
 
-function notesOf(given: unknown, fates: Fates, path: string): string[] {
-  if (Array.isArray(given)) return given.flatMap((each) => notesOf(each, fates, path))
+function notesOf(given: unknown, mappings: FieldMappings, path: string): string[] {
+  if (Array.isArray(given)) return given.flatMap((each) => notesOf(each, mappings, path))
   if (typeof given !== 'object' || given === null) return []
   return Object.entries(given).flatMap(([name, value]) => {
-    const fate = Object.hasOwn(fates, name) ? fates[name] : 'it has no counterpart'
-    if (fate === undefined || fate === true) return []
+    const mapping = Object.hasOwn(mappings, name) ? mappings[name] : 'it has no counterpart'
+    if (mapping === undefined || mapping === true) return []
     const place = path + name
-    if (typeof fate === 'string')
-      return isEmpty(value) ? [] : [`${place} is not converted: ${fate}`]
-    if (!isPair(fate)) return notesOf(value, fate, `${place}.`)
-    const [usual, advice] = fate
+    if (typeof mapping === 'string')
+      return isEmpty(value) ? [] : [`${place} is not converted: ${mapping}`]
+    if (!isPair(mapping)) return notesOf(value, mapping, `${place}.`)
+    const [usual, advice] = mapping
     const isUsual = [null, ''].includes(value) || JSON.stringify(value) === JSON.stringify(usual)
     return isUsual ? [] : [`${place} is not converted: ${advice}`]
   })
 }
 
-function isPair(fate: Fates | readonly [unknown, string]): fate is readonly [unknown, string] {
-  return Array.isArray(fate)
+function isPair(
+  mapping: FieldMappings | readonly [unknown, string],
+): mapping is readonly [unknown, string] {
+  return Array.isArray(mapping)
 }
 
 /** Answers of the APIs contain unused fields, too. */

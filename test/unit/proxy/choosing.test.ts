@@ -42,7 +42,7 @@ test('an instance that cannot be reached rests, longer each time, unless it is t
 test('a client stays with its instance, and testers get the version that is tested', () => {
   const balancer = new Balancer()
   const targets = [target('a', 50), target('b', 50), target('new', 0, 2)]
-  const choose = (wish: object) => balancer.choose(route({ targets }), 0, wish)?.task_id
+  const choose = (pick: object) => balancer.choose(route({ targets }), 0, pick)?.task_id
   for (let i = 0; i < 5; i++) assert.is(choose({ taskId: 'b' }), 'b')
   for (let i = 0; i < 5; i++) assert.is(choose({ version: 2 }), 'new')
   for (let i = 0; i < 5; i++) assert.is.not(choose({}), 'new')

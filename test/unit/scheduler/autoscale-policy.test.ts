@@ -1,7 +1,7 @@
 import {
-  CALM_MS,
   type Estimate,
   estimate,
+  STABILIZATION_MS,
   scaledCount,
 } from '../../../actors/scheduler/services/autoscale-policy.ts'
 import { measure } from '../../../actors/scheduler/services/autoscaler.ts'
@@ -13,7 +13,7 @@ import { assert, suite } from '../../support/suite.ts'
 const test = suite('scaling by load')
 
 const scale = { min: 2, max: 10, target: { cpu: 50, mem: undefined } }
-const uses = (count: number, cpu: number) => Array.from({ length: count }, () => ({ cpu }))
+const usages = (count: number, cpu: number) => Array.from({ length: count }, () => ({ cpu }))
 
 function serviceOf(given: object): Service {
   const read = field.read({ command: 'x', scale: { min: 2, max: 10, target: '50%' }, ...given })
@@ -22,11 +22,11 @@ function serviceOf(given: object): Service {
 }
 
 test('the count brings the use to its target, within its limits', () => {
-  assert.is(estimate(scale, uses(4, 100)), 8)
-  assert.is(estimate(scale, uses(4, 54)), 4)
-  assert.is(estimate(scale, uses(4, 20)), 2)
-  assert.is(estimate(scale, uses(4, 0)), 2)
-  assert.is(estimate(scale, uses(9, 90)), 10)
+  assert.is(estimate(scale, usages(4, 100)), 8)
+  assert.is(estimate(scale, usages(4, 54)), 4)
+  assert.is(estimate(scale, usages(4, 20)), 2)
+  assert.is(estimate(scale, usages(4, 0)), 2)
+  assert.is(estimate(scale, usages(9, 90)), 10)
   assert.is(estimate({ ...scale, target: { cpu: 50, mem: 80 } }, [{ cpu: 10, mem: 240 }]), 3)
 })
 
@@ -34,13 +34,13 @@ test('more instances come at once, and they leave when less has been enough for 
   const service = serviceOf({})
   const estimates: Estimate[] = []
   assert.is(service.count, 2)
-  service.count = scaledCount(service, uses(2, 100), estimates, 0)
+  service.count = scaledCount(service, usages(2, 100), estimates, 0)
   assert.is(service.count, 4)
   for (let atMs = 15_000; atMs < 600_000; atMs += 15_000) {
     // A peak at 60 s counts for five minutes.
     const cpu = atMs === 60_000 ? 40 : 25
-    const count = scaledCount(service, uses(4, cpu), estimates, atMs)
-    assert.is(count, atMs <= 60_000 + CALM_MS ? 4 : 2, `at ${atMs} ms`)
+    const count = scaledCount(service, usages(4, cpu), estimates, atMs)
+    assert.is(count, atMs <= 60_000 + STABILIZATION_MS ? 4 : 2, `at ${atMs} ms`)
   }
 })
 
@@ -48,16 +48,19 @@ test('services are not scaled during an update or without measurements', () => {
   const service = serviceOf({})
   assert.is(scaledCount(service, [], [], 0), 2)
   const update = { promoted: true, started_ms: 0, progress_ms: 0, available: 0 }
-  assert.is(scaledCount({ ...service, update }, uses(2, 100), [], 0), 2)
+  assert.is(scaledCount({ ...service, update }, usages(2, 100), [], 0), 2)
   const estimates = [{ atMs: 0, count: 2 }]
-  assert.is(scaledCount({ ...service, count: 6 }, uses(3, 10), estimates, 2 * CALM_MS), 6)
+  assert.is(
+    scaledCount({ ...service, count: 6 }, usages(3, 10), estimates, 2 * STABILIZATION_MS),
+    6,
+  )
 })
 
 test('usage is relative to what a task requested, whether a service or a job runs it', () => {
-  const member = { task_id: 'report-1' }
+  const task = { task_id: 'report-1' }
   // A job has a single template, and no versions.
-  const work = { document: { runs: [] }, templateOf: () => ({ cpus: 2, mem: 100 }) }
-  const tasks = new Map([['report-1', { work, member }]])
+  const workload = { document: { runs: [] }, templateOf: () => ({ cpus: 2, mem: 100 }) }
+  const tasks = new Map([['report-1', { workload, task }]])
   const container = {
     executor_id: { value: 'report-1' },
     resource_statistics: {
@@ -66,9 +69,9 @@ test('usage is relative to what a task requested, whether a service or a job run
       mem_rss_bytes: 50 * 2 ** 20,
     },
   }
-  const uses = new Map()
-  measure({ tasks }, container, new Map([['report-1', { used: 5, at: 10 }]]), new Map(), uses)
-  assert.equal([...uses], [['report-1', { cpu: 50, mem: 50 }]])
+  const usages = new Map()
+  measure({ tasks }, container, new Map([['report-1', { used: 5, at: 10 }]]), new Map(), usages)
+  assert.equal([...usages], [['report-1', { cpu: 50, mem: 50 }]])
 })
 
 test.run()

@@ -20,7 +20,7 @@ const zones = [
   'Africa/Cairo',
 ]
 
-function make(given: object): Job {
+function apply(given: object): Job {
   const read = field.read({ command: 'x', keep: 3, ...given })
   if (!read.ok) throw new Error(JSON.stringify(read.error))
   return applyJob('j', read.value, undefined, () => undefined, beginMs).job
@@ -32,18 +32,18 @@ function make(given: object): Job {
  */
 function yearOf(given: object, { dies = 0, seed = 'year' } = {}) {
   const random = stream(seed, 'deaths')
-  let written = pack(make(given))
+  let written = pack(apply(given))
   let job = unpack(written) as Job
   const launched: number[] = []
   const schedule = scheduleOf(job.document, job.anchor_ms)
   for (let nowMs = beginMs; nowMs < endMs; ) {
-    const surroundings = { nowMs, schedule, job: () => undefined }
-    while (settle(job, surroundings));
-    const { wants, lookMs } = decide(job, surroundings)
-    for (const [run, missing] of wants) {
-      for (const want of missing) {
+    const context = { nowMs, schedule, job: () => undefined }
+    while (settle(job, context));
+    const { pending, nextEvaluationMs } = decide(job, context)
+    for (const [run, missing] of pending) {
+      for (const pendingTask of missing) {
         const task = { task_id: `${run.number}`, agent_id: 'a', host: 'a', places: {}, ports: {} }
-        run.members.push({ ...want, ...task, launched_ms: nowMs, state: 'starting' })
+        run.members.push({ ...pendingTask, ...task, launched_ms: nowMs, state: 'starting' })
       }
     }
     if (random.next() < dies) {
@@ -54,14 +54,14 @@ function yearOf(given: object, { dies = 0, seed = 'year' } = {}) {
     written = pack(job)
     // Launched only now, and ended at once.
     for (const run of job.runs) {
-      for (const member of [...run.members]) {
+      for (const task of [...run.members]) {
         launched.push(run.due_ms)
-        taskEnded(job, run, member, 'finished', '', nowMs)
+        taskEnded(job, run, task, 'finished', '', nowMs)
       }
     }
     written = pack(job)
     if (random.next() < dies) job = unpack(written) as Job
-    nowMs = Math.max(nowMs + 1, lookMs)
+    nowMs = Math.max(nowMs + 1, nextEvaluationMs)
   }
   return { launched, runs: job.runs }
 }
@@ -132,22 +132,22 @@ test('no run starts twice and every due time is accounted for, whenever the sche
 })
 
 test('a run that takes longer than its interval is followed by the last one that was due', () => {
-  const job = make({ schedule: '0 * * * *' })
+  const job = apply({ schedule: '0 * * * *' })
   const schedule = scheduleOf(job.document, job.anchor_ms)
   const begun: number[] = []
   for (let minute = 0; minute < 12 * 60; minute += 30) {
     const nowMs = beginMs + minute * 60_000
-    const surroundings = { nowMs, schedule, job: () => undefined }
+    const context = { nowMs, schedule, job: () => undefined }
     for (const run of job.runs) {
-      const [member] = run.members
-      if (member !== undefined && nowMs - member.launched_ms >= 2.5 * HOUR_MS)
-        taskEnded(job, run, member, 'finished', '', nowMs)
+      const [task] = run.members
+      if (task !== undefined && nowMs - task.launched_ms >= 2.5 * HOUR_MS)
+        taskEnded(job, run, task, 'finished', '', nowMs)
     }
-    while (settle(job, surroundings));
-    for (const [run, [want]] of decide(job, surroundings).wants) {
-      if (want === undefined) continue
+    while (settle(job, context));
+    for (const [run, [pendingTask]] of decide(job, context).pending) {
+      if (pendingTask === undefined) continue
       const task = { task_id: `${run.number}`, agent_id: 'a', host: 'a', places: {}, ports: {} }
-      run.members.push({ ...want, ...task, launched_ms: nowMs, state: 'starting' })
+      run.members.push({ ...pendingTask, ...task, launched_ms: nowMs, state: 'starting' })
       begun.push(minute / 60)
     }
   }

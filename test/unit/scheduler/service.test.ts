@@ -5,7 +5,7 @@ import {
   settle,
 } from '../../../actors/scheduler/services/reconciler.ts'
 import { applyDocument, restart } from '../../../actors/scheduler/services/workload.ts'
-import type { Member } from '../../../actors/scheduler/task-records.ts'
+import type { TaskRecord } from '../../../actors/scheduler/task-records.ts'
 import { service as field, type ServiceDocument } from '../../../src/workloads/spec.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
@@ -35,16 +35,15 @@ class Model {
   }
 
   get available(): number {
-    return this.service.members.filter((member) => isAvailable(this.service, member, this.nowMs))
-      .length
+    return this.service.members.filter((task) => isAvailable(this.service, task, this.nowMs)).length
   }
 
   /** One look, whose launches and kills take effect at once. */
   step(): void {
     while (settle(this.service, this.nowMs));
-    const { wants, kills } = decide(this.service, this)
+    const { pending, kills } = decide(this.service, this)
     const { members, versions } = this.service
-    for (const { index, version } of wants) {
+    for (const { index, version } of pending) {
       const command = versions.find(({ number }) => number === version)?.template.command as string
       if (this.broken.has(command)) {
         const before = this.service.failures[index]
@@ -55,13 +54,13 @@ class Model {
           until_ms: this.nowMs + 1000,
           reason: 'broken',
         }
-      } else members.push(this.#member(index, version))
+      } else members.push(this.#newTask(index, version))
     }
-    for (const member of kills) members.splice(members.indexOf(member), 1)
+    for (const task of kills) members.splice(members.indexOf(task), 1)
     this.nowMs += 5000
   }
 
-  #member(index: number, version: number): Member {
+  #newTask(index: number, version: number): TaskRecord {
     const agent_id = this.leaving.has('a') ? 'b' : 'a'
     const task = { task_id: `t${++this.#tasks}`, agent_id, host: agent_id, places: {}, ports: {} }
     const times = { launched_ms: this.nowMs, running_ms: this.nowMs }

@@ -1,5 +1,5 @@
 /** What agents are told of instances with a network of their own. */
-import type { Group } from '../../../actors/scheduler/placement/groups.ts'
+import type { TaskGroup } from '../../../actors/scheduler/placement/groups.ts'
 import { taskInfo } from '../../../actors/scheduler/placement/task-info.ts'
 import { service as field } from '../../../src/workloads/spec.ts'
 import { assert, suite } from '../../support/suite.ts'
@@ -11,8 +11,8 @@ function infoOf(given: object, ports: Readonly<Record<string, number>>) {
   const read = field.read(given)
   if (!read.ok) throw new Error(JSON.stringify(read.error))
   const template = read.value
-  const group: Group = {
-    ...{ record: 'service/web', name: 'web', wants: [], members: [], place: template.place },
+  const group: TaskGroup = {
+    ...{ record: 'service/web', name: 'web', pending: [], members: [], place: template.place },
     ...{ killGrace: undefined, together: false, template: () => template, variables: () => ({}) },
   }
   const ids = { id: { value: 'o' }, agent_id: { value: 'a' }, framework_id: { value: 'f' } }

@@ -1,23 +1,23 @@
 /**
- * Counts the work of the proxy for one service, by version. Only reading it adds up the bytes of
+ * Counts the traffic of one service, by version. Only reading it adds up the bytes of
  * open connections, so a request costs a few additions.
  */
 import type { Socket } from 'node:net'
 
 /** Why an instance did not answer. `silent`: not in time. */
-export type Breakdown = 'unreachable' | 'broken' | 'silent'
+export type UpstreamError = 'unreachable' | 'broken' | 'silent'
 
 /** Upper bounds of response times, s. */
-export const bounds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30] as const
+export const latencyBuckets = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30] as const
 /** Older versions are forgotten. */
 const VERSIONS_MAX = 10
 
-export class Counts {
+export class VersionMetrics {
   /** Answers to clients by status. */
   readonly answers = new Map<number, number>()
-  readonly breakdowns = new Map<Breakdown, number>()
+  readonly upstreamErrors = new Map<UpstreamError, number>()
   /** Number of answers up to each bound, without those up to the one before. */
-  readonly times: number[] = bounds.map(() => 0)
+  readonly times: number[] = latencyBuckets.map(() => 0)
   seconds = 0
   connections = 0
   readonly #open = new Set<Exchange>()
@@ -28,12 +28,12 @@ export class Counts {
   answered(status: number, seconds: number): void {
     this.answers.set(status, (this.answers.get(status) ?? 0) + 1)
     this.seconds += seconds
-    const bound = bounds.findIndex((each) => seconds <= each)
+    const bound = latencyBuckets.findIndex((each) => seconds <= each)
     if (bound >= 0) this.times[bound] = (this.times[bound] as number) + 1
   }
 
-  failed(why: Breakdown): void {
-    this.breakdowns.set(why, (this.breakdowns.get(why) ?? 0) + 1)
+  failed(why: UpstreamError): void {
+    this.upstreamErrors.set(why, (this.upstreamErrors.get(why) ?? 0) + 1)
   }
 
   /** The connection is used for this version until the result is called. */
@@ -85,14 +85,14 @@ class Exchange {
   }
 }
 
-export class Tally {
+export class ServiceMetrics {
   /** By version; 0 for requests that no instance could take. */
-  readonly versions = new Map<number, Counts>()
+  readonly versions = new Map<number, VersionMetrics>()
 
-  of(version: number): Counts {
+  of(version: number): VersionMetrics {
     let counts = this.versions.get(version)
     if (counts === undefined) {
-      counts = new Counts()
+      counts = new VersionMetrics()
       this.versions.set(version, counts)
       const [oldest = 0] = this.versions.keys()
       if (this.versions.size > VERSIONS_MAX) this.versions.delete(oldest)

@@ -3,12 +3,12 @@
  */
 import type { Offer, Resource } from '../../../protocol/v1/index.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
-import type { Member } from '../task-records.ts'
-import { type Request, Space } from './fit.ts'
+import type { TaskRecord } from '../task-records.ts'
+import { type PlacementRequest, RemainingOffer } from './fit.ts'
 
 const ranks = { spare: 0, normal: 1, preferred: 2 } as const
 
-export function rankOf({
+export function priorityOf({
   class: name = 'normal',
 }: {
   readonly class?: keyof typeof ranks | undefined
@@ -17,7 +17,7 @@ export function rankOf({
 }
 
 export interface Victim {
-  readonly member: Member
+  readonly task: TaskRecord
   readonly template: Template
   readonly rank: number
 }
@@ -28,17 +28,17 @@ export interface Victim {
  * @param agents the last offer of each agent, with what is free now
  */
 export function victimsFor(
-  request: Request,
+  request: PlacementRequest,
   agents: readonly Offer[],
   victims: readonly Victim[],
 ): readonly Victim[] | undefined {
   let best: readonly Victim[] | undefined
   for (const offer of agents) {
     const there = victims
-      .filter(({ member }) => member.agent_id === offer.agent_id.value)
-      .sort((a, b) => a.rank - b.rank || b.member.launched_ms - a.member.launched_ms)
+      .filter(({ task }) => task.agent_id === offer.agent_id.value)
+      .sort((a, b) => a.rank - b.rank || b.task.launched_ms - a.task.launched_ms)
     const fits = (without: readonly Victim[]) =>
-      new Space(withRoom(offer, without)).objection(request) === undefined
+      new RemainingOffer(offerWithout(offer, without)).placementFailure(request) === undefined
     if (!fits(there)) continue
     let needed: readonly Victim[] = there
     // Spares as many as possible, the most important first.
@@ -52,13 +52,13 @@ export function victimsFor(
 }
 
 /** The offer as it would be if these tasks had ended. */
-function withRoom(offer: Offer, without: readonly Victim[]): Offer {
+function offerWithout(offer: Offer, without: readonly Victim[]): Offer {
   const scalars = (['cpus', 'mem', 'disk', 'gpus'] as const).map((name): Resource => {
     const value = without.reduce((sum, { template }) => sum + (template[name] ?? 0), 0)
     return { name, type: 'SCALAR', scalar: { value } }
   })
   const range = without
-    .flatMap(({ member }) => Object.values(member.ports))
+    .flatMap(({ task }) => Object.values(task.ports))
     .map((port) => ({ begin: port, end: port }))
   const ports: Resource = { name: 'ports', type: 'RANGES', ranges: { range } }
   return { ...offer, resources: [...(offer.resources ?? []), ...scalars, ports] }
