@@ -1,10 +1,12 @@
 /** Evaluates the workloads that have changed, and carries out their plans. */
 
+import { checkFeasibility } from './placement/feasibility.ts'
 import { launchAll, pendingGroups } from './placement/launch.ts'
 import { preempt } from './placement/preempt.ts'
 import { publishRoute } from './services/routing.ts'
-import { type Plan, type SchedulerState, VACATE_MS, type Workload } from './state.ts'
+import { type SchedulerState, VACATE_MS } from './state.ts'
 import type { TaskRecord } from './task-records.ts'
+import type { Plan, Workload } from './workload.ts'
 
 /** Evaluate at least this often, because somebody may set the clock. */
 const EVALUATION_MS_MAX = 60_000
@@ -19,7 +21,7 @@ export function evaluate(state: SchedulerState): void {
   const pending = rolesNeedingOffers(state)
   const needsOffers = pending.size > 0
   reviveOrSuppress(state, pending, isNew)
-  state.feasibility.check(state, pendingGroups(state), isNew)
+  checkFeasibility(state, pendingGroups(state), isNew)
   const gatherMs = needsOffers ? state.gatherMs - state.cx.monotonic() : 0
   const gangMs = gatherMs > 0 ? gatherMs : launchAll(state, nowMs)
   const preemptMs = preemptForAll(state)

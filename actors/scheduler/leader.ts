@@ -22,6 +22,7 @@ import { evaluate } from './evaluate.ts'
 import { Exclusive, whenAlone } from './exclusive.ts'
 import type { Job } from './jobs/reconciler.ts'
 import { JobWorkload, jobPrefix } from './jobs/workload.ts'
+import { onUnsatisfiable } from './placement/feasibility.ts'
 import { startAutoscaler } from './services/autoscaler.ts'
 import { followVolumes } from './services/moved-volumes.ts'
 import { hasStorage, type Service } from './services/reconciler.ts'
@@ -216,7 +217,7 @@ function callbacks(state: () => SchedulerState): SchedulerCallbacks {
       followVolumes(state(), offers)
       scheduleEvaluation(state())
     },
-    unsatisfiable: (all) => state().feasibility.onUnsatisfiable(all),
+    unsatisfiable: (all) => onUnsatisfiable(state(), all),
     rescinded: (offerId) => void state().offers.delete(offerId),
     failure({ agentId = '', executorId }) {
       if (executorId === undefined) state().agents.delete(agentId)

@@ -2,48 +2,19 @@
  * What the leading scheduler keeps in memory. Every event (an offer, a status, a call, a timer)
  * marks the affected workloads as dirty and schedules an evaluation (evaluate.ts).
  */
+
 import type { Route } from '../../protocol/routes.ts'
 import type { Offer, TaskStatus } from '../../protocol/v1/index.ts'
 import { isTerminal } from '../../protocol/v1/status.ts'
 import type { Driver } from '../../src/framework/index.ts'
 import { noLists, type OpenLists } from '../../src/paging/index.ts'
 import type { Context } from '../../src/runtime/index.ts'
-import type { Template } from '../../src/workloads/spec.ts'
-import type { HasIdempotencyRecords, PendingRemoval, Removal } from './api/idempotency.ts'
 import type { Exclusive } from './exclusive.ts'
-import { Feasibility } from './placement/feasibility.ts'
-import type { TaskGroup } from './placement/groups.ts'
-import type { GangHold } from './placement/launch.ts'
 import { addressOf } from './services/hosts.ts'
-import type { EvaluationContext } from './services/reconciler.ts'
-import type { VolumeBinding, VolumeBindings } from './services/storage.ts'
+import type { VolumeBindings } from './services/storage.ts'
 import type { RecordStore } from './store.ts'
 import { applyStatus, type TaskRecord } from './task-records.ts'
-
-/** A service or a job. */
-export interface Workload {
-  /** Name of its variable in the state. */
-  readonly record: string
-  readonly document: HasIdempotencyRecords & { readonly created_ms: number }
-  /** Updates the document for the current time. Returns whether it changed. */
-  settle(nowMs: number): boolean
-  decide(context: EvaluationContext): Plan
-  ended(task: TaskRecord, status: TaskStatus, nowMs: number): void
-  members(): Iterable<TaskRecord>
-  /** Priority of its class; the highest goes first. */
-  readonly rank: number
-  templateOf(task: TaskRecord): Template
-  /** Records where a task keeps its data. */
-  onBound?(task: TaskRecord, binding: VolumeBinding): void
-  /** How long a task that gets no new requests may finish the current ones, ms. */
-  drainMs?(task: TaskRecord): number
-}
-
-export interface Plan {
-  readonly groups: readonly TaskGroup[]
-  readonly kills: readonly TaskRecord[]
-  readonly nextEvaluationMs: number
-}
+import type { IdempotencyRecord, Plan, Workload } from './workload.ts'
 
 export interface SchedulerState {
   /** Injected, because evaluate.ts imports this file. */
@@ -95,6 +66,13 @@ export interface SchedulerState {
   readonly gangs: Map<string, GangHold>
 }
 
+export interface Feasibility {
+  /** By group: why no agent can ever run its tasks, as far as the master knows. */
+  readonly reasons: Map<string, string>
+  /** Monotonic. */
+  nextCheckMs: number
+}
+
 export interface Roles {
   readonly main: string
   /** Storage must be reserved, which the role * does not allow. */
@@ -125,7 +103,7 @@ export function createState(
     dirty: new Set(),
     plans: new Map(),
     placementFailures: new Map(),
-    feasibility: new Feasibility(),
+    feasibility: { reasons: new Map(), nextCheckMs: 0 },
     tasks: new Map(),
     offers: new Map(),
     agents: new Map(),
@@ -248,4 +226,27 @@ export function onStatusUpdate(
   state.tasks.delete(taskId)
   workload.ended(task, status, nowMs)
   return new Promise((resolve) => saveWorkload(state, workload, resolve))
+}
+
+/** The answer to a change that removes a record. */
+export interface Removal extends IdempotencyRecord {
+  readonly record: string
+  /** What was to be removed, in contrast to a later record with the same name. */
+  readonly of: string
+}
+
+/** Removes a record in two steps. */
+export interface PendingRemoval {
+  /** Continues once the answer is written. Before that, the record must not be removed. */
+  whenRecorded(then: () => void): void
+  done(): void
+}
+
+/** How a gang collects offers; times are monotonic. */
+export interface GangHold {
+  tries: number
+  /** When it returns its offers. */
+  untilMs: number
+  /** When it may try again. */
+  againMs: number
 }

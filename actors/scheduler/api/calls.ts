@@ -1,4 +1,5 @@
 /** Handles operators' calls (protocol/work.ts). A change is answered once it is written. */
+
 import { decode, type Format, formatOf } from '../../../protocol/codec.ts'
 import { errorReply, type Failure, fail } from '../../../protocol/errors.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
@@ -12,40 +13,11 @@ import { jobCalls } from '../jobs/calls.ts'
 import { serviceCalls } from '../services/calls.ts'
 import { storageCalls } from '../services/storage-calls.ts'
 import { trafficCalls } from '../services/traffic-calls.ts'
-import { type SchedulerState, saveWorkload, type Workload, whenSaved } from '../state.ts'
+import { type SchedulerState, saveWorkload, whenSaved } from '../state.ts'
 import { type Caller, masterAcls, refusalOfCall } from './access.ts'
 import { changesOf, findDependencyCycle } from './diff.ts'
-import {
-  answerIn,
-  answerTo,
-  type PendingRemoval,
-  recordAnswer,
-  recordRemoval,
-  removalsRecord,
-} from './idempotency.ts'
-
-/** Answers a call. Call one of these once, now or in a later turn. */
-export interface Answer {
-  done(body?: object): void
-  refused(problem: Failure): void
-  /** For a body with lists, which may be sent in pages. */
-  listed(body: object): void
-  /** Writes a changed service or job, and then answers. */
-  save(workload: Workload, body?: () => object): void
-  /** Answers when a record is removed. */
-  removing(record: string, body?: object): PendingRemoval
-}
-
-type CallOf<Type extends WorkCall['type']> = Extract<WorkCall, { type: Type }>
-
-export type Handlers<Type extends WorkCall['type'] = WorkCall['type']> = {
-  readonly [K in Type]: (
-    state: SchedulerState,
-    call: CallOf<K>,
-    answer: Answer,
-    caller?: Caller,
-  ) => void
-}
+import type { Answer, Handlers } from './handlers.ts'
+import { answerIn, answerTo, recordAnswer, recordRemoval, removalsRecord } from './idempotency.ts'
 
 const handlers: Handlers = {
   APPLY_WORK(

@@ -5,7 +5,8 @@ import { applyJob, JobWorkload, jobOf, nextDueTimes, scheduleOf } from '../jobs/
 import type { Service } from '../services/reconciler.ts'
 import { adoptRetainedVolumes, forgetRetainedVolumes } from '../services/storage-calls.ts'
 import { applyDocument, isServed, ServiceWorkload, servicePrefix } from '../services/workload.ts'
-import { addWorkload, type SchedulerState, saveWorkload, type Workload } from '../state.ts'
+import { addWorkload, type SchedulerState, saveWorkload } from '../state.ts'
+import type { Workload } from '../workload.ts'
 
 type Owned = Pick<Service, 'owner'>
 

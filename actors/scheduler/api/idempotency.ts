@@ -6,33 +6,9 @@
  */
 
 import { storagePrefix } from '../services/storage-calls.ts'
-import type { SchedulerState } from '../state.ts'
+import type { Removal, SchedulerState } from '../state.ts'
 import type { StoredRecord } from '../store.ts'
-
-export interface IdempotencyRecord {
-  readonly id: string
-  readonly at_ms: number
-  readonly answer: object
-}
-
-/** A document that contains answers about itself. */
-export interface HasIdempotencyRecords {
-  answers?: IdempotencyRecord[]
-}
-
-/** The answer to a change that removes a record. */
-export interface Removal extends IdempotencyRecord {
-  readonly record: string
-  /** What was to be removed, in contrast to a later record with the same name. */
-  readonly of: string
-}
-
-/** Removes a record in two steps. */
-export interface PendingRemoval {
-  /** Continues once the answer is written. Before that, the record must not be removed. */
-  whenRecorded(then: () => void): void
-  done(): void
-}
+import type { HasIdempotencyRecords, IdempotencyRecord } from '../workload.ts'
 
 /** The variable with all removals. */
 export const removalsRecord = 'removals'

@@ -8,9 +8,9 @@
 
 import type { Schedule } from '../../../src/workloads/schedule.ts'
 import type { JobDocument } from '../../../src/workloads/spec.ts'
-import type { HasIdempotencyRecords } from '../api/idempotency.ts'
-import type { PendingTask } from '../services/reconciler.ts'
+import type { PendingTask } from '../placement/groups.ts'
 import type { TaskRecord } from '../task-records.ts'
+import type { HasIdempotencyRecords } from '../workload.ts'
 
 export interface Run {
   /** From 1. */

@@ -8,7 +8,7 @@ export function explainPlacementFailure(
   { placementFailures, feasibility }: SchedulerState,
   group: string,
 ): string | undefined {
-  const never = feasibility.reasonFor(group)
+  const never = feasibility.reasons.get(group)
   if (never !== undefined) {
     // `never` already says which amounts are lacking.
     const causes = [...new Set(placementFailures.get(group)?.values())]

@@ -18,30 +18,28 @@ const AGAIN_MS = 10_000
 /** In one request. */
 const NEEDS_MAX = 100
 
-export class Feasibility {
-  readonly #reasons = new Map<string, string>()
-  #againMs = 0
-
-  /** Why no agent can ever run the tasks of a group, as far as is known. */
-  reasonFor(group: string): string | undefined {
-    return this.#reasons.get(group)
+/** @param isNew something is wanted that was not wanted before */
+export function checkFeasibility(
+  state: SchedulerState,
+  groups: readonly TaskGroup[],
+  isNew: boolean,
+): void {
+  const { feasibility, driver, cx } = state
+  const nowMs = cx.monotonic()
+  if (!isNew && (feasibility.reasons.size === 0 || nowMs < feasibility.nextCheckMs)) return
+  feasibility.nextCheckMs = nowMs + AGAIN_MS
+  feasibility.reasons.clear()
+  const needs = groups.flatMap((group) => needsOf(state, group))
+  for (let at = 0; at < needs.length; at += NEEDS_MAX) {
+    driver.request(needs.slice(at, at + NEEDS_MAX), { dryRun: true })
   }
+}
 
-  /** @param isNew something is wanted that was not wanted before */
-  check(state: SchedulerState, groups: readonly TaskGroup[], isNew: boolean): void {
-    const nowMs = state.cx.monotonic()
-    if (!isNew && (this.#reasons.size === 0 || nowMs < this.#againMs)) return
-    this.#againMs = nowMs + AGAIN_MS
-    this.#reasons.clear()
-    const needs = groups.flatMap((group) => needsOf(state, group))
-    for (let at = 0; at < needs.length; at += NEEDS_MAX) {
-      state.driver.request(needs.slice(at, at + NEEDS_MAX), { dryRun: true })
-    }
-  }
-
-  onUnsatisfiable(all: readonly Unsatisfiable[]): void {
-    for (const { need, reason } of all) this.#reasons.set((need as GroupNeed).group, reason)
-  }
+export function onUnsatisfiable(
+  { feasibility }: SchedulerState,
+  all: readonly Unsatisfiable[],
+): void {
+  for (const { need, reason } of all) feasibility.reasons.set((need as GroupNeed).group, reason)
 }
 
 /** One for each wanted version. Storage is left out, because it ties a task to one agent. */

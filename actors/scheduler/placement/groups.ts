@@ -1,6 +1,7 @@
 /** What launching needs to know about a service, or a run of a job. */
+
 import type { Place, Template } from '../../../src/workloads/spec.ts'
-import type { PendingTask } from '../services/reconciler.ts'
+import type { VolumeBinding } from '../services/storage.ts'
 import type { TaskRecord } from '../task-records.ts'
 
 export interface TaskGroup {
@@ -22,4 +23,11 @@ export interface TaskGroup {
   isFresh?(version: number): boolean
   /** Environment variables that tell a task who it is. */
   variables(pendingTask: PendingTask): Readonly<Record<string, string>>
+}
+
+export interface PendingTask {
+  readonly index: number
+  readonly version: number
+  /** Where its data is, if it has any. */
+  readonly binding?: VolumeBinding
 }

@@ -8,29 +8,14 @@
  */
 import type { Offer } from '../../../protocol/v1/index.ts'
 import { networkOf } from '../../../src/workloads/network.ts'
-import type { PendingTask } from '../services/reconciler.ts'
 import type { VolumeBinding } from '../services/storage.ts'
-import {
-  maintenanceMs,
-  type SchedulerState,
-  saveWorkload,
-  VACATE_MS,
-  type Workload,
-} from '../state.ts'
+import { maintenanceMs, type SchedulerState, saveWorkload, VACATE_MS } from '../state.ts'
 import type { TaskRecord } from '../task-records.ts'
+import type { Workload } from '../workload.ts'
 import { Constraints, SpreadCounts } from './constraints.ts'
 import { type Placement, place, RemainingOffer } from './fit.ts'
-import type { TaskGroup } from './groups.ts'
+import type { PendingTask, TaskGroup } from './groups.ts'
 import { taskInfo } from './task-info.ts'
-
-/** How a gang collects offers; times are monotonic. */
-export interface GangHold {
-  tries: number
-  /** When it returns its offers. */
-  untilMs: number
-  /** When it may try again. */
-  againMs: number
-}
 
 const REFUSE_SECONDS = 5
 const GATHER_MS = 30_000

@@ -10,9 +10,8 @@ import type {
 import type { Secret, Volume } from '../../../protocol/v1/resources.ts'
 import { networkOf, ownPorts } from '../../../src/workloads/network.ts'
 import type { HealthDocument, Template } from '../../../src/workloads/spec.ts'
-import type { PendingTask } from '../services/reconciler.ts'
 import type { Placement } from './fit.ts'
-import type { TaskGroup } from './groups.ts'
+import type { PendingTask, TaskGroup } from './groups.ts'
 
 export function taskInfo(
   group: TaskGroup,

@@ -2,7 +2,7 @@
 import { type Failure, failure } from '../../../protocol/errors.ts'
 import { entries } from '../../../src/paging/index.ts'
 import { existingService, maySee } from '../api/access.ts'
-import type { Answer, Handlers } from '../api/calls.ts'
+import type { Answer, Handlers } from '../api/handlers.ts'
 import { removeWorkload, type SchedulerState } from '../state.ts'
 import { revert, type Service } from './reconciler.ts'
 import { forgetRoute } from './routing.ts'

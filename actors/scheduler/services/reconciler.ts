@@ -8,10 +8,12 @@
  *
  * Whatever the reason, no instance is ended if too few would stay available.
  */
+
 import { budgetOf } from '../../../src/workloads/budget.ts'
 import type { ServiceDocument, Template } from '../../../src/workloads/spec.ts'
-import type { HasIdempotencyRecords } from '../api/idempotency.ts'
+import type { PendingTask } from '../placement/groups.ts'
 import type { TaskRecord } from '../task-records.ts'
+import type { EvaluationContext, HasIdempotencyRecords } from '../workload.ts'
 import type { VolumeBinding } from './storage.ts'
 
 export interface Version {
@@ -69,19 +71,6 @@ export interface Failures {
   readonly count: number
   readonly until_ms: number
   readonly reason: string
-}
-
-export interface EvaluationContext {
-  readonly nowMs: number
-  /** Ids of agents to vacate. */
-  readonly leaving: ReadonlySet<string>
-}
-
-export interface PendingTask {
-  readonly index: number
-  readonly version: number
-  /** Where its data is, if it has any. */
-  readonly binding?: VolumeBinding
 }
 
 export interface Decision {

@@ -2,7 +2,8 @@
 import { encode } from '../../../protocol/codec.ts'
 import type { Route, WorkEvent } from '../../../protocol/routes.ts'
 import { subjects } from '../../../protocol/subjects.ts'
-import type { SchedulerState, Workload } from '../state.ts'
+import type { SchedulerState } from '../state.ts'
+import type { Workload } from '../workload.ts'
 import { routeOf } from './traffic.ts'
 import { ServiceWorkload } from './workload.ts'
 

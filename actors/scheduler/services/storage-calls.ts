@@ -1,7 +1,7 @@
 /** Keeps the data of removed services, for a new service with the same name. */
 import { failure } from '../../../protocol/errors.ts'
 import type { WorkHome } from '../../../protocol/work.ts'
-import type { Handlers } from '../api/calls.ts'
+import type { Handlers } from '../api/handlers.ts'
 import type { SchedulerState } from '../state.ts'
 import { type VolumeBinding, volumeId } from './storage.ts'
 import { ServiceWorkload, servicePrefix } from './workload.ts'

@@ -1,6 +1,6 @@
 /** Calls about traffic. */
 import { entries } from '../../../src/paging/index.ts'
-import type { Handlers } from '../api/calls.ts'
+import type { Handlers } from '../api/handlers.ts'
 import { changeService, refusal } from './calls.ts'
 import { publishRoute } from './routing.ts'
 

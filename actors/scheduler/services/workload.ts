@@ -4,11 +4,11 @@ import type { TaskStatus } from '../../../protocol/v1/status.ts'
 import { type ServiceDocument, type Template, templateFields } from '../../../src/workloads/spec.ts'
 import type { TaskGroup } from '../placement/groups.ts'
 import { priorityOf } from '../placement/victims.ts'
-import type { Plan, SchedulerState, Workload } from '../state.ts'
+import type { SchedulerState } from '../state.ts'
 import { backoffMs, type TaskRecord } from '../task-records.ts'
+import type { EvaluationContext, Plan, Workload } from '../workload.ts'
 import {
   decide,
-  type EvaluationContext,
   hasStorage,
   isAvailable,
   isReady,

@@ -1,6 +1,6 @@
 /** Converts Chronos' jobs, and lists all differences. */
 import { type Constraint, placeFrom } from './constraints.ts'
-import type { Imported } from './index.ts'
+import type { Imported } from './imported.ts'
 import { nameOf } from './marathon.ts'
 import { type FieldMappings, unconvertedNotes } from './unconverted.ts'
 

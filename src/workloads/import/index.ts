@@ -2,15 +2,10 @@
 
 import { isTable, Literal } from '../literal.ts'
 import { chronosJobsOf, fromChronos } from './chronos.ts'
+import type { Imported } from './imported.ts'
 import { appsOf, fromMarathon } from './marathon.ts'
 
-export interface Imported {
-  readonly kind: 'service' | 'job'
-  readonly name: string
-  readonly document: Readonly<Record<string, unknown>>
-  /** The differences, one sentence each. */
-  readonly notes: readonly string[]
-}
+export type { Imported }
 
 export function importDocuments(given: unknown): Imported[] {
   const content = withoutLiterals(given, 'value')

@@ -1,7 +1,7 @@
 /** Converts Marathon's apps to services, and lists all differences. */
 import { referenceProblem } from '../../security/secrets/index.ts'
 import { type Constraint, placeFrom } from './constraints.ts'
-import type { Imported } from './index.ts'
+import type { Imported } from './imported.ts'
 import { marathonFields } from './marathon-fields.ts'
 import { routeFromLabels } from './marathon-lb.ts'
 import { unconvertedNotes } from './unconverted.ts'

@@ -1,0 +1,50 @@
+/** What services and jobs have in common, as evaluation and placement see them. */
+
+import type { TaskStatus } from '../../protocol/v1/index.ts'
+import type { Template } from '../../src/workloads/spec.ts'
+import type { TaskGroup } from './placement/groups.ts'
+import type { VolumeBinding } from './services/storage.ts'
+import type { TaskRecord } from './task-records.ts'
+
+export interface IdempotencyRecord {
+  readonly id: string
+  readonly at_ms: number
+  readonly answer: object
+}
+
+/** A document that contains answers about itself. */
+export interface HasIdempotencyRecords {
+  answers?: IdempotencyRecord[]
+}
+
+export interface EvaluationContext {
+  readonly nowMs: number
+  /** Ids of agents to vacate. */
+  readonly leaving: ReadonlySet<string>
+}
+
+/** A service or a job. */
+export interface Workload {
+  /** Name of its variable in the state. */
+  readonly record: string
+  readonly document: HasIdempotencyRecords & { readonly created_ms: number }
+  /** Updates the document for the current time. Returns whether it changed. */
+  settle(nowMs: number): boolean
+  decide(context: EvaluationContext): Plan
+  ended(task: TaskRecord, status: TaskStatus, nowMs: number): void
+  members(): Iterable<TaskRecord>
+  /** Priority of its class; the highest goes first. */
+  readonly rank: number
+  templateOf(task: TaskRecord): Template
+  /** Records where a task keeps its data. */
+  onBound?(task: TaskRecord, binding: VolumeBinding): void
+  /** How long a task that gets no new requests may finish the current ones, ms. */
+  drainMs?(task: TaskRecord): number
+}
+
+/** The result of an evaluation: tasks to launch and to kill. It is never stored. */
+export interface Plan {
+  readonly groups: readonly TaskGroup[]
+  readonly kills: readonly TaskRecord[]
+  readonly nextEvaluationMs: number
+}
