@@ -302,7 +302,7 @@ export const work = table({
   service: withDefault(mapOf(service, { takes: NAME_TAKES, key: NAME }), {}),
   job: withDefault(mapOf(job, { takes: NAME_TAKES, key: NAME }), {}),
 })
-export type Work = Read<typeof work>
+export type WorkloadDocuments = Read<typeof work>
 
 function valueFrom<T>(read: Result<T, readonly FieldError[]>): T {
   if (!read.ok) throw new Error('a field without a value has no default')

@@ -1,6 +1,6 @@
 /** Finds out what a document changes. */
 import type { WorkChange } from '../../../protocol/work.ts'
-import type { Work as Documents } from '../../../src/workloads/spec.ts'
+import type { WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import { applyJob, JobWorkload, jobOf, nextDueTimes, scheduleOf } from '../jobs/workload.ts'
 import type { Service } from '../services/reconciler.ts'
 import { adoptRetainedVolumes, forgetRetainedVolumes } from '../services/storage-calls.ts'
@@ -20,7 +20,7 @@ export interface Change {
 /** @param owner of the services and jobs that do not exist yet */
 export function changesOf(
   state: SchedulerState,
-  { service, job }: Documents,
+  { service, job }: WorkloadDocuments,
   owner?: string,
 ): Change[] {
   const owned = owner === undefined ? {} : { owner }
@@ -30,7 +30,7 @@ export function changesOf(
 /** Services that would wait for each other for ever, as `a, b, a`. */
 export function findDependencyCycle(
   state: SchedulerState,
-  { service }: Documents,
+  { service }: WorkloadDocuments,
 ): string | undefined {
   const after = (name: string): readonly string[] => {
     const present = state.workloads.get(servicePrefix + name) as ServiceWorkload | undefined
@@ -57,7 +57,7 @@ export function findDependencyCycle(
 
 function serviceChanges(
   state: SchedulerState,
-  services: Documents['service'],
+  services: WorkloadDocuments['service'],
   owned: Owned,
 ): Change[] {
   return Object.entries(services).map(([name, document]) => {
@@ -95,7 +95,7 @@ function warned(warnings: string[]): Pick<WorkChange, 'warnings'> {
 /** Enough due times to spot most mistakes in a schedule. */
 const NEXT_SHOWN = 5
 
-function jobChanges(state: SchedulerState, jobs: Documents['job'], owned: Owned): Change[] {
+function jobChanges(state: SchedulerState, jobs: WorkloadDocuments['job'], owned: Owned): Change[] {
   return Object.entries(jobs).map(([name, document]) => {
     const present = jobOf(state, name)
     const others = (other: string) => jobOf(state, other)?.document

@@ -9,7 +9,7 @@ import { ApplyWork, type WorkChange } from '../../../protocol/work.ts'
 import { adviceForForeign } from '../../workloads/counterparts.ts'
 import { type Field, readAs } from '../../workloads/fields.ts'
 import { faultLines, readFile } from '../../workloads/files.ts'
-import { type Work, work } from '../../workloads/spec.ts'
+import { type WorkloadDocuments, work } from '../../workloads/spec.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { usage } from '../errors.ts'
 import { type Listing, type OutputFormat, renderListing } from '../output/listing.ts'
@@ -22,7 +22,7 @@ import { findUnplaceable } from './fitting.ts'
  * The combined contents of the files; `-` is standard input.
  * @throws CommandError USAGE with a line for each error
  */
-export function readWork(paths: readonly string[]): Work {
+export function readWork(paths: readonly string[]): WorkloadDocuments {
   const files = paths.map((path) =>
     readDocument(path, work, {
       advice: documentsAdvice,
@@ -32,7 +32,9 @@ export function readWork(paths: readonly string[]): Work {
       },
     }),
   )
-  const all = { service: {}, job: {} } as { [K in keyof Work]: Record<string, Work[K][string]> }
+  const all = { service: {}, job: {} } as {
+    [K in keyof WorkloadDocuments]: Record<string, WorkloadDocuments[K][string]>
+  }
   for (const file of files) {
     for (const kind of ['service', 'job'] as const) {
       for (const [name, document] of Object.entries(file[kind])) {
@@ -93,7 +95,7 @@ function bytesOf(path: string): Uint8Array {
 /** Sends the documents to the scheduler, or only shows what they would change. */
 export async function applyWork(
   client: ClusterClient,
-  documents: Partial<Work>,
+  documents: Partial<WorkloadDocuments>,
   { plan = false } = {},
 ): Promise<readonly WorkChange[]> {
   const fields = { apply_work: { work: documents as Record<string, unknown>, plan } }

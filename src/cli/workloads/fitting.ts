@@ -3,7 +3,7 @@ import type { AgentState } from '../../../protocol/v1/state.ts'
 import { formatValue } from '../../resources/index.ts'
 import { attributePattern } from '../../workloads/attribute-pattern.ts'
 import { hostPorts } from '../../workloads/network.ts'
-import type { JobDocument, ServiceDocument, Work } from '../../workloads/spec.ts'
+import type { JobDocument, ServiceDocument, WorkloadDocuments } from '../../workloads/spec.ts'
 import { amountsOf, amountText } from '../output/amounts.ts'
 
 type Agents = ReadonlyArray<
@@ -13,7 +13,10 @@ type Agents = ReadonlyArray<
 >
 
 /** By `service/NAME` or `job/NAME`: what is too much. */
-export function findUnplaceable(work: Partial<Work>, agents: Agents): Map<string, string> {
+export function findUnplaceable(
+  work: Partial<WorkloadDocuments>,
+  agents: Agents,
+): Map<string, string> {
   const all = [
     ...Object.entries(work.service ?? {}).map(([name, each]) => [`service/${name}`, each] as const),
     ...Object.entries(work.job ?? {}).map(([name, each]) => [`job/${name}`, each] as const),

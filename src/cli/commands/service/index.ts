@@ -14,7 +14,7 @@ import {
 } from '../../../../protocol/work.ts'
 import { percent } from '../../../workloads/fields.ts'
 import { importDocuments } from '../../../workloads/import/index.ts'
-import { service as serviceField, type Work } from '../../../workloads/spec.ts'
+import { service as serviceField, type WorkloadDocuments } from '../../../workloads/spec.ts'
 import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
 import { notFound, resolveId, resolveToEnd } from '../../cluster/ids.ts'
 import { usage } from '../../errors.ts'
@@ -279,7 +279,10 @@ const update = command({
 })
 
 /** The same services, with updates that first try a canary on a share of the traffic. */
-function withCanaries(services: Work['service'], share: string): Work['service'] {
+function withCanaries(
+  services: WorkloadDocuments['service'],
+  share: string,
+): WorkloadDocuments['service'] {
   if (share === '') return services
   const traffic = percent().read(share)
   if (!traffic.ok) throw usage(`--canary ${traffic.error[0]?.problem}`)
