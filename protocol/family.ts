@@ -9,6 +9,7 @@ import Type, {
   type TProperties,
   type TSchema,
 } from 'typebox'
+import { dryRunProblem } from './dry-run.ts'
 import { type Failure, fail } from './errors.ts'
 import { fromJson } from './json.ts'
 import { type Message, message } from './message.ts'
@@ -52,6 +53,8 @@ export interface FamilyOptions<Members extends readonly Message[]> {
   readonly unsupported?: readonly string[]
   /** Applied to every message that has passed its check. */
   readonly rule?: Rule<AnyOf<Members>>
+  /** For calls that people write: an unknown field such as `dry_run` is refused, not ignored. */
+  readonly refusesDryRuns?: boolean
 }
 
 /**
@@ -60,7 +63,7 @@ export interface FamilyOptions<Members extends readonly Message[]> {
  */
 export function validator<const Members extends readonly Message[]>(
   members: Members,
-  { noun, unsupported = [], rule }: FamilyOptions<Members>,
+  { noun, unsupported = [], rule, refusesDryRuns = false }: FamilyOptions<Members>,
 ): (value: unknown) => Result<AnyOf<Members>, Failure> {
   const byType = new Map(members.map((each) => [each.name, each]))
   const supported = [...byType.keys()]
@@ -79,7 +82,7 @@ export function validator<const Members extends readonly Message[]>(
       return invalid(`type: ${fault}must be one of ${supported.join(', ')}`)
     }
     const body = fromJson(declared.body, value)
-    const problem = declared.check(body)
+    const problem = declared.check(body) || (refusesDryRuns && dryRunProblem(value))
     if (problem) return invalid(problem)
     const message = body as AnyOf<Members>
     const broken = rule?.(message)

@@ -222,6 +222,7 @@ export type MasterCall = AnyOf<typeof masterCalls>
 /** Validates a decoded value of either format as a call to a master. */
 export const validateMasterCall = validator(masterCalls, {
   noun: 'call',
+  refusesDryRuns: true,
   unsupported: [
     'GET_LOGGING_LEVEL',
     'SET_LOGGING_LEVEL',
@@ -405,6 +406,7 @@ export type AgentCall = AnyOf<typeof agentCalls>
 /** Validates a decoded value of either format as a call to an agent. */
 export const validateAgentCall = validator(agentCalls, {
   noun: 'call',
+  refusesDryRuns: true,
   unsupported: [
     'GET_LOGGING_LEVEL',
     'SET_LOGGING_LEVEL',

@@ -333,4 +333,4 @@ export const workCalls = [
 export type WorkCall = AnyOf<typeof workCalls>
 
 /** Validates a decoded value of either format as a call to the scheduler. */
-export const validateWorkCall = validator(workCalls, { noun: 'call' })
+export const validateWorkCall = validator(workCalls, { noun: 'call', refusesDryRuns: true })

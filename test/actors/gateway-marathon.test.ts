@@ -403,9 +403,13 @@ test('a dry run changes nothing on any route, however it is spelled', async () =
   for (const [status, line, body] of changes) {
     for (const flag of ['dryRun=True', 'dry_run=1', 'noOp=true'])
       assert.is((await ask(line + flag, body)).status, status, line + flag)
-    for (const flag of ['dryRun', 'dryRun=maybe', 'force=true;dryRun=true'])
+    for (const flag of ['dryRun', 'dryRun=maybe', 'force=true;dryRun=true', 'amp;dryRun=true'])
       assert.is((await ask(line + flag, body)).status, 400, line + flag)
+    for (const flagged of [{ ...body, dryRun: true }, { ...body, noOp: 'true' }, 'noOp=true'])
+      assert.is((await ask(line, flagged)).status, 400, line + JSON.stringify(flagged))
   }
+  assert.is((await ask(`DELETE apps${app}/tasks?killCount=-1`)).status, 400)
+  assert.is((await ask(`DELETE apps${app}/tasks`, 'killCount=1')).status, 400)
   await w.world.advance(10_000)
   assert.equal(await apps(), before)
 

@@ -5,6 +5,7 @@
  * without `Origin`, and a page can suppress their `Referer` too.
  */
 import { isIpAddress } from '../../../src/input/ip-address.ts'
+import { Query } from './query.ts'
 
 export interface OriginCheckOptions {
   /** Allowed host names besides `localhost` and IP addresses, without a port. */
@@ -48,7 +49,8 @@ export function embeddingProblem(
   const isBrowser =
     site !== null || headers.has('referer') || /^Mozilla\//.test(headers.get('user-agent') ?? '')
   const isEmbedded =
-    headers.get('sec-fetch-mode') === 'no-cors' || new URL(url).searchParams.has('jsonp')
+    headers.get('sec-fetch-mode') === 'no-cors' ||
+    new Query({ url, method: 'GET' }).list('jsonp').length > 0
   return isBrowser && isEmbedded
     ? 'Only pages of this host or of --allowed-origins may load this, and they must send a Referer.'
     : undefined

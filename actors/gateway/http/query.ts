@@ -2,6 +2,7 @@
  * The parameters of a request, as people and client libraries spell them: `dryRun=True` and
  * `dry_run=1` mean the same. A value that is not understood is refused, never replaced by a default.
  */
+import { dryRunField } from '../../../protocol/dry-run.ts'
 import { failure } from '../../../protocol/errors.ts'
 import { CallRefused } from './responses.ts'
 
@@ -54,6 +55,13 @@ export class Query extends URLSearchParams {
 
   /** Marathon has two names for it. */
   isDryRun(): boolean {
+    const mangled = [...this].find(
+      (pair) => mentionsDryRun(pair) && !['dryrun', 'noop'].includes(keyOf(pair[0])),
+    )
+    if (mangled !== undefined && !this.#isRead)
+      throw new BadQuery(
+        `${JSON.stringify(mangled.join('='))} is not understood: write dryRun=true`,
+      )
     return [this.flag('dryRun'), this.flag('noOp')].includes(true)
   }
 
@@ -70,6 +78,50 @@ export class Query extends URLSearchParams {
     if (value !== undefined) return value
     throw new BadQuery(`${name} must be ${expected}, not ${JSON.stringify(text)}`)
   }
+}
+
+/** Also as what is left of it after a wrong separator or escape, as in `amp;dryRun`. */
+function mentionsDryRun([name, value]: readonly [string, string]): boolean {
+  return /dry|no[\W_]?op/i.test(name) || /(?:dry[\W_]?run|no[\W_]?op)=/i.test(value)
+}
+
+/**
+ * Refuses a body that asks for a dry run, as JSON or as a form, whatever its Content-Type says.
+ * @param others further parameters that limit a change, and count only in the URL
+ */
+export function refuseParametersInBody(body: string, others: readonly string[] = []): void {
+  const found = objectsIn(body)
+    .map(
+      (fields) =>
+        dryRunField(fields) ??
+        Object.keys(fields).find((name) => others.some((each) => keyOf(each) === keyOf(name))),
+    )
+    .find((name) => name !== undefined)
+  if (found !== undefined)
+    throw new BadQuery(`${found} has no effect in the body: such parameters belong in the URL`)
+}
+
+/** The objects whose fields are not the user's own names, as those of `env` are. */
+function objectsIn(body: string): object[] {
+  let pending: unknown[]
+  try {
+    pending = [JSON.parse(body)]
+  } catch {
+    const parts = [...body.matchAll(/^content-disposition: form-data; name="(.*?)"/gim)]
+    // Also finds the flag in JSON whose quotes a shell has removed.
+    const pairs = new URLSearchParams(
+      /^\s*\{/.test(body) ? body.replaceAll(/[{},]/g, '&').replaceAll(/: ?/g, '=') : body,
+    )
+    return [Object.fromEntries([...pairs, ...parts.map(([, name]) => [name, true])])]
+  }
+  const found: object[] = []
+  for (const value of pending) {
+    if (typeof value !== 'object' || value === null) continue
+    const { apps, groups } = value as { readonly apps?: unknown; readonly groups?: unknown }
+    for (const each of Array.isArray(value) ? value : [apps, groups]) pending.push(each)
+    if (!Array.isArray(value)) found.push(value)
+  }
+  return found
 }
 
 function keyOf(name: string): string {

@@ -4,7 +4,7 @@
  */
 import { GetServices } from '../../../protocol/work.ts'
 import { version } from '../../../src/version.ts'
-import { BadQuery, Query } from '../http/query.ts'
+import { BadQuery, Query, refuseParametersInBody } from '../http/query.ts'
 import {
   createApp,
   listApps,
@@ -92,7 +92,9 @@ export async function routeRequest(
   try {
     const query = new Query({ method, url })
     checkFlags(query, page)
-    return await page({ deps, query, parts, body: () => parsed(read) })
+    const text = await bodyText(read)
+    refuseParametersInBody(text, page === killAppTasks ? ['host', 'killCount'] : [])
+    return await page({ deps, query, parts, body: async () => parsed(text) })
   } catch (error) {
     return errorResponse(error instanceof MarathonError ? error : refusedBy(error))
   }
@@ -102,17 +104,22 @@ const withDryRun: ReadonlySet<Handler> = new Set([putGroup, killAppTask, killApp
 
 /** Before the handler runs, because it may change one app before it needs a flag for the next. */
 function checkFlags(query: Query, page: Handler): void {
-  if (!withDryRun.has(page)) query.refuseDryRun()
+  if (withDryRun.has(page)) query.isDryRun()
+  else query.refuseDryRun()
   for (const name of ['dryRun', 'noOp', 'partialUpdate', 'scale']) query.flag(name)
   // Most routes ignore these, but a mistake may hide another flag: `force=true;dryRun=true`.
   for (const name of ['force', 'wipe']) if (query.text(name)) query.flag(name)
 }
 
-async function parsed(read: () => Promise<Uint8Array | undefined>): Promise<unknown> {
+async function bodyText(read: () => Promise<Uint8Array | undefined>): Promise<string> {
   const body = await read()
   if (body === undefined) throw new MarathonError(413, 'The body is too large')
+  return new TextDecoder().decode(body)
+}
+
+function parsed(text: string): unknown {
   try {
-    return JSON.parse(new TextDecoder().decode(body))
+    return JSON.parse(text)
   } catch (error) {
     throw new MarathonError(400, 'Invalid JSON', [
       { path: '/', errors: [(error as Error).message] },

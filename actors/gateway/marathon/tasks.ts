@@ -67,10 +67,10 @@ export async function killAppTasks({
 }: RequestContext): Promise<Response> {
   const service = await requireService(id, deps)
   const host = query.text('host')
-  const most = query.integer('killCount') ?? -1
+  const most = query.integer('killCount', 0) ?? Number.POSITIVE_INFINITY
   const there = service.instances.filter(({ hostname }) => host === undefined || hostname === host)
   // The last tasks, which can be removed by scaling down.
-  const tasks = most < 0 ? there : there.slice(Math.max(there.length - most, 0))
+  const tasks = there.slice(Math.max(there.length - most, 0))
   return (
     (await killed(service, tasks, query, deps)) ??
     marathonResponse(200, { tasks: taskDocuments(service, tasks) })

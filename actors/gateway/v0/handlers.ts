@@ -4,7 +4,7 @@ import { handleAgentRequest } from '../agent/handlers.ts'
 import type { GatewayContext } from '../context.ts'
 import { handleFiles } from '../files/handlers.ts'
 import type { Route } from '../http/paths.ts'
-import { Query } from '../http/query.ts'
+import { Query, refuseParametersInBody } from '../http/query.ts'
 import { CallRefused, refusal, text } from '../http/responses.ts'
 import { agentStatus } from '../http/status-codes.ts'
 import { handlePrometheus, handleSnapshot } from '../metrics/handlers.ts'
@@ -67,10 +67,9 @@ async function answerForMaster(
   if (body === undefined) return text(413, `The body is too large: the limit is ${bytesMax} bytes.`)
   const bodyText = new TextDecoder().decode(body)
   const query = new Query(request)
-  for (const [name, value] of new URLSearchParams(bodyText)) query.append(name, value)
   const write = v0Writes[`${request.method} ${path}`]
   if (write !== undefined) {
-    query.refuseDryRun()
+    refuseParametersInBody(bodyText)
     const call = () =>
       write({ form: new URLSearchParams(bodyText), json: () => parsed(bodyText), rest })
     return answered(call, context)
@@ -82,6 +81,7 @@ async function answerForMaster(
     const allow = [...(read === undefined ? [] : ['GET']), ...methods].join(', ')
     return text(405, `${request.method} is not allowed here; use ${allow}.`, { allow })
   }
+  for (const [name, value] of new URLSearchParams(bodyText)) query.append(name, value)
   const document = await read(context, query, rest)
   return documentResponse(document, { headers: request.headers, query }, context.cluster.clock)
 }

@@ -2,6 +2,7 @@
 import type { Clock } from '../../../src/runtime/ports.ts'
 import { acceptsGzip, compressedStream, markCompressed } from '../http/compression.ts'
 import { jsonPieces } from '../http/lazy-json.ts'
+import type { Query } from '../http/query.ts'
 import { text, withBody } from '../http/responses.ts'
 
 /** Longer answers are created while they are sent. */
@@ -11,7 +12,7 @@ const sliceLength = 256 * 1024
 
 export interface RequestContext {
   readonly headers: Headers
-  readonly query: URLSearchParams
+  readonly query: Query
 }
 
 export function documentResponse(
@@ -19,7 +20,7 @@ export function documentResponse(
   { headers, query }: RequestContext,
   clock: Clock,
 ): Response {
-  const callback = query.get('jsonp')
+  const callback = query.text('jsonp') ?? null
   if (callback !== null && !isFunctionName(callback)) {
     return text(400, 'jsonp must be the name of a function, as in jsonp=show.')
   }

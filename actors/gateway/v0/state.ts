@@ -126,7 +126,7 @@ export function tasksDocument({ tasks }: Contents, query: Query): Document {
   )
   const direction = query.choice('order', ['asc', 'desc', 'des']) === 'asc' ? 1 : -1
   rows.sort((left, right) => direction * (left.begun - right.begun))
-  const offset = query.integer('offset') ?? 0
+  const offset = query.integer('offset', 0) ?? 0
   const limit = query.integer('limit') ?? 100
   const end = limit < 0 ? rows.length : offset + limit
   return { tasks: lazyMap(rows.slice(offset, end), (row) => taskObject(row.document())) }

@@ -1,5 +1,6 @@
 /** The checks of every v1 call, in Mesos' order. The first failed one determines the answer. */
 import { callLimits, decode, formatOf } from '../../../protocol/codec.ts'
+import { dryRunProblem } from '../../../protocol/dry-run.ts'
 import { callRefusal } from '../access/index.ts'
 import { text } from '../http/responses.ts'
 import { fromProtobuf, type TopMessage, type Wire, wires } from './protobuf/index.ts'
@@ -15,7 +16,9 @@ export async function readCall(
 ): Promise<unknown | Response> {
   const document = await readDocument(request, message, bytesMax)
   if (document instanceof Response) return document
-  return callRefusal(request, message, document) ?? document
+  // The gateway answers or translates some calls itself, so no master would see the field.
+  const problem = ['master.Call', 'agent.Call'].includes(message) && dryRunProblem(document)
+  return callRefusal(request, message, document) ?? (problem ? text(400, `${problem}.`) : document)
 }
 
 async function readDocument(
