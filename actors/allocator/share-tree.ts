@@ -72,7 +72,7 @@ export class ShareTree {
   #activeCount = new Int32Array(64)
   readonly #children: Int32Array[] = []
   /** Weights of the active children, for policies with random draws. Created on demand. */
-  readonly #urns: Array<WeightedSampler | undefined> = []
+  readonly #samplers: Array<WeightedSampler | undefined> = []
   readonly #name: string[] = []
   /** Holdings of the subtree. Each row is as long as `#totals`. */
   #held = new Float64Array(64 * 8)
@@ -123,7 +123,7 @@ export class ShareTree {
       children[active] = node
       this.#activeCount[parent] = active + 1
       this.#sortedAt[parent] = SORTED_NEVER
-      this.#urns[parent] = undefined
+      this.#samplers[parent] = undefined
       if (active > 0) return true
     }
     return true
@@ -141,7 +141,7 @@ export class ShareTree {
       children.copyWithin(at, at + 1, active)
       children[active - 1] = node
       this.#activeCount[parent] = active - 1
-      this.#urns[parent] = undefined
+      this.#samplers[parent] = undefined
       if (active > 1) return
     }
   }
@@ -151,7 +151,7 @@ export class ShareTree {
     if (node === ROOT) return
     const parent = this.#parent[node]!
     this.#sortedAt[parent] = SORTED_NEVER
-    this.#urns[parent] = undefined
+    this.#samplers[parent] = undefined
   }
 
   /** Adds `millis` to the totals of the cluster, or subtracts them if `sign` is -1. */
@@ -224,7 +224,7 @@ export class ShareTree {
     if (!drawn && this.#sortedAt[parent] !== this.#version) this.#sort(parent)
     const children = drawn ? this.#drawn(parent, visitor) : this.#children[parent]!
     const active = drawn ? children.length : this.#activeCount[parent]!
-    const sampler = drawn ? this.#urn(parent, children, visitor) : undefined
+    const sampler = drawn ? this.#sampler(parent, children, visitor) : undefined
     for (let i = 0; i < active; i++) {
       const node = children[sampler?.draw(this.#random) ?? i]!
       // Inner nodes without active children are never active, so this node is a leaf.
@@ -252,12 +252,12 @@ export class ShareTree {
   }
 
   /** A full sampler with the weights of these children. Cached if they are all active children. */
-  #urn(parent: number, children: Int32Array, { selective }: Visitor): WeightedSampler {
-    const known = selective ? undefined : this.#urns[parent]
+  #sampler(parent: number, children: Int32Array, { selective }: Visitor): WeightedSampler {
+    const known = selective ? undefined : this.#samplers[parent]
     known?.refill()
     if (known !== undefined) return known
     const sampler = new WeightedSampler(Float64Array.from(children, (node) => this.#weight[node]!))
-    if (!selective) this.#urns[parent] = sampler
+    if (!selective) this.#samplers[parent] = sampler
     return sampler
   }
 
@@ -317,7 +317,7 @@ export class ShareTree {
     this.#childCount[node] = 0
     this.#activeCount[node] = 0
     this.#sortedAt[node] = SORTED_NEVER
-    this.#urns[node] = undefined
+    this.#samplers[node] = undefined
     this.#held.fill(0, node * this.#totals.length, (node + 1) * this.#totals.length)
     return node
   }

@@ -8,6 +8,7 @@
  * @example
  * children: [log({ path: '/var/lib/meseta/log', node: 'a', replicas: ['a', 'b', 'c'] })]
  */
+
 import { MesetaError } from '../../protocol/errors.ts'
 import { replicaMessages } from '../../protocol/log.ts'
 import { type ChildSpec, child, statechart, supervisor } from '../../src/runtime/index.ts'
@@ -17,35 +18,13 @@ import { ensembleOf } from './quorum.ts'
 import { reading } from './reading.ts'
 import { recoveryHandlers } from './recovery-handlers.ts'
 import { returning } from './returning.ts'
+import type { LogOptions } from './settings.ts'
 import type { LogArgs, ReplicaState } from './state.ts'
 import { voting } from './voting.ts'
 import { catchUpHandlers } from './waiters.ts'
 import { writer } from './writer.ts'
 
 export { logOptions, logSettings } from './settings.ts'
-
-export interface LogOptions {
-  /** Directory of the replica's store; absolute. */
-  readonly path: string
-  /** The node that this runs on; one of `replicas`. */
-  readonly node: string
-  /** All nodes with a replica, the same list on each. Never changes while the log lives. */
-  readonly replicas: readonly string[]
-  /** Default: the smallest majority. */
-  readonly quorum?: number
-  /** Default `log`. Logs with different ids are independent, even on the same nodes. */
-  readonly id?: string
-  /**
-   * Default true: a new log starts by itself when all replicas are up and none has ever held data. Set it to
-   * false if all disks may be lost at the same time; an operator then sends INITIALIZE to each replica.
-   */
-  readonly autoInitialize?: boolean
-  /**
-   * The longest lease that a replica grants with its promise, ms, the same on each node. Default 0: no leases,
-   * so the last candidate becomes the writer.
-   */
-  readonly leaseMs?: number
-}
 
 /**
  * The child spec of a node's part of a log.

@@ -5,7 +5,7 @@ import type { Offer } from '../../protocol/v1/offer.ts'
 import type { Context } from '../runtime/index.ts'
 import type { SchedulerCallbacks } from './callbacks.ts'
 import { CallError, type Driver } from './driver.ts'
-import type { SchedulerState } from './scheduler.ts'
+import type { SchedulerState } from './scheduler-state.ts'
 import { takeOperationStatus, takeStatus } from './statuses.ts'
 import { watchHeartbeat } from './upkeep.ts'
 

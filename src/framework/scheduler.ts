@@ -5,6 +5,7 @@
  *
  * It chooses its framework id itself, and listens before it subscribes, so that no event is lost.
  */
+
 import { assign, setup } from 'xstate'
 import { decode, encode } from '../../protocol/codec.ts'
 import { advice, type ErrorReply } from '../../protocol/errors.ts'
@@ -26,6 +27,7 @@ import { giveOffers, handle } from './events.ts'
 import { KnownOperations } from './known-operations.ts'
 import { KnownTasks } from './known-tasks.ts'
 import { OldTasks } from './old-tasks.ts'
+import type { SchedulerState } from './scheduler-state.ts'
 import { RECONCILE_FIRST_MS, startUpkeep, watchHeartbeat } from './upkeep.ts'
 
 export type { SchedulerCallbacks, SchedulerOptions }
@@ -41,28 +43,6 @@ const FATAL = new Set([
 ])
 const SUBSCRIBE_TIMEOUT_MS = 5000
 const EARLY_MAX = 256
-/** Data of a scheduler. */
-export interface SchedulerState {
-  readonly options: SchedulerOptions
-  readonly frameworkId: string
-  readonly callSubject: string
-  readonly driver: Driver
-  readonly tasks: KnownTasks
-  readonly operations: KnownOperations
-  readonly oldTasks: OldTasks | undefined
-  /** Highest epoch so far. */
-  epoch: number
-  /** Events that arrived before the answer with our stream id; at most `EARLY_MAX`. */
-  early: Event[]
-  /** The stream that has begun with SUBSCRIBED. */
-  begunStream: string | undefined
-  heartbeatMs: number
-  /** Counts SUBSCRIBE calls. An answer to an earlier one is void. */
-  attempt: number
-  /** Number of failed calls since the last success. */
-  failures: number
-  reconcileMs: number
-}
 
 export const SCHEDULER_ID = 'scheduler'
 

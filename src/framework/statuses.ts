@@ -4,7 +4,7 @@
  */
 import type { OperationStatus, TaskStatus } from '../../protocol/v1/status.ts'
 import type { Context } from '../runtime/index.ts'
-import type { SchedulerState } from './scheduler.ts'
+import type { SchedulerState } from './scheduler-state.ts'
 
 export function takeStatus(state: SchedulerState, status: TaskStatus, cx: Context): void {
   const { driver } = state

@@ -3,7 +3,7 @@
  * and operations whose updates may be lost.
  */
 import type { Context } from '../runtime/index.ts'
-import type { SchedulerState } from './scheduler.ts'
+import type { SchedulerState } from './scheduler-state.ts'
 
 export const RECONCILE_FIRST_MS = 1000
 const RECONCILE_MAX_MS = 60_000

@@ -3,31 +3,7 @@
  * cluster that starts all at once needs a few hundred writes instead of one per agent, and only a
  * few hundred admissions are in progress at a time.
  */
-import type { AgentInfo } from '../../../protocol/v1/index.ts'
-import type { Pid, ReplyTo } from '../../../src/runtime/index.ts'
-import type { Report } from '../books/interning.ts'
-import type { Agent } from '../books/state.ts'
-
-export interface Admission {
-  readonly pid: Pid
-  /** The latest report, interned, without an id. */
-  report: Report
-  /** Frozen, with its new id. */
-  readonly info: AgentInfo
-  /** The entry of an earlier run of the same actor. It is removed with this admission. */
-  readonly former: Agent | undefined
-  /** The original and repeated requests, which are answered together. */
-  readonly held: Array<ReplyTo | undefined>
-}
-
-export interface Admissions {
-  /** All unwritten admissions, by address. */
-  readonly pending: Map<Pid, Admission>
-  /** Admissions that have not been sent to the registrar yet, oldest first. */
-  readonly waiting: Admission[]
-  /** Number of writes in progress. */
-  writes: number
-}
+import type { Admission, Admissions } from '../books/state.ts'
 
 /**
  * Maximum number of concurrent writes, which equals the number that the log sends to its replicas.

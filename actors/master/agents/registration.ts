@@ -9,8 +9,8 @@ import { announce } from '../books/events.ts'
 import { internReport, type Report } from '../books/interning.ts'
 import { beginTransition, endTransition, store, storeTransition } from '../books/registry.ts'
 import { adoptReport } from '../books/reports.ts'
-import { type Agent, downProblem, type MasterState } from '../books/state.ts'
-import { type Admission, nextBatch } from './admission.ts'
+import { type Admission, type Agent, downProblem, type MasterState } from '../books/state.ts'
+import { nextBatch } from './admission.ts'
 import { startPings } from './health.ts'
 
 /** The fields that the answers to REGISTER_AGENT and REREGISTER_AGENT have in common. */

@@ -4,26 +4,12 @@
  * unreachable one at a time. Agents that answer before their turn are spared, and do not use up a
  * turn. With `recovery_agent_removal_limit` a new leader exits if too many agents are missing.
  */
+
 import { MesetaError } from '../../../protocol/errors.ts'
 import { parseDuration } from '../../../src/input/duration.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { count } from '../books/counters.ts'
-import type { MasterState } from '../books/state.ts'
-
-/** A removal that waits for its turn. */
-export interface Removal {
-  /** Whether the reason still holds. */
-  isDue(): boolean
-  begin(): void
-}
-
-/** All removals share one rate, regardless of their reason. */
-export interface Removals {
-  /** In order, with at most one for each agent and reason. */
-  readonly waiting: Map<string, Removal>
-  /** Time of the next turn, on the monotonic clock. */
-  nextMs: number
-}
+import type { MasterState, Removal } from '../books/state.ts'
 
 /** Removes at once if there is no limit. A repeated request keeps its place in the queue. */
 export function removeInTurn(state: MasterState, key: string, removal: Removal, cx: Context): void {

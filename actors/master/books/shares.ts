@@ -1,4 +1,5 @@
 /** Shares: the resources of each agent that each framework uses, in the allocator's format. */
+
 import type { Share } from '../../../protocol/allocator.ts'
 import {
   type ExecutorInfo,
@@ -17,6 +18,7 @@ import {
 } from '../../../src/resources/index.ts'
 import { oncePerDocument } from './interning.ts'
 import { type Agent, withoutAllocation } from './state.ts'
+import type { Tally } from './surveys.ts'
 
 /** Whether a task still holds its resources. */
 export function holdsResources({ state }: Pick<Task, 'state'>): boolean {
@@ -93,12 +95,6 @@ function allocations(tasks: Iterable<Task>, executors: readonly ExecutorInfo[]):
   for (const [list, times] of tally) all = addTimes(all, list, times)
   return all
 }
-
-/**
- * Number of occurrences of each list of resources. There are far fewer lists than tasks, because
- * equal ones are interned.
- */
-export type Tally = Map<readonly Resource[], number>
 
 export function count<List>(tally: Map<List, number>, list: List | undefined): void {
   if (list !== undefined) tally.set(list, (tally.get(list) ?? 0) + 1)

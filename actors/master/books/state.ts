@@ -33,14 +33,11 @@ import type { Durations } from '../../../src/durations.ts'
 import type { OpenLists } from '../../../src/paging/index.ts'
 import type { Contents } from '../../../src/registry/index.ts'
 import type { Resources } from '../../../src/resources/index.ts'
-import type { Pid } from '../../../src/runtime/index.ts'
-import type { Access } from '../access/index.ts'
-import type { Admissions } from '../agents/admission.ts'
-import type { Removals } from '../agents/removal-rate.ts'
-import type { Probe } from '../frameworks/liveness.ts'
-import type { Surveys } from '../operator/usage.ts'
+import type { Pid, ReplyTo } from '../../../src/runtime/index.ts'
+import type { Access } from '../../../src/security/acl/index.ts'
 import type { MasterOptions } from '../options.ts'
-import type { Interned } from './interning.ts'
+import type { Interned, Report } from './interning.ts'
+import type { Surveys } from './surveys.ts'
 
 /** A task in the books. */
 export type Task = Readonly<TaskDocument>
@@ -284,4 +281,48 @@ export function withoutAllocation(resource: Resource): Resource {
   if (resource.allocation_info === undefined) return resource
   const { allocation_info: _, ...rest } = resource
   return rest
+}
+
+export interface Admission {
+  readonly pid: Pid
+  /** The latest report, interned, without an id. */
+  report: Report
+  /** Frozen, with its new id. */
+  readonly info: AgentInfo
+  /** The entry of an earlier run of the same actor. It is removed with this admission. */
+  readonly former: Agent | undefined
+  /** The original and repeated requests, which are answered together. */
+  readonly held: Array<ReplyTo | undefined>
+}
+
+export interface Admissions {
+  /** All unwritten admissions, by address. */
+  readonly pending: Map<Pid, Admission>
+  /** Admissions that have not been sent to the registrar yet, oldest first. */
+  readonly waiting: Admission[]
+  /** Number of writes in progress. */
+  writes: number
+}
+
+/** A removal that waits for its turn. */
+export interface Removal {
+  /** Whether the reason still holds. */
+  isDue(): boolean
+  begin(): void
+}
+
+/** All removals share one rate, regardless of their reason. */
+export interface Removals {
+  /** In order, with at most one for each agent and reason. */
+  readonly waiting: Map<string, Removal>
+  /** Time of the next turn, on the monotonic clock. */
+  nextMs: number
+}
+
+/** The current probe of a subscription. */
+export interface Probe {
+  readonly number: number
+  /** Time until the next probe. */
+  readonly waitMs: number
+  readonly deadlineMs: number
 }

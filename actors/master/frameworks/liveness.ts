@@ -14,10 +14,11 @@
  * them may be lost. A repeated SUBSCRIBED tells a scheduler to subscribe again, with everything
  * that its lost calls contained.
  */
+
 import { type Context, type Delivery, inSlices } from '../../../src/runtime/index.ts'
 import { NO_PROBE, sendEvent, silencePrefix, silenceSubject } from '../books/events.ts'
 import { connectFramework, markSuspect } from '../books/frameworks.ts'
-import type { Framework, MasterState } from '../books/state.ts'
+import type { Framework, MasterState, Probe } from '../books/state.ts'
 import { disconnectFramework } from './end.ts'
 import { heartbeatTimer, stopTimers } from './timers.ts'
 
@@ -25,14 +26,6 @@ const PROBE_MS_MIN = 20
 const PROBE_MS_MAX = 1000
 /** How long a framework may miss events before it counts as disconnected. */
 const SILENCE_MS_MAX = 3000
-
-/** The current probe of a subscription. */
-export interface Probe {
-  readonly number: number
-  /** Time until the next probe. */
-  readonly waitMs: number
-  readonly deadlineMs: number
-}
 
 export function listenForSilence(state: MasterState, cx: Context): void {
   cx.subscribe(`${silencePrefix(state)}.*.*.*`, (delivery) => onProbeReply(state, delivery, cx))

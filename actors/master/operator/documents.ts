@@ -6,7 +6,7 @@ import { none, type Resources } from '../../../src/resources/index.ts'
 import { type May, seenAgent, seenInfo } from '../access/index.ts'
 import { agentDocument, frameworkDocument } from '../books/documents.ts'
 import { offerDocument } from '../books/encoding.ts'
-import { addTimes, documents, type Tally } from '../books/shares.ts'
+import { addTimes, documents } from '../books/shares.ts'
 import {
   awaitedAgents,
   type CompletedFramework,
@@ -17,8 +17,8 @@ import {
   type Task,
   toTimeInfo,
 } from '../books/state.ts'
+import type { Tally, Usage } from '../books/surveys.ts'
 import { inverseOfferDocument } from '../offers/inverse-offers.ts'
-import type { Usage } from './usage.ts'
 
 /** GET_AGENTS, whole or in pages. */
 export function agentsDocument(state: MasterState, may: May) {

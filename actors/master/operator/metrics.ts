@@ -12,8 +12,9 @@ import {
 import { equalResources, isRevocable, quantityMillis } from '../../../src/resources/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { type MasterState, withoutAllocation } from '../books/state.ts'
+import type { Usage } from '../books/surveys.ts'
 import { measureCalls } from '../intake/intake.ts'
-import { survey, type Usage } from './usage.ts'
+import { survey } from './usage.ts'
 
 /**
  * Answers with the metrics of the master and, if they respond in time, of its allocator and its

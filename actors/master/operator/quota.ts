@@ -31,9 +31,10 @@ import type { Context } from '../../../src/runtime/index.ts'
 import { rescindAll } from '../books/offers.ts'
 import { store } from '../books/registry.ts'
 import type { MasterState, Offer } from '../books/state.ts'
+import type { Usage } from '../books/surveys.ts'
 import type { Answer, Body } from './answer.ts'
 import { type Accounts, accountsOf, consumedBy } from './roles.ts'
-import { survey, type Usage } from './usage.ts'
+import { survey } from './usage.ts'
 
 /** UPDATE_QUOTA: writes all of the configurations or none. */
 export function updateQuota(

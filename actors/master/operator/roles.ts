@@ -11,7 +11,7 @@ import {
   reservationRole,
 } from '../../../src/resources/index.ts'
 import type { MasterState } from '../books/state.ts'
-import type { Usage } from './usage.ts'
+import type { Usage } from '../books/surveys.ts'
 
 interface Account {
   readonly name: string

@@ -5,49 +5,19 @@
  * Calls that arrive during a survey share the next one. So an answer is never older than its
  * request, and only one survey runs at a time, regardless of the number of calls.
  */
+
 import { type Failure, fail } from '../../../protocol/errors.ts'
 import type { Result } from '../../../protocol/result.ts'
-import type { TaskState } from '../../../protocol/v1/index.ts'
-import type { Resources } from '../../../src/resources/index.ts'
 import { type Context, inSlices } from '../../../src/runtime/index.ts'
-import { count, holdsResources, type Tally } from '../books/shares.ts'
+import { count, holdsResources } from '../books/shares.ts'
 import { type Agent, isInService, type MasterState } from '../books/state.ts'
-
-/** Usage of one framework. */
-export interface FrameworkUsage {
-  /** Resources used by its tasks and executors. Each resource has its role. */
-  readonly used: Tally
-  /** By role. */
-  readonly offered: Map<string, Tally>
-}
-
-export interface Usage {
-  /** Totals of all agents. */
-  readonly totals: Map<Resources, number>
-  /** By framework id. Includes frameworks that only agents have reported. */
-  readonly frameworks: Map<string, FrameworkUsage>
-  /** By state, including ended ones that are not acknowledged. */
-  readonly tasks: Map<TaskState, number>
-  agents: number
-  connectedAgents: number
-  /** Connected and in service. */
-  activeAgents: number
-}
-
-/** Processes the result of a survey, in steps. */
-export type Asker = (usage: Usage) => Iterator<unknown, void>
-
-/** The surveys of a master. */
-export interface Surveys {
-  underWay: boolean
-  readonly waiting: Asker[]
-}
+import type { FrameworkUsage, SurveyHandler, Usage } from '../books/surveys.ts'
 
 /** Maximum number of calls waiting for the next survey. */
 const WAITING_MAX = 1000
 
 /** Runs a survey for `ask`, possibly within this turn. */
-export function survey(state: MasterState, ask: Asker, cx: Context): void {
+export function survey(state: MasterState, ask: SurveyHandler, cx: Context): void {
   const { surveys } = state
   surveys.waiting.push(ask)
   if (!surveys.underWay) begin(state, cx)
@@ -66,7 +36,7 @@ function begin(state: MasterState, cx: Context): void {
   if (surveys.underWay) inSlices(serve(state, askers), cx, () => begin(state, cx))
 }
 
-function* serve(state: MasterState, askers: readonly Asker[]): Generator<void, void> {
+function* serve(state: MasterState, askers: readonly SurveyHandler[]): Generator<void, void> {
   const usage = yield* measureUsage(state)
   for (const ask of askers) {
     yield

@@ -18,8 +18,8 @@ import { command, noun } from '../options/command.ts'
 import { connectionSettings, outputSettings } from '../options/shared-settings.ts'
 import { type Listing, renderListing } from '../output/listing.ts'
 import { containerOf, isHostVolume } from './run/container.ts'
-import { runSettings } from './run/index.ts'
 import { withShortMounts } from './run/mounts.ts'
+import { runSettings } from './run/options.ts'
 
 const agentSetting = {
   agent: Type.String({

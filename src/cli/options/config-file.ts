@@ -14,7 +14,7 @@ import { parse, TomlError } from 'smol-toml'
 import { decodeText } from '../../input/file-text.ts'
 import { nearest } from '../../input/suggestions.ts'
 import { usage } from '../errors.ts'
-import type { Section, Setting } from './settings.ts'
+import type { Section, Setting } from './setting-types.ts'
 
 export interface ConfigFile {
   readonly path: string

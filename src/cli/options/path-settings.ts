@@ -7,7 +7,8 @@ import { statSync } from 'node:fs'
 import { isAbsolute, join, resolve } from 'node:path'
 import type { Static, TObject } from 'typebox'
 import type { NodeModule } from '../../runtime/index.ts'
-import { resolveSettings, type SettingKeywords, type Sources, section } from './settings.ts'
+import type { SettingKeywords } from './setting-types.ts'
+import { resolveSettings, type Sources, section } from './settings.ts'
 
 /** In every module, these options are directories that the node writes to. */
 export const directoryKeys: readonly string[] = ['work_dir', 'log_dir']

@@ -1,9 +1,6 @@
 /** Which new agents are written to the registry together. */
-import {
-  type Admission,
-  newAdmissions,
-  nextBatch,
-} from '../../../actors/master/agents/admission.ts'
+import { newAdmissions, nextBatch } from '../../../actors/master/agents/admission.ts'
+import type { Admission } from '../../../actors/master/books/state.ts'
 import { pid } from '../../../src/runtime/index.ts'
 import { assert, suite } from '../../support/suite.ts'
 

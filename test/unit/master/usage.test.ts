@@ -1,13 +1,9 @@
 /** What a look at the whole cluster finds, against sums that are made the long way. */
 
 import type { MasterState } from '../../../actors/master/books/state.ts'
+import type { Usage } from '../../../actors/master/books/surveys.ts'
 import { accountsOf } from '../../../actors/master/operator/roles.ts'
-import {
-  type Asker,
-  measureUsage,
-  survey,
-  type Usage,
-} from '../../../actors/master/operator/usage.ts'
+import { type Asker, measureUsage, survey } from '../../../actors/master/operator/usage.ts'
 import type { Resource } from '../../../protocol/v1/index.ts'
 import { ancestorsOf } from '../../../src/resources/index.ts'
 import { world } from '../../support/nodes.ts'

@@ -10,8 +10,8 @@ import type { PortRequest, TaskSpec } from '../../../framework/index.ts'
 import { parseAmount } from '../../../resources/index.ts'
 import { windowInfo } from '../../cluster/exec.ts'
 import { usage } from '../../errors.ts'
-import type { RunOptions } from './index.ts'
 import { imageVolumes } from './mounts.ts'
+import type { RunOptions } from './options.ts'
 import { rightsOf } from './rights.ts'
 
 type Options = Pick<

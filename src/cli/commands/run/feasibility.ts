@@ -17,7 +17,7 @@ import { amountText } from '../../output/amounts.ts'
 import { isHostVolume, portsOf } from './container.ts'
 import { featuresWanted, missingFeature } from './features.ts'
 import { frameworkOf } from './framework.ts'
-import type { RunOptions } from './index.ts'
+import type { RunOptions } from './options.ts'
 import { checkFit, type Verdict } from './plan.ts'
 
 /** What decides where a task of `run` can be placed. */

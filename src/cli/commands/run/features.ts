@@ -6,8 +6,8 @@ import { imageSource } from '../../../containers/images/index.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { CommandError } from '../../errors.ts'
 import { isHostVolume } from './container.ts'
-import type { RunOptions } from './index.ts'
 import { mountIn } from './mounts.ts'
+import type { RunOptions } from './options.ts'
 
 type Feature = keyof typeof agentFeatures
 type Options = Pick<RunOptions, 'image' | 'net' | 'limit' | 'volume'> &

@@ -1,7 +1,7 @@
 /** The framework that `meseta run` subscribes as. `--plan` asks what it would be offered. */
 import { userInfo } from 'node:os'
 import type { FrameworkInfo } from '../../../../protocol/v1/framework.ts'
-import type { RunOptions } from './index.ts'
+import type { RunOptions } from './options.ts'
 
 /** How long tasks survive the loss of the broker or the master while this program reconnects. */
 const failoverSeconds = 15

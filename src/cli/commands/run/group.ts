@@ -9,7 +9,7 @@ import { usage } from '../../errors.ts'
 import { readDocument } from '../../workloads/applying.ts'
 import { containerOf, isHostVolume, portsOf } from './container.ts'
 import { volumesWanted } from './feasibility.ts'
-import type { RunOptions } from './index.ts'
+import type { RunOptions } from './options.ts'
 import { type Given, specOf, uniqueName, type Work } from './specs.ts'
 
 /** A directory that all tasks of a group see. */

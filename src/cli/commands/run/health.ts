@@ -2,7 +2,7 @@
 import type { HealthCheck } from '../../../../protocol/v1/command.ts'
 import { usage } from '../../errors.ts'
 import { parseDuration } from '../../output/times.ts'
-import type { RunOptions } from './index.ts'
+import type { RunOptions } from './options.ts'
 
 type Options = Pick<
   RunOptions,

@@ -6,7 +6,7 @@ import {
 } from '../../../../protocol/v1/container.ts'
 import { imageCapabilities } from '../../../containers/images/index.ts'
 import { usage } from '../../errors.ts'
-import type { RunOptions } from './index.ts'
+import type { RunOptions } from './options.ts'
 
 type Options = Partial<Pick<RunOptions, 'image' | 'cap_add' | 'cap_drop' | 'ulimit'>>
 type Rlimit = NonNullable<RlimitInfo['rlimits']>[number]

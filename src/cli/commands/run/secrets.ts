@@ -5,7 +5,7 @@
 import type { Secret } from '../../../../protocol/v1/resources.ts'
 import { referenceProblem } from '../../../security/secrets/index.ts'
 import { usage } from '../../errors.ts'
-import type { RunOptions } from './index.ts'
+import type { RunOptions } from './options.ts'
 
 /** @throws CommandError USAGE */
 export function secretsOf(

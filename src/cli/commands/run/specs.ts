@@ -4,7 +4,7 @@ import type { Terminal } from '../../output/terminal.ts'
 import { containerOf, portsOf } from './container.ts'
 import { volumesWanted } from './feasibility.ts'
 import { healthOf } from './health.ts'
-import type { RunOptions } from './index.ts'
+import type { RunOptions } from './options.ts'
 import { secretsOf } from './secrets.ts'
 
 /** What is to run. */

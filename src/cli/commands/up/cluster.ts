@@ -6,6 +6,7 @@
  * A kill -9 of this process leaves nothing behind: the nodes notice that their channel is closed
  * and stop, agents end their tasks first, and the kernel kills the brokers.
  */
+
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { MasterAgents } from '../../../../protocol/operator.ts'
@@ -18,6 +19,7 @@ import { killProcessesIn } from './leftovers.ts'
 import { freePort } from './occupied.ts'
 import { awaitAgents } from './ready.ts'
 import { agentFlags, agentListenerAddress, masterFlags, masterNames } from './shares.ts'
+import type { UpFile } from './up-file.ts'
 
 export interface ClusterOptions {
   readonly cluster: string
@@ -40,20 +42,6 @@ export interface ClusterOptions {
   readonly logLevel: string
   readonly onChange: (line: string) => void
   readonly onOutput?: (node: string, text: string) => void
-}
-
-/** Contents of `up.json`, for programs that inspect or disturb the processes. */
-export interface UpFile {
-  readonly pid: number
-  readonly nats: string
-  readonly cluster: string
-  readonly work_dir: string
-  /**
-   * Process ids by name: `nats-server` (`nats-server-1`, ... if there are several), `master-1`,
-   * `agent-1`, ..., without processes that are down. `gateway` serves the web pages. `scheduler`,
-   * for services and jobs, comes last.
-   */
-  readonly pids: Readonly<Record<string, number>>
 }
 
 const fileIntervalMs = 250

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import { CommandError } from '../../errors.ts'
-import type { UpFile } from './cluster.ts'
+import type { UpFile } from './up-file.ts'
 
 /**
  * Two clusters would consider each other's stores damaged or locked.

@@ -1,0 +1,15 @@
+/** The file in which `meseta up` describes its processes. */
+
+/** Contents of `up.json`, for programs that inspect or disturb the processes. */
+export interface UpFile {
+  readonly pid: number
+  readonly nats: string
+  readonly cluster: string
+  readonly work_dir: string
+  /**
+   * Process ids by name: `nats-server` (`nats-server-1`, ... if there are several), `master-1`,
+   * `agent-1`, ..., without processes that are down. `gateway` serves the web pages. `scheduler`,
+   * for services and jobs, comes last.
+   */
+  readonly pids: Readonly<Record<string, number>>
+}

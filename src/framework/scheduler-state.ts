@@ -1,0 +1,31 @@
+/** The state that the parts of a scheduler share. */
+
+import type { Event } from '../../protocol/scheduler.ts'
+import type { SchedulerOptions } from './callbacks.ts'
+import type { Driver } from './driver.ts'
+import type { KnownOperations } from './known-operations.ts'
+import type { KnownTasks } from './known-tasks.ts'
+import type { OldTasks } from './old-tasks.ts'
+
+/** Data of a scheduler. */
+export interface SchedulerState {
+  readonly options: SchedulerOptions
+  readonly frameworkId: string
+  readonly callSubject: string
+  readonly driver: Driver
+  readonly tasks: KnownTasks
+  readonly operations: KnownOperations
+  readonly oldTasks: OldTasks | undefined
+  /** Highest epoch so far. */
+  epoch: number
+  /** Events that arrived before the answer with our stream id; at most `EARLY_MAX`. */
+  early: Event[]
+  /** The stream that has begun with SUBSCRIBED. */
+  begunStream: string | undefined
+  heartbeatMs: number
+  /** Counts SUBSCRIBE calls. An answer to an earlier one is void. */
+  attempt: number
+  /** Number of failed calls since the last success. */
+  failures: number
+  reconcileMs: number
+}
