@@ -19,7 +19,7 @@ const names = [
 
 export type Counts = { [Name in (typeof names)[number]]: number }
 
-export function noCounts(): Counts {
+export function zeroCounts(): Counts {
   return Object.fromEntries(names.map((name) => [name, 0])) as Counts
 }
 

@@ -8,7 +8,7 @@ import type { Operation } from '../../protocol/v1/offer.ts'
 import type { TaskState, TaskStatus } from '../../protocol/v1/status.ts'
 import type { Task, TaskInfo } from '../../protocol/v1/task.ts'
 import { version } from '../../src/version.ts'
-import type { Means } from '../containers/index.ts'
+import type { HostSupport } from '../containers/index.ts'
 import { isLive, type TaskPhase } from './phases.ts'
 import { reportedResources } from './resources/ledger.ts'
 import type { AgentState, AgentTask, CompletedTask } from './state.ts'
@@ -77,16 +77,20 @@ const capabilities: readonly AgentCapabilityType[] = [
   'AGENT_DRAINING',
 ]
 
-function canLimit({ missing }: Means): boolean {
+function canLimit({ missing }: HostSupport): boolean {
   return missing.cpus === undefined && missing.mem === undefined
 }
 
 /** The registration of an agent that the master has not admitted yet. */
-export function newcomer({ info, ledger, means }: AgentState): Payload<typeof RegisterAgent> {
+export function firstRegistration({
+  info,
+  ledger,
+  support,
+}: AgentState): Payload<typeof RegisterAgent> {
   return {
     agent_info: info,
     version,
-    capabilities: canLimit(means) ? [...capabilities, 'TASK_RESOURCE_LIMITS'] : [...capabilities],
+    capabilities: canLimit(support) ? [...capabilities, 'TASK_RESOURCE_LIMITS'] : [...capabilities],
     total_resources: reportedResources(ledger),
     resource_version: ledger.version,
   }
@@ -96,7 +100,7 @@ export function newcomer({ info, ledger, means }: AgentState): Payload<typeof Re
 export function reregistration(state: AgentState): Payload<typeof ReregisterAgent> {
   const frameworks = [...state.frameworks.values()].filter(({ terminating }) => !terminating)
   return {
-    ...newcomer(state),
+    ...firstRegistration(state),
     disk_age: state.diskAge,
     operations: operationDocuments(state),
     tasks: frameworks.flatMap(({ tasks }) => [...tasks.values()].map(documentOf)),

@@ -32,12 +32,12 @@ import {
   registration,
   running,
 } from './master/registration.ts'
-import { crashedOfLaunched } from './operator/launched/book.ts'
+import { onLaunchedCrashed } from './operator/launched/lifecycle.ts'
 import { AgentOptions } from './options.ts'
 import { operations } from './resources/operations.ts'
 import { type AgentArgs, prepareAgent } from './start/prepare.ts'
 import type { AgentState } from './state.ts'
-import { actorCrashed, executors } from './tasks/executors.ts'
+import { executors, onExecutorCrashed } from './tasks/executors.ts'
 import { ending, frameworkUpdates, terminate } from './tasks/kill.ts'
 import { launching } from './tasks/launch.ts'
 import { statuses } from './tasks/statuses.ts'
@@ -75,12 +75,12 @@ const behaviour = statechart<AgentState, typeof messages, AgentArgs>({
     for (const { executors } of state.frameworks.values()) {
       for (const executor of executors.values()) {
         if (executor.pid === pid && !isOrderly(reason)) {
-          actorCrashed(state, executor, describe(reason), cx)
+          onExecutorCrashed(state, executor, describe(reason), cx)
           return
         }
       }
     }
-    if (!isOrderly(reason)) crashedOfLaunched(state, pid, describe(reason), cx)
+    if (!isOrderly(reason)) onLaunchedCrashed(state, pid, describe(reason), cx)
   },
   stopping: stop,
 })

@@ -13,15 +13,15 @@ import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { resources } from '../../src/resources/index.ts'
 import type { Pid } from '../../src/runtime/index.ts'
 import { type Access, noAcls } from '../../src/security/acl/index.ts'
-import type { Means } from '../containers/index.ts'
-import { type Counts, noCounts } from './counts.ts'
-import { emptyBook, type LaunchedBook } from './operator/launched/launched.ts'
+import type { HostSupport } from '../containers/index.ts'
+import { type Counts, zeroCounts } from './counts.ts'
+import { type LaunchedContainers, noLaunchedContainers } from './operator/launched/state.ts'
 import type { OutputTimes } from './operator/output-times.ts'
 import type { AgentOptions } from './options.ts'
 import type { ExecutorPhase, TaskPhase } from './phases.ts'
 import { type Ledger, newLedger } from './resources/ledger.ts'
-import type { PatientStore } from './start/patient-store.ts'
 import type { AgentArgs } from './start/prepare.ts'
+import type { RetryingStore } from './start/retrying-store.ts'
 import type { ResourceEstimator } from './usage/estimators.ts'
 import type { QosController } from './usage/qos.ts'
 
@@ -96,13 +96,13 @@ export type AgentPhase = 'RECOVERING' | 'DISCONNECTED' | 'RUNNING' | 'TERMINATIN
 
 export interface AgentState {
   readonly options: AgentOptions
-  readonly store: PatientStore
+  readonly store: RetryingStore
   readonly bootId: string
   /** See AgentArgs. */
   readonly differs: boolean
   readonly estimator: ResourceEstimator
   readonly controller: QosController
-  readonly means: Means
+  readonly support: HostSupport
   readonly access: Access
   readonly startedMs: number
   /** The state of the machine, for handlers. */
@@ -147,7 +147,7 @@ export interface AgentState {
   /** Number of tasks, including pending and terminated ones. */
   taskCount: number
   /** Containers that operators started. */
-  readonly launched: LaunchedBook
+  readonly launched: LaunchedContainers
   /** Lengths of outputs over time. */
   readonly outputTimes: OutputTimes
   readonly counts: Counts
@@ -175,7 +175,7 @@ export function newAgentState(args: AgentArgs, startedMs: number): AgentState {
     differs: args.differs,
     estimator: args.estimator,
     controller: args.controller,
-    means: args.means,
+    support: args.support,
     access: args.access ?? { acls: noAcls, authenticate: false },
     startedMs,
     phase: 'RECOVERING',
@@ -199,9 +199,9 @@ export function newAgentState(args: AgentArgs, startedMs: number): AgentState {
     removing: new Set(),
     drain: undefined,
     taskCount: 0,
-    launched: emptyBook(),
+    launched: noLaunchedContainers(),
     outputTimes: new Map(),
-    counts: noCounts(),
+    counts: zeroCounts(),
     recoveryMs: 0,
     sandboxAgeMaxMs: args.options.gc_delay_ms,
     restored: false,

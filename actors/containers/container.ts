@@ -1,5 +1,5 @@
 /**
- * The life of one container: its steps prepare it, and its command is started or found again,
+ * The life of one container: its isolators prepare it, and its command starts or is recovered,
  * receives signals, and reports its exit status. Then everything that was prepared is undone. A
  * plain container is not polled while the agent that started it lives. All functions record effects
  * through `cx`, and report results in a later turn.
@@ -13,46 +13,46 @@ import {
   type ProcessHandle,
   recordSuffixes,
 } from '../../src/runtime/index.ts'
-import type { Means } from './host/support.ts'
-import type { Additions, Limitation, Wants } from './isolator.ts'
+import type { HostSupport } from './host/support.ts'
+import type { ContainerConfig, LaunchInfo, Limitation } from './isolator.ts'
 import { networksOf } from './isolators/network.ts'
-import { dockerBegun, dockerLaunch, dockerNetworks, dockerState } from './launchers/docker.ts'
+import { awaitDockerStart, dockerLaunch, dockerNetworks, dockerState } from './launchers/docker.ts'
 import { ociLaunch } from './launchers/oci.ts'
 import {
-  boundsOf,
-  changed,
+  destroyIsolators,
+  isolatorConfig,
   limitationOf,
+  limitWatchesOf,
   type Plan,
-  partOf,
   planOf,
-  prepare,
+  prepareIsolators,
   readPlan,
   removeSetup,
-  undo,
-  update,
+  updatedPlan,
+  updateIsolators,
 } from './pipeline.ts'
 import {
+  collectExitStatus,
   destroyRecord,
   type ExitStatus,
-  find,
+  findProcess,
   readIdentity,
   retriesMax,
   retryMs,
-  statusOf,
 } from './record.ts'
-import { type Program, type Run, recordedOutput, spawnOptions } from './run.ts'
+import { type ContainerPaths, type Program, recordedOutput, spawnOptions } from './spawn.ts'
 import { runsAs } from './user.ts'
 
 export interface Container {
-  readonly run: Run
-  readonly means: Means | undefined
-  /** The results of its steps. */
+  readonly run: ContainerPaths
+  readonly support: HostSupport | undefined
+  /** The plan of its isolators. */
   plan: Plan
   /** Its own networks and addresses. */
   networks: readonly NetworkInfo[] | undefined
   /** It exceeded this limit, and must end. */
   limitation: Limitation | undefined
-  /** Set while its steps prepare it. After an abort it does not start. */
+  /** Set while its isolators prepare it. After an abort it does not start. */
   preparing: AbortController | undefined
   /** The watched process. */
   pid: number | undefined
@@ -61,10 +61,10 @@ export interface Container {
   ended: boolean
 }
 
-export function newContainer(run: Run, means: Means | undefined): Container {
+export function newContainer(run: ContainerPaths, support: HostSupport | undefined): Container {
   return {
     run,
-    means,
+    support,
     plan: [],
     networks: undefined,
     limitation: undefined,
@@ -76,7 +76,7 @@ export function newContainer(run: Run, means: Means | undefined): Container {
 }
 
 /** The end of a container. */
-export interface Ending {
+export interface ContainerTermination {
   /** Undefined if the status was lost, or the command never started. */
   readonly status: ExitStatus
   /** Why it did not start. */
@@ -89,7 +89,7 @@ export interface ContainerEvents {
   /** Called when the command runs. */
   readonly started: () => void
   /** Called once, when it has ended or failed to start, and nothing of it is left. */
-  readonly ended: (ending: Ending) => void
+  readonly ended: (ending: ContainerTermination) => void
 }
 
 /** Starts the program. */
@@ -99,17 +99,17 @@ export function launch(
   cx: Context,
   events: ContainerEvents,
 ): void {
-  const { run, means } = container
+  const { run, support } = container
   const { ports } = cx
-  const { wants } = program
-  const plan = means === undefined ? ok([]) : planOf(wants, means, run)
+  const { containerConfig } = program
+  const plan = support === undefined ? ok([]) : planOf(containerConfig, support, run)
   if (!plan.ok) {
     const { error } = plan
     cx.after('refuse', 0, () => end(container, { status: undefined, failure: error }, cx, events))
     return
   }
   container.plan = plan.value
-  if (means === undefined || plan.value.length === 0) {
+  if (support === undefined || plan.value.length === 0) {
     start(container, program, {}, cx, events)
     return
   }
@@ -119,7 +119,7 @@ export function launch(
     async (died) => {
       const user = await userOf(program, ports)
       const signal = AbortSignal.any([died, preparing.signal])
-      return prepare(plan.value, { run, wants, user, means, ports, signal })
+      return prepareIsolators(plan.value, { run, containerConfig, user, support, ports, signal })
     },
     (outcome) => {
       container.preparing = undefined
@@ -135,8 +135,8 @@ export function launch(
   )
 }
 
-async function userOf({ wish }: Program, { host }: Ports) {
-  const user = await runsAs(wish, host)
+async function userOf({ userRequest }: Program, { host }: Ports) {
+  const user = await runsAs(userRequest, host)
   if (!user.ok) throw new ProcessError('DENIED', user.error)
   return user.value
 }
@@ -144,7 +144,7 @@ async function userOf({ wish }: Program, { host }: Ports) {
 function start(
   container: Container,
   program: Program,
-  { image, relativeMounts = [], docker, networks, seccomp, env, ...added }: Additions,
+  { image, relativeMounts = [], docker, networks, seccomp, env, ...added }: LaunchInfo,
   cx: Context,
   events: ContainerEvents,
 ): void {
@@ -159,7 +159,7 @@ function start(
         const handle = await ports.processes.spawn(
           await dockerLaunch(plain, docker, program, run, ports),
         )
-        container.networks = await dockerBegun(run, handle, ports)
+        container.networks = await awaitDockerStart(run, handle, ports)
         return handle
       }
       if (image === undefined) return ports.processes.spawn(plain)
@@ -197,12 +197,12 @@ export function recover(
   const { run } = container
   cx.job(
     async () => {
-      const found = await find(run.control, cx.ports, recordedOutput(run))
+      const found = await findProcess(run.control, cx.ports, recordedOutput(run))
       const plan = await readPlan(run, cx.ports)
       // The agent may have died while it wrote or removed the plan.
       const isOver = typeof found === 'string' || 'status' in found
       if (isOver && plan.length === 0) await removeSetup(run, cx.ports)
-      const isDocker = partOf(plan, 'docker') !== undefined
+      const isDocker = isolatorConfig(plan, 'docker') !== undefined
       const state = isDocker ? await dockerState(run, cx.ports) : undefined
       const networks = state ? dockerNetworks(state) : await networksOf(run, cx.ports)
       return { found, plan, networks }
@@ -257,15 +257,15 @@ export function signal(
 }
 
 /** Adapts the limits of an executor whose tasks have changed. */
-export function resize(container: Container, wants: Wants, cx: Context): void {
-  const { plan, means, run, ended, preparing } = container
-  if (means === undefined || ended || preparing !== undefined || plan.length === 0) return
-  const next = planOf(wants, means, run)
+export function resize(container: Container, containerConfig: ContainerConfig, cx: Context): void {
+  const { plan, support, run, ended, preparing } = container
+  if (support === undefined || ended || preparing !== undefined || plan.length === 0) return
+  const next = planOf(containerConfig, support, run)
   if (!next.ok) return
-  const now = changed(plan, next.value)
+  const now = updatedPlan(plan, next.value)
   container.plan = now
   cx.job(
-    () => update(now, run, cx.ports),
+    () => updateIsolators(now, run, cx.ports),
     (outcome) => {
       if (outcome.ok || container.ended) return
       cx.log('warn', 'could not change the limits of a container', {
@@ -285,13 +285,14 @@ function watch(
   container.pid = handle.pid
   const { ports } = cx
   events.started()
-  for (const { name, everyMs } of boundsOf(container.plan)) watchBound(container, name, everyMs, cx)
+  for (const { name, everyMs } of limitWatchesOf(container.plan))
+    watchBound(container, name, everyMs, cx)
   cx.job(
     async () => {
       const { code } = await handle.exited
       // If another process started it, only a file contains the status, which is written after a
       // moment.
-      return code ?? statusOf(container.run.control, ports)
+      return code ?? collectExitStatus(container.run.control, ports)
     },
     (outcome) => {
       if (!outcome.ok) throw outcome.error
@@ -317,7 +318,12 @@ function watchBound(container: Container, name: string, everyMs: number, cx: Con
 }
 
 /** Undoes the preparation, then reports the end. */
-function end(container: Container, ending: Ending, cx: Context, events: ContainerEvents): void {
+function end(
+  container: Container,
+  ending: ContainerTermination,
+  cx: Context,
+  events: ContainerEvents,
+): void {
   const { plan, run } = container
   container.ended = true
   if (plan.length === 0) {
@@ -327,7 +333,7 @@ function end(container: Container, ending: Ending, cx: Context, events: Containe
   cx.job(
     async () => {
       const limitation = container.limitation ?? (await limitationOf(plan, run, cx.ports))
-      await undo(plan, run, cx.ports)
+      await destroyIsolators(plan, run, cx.ports)
       return limitation
     },
     (outcome) => {
@@ -346,7 +352,7 @@ function end(container: Container, ending: Ending, cx: Context, events: Containe
 /**
  * Ensures that nothing of a container is alive or can still start, however far its start has come.
  */
-export async function destroy(run: Run, ports: Ports): Promise<void> {
+export async function destroy(run: ContainerPaths, ports: Ports): Promise<void> {
   await destroyRecord(run.control, ports)
-  await undo(await readPlan(run, ports), run, ports)
+  await destroyIsolators(await readPlan(run, ports), run, ports)
 }

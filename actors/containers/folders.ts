@@ -15,10 +15,10 @@ export interface SandboxFolders {
 }
 
 /** Creates a directory and those above it, for the task's user. */
-export async function makeInside(folders: SandboxFolders, path: string): Promise<void> {
+export async function makeInSandbox(folders: SandboxFolders, path: string): Promise<void> {
   const { disk, sandbox, owner, links = [] } = folders
   if (path === sandbox) return
-  const found = await statInside(folders, path)
+  const found = await statInSandbox(folders, path)
   if (found?.kind === 'directory' || links.includes(path)) return
   if (found !== undefined) throw new DiskError('NOT_A_DIRECTORY', path, `${path} is in the way`)
   await disk.makeDirectory(path)
@@ -26,12 +26,12 @@ export async function makeInside(folders: SandboxFolders, path: string): Promise
 }
 
 /** What is at a path, whose parents are created if they are missing. */
-export async function statInside(
+export async function statInSandbox(
   folders: SandboxFolders,
   path: string,
 ): Promise<FileStat | undefined> {
   const { disk, links = [] } = folders
-  await makeInside(folders, posix.dirname(path))
+  await makeInSandbox(folders, posix.dirname(path))
   const found = await disk.stat(path)
   if (found?.kind === 'symlink' && !links.includes(path))
     throw new DiskError(

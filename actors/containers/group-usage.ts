@@ -36,7 +36,7 @@ function capOf(files: ReadonlyMap<string, string>): Known {
 async function cpuUsage(folder: string, ports: Ports): Promise<Known> {
   const [{ nr_periods, nr_throttled, throttled_time, throttled_usec }, times] = await Promise.all([
     numbersIn(`${folder}/cpu.stat`, ports),
-    timesOf(folder, ports),
+    cpuTimesOf(folder, ports),
   ])
   const seconds = throttled_time === undefined ? (throttled_usec ?? 0) / 1e6 : throttled_time / 1e9
   if (nr_periods === undefined) return times
@@ -52,7 +52,7 @@ async function cpuUsage(folder: string, ports: Ports): Promise<Known> {
  * The processor time of a group, including processes that have ended. In version 1, only hosts that
  * mount cpu and cpuacct together count it there, in ticks of 1/100 s.
  */
-export async function timesOf(folder: string, ports: Ports): Promise<Known> {
+export async function cpuTimesOf(folder: string, ports: Ports): Promise<Known> {
   const [{ user_usec, system_usec }, { user, system }] = await Promise.all([
     numbersIn(`${folder}/cpu.stat`, ports),
     numbersIn(`${folder}/cpuacct.stat`, ports),

@@ -118,4 +118,4 @@ export const containerOptions = {
 }
 
 const options = Type.Object({ work_dir: Type.String(), ...containerOptions })
-export type MeansOptions = Static<typeof options>
+export type ContainerOptions = Static<typeof options>

@@ -3,10 +3,10 @@
  * dies.
  */
 import { type Ports, recordSuffixes } from '../../src/runtime/index.ts'
-import type { Work } from './isolator.ts'
+import type { IsolatorContext } from './isolator.ts'
 import { setupPath } from './paths.ts'
-import { destroyRecord, type ExitStatus, readText, statusOf } from './record.ts'
-import type { Run } from './run.ts'
+import { collectExitStatus, destroyRecord, type ExitStatus, readText } from './record.ts'
+import type { ContainerPaths } from './spawn.ts'
 
 interface OwnProgram {
   readonly command: string
@@ -24,10 +24,10 @@ let running = 0
 export async function runProgram(
   name: string,
   command: OwnProgram,
-  work: Pick<Work, 'run' | 'ports' | 'signal'>,
+  context: Pick<IsolatorContext, 'run' | 'ports' | 'signal'>,
 ): Promise<string> {
-  const { status, said } = await outputOf(name, command, work)
-  const last = said.trim().split('\n').at(-1) ?? ''
+  const { status, output } = await outputOf(name, command, context)
+  const last = output.trim().split('\n').at(-1) ?? ''
   if (status !== 0) throw new Error(last || `${name} ended with status ${status ?? 'unknown'}`)
   return last
 }
@@ -36,8 +36,8 @@ export async function runProgram(
 export async function outputOf(
   name: string,
   command: OwnProgram,
-  { run, ports, signal }: Pick<Work, 'run' | 'ports' | 'signal'>,
-): Promise<{ readonly status: ExitStatus; readonly said: string }> {
+  { run, ports, signal }: Pick<IsolatorContext, 'run' | 'ports' | 'signal'>,
+): Promise<{ readonly status: ExitStatus; readonly output: string }> {
   const record = recordOf(run, name)
   const log = `${record}.log`
   if (running >= programsMax) await new Promise<void>((resolve) => waiting.push(resolve))
@@ -52,8 +52,8 @@ export async function outputOf(
     const { code } = await exited
     signal.removeEventListener('abort', kill)
     signal.throwIfAborted()
-    const status = code ?? (await statusOf(record, ports))
-    return { status, said: await readText(log, ports) }
+    const status = code ?? (await collectExitStatus(record, ports))
+    return { status, output: await readText(log, ports) }
   } finally {
     const next = waiting.shift()
     if (next === undefined) running--
@@ -61,12 +61,16 @@ export async function outputOf(
   }
 }
 
-export function destroyProgram(name: string, run: Run, ports: Ports): Promise<void> {
+export function destroyProgram(name: string, run: ContainerPaths, ports: Ports): Promise<void> {
   return destroyRecord(recordOf(run, name), ports)
 }
 
 /** Ends it, and frees its name for another one. */
-export async function forgetProgram(name: string, run: Run, ports: Ports): Promise<void> {
+export async function forgetProgram(
+  name: string,
+  run: ContainerPaths,
+  ports: Ports,
+): Promise<void> {
   const record = recordOf(run, name)
   await destroyRecord(record, ports)
   for (const suffix of [...Object.values(recordSuffixes), '.log'])
@@ -74,6 +78,6 @@ export async function forgetProgram(name: string, run: Run, ports: Ports): Promi
 }
 
 /** Prefix of its files. */
-export function recordOf(run: Run, name: string): string {
+export function recordOf(run: ContainerPaths, name: string): string {
   return `${setupPath(run)}/${name}`
 }

@@ -18,18 +18,22 @@ export const retryMs = 20
 export const retriesMax = 250
 const exitRetriesMax = 50
 
-export type Found = ProcessHandle | { readonly status: number } | 'NEVER_STARTED' | 'LOST'
+export type FoundProcess = ProcessHandle | { readonly status: number } | 'NEVER_STARTED' | 'LOST'
 
 /**
  * @param record prefix of its files
  * @param output for a process that writes to pipes
  */
-export async function find(record: string, ports: Ports, output?: RecordedOutput): Promise<Found> {
+export async function findProcess(
+  record: string,
+  ports: Ports,
+  output?: RecordedOutput,
+): Promise<FoundProcess> {
   const shim = await claim(record, ports)
   if (shim === undefined) return 'NEVER_STARTED'
   const handle = await ports.processes.adopt(shim.pid, shim.startTime, output)
   if (handle !== undefined) return handle
-  const status = await statusOf(record, ports)
+  const status = await collectExitStatus(record, ports)
   return status === undefined ? 'LOST' : { status }
 }
 
@@ -37,7 +41,7 @@ export async function find(record: string, ports: Ports, output?: RecordedOutput
  * The exit status of a command whose watched process is gone. Kills everything left of it, in case
  * its launcher was killed.
  */
-export async function statusOf(record: string, ports: Ports): Promise<ExitStatus> {
+export async function collectExitStatus(record: string, ports: Ports): Promise<ExitStatus> {
   const status = await readExit(record, ports)
   if (status === undefined) await killCommand(record, ports)
   ports.processes.endRemains(record)

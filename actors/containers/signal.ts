@@ -1,11 +1,11 @@
 /** Sends signals to the command of a container. */
 import { type Ports, type ProcessSignal, recordSuffixes } from '../../src/runtime/index.ts'
 import { readIdentity } from './record.ts'
-import type { Run } from './run.ts'
+import type { ContainerPaths } from './spawn.ts'
 
 /** Signals its process group. Returns false if it does not run. */
 export async function signalContainer(
-  { control }: Run,
+  { control }: ContainerPaths,
   signal: ProcessSignal,
   ports: Ports,
 ): Promise<boolean> {

@@ -1,11 +1,11 @@
-/** Wishes that no step supports. The task is refused instead of running without them. */
+/** Settings that no isolator supports. The task is refused instead of running without them. */
 import type { ContainerInfo } from '../../protocol/v1/container.ts'
 
 /** What a task cannot have on this agent; undefined if there is nothing. */
 export function unsupported(container: ContainerInfo | undefined): string | undefined {
   if (container === undefined) return undefined
   const { type, linux_info = {}, tty_info, hostname, mesos } = container
-  // Docker's own step checks these.
+  // The docker isolator checks these.
   if (type === 'DOCKER') return undefined
   if (tty_info !== undefined) return 'a terminal for the command'
   if (mesos?.image !== undefined) return undefined

@@ -15,8 +15,8 @@ export interface RunsAs {
   readonly variables: Readonly<Record<string, string>>
 }
 
-/** The requested user. */
-export interface Wish {
+/** What decides the user of a program. */
+export interface UserRequest {
   readonly command: CommandInfo | undefined
   readonly framework: FrameworkInfo
   /** The agent's option `switch_user`. */
@@ -25,17 +25,17 @@ export interface Wish {
 
 /** The user, or why the program cannot run. */
 export async function runsAs(
-  { command, framework, switchUser }: Wish,
+  { command, framework, switchUser }: UserRequest,
   host: Host,
 ): Promise<Result<RunsAs>> {
   const own = await host.user()
   const isRoot = own?.uid === 0
   const named = command?.user ?? ''
   const name = named === '' && isRoot && switchUser ? framework.user : named
-  if (name === '') return ok(itself(own))
+  if (name === '') return ok(asAgentUser(own))
   const user = await host.user(name)
   if (user === undefined) return err(`there is no user ${name} on ${host.hostname}`)
-  if (user.uid === own?.uid) return ok(itself(own))
+  if (user.uid === own?.uid) return ok(asAgentUser(own))
   if (!isRoot) {
     return err(`cannot run a command as ${name}: the agent runs as ${own?.name}, not as root`)
   }
@@ -46,7 +46,7 @@ export async function runsAs(
   return ok({ ids: { uid, gid, groups }, variables: loginVariables(user) })
 }
 
-function itself(own: User | undefined): RunsAs {
+function asAgentUser(own: User | undefined): RunsAs {
   return { ids: undefined, variables: own === undefined ? {} : loginVariables(own) }
 }
 

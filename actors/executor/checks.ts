@@ -1,5 +1,5 @@
 /**
- * Checks a running task from the agent's host, by a command beside the task, a GET request, or a
+ * Checks a running task from the agent's host, by a command in its container, a GET request, or a
  * connection. A health check that fails too often ends the task; other checks only report their
  * results.
  */
@@ -7,25 +7,25 @@ import type { CheckInfo, CommandInfo, HealthCheck } from '../../protocol/v1/comm
 import type { CheckStatusInfo } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import type { Context, Ports } from '../../src/runtime/index.ts'
-import { type Program, probe, type Run, runCheck } from '../containers/index.ts'
+import { type ContainerPaths, type Program, probe, runCheck } from '../containers/index.ts'
 import { argvOf, commandVariables } from './environment.ts'
-import { type Health, judge } from './health.ts'
+import { applyCheckResult, type Health } from './health.ts'
 
 const defaults = { delay_seconds: 15, interval_seconds: 10, timeout_seconds: 20 }
 
 /** The last results, which every status of the task contains. */
-export interface Results {
+export interface CheckResults {
   health: Health | undefined
   check: CheckStatusInfo | undefined
 }
 
 export interface CheckedTask {
   readonly task: TaskInfo
-  readonly run: Run
+  readonly run: ContainerPaths
   readonly program: Program
   /** In its own network; absent: it shares the host's. */
   readonly address: string | undefined
-  readonly results: Results
+  readonly results: CheckResults
   readonly isOver: () => boolean
   /** A result to report to the framework. */
   readonly tell: (what: 'health' | 'check') => void
@@ -39,7 +39,7 @@ export function checkNames({ health_check, check }: TaskInfo): string[] {
 }
 
 /** Every status of a task with a check contains the type of that check. */
-export function noResults({ check }: TaskInfo): Results {
+export function emptyCheckResults({ check }: TaskInfo): CheckResults {
   return { health: undefined, check: check && emptyStatus(check) }
 }
 
@@ -52,7 +52,12 @@ export function startChecks(checked: CheckedTask, cx: Context): void {
     repeat('health', checked, health_check, cx, (found) => {
       const { health } = results
       if (health === undefined) return
-      const verdict = judge(health, isWell(found, health_check), cx.monotonic(), health_check)
+      const verdict = applyCheckResult(
+        health,
+        isHealthy(found, health_check),
+        cx.monotonic(),
+        health_check,
+      )
       if (verdict.tell) checked.tell('health')
       if (verdict.kill) checked.unhealthy()
     })
@@ -81,26 +86,26 @@ function repeat(
   take: (found: Found | undefined) => void,
 ): void {
   const { delay_seconds, interval_seconds, timeout_seconds } = { ...defaults, ...given }
-  const look = () => {
+  const check = () => {
     if (checked.isOver()) return
     const late = new AbortController()
     if (timeout_seconds > 0) {
       cx.after(`${name} time-out`, timeout_seconds * 1000, () => cx.job(async () => late.abort()))
     }
     cx.job(
-      (died) => lookOnce(name, checked, given, cx.ports, AbortSignal.any([died, late.signal])),
+      (died) => checkOnce(name, checked, given, cx.ports, AbortSignal.any([died, late.signal])),
       (outcome) => {
         cx.cancel(`${name} time-out`)
         if (checked.isOver()) return
         take(outcome.ok ? outcome.value : undefined)
-        cx.after(name, interval_seconds * 1000, look)
+        cx.after(name, interval_seconds * 1000, check)
       },
     )
   }
-  cx.after(name, delay_seconds * 1000, look)
+  cx.after(name, delay_seconds * 1000, check)
 }
 
-async function lookOnce(
+async function checkOnce(
   name: string,
   { run, program, address }: CheckedTask,
   given: HealthCheck | CheckInfo,
@@ -117,11 +122,11 @@ async function lookOnce(
     return { http: { status_code: inside ?? (await ports.http.statusOf(url, signal)) } }
   }
   if (given.type === 'TCP' && given.tcp !== undefined) {
-    const place = given.tcp
-    const { port } = place
+    const tcp = given.tcp
+    const { port } = tcp
     const connect = async () =>
       (await probe(run, name, { port, address }, ports, signal)) ??
-      (await ports.http.connect(address ?? loopbackOf(place), port, signal))
+      (await ports.http.connect(address ?? loopbackOf(tcp), port, signal))
     const succeeded = await connect().then(
       () => true,
       () => false,
@@ -135,20 +140,20 @@ async function lookOnce(
   return { command: { exit_code } }
 }
 
-function loopbackOf(place: object): string {
-  return 'protocol' in place && place.protocol === 'IPv6' ? '[::1]' : '127.0.0.1'
+function loopbackOf(tcp: object): string {
+  return 'protocol' in tcp && tcp.protocol === 'IPv6' ? '[::1]' : '127.0.0.1'
 }
 
 /** Runs as the task's user, with its variables. */
 function withCommand(program: Program, command: CommandInfo): Program {
   const argv = argvOf(command)
-  const variables = commandVariables(command, program.wants.command)
+  const variables = commandVariables(command, program.containerConfig.command)
   if (!argv.ok) throw new Error(argv.error)
   if (!variables.ok) throw new Error(variables.error)
   return { ...program, argv: argv.value, env: { ...program.env, ...variables.value } }
 }
 
-function isWell(found: Found | undefined, { http }: HealthCheck): boolean {
+function isHealthy(found: Found | undefined, { http }: HealthCheck): boolean {
   const status = found?.http?.status_code
   if (status !== undefined) {
     const wanted = http?.statuses ?? []

@@ -4,21 +4,21 @@ import type { TaskInfo } from '../../protocol/v1/task.ts'
 import type { Pid } from '../../src/runtime/index.ts'
 import {
   type Container,
-  type Ending,
+  type ContainerPaths,
+  type ContainerTermination,
   type ExitStatus,
   newContainer,
-  type Run,
 } from '../containers/index.ts'
-import { noResults, type Results } from './checks.ts'
-import { durationMs, type Place } from './environment.ts'
+import { type CheckResults, emptyCheckResults } from './checks.ts'
+import { durationMs, type ExecutorContext } from './environment.ts'
 
 export interface CommandArgs {
   /** The agent. */
   readonly owner: Pid
   readonly task: TaskInfo
-  readonly place: Place
+  readonly context: ExecutorContext
   readonly container_id: string
-  readonly run: Run
+  readonly run: ContainerPaths
   /** Maximum size of an output file. Absent or 0: unlimited. */
   readonly outputBytesMax?: number
   /** Absent for a new task; otherwise the last state stored before the agent restarted. */
@@ -38,10 +38,10 @@ export interface CommandState {
   kill: Kill | undefined
   /** It is being killed because its health checks failed. */
   unhealthy: boolean
-  readonly results: Results
+  readonly results: CheckResults
   /** It exceeded its `max_completion_time`. */
   timedOut: boolean
-  exit: Ending | undefined
+  exit: ContainerTermination | undefined
 }
 
 export interface Kill {
@@ -56,7 +56,7 @@ export const killGraceMs = 3000
 export function newCommandState(args: CommandArgs): CommandState {
   return {
     args,
-    container: newContainer(args.run, args.place.means),
+    container: newContainer(args.run, args.context.support),
     unstored: new Set(),
     // A kill that was in progress when the agent died continues.
     kill:
@@ -65,7 +65,7 @@ export function newCommandState(args: CommandArgs): CommandState {
         : undefined,
     timedOut: false,
     unhealthy: false,
-    results: noResults(args.task),
+    results: emptyCheckResults(args.task),
     exit: undefined,
   }
 }
@@ -90,7 +90,7 @@ export function isPast(recovered: CommandArgs['recovered'], state: TaskState): b
 export function terminalStatus(
   state: Pick<CommandState, 'exit' | 'kill' | 'timedOut'> & {
     readonly unhealthy?: boolean
-    readonly args: Pick<CommandArgs, 'place' | 'recovered'>
+    readonly args: Pick<CommandArgs, 'context' | 'recovered'>
   },
 ): Pick<TaskStatus, 'state' | 'message' | 'reason' | 'labels' | 'limitation'> {
   const status = state.exit?.status
@@ -126,7 +126,7 @@ function endOf(
     return { state: 'TASK_FAILED', reason: 'REASON_CONTAINER_LAUNCH_FAILED', message }
   }
   const never = args.recovered === 'NONE' || args.recovered === 'TASK_STARTING'
-  const aware = (args.place.framework.capabilities ?? []).some(
+  const aware = (args.context.framework.capabilities ?? []).some(
     ({ type }) => type === 'PARTITION_AWARE',
   )
   if (!never) return { state: 'TASK_FAILED', reason: 'REASON_EXECUTOR_TERMINATED', message }

@@ -29,7 +29,13 @@ import {
   killGraceMs,
   terminalStatus,
 } from './command-state.ts'
-import { argvOf, commandVariables, durationMs, type Place, placeVariables } from './environment.ts'
+import {
+  argvOf,
+  commandVariables,
+  durationMs,
+  type ExecutorContext,
+  executorVariables,
+} from './environment.ts'
 import { watchProgress } from './progress.ts'
 
 const behaviour = statechart<CommandState, typeof agentToExecutor, CommandArgs>({
@@ -45,9 +51,9 @@ const behaviour = statechart<CommandState, typeof agentToExecutor, CommandArgs>(
       kill(state, graceOf(state.args.task, kill_policy), cx)
     },
     END_EXECUTOR(state, { max_grace_ms = Number.POSITIVE_INFINITY }, cx) {
-      const { task, place } = state.args
+      const { task, context } = state.args
       const own = task.kill_policy?.grace_period
-      const graceMs = durationMs(own) ?? Math.min(killGraceMs, place.shutdownGraceMs)
+      const graceMs = durationMs(own) ?? Math.min(killGraceMs, context.shutdownGraceMs)
       kill(state, Math.min(graceMs, max_grace_ms), cx)
     },
   },
@@ -73,8 +79,8 @@ function begin(state: CommandState, cx: Context): void {
 }
 
 function start(state: CommandState, cx: Context, events: ContainerEvents): void {
-  const { task, place, run, outputBytesMax = 0 } = state.args
-  const program = programOf(task, place)
+  const { task, context, run, outputBytesMax = 0 } = state.args
+  const program = programOf(task, context)
   const input = inputOf(task.container)
   const refuse = (failure: string) => events.ended({ status: undefined, failure })
   const begins = (wanted: Program) => {
@@ -98,8 +104,8 @@ function isDocker({ container }: TaskInfo): boolean {
   return container?.type === 'DOCKER'
 }
 
-/** How the command of a task, or a command beside it, is started. */
-export function programOf(task: TaskInfo, place: Place): Result<Program> {
+/** How the command of a task, or another command in its container, is started. */
+export function programOf(task: TaskInfo, context: ExecutorContext): Result<Program> {
   const { command = {}, container, resources = [], limits } = task
   // An image may define its own command.
   const hasImage = isDocker(task) || container?.mesos?.image !== undefined
@@ -109,17 +115,17 @@ export function programOf(task: TaskInfo, place: Place): Result<Program> {
   if (!variables.ok) return variables
   const role = resources.find((each) => each.allocation_info?.role)?.allocation_info?.role
   const env = {
-    ...placeVariables(place),
+    ...executorVariables(context),
     MESOS_TASK_ID: task.task_id.value,
     ...(role === undefined ? {} : { MESOS_ALLOCATION_ROLE: role }),
     ...variables.value,
   }
-  const { framework, switchUser } = place
+  const { framework, switchUser } = context
   return ok({
     argv: argv.value,
     env,
-    wish: { command, framework, switchUser },
-    wants: {
+    userRequest: { command, framework, switchUser },
+    containerConfig: {
       command,
       container: withoutInput(container),
       resources,
@@ -141,12 +147,12 @@ function reportRunning(state: CommandState, cx: Context): void {
       signal(state.container, 'SIGKILL', cx)
     })
   }
-  const program = programOf(state.args.task, state.args.place)
-  if (program.ok) look(state, program.value, cx)
+  const program = programOf(state.args.task, state.args.context)
+  if (program.ok) startTaskChecks(state, program.value, cx)
   if (state.kill !== undefined) cx.raise({ type: 'KILL' })
 }
 
-function look(state: CommandState, program: Program, cx: Context): void {
+function startTaskChecks(state: CommandState, program: Program, cx: Context): void {
   const { task, run } = state.args
   const { results } = state
   const isOver = () => state.exit !== undefined || state.kill !== undefined || state.timedOut
@@ -180,8 +186,8 @@ function kill(state: CommandState, graceMs: number, cx: Context): void {
 }
 
 function startKilling(state: CommandState, cx: Context): void {
-  const { place, recovered } = state.args
-  const told = (place.framework.capabilities ?? []).some(
+  const { context, recovered } = state.args
+  const told = (context.framework.capabilities ?? []).some(
     ({ type }) => type === 'TASK_KILLING_STATE',
   )
   if (told && !isPast(recovered, 'TASK_KILLING')) report(state, { state: 'TASK_KILLING' }, cx)
@@ -212,8 +218,8 @@ function report(
   const uuid = uuidBytes(cx.newId())
   state.unstored.add(hex(uuid))
   cx.send(args.owner, ReportStatus, {
-    framework_id: args.place.framework.id ?? { value: '' },
-    executor_id: { value: args.place.executor_id },
+    framework_id: args.context.framework.id ?? { value: '' },
+    executor_id: { value: args.context.executor_id },
     status: {
       ...status,
       ...(healthy !== undefined && { healthy }),
@@ -234,8 +240,8 @@ function report(
 function finish(state: CommandState, cx: Context): void {
   const { args, exit } = state
   cx.send(args.owner, ExecutorEnded, {
-    framework_id: args.place.framework.id ?? { value: '' },
-    executor_id: { value: args.place.executor_id },
+    framework_id: args.context.framework.id ?? { value: '' },
+    executor_id: { value: args.context.executor_id },
     status: exit?.status ?? -1,
   })
   cx.raise({ type: 'TAKEN' })

@@ -8,8 +8,13 @@ import type { ExecutorInfo } from '../../protocol/v1/command.ts'
 import type { Volume } from '../../protocol/v1/resources.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import type { Pid } from '../../src/runtime/index.ts'
-import { type Container, type Ending, newContainer, type Run } from '../containers/index.ts'
-import type { Place } from './environment.ts'
+import {
+  type Container,
+  type ContainerPaths,
+  type ContainerTermination,
+  newContainer,
+} from '../containers/index.ts'
+import type { ExecutorContext } from './environment.ts'
 
 export interface CustomArgs {
   /** The agent. */
@@ -17,10 +22,10 @@ export interface CustomArgs {
   readonly executor: ExecutorInfo
   /** Tasks that it has or is about to get, so that its container starts with enough resources. */
   readonly tasks?: readonly TaskInfo[]
-  readonly place: Place
+  readonly context: ExecutorContext
   readonly agent: AgentInfo
   readonly container_id: string
-  readonly run: Run
+  readonly run: ContainerPaths
   /** Address of the broker for programs, passed on as MESETA_NATS_URL. */
   readonly natsUrl: string
   readonly registrationTimeoutMs: number
@@ -52,7 +57,7 @@ export interface CustomState {
   forceMs: number
   /** Why the agent destroys it, if it does. */
   cause: Cause | undefined
-  exit: Ending | undefined
+  exit: ContainerTermination | undefined
 }
 
 export function newCustomState(args: CustomArgs): CustomState {
@@ -60,7 +65,7 @@ export function newCustomState(args: CustomArgs): CustomState {
     args,
     login: undefined,
     tasks: new Map(args.tasks?.map((task) => [task.task_id.value, task])),
-    container: newContainer(args.run, args.place.means),
+    container: newContainer(args.run, args.context.support),
     format: 'msgpack',
     launches: 0,
     subscribed: false,

@@ -33,24 +33,24 @@ import type { ChildSpec, Context, Delivery } from '../../src/runtime/index.ts'
 import { statechart } from '../../src/runtime/index.ts'
 import { hasLost, unseal } from '../../src/security/secrets/index.ts'
 import {
+  type ContainerConfig,
   type ContainerEvents,
   launch,
   type Program,
   recover,
   resize,
   signal,
-  type Wants,
 } from '../containers/index.ts'
 import { uuidBytes } from './command.ts'
 import { customMachine } from './custom-machine.ts'
 import type { Cause, CustomArgs, CustomState } from './custom-state.ts'
-import { argvOf, commandVariables, endpointVariables, placeVariables } from './environment.ts'
+import { argvOf, commandVariables, endpointVariables, executorVariables } from './environment.ts'
 import { loginVariables, makeLogin, needsLogin, renewLogin } from './login.ts'
 
 /** Pause between two requests to an executor that has not subscribed again, ms. */
-const callBackMs = 250
+const resubscribeMs = 250
 /** How long a broker may take to deliver the last messages of an ended program, ms. */
-const lastWordsMs = 1000
+const flushTimeoutMs = 1000
 
 const behaviour = statechart<CustomState, typeof agentToExecutor, CustomArgs>({
   label: 'custom executor',
@@ -65,7 +65,7 @@ const behaviour = statechart<CustomState, typeof agentToExecutor, CustomArgs>({
       else publish(state, event as api.Event, cx)
     },
     END_EXECUTOR(state, { max_grace_ms = Number.POSITIVE_INFINITY }, cx) {
-      const graceMs = Math.min(state.args.place.shutdownGraceMs, max_grace_ms)
+      const graceMs = Math.min(state.args.context.shutdownGraceMs, max_grace_ms)
       const forceMs = cx.monotonic() + graceMs
       // A repeated request may shorten the grace period, but never extend it.
       if (forceMs >= state.forceMs) return
@@ -83,16 +83,16 @@ export function customExecutor(args: CustomArgs): ChildSpec<CustomArgs> {
 
 function addressOf({ args }: CustomState) {
   return {
-    agent: args.place.agent_id,
-    framework: args.place.framework.id?.value ?? '',
-    executor: args.place.executor_id,
+    agent: args.context.agent_id,
+    framework: args.context.framework.id?.value ?? '',
+    executor: args.context.executor_id,
     container: args.container_id,
   }
 }
 
 function idsOf({ args }: CustomState) {
   return {
-    framework_id: args.place.framework.id ?? { value: '' },
+    framework_id: args.context.framework.id ?? { value: '' },
     executor_id: args.executor.executor_id,
   }
 }
@@ -104,7 +104,7 @@ function begin(state: CustomState, cx: Context): void {
     started: () => undefined,
     ended(ending) {
       state.exit = ending
-      afterItsWords(cx, () => cx.raise({ type: 'ENDED' }))
+      afterPendingMessages(cx, () => cx.raise({ type: 'ENDED' }))
     },
   }
   cx.subscribe(names.executorCall(addressOf(state)), (delivery) => receive(state, delivery, cx))
@@ -114,7 +114,7 @@ function begin(state: CustomState, cx: Context): void {
   })
   if (args.recovered) {
     recover(container, cx, events)
-    callBack(state, cx)
+    requestResubscription(state, cx)
   } else if (needsLogin(args, cx.ports)) {
     cx.job(
       () => makeLogin(names.executorCall(addressOf(state)), cx.ports),
@@ -154,10 +154,10 @@ function start(state: CustomState, cx: Context, events: ContainerEvents): void {
  * The executor cannot notice that its agent has restarted, because there is no connection that
  * could break.
  */
-function callBack(state: CustomState, cx: Context): void {
+function requestResubscription(state: CustomState, cx: Context): void {
   if (state.subscribed || state.exit !== undefined) return
   askToSubscribe(state, cx)
-  cx.after('call back', callBackMs, () => callBack(state, cx))
+  cx.after('call back', resubscribeMs, () => requestResubscription(state, cx))
 }
 
 /** Repetitions also have the form of version 0.1.0, in case the executor knows no other. */
@@ -175,7 +175,7 @@ function programOf(state: CustomState, cx: Context): Result<Program> {
   if (!variables.ok) return variables
   const names = subjects(cx.cluster)
   const env = {
-    ...placeVariables(state.args.place),
+    ...executorVariables(state.args.context),
     ...endpointVariables(state.args.agent, cx.host.env().MESETA_AGENT_ENDPOINT),
     MESETA_NATS_URL: state.args.natsUrl,
     MESETA_CLUSTER: cx.cluster,
@@ -184,12 +184,12 @@ function programOf(state: CustomState, cx: Context): Result<Program> {
     ...(state.login && loginVariables(state.args)),
     ...variables.value,
   }
-  const { framework, switchUser } = state.args.place
-  const wish = { command, framework, switchUser }
-  return ok({ argv: argv.value, env, wish, wants: wantsOf(state) })
+  const { framework, switchUser } = state.args.context
+  const userRequest = { command, framework, switchUser }
+  return ok({ argv: argv.value, env, userRequest, containerConfig: containerConfigOf(state) })
 }
 
-function wantsOf({ args: { executor }, tasks, login }: CustomState): Wants {
+function containerConfigOf({ args: { executor }, tasks, login }: CustomState): ContainerConfig {
   const { command, container: asked, resources = [] } = executor
   const theirs = [...tasks.values()].flatMap((task) => task.resources ?? [])
   const volumes = [...(asked?.volumes ?? []), ...(login ? [login] : [])]
@@ -236,7 +236,7 @@ function take(state: CustomState, call: api.Call, cx: Context): Failure | undefi
     const { status } = call.update
     cx.send(state.args.owner, ReportStatus, { ...ids, status })
     if (isTerminal(status.state) && state.tasks.delete(status.task_id.value))
-      resize(state.container, wantsOf(state), cx)
+      resize(state.container, containerConfigOf(state), cx)
   } else cx.send(state.args.owner, ReportData, { ...ids, data: call.message.data })
   return undefined
 }
@@ -273,23 +273,23 @@ function publish(
     const tasks =
       event.type === 'LAUNCH' ? [event.launch.task] : (event.launch_group.task_group.tasks ?? [])
     if (hasLost(tasks)) {
-      failSecretless(state, tasks, cx)
+      failWithoutSecrets(state, tasks, cx)
       return
     }
     state.launches++
     for (const task of tasks) state.tasks.set(task.task_id.value, task)
-    resize(state.container, wantsOf(state), cx)
+    resize(state.container, containerConfigOf(state), cx)
   }
   const subject = subjects(cx.cluster).executorEvent(addressOf(state))
   cx.publish(
     subject,
-    encode({ ...unseal(event), mark: `${lifeOf(cx)}${state.launches}` }, state.format),
+    encode({ ...unseal(event), mark: `${markPrefix(cx)}${state.launches}` }, state.format),
     options,
   )
 }
 
 /** The agent restarted before it could deliver them, and their secrets are never stored. */
-function failSecretless(state: CustomState, tasks: readonly TaskInfo[], cx: Context): void {
+function failWithoutSecrets(state: CustomState, tasks: readonly TaskInfo[], cx: Context): void {
   for (const { task_id } of tasks) {
     const status = {
       task_id,
@@ -305,7 +305,7 @@ function failSecretless(state: CustomState, tasks: readonly TaskInfo[], cx: Cont
 }
 
 /** Prefix of this actor's marks, followed by the number of launches that it has published. */
-function lifeOf({ self }: Context): string {
+function markPrefix({ self }: Context): string {
   return `${self} `
 }
 
@@ -314,7 +314,7 @@ function lifeOf({ self }: Context): string {
  * order of one actor's messages, so launches that did not arrive before the event are lost.
  */
 function launchesSeen(mark: string | undefined, cx: Context): number | undefined {
-  const life = lifeOf(cx)
+  const life = markPrefix(cx)
   if (!mark?.startsWith(life)) return undefined
   const launches = Number(mark.slice(life.length))
   return Number.isSafeInteger(launches) ? launches : undefined
@@ -331,7 +331,7 @@ function registered(state: CustomState, cx: Context): void {
     }
     if (!state.listening) return
     state.listening = false
-    cx.log('warn', 'the executor is not listening', { executor: state.args.place.executor_id })
+    cx.log('warn', 'the executor is not listening', { executor: state.args.context.executor_id })
   })
   const beat = () => {
     publish(state, { type: 'HEARTBEAT' }, cx, { reply: inbox })
@@ -351,11 +351,11 @@ function shutDown(state: CustomState, cx: Context): void {
  * Runs `then` after everything that the program published before its end has been handled, because
  * the news of that end may overtake it. A message through the broker arrives after the program's.
  */
-function afterItsWords(cx: Context, then: () => void): void {
+function afterPendingMessages(cx: Context, then: () => void): void {
   const inbox = `_INBOX.${cx.newId()}`
   cx.subscribe(inbox, then)
   cx.publish(inbox, new Uint8Array())
-  cx.after('last words', lastWordsMs, then)
+  cx.after('last words', flushTimeoutMs, then)
 }
 
 function destroy(state: CustomState, cause: Cause, cx: Context): void {

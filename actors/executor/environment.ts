@@ -4,10 +4,10 @@ import type { AgentInfo } from '../../protocol/v1/agent.ts'
 import type { CommandInfo } from '../../protocol/v1/command.ts'
 import type { FrameworkInfo } from '../../protocol/v1/framework.ts'
 import type { DurationInfo } from '../../protocol/v1/ids.ts'
-import type { Means } from '../containers/index.ts'
+import type { HostSupport } from '../containers/index.ts'
 
-/** The place of a program, which determines its variables. */
-export interface Place {
+/** Where and for whom an executor runs. It determines the variables of its programs. */
+export interface ExecutorContext {
   readonly agent_id: string
   readonly framework: FrameworkInfo
   /** Whether programs run as the user in their command or framework. */
@@ -20,30 +20,30 @@ export interface Place {
   readonly recoveryTimeoutMs: number
   /** Longest pause between two attempts of an executor to subscribe, ms. */
   readonly subscriptionBackoffMs: number
-  /** The means for its container. Absent: it is a plain process. */
-  readonly means?: Means | undefined
+  /** What the host supports for its container. Absent: it is a plain process. */
+  readonly support?: HostSupport | undefined
 }
 
 const path = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
 
 /** The Mesos variables that apply here. Nothing is inherited from the agent. */
-export function placeVariables(place: Place): Record<string, string> {
-  const checkpoint = place.framework.checkpoint === true
+export function executorVariables(context: ExecutorContext): Record<string, string> {
+  const checkpoint = context.framework.checkpoint === true
   const variables: Record<string, string> = {
     PATH: path,
-    ...place.means?.variables,
-    MESOS_FRAMEWORK_ID: place.framework.id?.value ?? '',
-    MESOS_EXECUTOR_ID: place.executor_id,
-    MESOS_SLAVE_ID: place.agent_id,
-    MESOS_DIRECTORY: place.sandbox,
-    MESOS_SANDBOX: place.sandbox,
+    ...context.support?.variables,
+    MESOS_FRAMEWORK_ID: context.framework.id?.value ?? '',
+    MESOS_EXECUTOR_ID: context.executor_id,
+    MESOS_SLAVE_ID: context.agent_id,
+    MESOS_DIRECTORY: context.sandbox,
+    MESOS_SANDBOX: context.sandbox,
     MESOS_CHECKPOINT: checkpoint ? '1' : '0',
-    MESOS_EXECUTOR_SHUTDOWN_GRACE_PERIOD: durationText(place.shutdownGraceMs),
+    MESOS_EXECUTOR_SHUTDOWN_GRACE_PERIOD: durationText(context.shutdownGraceMs),
     MESOS_HTTP_COMMAND_EXECUTOR: '0',
   }
   if (checkpoint) {
-    variables.MESOS_RECOVERY_TIMEOUT = durationText(place.recoveryTimeoutMs)
-    variables.MESOS_SUBSCRIPTION_BACKOFF_MAX = durationText(place.subscriptionBackoffMs)
+    variables.MESOS_RECOVERY_TIMEOUT = durationText(context.recoveryTimeoutMs)
+    variables.MESOS_SUBSCRIPTION_BACKOFF_MAX = durationText(context.subscriptionBackoffMs)
   }
   return variables
 }

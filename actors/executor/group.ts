@@ -24,17 +24,17 @@ import { isPersistentVolume } from '../../src/resources/index.ts'
 import type { ChildSpec, Context, Pid } from '../../src/runtime/index.ts'
 import { table } from '../../src/runtime/index.ts'
 import {
+  type ContainerPaths,
   destroy,
   hasOwnNetwork,
   makeSharedNetwork,
   networkOwner,
-  type Run,
   sharingNetwork,
 } from '../containers/index.ts'
 import { commandExecutor, uuidBytes } from './command.ts'
 import type { CommandArgs } from './command-state.ts'
-import type { Place } from './environment.ts'
-import { findPlace, makePlace, type TaskPlace } from './group-places.ts'
+import type { ExecutorContext } from './environment.ts'
+import { findTaskSandbox, makeTaskSandbox, type TaskSandbox } from './group-sandboxes.ts'
 
 /** A task from before the agent restarted. */
 export type FormerTask = Pick<CommandArgs, 'task' | 'recovered' | 'runningSinceMs'>
@@ -42,9 +42,9 @@ export type FormerTask = Pick<CommandArgs, 'task' | 'recovered' | 'runningSinceM
 export interface GroupArgs {
   /** The agent. */
   readonly owner: Pid
-  readonly place: Place
+  readonly context: ExecutorContext
   readonly container_id: string
-  readonly run: Run
+  readonly run: ContainerPaths
   /** See CommandArgs. */
   readonly outputBytesMax: number
   /** Resources that its tasks share: their network. */
@@ -60,7 +60,7 @@ interface Member {
   /** Ids of all tasks in its group. */
   readonly group: readonly string[]
   /** Undefined while its sandbox is being created. */
-  at: { readonly pid: Pid; readonly place: TaskPlace } | undefined
+  at: { readonly pid: Pid; readonly taskSandbox: TaskSandbox } | undefined
   /** It must end as soon as it has started. */
   kill: KillPolicy | undefined
 }
@@ -132,10 +132,10 @@ export function groupExecutor(args: GroupArgs): ChildSpec<GroupArgs> {
   return { id: `executor-${args.container_id}`, behaviour, args }
 }
 
-function idsOf({ args: { place } }: State) {
+function idsOf({ args: { context } }: State) {
   return {
-    framework_id: place.framework.id ?? { value: '' },
-    executor_id: { value: place.executor_id },
+    framework_id: context.framework.id ?? { value: '' },
+    executor_id: { value: context.executor_id },
   }
 }
 
@@ -150,11 +150,13 @@ function launch(state: State, tasks: readonly TaskInfo[], cx: Context): void {
     cx.job(
       async (signal) => {
         const parent = { ...state.args, volumes: volumePaths(state) }
-        const place = await makePlace(parent, task, { id, group }, cx.ports).catch((error) => {
-          throw new Error(`could not create the sandbox: ${(error as Error).message}`)
-        })
+        const taskSandbox = await makeTaskSandbox(parent, task, { id, group }, cx.ports).catch(
+          (error) => {
+            throw new Error(`could not create the sandbox: ${(error as Error).message}`)
+          },
+        )
         await networkOf(state, cx, signal)
-        return place
+        return taskSandbox
       },
       (outcome) => {
         if (outcome.ok) start(state, member, outcome.value, {}, cx)
@@ -174,10 +176,10 @@ function volumePaths({ args, members }: State): string[] {
 
 /** One network for all, created for the first task. */
 function networkOf(state: State, { ports }: Context, signal: AbortSignal): Promise<void> {
-  const { container, place, run } = state.args
-  if (container === undefined || place.means === undefined || !hasOwnNetwork(container))
+  const { container, context, run } = state.args
+  if (container === undefined || context.support === undefined || !hasOwnNetwork(container))
     return Promise.resolve()
-  state.network ??= makeSharedNetwork(networkOwner(run), container, place.means, ports, signal)
+  state.network ??= makeSharedNetwork(networkOwner(run), container, context.support, ports, signal)
   return state.network
 }
 
@@ -186,13 +188,13 @@ function recover(state: State, { task, ...former }: FormerTask, cx: Context): vo
   const waiting: Member = { task, group: [id], at: undefined, kill: undefined }
   state.members.set(id, waiting)
   cx.job(
-    () => findPlace(state.args, task, cx.ports),
+    () => findTaskSandbox(state.args, task, cx.ports),
     (outcome) => {
       if (!outcome.ok) throw outcome.error
-      const { place, group } = outcome.value
+      const { taskSandbox, group } = outcome.value
       const member = { ...waiting, group, kill: waiting.kill }
       state.members.set(id, member)
-      start(state, member, place, former, cx)
+      start(state, member, taskSandbox, former, cx)
     },
   )
 }
@@ -200,26 +202,30 @@ function recover(state: State, { task, ...former }: FormerTask, cx: Context): vo
 function start(
   state: State,
   member: Member,
-  place: TaskPlace,
+  taskSandbox: TaskSandbox,
   former: Omit<FormerTask, 'task'>,
   cx: Context,
 ): void {
   const { args } = state
-  const { means } = args.place
+  const { support } = args.context
   const shared =
-    means && hasOwnNetwork(args.container) && sharingNetwork(means, networkOwner(args.run))
+    support && hasOwnNetwork(args.container) && sharingNetwork(support, networkOwner(args.run))
   const pid = cx.spawn(
     commandExecutor({
       owner: cx.self,
-      task: place.task,
-      place: { ...args.place, sandbox: place.run.sandbox, ...(shared && { means: shared }) },
-      container_id: place.id,
-      run: place.run,
+      task: taskSandbox.task,
+      context: {
+        ...args.context,
+        sandbox: taskSandbox.run.sandbox,
+        ...(shared && { support: shared }),
+      },
+      container_id: taskSandbox.id,
+      run: taskSandbox.run,
       outputBytesMax: args.outputBytesMax,
       ...former,
     }),
   )
-  member.at = { pid, place }
+  member.at = { pid, taskSandbox }
   if (member.kill !== undefined) kill(member, member.kill, cx)
 }
 

@@ -10,19 +10,19 @@ export interface Health {
   failures: number
 }
 
-export interface Verdict {
+export interface HealthAction {
   /** Whether to tell the framework. */
   readonly tell: boolean
   readonly kill: boolean
 }
 
 /** Updates the health with a result. */
-export function judge(
+export function applyCheckResult(
   health: Health,
   succeeded: boolean,
   nowMs: number,
   { grace_period_seconds = 10, consecutive_failures = 3 }: HealthCheck,
-): Verdict {
+): HealthAction {
   if (succeeded) {
     const isNews = health.healthy !== true
     health.healthy = true

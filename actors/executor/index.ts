@@ -1,9 +1,9 @@
 /** Executors: the actors that own containers. See command.ts, custom.ts and group.ts. */
 export {
+  type ContainerPaths,
   hasOwnNetwork,
   networkOwner,
   type Program,
-  type Run,
   runsAs,
   sharingNetwork,
   signalContainer,
@@ -12,6 +12,6 @@ export { commandExecutor, programOf } from './command.ts'
 export type { CommandArgs } from './command-state.ts'
 export { customExecutor } from './custom.ts'
 export type { CustomArgs } from './custom-state.ts'
-export { argvOf, commandVariables, type Place, placeVariables } from './environment.ts'
+export { argvOf, commandVariables, type ExecutorContext, executorVariables } from './environment.ts'
 export { type FormerTask, groupExecutor } from './group.ts'
-export { destroy, runIn } from './group-places.ts'
+export { destroy, nestedPaths } from './group-sandboxes.ts'

@@ -52,7 +52,7 @@ export async function renewLogin(
   if (data !== undefined) await replaceSecretFile(run, number, data, ports.disk)
 }
 
-export function loginVariables({ executor, place }: CustomArgs): Record<string, string> {
-  const sandbox = executor.container?.mesos?.image === undefined ? place.sandbox : sandboxPath
+export function loginVariables({ executor, context }: CustomArgs): Record<string, string> {
+  const sandbox = executor.container?.mesos?.image === undefined ? context.sandbox : sandboxPath
   return { [variable]: `${sandbox}/${fileName}` }
 }

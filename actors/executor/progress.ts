@@ -12,7 +12,7 @@ const firstMs = 3000
 export function watchProgress(container: Container, tell: (what: string) => void, cx: Context) {
   let told: string | undefined
   const next = (pauseMs: number) => {
-    const look = () => {
+    const poll = () => {
       if (container.preparing === undefined) return
       cx.job(
         () => progressOf(container.run, cx.ports),
@@ -25,7 +25,7 @@ export function watchProgress(container: Container, tell: (what: string) => void
         },
       )
     }
-    cx.after('progress', pauseMs, look)
+    cx.after('progress', pauseMs, poll)
   }
   if (container.preparing !== undefined) next(firstMs)
 }

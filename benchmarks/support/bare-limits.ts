@@ -4,7 +4,7 @@
  */
 import { spawn } from 'node:child_process'
 import { openTree } from '../../actors/containers/host/cgroup-tree.ts'
-import { partOf } from '../../actors/containers/isolators/limits.ts'
+import { limitsConfigOf } from '../../actors/containers/isolators/limits.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { systemClock, systemPorts } from '../../src/adapters/index.ts'
@@ -49,7 +49,7 @@ export async function bareLimits(
   ports.processes.close()
   if (!tree.ok) throw new Error(tree.error)
   const always = { cpu: false, cap: false, memory: false, processes: 0 }
-  const part = partOf({ tree: tree.value, ...always }, task.resources, 'ID', task.limits)
+  const part = limitsConfigOf({ tree: tree.value, ...always }, task.resources, 'ID', task.limits)
   if (part === undefined) throw new Error('there is nothing to limit')
   const files = part.files.map((file) => file.join(' ')).join('\n')
   const args = ['-e', program, String(inFlight), part.groups.join('\n'), files]

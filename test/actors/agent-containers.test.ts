@@ -104,7 +104,7 @@ test('those inside an executor that ended while the agent was away end, too', as
   await lab.world.stop()
 })
 
-test('what Mesos does not allow is refused with the place of the fault', async () => {
+test('what Mesos does not allow is refused with the name of the invalid field', async () => {
   const { lab, call, launch } = await start()
   const cpus = { name: 'cpus', type: 'SCALAR', scalar: { value: 1 } }
   const reserved = { ...cpus, reservations: [{ type: 'DYNAMIC', role: 'eng' }] }

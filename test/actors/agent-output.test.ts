@@ -76,7 +76,7 @@ test('the end of the task ends the file, after all of its output', async () => {
   await lab.world.stop()
 })
 
-test("the agent's notes find the output written since a given time", async () => {
+test("the agent's samples find the output written since a given time", async () => {
   const { lab, write, ask, answers } = await start()
   await write('old ')
   await lab.world.advance(60_000)

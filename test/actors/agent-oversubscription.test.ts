@@ -78,7 +78,7 @@ test('an estimate made while a report is under way is sent after it', async () =
   await lab.world.stop()
 })
 
-test('the agent lends what tasks hold and the host does not use', async () => {
+test('the agent offers allocated but idle resources as revocable', async () => {
   const lab = await AgentLab.start({ resource_estimator: 'usage' })
   assert.not.match(lab.total, 'REV')
   await busy(lab, 0, 0)

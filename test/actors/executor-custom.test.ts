@@ -35,7 +35,7 @@ function die(lab: AgentLab): void {
 
 // ---- start
 
-test('a program gets its subjects and its place in the environment', async () => {
+test('a program gets its subjects and its context in the environment', async () => {
   const { lab } = await launched({
     nats_url: 'nats://broker:4222',
     advertise_port: 6051,
@@ -190,7 +190,7 @@ test('an update is acknowledged once it is on disk, and not before', async () =>
   await lab.world.stop()
 })
 
-test('the agent adds sender, place, time and source to an update', async () => {
+test('the agent adds sender, ids, time and source to an update', async () => {
   const { lab, program } = await subscribed()
   await program.update('t1', 'TASK_RUNNING', { message: 'at work' })
   const status = lab.master.lastStatus('t1')
@@ -375,7 +375,7 @@ test('after an interruption of the broker, the agent asks the executor for messa
   await lab.world.stop()
 })
 
-test('an executor that does not answer is also asked to subscribe in the words of version 0.1.0', async () => {
+test('an executor that does not answer is also asked to subscribe in the format of version 0.1.0', async () => {
   const lab = await AgentLab.start()
   await lab.run([executorTask('t1', executor)], { executor })
   const program = await ExecutorProgram.start(lab.world, lab.node, 'e1')
@@ -489,7 +489,7 @@ test('an executor that subscribes during its shutdown gets another SHUTDOWN and 
   await lab.world.stop()
 })
 
-test('updates sent before the end of an executor count, even if the news of its end is faster', async () => {
+test('updates sent before the end of an executor count, even if its exit is noticed first', async () => {
   let latencyMs = 20
   const lab = await AgentLab.start({}, { broker: { latencyMs: () => latencyMs } })
   const program = await ExecutorProgram.start(lab.world, lab.node, 'e1')

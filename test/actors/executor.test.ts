@@ -1,5 +1,9 @@
 /** The executor of a command task, in the hands of its agent. */
-import { type CommandArgs, commandExecutor, type Place } from '../../actors/executor/index.ts'
+import {
+  type CommandArgs,
+  commandExecutor,
+  type ExecutorContext,
+} from '../../actors/executor/index.ts'
 import { EndExecutor, EndTask, type ReportStatus, StatusTaken } from '../../protocol/container.ts'
 import type { Payload } from '../../protocol/message.ts'
 import type { CommandInfo, EnvironmentVariable } from '../../protocol/v1/command.ts'
@@ -18,7 +22,7 @@ const graced = (seconds: number) => ({
   kill_policy: { grace_period: { nanoseconds: seconds * 1e9 } },
 })
 
-const place: Place = {
+const context: ExecutorContext = {
   agent_id: 'A1',
   framework: testFramework,
   switchUser: true,
@@ -57,7 +61,7 @@ class Scene {
 
   async begin(task: TaskInfo, more: Partial<CommandArgs> = {}): Promise<this> {
     const run = { sandbox: SANDBOX, control: SANDBOX }
-    const shared = { place, run, task, container_id: 'c1' }
+    const shared = { context, run, task, container_id: 'c1' }
     this.pid = await this.agent.turn((cx) =>
       cx.spawn(commandExecutor({ owner: cx.self, ...shared, ...more })),
     )
@@ -223,7 +227,7 @@ test('the sandbox holds the output, and the command leads its own process group'
   await scene.world.stop()
 })
 
-test('a task gets its place but nothing of the agent in its environment; its own variables win', async () => {
+test('a task gets its context but nothing of the agent in its environment; its own variables win', async () => {
   const scene = await Scene.prepare()
   const variables = [
     { name: 'GREETING', value: 'hello' },
@@ -265,7 +269,7 @@ test('a task gets its place but nothing of the agent in its environment; its own
 
 test('a task that ends with its agent is not told how long to wait for the agent', async () => {
   const framework = { ...testFramework, checkpoint: false }
-  const scene = await Scene.start('sleep infinity', { place: { ...place, framework } })
+  const scene = await Scene.start('sleep infinity', { context: { ...context, framework } })
   const env = scene.processes.running()[0]?.options.env
   assert.is(env?.MESOS_CHECKPOINT, '0')
   assert.is(env?.MESOS_RECOVERY_TIMEOUT, undefined)
@@ -325,7 +329,7 @@ test("a kill's grace period replaces the task's, and a later kill can only short
 
 test('only frameworks with the capability get TASK_KILLING', async () => {
   const { capabilities: _, ...framework } = testFramework
-  const unaware = await withDeaf({}, { place: { ...place, framework } })
+  const unaware = await withDeaf({}, { context: { ...context, framework } })
   await unaware.kill()
   await unaware.lifetime()
   await unaware.world.settle()

@@ -13,10 +13,10 @@ import { dirname, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { systemDisk } from '../../src/adapters/storage/disk.ts'
 import {
+  cacheFile,
   filesOf,
-  knownFile,
+  findCachedImage,
   pruneImages,
-  recall,
   unpackCommand,
 } from '../../src/containers/images/index.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -62,7 +62,7 @@ function image(layers, contents = layers) {
 
 /** The directories of the layers, or the reason for a refusal. */
 async function unpack(path, store) {
-  const known = await knownFile(store, path, systemDisk)
+  const known = await cacheFile(store, path, systemDisk)
   const job = { path, known, store, fresh: false, logins: '', bytesMax: 1e9, container: 'new' }
   const { command, args, ...options } = unpackCommand(job, {})
   const { status, stdout } = spawnSync(command, args, { ...options, encoding: 'utf8' })
@@ -130,15 +130,15 @@ test(
   async () => {
     const store = temporaryDirectory('store')
     const path = folderWith(image([good]).files)
-    const known = await knownFile(store, path, systemDisk)
+    const known = await cacheFile(store, path, systemDisk)
     const old = join(store, hex(good))
     const [user] = filesOf(store, 'old')
     const files = { [`${old}/word`]: 'forged', [`${old}.size`]: '10', [user]: hex(good) }
     folderWith({ ...files, [known]: `${JSON.stringify({ layers: [old] })}\n` }, '/')
 
-    assert.is(await recall({ known, store, container: 'new' }, systemDisk), undefined)
+    assert.is(await findCachedImage({ known, store, container: 'new' }, systemDisk), undefined)
     assert.equal((await unpack(path, store)).map(wordIn), ['true'])
-    const recalled = await recall({ known, store, container: 'new' }, systemDisk)
+    const recalled = await findCachedImage({ known, store, container: 'new' }, systemDisk)
     assert.equal(recalled?.layers.map(wordIn), ['true'])
     await pruneImages(store, [], systemDisk)
     assert.is(wordIn(old), 'forged')

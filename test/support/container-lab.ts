@@ -8,10 +8,10 @@ import Value from 'typebox/value'
 import { usageIn } from '../../actors/agent/usage/processes.ts'
 import {
   containerOptions,
+  containerUsage,
   destroy,
-  findMeans,
-  type Means,
-  usageOf,
+  detectHostSupport,
+  type HostSupport,
 } from '../../actors/containers/index.ts'
 import { type CommandArgs, commandExecutor, groupExecutor } from '../../actors/executor/index.ts'
 import { EndTask, executorToAgent, SendEvent, StatusTaken } from '../../protocol/container.ts'
@@ -59,7 +59,7 @@ export class ContainerLab {
   #ports: ReturnType<typeof systemPorts> | undefined
   #node: Node | undefined
   #agent: Context | undefined
-  #means: Means | undefined
+  #support: HostSupport | undefined
   #lives = 0
 
   /**
@@ -98,9 +98,9 @@ export class ContainerLab {
     this.#ports = this.#observed(systemPorts({ transport, log: { level: 'fatal' } }))
     const given = { work_dir: this.directory, ...this.#options }
     const schema = Type.Object({ work_dir: Type.String(), ...containerOptions })
-    const means = await findMeans(Value.Default(schema, given) as never, this.#ports)
-    if (!means.ok) throw new Error(means.error)
-    this.#means = means.value
+    const support = await detectHostSupport(Value.Default(schema, given) as never, this.#ports)
+    if (!support.ok) throw new Error(support.error)
+    this.#support = support.value
     const behaviour = table({
       label: 'agent',
       messages: executorToAgent,
@@ -176,7 +176,7 @@ export class ContainerLab {
 
   /** What the control groups know of a task's usage. */
   usage({ sandbox }: LabTask) {
-    return usageOf({ sandbox, control: sandbox }, this.#ports!)
+    return containerUsage({ sandbox, control: sandbox }, this.#ports!)
   }
 
   /** The sum of its processes. */
@@ -226,7 +226,7 @@ export class ContainerLab {
     return {
       container_id: id,
       run: { sandbox, control: sandbox },
-      place: {
+      context: {
         agent_id: 'A1',
         framework: testFramework,
         switchUser: this.switchUser,
@@ -235,7 +235,7 @@ export class ContainerLab {
         shutdownGraceMs: 5000,
         recoveryTimeoutMs: 900_000,
         subscriptionBackoffMs: 2000,
-        means: this.#means,
+        support: this.#support,
       },
     }
   }

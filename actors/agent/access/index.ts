@@ -30,11 +30,11 @@ export function admit(
   principal: string | undefined,
   cx: Context,
 ): Failure | undefined {
-  const demands = demandsOf(state, call)
-  const refusal = refusalOf(state, askerOf(principal), demands, cx)
+  const permissions = requiredPermissions(state, call)
+  const refusal = refusalOf(state, askerOf(principal), permissions, cx)
   if (changing.test(call.type)) {
     const by = principal === undefined ? {} : { by: principal }
-    const ofUsers = demands.filter(([action]) => action !== 'mount_host_paths')
+    const ofUsers = permissions.filter(([action]) => action !== 'mount_host_paths')
     const users = [...new Set(ofUsers.map(([, user]) => user))].join(', ')
     const refused = refusal === undefined ? {} : { refused: refusal.code }
     cx.log('info', 'operator call', {
@@ -65,12 +65,12 @@ function containerIn(call: AgentCall): string {
   return container_id === undefined ? '' : containerName(container_id)
 }
 
-function demandsOf(state: AgentState, call: AgentCall): Permission[] {
+function requiredPermissions(state: AgentState, call: AgentCall): Permission[] {
   const { path = '', container_id, command, container } = fieldsOf(call)
   const { parent } = container_id ?? {}
   const userOf = (id: ContainerId | undefined) => {
     const found = id && containerOf(state, id)
-    return found && (found.command?.user || found.place.framework.user)
+    return found && (found.command?.user || found.context.framework.user)
   }
   const kind = parent === undefined ? 'standalone' : 'nested'
   const above = userOf(parent)

@@ -18,8 +18,8 @@ export function userOfFramework(state: AgentState, id: string | undefined): stri
 /** The user who owns the sandbox that a path leads to, after any `..` in it. */
 export function userAt(state: AgentState, path: string): string | undefined {
   const { within = '' } = locateIn(state)(path) ?? {}
-  for (const { note } of state.launched.containers.values())
-    if (note.run.sandbox === within) return note.task.command?.user || note.framework.user
+  for (const { record } of state.launched.containers.values())
+    if (record.run.sandbox === within) return record.task.command?.user || record.framework.user
   const [, framework, executor] =
     /\/frameworks\/([^/]+)\/executors\/([^/]+)\/runs$/.exec(within) ?? []
   const live = state.frameworks.get(framework ?? '')?.executors.get(executor ?? '')

@@ -79,7 +79,8 @@ export const putBoot = (boot: string): StoreOperation => put(keys.boot, boot)
 export const putAge = (age: number): StoreOperation => put(keys.age, age)
 export const putFramework = (info: FrameworkInfo): StoreOperation =>
   put(keys.framework(info.id?.value ?? ''), info)
-export const putOver = (framework: string): StoreOperation => put(keys.over(framework), true)
+export const putFrameworkEnded = (framework: string): StoreOperation =>
+  put(keys.over(framework), true)
 export const putExecutor = (record: ExecutorRecord): StoreOperation =>
   put(keys.executor(record.framework_id, record.info.executor_id.value), record)
 export const putTask = (record: TaskRecord): StoreOperation =>

@@ -6,7 +6,7 @@
 import { basename, dirname } from 'node:path'
 import { type Context, type Disk, recordSuffixes } from '../../../src/runtime/index.ts'
 import { type AgentState, agentId, type Executor } from '../state.ts'
-import { agentPath, executorPath, frameworkPath, type RunIds, runOf } from './paths.ts'
+import { agentPath, executorPath, frameworkPath, type RunIds, runPaths } from './paths.ts'
 
 /** Maximum number of sandboxes waiting for removal. Beyond it the oldest is removed at once. */
 const garbageMax = 100_000
@@ -24,7 +24,7 @@ export function discard(state: AgentState, executor: Executor, cx: Context): voi
     executor: executor.info.executor_id.value,
     container: executor.container,
   }
-  schedule(state, runOf(state.options.work_dir, ids).sandbox, cx.monotonic())
+  schedule(state, runPaths(state.options.work_dir, ids).sandbox, cx.monotonic())
 }
 
 /** A directory is about to be used (again), so its contents stay. */

@@ -1,5 +1,5 @@
 /** Paths below the work directory of an agent. */
-import type { Run } from '../../executor/index.ts'
+import type { ContainerPaths } from '../../executor/index.ts'
 
 export interface RunIds {
   readonly agent: string
@@ -26,7 +26,7 @@ export function executorPath(workDir: string, ids: RunIds): string {
 }
 
 /** The record of its process is beside the sandbox, where the task cannot change it. */
-export function runOf(workDir: string, ids: RunIds): Run {
+export function runPaths(workDir: string, ids: RunIds): ContainerPaths {
   const sandbox = `${executorPath(workDir, ids)}/runs/${ids.container}`
   return { sandbox, control: sandbox }
 }

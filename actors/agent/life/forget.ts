@@ -16,7 +16,7 @@ import {
   deleteFramework,
   deleteTask,
 } from '../disk/checkpoints.ts'
-import { runOf } from '../disk/paths.ts'
+import { runPaths } from '../disk/paths.ts'
 import { deleteOperations } from '../resources/ledger-store.ts'
 import type { AgentState } from '../state.ts'
 
@@ -43,7 +43,7 @@ export async function destroyAll(
         : { framework: framework_id, executor: executor_id, container: container_id },
     ),
   ]
-  await Promise.all(runs.map((run) => destroy(runOf(workDir, { agent, ...run }), ports)))
+  await Promise.all(runs.map((run) => destroy(runPaths(workDir, { agent, ...run }), ports)))
 }
 
 /**

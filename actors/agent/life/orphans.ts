@@ -5,8 +5,8 @@
  * still hold image layers, GPUs and addresses.
  */
 import { type Context, type Ports, recordSuffixes } from '../../../src/runtime/index.ts'
-import { destroy, type Run } from '../../executor/index.ts'
-import { containersPath } from '../operator/launched/notes.ts'
+import { type ContainerPaths, destroy } from '../../executor/index.ts'
+import { containersPath } from '../operator/launched/records.ts'
 
 /**
  * How long the agent waits for the clean-up after a reboot, which may need a daemon that starts
@@ -53,9 +53,9 @@ export async function cleanUpAfterReboot(
 }
 
 /** The containers that have not ended, or that nobody has cleaned up after. */
-async function unfinished(workDir: string, ports: Ports): Promise<Run[]> {
+async function unfinished(workDir: string, ports: Ports): Promise<ContainerPaths[]> {
   const folders = await below(`${workDir}/slaves`, ['frameworks', 'executors', 'runs'], ports)
-  const found: Run[] = []
+  const found: ContainerPaths[] = []
   for (const folder of [...folders, containersPath(workDir)]) {
     const names = new Set(await list(folder, ports))
     for (const name of names) {

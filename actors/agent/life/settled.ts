@@ -12,7 +12,7 @@ import { endStop } from './stop.ts'
 
 export function settled(state: AgentState, cx: Context): void {
   if (!state.moved) return
-  for (const executor of state.ended) letGo(state, executor, cx)
+  for (const executor of state.ended) removeIfAcknowledged(state, executor, cx)
   state.ended.clear()
   state.moved = false
   if (state.phase === 'RECOVERING') endRecovery(state, cx)
@@ -20,7 +20,7 @@ export function settled(state: AgentState, cx: Context): void {
 }
 
 /** Unless schedulers still have to acknowledge the ends of its tasks. */
-function letGo(state: AgentState, executor: Executor, cx: Context): void {
+function removeIfAcknowledged(state: AgentState, executor: Executor, cx: Context): void {
   const { framework, info, command, tasks } = executor
   // It is already gone, and its id may have been reused.
   if (framework.executors.get(info.executor_id.value) !== executor) return

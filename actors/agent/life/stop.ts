@@ -5,7 +5,7 @@
  * while. Undelivered statuses are on disk, and are sent after the next start.
  */
 import type { Context, ExitReason } from '../../../src/runtime/index.ts'
-import { endAllLaunched, isAnyAlive } from '../operator/launched/book.ts'
+import { endAllLaunched, isAnyAlive } from '../operator/launched/lifecycle.ts'
 import type { AgentOptions } from '../options.ts'
 import { isLive } from '../phases.ts'
 import { type AgentState, executorsOf } from '../state.ts'
@@ -13,13 +13,15 @@ import { shutDownExecutor } from '../tasks/kill.ts'
 import { end } from '../tasks/orders.ts'
 
 /** How long to wait for one more acknowledgement after all tasks have ended, ms. */
-const farewellMs = 2000
+const lastAcknowledgementMs = 2000
 /** Time to write the ends of the last tasks, and to close the store, ms. */
 const closingMs = 3000
 
 /** Maximum time for an agent to stop, ms. */
 export function stopMs(options: AgentOptions): number {
-  const endingMs = options.kill_tasks_on_stop ? options.executor_shutdown_grace_ms + farewellMs : 0
+  const endingMs = options.kill_tasks_on_stop
+    ? options.executor_shutdown_grace_ms + lastAcknowledgementMs
+    : 0
   return Math.max(10_000, endingMs + closingMs)
 }
 
@@ -61,7 +63,7 @@ export function endStop(state: AgentState, cx: Context): void {
     if (isAnyAlive(state)) return
     if (state.frameworks.size === 0) close(state, cx)
     else if (!executorsOf(state).some(isLive))
-      cx.after('farewell', farewellMs, () => close(state, cx))
+      cx.after('farewell', lastAcknowledgementMs, () => close(state, cx))
   }
 }
 

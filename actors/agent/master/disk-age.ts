@@ -19,8 +19,8 @@ const raiseMs = 300_000
 const idleRaiseMs = 86_400_000
 
 /** Entry of RUNNING: tells the leader, which may be a new one. */
-export function growOlder(state: AgentState, cx: Context): void {
-  if (!raise(state, cx)) tellAge(state, cx)
+export function advanceDiskAge(state: AgentState, cx: Context): void {
+  if (!raise(state, cx)) reportDiskAge(state, cx)
 }
 
 /** Raises the age now if the disk has changed, and checks again from time to time. */
@@ -38,13 +38,13 @@ function raise(state: AgentState, cx: Context): boolean {
       if (isEnding(state)) return
       if (!outcome.ok) throw outcome.error
       state.diskAge = age
-      tellAge(state, cx)
+      reportDiskAge(state, cx)
     },
   )
   return true
 }
 
-function tellAge(state: AgentState, cx: Context): void {
+function reportDiskAge(state: AgentState, cx: Context): void {
   if (state.phase === 'RUNNING')
     cx.send(state.leader?.pid as Pid, DiskAged, { disk_age: state.diskAge })
 }

@@ -19,16 +19,16 @@ import { PauseUpdates, ResumeUpdates } from '../../../protocol/updates.ts'
 import type { AskError, Context, ExitNotice, Pid } from '../../../src/runtime/index.ts'
 import { detector } from '../../detector/index.ts'
 import { putAgent } from '../disk/checkpoints.ts'
-import { newcomer, reregistration } from '../documents.ts'
-import { recoverLaunched } from '../operator/launched/book.ts'
+import { firstRegistration, reregistration } from '../documents.ts'
+import { recoverLaunched } from '../operator/launched/lifecycle.ts'
 import { listen } from '../operator/operator.ts'
 import { watchOutputs } from '../operator/watch-outputs.ts'
 import { answerForOperation, reportResources, resendOperations } from '../resources/operations.ts'
 import type { AgentState } from '../state.ts'
 import { forFramework } from '../tasks/outcomes.ts'
 import { storeStatus } from '../tasks/statuses.ts'
-import { tellLent, watchUsage } from '../usage/oversubscription.ts'
-import { endIfOld, growOlder } from './disk-age.ts'
+import { reportRevocable, watchUsage } from '../usage/oversubscription.ts'
+import { advanceDiskAge, endIfOld } from './disk-age.ts'
 
 /** Longest pause between two attempts. */
 const retryMaxMs = 60_000
@@ -52,12 +52,12 @@ export function disconnected(state: AgentState, cx: Context): void {
 export function running(state: AgentState, cx: Context): void {
   cx.cancel('register')
   listen(state, cx)
-  growOlder(state, cx)
+  advanceDiskAge(state, cx)
   if (state.updates !== undefined) cx.send(state.updates, ResumeUpdates, {})
   resendOperations(state, undefined, cx)
   // An operation was refused while the report was on its way.
   if (state.ledger.version !== state.ledger.reportedVersion) reportResources(state, cx)
-  tellLent(state, cx)
+  reportRevocable(state, cx)
   for (const exit of state.exits) cx.send(state.leader?.pid as Pid, ExitedExecutor, exit)
   state.exits = []
   expectPing(state, cx)
@@ -93,7 +93,7 @@ function leads(state: AgentState, epoch: number, cx: Context): boolean {
     known: state.epoch,
     from: cx.from,
   })
-  if (epoch > state.epoch) lookAnew(state, cx)
+  if (epoch > state.epoch) redetectLeader(state, cx)
   return false
 }
 
@@ -128,11 +128,11 @@ export const registration = {
 export function masterLost(state: AgentState, { pid, reason }: ExitNotice, cx: Context): boolean {
   if (pid !== state.leader?.pid) return false
   cx.log('warn', 'lost the connection to the master', { reason })
-  lookAnew(state, cx)
+  redetectLeader(state, cx)
   return true
 }
 
-function lookAnew(state: AgentState, cx: Context): void {
+function redetectLeader(state: AgentState, cx: Context): void {
   if (state.detector !== undefined) cx.send(state.detector, Detect, {})
   forgetLeader(state, cx)
 }
@@ -147,7 +147,7 @@ function forgetLeader(state: AgentState, cx: Context): void {
 function expectPing(state: AgentState, cx: Context): void {
   cx.after('ping', state.pingTimeoutMs, () => {
     cx.log('warn', `no ping for ${state.pingTimeoutMs} ms`)
-    lookAnew(state, cx)
+    redetectLeader(state, cx)
   })
 }
 
@@ -180,7 +180,7 @@ function register(state: AgentState, leader: Leader, retryMs: number, cx: Contex
   const options = { timeoutMs: retryMaxMs }
   const { version } = state.ledger
   if (state.info.id === undefined) {
-    cx.ask(master, RegisterAgent, newcomer(state), options, (outcome) => {
+    cx.ask(master, RegisterAgent, firstRegistration(state), options, (outcome) => {
       if (!current()) return
       if (!outcome.ok) return refused(state, outcome.error, cx)
       state.ledger.reportedVersion = version
@@ -212,7 +212,7 @@ interface Admission {
 }
 
 /** Tasks and operations that the master expected but the agent did not list. */
-interface Doubts {
+interface Unreconciled {
   readonly reconcile: readonly TaskReference[]
   readonly reconcile_operations?: readonly OperationReference[]
 }
@@ -220,7 +220,7 @@ interface Doubts {
 function registered(
   state: AgentState,
   { agent_id, total_ping_timeout_ms }: Admission,
-  { reconcile, reconcile_operations = [] }: Doubts,
+  { reconcile, reconcile_operations = [] }: Unreconciled,
   cx: Context,
 ): void {
   // Further answers to these attempts are ignored.

@@ -9,35 +9,35 @@ import {
   unallocate,
 } from '../../../src/resources/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
-import { usageOf as countedIn } from '../../containers/index.ts'
-import { type Run, runIn } from '../../executor/index.ts'
-import { runOf } from '../disk/paths.ts'
+import { containerUsage as countedIn } from '../../containers/index.ts'
+import { type ContainerPaths, nestedPaths } from '../../executor/index.ts'
+import { runPaths } from '../disk/paths.ts'
 import { isLive } from '../phases.ts'
 import { type AgentState, type Executor, executorsOf } from '../state.ts'
 import { idsOf } from '../tasks/executors.ts'
 import { heldBy } from '../usage/held.ts'
 import { type ProcessUsage, usageIn } from '../usage/processes.ts'
-import type { Launched } from './launched/launched.ts'
+import type { LaunchedContainer } from './launched/state.ts'
 
 const mebibyte = 2 ** 20
 
-interface Shown {
-  readonly run: Run
+interface ListedContainer {
+  readonly run: ContainerPaths
   readonly document: Pick<ContainerState, 'container_id'> & Partial<ContainerState>
   readonly held: Resources
 }
 
 /** Optional additions to the containers of executors. */
-type Asked = NonNullable<Payload<typeof GetContainers>['get_containers']>
+type ListOptions = NonNullable<Payload<typeof GetContainers>['get_containers']>
 
 export async function containersOf(
   state: AgentState,
-  { show_nested = false, show_standalone = false }: Asked,
+  { show_nested = false, show_standalone = false }: ListOptions,
   cx: Context,
 ): Promise<ContainerState[]> {
   const live = executorsOf(state).filter(({ pid }) => pid !== undefined)
   const own = [...state.launched.containers.values()].filter(({ pid }) => pid !== undefined)
-  const isWanted = ({ note: { id } }: Launched) =>
+  const isWanted = ({ record: { id } }: LaunchedContainer) =>
     id.parent === undefined ? show_standalone : show_nested
   const shown = [
     ...live.flatMap((executor) => [
@@ -66,10 +66,10 @@ export async function containersOf(
   }))
 }
 
-function ofExecutor(state: AgentState, executor: Executor): Shown {
+function ofExecutor(state: AgentState, executor: Executor): ListedContainer {
   const { framework, info, container } = executor
   return {
-    run: runOf(state.options.work_dir, idsOf(state, executor)),
+    run: runPaths(state.options.work_dir, idsOf(state, executor)),
     document: {
       framework_id: { value: framework.id },
       executor_id: info.executor_id,
@@ -81,21 +81,21 @@ function ofExecutor(state: AgentState, executor: Executor): Shown {
 }
 
 /** Containers of the tasks in a group. */
-function ofTasks(state: AgentState, executor: Executor): Shown[] {
+function ofTasks(state: AgentState, executor: Executor): ListedContainer[] {
   const { run, document } = ofExecutor(state, executor)
   return [...executor.tasks.values()].filter(isLive).flatMap(({ info, statuses }) => {
     const container_status = statuses.at(-1)?.container_status
     const { container_id } = container_status ?? {}
     if (container_status === undefined || container_id?.parent === undefined) return []
     return {
-      run: runIn(run, container_id.value),
+      run: nestedPaths(run, container_id.value),
       document: { ...document, container_id, container_status },
       held: unallocate(resources(info.resources ?? [])),
     }
   })
 }
 
-function ofOperator({ note: { id, run, task }, status }: Launched): Shown {
+function ofOperator({ record: { id, run, task }, status }: LaunchedContainer): ListedContainer {
   const { container_status } = status ?? {}
   return {
     run,

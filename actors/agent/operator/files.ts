@@ -36,7 +36,7 @@ export function locateIn({ options, info, launched }: AgentState): Locate {
   const root = agentPath(options.work_dir, info.id?.value ?? '')
   return (path) => {
     const [, name = '', rest = ''] = /^\/containers\/([^/]+)(.*)$/s.exec(path) ?? []
-    const own = launched.containers.get(name)?.note.run.sandbox
+    const own = launched.containers.get(name)?.record.run.sandbox
     if (own !== undefined) return { path: posix.normalize(`${own}${rest}`), within: own }
     const asked = posix.normalize(path.startsWith('/frameworks/') ? `${root}${path}` : path)
     const within = runsOf(root, asked)
@@ -112,10 +112,10 @@ export async function listFiles(
 async function describe(
   disk: Disk,
   owners: Owners,
-  place: string,
+  realPath: string,
   path: string,
 ): Promise<FileInfo | undefined> {
-  const stat = await disk.stat(place)
+  const stat = await disk.stat(realPath)
   if (stat === undefined) return undefined
   const { links: nlink, size, mtimeMs, mode } = stat
   const mtime = { nanoseconds: Math.round(mtimeMs) * 1_000_000 }
@@ -136,14 +136,17 @@ export interface PartRequest {
 }
 
 /** The offset of a part that was requested by other means. */
-export type Begins = (place: string, file: FileStat) => number
+export type StartOffset = (realPath: string, file: FileStat) => number
 
 /** At most `bytesMax` bytes from `offset` on; none beyond the end. */
 export async function readFile(
   disk: Disk,
   locate: Locate,
   { path, offset: asked, length = Number.POSITIVE_INFINITY }: PartRequest,
-  { bytesMax = readFileBytesMax, begins }: { bytesMax?: number; begins?: Begins | undefined } = {},
+  {
+    bytesMax = readFileBytesMax,
+    begins,
+  }: { bytesMax?: number; begins?: StartOffset | undefined } = {},
 ): Promise<Result<FilePart, Failure>> {
   return attempt(path, async () => {
     const resolved = await resolve(disk, locate, path)

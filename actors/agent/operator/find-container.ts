@@ -8,28 +8,28 @@ import type { TaskStatus } from '../../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../../protocol/v1/task.ts'
 import {
   argvOf,
+  type ContainerPaths,
+  type ExecutorContext,
   hasOwnNetwork,
+  nestedPaths,
   networkOwner,
-  type Place,
   type Program,
   programOf,
-  type Run,
-  runIn,
 } from '../../executor/index.ts'
-import { runOf } from '../disk/paths.ts'
+import { runPaths } from '../disk/paths.ts'
 import { isLive } from '../phases.ts'
 import { type AgentState, type AgentTask, type Executor, executorsOf } from '../state.ts'
-import { idsOf, placeOf } from '../tasks/executors.ts'
-import { hasEnded, launchedOf, placeOfLaunched } from './launched/book.ts'
+import { executorContext, idsOf } from '../tasks/executors.ts'
+import { contextOfLaunched, hasEnded, launchedOf } from './launched/lifecycle.ts'
 
 export interface Container {
-  readonly run: Run
-  readonly place: Place
+  readonly run: ContainerPaths
+  readonly context: ExecutorContext
   /** Its command, if it has only one. */
   readonly task: TaskInfo | undefined
   readonly command: CommandInfo | undefined
   /** The container whose network it uses, if not the host's. */
-  readonly network: Run | undefined
+  readonly network: ContainerPaths | undefined
   /** Absent: an operator started it. */
   readonly executor?: Executor
 }
@@ -38,24 +38,24 @@ export interface Container {
 export function containerOf(state: AgentState, id: ContainerId): Container | undefined {
   const launched = launchedOf(state, id)
   if (launched !== undefined) {
-    const { note } = launched
-    const { run, task } = note
-    const network = note.network ?? (hasOwnNetwork(task.container) ? run : undefined)
-    const place = placeOfLaunched(state, note)
-    return hasEnded(launched) ? undefined : { run, place, task, command: task.command, network }
+    const { record } = launched
+    const { run, task } = record
+    const network = record.network ?? (hasOwnNetwork(task.container) ? run : undefined)
+    const context = contextOfLaunched(state, record)
+    return hasEnded(launched) ? undefined : { run, context, task, command: task.command, network }
   }
   const executor = executorOf(state, id)
   if (executor === undefined || !isLive(executor)) return undefined
-  const whole = runOf(state.options.work_dir, idsOf(state, executor))
+  const whole = runPaths(state.options.work_dir, idsOf(state, executor))
   const task = taskOf(executor, id)
   if (id.parent !== undefined && (task === undefined || !isLive(task))) return undefined
-  const run = id.parent === undefined ? whole : runIn(whole, id.value)
+  const run = id.parent === undefined ? whole : nestedPaths(whole, id.value)
   const own = task?.info.container ?? executor.info.container
   const owner = executor.info.type === 'DEFAULT' ? networkOwner(whole) : whole
   const shared = hasOwnNetwork(executor.info.container) ? owner : undefined
   return {
     run,
-    place: { ...placeOf(state, executor), sandbox: run.sandbox },
+    context: { ...executorContext(state, executor), sandbox: run.sandbox },
     task: task?.info,
     command: task?.info.command ?? executor.info.command,
     network: hasOwnNetwork(own) ? run : shared,
@@ -88,9 +88,9 @@ export function parentOf(state: AgentState, id: ContainerId) {
     : fail('NOT_FOUND', { kind: 'container', id: containerName(parent ?? id) })
 }
 
-/** How to start a command beside that of a container: in the same way, with another command. */
+/** The program for another command in a running container. */
 export function programIn(
-  { place, task, command: own }: Container,
+  { context, task, command: own }: Container,
   command: CommandInfo,
 ): Result<Program> {
   const variables = [
@@ -99,8 +99,8 @@ export function programIn(
   ]
   const user = command.user || own?.user
   const whole = { ...command, environment: { variables }, ...(user !== undefined && { user }) }
-  const ids = { agent_id: { value: place.agent_id }, task_id: { value: place.executor_id } }
-  const program = programOf({ name: '', ...ids, ...task, command: whole }, place)
+  const ids = { agent_id: { value: context.agent_id }, task_id: { value: context.executor_id } }
+  const program = programOf({ name: '', ...ids, ...task, command: whole }, context)
   const argv = argvOf(command)
   if (!program.ok) return program
   // The image's own command belongs to its task only.

@@ -12,7 +12,7 @@ import { concat, encodeFields } from '../../../protocol/splice.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { isLive } from '../phases.ts'
 import type { AgentState } from '../state.ts'
-import { type Begins, type FilePart, locateIn, readFile } from './files.ts'
+import { type FilePart, locateIn, readFile, type StartOffset } from './files.ts'
 import { offsetSince } from './output-times.ts'
 
 /** Maximum number of calls that wait at the ends of their files. */
@@ -31,15 +31,15 @@ type Answer = Result<Uint8Array, Failure>
 export interface Followers {
   count: number
   /** By timer: the file, and a function that checks it at once. */
-  readonly waiting: Map<string, { readonly path: string; readonly look: () => void }>
+  readonly waiting: Map<string, { readonly path: string; readonly poll: () => void }>
 }
 
 export const noFollowers = (): Followers => ({ count: 0, waiting: new Map() })
 
 /** A user has typed input for a task, and waits for its output. */
-export function hurry({ waiting }: Followers, framework: string, executor: string): void {
-  for (const { path, look } of waiting.values())
-    if (path.startsWith(`/frameworks/${framework}/executors/${executor}/`)) look()
+export function wakeFollowers({ waiting }: Followers, framework: string, executor: string): void {
+  for (const { path, poll } of waiting.values())
+    if (path.startsWith(`/frameworks/${framework}/executors/${executor}/`)) poll()
 }
 
 export function followFile(
@@ -65,14 +65,14 @@ export function followFile(
   // In JSON, bytes are Base64 text, a third longer.
   const bytesMax = Math.min(followFileBytesMax, format === 'json' ? Math.floor(room * 0.75) : room)
   const deadlineMs = cx.monotonic() + wait_ms
-  const begins: Begins | undefined =
+  const begins: StartOffset | undefined =
     since === undefined
       ? undefined
-      : (place, file) => offsetSince(state.outputTimes, place, file, since * 1000)
+      : (realPath, file) => offsetSince(state.outputTimes, realPath, file, since * 1000)
   const timer = `follow ${cx.newId()}`
 
   // Checks first whether the task has ended, so that its last output is included.
-  const look = (ended: boolean, pauseMs: number) =>
+  const poll = (ended: boolean, pauseMs: number) =>
     cx.job(
       () => readFile(cx.ports.disk, locate, request, { bytesMax, begins }),
       (outcome) => {
@@ -80,18 +80,18 @@ export function followFile(
         const part = outcome.value
         const isOver = cx.monotonic() >= deadlineMs
         if (part.ok && part.value.data.length > 0) return done(answerOf(part.value, false, format))
-        if (!ended && hasEnded(state, request)) return look(true, pauseMs)
+        if (!ended && hasEnded(state, request)) return poll(true, pauseMs)
         if (ended || isOver) return done(part.ok ? answerOf(part.value, ended, format) : part)
         const again = (delayMs: number, nextMs: number) =>
           cx.after(timer, delayMs, () => {
             followers.waiting.delete(timer)
-            look(false, nextMs)
+            poll(false, nextMs)
           })
         again(pauseMs, Math.min(2 * pauseMs, pauseMsMax))
-        followers.waiting.set(timer, { path: request.path, look: () => again(0, pauseMsMin) })
+        followers.waiting.set(timer, { path: request.path, poll: () => again(0, pauseMsMin) })
       },
     )
-  look(false, pauseMsMin)
+  poll(false, pauseMsMin)
 }
 
 function answerOf(part: FilePart, ended: boolean, format: Format): Answer {
@@ -111,7 +111,7 @@ function answerOf(part: FilePart, ended: boolean, format: Format): Answer {
 function hasEnded({ frameworks, launched }: AgentState, { path, task_id }: Request): boolean {
   const [, container] = /^\/containers\/([^/]+)\//.exec(path) ?? []
   const own = container === undefined ? undefined : launched.containers.get(container)
-  if (own !== undefined) return own.note.end !== undefined
+  if (own !== undefined) return own.record.end !== undefined
   const [, framework = '', executor = ''] =
     /\/frameworks\/([^/]+)\/executors\/([^/]+)\//.exec(path) ?? []
   const known = frameworks.get(framework)

@@ -8,13 +8,13 @@ import type { Disk } from '../../../src/runtime/index.ts'
 import type { AgentState } from '../state.ts'
 
 export async function prune(
-  { means }: Pick<AgentState, 'means'>,
+  { support }: Pick<AgentState, 'support'>,
   { prune_images }: Payload<typeof PruneImages>,
   disk: Disk,
 ): Promise<Result<ImagesPruned, Failure>> {
   // Images of type APPC have no name of docker. No container can use them.
   const excluded = (prune_images?.excluded_images ?? []).flatMap(({ docker }) => docker?.name ?? [])
-  const freed = await pruneImages(means.images.store, excluded, disk)
+  const freed = await pruneImages(support.images.store, excluded, disk)
   if (!freed.ok) return fail('INVALID_MESSAGE', { problem: `excluded_images: ${freed.error}` })
   return ok({ freed_bytes: freed.value })
 }

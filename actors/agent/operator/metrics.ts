@@ -12,7 +12,7 @@ export async function agentMetrics(state: AgentState, cx: Context): Promise<Metr
   const values = { ...ownMetrics(state, cx.monotonic()), ...state.counts }
   const { host, disk } = cx.ports
   const system = { ...(await loadOf(disk)), ...(await memoryOf(disk, host.memory())) }
-  const storage = await storageMetrics(state.means, disk)
+  const storage = await storageMetrics(state.support, disk)
   const all = { ...values, 'system/cpus_total': host.cpus(), ...system, ...storage }
   return Object.entries(all).map(([name, value]) => ({ name, value }))
 }

@@ -24,7 +24,7 @@ import { agentStateDocument, agentTasks, operationDocuments } from '../documents
 import { type AgentState, agentId } from '../state.ts'
 import { containersOf } from './containers.ts'
 import { listFiles, locateIn, readFile } from './files.ts'
-import { followFile, hurry, noFollowers } from './follow.ts'
+import { followFile, noFollowers, wakeFollowers } from './follow.ts'
 import { prune } from './images.ts'
 import { type ContainerCall, callContainer } from './launched/calls.ts'
 import { agentMetrics } from './metrics.ts'
@@ -45,7 +45,7 @@ export function listen(state: AgentState, cx: Context): void {
   const lists = noLists()
   const followers = noFollowers()
   const sessions = noSessions(({ framework, info }) =>
-    hurry(followers, framework.id, info.executor_id.value),
+    wakeFollowers(followers, framework.id, info.executor_id.value),
   )
   let files = 0
   const subject = subjects(cx.cluster).agentCall(agentId(state))

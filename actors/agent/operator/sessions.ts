@@ -1,5 +1,5 @@
 /**
- * Calls about sessions: commands that users run beside tasks, and their input (see
+ * Calls about sessions: commands that users run in containers, and their input (see
  * actors/containers/exec).
  */
 import { containerPath } from '../../../protocol/container-names.ts'
@@ -21,12 +21,12 @@ import {
   findInput,
   findSession,
   forgetSession,
-  type Inlet,
+  type InputChunk,
   openSession,
-  type Piece,
   readSession,
   type Session,
-  wake,
+  type StdinPipe,
+  wakeReader,
   writeSession,
 } from '../../containers/index.ts'
 import type { AgentState, Executor } from '../state.ts'
@@ -46,16 +46,16 @@ const keptMs = 60_000
 const frameBytes = 1024
 const share = 0.37
 
-export interface Open {
+export interface TrackedSession {
   readonly session: Session
   exitCode: number | undefined
   /** Checks the outputs at once if a reader is waiting, because the user has typed something. */
-  hurry: () => void
+  wake: () => void
 }
 
 export interface Sessions {
   /** The sessions known since the agent started, by id. */
-  readonly open: Map<string, Open>
+  readonly open: Map<string, TrackedSession>
   /** Those being opened, with the callers that wait for it. */
   readonly opening: Map<string, Respond[]>
   /** Number of the last piece of input. */
@@ -81,11 +81,11 @@ export function callSession(
 ) {
   if (call.type === 'OPEN_SESSION') return open(state, sessions, call.open_session, cx, respond)
   const id = call.type === 'READ_SESSION' ? call.read_session : call.write_session
-  const use = (found: Open) => {
+  const use = (found: TrackedSession) => {
     if (call.type === 'READ_SESSION') read(found, call.read_session, cx, respond)
     // It has lost its reader.
-    else if (found.exitCode !== undefined) respond(taken(true))
-    else write(sessions, found.session, call.write_session, cx, respond, () => found.hurry())
+    else if (found.exitCode !== undefined) respond(writeResponse(true))
+    else write(sessions, found.session, call.write_session, cx, respond, () => found.wake())
   }
   const own = call.type === 'WRITE_SESSION' ? containerOf(state, id.container_id) : undefined
   if (own !== undefined && call.type === 'WRITE_SESSION')
@@ -112,7 +112,7 @@ export function findOpen(
   sessions: Sessions,
   id: Id,
   cx: Context,
-  then: (found: Result<Open, Failure>) => void,
+  then: (found: Result<TrackedSession, Failure>) => void,
 ) {
   const known = sessions.open.get(keyOf(id))
   if (known !== undefined) return then(ok(known))
@@ -123,7 +123,8 @@ export function findOpen(
     () => findSession(parent.value.run, value, cx.ports),
     (outcome) => {
       if (!outcome.ok) then(fail('INTERNAL', { reason: outcome.error.message }))
-      else if (outcome.value !== undefined) then(ok(enter(sessions, keyOf(id), outcome.value, cx)))
+      else if (outcome.value !== undefined)
+        then(ok(trackSession(sessions, keyOf(id), outcome.value, cx)))
       else then(fail('NOT_FOUND', { kind: 'session', id: value }))
     },
   )
@@ -166,21 +167,26 @@ function open(
     () => openSession(run, container_id.value, program.value, window, cx.ports),
     (outcome) => {
       sessions.opening.delete(key)
-      if (outcome.ok) enter(sessions, key, outcome.value, cx)
+      if (outcome.ok) trackSession(sessions, key, outcome.value, cx)
       const answer = outcome.ok ? ok({}) : fail('SESSION_FAILED', { reason: outcome.error.message })
       for (const each of waiting) each(answer)
     },
   )
 }
 
-function enter(sessions: Sessions, key: string, session: Session, cx: Context): Open {
-  const entered: Open = { session, exitCode: undefined, hurry: () => undefined }
+function trackSession(
+  sessions: Sessions,
+  key: string,
+  session: Session,
+  cx: Context,
+): TrackedSession {
+  const entered: TrackedSession = { session, exitCode: undefined, wake: () => undefined }
   sessions.open.set(key, entered)
   cx.job(
     () => exitCodeOf(session, cx.ports),
     (outcome) => {
       entered.exitCode = outcome.ok ? outcome.value : -1
-      entered.hurry()
+      entered.wake()
       cx.after(`session ${key}`, keptMs, () => {
         sessions.open.delete(key)
         cx.job(() => forgetSession(session, cx.ports))
@@ -191,7 +197,7 @@ function enter(sessions: Sessions, key: string, session: Session, cx: Context): 
 }
 
 function read(
-  found: Open,
+  found: TrackedSession,
   request: Payload<typeof ReadSession>['read_session'],
   cx: Context,
   respond: Respond,
@@ -200,11 +206,11 @@ function read(
   const deadlineMs = cx.monotonic() + (request.wait_ms ?? 0)
   const timer = `session ${cx.newId()}`
   const bytesMax = Math.floor((cx.maxPayload - frameBytes) * share)
-  if (found.exitCode === undefined) wake(session, cx.ports)
-  const look = (pauseMs: number) => {
+  if (found.exitCode === undefined) wakeReader(session, cx.ports)
+  const poll = (pauseMs: number) => {
     // Checked before the outputs are read, so that the last output is included.
     const exit_code = found.exitCode
-    found.hurry = () => undefined
+    found.wake = () => undefined
     cx.job(
       () => readSession(session, request, bytesMax, cx.ports),
       (outcome) => {
@@ -212,9 +218,9 @@ function read(
         const { stdout, stderr } = outcome.value
         const isEmpty = stdout.length + stderr.length === 0
         if (isEmpty && exit_code === undefined && cx.monotonic() < deadlineMs) {
-          const again = (nextMs: number) => () => look(nextMs)
+          const again = (nextMs: number) => () => poll(nextMs)
           cx.after(timer, pauseMs, again(Math.min(2 * pauseMs, pauseMsMax)))
-          found.hurry = () => cx.after(timer, 0, again(pauseMsMin))
+          found.wake = () => cx.after(timer, 0, again(pauseMsMin))
           return
         }
         const end = isEmpty && exit_code !== undefined && { exit_code }
@@ -223,29 +229,29 @@ function read(
       },
     )
   }
-  look(pauseMsMin)
+  poll(pauseMsMin)
 }
 
 function write(
   sessions: Sessions,
-  inlet: Inlet,
+  stdin: StdinPipe,
   request: Payload<typeof WriteSession>['write_session'],
   cx: Context,
   respond: Respond,
-  hurry: () => void,
+  wake: () => void,
 ) {
-  const piece = pieceOf(request)
-  if (piece === undefined)
+  const chunk = chunkOf(request)
+  if (chunk === undefined)
     return respond(fail('INVALID_MESSAGE', { problem: 'write_session: needs one kind of input' }))
   // Larger than all numbers from before the restart.
   sessions.written = Math.max(sessions.written + 1, Math.round(cx.now() * 1000))
   const number = sessions.written
   cx.job(
-    () => writeSession(inlet, piece, number, cx.ports, request.piece),
+    () => writeSession(stdin, chunk, number, cx.ports, request.piece),
     (outcome) => {
       if (!outcome.ok) return respond(fail('INTERNAL', { reason: outcome.error.message }))
-      respond(taken(outcome.value))
-      hurry()
+      respond(writeResponse(outcome.value))
+      wake()
     },
   )
 }
@@ -253,7 +259,7 @@ function write(
 /** Repeats the input, like a client, until the command has accepted it. */
 export function signalSession(
   sessions: Sessions,
-  found: Open,
+  found: TrackedSession,
   signal: ProcessSignal,
   cx: Context,
   respond: Respond,
@@ -274,23 +280,23 @@ export function signalSession(
       )
   }
   const request = { container_id: { value: found.session.name }, signal: name }
-  write(sessions, found.session, request, cx, again, () => found.hurry())
+  write(sessions, found.session, request, cx, again, () => found.wake())
 }
 
 const sessionSignals = ['HUP', 'INT', 'QUIT', 'KILL', 'TERM'] as const
 
-function taken(is: boolean) {
+function writeResponse(is: boolean) {
   return ok({ type: 'WRITE_SESSION', write_session: { taken: is, repeatable: true } })
 }
 
 /** The value of the only field that is set. */
-function pieceOf(request: Payload<typeof WriteSession>['write_session']): Piece | undefined {
+function chunkOf(request: Payload<typeof WriteSession>['write_session']): InputChunk | undefined {
   const { data, close, tty_info, signal, end } = request
-  const pieces: Piece[] = []
-  if (data !== undefined) pieces.push({ type: 'data', data })
-  if (close) pieces.push({ type: 'close' })
-  if (tty_info?.window_size) pieces.push({ type: 'window', ...tty_info.window_size })
-  if (signal !== undefined) pieces.push({ type: 'signal', name: signal })
-  if (end) pieces.push({ type: 'end' })
-  return pieces.length === 1 ? pieces[0] : undefined
+  const chunks: InputChunk[] = []
+  if (data !== undefined) chunks.push({ type: 'data', data })
+  if (close) chunks.push({ type: 'close' })
+  if (tty_info?.window_size) chunks.push({ type: 'window', ...tty_info.window_size })
+  if (signal !== undefined) chunks.push({ type: 'signal', name: signal })
+  if (end) chunks.push({ type: 'end' })
+  return chunks.length === 1 ? chunks[0] : undefined
 }

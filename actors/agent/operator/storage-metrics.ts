@@ -1,9 +1,9 @@
 /** Metrics of what containers share on the disk, under Mesos' names: downloads and disk quotas. */
 import type { Disk } from '../../../src/runtime/index.ts'
-import type { Means } from '../../containers/index.ts'
+import type { HostSupport } from '../../containers/index.ts'
 
 export async function storageMetrics(
-  { fetcher, disk: { quotas } }: Means,
+  { fetcher, disk: { quotas } }: HostSupport,
   disk: Disk,
 ): Promise<Record<string, number>> {
   const listed = (directory: string) => disk.list(directory).catch(() => [])

@@ -1,11 +1,11 @@
 /** Checks the outputs of live tasks regularly, for output-times.ts. */
 import type { Context } from '../../../src/runtime/index.ts'
-import { runOf } from '../disk/paths.ts'
+import { runPaths } from '../disk/paths.ts'
 import { isLive } from '../phases.ts'
 import { type AgentState, agentId, executorsOf } from '../state.ts'
-import { note } from './output-times.ts'
+import { recordLength } from './output-times.ts'
 
-/** Maximum number of tasks in one round. With more tasks the notes are further apart. */
+/** Maximum number of tasks in one round. With more tasks the samples are further apart. */
 const tasksPerRound = 100
 /** Number of ended tasks whose files are remembered. */
 const endedMax = 2000
@@ -19,14 +19,14 @@ export function watchOutputs(state: AgentState, cx: Context): void {
 function round(state: AgentState, from: number, cx: Context): void {
   const live = executorsOf(state).filter(isLive)
   const first = from < live.length ? from : 0
-  const places = live.slice(first, first + tasksPerRound).map((executor) => {
+  const sandboxes = live.slice(first, first + tasksPerRound).map((executor) => {
     const ids = {
       ...{ agent: agentId(state), framework: executor.framework.id },
       ...{ executor: executor.info.executor_id.value, container: executor.container },
     }
-    return runOf(state.options.work_dir, ids).sandbox
+    return runPaths(state.options.work_dir, ids).sandbox
   })
-  const paths = places.flatMap((place) => [`${place}/stdout`, `${place}/stderr`])
+  const paths = sandboxes.flatMap((sandbox) => [`${sandbox}/stdout`, `${sandbox}/stderr`])
   const { disk } = cx.ports
   const atMs = cx.now()
   cx.job(
@@ -34,7 +34,7 @@ function round(state: AgentState, from: number, cx: Context): void {
     (outcome) => {
       const stats = outcome.ok ? outcome.value : []
       for (const [index, stat] of stats.entries())
-        if (stat !== undefined) note(state.outputTimes, paths[index]!, stat, atMs)
+        if (stat !== undefined) recordLength(state.outputTimes, paths[index]!, stat, atMs)
       while (state.outputTimes.size > 2 * live.length + endedMax)
         state.outputTimes.delete(state.outputTimes.keys().next().value!)
       cx.after('outputs', state.options.output_times_interval_ms, () =>

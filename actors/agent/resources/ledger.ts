@@ -22,7 +22,7 @@ import {
   unallocate,
   unallocatedOperation,
 } from '../../../src/resources/index.ts'
-import { placeOf, type VolumePlace, volumeProblem } from './volumes.ts'
+import { type VolumeLocation, volumeLocation, volumeProblem } from './volumes.ts'
 
 export interface Ledger {
   /** Without allocation. */
@@ -42,8 +42,8 @@ export interface Ledger {
   /** Acknowledged since then, by uuid in hex. */
   readonly acknowledged: Set<string>
   /** Volumes to remove and to create with the next write, by path. */
-  readonly remove: Map<string, VolumePlace>
-  readonly make: Map<string, VolumePlace>
+  readonly remove: Map<string, VolumeLocation>
+  readonly make: Map<string, VolumeLocation>
   /** Functions to call after the current write, and after the next one. */
   waiting: Array<() => void>
   waitingNext: Array<() => void>
@@ -101,7 +101,7 @@ export function unknownResources(
  * Applies an operation to the ledger, or returns why it is refused. `used` is the total of live
  * tasks and executors, without allocation.
  */
-export function carryOut(
+export function applyToLedger(
   ledger: Ledger,
   workDir: string,
   { info, resource_version }: Pick<Payload<typeof ApplyOperation>, 'info' | 'resource_version'>,
@@ -130,13 +130,13 @@ export function carryOut(
   if (!result.ok) return error(formatFault(result.error))
   ledger.total = result.value
   for (const volume of gone) {
-    const place = placeOf(workDir, volume)
-    ledger.make.delete(place.path)
-    ledger.remove.set(place.path, place)
+    const location = volumeLocation(workDir, volume)
+    ledger.make.delete(location.path)
+    ledger.remove.set(location.path, location)
   }
   for (const volume of made) {
-    const place = placeOf(workDir, volume)
-    ledger.make.set(place.path, place)
+    const location = volumeLocation(workDir, volume)
+    ledger.make.set(location.path, location)
   }
   return ok(undefined)
 }

@@ -17,7 +17,7 @@ import { isLive } from '../phases.ts'
 import { type AgentState, agentId, executorsOf } from '../state.ts'
 import { heldBy } from '../usage/held.ts'
 import {
-  carryOut,
+  applyToLedger,
   checkpointed,
   hex,
   type Ledger,
@@ -32,7 +32,7 @@ export const operations = {
     const { ledger, options } = state
     // Never twice, since a broker's messages might be repeated.
     if (ledger.operations.has(hex(request.operation_uuid.value))) return
-    const done = carryOut(ledger, options.work_dir, request, () => used(state))
+    const done = applyToLedger(ledger, options.work_dir, request, () => used(state))
     record(state, request, request.info, done.ok ? undefined : done.error, cx)
     // The master has assumed its success, and perhaps based other operations on it, which are void.
     if (!done.ok && done.error.state === 'OPERATION_ERROR') reportResources(state, cx)

@@ -6,17 +6,17 @@ import { posix } from 'node:path'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { isPersistentVolume, reservationRole } from '../../../src/resources/index.ts'
 import { type Disk, DiskError } from '../../../src/runtime/index.ts'
-import { makeInside } from '../../containers/index.ts'
+import { makeInSandbox } from '../../containers/index.ts'
 
 /** The directory of a volume. */
-export interface VolumePlace {
+export interface VolumeLocation {
   readonly path: string
   /** It is the root of a file system, which remains after the volume is destroyed. */
   readonly mounted: boolean
 }
 
 /** The directory of a volume. Roles contain no blanks, so a blank replaces each `/`. */
-export function placeOf(workDir: string, volume: Resource): VolumePlace {
+export function volumeLocation(workDir: string, volume: Resource): VolumeLocation {
   const { persistence, source } = volume.disk ?? {}
   if (source?.type === 'MOUNT') {
     return { path: posix.resolve(workDir, source.mount?.root ?? ''), mounted: true }
@@ -37,8 +37,8 @@ export function volumeProblem({ disk, provider_id }: Resource): string | undefin
 
 /** Volumes to remove, and then volumes to create. Both may be repeated after a crash. */
 export interface VolumeChanges {
-  readonly remove: readonly VolumePlace[]
-  readonly make: readonly VolumePlace[]
+  readonly remove: readonly VolumeLocation[]
+  readonly make: readonly VolumeLocation[]
 }
 
 /** The directories around a volume's own: role, `roles`, `volumes`. */
@@ -105,14 +105,14 @@ export async function requireVolumes(
   list: readonly Resource[],
 ): Promise<void> {
   for (const volume of list.filter(isPersistentVolume)) {
-    const { path } = placeOf(workDir, volume)
+    const { path } = volumeLocation(workDir, volume)
     if ((await disk.stat(path)) !== undefined) continue
     const id = volume.disk?.persistence?.id
     throw new MissingVolume(`the directory of the volume ${id} is missing: ${path}`)
   }
 }
 
-export interface Viewer {
+export interface VolumeConsumer {
   readonly workDir: string
   readonly sandbox: string
   /** The user that it runs as, if not the agent's. */
@@ -125,13 +125,13 @@ export interface Viewer {
  */
 export async function linkVolumes(
   disk: Disk,
-  { workDir, sandbox, owner }: Viewer,
+  { workDir, sandbox, owner }: VolumeConsumer,
   list: readonly Resource[],
 ): Promise<void> {
   for (const volume of list.filter(isPersistentVolume)) {
     const link = posix.join(sandbox, volume.disk?.volume?.container_path ?? '')
-    const { path } = placeOf(workDir, volume)
-    await makeInside({ disk, sandbox, owner }, posix.dirname(link))
+    const { path } = volumeLocation(workDir, volume)
+    await makeInSandbox({ disk, sandbox, owner }, posix.dirname(link))
     if (owner !== undefined && volume.shared === undefined) await disk.giveTo(path, owner)
     try {
       // The user may have no access to the directories above the work directory, so the link starts

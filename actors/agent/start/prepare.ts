@@ -29,10 +29,10 @@ import {
 import { type Disk, DiskError, type Ports } from '../../../src/runtime/index.ts'
 import { type Access, readAccess } from '../../../src/security/acl/index.ts'
 import {
+  type ContainerOptions,
+  detectHostSupport,
   featureDocuments,
-  findMeans,
-  type Means,
-  type MeansOptions,
+  type HostSupport,
 } from '../../containers/index.ts'
 import { readCheckpoints } from '../disk/checkpoints.ts'
 import { metaPath } from '../disk/paths.ts'
@@ -41,14 +41,14 @@ import { readCheckpointed } from '../resources/ledger-store.ts'
 import { loadEstimator, type ResourceEstimator } from '../usage/estimators.ts'
 import { loadController, type QosController } from '../usage/qos.ts'
 import { usedBy, withHeld } from './detected.ts'
-import { openPatiently, type PatientStore } from './patient-store.ts'
-import { makeRoom } from './room.ts'
+import { reclaimDisk } from './reclaim-disk.ts'
+import { openWithRetry, type RetryingStore } from './retrying-store.ts'
 
 export interface AgentArgs {
   readonly options: AgentOptions
   /** Without an id, which is on disk or comes from the master. */
   readonly info: AgentInfo
-  readonly store: PatientStore
+  readonly store: RetryingStore
   readonly bootId: string
   /**
    * Its settings differ from those of the agent on this disk, so it becomes a new agent after a
@@ -57,15 +57,15 @@ export interface AgentArgs {
   readonly differs: boolean
   readonly estimator: ResourceEstimator
   readonly controller: QosController
-  /** The means for containers. */
-  readonly means: Means
+  /** What the host supports for containers. */
+  readonly support: HostSupport
   /** Access rules. Absent: everything is allowed. */
   readonly access?: Access
 }
 
 /** @throws MesetaError with the sentence for the operator */
 export async function prepareAgent(
-  given: AgentOptions & MeansOptions,
+  given: AgentOptions & ContainerOptions,
   ports: Ports,
 ): Promise<AgentArgs> {
   const options = {
@@ -73,10 +73,10 @@ export async function prepareAgent(
     work_dir: resolve(given.work_dir),
     ip: checkedAddress('ip', given.ip) || ports.host.ip(),
   }
-  const means = await findMeans(options, ports)
-  if (!means.ok) throw new MesetaError('USAGE', { problem: means.error })
-  const features = featureDocuments(means.value.missing)
-  const gpus = means.value.gpus.devices.length
+  const support = await detectHostSupport(options, ports)
+  if (!support.ok) throw new MesetaError('USAGE', { problem: support.error })
+  const features = featureDocuments(support.value.missing)
+  const gpus = support.value.gpus.devices.length
   const { measured, ...described } = await describeAgent(options, gpus, ports)
   const plugIns = await loadPlugIns(options)
   const access = await readAccess(options, ports.disk)
@@ -90,13 +90,14 @@ export async function prepareAgent(
     const info = { ...withHeld(described.info, measured, held), features }
     const former = known.leaving ? undefined : known.info
     const difference = former && differenceOf(former, info, measured)
-    const objection = misfitOf(info, checkpointed) ?? (isSameBoot ? difference : undefined)
-    if (objection !== undefined) {
+    const incompatibility =
+      checkpointedResourcesProblem(info, checkpointed) ?? (isSameBoot ? difference : undefined)
+    if (incompatibility !== undefined) {
       const agent_id = known.info?.id?.value ?? 'a new agent'
-      throw new MesetaError('INCOMPATIBLE_AGENT', { agent_id, difference: objection })
+      throw new MesetaError('INCOMPATIBLE_AGENT', { agent_id, difference: incompatibility })
     }
     const differs = difference !== undefined
-    return { options, info, store, bootId, differs, means: means.value, access, ...plugIns }
+    return { options, info, store, bootId, differs, support: support.value, access, ...plugIns }
   } catch (error) {
     await store.close()
     throw error
@@ -200,14 +201,14 @@ async function detect(options: AgentOptions, { host, disk }: Ports) {
   }
 }
 
-async function openStore(workDir: string, ports: Ports): Promise<PatientStore> {
+async function openStore(workDir: string, ports: Ports): Promise<RetryingStore> {
   const path = metaPath(workDir)
-  const place = {
+  const opener = {
     open: async () => openChecksummed(await ports.storage.open(path), path),
-    makeRoom: () => makeRoom(workDir, ports),
+    reclaimDisk: () => reclaimDisk(workDir, ports),
   }
   try {
-    return await openPatiently(place, ports)
+    return await openWithRetry(opener, ports)
   } catch (error) {
     if (error instanceof DiskError && error.code === 'EXISTS') {
       const problem = `the work directory ${workDir} is in use by another agent`
@@ -226,7 +227,10 @@ function storageFailed(path: string, error: unknown): MesetaError {
  * Why resources that were reserved or made into volumes are no longer available; undefined if they
  * are.
  */
-function misfitOf(info: AgentInfo, checkpointed: readonly Resource[]): string | undefined {
+function checkpointedResourcesProblem(
+  info: AgentInfo,
+  checkpointed: readonly Resource[],
+): string | undefined {
   const flags = resources(info.resources ?? [])
   const total = applyCheckpointed(flags, resources(checkpointed))
   return total.ok ? undefined : total.error.message
@@ -249,10 +253,10 @@ function differenceOf(
   const [had, has] = [textOf(set(before)), textOf(set(now))]
   if (had.replaceAll(' ', '') !== has.replaceAll(' ', ''))
     return `its resources changed from ${had} to ${has}`
-  const knew = before.attributes ?? []
-  const knows = now.attributes ?? []
-  if (!equalAttributes(knew.map(withoutSpaces), knows.map(withoutSpaces))) {
-    return `its attributes changed from '${formatAttributes(knew)}' to '${formatAttributes(knows)}'`
+  const oldAttributes = before.attributes ?? []
+  const newAttributes = now.attributes ?? []
+  if (!equalAttributes(oldAttributes.map(withoutSpaces), newAttributes.map(withoutSpaces))) {
+    return `its attributes changed from '${formatAttributes(oldAttributes)}' to '${formatAttributes(newAttributes)}'`
   }
   const [was, is] = [formatFaultDomain(before.domain), formatFaultDomain(now.domain)]
   if (was !== is) return `its fault domain changed from '${was}' to '${is}'`

@@ -15,28 +15,28 @@ import {
   commandExecutor,
   customExecutor,
   destroy,
+  type ExecutorContext,
   groupExecutor,
-  type Place,
 } from '../../executor/index.ts'
 import { moveExecutor, moveTask } from '../books.ts'
 import { putExecutor } from '../disk/checkpoints.ts'
-import { type RunIds, runOf } from '../disk/paths.ts'
-import { endedOfLaunched, endNested, reportedOfLaunched } from '../operator/launched/book.ts'
+import { type RunIds, runPaths } from '../disk/paths.ts'
+import { endNested, onLaunchedEnded, onLaunchedStatus } from '../operator/launched/lifecycle.ts'
 import { isEnding, isLive } from '../phases.ts'
 import { type AgentState, type AgentTask, agentId, type Executor } from '../state.ts'
 import { dropLost } from './lost-tasks.ts'
 import { end, event } from './orders.ts'
 import { endedWith } from './outcomes.ts'
-import { endTask, reported } from './statuses.ts'
+import { endTask, onStatusReported } from './statuses.ts'
 
 export const executors = {
   REPORT_STATUS(state: AgentState, body: Payload<typeof ReportStatus>, cx: Context): void {
     const executor = find(state, body)
     if (executor === undefined) {
-      reportedOfLaunched(state, body, cx)
+      onLaunchedStatus(state, body, cx)
       return
     }
-    reported(state, executor, body.status, cx)
+    onStatusReported(state, executor, body.status, cx)
     const { container_id } = body.status.container_status ?? {}
     if (container_id && isTerminal(body.status.state)) endNested(state, container_id, cx)
   },
@@ -47,12 +47,12 @@ export const executors = {
   },
   EXECUTOR_SUBSCRIBED(state: AgentState, body: Payload<typeof ExecutorSubscribed>, cx: Context) {
     const executor = find(state, body)
-    if (executor !== undefined) subscribed(state, executor, body, cx)
+    if (executor !== undefined) onSubscribed(state, executor, body, cx)
   },
   EXECUTOR_ENDED(state: AgentState, body: Payload<typeof ExecutorEnded>, cx: Context): void {
     const executor = find(state, body)
-    if (executor !== undefined) ended(state, executor, body, cx)
-    else endedOfLaunched(state, body.executor_id.value, cx)
+    if (executor !== undefined) onExecutorEnded(state, executor, body, cx)
+    else onLaunchedEnded(state, body.executor_id.value, cx)
   },
 }
 
@@ -72,8 +72,7 @@ export function idsOf(state: AgentState, executor: Executor): RunIds {
   }
 }
 
-/** The place of an executor, and its framework. */
-export function placeOf(state: AgentState, executor: Executor): Place {
+export function executorContext(state: AgentState, executor: Executor): ExecutorContext {
   const { options } = state
   const grace = executor.info.shutdown_grace_period
   return {
@@ -81,11 +80,11 @@ export function placeOf(state: AgentState, executor: Executor): Place {
     framework: executor.framework.info,
     switchUser: options.switch_user,
     executor_id: executor.info.executor_id.value,
-    sandbox: runOf(options.work_dir, idsOf(state, executor)).sandbox,
+    sandbox: runPaths(options.work_dir, idsOf(state, executor)).sandbox,
     shutdownGraceMs: grace ? grace.nanoseconds / 1e6 : options.executor_shutdown_grace_ms,
     recoveryTimeoutMs: options.recovery_timeout_ms,
     subscriptionBackoffMs: options.executor_reregistration_timeout_ms,
-    means: state.means,
+    support: state.support,
   }
 }
 
@@ -97,13 +96,13 @@ export function startExecutor(
   cx: Context,
 ): void {
   const { options } = state
-  const run = runOf(options.work_dir, idsOf(state, executor))
-  const place = placeOf(state, executor)
-  const shared = { owner: cx.self, place, container_id: executor.container, run }
+  const run = runPaths(options.work_dir, idsOf(state, executor))
+  const context = executorContext(state, executor)
+  const shared = { owner: cx.self, context, container_id: executor.container, run }
   const outputBytesMax = options.task_output_max * 1e6
   if (executor.info.type === 'DEFAULT') {
     const live = recovered ? [...executor.tasks.values()].filter(isLive) : []
-    const tasks = live.map((task) => ({ task: task.info, ...formerLife(task) }))
+    const tasks = live.map((task) => ({ task: task.info, ...recoveredStatuses(task) }))
     const { container, resources } = executor.info
     executor.pid = cx.spawn(
       groupExecutor({ ...shared, outputBytesMax, container, resources, tasks }),
@@ -138,13 +137,13 @@ export function startExecutor(
       ...shared,
       outputBytesMax,
       task: task.info,
-      ...(recovered ? formerLife(task) : {}),
+      ...(recovered ? recoveredStatuses(task) : {}),
     }),
   )
 }
 
 /** The statuses that a command task reported before its agent restarted. */
-function formerLife({ statuses, state }: AgentTask) {
+function recoveredStatuses({ statuses, state }: AgentTask) {
   const running = statuses.find((status) => status.state === 'TASK_RUNNING')?.timestamp
   return {
     recovered: statuses.length === 0 ? 'NONE' : state,
@@ -153,7 +152,7 @@ function formerLife({ statuses, state }: AgentTask) {
 }
 
 /** An executor has subscribed, for the first time or again. */
-function subscribed(
+function onSubscribed(
   state: AgentState,
   executor: Executor,
   body: Payload<typeof ExecutorSubscribed>,
@@ -165,7 +164,7 @@ function subscribed(
     return
   }
   moveExecutor(state, executor, 'running')
-  for (const status of body.unacknowledged_updates) reported(state, executor, status, cx)
+  for (const status of body.unacknowledged_updates) onStatusReported(state, executor, status, cx)
   dropLost(state, executor, body, cx)
   if (!executor.used && !hasWork(executor)) {
     end(state, executor, cx)
@@ -227,25 +226,30 @@ function use(state: AgentState, executor: Executor, cx: Context): void {
 /**
  * Its actor crashed and nobody watches the container any more, so it is found again and destroyed.
  */
-export function actorCrashed(state: AgentState, executor: Executor, detail: string, cx: Context) {
+export function onExecutorCrashed(
+  state: AgentState,
+  executor: Executor,
+  detail: string,
+  cx: Context,
+) {
   cx.log('error', 'executor actor crashed', {
     executor: executor.info.executor_id.value,
     detail,
   })
   moveExecutor(state, executor, 'terminating')
-  const run = runOf(state.options.work_dir, idsOf(state, executor))
+  const run = runPaths(state.options.work_dir, idsOf(state, executor))
   cx.job(
     () => destroy(run, cx.ports),
     (outcome) => {
       if (!outcome.ok) throw outcome.error
       const message = `the executor actor crashed: ${detail}`
-      ended(state, executor, { status: -1, cause: { message } }, cx)
+      onExecutorEnded(state, executor, { status: -1, cause: { message } }, cx)
     },
   )
 }
 
 /** The container of an executor has ended, and its tasks with it. */
-function ended(
+function onExecutorEnded(
   state: AgentState,
   executor: Executor,
   end: Pick<Payload<typeof ExecutorEnded>, 'status' | 'cause'>,
@@ -257,13 +261,13 @@ function ended(
   for (const task of [...executor.tasks.values()]) {
     if (!framework.terminating && isLive(task)) endTask(state, task, endedWith(executor, end), cx)
   }
-  if (!command) tellExited(state, framework.id, info.executor_id, end.status, cx)
+  if (!command) reportExited(state, framework.id, info.executor_id, end.status, cx)
 }
 
 /**
  * Tells the master to free the resources of an executor that has ended or never ran (status -1).
  */
-export function tellExited(
+export function reportExited(
   state: AgentState,
   framework: string,
   executor_id: ExecutorId,

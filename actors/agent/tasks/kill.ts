@@ -13,7 +13,7 @@ import { CleanUpStreams, ResumeUpdates } from '../../../protocol/updates.ts'
 import type { KillPolicy } from '../../../protocol/v1/command.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { terminateFramework } from '../books.ts'
-import { deleteTask, putFramework, putLeaving, putOver } from '../disk/checkpoints.ts'
+import { deleteTask, putFramework, putFrameworkEnded, putLeaving } from '../disk/checkpoints.ts'
 import { isLive, isUndelivered } from '../phases.ts'
 import { resendOperations } from '../resources/operations.ts'
 import type { AgentState, AgentTask, Executor, Framework } from '../state.ts'
@@ -143,7 +143,7 @@ export function shutDownFramework(state: AgentState, framework: Framework, cx: C
   // Written first. If it were recovered without its stream, a task would start again or end twice.
   const over = [...framework.tasks.values()].filter((task) => !isLive(task))
   const operations = over.map(({ info }) => deleteTask(framework.id, info.task_id.value))
-  cx.job(() => state.store.commit([putOver(framework.id), ...operations]))
+  cx.job(() => state.store.commit([putFrameworkEnded(framework.id), ...operations]))
   if (state.updates !== undefined) {
     cx.send(state.updates, CleanUpStreams, { framework_id: { value: framework.id } })
   }

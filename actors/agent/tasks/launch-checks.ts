@@ -11,7 +11,7 @@ import { idProblem } from '../../../protocol/v1/ids.ts'
 import type { TaskState, TaskStatus } from '../../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../../protocol/v1/task.ts'
 import { withoutInput } from '../../../src/containers/exec/input.ts'
-import { problemOf, sharedNetworkProblem } from '../../containers/index.ts'
+import { containerProblem, sharedNetworkProblem } from '../../containers/index.ts'
 import { executorPath, frameworkPath } from '../disk/paths.ts'
 import { isEnding } from '../phases.ts'
 import { unknownResources } from '../resources/ledger.ts'
@@ -105,11 +105,11 @@ export function refusalOf(
 
 /** Features of a task that this agent does not support. */
 function unsupported(
-  { means }: AgentState,
+  { support }: AgentState,
   { executor, group }: Launch,
   task: TaskInfo,
 ): string | undefined {
-  if (executor?.type === 'DEFAULT') return unsupportedMember(executor, task, means)
+  if (executor?.type === 'DEFAULT') return unsupportedMember(executor, task, support)
   if (executor === undefined && group) return 'a group of tasks needs an executor'
   if (executor === undefined && task.command === undefined)
     return 'the task has neither a command nor an executor'
@@ -121,7 +121,7 @@ function unsupported(
   const { command, resources = [] } = executor ?? task
   const container = executor === undefined ? withoutInput(task.container) : executor.container
   return (
-    problemOf({ command, container, resources, limits: task.limits }, means) ??
+    containerProblem({ command, container, resources, limits: task.limits }, support) ??
     containerPathProblem(task.resources, hasImage(container)) ??
     containerPathProblem(executor?.resources, hasImage(container))
   )
@@ -135,7 +135,7 @@ function hasImage(container: ContainerInfo | undefined): boolean {
 function unsupportedMember(
   { container: shared, resources }: ExecutorInfo,
   { command, container, resources: own = [], limits }: TaskInfo,
-  means: AgentState['means'],
+  support: AgentState['support'],
 ): string | undefined {
   if (command === undefined) return 'the task has no command'
   const { type: _, linux_info: __, network_infos: ___, ...asked } = shared ?? {}
@@ -151,8 +151,8 @@ function unsupportedMember(
     volumes: (container.volumes ?? []).filter(isOwn),
   }
   return (
-    (shared && sharedNetworkProblem(shared, means)) ??
-    problemOf({ command, container: rest, resources: own, limits }, means) ??
+    (shared && sharedNetworkProblem(shared, support)) ??
+    containerProblem({ command, container: rest, resources: own, limits }, support) ??
     containerPathProblem(own, hasImage(container)) ??
     containerPathProblem(resources)
   )

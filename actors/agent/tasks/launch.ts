@@ -18,12 +18,12 @@ import { runsAs } from '../../executor/index.ts'
 import { addExecutor, addTask, frameworkOf, moveExecutor, moveTask } from '../books.ts'
 import { putExecutor, putFramework, putTask } from '../disk/checkpoints.ts'
 import { keep } from '../disk/gc.ts'
-import { latestPath, runOf } from '../disk/paths.ts'
+import { latestPath, runPaths } from '../disk/paths.ts'
 import { isLive } from '../phases.ts'
 import { whenWritten } from '../resources/operations.ts'
 import { linkVolumes, MissingVolume, requireVolumes } from '../resources/volumes.ts'
 import type { AgentState, AgentTask, Executor } from '../state.ts'
-import { deliver, hasWork, idsOf, startExecutor, tellExited } from './executors.ts'
+import { deliver, hasWork, idsOf, reportExited, startExecutor } from './executors.ts'
 import { shutDownExecutor } from './kill.ts'
 import { isSilent, refusalOf } from './launch-checks.ts'
 import { end } from './orders.ts'
@@ -84,7 +84,7 @@ function refuse(state: AgentState, launch: Launch, cx: Context): readonly TaskIn
   if (accepted.length > 0 || wanted === undefined) return accepted
   const known = framework?.executors.get(wanted.value)
   // The master has allocated resources for an executor that will not exist.
-  if (known === undefined || !isLive(known)) tellExited(state, id, wanted, -1, cx)
+  if (known === undefined || !isLive(known)) reportExited(state, id, wanted, -1, cx)
   // Master and agent disagree on which executor runs. The live one is ended, so that both agree
   // (row 14).
   else shutDownExecutor(state, known, cx)
@@ -120,7 +120,7 @@ function checkpoint(
   const ids = idsOf(state, executor)
   const { work_dir } = state.options
   if (isFirst) keep(state, ids)
-  const { sandbox } = runOf(work_dir, ids)
+  const { sandbox } = runPaths(work_dir, ids)
   const consumers = [...(isFirst ? [info] : []), ...tasks.map((task) => task.info)]
   const used = consumers.flatMap(({ resources = [] }) => resources)
   const { disk, host } = cx.ports
@@ -128,8 +128,8 @@ function checkpoint(
   const makePlace = async () => {
     if (isFirst) await makeSandbox(disk, sandbox, latestPath(work_dir, ids))
     // An executor that cannot run is refused at its start, with the reason.
-    const wish = { command: info.command, framework: framework.info, switchUser }
-    const user = await runsAs(wish, host)
+    const userRequest = { command: info.command, framework: framework.info, switchUser }
+    const user = await runsAs(userRequest, host)
     const owner = user.ok ? user.value.ids : undefined
     if (isFirst && owner !== undefined) await disk.giveTo(sandbox, owner)
     await requireVolumes(disk, work_dir, used)
@@ -217,7 +217,7 @@ function checkpointed(
   if (failure !== undefined) {
     // Without a sandbox there is no executor, whoever else waits for it.
     for (const task of isFirst ? [...executor.tasks.values()] : tasks) {
-      if (isLive(task)) dropPlaceless(state, task, failure, cx)
+      if (isLive(task)) failWithoutSandbox(state, task, failure, cx)
     }
   }
   // Tasks that were killed meanwhile are terminated.
@@ -229,12 +229,12 @@ function checkpointed(
   else if (!isFirst) return
   else if (hasWork(executor)) startExecutor(state, executor, false, cx)
   else {
-    if (!command) tellExited(state, framework.id, info.executor_id, -1, cx)
+    if (!command) reportExited(state, framework.id, info.executor_id, -1, cx)
     moveExecutor(state, executor, 'terminated')
   }
 }
 
-function dropPlaceless(state: AgentState, task: AgentTask, failure: Error, cx: Context): void {
+function failWithoutSandbox(state: AgentState, task: AgentTask, failure: Error, cx: Context): void {
   if (failure instanceof MissingVolume) {
     // Not dropped: frameworks launch those again at once, and only this agent has the volume.
     const reason = 'REASON_CONTAINER_LAUNCH_FAILED'

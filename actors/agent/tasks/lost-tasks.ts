@@ -24,17 +24,17 @@ export function dropLost(
   cx: Context,
 ): void {
   const named = new Set(unacknowledged_tasks.map(({ task_id }) => task_id.value))
-  const doubtful: AgentTask[] = []
+  const unreconciled: AgentTask[] = []
   for (const task of [...executor.tasks.values()]) {
-    if (!isUnheardOf(task) || named.has(task.info.task_id.value)) continue
+    if (!awaitsFirstStatus(task) || named.has(task.info.task_id.value)) continue
     if (precedes(task, launches_seen)) drop(state, task, cx)
-    else doubtful.push(task)
+    else unreconciled.push(task)
   }
-  askAgain(executor, doubtful, cx)
+  askAgain(executor, unreconciled, cx)
 }
 
 /** The task was sent, and has had no status since. */
-function isUnheardOf({ phase, state }: AgentTask): boolean {
+function awaitsFirstStatus({ phase, state }: AgentTask): boolean {
   return phase === 'launched' && state === 'TASK_STAGING'
 }
 
@@ -43,14 +43,14 @@ function precedes({ launch = 0 }: AgentTask, launchesSeen: number | undefined): 
   return launchesSeen !== undefined && launch <= launchesSeen
 }
 
-function askAgain(executor: Executor, doubtful: readonly AgentTask[], cx: Context): void {
+function askAgain(executor: Executor, unreconciled: readonly AgentTask[], cx: Context): void {
   const timer = `doubt ${executor.container}`
   cx.cancel(timer)
-  if (doubtful.length === 0) return
+  if (unreconciled.length === 0) return
   cx.after(timer, askAgainMs, () => {
-    if (executor.phase !== 'running' || !doubtful.some(isUnheardOf)) return
+    if (executor.phase !== 'running' || !unreconciled.some(awaitsFirstStatus)) return
     event(executor, { type: 'HEARTBEAT', resubscribe: true }, cx)
-    askAgain(executor, doubtful, cx)
+    askAgain(executor, unreconciled, cx)
   })
 }
 

@@ -56,7 +56,7 @@ export const statuses = {
 }
 
 /** Handles a status from an executor. One that need not be stored is still answered. */
-export function reported(
+export function onStatusReported(
   state: AgentState,
   executor: Executor,
   status: TaskStatus,
@@ -68,11 +68,11 @@ export function reported(
   if (status.uuid === undefined) return
   const answer = { task_id: status.task_id, uuid: status.uuid }
   const task = framework.tasks.get(status.task_id.value)
-  if (framework.terminating || task === undefined || isUntimely(task, status)) {
+  if (framework.terminating || task === undefined || isOutOfOrder(task, status)) {
     state.counts['slave/invalid_status_updates']++
     cx.log('debug', 'dropped a status update', { task: status.task_id.value, state: status.state })
     take(executor.pid, answer, cx)
-    if (!framework.terminating && isEndedAlive(task, status)) {
+    if (!framework.terminating && isRunningAfterEnd(task, status)) {
       event(executor, { type: 'KILL', kill: { task_id: status.task_id } }, cx)
     }
     return
@@ -81,7 +81,7 @@ export function reported(
     ...whileDraining(state, framework.info, status),
     ...(executor.preempted && isTerminal(status.state) && preemption(executor)),
     source: 'SOURCE_EXECUTOR',
-    container_status: placed(state, {
+    container_status: withAgentAddress(state, {
       container_id: { value: task.executor.container },
       ...status.container_status,
     }),
@@ -107,7 +107,10 @@ function apply(state: AgentState, task: AgentTask, status: TaskStatus): boolean 
 }
 
 /** The address of a container: that of its host, if it has no network of its own. */
-function placed({ options: { ip } }: AgentState, known: ContainerStatus): ContainerStatus {
+function withAgentAddress(
+  { options: { ip } }: AgentState,
+  known: ContainerStatus,
+): ContainerStatus {
   const { network_infos = [] } = known
   if (network_infos.length > 0 || ip === '') return known
   return { ...known, network_infos: [{ ip_addresses: [{ ip_address: ip }] }] }
@@ -116,7 +119,7 @@ function placed({ options: { ip } }: AgentState, known: ContainerStatus): Contai
 /**
  * A status for a task that does not exist yet, or has ended, unless it repeats the final status.
  */
-function isUntimely(task: AgentTask, status: TaskStatus): boolean {
+function isOutOfOrder(task: AgentTask, status: TaskStatus): boolean {
   if (isUndelivered(task)) return true
   if (isLive(task)) return false
   const last = task.statuses.at(-1)?.uuid
@@ -128,7 +131,7 @@ function isUntimely(task: AgentTask, status: TaskStatus): boolean {
  * end. Nobody else would stop it. TASK_KILLING does not count, because it may be the answer to the
  * kill.
  */
-function isEndedAlive(task: AgentTask | undefined, { state }: TaskStatus): boolean {
+function isRunningAfterEnd(task: AgentTask | undefined, { state }: TaskStatus): boolean {
   if (state !== 'TASK_STARTING' && state !== 'TASK_RUNNING') return false
   if (task === undefined) return true
   return !isLive(task) && task.statuses.at(-1)?.source === 'SOURCE_AGENT'
@@ -145,7 +148,9 @@ export function storeStatus(
   const task = known?.tasks.get(status.task_id.value)
   const full: TaskStatus = {
     ...whileDraining(state, known?.info, status),
-    ...(task !== undefined && { container_status: placed(state, status.container_status ?? {}) }),
+    ...(task !== undefined && {
+      container_status: withAgentAddress(state, status.container_status ?? {}),
+    }),
     source: 'SOURCE_AGENT',
     timestamp: cx.now() / 1000,
     agent_id: { value: agentId(state) },

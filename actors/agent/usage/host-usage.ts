@@ -10,21 +10,21 @@ export interface HostUsage {
 }
 
 /** One sample. Times are in ticks since the host started. */
-export interface HostLook {
+export interface HostSample {
   readonly busyTicks: number
   readonly allTicks: number
   readonly processors: number
   readonly memMb: number
 }
 
-export async function lookAtHost(disk: Disk): Promise<HostLook | undefined> {
+export async function sampleHost(disk: Disk): Promise<HostSample | undefined> {
   try {
     const [stat, memory] = await Promise.all(
       ['/proc/stat', '/proc/meminfo'].map(async (path) =>
         new TextDecoder().decode(await disk.readFile(path)),
       ),
     )
-    return parseLook(stat ?? '', memory ?? '')
+    return parseSample(stat ?? '', memory ?? '')
   } catch (error) {
     if (error instanceof DiskError) return undefined
     throw error
@@ -32,7 +32,7 @@ export async function lookAtHost(disk: Disk): Promise<HostLook | undefined> {
 }
 
 /** Parses /proc/stat and /proc/meminfo; undefined if they have another format. */
-export function parseLook(stat: string, meminfo: string): HostLook | undefined {
+export function parseSample(stat: string, meminfo: string): HostSample | undefined {
   const [, ...fields] = /^cpu +(.*)$/m.exec(stat)?.[0].split(/ +/) ?? []
   // user nice system idle iowait irq softirq steal; time of guests is already part of user.
   const ticks = fields.slice(0, 8).map(Number)
@@ -49,7 +49,7 @@ export function parseLook(stat: string, meminfo: string): HostLook | undefined {
 }
 
 /** The load between two samples; undefined if no time has passed. */
-export function usageBetween(before: HostLook, now: HostLook): HostUsage | undefined {
+export function usageBetween(before: HostSample, now: HostSample): HostUsage | undefined {
   const ticks = now.allTicks - before.allTicks
   if (ticks <= 0) return undefined
   const busy = (now.busyTicks - before.busyTicks) / ticks

@@ -20,21 +20,21 @@ import type { AgentState } from '../state.ts'
 import { end } from '../tasks/orders.ts'
 import { noopEstimator } from './estimators.ts'
 import { usageOf } from './held.ts'
-import { type HostLook, lookAtHost, usageBetween } from './host-usage.ts'
+import { type HostSample, sampleHost, usageBetween } from './host-usage.ts'
 import { type Correction, noopController } from './qos.ts'
 
 /** Starts the checks, if they are enabled. */
 export function watchUsage(state: AgentState, cx: Context): void {
   const { estimator, controller } = state
   if (estimator === noopEstimator && controller === noopController) return
-  look(state, undefined, cx)
+  sampleUsage(state, undefined, cx)
 }
 
-function look(state: AgentState, before: HostLook | undefined, cx: Context): void {
+function sampleUsage(state: AgentState, before: HostSample | undefined, cx: Context): void {
   const { estimator, controller, options } = state
   cx.job(
     async () => {
-      const now = await lookAtHost(cx.ports.disk)
+      const now = await sampleHost(cx.ports.disk)
       const usage = usageOf(state, before && now && usageBetween(before, now))
       const [estimate, corrections] = await Promise.all([
         estimator.estimate(usage),
@@ -44,21 +44,28 @@ function look(state: AgentState, before: HostLook | undefined, cx: Context): voi
     },
     (outcome) => {
       const next = outcome.ok ? outcome.value.now : undefined
-      cx.after('usage', options.oversubscribed_resources_interval_ms, () => look(state, next, cx))
+      cx.after('usage', options.oversubscribed_resources_interval_ms, () =>
+        sampleUsage(state, next, cx),
+      )
       if (!outcome.ok) {
         // After an error of a plug-in, nothing more is offered or taken away.
         cx.log('error', 'oversubscription failed', { reason: outcome.error.message })
         return
       }
       const { estimate, corrections, held } = outcome.value
-      lend(state, estimate, held, cx)
+      updateRevocable(state, estimate, held, cx)
       for (const correction of corrections) preempt(state, correction, cx)
     },
   )
 }
 
 /** The new total of revocable resources: those in use, and the estimate. */
-function lend(state: AgentState, estimate: readonly Resource[], held: Resources, cx: Context) {
+function updateRevocable(
+  state: AgentState,
+  estimate: readonly Resource[],
+  held: Resources,
+  cx: Context,
+) {
   const problem = problemOf(estimate)
   if (problem !== undefined) {
     cx.log('error', `ignoring the estimator ${state.estimator.name}: ${problem}`)
@@ -67,14 +74,14 @@ function lend(state: AgentState, estimate: readonly Resource[], held: Resources,
   const oversubscribed = add(held, resources(estimate))
   if (equals(state.ledger.oversubscribed, oversubscribed)) return
   state.ledger.oversubscribed = oversubscribed
-  if (state.phase === 'RUNNING') tellLent(state, cx)
+  if (state.phase === 'RUNNING') reportRevocable(state, cx)
 }
 
 /**
  * Also once after each registration, because an estimate made while the agent's report was on its
  * way is not part of it.
  */
-export function tellLent({ estimator, leader, ledger }: AgentState, cx: Context): void {
+export function reportRevocable({ estimator, leader, ledger }: AgentState, cx: Context): void {
   if (estimator === noopEstimator || leader === undefined) return
   cx.send(leader.pid as Pid, UpdateOversubscribed, { resources: [...ledger.oversubscribed] })
 }

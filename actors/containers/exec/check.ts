@@ -1,23 +1,23 @@
-/** Runs a health check's command beside its task. */
+/** Runs a health check's command in its task's container. */
 import type { Ports, SpawnOptions } from '../../../src/runtime/index.ts'
 import { forgetProgram } from '../programs.ts'
-import type { Program, Run } from '../run.ts'
-import { companion } from './nested-process.ts'
+import type { ContainerPaths, Program } from '../spawn.ts'
+import { nestedProcess } from './nested-process.ts'
 
 /** Resolves with its exit status. Rejects if there is none, or the signal aborts. */
 export function runCheck(
-  run: Run,
+  run: ContainerPaths,
   name: string,
   program: Program,
   ports: Ports,
   signal: AbortSignal,
 ): Promise<number> {
-  return runBeside(run, name, () => companion(run, name, program, ports), ports, signal)
+  return execInContainer(run, name, () => nestedProcess(run, name, program, ports), ports, signal)
 }
 
 /** @param read called at its end, before its files are removed */
-export async function runBeside(
-  run: Run,
+export async function execInContainer(
+  run: ContainerPaths,
   name: string,
   options: () => Promise<SpawnOptions>,
   ports: Ports,

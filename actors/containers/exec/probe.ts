@@ -4,11 +4,11 @@
  */
 import type { Ports } from '../../../src/runtime/index.ts'
 import { namespaceFor } from '../isolators/network.ts'
-import { partOf, readPlan } from '../pipeline.ts'
+import { isolatorConfig, readPlan } from '../pipeline.ts'
 import { recordOf } from '../programs.ts'
 import { readText } from '../record.ts'
-import type { Run } from '../run.ts'
-import { runBeside } from './check.ts'
+import type { ContainerPaths } from '../spawn.ts'
+import { execInContainer } from './check.ts'
 
 /** Part of every Debian installation, unlike programs for HTTP. */
 const program = `
@@ -36,13 +36,13 @@ export interface Probe {
  * the host. Rejects if nobody answers.
  */
 export async function probe(
-  run: Run,
+  run: ContainerPaths,
   name: string,
   { port, path = '', address }: Probe,
   ports: Ports,
   signal: AbortSignal,
 ): Promise<number | undefined> {
-  const namespace = namespaceFor(partOf(await readPlan(run, ports), 'network'), run)
+  const namespace = namespaceFor(isolatorConfig(await readPlan(run, ports), 'network'), run)
   if (namespace === undefined) return undefined
   const record = recordOf(run, name)
   const addresses = ['127.0.0.1', '::1', ...(address === undefined ? [] : [address])]
@@ -52,18 +52,18 @@ export async function probe(
     ...{ cwd: '/', env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' }, detached: true },
     ...{ record, stdoutPath: `${record}.log` },
   }
-  let said = ''
-  const code = await runBeside(
+  let output = ''
+  const code = await execInContainer(
     run,
     name,
     async () => options,
     ports,
     signal,
     async () => {
-      said = await readText(options.stdoutPath, ports)
+      output = await readText(options.stdoutPath, ports)
     },
   )
-  if (code !== 0 || (path !== '' && said === ''))
+  if (code !== 0 || (path !== '' && output === ''))
     throw new Error(`no server answers at port ${port}`)
-  return Number(said)
+  return Number(output)
 }

@@ -1,11 +1,11 @@
 /**
- * Sessions: commands that run beside a task, with input and output for a client. Their streams are
+ * Sessions: commands that run in a container, with input and output for a client. Their streams are
  * files, and a small program (program.ts) monitors each session. So a session survives a restart of
  * the agent, and ends without the agent's help when the client or the task is gone.
  */
 
 import { perl, type Streams, type WindowSize } from '../../../src/containers/exec/input.ts'
-import { type Piece, readOutput, writePiece } from '../../../src/containers/exec/streams.ts'
+import { type InputChunk, readOutput, writeChunk } from '../../../src/containers/exec/streams.ts'
 import {
   type Disk,
   DiskError,
@@ -17,14 +17,14 @@ import {
   type SpawnOptions,
 } from '../../../src/runtime/index.ts'
 import { forgetProgram } from '../programs.ts'
-import type { Program, Run } from '../run.ts'
+import type { ContainerPaths, Program } from '../spawn.ts'
 import { runsAs } from '../user.ts'
-import { companion } from './nested-process.ts'
+import { nestedProcess } from './nested-process.ts'
 
-export type { Piece } from '../../../src/containers/exec/streams.ts'
+export type { InputChunk } from '../../../src/containers/exec/streams.ts'
 
 export interface Session {
-  readonly run: Run
+  readonly run: ContainerPaths
   /** Name of the record of its process. */
   readonly name: string
   /** Directory of its streams. */
@@ -34,19 +34,19 @@ export interface Session {
 
 /** Starts a command in the container of a task. */
 export async function openSession(
-  run: Run,
+  run: ContainerPaths,
   id: string,
   program: Program,
   window: WindowSize | undefined,
   ports: Ports,
 ): Promise<Session> {
   const { disk, processes } = ports
-  const [name, directory] = placeOf(run, id)
+  const [name, directory] = sessionPaths(run, id)
   await checkPerl(disk)
   const owner = parseIdentity(await textOf(`${run.control}${recordSuffixes.pid}`, disk))
   if (owner === undefined) throw new Error('the container is not running')
   const streams = { directory, window, owner: owner.pid }
-  const options = await companion(run, name, { ...program, streams }, ports)
+  const options = await nestedProcess(run, name, { ...program, streams }, ports)
   await makeStreams(directory, options, disk)
   const process = await processes.spawn({
     ...options,
@@ -58,11 +58,11 @@ export async function openSession(
 
 /** Finds a session that was started before the agent restarted, if it still runs. */
 export async function findSession(
-  run: Run,
+  run: ContainerPaths,
   id: string,
   ports: Ports,
 ): Promise<Session | undefined> {
-  const [name, directory] = placeOf(run, id)
+  const [name, directory] = sessionPaths(run, id)
   const found = parseIdentity(
     await textOf(`${recordOf(run, name)}${recordSuffixes.pid}`, ports.disk),
   )
@@ -86,13 +86,13 @@ export async function readSession(
 }
 
 /** Where input is written, and the process that reads it. */
-export interface Inlet {
+export interface StdinPipe {
   readonly directory: string
   readonly process: { readonly pid: number }
 }
 
 /** Tells the process that its client is alive, and that there may be new input. */
-export function wake({ process }: Pick<Inlet, 'process'>, { processes }: Ports): void {
+export function wakeReader({ process }: Pick<StdinPipe, 'process'>, { processes }: Ports): void {
   processes.kill(process.pid, 'SIGCONT', false)
 }
 
@@ -102,14 +102,14 @@ export function wake({ process }: Pick<Inlet, 'process'>, { processes }: Ports):
  * @param id given by the client, which may send the piece again
  */
 export async function writeSession(
-  inlet: Inlet,
-  piece: Piece,
+  stdin: StdinPipe,
+  chunk: InputChunk,
   number: number,
   ports: Ports,
   id?: number,
 ): Promise<boolean> {
-  const isTaken = await writePiece(ports.disk, inlet.directory, piece, number, id)
-  wake(inlet, ports)
+  const isTaken = await writeChunk(ports.disk, stdin.directory, chunk, number, id)
+  wakeReader(stdin, ports)
   return isTaken
 }
 
@@ -132,12 +132,12 @@ export async function forgetSession(
   await ports.disk.removeTree(directory)
 }
 
-function placeOf(run: Run, id: string): [name: string, directory: string] {
+function sessionPaths(run: ContainerPaths, id: string): [name: string, directory: string] {
   const name = `session-${id}`
   return [name, `${recordOf(run, name)}.io`]
 }
 
-function recordOf({ control }: Run, name: string): string {
+function recordOf({ control }: ContainerPaths, name: string): string {
   return `${control}${recordSuffixes.setup}/${name}`
 }
 
@@ -146,7 +146,7 @@ function recordOf({ control }: Run, name: string): string {
  * started by root, who then holds its streams too.
  */
 export async function withStreams(
-  run: Run,
+  run: ContainerPaths,
   program: Program,
   input: Pick<Streams, 'window'> | undefined,
   outputBytesMax: number,
@@ -154,9 +154,9 @@ export async function withStreams(
 ): Promise<Program> {
   await checkPerl(disk)
   const directory = input === undefined ? '' : inputOf(run)
-  const hasImage = program.wants.container?.mesos?.image !== undefined
+  const hasImage = program.containerConfig.container?.mesos?.image !== undefined
   if (input !== undefined) {
-    const user = await runsAs(program.wish, host)
+    const user = await runsAs(program.userRequest, host)
     if (!user.ok) throw new Error(user.error)
     await makeStreams(directory, (!hasImage && user.value.ids) || {}, disk)
   }
@@ -165,14 +165,17 @@ export async function withStreams(
 }
 
 /** Where to write input for a task's own command; undefined if its input is not open. */
-export async function findInput(run: Run, { disk }: Ports): Promise<Inlet | undefined> {
+export async function findInput(
+  run: ContainerPaths,
+  { disk }: Ports,
+): Promise<StdinPipe | undefined> {
   const directory = inputOf(run)
   const process = parseIdentity(await textOf(`${run.control}${recordSuffixes.pid}`, disk))
   const isOpen = process !== undefined && (await disk.stat(directory)) !== undefined
   return isOpen ? { directory, process } : undefined
 }
 
-function inputOf({ control }: Run): string {
+function inputOf({ control }: ContainerPaths): string {
   return `${control}${recordSuffixes.setup}/input`
 }
 

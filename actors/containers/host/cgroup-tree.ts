@@ -51,7 +51,8 @@ export async function openTree(
       folders[each] = `${folder}/${name}`
       await tryGroup(folders[each], ports)
     }
-    if (folders.cpu !== undefined) await weigh(`${folders.cpu}/cpu.shares`, 1024, 262_144, ports)
+    if (folders.cpu !== undefined)
+      await setWeight(`${folders.cpu}/cpu.shares`, 1024, 262_144, ports)
     const countsSwap = await hasFile(folders.memory, 'memory.memsw.limit_in_bytes', disk)
     return ok({ version: 1, folders, countsSwap })
   } catch (error) {
@@ -121,7 +122,7 @@ async function openUnified(
     await enable(base, wanted, disk)
   }
   await enable(folder, wanted, disk)
-  if (controllers.includes('cpu')) await weigh(`${folder}/cpu.weight`, 100, 10_000, ports)
+  if (controllers.includes('cpu')) await setWeight(`${folder}/cpu.weight`, 100, 10_000, ports)
   const countsSwap = await hasFile(folder, 'memory.swap.max', disk)
   return ok({ version: 2, folders: { unified: folder }, countsSwap })
 }
@@ -141,23 +142,29 @@ async function tryGroup(folder: string, { disk, processes, random }: Ports): Pro
 }
 
 /** Otherwise all limited tasks together would get no more cpu than one process next to them. */
-function weigh(path: string, perCpu: number, max: number, { disk, host }: Ports): Promise<void> {
-  return write(disk, path, String(Math.min(max, perCpu * host.cpus())))
+function setWeight(
+  path: string,
+  perCpu: number,
+  max: number,
+  { disk, host }: Ports,
+): Promise<void> {
+  return writeText(disk, path, String(Math.min(max, perCpu * host.cpus())))
 }
 
 const agentGroup = '/agent'
 
 function enable(folder: string, wanted: string, disk: Disk): Promise<void> {
-  return write(disk, `${folder}/cgroup.subtree_control`, wanted)
+  return writeText(disk, `${folder}/cgroup.subtree_control`, wanted)
 }
 
 async function moveInto(target: string, from: string, disk: Disk): Promise<void> {
   await disk.makeDirectory(target)
   const pids = (await readText(`${from}/cgroup.procs`, { disk })).split('\n').filter(Boolean)
   // A process that has ended cannot be moved, and need not be.
-  for (const pid of pids) await write(disk, `${target}/cgroup.procs`, pid).catch(() => undefined)
+  for (const pid of pids)
+    await writeText(disk, `${target}/cgroup.procs`, pid).catch(() => undefined)
 }
 
-export function write(disk: Disk, path: string, text: string): Promise<void> {
+export function writeText(disk: Disk, path: string, text: string): Promise<void> {
   return disk.writeFile(path, new TextEncoder().encode(text))
 }

@@ -1,17 +1,17 @@
 /**
- * Things of the host that belong to one container at a time, such as GPUs. Links in a directory
+ * Host resources that belong to one container at a time, such as GPUs. Links in a directory
  * record the owners, so that they survive the agent.
  */
 import { basename } from 'node:path'
 import { type Disk, DiskError } from '../../../src/runtime/index.ts'
-import type { Run } from '../run.ts'
+import type { ContainerPaths } from '../spawn.ts'
 
-/** Takes up to `count` of them. Returns their names. */
-export async function claim(
+/** Claims up to `count` of the names, and returns those that it got. */
+export async function claimExclusive(
   names: readonly string[],
   count: number,
   claims: string,
-  run: Run,
+  run: ContainerPaths,
   disk: Disk,
 ): Promise<string[]> {
   await disk.makeDirectory(claims)
@@ -25,8 +25,12 @@ export async function claim(
   return own
 }
 
-/** Those that a container has. */
-export async function claimed(claims: string, run: Run, disk: Disk): Promise<string[]> {
+/** The names that a container has claimed. */
+export async function claimedBy(
+  claims: string,
+  run: ContainerPaths,
+  disk: Disk,
+): Promise<string[]> {
   const names = await disk.list(claims).catch(() => [])
   const owners = await Promise.all(
     names.map((name) => disk.readlink(`${claims}/${name}`).catch(() => undefined)),
@@ -34,8 +38,12 @@ export async function claimed(claims: string, run: Run, disk: Disk): Promise<str
   return names.filter((_, index) => owners[index] === basename(run.sandbox))
 }
 
-export async function release(claims: string, run: Run, disk: Disk): Promise<void> {
-  for (const name of await claimed(claims, run, disk)) await disk.unlink(`${claims}/${name}`)
+export async function releaseClaims(
+  claims: string,
+  run: ContainerPaths,
+  disk: Disk,
+): Promise<void> {
+  for (const name of await claimedBy(claims, run, disk)) await disk.unlink(`${claims}/${name}`)
 }
 
 async function link(path: string, owner: string, disk: Disk): Promise<boolean> {

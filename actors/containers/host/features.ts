@@ -4,10 +4,10 @@ import { agentFeatures } from '../../../protocol/v1/agent.ts'
 export type Feature = keyof typeof agentFeatures
 
 /** A sentence for each missing feature that says what it requires. */
-export type Missing = Readonly<Partial<Record<Feature, string>>>
+export type MissingFeatures = Readonly<Partial<Record<Feature, string>>>
 
 /** The form in which an agent registers them. */
-export function featureDocuments(missing: Missing) {
+export function featureDocuments(missing: MissingFeatures) {
   return (Object.keys(agentFeatures) as Feature[]).map((name) => {
     const reason = missing[name]
     return reason === undefined ? { name } : { name, missing: reason }
@@ -15,7 +15,7 @@ export function featureDocuments(missing: Missing) {
 }
 
 /** The refusal of a task that needs the feature. */
-export function refusal(feature: Feature, missing: Missing): string | undefined {
+export function featureRefusal(feature: Feature, missing: MissingFeatures): string | undefined {
   const reason = missing[feature]
   return reason && `this agent does not support ${agentFeatures[feature]}: ${reason}`
 }

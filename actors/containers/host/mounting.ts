@@ -4,26 +4,26 @@ import { readText } from '../record.ts'
 
 const folders = ['/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin']
 /** CAP_SYS_ADMIN, which even root may lack in a container. */
-const administration = 21n
+const CAP_SYS_ADMIN = 21n
 
-/** The reason why it cannot; undefined if it can. */
+/** Why the agent cannot mount; undefined if it can. */
 export async function mountingProblem({ disk }: Ports): Promise<string | undefined> {
   const rights = /^CapEff:\s*([0-9a-f]+)$/m.exec(await readText('/proc/self/status', { disk }))?.[1]
   if (rights === undefined) return 'it does not run on Linux'
-  if (!((BigInt(`0x${rights}`) >> administration) & 1n)) return 'it does not run as root'
+  if (!((BigInt(`0x${rights}`) >> CAP_SYS_ADMIN) & 1n)) return 'it does not run as root'
   for (const program of ['unshare', 'mount']) {
-    if (!(await has(program, { disk })))
+    if (!(await hasProgram(program, { disk })))
       return `it needs the program ${program} (Debian: apt-get install util-linux mount)`
   }
   return undefined
 }
 
 /** Whether the host has a program. */
-export async function has(
+export async function hasProgram(
   program: string,
   { disk }: Pick<Ports, 'disk'>,
-  places: readonly string[] = folders,
+  searchPath: readonly string[] = folders,
 ): Promise<boolean> {
-  const found = await Promise.all(places.map((folder) => disk.stat(`${folder}/${program}`)))
+  const found = await Promise.all(searchPath.map((folder) => disk.stat(`${folder}/${program}`)))
   return found.some((each) => each !== undefined)
 }

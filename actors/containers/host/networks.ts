@@ -6,7 +6,7 @@ import type { ContainerInfo, NetworkInfo } from '../../../protocol/v1/container.
 import { isIpAddress } from '../../../src/input/ip-address.ts'
 import { type Disk, DiskError } from '../../../src/runtime/index.ts'
 import { readText } from '../record.ts'
-import type { Run } from '../run.ts'
+import type { ContainerPaths } from '../spawn.ts'
 
 export interface Networks {
   /** Directory of the operator's network configurations. */
@@ -14,7 +14,7 @@ export interface Networks {
   /** Directories of the plugins. */
   readonly plugins: readonly string[]
   /** The container whose network this one shares, unless it names its own. */
-  readonly shared?: Run
+  readonly shared?: ContainerPaths
 }
 
 /** One plugin in the configuration of a network. */

@@ -3,26 +3,26 @@ import { err, ok, type Result } from '../../../protocol/result.ts'
 import { LinuxCapability } from '../../../protocol/v1/container.ts'
 import { readJsonSetting } from '../../../src/input/json-setting.ts'
 import type { Ports } from '../../../src/runtime/index.ts'
-import type { OwnRights } from '../isolators/privileges.ts'
+import type { AgentPrivileges } from '../isolators/privileges.ts'
 import { findQuotas, type Quotas } from '../isolators/quota.ts'
 import { type Docker, findDocker } from '../launchers/docker.ts'
-import type { MeansOptions } from '../options.ts'
-import type { Run } from '../run.ts'
+import type { ContainerOptions } from '../options.ts'
+import type { ContainerPaths } from '../spawn.ts'
 import { type CgroupTree, type Controller, hasController, openTree } from './cgroup-tree.ts'
-import type { Feature, Missing } from './features.ts'
-import { has, mountingProblem } from './mounting.ts'
+import type { Feature, MissingFeatures } from './features.ts'
+import { hasProgram, mountingProblem } from './mounting.ts'
 import type { Networks } from './networks.ts'
 
-export interface Means {
+export interface HostSupport {
   /** Missing features, with the reasons. */
-  readonly missing: Missing
+  readonly missing: MissingFeatures
   readonly fetcher: Fetcher
   readonly images: Images
   readonly networks: Networks
   readonly secretsDirectory: string
   readonly gpus: Gpus
-  readonly disk: DiskBound
-  readonly rights: OwnRights
+  readonly disk: DiskEnforcement
+  readonly rights: AgentPrivileges
   /** For all tasks that do not set them. */
   readonly variables?: Readonly<Record<string, string>>
   /** Absent: containers of type DOCKER are not supported. */
@@ -40,7 +40,7 @@ export interface Gpus {
   readonly claims: string
 }
 
-export interface DiskBound {
+export interface DiskEnforcement {
   /** Whether all tasks are limited, even without asking for it. */
   readonly isBound: boolean
   /** How often a sandbox is measured, ms. */
@@ -76,15 +76,15 @@ export interface Limits {
   readonly processes: number
 }
 
-/** Mesos' names of features that tasks can always ask for. */
-const ever = [
+/** Mesos' isolators that are always enabled. */
+const builtInIsolators = [
   ...['docker/runtime', 'environment_secret', 'filesystem/linux', 'filesystem/posix'],
   ...['gpu/nvidia', 'linux/capabilities', 'linux/seccomp', 'network/cni', 'posix/rlimits'],
   ...['volume/host_path', 'volume/image', 'volume/sandbox_path', 'volume/secret'],
 ]
 
-/** Mesos' names. Those for `posix` only measure, which always happens. */
-const isolators: Readonly<Record<string, Controller | undefined>> = {
+/** Mesos' isolators that an operator can enable. Those for `posix` only measure, which always happens. */
+const optionalIsolators: Readonly<Record<string, Controller | undefined>> = {
   'posix/cpu': undefined,
   'posix/mem': undefined,
   'cgroups/cpu': 'cpu',
@@ -97,38 +97,43 @@ const isolators: Readonly<Record<string, Controller | undefined>> = {
 const capabilityNames: readonly string[] = LinuxCapability.enum
 const controllers = ['cpu', 'memory', 'pids'] as const
 
-/** The error is a sentence for the operator. */
-export async function findMeans(options: MeansOptions, ports: Ports): Promise<Result<Means>> {
+/** An error is a message for the operator. */
+export async function detectHostSupport(
+  options: ContainerOptions,
+  ports: Ports,
+): Promise<Result<HostSupport>> {
   const names = options.isolation.split(',').map((name) => name.trim())
-  const known = Object.keys(isolators)
-  const stranger = names.find((name) => name !== '' && ![...known, ...ever].includes(name))
-  if (stranger !== undefined) {
-    return err(`isolation: '${stranger}' is unknown; use ${known.join(', ')}`)
+  const known = Object.keys(optionalIsolators)
+  const unknownName = names.find(
+    (name) => name !== '' && ![...known, ...builtInIsolators].includes(name),
+  )
+  if (unknownName !== undefined) {
+    return err(`isolation: '${unknownName}' is unknown; use ${known.join(', ')}`)
   }
-  const wanted = names.flatMap((name) => isolators[name] ?? [])
+  const wanted = names.flatMap((name) => optionalIsolators[name] ?? [])
   const tree = await findTree(wanted, ports)
   if (!tree.ok && wanted.length > 0) return err(`isolation: ${tree.error}`)
   const variables = await readVariables(options.executor_environment_variables, ports)
   if (!variables.ok) return variables
-  const rights = ownRights(options, names.includes('linux/nnp'))
+  const rights = parsePrivileges(options, names.includes('linux/nnp'))
   if (!rights.ok) return rights
   const quotas = names.includes('disk/xfs')
     ? await findQuotas(options.work_dir, options.xfs_project_range, ports)
     : ok(undefined)
   if (!quotas.ok) return err(`isolation: ${quotas.error}`)
   const unmounted = await mountingProblem(ports)
-  const lack = quotas.value && (unmounted ?? (await needs('xfs_quota', 'xfsprogs', ports)))
+  const lack = quotas.value && (unmounted ?? (await missingProgram('xfs_quota', 'xfsprogs', ports)))
   if (lack !== undefined) return err(`isolation: disk/xfs is not possible: ${lack}`)
   const networks = {
     configs: options.network_cni_config_dir,
     plugins: options.network_cni_plugins_dir.split(':').filter((folder) => folder !== ''),
   }
   const [crun, skopeo, ip, plugins, setpriv] = await Promise.all([
-    needs('crun', 'crun', ports),
-    needs('skopeo', 'skopeo', ports),
-    needs('ip', 'iproute2', ports),
-    needs('bridge', 'containernetworking-plugins iptables', ports, networks.plugins),
-    needs('setpriv', 'util-linux', ports),
+    missingProgram('crun', 'crun', ports),
+    missingProgram('skopeo', 'skopeo', ports),
+    missingProgram('ip', 'iproute2', ports),
+    missingProgram('bridge', 'containernetworking-plugins iptables', ports, networks.plugins),
+    missingProgram('setpriv', 'util-linux', ports),
   ])
   const imageless = unmounted ?? crun
   const docker = await findDocker(options, ports)
@@ -195,15 +200,18 @@ async function readVariables(text: string, { disk }: Ports) {
     : err(`${option}: must be a JSON object of names and texts, as in {"LANG": "C.UTF-8"}`)
 }
 
-function ownRights(options: MeansOptions, noNewPrivileges: boolean): Result<OwnRights> {
+function parsePrivileges(
+  options: ContainerOptions,
+  noNewPrivileges: boolean,
+): Result<AgentPrivileges> {
   const lists: Partial<Record<'bounding' | 'effective', readonly string[]>> = {}
   for (const kind of ['bounding', 'effective'] as const) {
     const text = options[`${kind}_capabilities`].trim()
     if (text === '') continue
     const names = text.split(',').map((name) => name.trim().toUpperCase().replace(/^CAP_/, ''))
-    const stranger = names.find((name) => !capabilityNames.includes(name))
-    if (stranger !== undefined)
-      return err(`${kind}_capabilities: '${stranger}' is not a capability, such as NET_RAW`)
+    const unknownName = names.find((name) => !capabilityNames.includes(name))
+    if (unknownName !== undefined)
+      return err(`${kind}_capabilities: '${unknownName}' is not a capability, such as NET_RAW`)
     lists[kind] = names
   }
   const { seccomp_config_dir: profiles, seccomp_profile_name: profile } = options
@@ -211,7 +219,7 @@ function ownRights(options: MeansOptions, noNewPrivileges: boolean): Result<OwnR
 }
 
 /** Those in the options, else all NVIDIA GPUs. */
-async function findGpus({ gpu_devices }: MeansOptions, { disk }: Ports) {
+async function findGpus({ gpu_devices }: ContainerOptions, { disk }: Ports) {
   const given = gpu_devices.split(',').filter((path) => path !== '')
   const names = await disk.list('/dev').catch(() => [])
   const found = names.filter((name) => /^nvidia\d+$/.test(name)).map((name) => `/dev/${name}`)
@@ -223,8 +231,13 @@ async function findGpus({ gpu_devices }: MeansOptions, { disk }: Ports) {
 }
 
 /** What to install if the host lacks a program. */
-async function needs(program: string, packages: string, { disk }: Ports, folders?: string[]) {
-  if (await has(program, { disk }, folders)) return undefined
+async function missingProgram(
+  program: string,
+  packages: string,
+  { disk }: Ports,
+  folders?: string[],
+) {
+  if (await hasProgram(program, { disk }, folders)) return undefined
   const what = folders === undefined ? `the program ${program}` : 'plugins for networks'
   return `it needs ${what} (Debian: apt-get install ${packages})`
 }
@@ -236,11 +249,11 @@ async function findTree(wanted: readonly Controller[], ports: Ports) {
   return all.ok || !mayMove ? all : openTree(wanted, ports, mayMove)
 }
 
-function definedOf(reasons: Readonly<Record<Feature, string | undefined>>): Missing {
+function definedOf(reasons: Readonly<Record<Feature, string | undefined>>): MissingFeatures {
   return Object.fromEntries(Object.entries(reasons).filter(([, reason]) => reason !== undefined))
 }
 
-/** The same, for containers that share another one's network. */
-export function sharingNetwork(means: Means, owner: Run): Means {
-  return { ...means, networks: { ...means.networks, shared: owner } }
+/** The support for containers that join the network of `owner`. */
+export function sharingNetwork(support: HostSupport, owner: ContainerPaths): HostSupport {
+  return { ...support, networks: { ...support.networks, shared: owner } }
 }

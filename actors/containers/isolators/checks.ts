@@ -3,12 +3,12 @@
  */
 import { ok } from '../../../protocol/result.ts'
 import type { Ports } from '../../../src/runtime/index.ts'
-import type { Step } from '../isolator.ts'
+import type { Isolator } from '../isolator.ts'
 import { destroyProgram } from '../programs.ts'
 
-type ChecksPart = { readonly names: readonly string[] }
+type ChecksConfig = { readonly names: readonly string[] }
 
-export const checks: Step<ChecksPart> = {
+export const checks: Isolator<ChecksConfig> = {
   name: 'checks',
   plan: ({ checks: names = [] }) => ok(names.length === 0 ? undefined : { names }),
   prepare: async () => ({}),

@@ -2,14 +2,14 @@
 import { ok } from '../../../protocol/result.ts'
 import { resources, scalarMillis } from '../../../src/resources/index.ts'
 import type { Ports } from '../../../src/runtime/index.ts'
-import type { DiskBound } from '../host/support.ts'
-import type { Step, Wants } from '../isolator.ts'
+import type { DiskEnforcement } from '../host/support.ts'
+import type { ContainerConfig, Isolator } from '../isolator.ts'
 import { setupPath } from '../paths.ts'
 import { destroyProgram, forgetProgram, outputOf } from '../programs.ts'
 import { readText } from '../record.ts'
-import type { Run } from '../run.ts'
+import type { ContainerPaths } from '../spawn.ts'
 
-interface DiskPart {
+interface DiskConfig {
   readonly limitMb: number
   readonly watchMs: number
 }
@@ -17,14 +17,14 @@ interface DiskPart {
 const mebibyte = 2 ** 20
 const program = 'du'
 
-export const disk: Step<DiskPart> = {
+export const disk: Isolator<DiskConfig> = {
   name: 'disk',
-  plan(wants, { disk }) {
-    const limitMb = disk.quotas ? undefined : limitMbOf(wants, disk)
+  plan(containerConfig, { disk }) {
+    const limitMb = disk.quotas ? undefined : limitMbOf(containerConfig, disk)
     return ok(limitMb === undefined ? undefined : { limitMb, watchMs: disk.watchMs })
   },
   prepare: async () => ({}),
-  bound: {
+  watch: {
     everyMs: ({ watchMs }) => watchMs,
     atEnd: false,
     async exceeded({ limitMb }, run, ports) {
@@ -41,13 +41,13 @@ export const disk: Step<DiskPart> = {
     const used = usedIn(await readText(`${setupPath(run)}/${program}.log`, ports))
     return { disk_limit_bytes: limitMb * mebibyte, ...(used > 0 && { disk_used_bytes: used }) }
   },
-  destroy: (_part, run, ports) => destroyProgram(program, run, ports),
+  destroy: (_config, run, ports) => destroyProgram(program, run, ports),
 }
 
 /** Undefined: unlimited. */
 export function limitMbOf(
-  { resources: list, limits = {} }: Wants,
-  { isBound }: DiskBound,
+  { resources: list, limits = {} }: ContainerConfig,
+  { isBound }: DiskEnforcement,
 ): number | undefined {
   const given = isBound ? (scalarMillis(resources(list), 'disk') ?? 0) / 1000 : 0
   const limitMb = Number(limits.disk?.value ?? given)
@@ -55,7 +55,7 @@ export function limitMbOf(
 }
 
 /** In bytes. Volumes are elsewhere and do not count. */
-async function measure(run: Run, ports: Ports): Promise<number> {
+async function measure(run: ContainerPaths, ports: Ports): Promise<number> {
   await forgetProgram(program, run, ports)
   const written = `${setupPath(run)}/upper`
   const hasImage = (await ports.disk.stat(written)) !== undefined
@@ -67,10 +67,10 @@ async function measure(run: Run, ports: Ports): Promise<number> {
   }
   // Files that disappear during the measurement cause an error, but hardly change the result.
   const signal = new AbortController().signal
-  return usedIn((await outputOf(program, command, { run, ports, signal })).said)
+  return usedIn((await outputOf(program, command, { run, ports, signal })).output)
 }
 
-function usedIn(said: string): number {
-  const sizes = said.split('\n').map((line) => /^(\d+)\t/.exec(line)?.[1])
+function usedIn(output: string): number {
+  const sizes = output.split('\n').map((line) => /^(\d+)\t/.exec(line)?.[1])
   return sizes.reduce((sum, size) => sum + Number(size ?? 0), 0) * 1024
 }

@@ -5,16 +5,16 @@
 import { err, ok } from '../../../protocol/result.ts'
 import { type Disk, ownCgroups, type Ports } from '../../../src/runtime/index.ts'
 import { groupUsage } from '../group-usage.ts'
-import { refusal } from '../host/features.ts'
-import type { Step } from '../isolator.ts'
+import { featureRefusal } from '../host/features.ts'
+import type { Isolator } from '../isolator.ts'
 import { callDocker, type Docker, dockerState, reasonIn } from '../launchers/docker.ts'
-import { createOptions, nameOf } from '../launchers/docker-options.ts'
+import { createOptions, dockerNameOf } from '../launchers/docker-options.ts'
 import { setupPath } from '../paths.ts'
 import { destroyProgram, forgetProgram, recordOf } from '../programs.ts'
-import { find, pause, readText } from '../record.ts'
-import type { Run } from '../run.ts'
+import { findProcess, pause, readText } from '../record.ts'
+import type { ContainerPaths } from '../spawn.ts'
 
-export interface DockerPart extends Docker {
+export interface DockerConfig extends Docker {
   readonly image: string
   /** Whether to pull the image again. */
   readonly fresh: boolean
@@ -24,7 +24,11 @@ export interface DockerPart extends Docker {
 }
 
 /** The logins that the task has fetched into its sandbox, else the agent's. */
-async function loginsFor(run: Run, own: string, disk: Disk): Promise<Record<string, string>> {
+async function loginsFor(
+  run: ContainerPaths,
+  own: string,
+  disk: Disk,
+): Promise<Record<string, string>> {
   const given = `${run.sandbox}/.docker`
   if ((await disk.stat(`${given}/config.json`)) !== undefined) return { DOCKER_CONFIG: given }
   if (own === '') return {}
@@ -40,38 +44,38 @@ async function loginsFor(run: Run, own: string, disk: Disk): Promise<Record<stri
 const removalMaxMs = 600_000
 const removalPauseMs = 1000
 
-export const docker: Step<DockerPart> = {
+export const docker: Isolator<DockerConfig> = {
   name: 'docker',
-  plan(wants, means, run) {
-    const { container } = wants
+  plan(containerConfig, support, run) {
+    const { container } = containerConfig
     if (container?.type !== 'DOCKER') return ok(undefined)
-    const reason = refusal('docker', means.missing)
-    if (reason !== undefined || means.docker === undefined) return err(reason ?? 'no docker')
-    const options = createOptions(wants, run)
+    const reason = featureRefusal('docker', support.missing)
+    if (reason !== undefined || support.docker === undefined) return err(reason ?? 'no docker')
+    const options = createOptions(containerConfig, run)
     if (!options.ok) return options
     const { image = '', force_pull_image: fresh = false } = container.docker ?? {}
     const limit = options.value.find((option) => option.startsWith('--memory='))
     const memory = Number(limit?.split('=')[1] ?? 0) / 2 ** 20
-    const { version, countsSwap } = means.limits?.tree ?? {}
+    const { version, countsSwap } = support.limits?.tree ?? {}
     // Docker ignores its limit for swap if the kernel does not count it.
     const noSwap = memory > 0 && version === 1 && !countsSwap ? ['--memory-swappiness=0'] : []
-    return ok({ ...means.docker, image, fresh, options: [...noSwap, ...options.value], memory })
+    return ok({ ...support.docker, image, fresh, options: [...noSwap, ...options.value], memory })
   },
-  async prepare(part, { run, ports, signal, means }) {
-    const { image, fresh } = part
+  async prepare(config, { run, ports, signal, support }) {
+    const { image, fresh } = config
     const known = () =>
-      callDocker('docker', part, ['image', 'inspect', image], run, ports, { signal })
+      callDocker('docker', config, ['image', 'inspect', image], run, ports, { signal })
     if (fresh || (await known()).status !== 0) {
       await forgetProgram('docker', run, ports)
-      const env = await loginsFor(run, means.images.logins, ports.disk)
+      const env = await loginsFor(run, support.images.logins, ports.disk)
       const pull = ['pull', '--', image]
-      const got = await callDocker('docker', part, pull, run, ports, { signal, env })
+      const got = await callDocker('docker', config, pull, run, ports, { signal, env })
       if (got.status !== 0)
-        throw new Error(`cannot fetch the image ${image}: ${reasonIn(got.said)}`)
+        throw new Error(`cannot fetch the image ${image}: ${reasonIn(got.output)}`)
     }
-    return { docker: part }
+    return { docker: config }
   },
-  bound: {
+  watch: {
     everyMs: () => removalMaxMs,
     atEnd: true,
     async exceeded({ memory }, run, ports) {
@@ -98,7 +102,7 @@ export const docker: Step<DockerPart> = {
     const files = [[`${cpu}/cpu.stat`, ''] as const]
     return groupUsage({ files, memory: { folder, version, limitMb: memory } }, ports)
   },
-  async destroy(part, run, ports) {
+  async destroy(config, run, ports) {
     await destroyProgram('docker', run, ports)
     await awaitCreation(run, ports)
     const { clock } = ports
@@ -106,21 +110,21 @@ export const docker: Step<DockerPart> = {
     const hasEnded = (await dockerState(run, ports))?.State.Pid === 0
     const call = async (...args: readonly string[]) => {
       await forgetProgram('docker', run, ports)
-      return callDocker('docker', part, [...args, nameOf(run)], run, ports)
+      return callDocker('docker', config, [...args, dockerNameOf(run)], run, ports)
     }
     for (;;) {
       // Podman would forget a container that is being stopped, and leave its processes.
       if (!hasEnded) await call('kill')
-      const { status, said } = await call('rm', '--force', '--volumes')
-      if (status === 0 || /no such container/i.test(said)) return
-      if (clock.monotonic() > deadline) throw new Error(reasonIn(said))
+      const { status, output } = await call('rm', '--force', '--volumes')
+      if (status === 0 || /no such container/i.test(output)) return
+      if (clock.monotonic() > deadline) throw new Error(reasonIn(output))
       await pause(ports, removalPauseMs)
     }
   },
 }
 
 /** Otherwise docker would continue with it after the command has ended, and after the removal. */
-async function awaitCreation(run: Run, ports: Ports): Promise<void> {
-  const found = await find(recordOf(run, 'docker-create'), ports)
+async function awaitCreation(run: ContainerPaths, ports: Ports): Promise<void> {
+  const found = await findProcess(recordOf(run, 'docker-create'), ports)
   if (typeof found === 'object' && 'exited' in found) await found.exited
 }

@@ -1,13 +1,13 @@
 /** Downloads the files of a command into its sandbox before it starts. */
 import { ok } from '../../../protocol/result.ts'
 import { fetcherCommand, sourceOf } from '../../../src/containers/fetcher/index.ts'
-import type { Step } from '../isolator.ts'
+import type { Isolator } from '../isolator.ts'
 import { destroyProgram, runProgram } from '../programs.ts'
 
 /** Not in the plan, which others can read, because addresses may contain secrets. */
-type FetchPart = { readonly files: number }
+type FetchConfig = { readonly files: number }
 
-export const fetch: Step<FetchPart> = {
+export const fetch: Isolator<FetchConfig> = {
   name: 'fetch',
   plan({ command }) {
     const uris = command?.uris ?? []
@@ -15,18 +15,18 @@ export const fetch: Step<FetchPart> = {
     if (wrong?.ok === false) return wrong
     return ok(uris.length === 0 ? undefined : { files: uris.length })
   },
-  async prepare(_part, work) {
-    const { run, user, wants, means } = work
-    const { directory, cacheBytes: bytesMax, stallMs } = means.fetcher
+  async prepare(_config, context) {
+    const { run, user, containerConfig, support } = context
+    const { directory, cacheBytes: bytesMax, stallMs } = support.fetcher
     const job = {
       directory: run.sandbox,
-      uris: wants.command?.uris ?? [],
+      uris: containerConfig.command?.uris ?? [],
       cache: { directory, bytesMax },
       stallMs,
       ...(user.ids !== undefined && { user: user.ids }),
     }
-    await runProgram('fetch', fetcherCommand(job, work.ports.host.env()), work)
+    await runProgram('fetch', fetcherCommand(job, context.ports.host.env()), context)
     return {}
   },
-  destroy: (_part, run, ports) => destroyProgram('fetch', run, ports),
+  destroy: (_config, run, ports) => destroyProgram('fetch', run, ports),
 }

@@ -5,16 +5,16 @@
 import { basename } from 'node:path'
 import { err, ok } from '../../../protocol/result.ts'
 import type { Mount, Ports } from '../../../src/runtime/index.ts'
-import { refusal } from '../host/features.ts'
-import type { Step, Work } from '../isolator.ts'
+import { featureRefusal } from '../host/features.ts'
+import type { Isolator, IsolatorContext } from '../isolator.ts'
 import { setupPath } from '../paths.ts'
 import { destroyProgram, forgetProgram, runProgram } from '../programs.ts'
 import { readText } from '../record.ts'
-import type { Run } from '../run.ts'
-import { getImage, type ImagePart, letGoOfImage, planImage } from './image.ts'
+import type { ContainerPaths } from '../spawn.ts'
+import { type ImageConfig, planImage, provisionImage, releaseImage } from './image.ts'
 import { linksOf, makeTarget, targetOf } from './volumes.ts'
 
-interface ImageVolume extends ImagePart {
+interface ImageVolume extends ImageConfig {
   /** Full path in the container. */
   readonly target: string
   readonly readOnly: boolean
@@ -27,15 +27,15 @@ const variables = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' }
 const script = `
 cd "$1" && mount -t overlay overlay -o "lowerdir=$2,upperdir=upper,workdir=work" whole`
 
-export const imageVolumes: Step<readonly ImageVolume[]> = {
+export const imageVolumes: Isolator<readonly ImageVolume[]> = {
   name: 'image-volumes',
-  plan({ container }, means, run) {
+  plan({ container }, support, run) {
     const all: ImageVolume[] = []
     for (const volume of container?.volumes ?? []) {
       if (volume.image === undefined) continue
       const target = targetOf(volume, run.sandbox)
-      const image = planImage(volume.image, userOf(run, all.length), means, run)
-      const problem = refusal('mounts', means.missing)
+      const image = planImage(volume.image, userOf(run, all.length), support, run)
+      const problem = featureRefusal('mounts', support.missing)
       const name = `the volume '${volume.container_path}'`
       if (!target.ok) return err(`${name} ${target.error}`)
       if (!image.ok) return err(`${name}: ${image.error}`)
@@ -44,14 +44,19 @@ export const imageVolumes: Step<readonly ImageVolume[]> = {
     }
     return ok(all.length === 0 ? undefined : all)
   },
-  async prepare(all, work) {
-    const { run, wants, user, ports } = work
+  async prepare(all, context) {
+    const { run, containerConfig, user, ports } = context
     const { disk } = ports
-    const folders = { disk, sandbox: run.sandbox, owner: user.ids, links: linksOf(wants, run) }
-    const hasImage = wants.container?.mesos?.image !== undefined
+    const folders = {
+      disk,
+      sandbox: run.sandbox,
+      owner: user.ids,
+      links: linksOf(containerConfig, run),
+    }
+    const hasImage = containerConfig.container?.mesos?.image !== undefined
     const mounts: Mount[] = []
     for (const [index, volume] of all.entries()) {
-      const source = await mount(volume, index, work)
+      const source = await mount(volume, index, context)
       await makeTarget(volume.target, true, folders, hasImage)
       mounts.push({ source, target: volume.target, readOnly: volume.readOnly })
     }
@@ -60,23 +65,27 @@ export const imageVolumes: Step<readonly ImageVolume[]> = {
   async destroy(all, run, ports) {
     for (const [index, volume] of all.entries()) {
       await unmount(index, run, ports)
-      await letGoOfImage(volume, `${program}-${index}`, run, ports)
+      await releaseImage(volume, `${program}-${index}`, run, ports)
     }
   },
 }
 
-function userOf({ sandbox }: Run, index: number): string {
+function userOf({ sandbox }: ContainerPaths, index: number): string {
   return `${basename(sandbox)}.volume-${index}`
 }
 
-function folderOf(run: Run, index: number): string {
+function folderOf(run: ContainerPaths, index: number): string {
   return `${setupPath(run)}/${program}-${index}.files`
 }
 
 /** Returns the path of the complete image. */
-async function mount(volume: ImageVolume, index: number, work: Work): Promise<string> {
-  const { run, ports } = work
-  const image = await getImage(volume, `${program}-${index}`, userOf(run, index), work)
+async function mount(
+  volume: ImageVolume,
+  index: number,
+  context: IsolatorContext,
+): Promise<string> {
+  const { run, ports } = context
+  const image = await provisionImage(volume, `${program}-${index}`, userOf(run, index), context)
   const folder = folderOf(run, index)
   for (const name of ['layers', 'upper', 'work', 'whole'])
     await ports.disk.makeDirectory(`${folder}/${name}`)
@@ -85,15 +94,19 @@ async function mount(volume: ImageVolume, index: number, work: Work): Promise<st
     await ports.disk.symlink(layer, `${folder}/${links[number]}`)
   const args = ['-c', script, 'sh', folder, links.reverse().join(':')]
   await forgetProgram(program, run, ports)
-  await runProgram(program, { command: '/bin/sh', args, env: variables, cwd: '/' }, work)
+  await runProgram(program, { command: '/bin/sh', args, env: variables, cwd: '/' }, context)
   return `${folder}/whole`
 }
 
-async function unmount(index: number, run: Run, ports: Ports): Promise<void> {
+async function unmount(index: number, run: ContainerPaths, ports: Ports): Promise<void> {
   await destroyProgram(program, run, ports)
-  const place = `${folderOf(run, index)}/whole`
-  if (!(await readText('/proc/self/mountinfo', ports)).includes(` ${place} `)) return
+  const mountPoint = `${folderOf(run, index)}/whole`
+  if (!(await readText('/proc/self/mountinfo', ports)).includes(` ${mountPoint} `)) return
   await forgetProgram(program, run, ports)
-  const work = { run, ports, signal: new AbortController().signal }
-  await runProgram(program, { command: 'umount', args: [place], env: variables, cwd: '/' }, work)
+  const context = { run, ports, signal: new AbortController().signal }
+  await runProgram(
+    program,
+    { command: 'umount', args: [mountPoint], env: variables, cwd: '/' },
+    context,
+  )
 }

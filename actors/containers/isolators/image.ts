@@ -1,26 +1,29 @@
-/** Images: unpacks the layers into the agent's store, shared by all containers. */
+/**
+ * Provisions a container's image: decides whether it must be pulled, and has its layers unpacked into
+ * the agent's store, which all containers share.
+ */
 import { basename, isAbsolute, posix } from 'node:path'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { Image } from '../../../protocol/v1/resources.ts'
 import {
+  cacheFile,
   filesOf,
+  findCachedImage,
   imageSource,
-  knownFile,
-  recall,
   type UnpackedImage,
   unpackCommand,
 } from '../../../src/containers/images/index.ts'
 import type { Disk, Ports } from '../../../src/runtime/index.ts'
-import { write } from '../host/cgroup-tree.ts'
-import { refusal } from '../host/features.ts'
-import type { Means } from '../host/support.ts'
-import type { Step, Work } from '../isolator.ts'
+import { writeText } from '../host/cgroup-tree.ts'
+import { featureRefusal } from '../host/features.ts'
+import type { HostSupport } from '../host/support.ts'
+import type { Isolator, IsolatorContext } from '../isolator.ts'
 import { sandboxPath } from '../launchers/oci-config.ts'
 import { destroyProgram, runProgram } from '../programs.ts'
-import type { Run } from '../run.ts'
+import type { ContainerPaths } from '../spawn.ts'
 
 /** An image that a container uses. */
-export interface ImagePart {
+export interface ImageConfig {
   /** `docker://NAME` in a registry, or a path on the host. */
   readonly path: string
   /** Whether to pull the image again. */
@@ -30,31 +33,31 @@ export interface ImagePart {
 }
 
 /**
- * The latest container that fetches each image. The next one for the same image waits, and then
+ * The latest pull of each image. The next one for the same image waits, and then
  * finds it in the store.
  */
-const underWay = new Map<string, Promise<unknown>>()
+const pendingPulls = new Map<string, Promise<unknown>>()
 
-export const image: Step<ImagePart> = {
+export const image: Isolator<ImageConfig> = {
   name: 'image',
-  plan({ container }, means, run) {
+  plan({ container }, support, run) {
     const wanted = container?.mesos?.image
-    return wanted === undefined ? ok(undefined) : planImage(wanted, nameFor(run), means, run)
+    return wanted === undefined ? ok(undefined) : planImage(wanted, nameFor(run), support, run)
   },
-  async prepare(part, work) {
-    const image = await getImage(part, program, nameFor(work.run), work)
-    const mountPoints = await makeMountPoints(work.means.images.store, work.ports.disk)
+  async prepare(config, context) {
+    const image = await provisionImage(config, program, nameFor(context.run), context)
+    const mountPoints = await makeMountPoints(context.support.images.store, context.ports.disk)
     return { image: { ...image, layers: [mountPoints, ...image.layers] } }
   },
-  async destroy(part, run, ports) {
-    await letGoOfImage(part, program, run, ports)
+  async destroy(config, run, ports) {
+    await releaseImage(config, program, run, ports)
   },
 }
 
 const program = 'image'
 
 /**
- * The lowest layer of all containers: the places at which the runtime mounts something. It would
+ * The lowest layer of all containers: the mount points that the runtime needs. It would
  * create those that an image lacks, in each container again, and they would have to be removed.
  */
 async function makeMountPoints(store: string, disk: Disk): Promise<string> {
@@ -63,11 +66,11 @@ async function makeMountPoints(store: string, disk: Disk): Promise<string> {
   if ((await disk.stat(last)) !== undefined) return layer
   for (const folder of ['dev', 'etc', 'proc', 'sys', sandboxPath])
     await disk.makeDirectory(posix.join(layer, folder))
-  for (const file of [`${layer}/etc/hosts`, last]) await write(disk, file, '')
+  for (const file of [`${layer}/etc/hosts`, last]) await writeText(disk, file, '')
   return layer
 }
 
-function nameFor({ sandbox }: Run): string {
+function nameFor({ sandbox }: ContainerPaths): string {
   return basename(sandbox)
 }
 
@@ -75,9 +78,9 @@ function nameFor({ sandbox }: Run): string {
 export function planImage(
   { type, docker, cached }: Image,
   user: string,
-  { missing, images }: Means,
-  run: Run,
-): Result<ImagePart> {
+  { missing, images }: HostSupport,
+  run: ContainerPaths,
+): Result<ImageConfig> {
   const name = docker?.name ?? ''
   if (type !== 'DOCKER' || name === '') return err('the image has no docker.name')
   if (docker?.config !== undefined || docker?.credential !== undefined)
@@ -85,7 +88,8 @@ export function planImage(
   const source = imageSource(name)
   if (!source.ok) return source
   const { from, isRemote } = source.value
-  const reason = refusal('images', missing) ?? (isRemote && refusal('registry', missing))
+  const reason =
+    featureRefusal('images', missing) ?? (isRemote && featureRefusal('registry', missing))
   if (reason) return err(reason)
   return ok({
     path: isRemote ? from : posix.resolve(run.sandbox, from),
@@ -95,45 +99,46 @@ export function planImage(
 }
 
 /**
- * Its layers, which stay in the store until they are released.
+ * Returns the image from the store, or pulls it if it is missing there or must be fresh. Its layers
+ * stay in the store until they are released.
  * @param name of the program that fetches them
  */
-export async function getImage(
-  { path, fresh = false }: Pick<ImagePart, 'path' | 'fresh'>,
+export async function provisionImage(
+  { path, fresh = false }: Pick<ImageConfig, 'path' | 'fresh'>,
   name: string,
   container: string,
-  work: Work,
+  context: IsolatorContext,
 ): Promise<UnpackedImage> {
-  const { user, means } = work
-  const { store } = means.images
-  const known = await knownFile(store, path, work.ports.disk)
+  const { user, support } = context
+  const { store } = support.images
+  const known = await cacheFile(store, path, context.ports.disk)
   // The program checks whether the user may read an image on the host.
   const isKnown = !fresh && (user.ids === undefined || !isAbsolute(path))
   const find = async () =>
-    isKnown ? recall({ known, store, container }, work.ports.disk) : undefined
+    isKnown ? findCachedImage({ known, store, container }, context.ports.disk) : undefined
   const get = async () => {
     const found = await find()
     if (found !== undefined) return found
     const own = user.ids && { user: user.ids }
-    const job = { path, known, fresh, ...means.images, container, ...own }
-    const said = await runProgram(name, unpackCommand(job, work.ports.host.env()), work)
-    return JSON.parse(said) as UnpackedImage
+    const job = { path, known, fresh, ...support.images, container, ...own }
+    const output = await runProgram(name, unpackCommand(job, context.ports.host.env()), context)
+    return JSON.parse(output) as UnpackedImage
   }
-  const found = underWay.has(known) ? undefined : await find()
+  const found = pendingPulls.has(known) ? undefined : await find()
   if (found !== undefined) return found
-  const turn = (underWay.get(known) ?? Promise.resolve()).then(get, get)
-  underWay.set(known, turn)
+  const turn = (pendingPulls.get(known) ?? Promise.resolve()).then(get, get)
+  pendingPulls.set(known, turn)
   try {
     return await turn
   } finally {
-    if (underWay.get(known) === turn) underWay.delete(known)
+    if (pendingPulls.get(known) === turn) pendingPulls.delete(known)
   }
 }
 
-export async function letGoOfImage(
-  { files }: Pick<ImagePart, 'files'>,
+export async function releaseImage(
+  { files }: Pick<ImageConfig, 'files'>,
   name: string,
-  run: Run,
+  run: ContainerPaths,
   ports: Ports,
 ): Promise<void> {
   await destroyProgram(name, run, ports)

@@ -9,13 +9,13 @@ import { err, ok } from '../../../protocol/result.ts'
 import { isRevocable, resources, scalarMillis } from '../../../src/resources/index.ts'
 import type { Disk, Ports } from '../../../src/runtime/index.ts'
 import { groupUsage } from '../group-usage.ts'
-import { write } from '../host/cgroup-tree.ts'
-import { refusal } from '../host/features.ts'
+import { writeText } from '../host/cgroup-tree.ts'
+import { featureRefusal } from '../host/features.ts'
 import type { Limits } from '../host/support.ts'
-import type { Limitation, Step, Wants } from '../isolator.ts'
+import type { ContainerConfig, Isolator, Limitation } from '../isolator.ts'
 import { pause, readText } from '../record.ts'
 
-export interface LimitsPart {
+export interface LimitsConfig {
   /** The folders to create, parents first. */
   readonly groups: readonly string[]
   /** The groups in which the process starts; the first contains all of its processes. */
@@ -41,21 +41,21 @@ const watchMs = 1000
 /** Maximum time for the processes of a group to end, ms. */
 const clearingMaxMs = 60_000
 
-export const limits: Step<LimitsPart> = {
+export const limits: Isolator<LimitsConfig> = {
   name: 'limits',
   isFileless: true,
   plan({ container, resources: list, limits: asked = {} }, { limits, missing }, run) {
     for (const name of ['cpus', 'mem', 'pids'] as const) {
-      const reason = asked[name] && refusal(name, missing)
+      const reason = asked[name] && featureRefusal(name, missing)
       if (reason !== undefined) return err(reason)
     }
-    const part = limits && partOf(limits, list, basename(run.sandbox), asked)
+    const config = limits && limitsConfigOf(limits, list, basename(run.sandbox), asked)
     const isHidden = limits?.tree.version === 2 && container?.mesos?.image !== undefined
-    return ok(part && isHidden ? repeatedInside(part) : part)
+    return ok(config && isHidden ? repeatedInside(config) : config)
   },
   prepare: async ({ enter, files }) => ({ cgroups: enter, limits: files }),
-  change(part, next) {
-    const { memory } = part
+  change(config, next) {
+    const { memory } = config
     if (memory === undefined || (next.memory?.limitMb ?? 0) >= memory.limitMb) return next
     // Otherwise running processes could be killed for memory that they were allowed to use.
     const files = next.files.map(
@@ -67,10 +67,10 @@ export const limits: Step<LimitsPart> = {
     // The kernel keeps the limit of the sum at or above that of memory. So it must rise first, and
     // is refused here if it falls.
     const sum = files.find(([path]) => basename(path) === withSwap)
-    if (sum !== undefined) await write(disk, ...sum).catch(() => undefined)
-    for (const [path, text] of files) await write(disk, path, text)
+    if (sum !== undefined) await writeText(disk, ...sum).catch(() => undefined)
+    for (const [path, text] of files) await writeText(disk, path, text)
   },
-  bound: {
+  watch: {
     everyMs: () => watchMs,
     atEnd: true,
     async exceeded({ memory, measured }, _run, ports) {
@@ -81,7 +81,7 @@ export const limits: Step<LimitsPart> = {
       return usedMb > memory.limitMb ? limitation(memory.limitMb, Math.ceil(usedMb)) : undefined
     },
   },
-  usage: (part, _run, ports) => groupUsage(part, ports),
+  usage: (config, _run, ports) => groupUsage(config, ports),
   async destroy({ groups }, _run, ports) {
     const { processes, clock } = ports
     const deadline = clock.monotonic() + clearingMaxMs
@@ -95,8 +95,8 @@ export const limits: Step<LimitsPart> = {
 }
 
 /** Groups for another process with the same limits that can end without the container. */
-export async function groupsBeside(
-  { groups, enter }: LimitsPart,
+export async function nestedCgroups(
+  { groups, enter }: LimitsConfig,
   name: string,
   disk: Disk,
 ): Promise<string[]> {
@@ -106,17 +106,17 @@ export async function groupsBeside(
 }
 
 /** The values to write for a container with this id; undefined if it has no limits. */
-export function partOf(
+export function limitsConfigOf(
   { tree, ...always }: Limits,
-  list: Wants['resources'],
+  list: ContainerConfig['resources'],
   id: string,
-  asked: NonNullable<Wants['limits']> = {},
-): LimitsPart | undefined {
+  asked: NonNullable<ContainerConfig['limits']> = {},
+): LimitsConfig | undefined {
   const { version, folders, countsSwap } = tree
   const given = resources(list)
   const cpus = (scalarMillis(given, 'cpus') ?? 0) / 1000
   const memMb = (scalarMillis(given, 'mem') ?? 0) / 1000
-  const isLent = given.some((each) => each.name === 'cpus' && isRevocable(each))
+  const hasRevocableCpus = given.some((each) => each.name === 'cpus' && isRevocable(each))
   const [cpusMax, memMaxMb, pidsMax] = [
     amountOf(asked.cpus) ?? (always.cap ? cpus : undefined),
     amountOf(asked.mem) ?? (always.memory ? memMb : undefined),
@@ -134,7 +134,8 @@ export function partOf(
     const group = `${folders.unified}/${id}`
     // Limits apply to the groups below, so that the counters survive them.
     const task = `${group}/task`
-    if (weighs) files.push([`${group}/cpu.weight`, weight(cpus, isLent ? 1 : 100, 1, 10_000)])
+    if (weighs)
+      files.push([`${group}/cpu.weight`, weight(cpus, hasRevocableCpus ? 1 : 100, 1, 10_000)])
     if (isCapped) files.push([`${group}/cpu.max`, `${quota} ${periodUs}`])
     if (memMaxMb !== undefined) files.push([`${group}/memory.low`, bytes(memMb)])
     if (isBound) {
@@ -148,7 +149,8 @@ export function partOf(
     return { groups: [group, task], enter: [task], files, ...counted(group), ...measured }
   }
   const at = (controller: keyof typeof folders) => `${folders[controller]}/${id}`
-  if (weighs) files.push([`${at('cpu')}/cpu.shares`, weight(cpus, isLent ? 10 : 1024, 2, 262_144)])
+  if (weighs)
+    files.push([`${at('cpu')}/cpu.shares`, weight(cpus, hasRevocableCpus ? 10 : 1024, 2, 262_144)])
   if (isCapped) {
     files.push([`${at('cpu')}/cpu.cfs_period_us`, String(periodUs)])
     files.push([`${at('cpu')}/cpu.cfs_quota_us`, quota])
@@ -174,15 +176,15 @@ export function partOf(
  * In version 2 the limits are on the group above that of the processes, which a task in an image
  * cannot see. Runtimes such as Java's size their heaps by what they find in their own group.
  */
-function repeatedInside(part: LimitsPart): LimitsPart {
-  const [task = ''] = part.enter
-  const controllers = new Set(part.files.map(([path]) => `+${basename(path).split('.')[0]}`))
-  const files: LimitsPart['files'] = [
-    ...part.files,
+function repeatedInside(config: LimitsConfig): LimitsConfig {
+  const [task = ''] = config.enter
+  const controllers = new Set(config.files.map(([path]) => `+${basename(path).split('.')[0]}`))
+  const files: LimitsConfig['files'] = [
+    ...config.files,
     [`${dirname(task)}/cgroup.subtree_control`, [...controllers].join(' ')],
-    ...part.files.map(([path, text]) => [`${task}/${basename(path)}`, text] as const),
+    ...config.files.map(([path, text]) => [`${task}/${basename(path)}`, text] as const),
   ]
-  return { ...part, files }
+  return { ...config, files }
 }
 
 function bytes(mb: number): string {
@@ -199,7 +201,7 @@ function weight(cpus: number, perCpu: number, min: number, max: number): string 
 
 /** If the kernel has killed one process, the others may wait for it for ever, so all are ended. */
 async function memoryLimitation(
-  { folder, version, limitMb }: NonNullable<LimitsPart['memory']>,
+  { folder, version, limitMb }: NonNullable<LimitsConfig['memory']>,
   ports: Ports,
 ): Promise<Limitation | undefined> {
   const [counts, peaks] =

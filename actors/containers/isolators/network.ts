@@ -8,8 +8,8 @@ import { err, ok } from '../../../protocol/result.ts'
 import type { NetworkInfo } from '../../../protocol/v1/container.ts'
 import { isIpAddress } from '../../../src/input/ip-address.ts'
 import type { Ports } from '../../../src/runtime/index.ts'
-import { write } from '../host/cgroup-tree.ts'
-import { refusal } from '../host/features.ts'
+import { writeText } from '../host/cgroup-tree.ts'
+import { featureRefusal } from '../host/features.ts'
 import {
   addressesIn,
   mapsPorts,
@@ -19,84 +19,88 @@ import {
   pluginInput,
   withoutPrefix,
 } from '../host/networks.ts'
-import type { Additions, Step, Work } from '../isolator.ts'
+import type { Isolator, IsolatorContext, LaunchInfo } from '../isolator.ts'
 import { setupPath } from '../paths.ts'
 import { destroyProgram, forgetProgram, outputOf, runProgram } from '../programs.ts'
 import { readText } from '../record.ts'
-import type { Run } from '../run.ts'
+import type { ContainerPaths } from '../spawn.ts'
 
-interface NetworkPart extends Pick<Networks, 'configs' | 'plugins'> {
+interface NetworkIsolatorConfig extends Pick<Networks, 'configs' | 'plugins'> {
   /** The container's settings for each network. None: only loopback. */
   readonly wanted: readonly NetworkInfo[]
   /** The container whose network it shares. */
-  readonly joins?: Run
+  readonly joins?: ContainerPaths
 }
 
-type Process = Pick<Work, 'run' | 'ports' | 'signal'>
+type ProgramContext = Pick<IsolatorContext, 'run' | 'ports' | 'signal'>
 
 const program = 'network'
 const variables = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' }
 const loopbackOnly = 'none'
 
-export const network: Step<NetworkPart> = {
+export const network: Isolator<NetworkIsolatorConfig> = {
   name: program,
   plan({ container }, { missing, networks: { shared, ...networks } }) {
     const infos = container?.network_infos ?? []
     const named = infos.filter(({ name }) => name !== undefined && name !== 'host')
     const wanted = named.filter(({ name }) => name !== loopbackOnly)
-    const nameless = infos.filter((info) => !wanted.includes(info)).map(askedOf)
+    const nameless = infos.filter((info) => !wanted.includes(info)).map(networkFeatureUsed)
     const [asked] = nameless.filter((each) => each !== undefined)
     if (asked !== undefined)
       return err(`${asked} need a network of the task: name one, as in bridge`)
-    const strange = wanted.flatMap(addressesIn).find((each) => !isIpAddress(withoutPrefix(each)))
-    if (strange !== undefined) return err(`'${strange}' is not an IP address`)
+    const invalid = wanted.flatMap(addressesIn).find((each) => !isIpAddress(withoutPrefix(each)))
+    if (invalid !== undefined) return err(`'${invalid}' is not an IP address`)
     if (named.length === 0) return ok(shared && { ...networks, wanted, joins: shared })
     if (wanted.length > 0 && wanted.length < named.length)
       return err(`the network '${loopbackOnly}' goes with no other`)
-    const reason = refusal('network', missing) ?? (wanted.length > 0 && refusal('bridge', missing))
+    const reason =
+      featureRefusal('network', missing) ?? (wanted.length > 0 && featureRefusal('bridge', missing))
     return reason ? err(reason) : ok({ ...networks, wanted })
   },
-  async prepare(part, work) {
-    const { run, ports } = work
+  async prepare(config, context) {
+    const { run, ports } = context
     const { disk } = ports
     await disk.makeDirectory(folderOf(run))
-    if (part.joins !== undefined) return join(part.joins, run, ports)
-    const place = namespaceOf(run)
-    await write(disk, place, '')
-    const args = [`--net=${place}`, 'ip', 'link', 'set', 'lo', 'up']
-    await runProgram(program, { command: 'unshare', args, env: variables, cwd: '/' }, work)
+    if (config.joins !== undefined) return join(config.joins, run, ports)
+    const namespacePath = namespaceOf(run)
+    await writeText(disk, namespacePath, '')
+    const args = [`--net=${namespacePath}`, 'ip', 'link', 'set', 'lo', 'up']
+    await runProgram(program, { command: 'unshare', args, env: variables, cwd: '/' }, context)
     const infos: NetworkInfo[] = []
-    for (const [index, wanted] of part.wanted.entries())
-      infos.push(await attach(index, wanted, part, work))
+    for (const [index, wanted] of config.wanted.entries())
+      infos.push(await attach(index, wanted, config, context))
     await nameServers(run, ports)
-    await write(disk, infosPath(run), JSON.stringify(infos))
-    return additionsOf(run, infos, ports)
+    await writeText(disk, infosPath(run), JSON.stringify(infos))
+    return launchInfoOf(run, infos, ports)
   },
-  async destroy(part, run, ports) {
+  async destroy(config, run, ports) {
     await destroyProgram(program, run, ports)
-    const work = { run, ports, signal: new AbortController().signal }
+    const context = { run, ports, signal: new AbortController().signal }
     const mounts = await readText('/proc/self/mountinfo', ports)
     const isMounted = mounts.includes(` ${namespaceOf(run)} `)
     const files = await ports.disk.list(folderOf(run)).catch(() => [])
     for (const file of files.filter((name) => input.test(name)).reverse()) {
       // A reboot ends the namespace. Without one, plugins still give back the container's addresses.
-      await call('DEL', file, part, work, isMounted ? namespaceOf(run) : '')
+      await call('DEL', file, config, context, isMounted ? namespaceOf(run) : '')
       await ports.disk.unlink(`${folderOf(run)}/${file}`)
     }
     if (!isMounted) return
     await forgetProgram(program, run, ports)
     const args = [namespaceOf(run)]
-    await runProgram(program, { command: 'umount', args, env: variables, cwd: '/' }, work)
+    await runProgram(program, { command: 'umount', args, env: variables, cwd: '/' }, context)
   },
 }
 
 /** Whether it was created completely. */
-export async function hasNetwork(run: Run, ports: Ports): Promise<boolean> {
+export async function hasNetwork(run: ContainerPaths, ports: Ports): Promise<boolean> {
   return (await readText(infosPath(run), ports)).endsWith(']')
 }
 
 /** The networks of a container from before the agent restarted. */
-export async function networksOf(run: Run, ports: Ports): Promise<NetworkInfo[] | undefined> {
+export async function networksOf(
+  run: ContainerPaths,
+  ports: Ports,
+): Promise<NetworkInfo[] | undefined> {
   const text = await readText(infosPath(run), ports)
   return text.endsWith(']') && text !== '[]' ? JSON.parse(text) : undefined
 }
@@ -105,21 +109,25 @@ export async function networksOf(run: Run, ports: Ports): Promise<NetworkInfo[] 
 const input = /^\d{3}-\d{3}\.json$/
 
 /** A task's settings for a network. */
-function askedOf(info: NetworkInfo): string | undefined {
+function networkFeatureUsed(info: NetworkInfo): string | undefined {
   if ((info.port_mappings ?? []).length > 0) return 'port mappings'
   if (addressesIn(info).length > 0) return 'IP addresses'
   return (info.groups ?? []).length > 0 ? 'groups' : undefined
 }
 
 /** The network of another container, which outlives this one. */
-async function join(owner: Run, run: Run, ports: Ports): Promise<Additions> {
+async function join(owner: ContainerPaths, run: ContainerPaths, ports: Ports): Promise<LaunchInfo> {
   const text = await readText(infosPath(owner), ports)
   if (!text.endsWith(']')) throw new Error('the network that it is to share is not there')
-  await write(ports.disk, infosPath(run), text)
-  return additionsOf(owner, JSON.parse(text), ports)
+  await writeText(ports.disk, infosPath(run), text)
+  return launchInfoOf(owner, JSON.parse(text), ports)
 }
 
-async function additionsOf(owner: Run, infos: NetworkInfo[], { disk }: Ports): Promise<Additions> {
+async function launchInfoOf(
+  owner: ContainerPaths,
+  infos: NetworkInfo[],
+  { disk }: Ports,
+): Promise<LaunchInfo> {
   const names = namesPath(owner)
   const hasNames = (await disk.stat(names)) !== undefined
   return {
@@ -133,22 +141,22 @@ async function additionsOf(owner: Run, infos: NetworkInfo[], { disk }: Ports): P
 async function attach(
   index: number,
   wanted: NetworkInfo,
-  part: NetworkPart,
-  work: Process,
+  config: NetworkIsolatorConfig,
+  context: ProgramContext,
 ): Promise<NetworkInfo> {
   const { name = '', port_mappings = [] } = wanted
-  const config = await networkNamed(name, part, work.ports.disk)
-  if (port_mappings.length > 0 && !mapsPorts(config))
+  const networkConfig = await networkNamed(name, config, context.ports.disk)
+  if (port_mappings.length > 0 && !mapsPorts(networkConfig))
     throw new Error(
       `the network '${name}' leads no ports to tasks: none of its plugins has the capability portMappings, as portmap does`,
     )
   let result: unknown
-  for (const [step, plugin] of config.plugins.entries()) {
-    const file = [index, step].map((each) => String(each).padStart(3, '0')).join('-')
-    const text = JSON.stringify(pluginInput(config, plugin, wanted, result))
-    await write(work.ports.disk, `${folderOf(work.run)}/${file}.json`, text)
-    const said = await call('ADD', `${file}.json`, part, work)
-    result = said.trim() === '' ? result : JSON.parse(said)
+  for (const [position, plugin] of networkConfig.plugins.entries()) {
+    const file = [index, position].map((each) => String(each).padStart(3, '0')).join('-')
+    const text = JSON.stringify(pluginInput(networkConfig, plugin, wanted, result))
+    await writeText(context.ports.disk, `${folderOf(context.run)}/${file}.json`, text)
+    const output = await call('ADD', `${file}.json`, config, context)
+    result = output.trim() === '' ? result : JSON.parse(output)
   }
   const info = networkInfo(wanted, result)
   const given = addressesIn(info)
@@ -163,18 +171,18 @@ async function attach(
 async function call(
   command: 'ADD' | 'DEL',
   file: string,
-  { plugins }: Pick<NetworkPart, 'plugins'>,
-  work: Process,
-  namespace = namespaceOf(work.run),
+  { plugins }: Pick<NetworkIsolatorConfig, 'plugins'>,
+  context: ProgramContext,
+  namespace = namespaceOf(context.run),
 ): Promise<string> {
-  const { run, ports } = work
+  const { run, ports } = context
   const path = `${folderOf(run)}/${file}`
   const text = await readText(path, ports)
   // The input is incomplete, so the plugin was not called.
   if (command === 'DEL' && !text.endsWith('}')) return ''
   const { type } = JSON.parse(text) as { type: string }
   await forgetProgram(program, run, ports)
-  const { status, said } = await outputOf(
+  const { status, output } = await outputOf(
     program,
     {
       command: '/bin/sh',
@@ -189,48 +197,51 @@ async function call(
         CNI_PATH: plugins.join(':'),
       },
     },
-    work,
+    context,
   )
-  if (status === 0) return said
-  throw new Error(`cannot ${command === 'ADD' ? 'join' : 'leave'} a network: ${reasonIn(said)}`)
+  if (status === 0) return output
+  throw new Error(`cannot ${command === 'ADD' ? 'join' : 'leave'} a network: ${reasonIn(output)}`)
 }
 
 /** A plugin that fails prints a document. */
-function reasonIn(said: string): string {
+function reasonIn(output: string): string {
   try {
-    const { msg, details } = JSON.parse(said.slice(said.indexOf('{'))) as Record<string, string>
+    const { msg, details } = JSON.parse(output.slice(output.indexOf('{'))) as Record<string, string>
     return [msg, details].filter(Boolean).join(': ')
   } catch {
-    return said.trim().split('\n').at(-1) ?? ''
+    return output.trim().split('\n').at(-1) ?? ''
   }
 }
 
 /** A name server on the host's loopback is unreachable from there, so the one behind it is used. */
-async function nameServers(run: Run, ports: Ports): Promise<void> {
+async function nameServers(run: ContainerPaths, ports: Ports): Promise<void> {
   const behind = '/run/systemd/resolve/resolv.conf'
   const text = await readText('/etc/resolv.conf', ports)
   const isLocal = /^nameserver\s+127\./m.test(text) && !/^nameserver\s+(?!127\.)/m.test(text)
   if (!isLocal || (await ports.disk.stat(behind)) === undefined) return
-  await write(ports.disk, namesPath(run), await readText(behind, ports))
+  await writeText(ports.disk, namesPath(run), await readText(behind, ports))
 }
 
-function folderOf(run: Run): string {
+function folderOf(run: ContainerPaths): string {
   return `${setupPath(run)}/networks`
 }
 
-/** The network of a container with this part; undefined: the host's. */
-export function namespaceFor(part: NetworkPart | undefined, run: Run): string | undefined {
-  return part && namespaceOf(part.joins ?? run)
+/** The network of a container with this configuration; undefined: the host's. */
+export function namespaceFor(
+  config: NetworkIsolatorConfig | undefined,
+  run: ContainerPaths,
+): string | undefined {
+  return config && namespaceOf(config.joins ?? run)
 }
 
-function namespaceOf(run: Run): string {
+function namespaceOf(run: ContainerPaths): string {
   return `${folderOf(run)}/namespace`
 }
 
-function infosPath(run: Run): string {
+function infosPath(run: ContainerPaths): string {
   return `${folderOf(run)}/infos`
 }
 
-function namesPath(run: Run): string {
+function namesPath(run: ContainerPaths): string {
   return `${folderOf(run)}/resolv.conf`
 }

@@ -7,12 +7,12 @@ import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { ContainerInfo, LinuxInfo, RlimitInfo } from '../../../protocol/v1/container.ts'
 import { imageCapabilities, seccompFilter } from '../../../src/containers/images/index.ts'
 import type { ResourceLimit, Rights } from '../../../src/runtime/index.ts'
-import { refusal } from '../host/features.ts'
-import type { Step } from '../isolator.ts'
+import { featureRefusal } from '../host/features.ts'
+import type { Isolator } from '../isolator.ts'
 import { readText } from '../record.ts'
 
 /** The agent's settings, which apply to all tasks. */
-export interface OwnRights {
+export interface AgentPrivileges {
   /** The most that tasks can have. Absent: everything. */
   readonly bounding?: readonly string[]
   /** For tasks that do not say what they need. */
@@ -23,13 +23,13 @@ export interface OwnRights {
   readonly profile: string
 }
 
-export interface RightsPart {
+export interface PrivilegesConfig {
   readonly rights: Rights
   /** Path of the seccomp profile. */
   readonly profile?: string
 }
 
-export const rights: Step<RightsPart> = {
+export const privileges: Isolator<PrivilegesConfig> = {
   name: 'rights',
   isFileless: true,
   plan({ container }, { missing, rights: own }) {
@@ -46,7 +46,7 @@ export const rights: Step<RightsPart> = {
       ...(own.noNewPrivileges && { noNewPrivileges: true }),
     }
     if (Object.keys(rights).length === 0 && profile.value === undefined) return ok(undefined)
-    const reason = !hasImage && capabilities.value && refusal('capabilities', missing)
+    const reason = !hasImage && capabilities.value && featureRefusal('capabilities', missing)
     if (reason) return err(reason)
     return ok({ rights, ...(profile.value !== undefined && { profile: profile.value }) })
   },
@@ -62,7 +62,7 @@ export const rights: Step<RightsPart> = {
 
 function capabilitiesOf(
   { capability_info, effective_capabilities, bounding_capabilities }: LinuxInfo = {},
-  own: OwnRights,
+  own: AgentPrivileges,
   hasImage: boolean,
 ): Result<Rights['capabilities']> {
   const listOf = (info: LinuxInfo['capability_info']) => info && (info.capabilities ?? [])
@@ -76,9 +76,9 @@ function capabilitiesOf(
   const excluded = most && bounding.find((name) => !most.includes(name))
   if (excluded !== undefined)
     return err(`this agent does not give tasks the capability ${excluded}`)
-  const stranger = effective?.find((name) => !bounding.includes(name))
-  if (stranger !== undefined && asked !== undefined)
-    return err(`the capability ${stranger} is effective, but not among the bounding ones`)
+  const unknownName = effective?.find((name) => !bounding.includes(name))
+  if (unknownName !== undefined && asked !== undefined)
+    return err(`the capability ${unknownName} is effective, but not among the bounding ones`)
   const allowed = effective?.filter((name) => bounding.includes(name))
   return ok({ bounding, ...(allowed !== undefined && { effective: allowed }) })
 }
@@ -107,7 +107,7 @@ function limitsOf({ rlimits = [] }: RlimitInfo = {}): Result<Rights['limits']> {
 /** Path of the seccomp profile for a container with an image. */
 function profileOf(
   { linux_info = {} }: ContainerInfo,
-  { profiles, profile: usual }: OwnRights,
+  { profiles, profile: usual }: AgentPrivileges,
 ): Result<string | undefined> {
   const { seccomp } = linux_info
   const { profile_name: name, unconfined = false } = seccomp ?? {}

@@ -5,12 +5,12 @@
  */
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { Ports } from '../../../src/runtime/index.ts'
-import { claim, claimed, release } from '../host/claims.ts'
-import type { Step, Work } from '../isolator.ts'
+import { claimExclusive, claimedBy, releaseClaims } from '../host/claims.ts'
+import type { Isolator, IsolatorContext } from '../isolator.ts'
 import { imageChanges } from '../paths.ts'
 import { destroyProgram, forgetProgram, outputOf, runProgram } from '../programs.ts'
 import { readText } from '../record.ts'
-import type { Run } from '../run.ts'
+import type { ContainerPaths } from '../spawn.ts'
 import { limitMbOf } from './disk.ts'
 
 /** Where quotas can be set. */
@@ -24,7 +24,7 @@ export interface Quotas {
   readonly claims: string
 }
 
-interface QuotaPart extends Quotas {
+interface QuotaConfig extends Quotas {
   readonly limitMb: number
   /**
    * The folders that count: its sandbox and its changes to an image. The agent must be able to write
@@ -36,19 +36,19 @@ interface QuotaPart extends Quotas {
 const program = 'quota'
 const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' }
 
-export const quota: Step<QuotaPart> = {
+export const quota: Isolator<QuotaConfig> = {
   name: program,
-  plan(wants, { disk }, run) {
-    const limitMb = disk.quotas && limitMbOf(wants, disk)
+  plan(containerConfig, { disk }, run) {
+    const limitMb = disk.quotas && limitMbOf(containerConfig, disk)
     if (disk.quotas === undefined || limitMb === undefined) return ok(undefined)
-    const hasImage = wants.container?.mesos?.image !== undefined
+    const hasImage = containerConfig.container?.mesos?.image !== undefined
     const folders = [run.sandbox, ...(hasImage ? imageChanges(run) : [])]
     return ok({ ...disk.quotas, limitMb, folders })
   },
-  async prepare({ place, first, last, claims, limitMb, folders }, work) {
-    const { run, ports } = work
+  async prepare({ place, first, last, claims, limitMb, folders }, context) {
+    const { run, ports } = context
     const numbers = Array.from({ length: last - first + 1 }, (_, index) => String(first + index))
-    const [project] = await claim(numbers, 1, claims, run, ports.disk)
+    const [project] = await claimExclusive(numbers, 1, claims, run, ports.disk)
     if (project === undefined)
       throw new Error(`all ${numbers.length} project numbers for disk quotas are in use`)
     // What is created there later belongs to the same project.
@@ -57,27 +57,31 @@ export const quota: Step<QuotaPart> = {
       project=$1; shift 3
       mkdir -p "$@" && chattr -p "$project" +P "$@"`
     const args = ['-c', begin, 'sh', project, limitCommand(project, limitMb), place, ...folders]
-    await runProgram(program, { command: '/bin/sh', args, env, cwd: '/' }, work)
+    await runProgram(program, { command: '/bin/sh', args, env, cwd: '/' }, context)
     return {}
   },
   async update({ place, claims, limitMb }, run, ports) {
-    const [project] = await claimed(claims, run, ports.disk)
+    const [project] = await claimedBy(claims, run, ports.disk)
     if (project === undefined) return
     await forgetProgram(program, run, ports)
     const args = ['-x', '-c', limitCommand(project, limitMb), place]
-    await runProgram(program, { command: 'xfs_quota', args, env, cwd: '/' }, still(run, ports))
+    await runProgram(
+      program,
+      { command: 'xfs_quota', args, env, cwd: '/' },
+      unabortable(run, ports),
+    )
   },
   async usage({ limitMb, place, claims }, run, ports) {
-    const [project] = await claimed(claims, run, ports.disk)
+    const [project] = await claimedBy(claims, run, ports.disk)
     if (project === undefined) return {}
     await forgetProgram(program, run, ports)
     const args = ['-x', '-c', `quota -p -N -b -v ${project}`, place]
-    const { said } = await outputOf(
+    const { output } = await outputOf(
       program,
       { command: 'xfs_quota', args, env, cwd: '/' },
-      still(run, ports),
+      unabortable(run, ports),
     )
-    const used = Number(/^\S+\s+(\d+)\s/.exec(said)?.[1] ?? 0)
+    const used = Number(/^\S+\s+(\d+)\s/.exec(output)?.[1] ?? 0)
     return {
       disk_limit_bytes: limitMb * 2 ** 20,
       ...(used > 0 && { disk_used_bytes: used * 1024 }),
@@ -85,7 +89,7 @@ export const quota: Step<QuotaPart> = {
   },
   async destroy({ place, claims, folders }, run, ports) {
     await destroyProgram(program, run, ports)
-    const [project] = await claimed(claims, run, ports.disk)
+    const [project] = await claimedBy(claims, run, ports.disk)
     if (project === undefined) return
     // The sandbox stays for a while, and must not count for the next container with this number.
     const end = `
@@ -97,8 +101,8 @@ export const quota: Step<QuotaPart> = {
       done`
     await forgetProgram(program, run, ports)
     const args = ['-c', end, 'sh', limitCommand(project, 0), place, ...folders]
-    await runProgram(program, { command: '/bin/sh', args, env, cwd: '/' }, still(run, ports))
-    await release(claims, run, ports.disk)
+    await runProgram(program, { command: '/bin/sh', args, env, cwd: '/' }, unabortable(run, ports))
+    await releaseClaims(claims, run, ports.disk)
   },
 }
 
@@ -108,7 +112,10 @@ function limitCommand(project: string, limitMb: number): string {
 }
 
 /** For what cannot be aborted. */
-function still(run: Run, ports: Ports): Pick<Work, 'run' | 'ports' | 'signal'> {
+function unabortable(
+  run: ContainerPaths,
+  ports: Ports,
+): Pick<IsolatorContext, 'run' | 'ports' | 'signal'> {
   return { run, ports, signal: new AbortController().signal }
 }
 
@@ -128,7 +135,7 @@ export async function findQuotas(
   const around = mounts.filter(({ place }) =>
     `${directory}/`.startsWith(place.replace(/\/?$/, '/')),
   )
-  // Of several at one place, only the last can be seen.
+  // Of several mounts at one mount point, only the last is visible.
   const found = around.reduce<(typeof mounts)[number] | undefined>(
     (longest, each) => (each.place.length >= (longest?.place.length ?? 0) ? each : longest),
     undefined,

@@ -18,13 +18,13 @@ import {
   referenceProblem,
   textOf,
 } from '../../../src/security/secrets/index.ts'
-import type { Step, Wants, Work } from '../isolator.ts'
+import type { ContainerConfig, Isolator, IsolatorContext } from '../isolator.ts'
 import { setupPath } from '../paths.ts'
 import { readText } from '../record.ts'
-import type { Run } from '../run.ts'
+import type { ContainerPaths } from '../spawn.ts'
 
 /** Only their numbers, because others can read the plan. */
-export interface SecretsPart {
+export interface SecretsConfig {
   readonly variables: number
   readonly files: number
 }
@@ -32,10 +32,10 @@ export interface SecretsPart {
 /** An in-memory file system of every Linux. */
 const memory = '/dev/shm'
 
-export const secrets: Step<SecretsPart> = {
+export const secrets: Isolator<SecretsConfig> = {
   name: 'secrets',
-  plan(wants) {
-    const [variables, files] = [variablesOf(wants), filesOf(wants)]
+  plan(containerConfig) {
+    const [variables, files] = [variablesOf(containerConfig), filesOf(containerConfig)]
     for (const [what, secret] of [...variables, ...files]) {
       const problem = problemOf(secret)
       if (problem !== undefined) return err(`the secret for ${what}: ${problem}`)
@@ -43,88 +43,94 @@ export const secrets: Step<SecretsPart> = {
     const count = { variables: variables.length, files: files.length }
     return ok(count.variables + count.files === 0 ? undefined : count)
   },
-  async prepare(_part, work) {
-    const { run, wants, user, ports } = work
+  async prepare(_config, context) {
+    const { run, containerConfig, user, ports } = context
     const { disk, random } = ports
     if ((await disk.stat(memory)) === undefined)
       throw new Error(`this agent cannot keep secrets: its host has no ${memory}`)
-    const place = `${memory}/meseta-${random.uuid()}`
+    const privateDirectory = `${memory}/meseta-${random.uuid()}`
     await disk.makeDirectory(`${setupPath(run)}/private`, 0o700)
-    await disk.symlink(place, privateLink(run))
+    await disk.symlink(privateDirectory, privateLink(run))
     // The task's user must be able to reach its files.
-    await disk.makeDirectory(place, 0o711)
-    await disk.symlink(place, placeOf(run))
-    await disk.makeDirectory(`${place}/agent/state`, 0o700)
-    await disk.makeDirectory(`${place}/files`, 0o700)
-    for (const [name, secret, number] of filesOf(wants)) {
-      const file = `${place}/files/${number}`
-      await disk.writeFile(file, await contentOf(name, secret, work))
+    await disk.makeDirectory(privateDirectory, 0o711)
+    await disk.symlink(privateDirectory, secretsPath(run))
+    await disk.makeDirectory(`${privateDirectory}/agent/state`, 0o700)
+    await disk.makeDirectory(`${privateDirectory}/files`, 0o700)
+    for (const [name, secret, number] of filesOf(containerConfig)) {
+      const file = `${privateDirectory}/files/${number}`
+      await disk.writeFile(file, await contentOf(name, secret, context))
       if (user.ids !== undefined) await disk.giveTo(file, user.ids)
     }
-    if (user.ids !== undefined) await disk.giveTo(`${place}/files`, user.ids)
+    if (user.ids !== undefined) await disk.giveTo(`${privateDirectory}/files`, user.ids)
     const env: Record<string, string> = {}
-    for (const [name, secret] of variablesOf(wants))
-      env[name] = await variableOf(name, secret, work)
-    await disk.writeFile(`${place}/agent/variables`, new TextEncoder().encode(JSON.stringify(env)))
-    if (wants.container?.mesos?.image !== undefined) {
+    for (const [name, secret] of variablesOf(containerConfig))
+      env[name] = await variableOf(name, secret, context)
+    await disk.writeFile(
+      `${privateDirectory}/agent/variables`,
+      new TextEncoder().encode(JSON.stringify(env)),
+    )
+    if (containerConfig.container?.mesos?.image !== undefined) {
       for (const name of ['state', 'config.json'])
-        await disk.symlink(`${place}/agent/${name}`, `${setupPath(run)}/${name}`)
+        await disk.symlink(`${privateDirectory}/agent/${name}`, `${setupPath(run)}/${name}`)
     }
     return { env }
   },
-  async destroy(_part, run, { disk }) {
-    const place = await disk.readlink(privateLink(run)).catch((error: unknown) => {
+  async destroy(_config, run, { disk }) {
+    const privateDirectory = await disk.readlink(privateLink(run)).catch((error: unknown) => {
       if (!(error instanceof DiskError && error.code === 'NOT_FOUND')) throw error
     })
-    if (place !== undefined) await disk.removeTree(place)
+    if (privateDirectory !== undefined) await disk.removeTree(privateDirectory)
   },
 }
 
-function placeOf(run: Run): string {
+function secretsPath(run: ContainerPaths): string {
   return `${setupPath(run)}/secrets`
 }
 
 /** Created first, so that everything made later can be found again. */
-function privateLink(run: Run): string {
+function privateLink(run: ContainerPaths): string {
   return `${setupPath(run)}/private/secrets`
 }
 
 type Named = readonly [name: string, secret: Secret, number: number]
 
-function variablesOf({ command }: Wants): Named[] {
+function variablesOf({ command }: ContainerConfig): Named[] {
   return (command?.environment?.variables ?? []).flatMap(({ name, secret }, index) =>
     secret === undefined ? [] : [[name, secret, index] as const],
   )
 }
 
-function filesOf({ container }: Wants): Named[] {
+function filesOf({ container }: ContainerConfig): Named[] {
   return (container?.volumes ?? []).flatMap(({ container_path, source }, index) =>
     source?.type === 'SECRET' ? [[container_path, source.secret ?? {}, index] as const] : [],
   )
 }
 
-/** For the step that mounts volumes: a secret is a file on the host, created by this step. */
-export function withSecretFile(volume: Volume, number: number, run: Run): Volume {
+/** For the volumes isolator: a secret is a file on the host, which this isolator creates. */
+export function withSecretFile(volume: Volume, number: number, run: ContainerPaths): Volume {
   const { source, ...rest } = volume
   if (source?.type !== 'SECRET') return volume
   // A read-only volume would need a mount, and only this task uses the file.
-  return { ...rest, mode: 'RW', host_path: `${placeOf(run)}/files/${number}` }
+  return { ...rest, mode: 'RW', host_path: `${secretsPath(run)}/files/${number}` }
 }
 
 /** For a running container. */
 export async function replaceSecretFile(
-  run: Run,
+  run: ContainerPaths,
   number: number,
   content: Uint8Array,
   disk: Disk,
 ): Promise<void> {
-  const file = `${placeOf(run)}/files/${number}`
+  const file = `${secretsPath(run)}/files/${number}`
   if ((await disk.stat(file)) !== undefined) await disk.writeFile(file, content)
 }
 
-/** The secret variables for a process beside the command. */
-export async function knownVariables(run: Run, disk: Disk): Promise<Record<string, string>> {
-  return JSON.parse((await readText(`${placeOf(run)}/agent/variables`, { disk })) || '{}')
+/** The secret variables for a nested process. */
+export async function readSecretVariables(
+  run: ContainerPaths,
+  disk: Disk,
+): Promise<Record<string, string>> {
+  return JSON.parse((await readText(`${secretsPath(run)}/agent/variables`, { disk })) || '{}')
 }
 
 function problemOf({ reference, value }: Secret): string | undefined {
@@ -135,20 +141,21 @@ function problemOf({ reference, value }: Secret): string | undefined {
 async function contentOf(
   what: string,
   { reference, value }: Secret,
-  { wants, means, ports }: Work,
+  { containerConfig, support, ports }: IsolatorContext,
 ): Promise<Uint8Array> {
   if (value !== undefined) {
     const content = openValue(value)
     if (content !== undefined) return content
     throw new Error(`the secret for ${what} was lost when the agent restarted`)
   }
-  const role = wants.resources.find((each) => each.allocation_info?.role)?.allocation_info?.role
-  const place = { directory: means.secretsDirectory, role: role ?? '*' }
-  return readSecret(reference ?? { name: '' }, place, ports.disk)
+  const role = containerConfig.resources.find((each) => each.allocation_info?.role)?.allocation_info
+    ?.role
+  const scope = { directory: support.secretsDirectory, role: role ?? '*' }
+  return readSecret(reference ?? { name: '' }, scope, ports.disk)
 }
 
-async function variableOf(name: string, secret: Secret, work: Work): Promise<string> {
-  const content = await contentOf(name, secret, work)
+async function variableOf(name: string, secret: Secret, context: IsolatorContext): Promise<string> {
+  const content = await contentOf(name, secret, context)
   const text = secret.value === undefined ? textOf(content) : exactText(content)
   if (text !== undefined && !text.includes('\0')) return text
   throw new Error(`the secret for the variable ${name} is not text`)

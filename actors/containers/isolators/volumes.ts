@@ -9,14 +9,14 @@ import type { Resource, Volume } from '../../../protocol/v1/resources.ts'
 import { homeLabel } from '../../../protocol/work.ts'
 import { isPersistentVolume } from '../../../src/resources/index.ts'
 import { type Disk, DiskError, type Mount } from '../../../src/runtime/index.ts'
-import { makeInside, type SandboxFolders, statInside } from '../folders.ts'
-import type { Step, Wants } from '../isolator.ts'
+import { makeInSandbox, type SandboxFolders, statInSandbox } from '../folders.ts'
+import type { ContainerConfig, Isolator } from '../isolator.ts'
 import { sandboxPath } from '../launchers/oci-config.ts'
 import type { RelativeMount } from '../launchers/working-directory.ts'
-import type { Run } from '../run.ts'
+import type { ContainerPaths } from '../spawn.ts'
 import { withSecretFile } from './secrets.ts'
 
-interface Place {
+interface PlannedVolume {
   /** Path on the host. */
   readonly source: string
   /** Full path in the container. */
@@ -30,22 +30,22 @@ interface Place {
   readonly relative?: Pick<RelativeMount, 'mayHide'>
 }
 
-export type VolumesPart = readonly Place[]
+export type VolumesConfig = readonly PlannedVolume[]
 
-export const volumes: Step<VolumesPart> = {
+export const volumes: Isolator<VolumesConfig> = {
   name: 'volumes',
   plan({ container, resources }, { missing }, run) {
     const { sandbox } = run
-    const places: Place[] = []
+    const plannedVolumes: PlannedVolume[] = []
     const hasImage = container?.mesos?.image !== undefined
     for (const [index, volume] of (container?.volumes ?? []).entries()) {
       // See image-volumes.ts.
       if (volume.image !== undefined) continue
-      const place = placeOf(withSecretFile(volume, index, run), sandbox, hasImage)
-      if (!place.ok) return err(`the volume '${volume.container_path}' ${place.error}`)
-      const isProvided = volume.source?.type === 'SECRET' || isShared(place.value.source, sandbox)
-      places.push({
-        ...place.value,
+      const planned = mountOf(withSecretFile(volume, index, run), sandbox, hasImage)
+      if (!planned.ok) return err(`the volume '${volume.container_path}' ${planned.error}`)
+      const isProvided = volume.source?.type === 'SECRET' || isShared(planned.value.source, sandbox)
+      plannedVolumes.push({
+        ...planned.value,
         ...(hasImage && isProvided && { relative: { mayHide: false } }),
       })
     }
@@ -57,34 +57,40 @@ export const volumes: Step<VolumesPart> = {
       const source = posix.join(sandbox, path)
       const target = posix.isAbsolute(path) ? posix.normalize(path) : source
       const relative = hasImage && { relative: { mayHide: isStorage(resource) } }
-      places.push({ source, target, how: isReadOnly ? 'ro' : 'rw', persistent: true, ...relative })
+      plannedVolumes.push({
+        source,
+        target,
+        how: isReadOnly ? 'ro' : 'rw',
+        persistent: true,
+        ...relative,
+      })
     }
-    const mounted = places.find(({ how }) => how !== 'link')
+    const mounted = plannedVolumes.find(({ how }) => how !== 'link')
     if (mounted !== undefined && missing.mounts !== undefined) {
       const what = mounted.how === 'ro' ? 'is read-only' : 'is outside the sandbox'
       return err(
-        `the volume '${shown(mounted.target, sandbox)}' ${what}, which this agent cannot do: ${missing.mounts}`,
+        `the volume '${displayPath(mounted.target, sandbox)}' ${what}, which this agent cannot do: ${missing.mounts}`,
       )
     }
-    return ok(places.length === 0 ? undefined : places)
+    return ok(plannedVolumes.length === 0 ? undefined : plannedVolumes)
   },
-  async prepare(places, { run, wants, user, ports: { disk } }) {
+  async prepare(plannedVolumes, { run, containerConfig, user, ports: { disk } }) {
     const { sandbox } = run
-    const hasImage = wants.container?.mesos?.image !== undefined
-    const links = persistentLinks(wants.resources, run)
+    const hasImage = containerConfig.container?.mesos?.image !== undefined
+    const links = persistentLinks(containerConfig.resources, run)
     const folders = { disk, sandbox, owner: user.ids, links }
     const mounts: Mount[] = []
     const relativeMounts: RelativeMount[] = []
-    for (const { source, target, how, own, persistent, relative } of places) {
+    for (const { source, target, how, own, persistent, relative } of plannedVolumes) {
       const mount = (from: string, to: string) => {
         const shared = { source: from, readOnly: how === 'ro' }
         mounts.push({ ...shared, target: to })
         if (relative !== undefined && target.startsWith(`${sandbox}/`))
           relativeMounts.push({ ...shared, ...relative, target: posix.relative(sandbox, target) })
       }
-      const name = `the volume '${shown(target, sandbox)}'`
-      if (own && (await statInside(folders, source)) === undefined)
-        await makeInside(folders, source)
+      const name = `the volume '${displayPath(target, sandbox)}'`
+      if (own && (await statInSandbox(folders, source)) === undefined)
+        await makeInSandbox(folders, source)
       const found = await kindOf(disk, source)
       if (found === undefined) throw new Error(`${name}: there is no ${source} on this host`)
       if (persistent) {
@@ -97,7 +103,7 @@ export const volumes: Step<VolumesPart> = {
         continue
       }
       if (how === 'link') {
-        await makeInside(folders, posix.dirname(target))
+        await makeInSandbox(folders, posix.dirname(target))
         // An earlier task may have left it in another volume.
         if ((await disk.stat(target))?.kind === 'symlink') await disk.unlink(target)
         await disk.symlink(linkTo(source, target, sandbox), target)
@@ -117,23 +123,26 @@ function isStorage({ reservations = [] }: Resource): boolean {
 }
 
 /** Full paths of a task's volumes that are links in its sandbox. */
-export function linksOf({ container, resources }: Wants, run: Run): string[] {
+export function linksOf({ container, resources }: ContainerConfig, run: ContainerPaths): string[] {
   const hasImage = container?.mesos?.image !== undefined
   const links = (container?.volumes ?? []).flatMap((volume, index) => {
-    const place = placeOf(withSecretFile(volume, index, run), run.sandbox, hasImage)
-    return place.ok && place.value.how === 'link' ? [place.value.target] : []
+    const planned = mountOf(withSecretFile(volume, index, run), run.sandbox, hasImage)
+    return planned.ok && planned.value.how === 'link' ? [planned.value.target] : []
   })
   return [...links, ...persistentLinks(resources, run)]
 }
 
 /** The agent has created them. */
-function persistentLinks(resources: Wants['resources'], { sandbox }: Run): string[] {
+function persistentLinks(
+  resources: ContainerConfig['resources'],
+  { sandbox }: ContainerPaths,
+): string[] {
   return resources
     .filter(isPersistentVolume)
     .map(({ disk }) => posix.join(sandbox, disk?.volume?.container_path ?? ''))
 }
 
-/** The place of a mount. In an image, the runtime creates it. */
+/** Creates a mount point. In an image, the runtime creates it. */
 export async function makeTarget(
   target: string,
   isDirectory: boolean,
@@ -143,10 +152,10 @@ export async function makeTarget(
   const { disk, sandbox } = folders
   const isInside = target.startsWith(`${sandbox}/`)
   if (!isInside && hasImage) return
-  const found = isInside ? await statInside(folders, target) : await disk.stat(target)
+  const found = isInside ? await statInSandbox(folders, target) : await disk.stat(target)
   if (found !== undefined) return
   if (!isInside) {
-    const name = `the volume '${shown(target, sandbox)}'`
+    const name = `the volume '${displayPath(target, sandbox)}'`
     throw new Error(`${name}: there is no such place on this host to mount it at`)
   }
   if (isDirectory) await disk.makeDirectory(target)
@@ -160,12 +169,12 @@ export function targetOf({ container_path }: Volume, sandbox: string): Result<st
   return target.startsWith(`${sandbox}/`) ? ok(target) : err('must be inside the sandbox')
 }
 
-function placeOf(volume: Volume, sandbox: string, hasImage: boolean): Result<Place> {
+function mountOf(volume: Volume, sandbox: string, hasImage: boolean): Result<PlannedVolume> {
   const { container_path, host_path, mode, source } = volume
   const isAbsolute = posix.isAbsolute(container_path)
-  const place = targetOf(volume, sandbox)
-  if (!place.ok) return place
-  const target = place.value
+  const planned = targetOf(volume, sandbox)
+  if (!planned.ok) return planned
+  const target = planned.value
   const from = source?.host_path?.path ?? host_path
   const type = source?.type ?? (from === undefined ? 'UNKNOWN' : 'HOST_PATH')
   if (type === 'HOST_PATH') {
@@ -196,7 +205,7 @@ function linkTo(source: string, target: string, sandbox: string): string {
   return isShared(source, sandbox) ? posix.relative(posix.dirname(target), source) : source
 }
 
-function shown(target: string, sandbox: string): string {
+function displayPath(target: string, sandbox: string): string {
   return target.startsWith(`${sandbox}/`) ? target.slice(sandbox.length + 1) : target
 }
 

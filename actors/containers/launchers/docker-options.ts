@@ -5,9 +5,9 @@ import type { CommandInfo } from '../../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../../protocol/v1/container.ts'
 import type { Volume } from '../../../protocol/v1/resources.ts'
 import { isPersistentVolume, resources, scalarMillis } from '../../../src/resources/index.ts'
-import type { Wants } from '../isolator.ts'
+import type { ContainerConfig } from '../isolator.ts'
 import { withSecretFile } from '../isolators/secrets.ts'
-import type { Run } from '../run.ts'
+import type { ContainerPaths } from '../spawn.ts'
 import { sandboxPath } from './oci-config.ts'
 
 /** Options with which the agent finds the container, notices its end and reads its output. */
@@ -29,18 +29,18 @@ const memoryMinMb = 32
 const periodUs = 100_000
 
 /** Its name in docker. */
-export function nameOf({ sandbox }: Run): string {
+export function dockerNameOf({ sandbox }: ContainerPaths): string {
   return `meseta-${basename(sandbox)}`
 }
 
 /** Everything except the variables and the user, which are known only at the start. */
 export function createOptions(
-  { command, container, resources: list, limits = {} }: Wants,
-  run: Run,
+  { command, container, resources: list, limits = {} }: ContainerConfig,
+  run: ContainerPaths,
 ): Result<string[]> {
-  const strange = Object.keys(container ?? {}).find((name) => !supported.includes(name))
-  if (strange !== undefined)
-    return err(`containers of type DOCKER do not have container.${strange}`)
+  const unknownField = Object.keys(container ?? {}).find((name) => !supported.includes(name))
+  if (unknownField !== undefined)
+    return err(`containers of type DOCKER do not have container.${unknownField}`)
   const { docker, hostname } = container ?? {}
   if (docker === undefined) return err('the container has no docker.image')
   const taken = docker.parameters?.find(({ key }) => own.includes(key))
@@ -54,7 +54,7 @@ export function createOptions(
     return err('a host name needs a network of the task: set docker.network to BRIDGE')
   if ((scalarMillis(resources(list), 'gpus') ?? 0) > 0)
     return err('containers of type DOCKER do not get GPUs')
-  const options = [`--name=${nameOf(run)}`, `--volume=${run.sandbox}:${sandboxPath}`]
+  const options = [`--name=${dockerNameOf(run)}`, `--volume=${run.sandbox}:${sandboxPath}`]
   for (const [index, volume] of (container?.volumes ?? []).entries()) {
     const mounted = volumeOption(withSecretFile(volume, index, run), run)
     if (!mounted.ok) return err(`the volume '${volume.container_path}' ${mounted.error}`)
@@ -85,7 +85,7 @@ export function commandOptions(
 
 function networkOptions(
   container: ContainerInfo | undefined,
-  list: Wants['resources'],
+  list: ContainerConfig['resources'],
 ): Result<string[]> {
   const { network = 'HOST', port_mappings = [] } = container?.docker ?? {}
   const names = (container?.network_infos ?? []).flatMap(({ name }) => name ?? [])
@@ -109,8 +109,8 @@ function networkOptions(
 
 /** Mesos' values. Docker always enforces the memory limit. The task's parameters override them. */
 function limitOptions(
-  list: Wants['resources'],
-  limits: NonNullable<Wants['limits']>,
+  list: ContainerConfig['resources'],
+  limits: NonNullable<ContainerConfig['limits']>,
   parameters: ReadonlyArray<{ readonly key: string; readonly value: string }> = [],
 ): string[] {
   const given = resources(list)
@@ -134,7 +134,7 @@ function limitOptions(
   ]
 }
 
-function volumeOption(volume: Volume, { sandbox }: Run): Result<string> {
+function volumeOption(volume: Volume, { sandbox }: ContainerPaths): Result<string> {
   const { container_path, host_path, mode, source } = volume
   const { driver, driver_options } = source?.docker_volume ?? {}
   const target = posix.resolve(sandboxPath, container_path)
@@ -143,21 +143,21 @@ function volumeOption(volume: Volume, { sandbox }: Run): Result<string> {
   const from = source?.docker_volume?.name ?? source?.host_path?.path ?? host_path
   if (from === undefined) return err('has a source that docker does not have')
   const isNamed = source?.docker_volume !== undefined
-  const place = isNamed ? from : posix.resolve(sandbox, from)
-  const isInside = posix.isAbsolute(from) || place.startsWith(`${sandbox}/`)
+  const hostPath = isNamed ? from : posix.resolve(sandbox, from)
+  const isInside = posix.isAbsolute(from) || hostPath.startsWith(`${sandbox}/`)
   if (!isNamed && !isInside) return err('must come from inside the sandbox, or have a full path')
   if (driver !== undefined || driver_options !== undefined) {
     const more = (driver_options?.parameter ?? []).map(
       ({ key, value }) => `volume-opt=${key}=${value}`,
     )
-    const fields = ['type=volume', `source=${place}`, `target=${target}`, ...more]
+    const fields = ['type=volume', `source=${hostPath}`, `target=${target}`, ...more]
     if (driver !== undefined) fields.push(`volume-driver=${driver}`)
     if (mode === 'RO') fields.push('readonly')
     return ok(`--mount=${fields.map(csvField).join(',')}`)
   }
   // Docker would interpret further colons differently.
-  if (`${place}${target}`.includes(':')) return err('has a colon in its path')
-  return ok(`--volume=${place}:${target}:${mode === 'RO' ? 'ro' : 'rw'}`)
+  if (`${hostPath}${target}`.includes(':')) return err('has a colon in its path')
+  return ok(`--volume=${hostPath}:${target}:${mode === 'RO' ? 'ro' : 'rw'}`)
 }
 
 /** Docker reads the option as a line of CSV. */
@@ -167,7 +167,7 @@ function csvField(text: string): string {
 
 /** Persistent volumes are links in the sandbox, so docker mounts their targets on the host. */
 export function persistentPaths(
-  list: Wants['resources'],
+  list: ContainerConfig['resources'],
 ): Array<{ path: string; isReadOnly: boolean }> {
   return list.filter(isPersistentVolume).map(({ disk }) => ({
     path: disk?.volume?.container_path ?? '',

@@ -12,13 +12,13 @@ import {
   type ProcessHandle,
   type SpawnOptions,
 } from '../../../src/runtime/index.ts'
-import { has } from '../host/mounting.ts'
-import type { MeansOptions } from '../options.ts'
+import { hasProgram } from '../host/mounting.ts'
+import type { ContainerOptions } from '../options.ts'
 import { setupPath } from '../paths.ts'
 import { outputOf } from '../programs.ts'
 import { pause, readText } from '../record.ts'
-import type { Program, Run } from '../run.ts'
-import { commandOptions, nameOf, persistentPaths } from './docker-options.ts'
+import type { ContainerPaths, Program } from '../spawn.ts'
+import { commandOptions, dockerNameOf, persistentPaths } from './docker-options.ts'
 import { dockerProgram } from './docker-program.ts'
 import { sandboxPath } from './oci-config.ts'
 
@@ -28,16 +28,16 @@ export interface Docker {
 }
 
 const path = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
-const never = new AbortController().signal
+const neverAborted = new AbortController().signal
 
 /** The daemon, or why tasks cannot use one. */
 export async function findDocker(
-  { containerizers, docker_socket: socket }: MeansOptions,
+  { containerizers, docker_socket: socket }: ContainerOptions,
   { disk }: Ports,
 ): Promise<Result<Docker>> {
   const names = containerizers.split(',').map((name) => name.trim())
   if (!names.includes('docker')) return err('start it with --containerizers mesos,docker')
-  if (!(await has('docker', { disk })))
+  if (!(await hasProgram('docker', { disk })))
     return err('it needs the program docker (Debian: apt-get install docker.io)')
   if ((await disk.stat(socket)) === undefined) return err(`there is no docker at ${socket}`)
   return ok({ socket })
@@ -48,10 +48,10 @@ export function callDocker(
   name: string,
   { socket }: Docker,
   args: readonly string[],
-  run: Run,
+  run: ContainerPaths,
   ports: Ports,
   {
-    signal = never,
+    signal = neverAborted,
     env = {},
   }: { readonly signal?: AbortSignal; readonly env?: Record<string, string> } = {},
 ) {
@@ -66,12 +66,12 @@ export function callDocker(
 /** Creates the container, and returns how to start its representative. */
 export async function dockerLaunch(
   { uid, env = {}, ...plain }: SpawnOptions,
-  part: Docker & { readonly options: readonly string[] },
+  config: Docker & { readonly options: readonly string[] },
   program: Program,
-  run: Run,
+  run: ContainerPaths,
   ports: Ports,
 ): Promise<SpawnOptions> {
-  const { command = {}, container, resources } = program.wants
+  const { command = {}, container, resources } = program.containerConfig
   const user = command.user && uid !== undefined ? [`--user=${uid}:${plain.gid ?? uid}`] : []
   const volumes: string[] = []
   for (const { path, isReadOnly } of persistentPaths(resources)) {
@@ -81,13 +81,13 @@ export async function dockerLaunch(
     volumes.push(`--volume=${volume}:${target}:${isReadOnly ? 'ro' : 'rw'}`)
   }
   const { PATH, ...variables } = program.env
-  const own = { ...variables, MESOS_SANDBOX: sandboxPath, MESOS_CONTAINER_NAME: nameOf(run) }
+  const own = { ...variables, MESOS_SANDBOX: sandboxPath, MESOS_CONTAINER_NAME: dockerNameOf(run) }
   const given = command.environment?.variables?.some(({ name }) => name === 'PATH')
   const created = await callDocker(
     'docker-create',
-    part,
+    config,
     [
-      ...['create', ...part.options, ...user, ...volumes],
+      ...['create', ...config.options, ...user, ...volumes],
       ...variableOptions({ ...own, ...(given && { PATH: PATH ?? '' }) }),
       ...commandOptions(container?.docker?.image ?? '', command),
     ],
@@ -95,14 +95,14 @@ export async function dockerLaunch(
     ports,
     { env: own },
   )
-  if (created.status !== 0) throw new ProcessError('SPAWN_FAILED', reasonIn(created.said))
+  if (created.status !== 0) throw new ProcessError('SPAWN_FAILED', reasonIn(created.output))
   const { gid: _, groups: __, ...rest } = plain
   return {
     ...rest,
     // The container writes to docker's pipes.
     pipesOutput: false,
     command: '/usr/bin/perl',
-    args: ['-e', dockerProgram, '--', part.socket, nameOf(run), setupPath(run)],
+    args: ['-e', dockerProgram, '--', config.socket, dockerNameOf(run), setupPath(run)],
     env: {},
   }
 }
@@ -112,9 +112,9 @@ export async function dockerLaunch(
  * them.
  */
 function variableOptions(variables: Readonly<Record<string, string>>): string[] {
-  const steering = /^(PATH|HOME|DOCKER_.*|LD_.*|HTTPS?_PROXY|NO_PROXY)$/i
+  const affectsClient = /^(PATH|HOME|DOCKER_.*|LD_.*|HTTPS?_PROXY|NO_PROXY)$/i
   return Object.entries(variables).map(([name, value]) =>
-    steering.test(name) ? `--env=${name}=${value}` : `--env=${name}`,
+    affectsClient.test(name) ? `--env=${name}=${value}` : `--env=${name}`,
   )
 }
 
@@ -126,14 +126,17 @@ export interface DockerState {
   }
 }
 
-export async function dockerState(run: Run, ports: Ports): Promise<DockerState | undefined> {
+export async function dockerState(
+  run: ContainerPaths,
+  ports: Ports,
+): Promise<DockerState | undefined> {
   const text = await readText(`${setupPath(run)}/state`, ports)
   return text === '' ? undefined : (JSON.parse(text) as DockerState)
 }
 
 /** Resolves with its networks when it runs. Rejects with docker's message if it does not. */
-export async function dockerBegun(
-  run: Run,
+export async function awaitDockerStart(
+  run: ContainerPaths,
   { exited }: ProcessHandle,
   ports: Ports,
 ): Promise<readonly NetworkInfo[] | undefined> {
@@ -163,10 +166,10 @@ export function dockerNetworks({ NetworkSettings }: DockerState): NetworkInfo[] 
 }
 
 /** Starts another process in the container, with a terminal if this one has one. */
-export function besideDocker(
+export function dockerExec(
   { args, command, env = {}, uid: _, gid: __, groups: ___, ...rest }: SpawnOptions,
   { socket }: Docker,
-  run: Run,
+  run: ContainerPaths,
 ): SpawnOptions {
   const { PATH: ____, HOME, USER, LOGNAME, SHELL, ...variables } = env
   const options = variableOptions({ ...variables, MESOS_SANDBOX: sandboxPath })
@@ -175,14 +178,14 @@ export function besideDocker(
   return {
     ...rest,
     command: '/bin/sh',
-    args: ['-c', script, host, ...options, nameOf(run), command, ...args],
+    args: ['-c', script, host, ...options, dockerNameOf(run), command, ...args],
     env: { ...variables, PATH: path, HOME: '/' },
   }
 }
 
 /** The last line that is not advice. */
-export function reasonIn(said: string): string {
-  const lines = said
+export function reasonIn(output: string): string {
+  const lines = output
     .trim()
     .split('\n')
     .filter((line) => !/^(Usage:|See 'docker|Run 'docker|$)/.test(line))

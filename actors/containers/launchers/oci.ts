@@ -8,11 +8,11 @@ import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { Streams } from '../../../src/containers/exec/input.ts'
 import type { UnpackedImage } from '../../../src/containers/images/index.ts'
 import type { Disk, Mount, Rights, SpawnOptions } from '../../../src/runtime/index.ts'
-import { write } from '../host/cgroup-tree.ts'
+import { writeText } from '../host/cgroup-tree.ts'
 import { imageArgv, imageVariables } from '../image-command.ts'
-import type { Additions } from '../isolator.ts'
+import type { LaunchInfo } from '../isolator.ts'
 import { setupPath } from '../paths.ts'
-import { holdStreams, type Program, type Run } from '../run.ts'
+import { type ContainerPaths, holdStreams, type Program } from '../spawn.ts'
 import { bundleConfig, sandboxPath, terminalOf } from './oci-config.ts'
 import { inWorkingDirectory, workingDirectory } from './working-directory.ts'
 
@@ -31,12 +31,12 @@ const folders = ['layers', 'upper', 'work', 'rootfs', 'state']
 /** @param options as for a plain process */
 export async function ociLaunch(
   options: SpawnOptions,
-  image: UnpackedImage & Pick<Additions, 'relativeMounts' | 'seccomp' | 'networks'>,
+  image: UnpackedImage & Pick<LaunchInfo, 'relativeMounts' | 'seccomp' | 'networks'>,
   program: Program,
-  run: Run,
+  run: ContainerPaths,
   disk: Disk,
 ): Promise<Result<SpawnOptions>> {
-  const argv = imageArgv(program.wants.command ?? {}, image)
+  const argv = imageArgv(program.containerConfig.command ?? {}, image)
   if (!argv.ok) return err(argv.error)
   const bundle = setupPath(run)
   await Promise.all(folders.map((folder) => disk.makeDirectory(`${bundle}/${folder}`)))
@@ -44,14 +44,14 @@ export async function ociLaunch(
   for (const [layer, link] of layers) await disk.symlink(layer, `${bundle}/${link}`)
   const { uid = 0, gid = 0, groups = [], mounts = [], namespaces, env, ...others } = options
   const { rights = {}, ...rest } = others
-  const { hostname, linux_info } = program.wants.container ?? {}
+  const { hostname, linux_info } = program.containerConfig.container ?? {}
   /** Programs look up their own host name. */
   const ownNames = async (name: string): Promise<Mount> => {
     const address = image.networks?.[0]?.ip_addresses?.[0]?.ip_address ?? '127.0.1.1'
     const others = new TextDecoder().decode(
       await disk.readFile('/etc/hosts').catch(() => undefined),
     )
-    await write(disk, `${bundle}/hosts`, `${address} ${name}\n${others}`)
+    await writeText(disk, `${bundle}/hosts`, `${address} ${name}\n${others}`)
     return { source: `${bundle}/hosts`, target: '/etc/hosts', readOnly: true }
   }
   const config = bundleConfig({
@@ -71,7 +71,7 @@ export async function ociLaunch(
     ...(hostname !== undefined && { hostname }),
     ...(image.seccomp !== undefined && { seccomp: image.seccomp }),
   })
-  await write(disk, configOf(bundle), JSON.stringify(config))
+  await writeText(disk, configOf(bundle), JSON.stringify(config))
   if (options.uid !== undefined) {
     for (const path of [options.stdoutPath, options.stderrPath]) {
       if (path === undefined) continue
@@ -82,7 +82,7 @@ export async function ociLaunch(
   }
   const lower = layers.map(([, link]) => link).reverse()
   const args = [bundle, lower.join(':'), basename(run.sandbox)]
-  return ok({ ...rest, ...unlimited(rights), ...apart(script, args, program.streams) })
+  return ok({ ...rest, ...unlimited(rights), ...inMountNamespace(script, args, program.streams) })
 }
 
 /**
@@ -94,12 +94,12 @@ function unlimited({ limits = {} }: Rights): Pick<SpawnOptions, 'rights'> {
   return all.length === 0 ? {} : { rights: { limits: Object.fromEntries(all) } }
 }
 
-const joining = `${crun} exec --process "$2" "$3"`
+const execScript = `${crun} exec --process "$2" "$3"`
 
 /** Starts another process in such a container. */
-export async function besideOci(
+export async function ociExec(
   { args, command, ...options }: SpawnOptions,
-  run: Run,
+  run: ContainerPaths,
   name: string,
   streams: Streams | undefined,
   disk: Disk,
@@ -113,12 +113,15 @@ export async function besideOci(
   const variables = { ...given, MESOS_SANDBOX: sandboxPath }
   const env = imageVariables(variables, process, given.PATH ?? '')
   const own = { ...terminalOf(streams?.window), env, args: [command, ...args] }
-  await write(disk, path, JSON.stringify({ ...process, ...own }))
-  return { ...rest, ...apart(joining, [bundle, path, basename(run.sandbox)], streams) }
+  await writeText(disk, path, JSON.stringify({ ...process, ...own }))
+  return {
+    ...rest,
+    ...inMountNamespace(execScript, [bundle, path, basename(run.sandbox)], streams),
+  }
 }
 
 /** A script for root with mounts that nobody else sees. */
-function apart(script: string, given: readonly string[], streams: Streams | undefined) {
+function inMountNamespace(script: string, given: readonly string[], streams: Streams | undefined) {
   const args = ['--mount', '--propagation', 'slave', '/bin/sh', '-c', script, 'sh', ...given]
   return {
     ...holdStreams({ command: 'unshare', args }, streams && { ...streams, isRuntime: true }),

@@ -20,7 +20,7 @@ export function workingDirectory({ directory }: Pick<UnpackedImage, 'directory'>
 
 /**
  * Outer mounts come first.
- * @param others mounts at places that the task has chosen itself, which stay as they are
+ * @param others mounts at paths that the task has chosen itself, which stay as they are
  */
 export async function inWorkingDirectory(
   wanted: readonly RelativeMount[],

@@ -29,7 +29,7 @@ export interface Streams {
 }
 
 /** The command line that runs `command` with these streams. */
-export function held(command: readonly string[], streams: Streams) {
+export function withStreamHolder(command: readonly string[], streams: Streams) {
   const { directory, window, owner, isRuntime = false, outputBytesMax = 0 } = streams
   const size = window === undefined ? '' : `${window.rows}x${window.columns}`
   return [

@@ -11,7 +11,7 @@
 import { segmentBytes, segmentsMax } from './streams.ts'
 
 /** A command whose client is silent for this long gets SIGTERM, and then SIGKILL. */
-export const patienceSeconds = 20
+export const idleTimeoutSeconds = 20
 const graceSeconds = 3
 
 export const sessionProgram = String.raw`
@@ -188,7 +188,7 @@ while (1) {
   resize_inner($child) if defined $inner;
   $status //= $? if waitpid($child, POSIX::WNOHANG()) == $child;
   if ($owner ne '') {
-    my $left = now() - $seen > ${patienceSeconds} || !kill(0, $owner) && $! == ESRCH;
+    my $left = now() - $seen > ${idleTimeoutSeconds} || !kill(0, $owner) && $! == ESRCH;
     last if defined $status && $left;
     end() if $left && !defined $ending;
   }

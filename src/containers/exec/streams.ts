@@ -13,12 +13,12 @@ export const segmentBytes = 1_000_000
 /** Unread segments of one output. */
 export const segmentsMax = 4
 /** Pieces of input that the command has not read. */
-const piecesMax = 8
+const chunksMax = 8
 
 export type Output = 'stdout' | 'stderr'
 
 /** What a client may send to a command. */
-export type Piece =
+export type InputChunk =
   | { readonly type: 'data'; readonly data: Uint8Array }
   | { readonly type: 'close' }
   | { readonly type: 'window'; readonly rows: number; readonly columns: number }
@@ -59,35 +59,35 @@ export async function readOutput(
  * @param number larger than for any earlier piece
  * @param id given by the client, which may send the piece again
  */
-export async function writePiece(
+export async function writeChunk(
   disk: Disk,
   directory: string,
-  piece: Piece,
+  chunk: InputChunk,
   number: number,
   id?: number,
 ): Promise<boolean> {
   const waiting = (await disk.list(directory)).filter((name) => name.startsWith('stdin.'))
-  if (waiting.length >= piecesMax) return false
+  if (waiting.length >= chunksMax) return false
   const name = `${String(number).padStart(18, '0')}${id === undefined ? '' : `.${id}`}`
   // Written beside the directory and then moved, because links in it could lead anywhere.
-  await disk.writeFile(`${directory}.${name}`, encodePiece(piece))
+  await disk.writeFile(`${directory}.${name}`, encodeChunk(chunk))
   await disk.rename(`${directory}.${name}`, `${directory}/stdin.${name}`)
   return true
 }
 
-function encodePiece(piece: Piece): Uint8Array {
-  if (piece.type === 'data') return Buffer.concat([Buffer.from('d'), piece.data])
-  return new TextEncoder().encode(textOf(piece))
+function encodeChunk(chunk: InputChunk): Uint8Array {
+  if (chunk.type === 'data') return Buffer.concat([Buffer.from('d'), chunk.data])
+  return new TextEncoder().encode(textOf(chunk))
 }
 
-function textOf(piece: Exclude<Piece, { type: 'data' }>): string {
-  switch (piece.type) {
+function textOf(chunk: Exclude<InputChunk, { type: 'data' }>): string {
+  switch (chunk.type) {
     case 'close':
       return 'c'
     case 'window':
-      return `w${piece.rows}x${piece.columns}`
+      return `w${chunk.rows}x${chunk.columns}`
     case 'signal':
-      return `s${piece.name}`
+      return `s${chunk.name}`
     case 'end':
       return 'e'
   }

@@ -15,7 +15,7 @@ export interface CacheOptions {
   readonly stallMs: number
 }
 
-const lookMs = 50
+const pollMs = 50
 const partial = '.part'
 
 /** The open file for an address, which stays readable after the cache has removed it. */
@@ -30,7 +30,7 @@ export async function cached(
     const found = await openUsed(entry)
     if (found !== undefined) return found
     if (!(await claim(`${entry}${partial}`, options.stallMs))) {
-      await pause(lookMs)
+      await pause(pollMs)
       continue
     }
     // The fetcher that had the claim may have finished since the first look.

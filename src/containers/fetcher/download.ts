@@ -5,7 +5,7 @@ import { dirname } from 'node:path'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { setTimeout as pause } from 'node:timers/promises'
-import { tellProgress } from './progress.ts'
+import { reportProgress } from './progress.ts'
 import { withoutQuery } from './source.ts'
 
 const attemptsMax = 4
@@ -40,7 +40,7 @@ async function attemptDownload(url: string, path: string, stallMs: number): Prom
     const size = await sizeOf(response, url, path)
     let bytes = 0
     const what = withoutQuery(url)
-    stopTelling = tellProgress(() => ({ what, bytes, ...(size > 0 && { bytesTotal: size }) }))
+    stopTelling = reportProgress(() => ({ what, bytes, ...(size > 0 && { bytesTotal: size }) }))
     const body = Readable.fromWeb(response.body as import('node:stream/web').ReadableStream)
     body.on('data', (data: Uint8Array) => {
       bytes += data.length

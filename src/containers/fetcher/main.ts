@@ -30,20 +30,20 @@ try {
     const load = (path: string) => download(source.from, path, stallMs)
     opened.set(source, await cached(source.from, { ...cache, stallMs }, load))
   }
-  if (user !== undefined) become(user)
-  for (const source of sources) await bring(source, opened.get(source))
+  if (user !== undefined) switchUser(user)
+  for (const source of sources) await fetchSource(source, opened.get(source))
 } catch (error) {
   process.stdout.write(`${(error as Error).message.replaceAll('\n', ' ')}\n`)
   process.exit(1)
 }
 
-function become({ uid, gid, groups }: NonNullable<FetchJob['user']>): void {
+function switchUser({ uid, gid, groups }: NonNullable<FetchJob['user']>): void {
   process.setgroups?.([...groups])
   process.setgid?.(gid)
   process.setuid?.(uid)
 }
 
-async function bring(source: Source, file: FileHandle | undefined): Promise<void> {
+async function fetchSource(source: Source, file: FileHandle | undefined): Promise<void> {
   const { from, isLocal, path, sha256, executable, unpack } = source
   const target = join(directory, path)
   await mkdir(dirname(target), { recursive: true })
@@ -86,9 +86,9 @@ function run(program: string, args: readonly string[], cwd: string): Promise<voi
   return new Promise((resolve, reject) => {
     const env = { PATH: '/usr/local/bin:/usr/bin:/bin' }
     const child = spawn(program, args, { cwd, env, stdio: ['ignore', 'ignore', 'pipe'] })
-    let said = ''
+    let stderrText = ''
     child.stderr.on('data', (data) => {
-      if (said.length < 1000) said += data
+      if (stderrText.length < 1000) stderrText += data
     })
     child.on('error', (error: NodeJS.ErrnoException) =>
       reject(
@@ -99,7 +99,7 @@ function run(program: string, args: readonly string[], cwd: string): Promise<voi
     )
     child.on('close', (status) => {
       if (status === 0) resolve()
-      else reject(new FetchError(`cannot unpack: ${program} says: ${said.trim() || status}`))
+      else reject(new FetchError(`cannot unpack: ${program} says: ${stderrText.trim() || status}`))
     })
   })
 }

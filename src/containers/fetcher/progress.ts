@@ -16,7 +16,7 @@ const firstMs = 1000
 const mebibyte = 2 ** 20
 
 /** Prints it at intervals, until the returned function is called. */
-export function tellProgress(look: () => Promise<Progress> | Progress): () => void {
+export function reportProgress(readProgress: () => Promise<Progress> | Progress): () => void {
   const beganMs = performance.now()
   let timer: NodeJS.Timeout
   let isOver = false
@@ -26,7 +26,7 @@ export function tellProgress(look: () => Promise<Progress> | Progress): () => vo
     timer.unref()
   }
   const tell = async () => {
-    const progress = await look()
+    const progress = await readProgress()
     if (!isOver) process.stdout.write(`${prefix}${JSON.stringify(progress)}\n`)
     next()
   }

@@ -33,18 +33,18 @@ export function sourceOf(uri: CommandUri): Result<Source> {
   const sha256 = /^sha256=([0-9a-f]{64})$/i.exec(fragment ?? '')?.[1]
   if (fragment !== undefined && sha256 === undefined)
     return wrong('after # only sha256= with 64 hexadecimal digits is allowed')
-  const place = placeOf(address)
-  if (place === undefined)
+  const parsed = parseAddress(address)
+  if (parsed === undefined)
     return wrong(
       'use an address that begins with http://, https:// or file://, or an absolute path',
     )
-  const path = output_file || posix.basename(place.pathname)
+  const path = output_file || posix.basename(parsed.pathname)
   const normal = posix.normalize(path)
   if (path === '') return wrong('it does not end with a file name; set output_file')
   if (posix.isAbsolute(path) || normal === '.' || normal.split('/').includes('..'))
     return wrong(`output_file must be inside the sandbox, not ${path}`)
   const unpack = executable || !extract ? undefined : archives.find(([end]) => end.test(path))?.[1]
-  const { from, isLocal } = place
+  const { from, isLocal } = parsed
   return ok({
     ...{ from, isLocal, path: normal, executable, unpack },
     // A local file is as fast as the cache.
@@ -66,7 +66,7 @@ function splitFragment(value: string): [string, string?] {
     : [value.slice(0, at), value.slice(at + 1)]
 }
 
-function placeOf(address: string) {
+function parseAddress(address: string) {
   if (address.startsWith('/')) return { from: address, isLocal: true, pathname: address }
   if (!URL.canParse(address)) return undefined
   const { protocol, pathname, host, href } = new URL(address)

@@ -4,7 +4,7 @@ import { installedFile } from '../../installed.ts'
 export interface UnpackJob {
   /** An archive of `docker save`, a directory in the OCI layout, or `docker://NAME`. */
   readonly path: string
-  /** File that records the result (known.ts). */
+  /** File that records the result (cache.ts). */
   readonly known: string
   /** Ask the registry even if the image is already unpacked. */
   readonly fresh: boolean

@@ -4,9 +4,9 @@
 import { mkdir, open, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { systemDisk } from '../../adapters/storage/disk.ts'
+import { findCachedImage } from './cache.ts'
 import { ImageError } from './digests.ts'
 import type { UnpackedImage, UnpackJob } from './job.ts'
-import { recall } from './known.ts'
 import { type Layout, type Opener, readLayout } from './layout.ts'
 import { pull } from './registry.ts'
 import { run } from './run.ts'
@@ -40,7 +40,7 @@ async function unpacked(): Promise<UnpackedImage> {
   // any reason.
   const lock = await open(job.known, 'a')
   await run('flock', ['3'], lock.fd)
-  const found = job.fresh ? undefined : await recall(job, systemDisk)
+  const found = job.fresh ? undefined : await findCachedImage(job, systemDisk)
   return found ?? imageOf(await pull(job))
 }
 

@@ -2,8 +2,8 @@
 import { basename } from 'node:path'
 import { ok, type Result } from '../../../protocol/result.ts'
 import type { Disk } from '../../runtime/index.ts'
-import { knownFile, readKnown } from './known.ts'
-import { makeRoom } from './room.ts'
+import { cacheFile, readCachedImage } from './cache.ts'
+import { evictLayers } from './eviction.ts'
 import { imageSource, spellingsOf } from './source.ts'
 
 /**
@@ -20,10 +20,10 @@ export async function pruneImages(
     const source = imageSource(name)
     if (!source.ok) return source
     for (const path of spellingsOf(source.value)) {
-      const image = await readKnown(await knownFile(store, path, disk), disk)
+      const image = await readCachedImage(await cacheFile(store, path, disk), disk)
       for (const layer of image?.layers ?? []) kept.add(basename(layer))
     }
   }
   // Not even empty layers may stay.
-  return ok(await makeRoom(store, -1, disk, kept))
+  return ok(await evictLayers(store, -1, disk, kept))
 }

@@ -1,11 +1,11 @@
 /** Copies an image from a registry to this host, with skopeo. */
 import { mkdir, open } from 'node:fs/promises'
 import { join } from 'node:path'
-import { tellProgress } from '../fetcher/index.ts'
+import { reportProgress } from '../fetcher/index.ts'
 import { ImageError } from './digests.ts'
+import { staging } from './eviction.ts'
 import type { UnpackJob } from './job.ts'
 import { type Layout, readLayout } from './layout.ts'
-import { staging } from './room.ts'
 import { run } from './run.ts'
 import { isOnThisHost } from './source.ts'
 
@@ -18,7 +18,7 @@ export async function pull({ path, store, container, logins }: UnpackJob): Promi
     ...(isOnThisHost(path) ? ['--src-tls-verify=false'] : []),
   ]
   let size: Promise<number | undefined> | undefined
-  const stopTelling = tellProgress(async () => {
+  const stopTelling = reportProgress(async () => {
     // Most images arrive before anyone requests their progress.
     size ??= sizeOf(path, logins).catch(() => undefined)
     const bytesTotal = await size
@@ -29,8 +29,8 @@ export async function pull({ path, store, container, logins }: UnpackJob): Promi
     await run('skopeo', ['copy', '--quiet', ...options, path, `oci:${folder}:image`])
   } catch (error) {
     // The last part of the message is the reason, inside a log line.
-    const [, said] = /msg="((?:[^"\\]|\\.)*)"[^"]*$/.exec((error as Error).message) ?? []
-    const reason = said?.replaceAll('\\"', '"') ?? (error as Error).message
+    const [, logged] = /msg="((?:[^"\\]|\\.)*)"[^"]*$/.exec((error as Error).message) ?? []
+    const reason = logged?.replaceAll('\\"', '"') ?? (error as Error).message
     throw new ImageError(`cannot fetch the image ${path}: ${reason}`)
   } finally {
     stopTelling()

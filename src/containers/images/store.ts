@@ -7,10 +7,10 @@ import { existsSync } from 'node:fs'
 import { lstat, mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { systemDisk } from '../../adapters/storage/disk.ts'
+import { evictLayers, lastUse, measure, recordUse, staging, verifiedPrefix } from './eviction.ts'
 import type { UnpackJob } from './job.ts'
 import { unpackLayer } from './layer.ts'
 import type { Layer, Layout } from './layout.ts'
-import { checked, lastUse, makeRoom, measure, staging, use } from './room.ts'
 import { run } from './run.ts'
 
 /** Marks files that a layer removes from those below it. */
@@ -24,22 +24,22 @@ export async function unpackLayers(
 ): Promise<string[]> {
   await mkdir(staging(store, container), { recursive: true, mode: 0o755 })
   const ids = idsOf(layers)
-  await use(store, container, ids)
+  await recordUse(store, container, ids)
   let isNew = false
   const folders: string[] = []
   for (const [index, layer] of layers.entries()) {
     const folder = join(store, ids[index]!)
     if (!existsSync(folder)) {
-      const place = await mkdtemp(join(staging(store, container), 'layer-'))
+      const temporary = await mkdtemp(join(staging(store, container), 'layer-'))
       try {
-        await unpackLayer(layer, place)
-        await translate(place, folders)
-        await run('chmod', ['755', place])
-        await rename(place, folder)
+        await unpackLayer(layer, temporary)
+        await translate(temporary, folders)
+        await run('chmod', ['755', temporary])
+        await rename(temporary, folder)
         await measure(folder)
         isNew = true
       } catch (error) {
-        await rm(place, { recursive: true, force: true })
+        await rm(temporary, { recursive: true, force: true })
         // Another program was faster.
         if (!existsSync(folder)) throw error
       }
@@ -48,7 +48,7 @@ export async function unpackLayers(
     await writeFile(`${folder}${lastUse}`, '')
     folders.push(folder)
   }
-  if (isNew) await makeRoom(store, bytesMax, systemDisk)
+  if (isNew) await evictLayers(store, bytesMax, systemDisk)
   return folders
 }
 
@@ -58,7 +58,9 @@ export async function unpackLayers(
  */
 function idsOf(layers: readonly Layer[]): string[] {
   const hash = createHash('sha256')
-  return layers.map(({ diffId }) => checked + hash.update(`${diffId}\n`).copy().digest('hex'))
+  return layers.map(
+    ({ diffId }) => verifiedPrefix + hash.update(`${diffId}\n`).copy().digest('hex'),
+  )
 }
 
 /** Converts the marks in image archives for overlayfs, where a device 0:0 hides a name. */

@@ -71,7 +71,7 @@ export function isIsolated({ isolated = [] }: Keys, role: Role): boolean {
 }
 
 /** Where the logins of a role are. */
-export function placeOf(keys: Keys, role: Role): 'nodes' | 'users' | 'own' {
+export function accountOfRole(keys: Keys, role: Role): 'nodes' | 'users' | 'own' {
   if (isIsolated(keys, role)) return roles[role].account
   return role === 'operator' || role === 'framework' ? 'users' : 'nodes'
 }
@@ -79,7 +79,7 @@ export function placeOf(keys: Keys, role: Role): 'nodes' | 'users' | 'own' {
 /** Records a change that brokers must load. That is also the occasion to add spare accounts. */
 export function revised<K extends Keys>(keys: K, change: string): K {
   const { spare = [], revision } = keys
-  const wanted = roleNames.some((role) => placeOf(keys, role) === 'own') ? spareAccounts : 0
+  const wanted = roleNames.some((role) => accountOfRole(keys, role) === 'own') ? spareAccounts : 0
   return {
     ...keys,
     spare: [...spare, ...Array.from({ length: wanted - spare.length }, newAccount)],
@@ -93,13 +93,13 @@ export function loginOf(
   { name, role, account, expires }: Omit<Issued, 'key'>,
   now: Date,
 ): { readonly key: string; readonly sections: readonly string[] } {
-  const place = placeOf(keys, role)
-  const isolation = place === 'own' ? 'own-account' : privateInboxTag
+  const accountName = accountOfRole(keys, role)
+  const isolation = accountName === 'own' ? 'own-account' : privateInboxTag
   const key = keyOf(seedOf(nkeys().createUser()))
   const user = {
     name,
     key,
-    account: place === 'own' ? account! : keyOf(keys.accounts[place]).getPublicKey(),
+    account: accountName === 'own' ? account! : keyOf(keys.accounts[accountName]).getPublicKey(),
     expiresMs: expires === undefined ? undefined : Date.parse(expires),
     isolation: isIsolated(keys, role) ? isolation : undefined,
   } as const
@@ -136,9 +136,9 @@ export function tokensOf(keys: Keys): Tokens {
 
 function accountsOf(keys: Keys): Account[] {
   const { cluster, masters, issued, runs, revision, spare = [] } = keys
-  const signersIn = (place: ReturnType<typeof placeOf>) =>
+  const signersIn = (accountName: ReturnType<typeof accountOfRole>) =>
     roleNames
-      .filter((role) => placeOf(keys, role) === place)
+      .filter((role) => accountOfRole(keys, role) === accountName)
       .map((role) => {
         const inbox = isIsolated(keys, role) ? 'private' : 'shared'
         const permissions = permissionsOf(cluster, masters, inbox)[role]

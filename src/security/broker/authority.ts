@@ -14,12 +14,12 @@ import { chmodSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { nkeys } from '../../adapters/nats/nats-keys.ts'
 import {
+  accountOfRole,
   type Issued,
   isIsolated,
   type Keys,
   loginOf,
   newSeed,
-  placeOf,
   revised,
   revisionLogin,
   tokensOf,
@@ -313,7 +313,7 @@ export class Authority {
 
   /** The account of a name: the one that it has, or the oldest spare one. */
   #accountOf({ role, name, account = this.find(name)?.account }: Holder): string | undefined {
-    if (account !== undefined || placeOf(this.#keys, role) !== 'own') return account
+    if (account !== undefined || accountOfRole(this.#keys, role) !== 'own') return account
     if (!this.#keys.spare?.length) this.#keys = revised(this.#keys, `the account of ${name}`)
     const [oldest, ...spare] = this.#keys.spare ?? []
     this.#keys = { ...this.#keys, spare }
@@ -364,9 +364,9 @@ export class Authority {
     const tokens = tokensOf(this.#keys)
     const authority = readFileSync(this.certificatePath, 'utf8')
     const files = brokers.flatMap((broker) => {
-      const surroundings = { brokers, former, directory: this.brokerDirectory(broker) }
+      const topology = { brokers, former, directory: this.brokerDirectory(broker) }
       const edits = {
-        'nats.conf': (text: string) => natsConf(broker, surroundings, text),
+        'nats.conf': (text: string) => natsConf(broker, topology, text),
         'accounts.conf': (text: string) => accountsConf(tokens, text),
         'ca.pem': (text: string) => withAuthority(text, authority),
       }

@@ -13,7 +13,7 @@ export interface Broker {
   readonly directory?: string
 }
 
-export interface Surroundings {
+export interface BrokerTopology {
   readonly brokers: readonly Broker[]
   /** The brokers when the file was last written. */
   readonly former: readonly Broker[]
@@ -46,10 +46,10 @@ export function hasRoutes(natsConf: string): boolean {
 }
 
 /** @param present the text of the file so far; empty if there is none */
-export function natsConf(broker: Broker, surroundings: Surroundings, present: string): string {
-  const { brokers, former, directory } = surroundings
-  const place = broker.directory ?? directory
-  const file = (name: string) => JSON.stringify(join(place, name))
+export function natsConf(broker: Broker, topology: BrokerTopology, present: string): string {
+  const { brokers, former, directory } = topology
+  const brokerDirectory = broker.directory ?? directory
+  const file = (name: string) => JSON.stringify(join(brokerDirectory, name))
   const certificate = `cert_file: ${file('cert.pem')}, key_file: ${file('key.pem')}`
   const before = former.find(({ name }) => name === broker.name)
   const text =

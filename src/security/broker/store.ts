@@ -31,8 +31,8 @@ interface Unfinished {
 
 const stateFile = 'authority.json'
 /** How long to wait for other commands, ms. */
-const patienceMs = 10_000
-const lookEveryMs = 20
+const lockTimeoutMs = 10_000
+const lockPollMs = 20
 
 /** Undefined if there is none. */
 export function readState<State extends object>(directory: string): State | undefined {
@@ -129,7 +129,7 @@ function copyAccess({ uid, gid, mode }: Stats, file: number): void {
  */
 function lock(path: string): () => void {
   const pause = new Int32Array(new SharedArrayBuffer(4))
-  for (let waitedMs = 0; ; waitedMs += lookEveryMs) {
+  for (let waitedMs = 0; ; waitedMs += lockPollMs) {
     try {
       writeFileSync(path, `${process.pid}\n`, { flag: 'wx', mode: 0o600 })
       return () => rmSync(path, { force: true })
@@ -143,11 +143,11 @@ function lock(path: string): () => void {
       } finally {
         unlock()
       }
-    } else if (waitedMs >= patienceMs) {
+    } else if (waitedMs >= lockTimeoutMs) {
       const problem = `process ${ownerOf(path) ?? 'unknown'} has held ${path} for long: wait for it, or remove the file if that is not a meseta command`
       throw new MesetaError('CONFLICT', { problem })
     }
-    Atomics.wait(pause, 0, 0, lookEveryMs)
+    Atomics.wait(pause, 0, 0, lockPollMs)
   }
 }
 

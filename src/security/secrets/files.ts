@@ -10,7 +10,7 @@ import type { Disk } from '../../runtime/ports.ts'
 
 type Reference = NonNullable<Secret['reference']>
 
-export interface Place {
+export interface SecretScope {
   readonly directory: string
   /** Role of the task. */
   readonly role: string
@@ -28,7 +28,7 @@ export function referenceProblem(reference: Reference): string | undefined {
 /** @throws Error for the owner of the task, if there is no such secret */
 export async function readSecret(
   reference: Reference,
-  { directory, role }: Place,
+  { directory, role }: SecretScope,
   disk: Pick<Disk, 'readFile' | 'stat'>,
 ): Promise<Uint8Array> {
   const problem = referenceProblem(reference)

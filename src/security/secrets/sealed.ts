@@ -7,14 +7,14 @@ import type { Secret } from '../../../protocol/v1/resources.ts'
 type Value = NonNullable<Secret['value']>
 
 const values = new WeakMap<Value, Uint8Array>()
-const shown = new TextEncoder().encode('***')
+const mask = new TextEncoder().encode('***')
 
 /** Returns the document itself if it has no secrets. */
 export function seal<T>(document: T): T {
   return replace(document, (value) => {
     if (values.has(value)) return value
     // Messages between actors copy what is not frozen, and a copy would have no value.
-    const sealed = Object.freeze({ data: shown.slice() })
+    const sealed = Object.freeze({ data: mask.slice() })
     values.set(sealed, value.data)
     return sealed
   })

@@ -5,7 +5,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { openTree } from '../../../actors/containers/host/cgroup-tree.ts'
-import { limits, partOf } from '../../../actors/containers/isolators/limits.ts'
+import { limits, limitsConfigOf } from '../../../actors/containers/isolators/limits.ts'
 import { systemClock, systemPorts } from '../../../src/adapters/index.ts'
 import { memoryBroker } from '../../../src/adapters/memory/memory-broker.ts'
 import { ContainerLab } from '../../support/container-lab.ts'
@@ -42,7 +42,7 @@ async function begin(part, script) {
 }
 
 const partWith = (id, megabytes, more = {}) =>
-  partOf({ tree: { ...tree, ...more }, memory: true }, memory(megabytes), id)
+  limitsConfigOf({ tree: { ...tree, ...more }, memory: true }, memory(megabytes), id)
 
 test('a task cannot exceed its limit by swapping', slow, async () => {
   const lab = await ContainerLab.start({ isolation: 'cgroups/mem' })
@@ -58,7 +58,7 @@ test('a limit that has risen allows more, and holds too', slow, async () => {
   await limits.update(risen, {}, ports)
   await limits.update(limits.change(risen, partWith('risen', 32)), {}, ports)
   assert.is((await go()).code, 137)
-  const { message } = await limits.bound.exceeded(risen, {}, ports)
+  const { message } = await limits.watch.exceeded(risen, {}, ports)
   assert.match(message, /limit 64 MB, peak 6[345] MB/)
   await limits.destroy(part, {}, ports)
 })
@@ -67,7 +67,7 @@ test('a limit holds where the kernel does not count swap', slow, async () => {
   const part = partWith('uncounted', 64, { countsSwap: false })
   const go = await begin(part, `${holding(96)} | sleep 600`)
   void go()
-  await until(() => limits.bound.exceeded(part, {}, ports), { what: 'the limitation' })
+  await until(() => limits.watch.exceeded(part, {}, ports), { what: 'the limitation' })
   await limits.destroy(part, {}, ports)
 })
 

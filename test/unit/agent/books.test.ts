@@ -9,7 +9,7 @@ import {
   removeTask,
   terminateFramework,
 } from '../../../actors/agent/books.ts'
-import { noCounts } from '../../../actors/agent/counts.ts'
+import { zeroCounts } from '../../../actors/agent/counts.ts'
 import type { AgentState } from '../../../actors/agent/state.ts'
 import type { TaskState } from '../../../protocol/v1/status.ts'
 import { assert, suite } from '../../support/suite.ts'
@@ -20,7 +20,7 @@ const test = suite('agent: books of frameworks, executors and tasks')
 function books() {
   const state = {
     ...{ frameworks: new Map(), completedTasks: [], completedFrameworks: [], taskCount: 0 },
-    ...{ moved: false, ended: new Set(), counts: noCounts() },
+    ...{ moved: false, ended: new Set(), counts: zeroCounts() },
   } as unknown as AgentState
   const framework = frameworkOf(state, { id: { value: 'f' }, name: 'f', user: 'root' })
   const executor = addExecutor(framework, { executor_id: { value: 'e' } }, 'c', false)

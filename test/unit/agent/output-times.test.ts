@@ -1,14 +1,18 @@
-import { note, type OutputTimes, offsetSince } from '../../../actors/agent/operator/output-times.ts'
+import {
+  type OutputTimes,
+  offsetSince,
+  recordLength,
+} from '../../../actors/agent/operator/output-times.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('agent: when outputs were written')
 const file = (size: number, mtimeMs: number) => ({ kind: 'file', size, mtimeMs }) as const
 
-test('output since a given time begins at the last length noted before it', () => {
+test('output since a given time begins at the last length sampled before it', () => {
   const times: OutputTimes = new Map()
-  note(times, 'p', file(100, 5_000), 10_000)
-  note(times, 'p', file(100, 5_000), 20_000)
-  note(times, 'p', file(300, 28_000), 30_000)
+  recordLength(times, 'p', file(100, 5_000), 10_000)
+  recordLength(times, 'p', file(100, 5_000), 20_000)
+  recordLength(times, 'p', file(300, 28_000), 30_000)
   const now = file(450, 39_000)
   for (const [sinceMs, offset] of [
     [4_000, 0],
@@ -25,9 +29,9 @@ test('output since a given time begins at the last length noted before it', () =
   assert.is(offsetSince(times, 'p', file(20, 39_000), 30_000), 0, 'it was cut short')
 })
 
-test('notes on a file are bounded, and older ones are further apart', () => {
+test('samples of a file are bounded, and older ones are further apart', () => {
   const times: OutputTimes = new Map()
-  for (let i = 1; i <= 10_000; i++) note(times, 'p', file(i, i), i)
+  for (let i = 1; i <= 10_000; i++) recordLength(times, 'p', file(i, i), i)
   const notes = times.get('p') ?? []
   assert.ok(notes.length <= 200)
   assert.ok(offsetSince(times, 'p', file(10_000, 10_000), 9_999) >= 9_900)

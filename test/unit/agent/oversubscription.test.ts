@@ -9,7 +9,7 @@ import {
   noopEstimator,
   usageEstimator,
 } from '../../../actors/agent/usage/estimators.ts'
-import { parseLook, usageBetween } from '../../../actors/agent/usage/host-usage.ts'
+import { parseSample, usageBetween } from '../../../actors/agent/usage/host-usage.ts'
 import { loadController, usageController } from '../../../actors/agent/usage/qos.ts'
 import type { AgentUsage } from '../../../actors/agent/usage/usage.ts'
 import { formatResources, none, parseResources, resources } from '../../../src/resources/index.ts'
@@ -48,21 +48,21 @@ test("the host's load between two samples is counted in ticks", () => {
   const memory = 'MemTotal:       2048 kB\nMemFree: 1 kB\nMemAvailable:   1024 kB\n'
   const stat = (user: number, idle: number) =>
     `cpu  ${user} 0 10 ${idle} 5 0 0 0 0 0\ncpu0 1 2 3\ncpu1 1 2 3\nintr 9\n`
-  const before = parseLook(stat(100, 1000), memory)!
-  const now = parseLook(stat(150, 1050), memory)!
+  const before = parseSample(stat(100, 1000), memory)!
+  const now = parseSample(stat(150, 1050), memory)!
   assert.equal(usageBetween(before, now), { cpus: 1, memMb: 1 })
   assert.is(usageBetween(now, now), undefined)
-  assert.is(parseLook('', memory), undefined)
-  assert.is(parseLook(stat(1, 1), ''), undefined)
+  assert.is(parseSample('', memory), undefined)
+  assert.is(parseSample(stat(1, 1), ''), undefined)
 })
 
-test('the fixed estimator always lends the same total, whatever is already lent', async () => {
+test('the fixed estimator always offers the same total, however much of it is in use', async () => {
   const fixed = fixedEstimator(parse('cpus:2;mem:100'))
   assert.is(await estimate(fixed, {}), 'cpus{REV}:2; mem{REV}:100')
   assert.is(await estimate(fixed, { revocable: lent('cpus:1.5') }), 'cpus{REV}:0.5; mem{REV}:100')
 })
 
-test('the usage estimator lends held and idle resources, except for the headroom', async () => {
+test('the usage estimator offers allocated but idle resources, except for the headroom', async () => {
   const estimator = usageEstimator(0.1)
   const allocated = parse('cpus:8;mem:500')
   const busy = { cpus: 2.25, memMb: 300 }

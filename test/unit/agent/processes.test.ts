@@ -19,7 +19,7 @@ test("a line of /proc is read whatever the program's name", () => {
   assert.is(parseProcess('7 (cut sh'), undefined)
 })
 
-test('a container contains its sessions and descendants, and no strangers', () => {
+test('a container contains its sessions and descendants, and no other processes', () => {
   const processes = [
     ...[line(1, 0, 1, 1), line(10, 1, 10, 100), line(11, 10, 10, 101)],
     // A session of its own below it, and one whose parent is gone.

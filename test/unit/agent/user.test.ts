@@ -38,12 +38,12 @@ const cases: ReadonlyArray<[keyof typeof hosts, boolean, string | undefined, str
 for (const [agent, switchUser, command, framework, expected] of cases) {
   const asked = `a command of ${command ?? 'nobody in particular'}, framework of '${framework}'`
   test(`agent of ${agent}${switchUser ? '' : ' without switching'}, ${asked}: ${expected}`, async () => {
-    const wish = {
+    const userRequest = {
       command: command === undefined ? {} : { user: command },
       framework: { name: 'f', user: framework },
       switchUser,
     }
-    const found = await runsAs(wish, hosts[agent])
+    const found = await runsAs(userRequest, hosts[agent])
     if (!found.ok) {
       assert.match(found.error, expected)
       return

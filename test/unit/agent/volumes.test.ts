@@ -4,7 +4,7 @@ import {
   changeVolumes,
   containerPathProblem,
   linkVolumes,
-  placeOf,
+  volumeLocation,
   volumeProblem,
 } from '../../../actors/agent/resources/volumes.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
@@ -21,13 +21,13 @@ function on(source: NonNullable<Resource['disk']>['source'], role = 'eng'): Reso
 }
 
 test('a volume lies below the work directory, or on the disk that it was made from', () => {
-  const place = (resource: Resource) => placeOf('/w', resource).path
+  const place = (resource: Resource) => volumeLocation('/w', resource).path
   assert.is(place(on(undefined)), '/w/volumes/roles/eng/v1')
   // No role and id of others lead to the same place: roles hold no blanks.
   assert.is(place(on(undefined, 'eng/web')), '/w/volumes/roles/eng web/v1')
   assert.is(place(on({ type: 'PATH', path: { root: '/ssd' } })), '/ssd/volumes/roles/eng/v1')
   assert.is(place(on({ type: 'PATH', path: { root: 'ssd' } })), '/w/ssd/volumes/roles/eng/v1')
-  assert.equal(placeOf('/w', on({ type: 'MOUNT', mount: { root: '/m' } })), {
+  assert.equal(volumeLocation('/w', on({ type: 'MOUNT', mount: { root: '/m' } })), {
     path: '/m',
     mounted: true,
   })
@@ -53,8 +53,8 @@ test('tasks see volumes below their sandbox only', () => {
 test('a mounted file system stays when its volume is destroyed; its contents do not', async () => {
   const disk = memoryDisk({ clock: virtualClock() })
   await disk.makeDirectory('/m/lost')
-  const mounted = placeOf('/w', on({ type: 'MOUNT', mount: { root: '/m' } }))
-  const own = placeOf('/w', on(undefined))
+  const mounted = volumeLocation('/w', on({ type: 'MOUNT', mount: { root: '/m' } }))
+  const own = volumeLocation('/w', on(undefined))
   await changeVolumes(disk, { remove: [], make: [mounted, own] })
   assert.is((await disk.stat(own.path))?.kind, 'directory')
   await changeVolumes(disk, { remove: [mounted, own], make: [] })

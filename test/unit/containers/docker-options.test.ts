@@ -37,7 +37,7 @@ test('a memory limit in the parameters includes swap, too', () => {
   assert.equal(found.value.slice(-2), ['--memory-swap=2g', '--memory=2g'])
 })
 
-test('ports, rights, volumes and further options are in the words of docker', () => {
+test('ports, privileges, volumes and parameters become options of docker', () => {
   const found = options(
     {
       network: 'BRIDGE',

@@ -10,7 +10,7 @@ const none: Options = {
 }
 const made = (options: Partial<Options>) => containerOf({ ...none, ...options })
 
-test('a task without special wishes has no container', () => {
+test('a task without container options has no container', () => {
   assert.equal(made({ volume: ['db:data', '.cache:a/b', '~old'] }), {})
 })
 

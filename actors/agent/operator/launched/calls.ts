@@ -15,16 +15,24 @@ import { exitStatusLabel, isTerminal, type TaskStatus } from '../../../../protoc
 import type { TaskInfo } from '../../../../protocol/v1/task.ts'
 import { withoutInput } from '../../../../src/containers/exec/input.ts'
 import { type Context, type ProcessSignal, processSignals } from '../../../../src/runtime/index.ts'
-import { problemOf } from '../../../containers/index.ts'
+import { containerProblem } from '../../../containers/index.ts'
 import { signalContainer } from '../../../executor/index.ts'
 import { isLive } from '../../phases.ts'
 import { type AgentState, agentId } from '../../state.ts'
 import { containerOf, executorOf, taskOf } from '../find-container.ts'
 import { findOpen, type Sessions, signalSession } from '../sessions.ts'
-import { forget, forgetOldest, hasEnded, isAlive, launch, launchedMax, launchedOf } from './book.ts'
-import type { Launched } from './launched.ts'
-import { type Note, placeFor } from './notes.ts'
+import {
+  forget,
+  forgetOldest,
+  hasEnded,
+  isAlive,
+  launch,
+  launchedMax,
+  launchedOf,
+} from './lifecycle.ts'
+import { type ContainerRecord, launchedPaths } from './records.ts'
 import { containerIdProblem, type Launch, launchProblem } from './rules.ts'
+import type { LaunchedContainer } from './state.ts'
 
 export type ContainerCall = AnyOf<typeof containerCalls>
 type Respond = (outcome: Result<object, Failure>) => void
@@ -63,7 +71,7 @@ export function callContainer(
     case 'WAIT_CONTAINER':
     case 'WAIT_NESTED_CONTAINER': {
       const { wait_ms = 0 } = fields as { wait_ms?: number }
-      return lookUntil(wait_ms, cx, (isLast, again) =>
+      return pollUntil(wait_ms, cx, (isLast, again) =>
         endOf(state, sessions, id, cx, (end) => {
           if (!end.ok) respond(end)
           else if (end.value.running && !isLast) again()
@@ -90,15 +98,15 @@ function invalid(problem: string) {
 }
 
 /** Checks repeatedly; `isLast` means that the time is up. */
-function lookUntil(
+function pollUntil(
   waitMs: number,
   cx: Context,
-  look: (isLast: boolean, again: () => void) => void,
+  poll: (isLast: boolean, again: () => void) => void,
 ) {
   const deadlineMs = cx.monotonic() + waitMs
   const timer = `containers ${cx.newId()}`
   const next = (pauseMs: number) =>
-    look(cx.monotonic() >= deadlineMs, () =>
+    poll(cx.monotonic() >= deadlineMs, () =>
       cx.after(timer, pauseMs, () => next(Math.min(2 * pauseMs, pauseMsMax))),
     )
   next(pauseMsMin)
@@ -112,10 +120,10 @@ function launchContainer(state: AgentState, request: Launch, cx: Context, respon
   const isTaken = executor !== undefined && (id.parent === undefined || taskOf(executor, id))
   if (isTaken) return respond(ok({ already_launched: true }))
   forgetOldest(state, cx)
-  const note = noteOf(state, request)
-  if (!note.ok) return respond(note)
+  const record = recordOf(state, request)
+  if (!record.ok) return respond(record)
   let failure: string | undefined
-  launch(state, note.value, cx, (reason) => {
+  launch(state, record.value, cx, (reason) => {
     failure = reason
   })
   const launched = launchedOf(state, id)
@@ -123,7 +131,7 @@ function launchContainer(state: AgentState, request: Launch, cx: Context, respon
 }
 
 /** The container to launch, or the reason for a refusal. */
-function noteOf(state: AgentState, request: Launch): Result<Note, Failure> {
+function recordOf(state: AgentState, request: Launch): Result<ContainerRecord, Failure> {
   const { container_id: id, command = { shell: false }, container, resources, limits } = request
   const problem = launchProblem(request)
   if (problem !== undefined) return invalid(problem)
@@ -137,8 +145,13 @@ function noteOf(state: AgentState, request: Launch): Result<Note, Failure> {
     return invalid(`container_id.parent: the container ${containerName(id.parent)} is not running`)
   if (parent?.task?.container?.type === 'DOCKER')
     return invalid('container_id.parent: containers cannot be nested in a Docker container')
-  const wants = { command, container: withoutInput(container), resources: resources ?? [], limits }
-  const missing = problemOf(wants, state.means)
+  const containerConfig = {
+    command,
+    container: withoutInput(container),
+    resources: resources ?? [],
+    limits,
+  }
+  const missing = containerProblem(containerConfig, state.support)
   if (missing !== undefined) return invalid(missing)
   const user = command.user || parent?.command?.user
   const task: TaskInfo = {
@@ -150,24 +163,24 @@ function noteOf(state: AgentState, request: Launch): Result<Note, Failure> {
     ...(resources !== undefined && { resources }),
     ...(limits !== undefined && { limits }),
   }
-  const { id: _, ...framework } = parent?.place.framework ?? { name: '', user: '' }
-  const run = placeFor(state.options.work_dir, id, parent?.run)
+  const { id: _, ...framework } = parent?.context.framework ?? { name: '', user: '' }
+  const run = launchedPaths(state.options.work_dir, id, parent?.run)
   return ok({ id, task, framework, run, network: parent?.network, boot: state.bootId })
 }
 
 /** Answers when it runs or has failed, or after a while if it is still being prepared. */
 function respondLaunched(
-  launched: Launched,
+  launched: LaunchedContainer,
   isKnown: boolean,
   cx: Context,
   respond: Respond,
   failed: () => string | undefined = () => undefined,
 ) {
-  lookUntil(launchMs, cx, (isLast, again) => {
-    const { status, note } = launched
+  pollUntil(launchMs, cx, (isLast, again) => {
+    const { status, record } = launched
     const failure =
       failed() ??
-      (note.end?.reason === 'REASON_CONTAINER_LAUNCH_FAILED' ? note.end.message : undefined)
+      (record.end?.reason === 'REASON_CONTAINER_LAUNCH_FAILED' ? record.end.message : undefined)
     const isStarting = status === undefined || status.state === 'TASK_STARTING'
     if (failure !== undefined) respond(fail('LAUNCH_FAILED', { reason: failure }))
     // If it has ended without a result, it may have failed to start, which is on disk after a
@@ -190,7 +203,7 @@ function endOf(
 ) {
   const launched = launchedOf(state, id)
   if (launched !== undefined)
-    return then(ok(hasEnded(launched) ? endIn(launched.note.end!) : { running: true }))
+    return then(ok(hasEnded(launched) ? endIn(launched.record.end!) : { running: true }))
   const executor = executorOf(state, id)
   const task = executor && taskOf(executor, id)
   if (executor !== undefined && (id.parent === undefined || task !== undefined)) {

@@ -19,7 +19,7 @@ const depthMax = 32
 
 export type Launch = Payload<typeof LaunchContainer>['launch_container']
 
-/** A sentence that names the place; undefined if the launch is valid. */
+/** An error message that names the field; undefined if the launch is valid. */
 export function containerIdProblem(id: ContainerId): string | undefined {
   const path = containerPath(id)
   if (path.length > depthMax) return `container_id: must not be nested deeper than ${depthMax}`

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { held } from '../../../../src/containers/exec/input.ts'
+import { withStreamHolder } from '../../../../src/containers/exec/input.ts'
 import { sessionProgram } from '../../../../src/containers/exec/program.ts'
 import { assert, suite } from '../../../support/suite.ts'
 import { temporaryDirectory } from '../../../support/temp.ts'
@@ -13,13 +13,13 @@ test('Perl accepts it', () => {
   assert.is(stderr, '-e syntax OK\n')
 })
 
-test('a command gets a piece of input once, even if its client sent it twice', () => {
+test('a command gets a chunk of input once, even if its client sent it twice', () => {
   const directory = join(temporaryDirectory('session'), 'io')
   mkdirSync(directory)
   const pieces = { '1.70': 'done', '2.70': 'done', '3.80': 'd two', '4': 'd three', '5': 'c' }
   for (const [name, piece] of Object.entries(pieces))
     writeFileSync(join(directory, `stdin.${name}`), piece)
-  const [command = '', ...args] = held(['cat'], {
+  const [command = '', ...args] = withStreamHolder(['cat'], {
     directory,
     window: undefined,
     owner: process.pid,

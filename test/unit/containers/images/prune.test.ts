@@ -2,7 +2,7 @@
 
 import { virtualClock } from '../../../../src/adapters/index.ts'
 import { memoryDisk } from '../../../../src/adapters/memory/memory-disk.ts'
-import { filesOf, knownFile, pruneImages } from '../../../../src/containers/images/index.ts'
+import { cacheFile, filesOf, pruneImages } from '../../../../src/containers/images/index.ts'
 import { spellingsOf } from '../../../../src/containers/images/source.ts'
 import { assert, suite } from '../../../support/suite.ts'
 
@@ -22,7 +22,7 @@ async function storeWith(images: Readonly<Record<string, string>>) {
       await disk.makeDirectory(layer)
       await write(`${layer}.size`, '10')
     }
-    await write(await knownFile(store, path, disk), `${JSON.stringify({ layers })}\n`)
+    await write(await cacheFile(store, path, disk), `${JSON.stringify({ layers })}\n`)
   }
   const left = async () =>
     (await disk.list(store)).flatMap((name) => (name.length === 64 ? name[0]! : [])).join('')

@@ -18,17 +18,17 @@ import {
   type Store,
   type StoreOperation,
 } from '../../../../src/runtime/index.ts'
-import type { Run } from '../../../executor/index.ts'
+import type { ContainerPaths } from '../../../executor/index.ts'
 
-export interface Note {
+export interface ContainerRecord {
   readonly id: ContainerId
   /** The task that it runs as. */
   readonly task: TaskInfo
   /** Provides its user, if its command names none; without an id. */
   readonly framework: FrameworkInfo
-  readonly run: Run
+  readonly run: ContainerPaths
   /** The container whose network it shares, if not the host's. */
-  readonly network?: Run | undefined
+  readonly network?: ContainerPaths | undefined
   /** Boot id of the host: after a reboot the container has ended. */
   readonly boot: string
   /** Its final status, once it has ended. */
@@ -47,7 +47,11 @@ export function containersPath(workDir: string): string {
  * The files of a container.
  * @param parent of a nested one
  */
-export function placeFor(workDir: string, id: ContainerId, parent: Run | undefined): Run {
+export function launchedPaths(
+  workDir: string,
+  id: ContainerId,
+  parent: ContainerPaths | undefined,
+): ContainerPaths {
   const name = fileNameOf(id)
   const control = `${containersPath(workDir)}/${name}`
   const sandbox = parent === undefined ? control : `${parent.sandbox}/containers/${name}`
@@ -60,43 +64,43 @@ function fileNameOf(id: ContainerId): string {
   return createHash('sha256').update(name).digest('hex')
 }
 
-export const putNote = (note: Note): StoreOperation => ({
+export const putContainerRecord = (record: ContainerRecord): StoreOperation => ({
   type: 'put',
-  key: `${kind}/${containerName(note.id)}`,
-  value: pack(note),
+  key: `${kind}/${containerName(record.id)}`,
+  value: pack(record),
 })
 
-export const deleteNote = ({ id }: Note): StoreOperation => ({
+export const deleteContainerRecord = ({ id }: ContainerRecord): StoreOperation => ({
   type: 'delete',
   key: `${kind}/${containerName(id)}`,
 })
 
-export async function readNotes(store: Store): Promise<Note[]> {
+export async function readContainerRecords(store: Store): Promise<ContainerRecord[]> {
   // `0` follows `/` in the order of keys.
   const entries = await store.range(`${kind}/`, `${kind}0`)
-  return entries.map(([, value]) => unpack(value) as Note)
+  return entries.map(([, value]) => unpack(value) as ContainerRecord)
 }
 
 export async function makeSandbox(
-  { run, id }: Note,
+  { run, id }: ContainerRecord,
   owner: { readonly uid: number; readonly gid: number } | undefined,
   disk: Disk,
 ): Promise<void> {
-  const place = posix.dirname(run.sandbox)
+  const directory = posix.dirname(run.sandbox)
   await disk.makeDirectory(posix.dirname(run.control))
   // Processes in the parent could have put a link there.
-  const found = await disk.stat(place)
+  const found = await disk.stat(directory)
   if (found !== undefined && found.kind !== 'directory')
-    throw new Error(`${place} is not a directory`)
+    throw new Error(`${directory} is not a directory`)
   await disk.makeDirectory(run.sandbox)
   if (owner !== undefined) await disk.giveTo(run.sandbox, owner)
   if (id.parent === undefined) return
-  const link = `${place}/${id.value}`
+  const link = `${directory}/${id.value}`
   if ((await disk.stat(link)) === undefined) await disk.symlink(posix.basename(run.sandbox), link)
 }
 
 /** Removes the files of a container that has ended. */
-export async function removeFiles({ run, id }: Note, hasSandbox: boolean, disk: Disk) {
+export async function removeFiles({ run, id }: ContainerRecord, hasSandbox: boolean, disk: Disk) {
   for (const suffix of Object.values(recordSuffixes))
     await disk.removeTree(`${run.control}${suffix}`)
   if (!hasSandbox) return

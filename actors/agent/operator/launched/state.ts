@@ -1,10 +1,10 @@
 /** The containers that operators started on this agent, as the agent remembers them. */
 import type { TaskStatus } from '../../../../protocol/v1/status.ts'
 import type { Pid } from '../../../../src/runtime/index.ts'
-import type { Note } from './notes.ts'
+import type { ContainerRecord } from './records.ts'
 
-export interface Launched {
-  note: Note
+export interface LaunchedContainer {
+  record: ContainerRecord
   /** Its actor, while it lives. */
   pid: Pid | undefined
   /** The latest status. */
@@ -14,10 +14,13 @@ export interface Launched {
 }
 
 /** Containers by their full names. */
-export interface LaunchedBook {
-  readonly containers: Map<string, Launched>
+export interface LaunchedContainers {
+  readonly containers: Map<string, LaunchedContainer>
   /** Containers from before the agent restarted have been recovered. */
   isRead: boolean
 }
 
-export const emptyBook = (): LaunchedBook => ({ containers: new Map(), isRead: false })
+export const noLaunchedContainers = (): LaunchedContainers => ({
+  containers: new Map(),
+  isRead: false,
+})

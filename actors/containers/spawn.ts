@@ -1,15 +1,15 @@
 /**
- * The files of a container, and how its command is started: as a recorded process, which outlives
- * the agent. So `kill -9` of the agent loses neither a task nor an exit status.
+ * How the command of a container is started: as a recorded process, which outlives the agent.
+ * So `kill -9` of the agent loses neither a task nor an exit status.
  */
 
-import { held, type Streams } from '../../src/containers/exec/input.ts'
+import { type Streams, withStreamHolder } from '../../src/containers/exec/input.ts'
 import type { RecordedOutput, SpawnOptions } from '../../src/runtime/index.ts'
-import type { Wants } from './isolator.ts'
-import type { RunsAs, Wish } from './user.ts'
+import type { ContainerConfig } from './isolator.ts'
+import type { RunsAs, UserRequest } from './user.ts'
 
-/** The files of one container. */
-export interface Run {
+/** The paths of one container: a "run" in the work directory, as Mesos calls it. */
+export interface ContainerPaths {
   /** Working directory of the command; holds `stdout` and `stderr`. */
   readonly sandbox: string
   /**
@@ -24,14 +24,14 @@ export interface Program {
   readonly argv: readonly string[]
   /** All variables except those of its user. */
   readonly env: Readonly<Record<string, string>>
-  readonly wish: Wish
-  readonly wants: Wants
+  readonly userRequest: UserRequest
+  readonly containerConfig: ContainerConfig
   /** Set if another program holds its standard streams. */
   readonly streams?: Streams
 }
 
 export function spawnOptions(
-  run: Run,
+  run: ContainerPaths,
   { argv, env, streams }: Program,
   user: RunsAs,
 ): SpawnOptions {
@@ -48,7 +48,7 @@ export function spawnOptions(
   }
 }
 
-export function recordedOutput({ sandbox, control }: Run): RecordedOutput {
+export function recordedOutput({ sandbox, control }: ContainerPaths): RecordedOutput {
   return { record: control, stdoutPath: `${sandbox}/stdout`, stderrPath: `${sandbox}/stderr` }
 }
 
@@ -58,6 +58,6 @@ export function holdStreams<Start extends Pick<SpawnOptions, 'command' | 'args'>
   streams: Streams | undefined,
 ): Start {
   if (streams === undefined) return start
-  const [command = '', ...args] = held([start.command, ...start.args], streams)
+  const [command = '', ...args] = withStreamHolder([start.command, ...start.args], streams)
   return { ...start, command, args }
 }

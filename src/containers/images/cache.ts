@@ -6,11 +6,11 @@
 import { createHash } from 'node:crypto'
 import { basename, isAbsolute, join } from 'node:path'
 import { type Disk, DiskError } from '../../runtime/index.ts'
+import { lastUse, userFile, verifiedPrefix } from './eviction.ts'
 import type { UnpackedImage, UnpackJob } from './job.ts'
-import { checked, lastUse, userFile } from './room.ts'
 
 /** @param path `docker://NAME`, or a path on the host */
-export async function knownFile(store: string, path: string, disk: Disk): Promise<string> {
+export async function cacheFile(store: string, path: string, disk: Disk): Promise<string> {
   const key = `${path} ${await stampOf(path, disk)}`
   return join(store, 'known', createHash('sha256').update(key).digest('hex'))
 }
@@ -23,14 +23,14 @@ async function stampOf(path: string, disk: Disk): Promise<string> {
 }
 
 /** The image, which stays in the store for the container; undefined if it must be unpacked. */
-export async function recall(
+export async function findCachedImage(
   { known, store, container }: Pick<UnpackJob, 'known' | 'store' | 'container'>,
   disk: Disk,
 ): Promise<UnpackedImage | undefined> {
-  const image = await readKnown(known, disk)
+  const image = await readCachedImage(known, disk)
   if (image === undefined) return undefined
   const ids = image.layers.map((layer) => basename(layer))
-  if (!ids.every((id) => id.startsWith(checked))) return undefined
+  if (!ids.every((id) => id.startsWith(verifiedPrefix))) return undefined
   await write(userFile(store, container), ids.join('\n'), disk)
   for (const layer of image.layers) {
     if ((await disk.stat(layer)) === undefined) return undefined
@@ -40,7 +40,10 @@ export async function recall(
   return image
 }
 
-export async function readKnown(known: string, disk: Disk): Promise<UnpackedImage | undefined> {
+export async function readCachedImage(
+  known: string,
+  disk: Disk,
+): Promise<UnpackedImage | undefined> {
   const text = await read(known, disk)
   // Otherwise it is incomplete.
   return text.endsWith('\n') ? (JSON.parse(text) as UnpackedImage) : undefined

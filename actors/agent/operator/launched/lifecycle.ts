@@ -12,27 +12,40 @@ import type { Context, Pid } from '../../../../src/runtime/index.ts'
 import {
   commandExecutor,
   destroy,
-  type Place,
+  type ExecutorContext,
   runsAs,
   sharingNetwork,
 } from '../../../executor/index.ts'
 import { isLive } from '../../phases.ts'
 import { type AgentState, agentId, executorsOf } from '../../state.ts'
-import type { Launched } from './launched.ts'
-import { deleteNote, makeSandbox, type Note, putNote, readNotes, removeFiles } from './notes.ts'
+import {
+  type ContainerRecord,
+  deleteContainerRecord,
+  makeSandbox,
+  putContainerRecord,
+  readContainerRecords,
+  removeFiles,
+} from './records.ts'
+import type { LaunchedContainer } from './state.ts'
 
 /** Beyond this number the results of the first ended ones are forgotten; their sandboxes stay. */
 export const launchedMax = 1000
 
-export const hasEnded = ({ note }: Launched) => note.end !== undefined
+export const hasEnded = ({ record }: LaunchedContainer) => record.end !== undefined
 
-export function launchedOf({ launched }: AgentState, id: ContainerId): Launched | undefined {
+export function launchedOf(
+  { launched }: AgentState,
+  id: ContainerId,
+): LaunchedContainer | undefined {
   return launched.containers.get(containerName(id))
 }
 
-/** The place of a container, and the framework whose user it has. */
-export function placeOfLaunched(state: AgentState, { id, run, framework, network }: Note): Place {
-  const { options, means } = state
+/** The context of a container, with the framework whose user it runs as. */
+export function contextOfLaunched(
+  state: AgentState,
+  { id, run, framework, network }: ContainerRecord,
+): ExecutorContext {
+  const { options, support } = state
   return {
     agent_id: agentId(state),
     framework,
@@ -42,30 +55,34 @@ export function placeOfLaunched(state: AgentState, { id, run, framework, network
     shutdownGraceMs: options.executor_shutdown_grace_ms,
     recoveryTimeoutMs: options.recovery_timeout_ms,
     subscriptionBackoffMs: options.executor_reregistration_timeout_ms,
-    means: network === undefined ? means : sharingNetwork(means, network),
+    support: network === undefined ? support : sharingNetwork(support, network),
   }
 }
 
 /** Starts a container once it is on disk. Calls `failed` if it cannot be prepared. */
 export function launch(
   state: AgentState,
-  note: Note,
+  record: ContainerRecord,
   cx: Context,
   failed: (reason: string) => void,
 ) {
   const { containers } = state.launched
-  const name = containerName(note.id)
-  const launched: Launched = { note, pid: undefined, status: undefined, orphaned: false }
+  const name = containerName(record.id)
+  const launched: LaunchedContainer = { record, pid: undefined, status: undefined, orphaned: false }
   containers.set(name, launched)
   const { disk, host } = cx.ports
   cx.job(
     async () => {
-      const { command } = note.task
-      const wish = { command, framework: note.framework, switchUser: state.options.switch_user }
-      const user = await runsAs(wish, host)
+      const { command } = record.task
+      const userRequest = {
+        command,
+        framework: record.framework,
+        switchUser: state.options.switch_user,
+      }
+      const user = await runsAs(userRequest, host)
       if (!user.ok) throw new Error(user.error)
-      await makeSandbox(note, user.value.ids, disk)
-      await state.store.commit([putNote(note)])
+      await makeSandbox(record, user.value.ids, disk)
+      await state.store.commit([putContainerRecord(record)])
     },
     (outcome) => {
       if (outcome.ok) return start(state, launched, false, cx)
@@ -75,14 +92,14 @@ export function launch(
   )
 }
 
-function start(state: AgentState, launched: Launched, isRecovered: boolean, cx: Context) {
-  const { note, orphaned } = launched
-  const { run, task } = note
+function start(state: AgentState, launched: LaunchedContainer, isRecovered: boolean, cx: Context) {
+  const { record, orphaned } = launched
+  const { run, task } = record
   const spec = commandExecutor({
     owner: cx.self,
     task,
-    place: placeOfLaunched(state, note),
-    container_id: note.id.value,
+    context: contextOfLaunched(state, record),
+    container_id: record.id.value,
     run,
     outputBytesMax: state.options.task_output_max * 1e6,
     ...(isRecovered && { recovered: 'NONE' as const }),
@@ -96,7 +113,7 @@ function start(state: AgentState, launched: Launched, isRecovered: boolean, cx: 
 export function recoverLaunched(state: AgentState, cx: Context) {
   const { launched: book, store, bootId } = state
   cx.job(
-    () => readNotes(store),
+    () => readContainerRecords(store),
     (outcome) => {
       if (!outcome.ok) throw outcome.error
       const roots = new Set(
@@ -106,16 +123,17 @@ export function recoverLaunched(state: AgentState, cx: Context) {
       )
       for (const { id, end } of outcome.value)
         if (id.parent === undefined && end === undefined) roots.add(id.value)
-      for (const note of outcome.value) {
-        const orphaned = note.id.parent !== undefined && !roots.has(containerPath(note.id)[0] ?? '')
-        const launched: Launched = { note, pid: undefined, status: note.end, orphaned }
-        book.containers.set(containerName(note.id), launched)
-        if (note.end !== undefined) {
+      for (const record of outcome.value) {
+        const orphaned =
+          record.id.parent !== undefined && !roots.has(containerPath(record.id)[0] ?? '')
+        const launched: LaunchedContainer = { record, pid: undefined, status: record.end, orphaned }
+        book.containers.set(containerName(record.id), launched)
+        if (record.end !== undefined) {
           if (orphaned) forget(state, launched, false, cx)
-        } else if (note.boot === bootId) start(state, launched, true, cx)
+        } else if (record.boot === bootId) start(state, launched, true, cx)
         else {
           const reason = 'REASON_EXECUTOR_TERMINATED'
-          const { task_id } = note.task
+          const { task_id } = record.task
           const message = 'the host was rebooted'
           close(state, launched, { task_id, state: 'TASK_FAILED', reason, message }, cx)
         }
@@ -130,11 +148,7 @@ export function recoverLaunched(state: AgentState, cx: Context) {
 type Report = Payload<typeof ReportStatus>
 
 /** Handles a status that does not belong to a framework. */
-export function reportedOfLaunched(
-  state: AgentState,
-  { executor_id, status }: Report,
-  cx: Context,
-) {
+export function onLaunchedStatus(state: AgentState, { executor_id, status }: Report, cx: Context) {
   const launched = state.launched.containers.get(executor_id.value)
   if (launched?.pid === undefined || launched.pid !== cx.from) return
   const { task_id, uuid } = status
@@ -150,26 +164,26 @@ export function reportedOfLaunched(
 /** Writes the result before its actor ends, which would otherwise determine it again. */
 function close(
   state: AgentState,
-  launched: Launched,
+  launched: LaunchedContainer,
   { uuid: _, ...end }: TaskStatus,
   cx: Context,
   then: () => void = () => undefined,
 ) {
-  const note = { ...launched.note, end }
+  const record = { ...launched.record, end }
   cx.job(
-    () => state.store.commit([putNote(note)]),
+    () => state.store.commit([putContainerRecord(record)]),
     (outcome) => {
       if (!outcome.ok) throw outcome.error
-      launched.note = note
+      launched.record = record
       launched.status = end
-      endNested(state, note.id, cx)
+      endNested(state, record.id, cx)
       then()
     },
   )
 }
 
 /** Its actor has ended. */
-export function endedOfLaunched(state: AgentState, name: string, cx: Context) {
+export function onLaunchedEnded(state: AgentState, name: string, cx: Context) {
   const launched = state.launched.containers.get(name)
   if (launched?.pid !== cx.from) return
   launched.pid = undefined
@@ -178,17 +192,17 @@ export function endedOfLaunched(state: AgentState, name: string, cx: Context) {
 }
 
 /** Its actor crashed, so nobody watches the container any more. */
-export function crashedOfLaunched(state: AgentState, pid: Pid, detail: string, cx: Context) {
+export function onLaunchedCrashed(state: AgentState, pid: Pid, detail: string, cx: Context) {
   const found = [...state.launched.containers.values()].find((each) => each.pid === pid)
   if (found === undefined) return
   found.pid = undefined
   cx.job(
-    () => destroy(found.note.run, cx.ports),
+    () => destroy(found.record.run, cx.ports),
     (outcome) => {
       if (!outcome.ok) throw outcome.error
       const message = `the executor actor crashed: ${detail}`
       const reason = 'REASON_EXECUTOR_TERMINATED'
-      const { task_id } = found.note.task
+      const { task_id } = found.record.task
       close(state, found, { task_id, state: 'TASK_FAILED', reason, message }, cx)
     },
   )
@@ -205,7 +219,7 @@ export function endNested(state: AgentState, id: ContainerId, cx: Context) {
   }
 }
 
-function stop({ pid }: Launched, cx: Context, max_grace_ms = 0): void {
+function stop({ pid }: LaunchedContainer, cx: Context, max_grace_ms = 0): void {
   if (pid !== undefined) cx.send(pid, EndExecutor, { max_grace_ms })
 }
 
@@ -215,7 +229,7 @@ export function endAllLaunched({ launched, options }: AgentState, cx: Context) {
     stop(each, cx, options.executor_shutdown_grace_ms)
 }
 
-export const isAlive = ({ pid }: Launched) => pid !== undefined
+export const isAlive = ({ pid }: LaunchedContainer) => pid !== undefined
 
 export function isAnyAlive({ launched }: AgentState): boolean {
   return [...launched.containers.values()].some(isAlive)
@@ -232,18 +246,18 @@ export function forgetOldest(state: AgentState, cx: Context): void {
 /** Removes an ended container. */
 export function forget(
   state: AgentState,
-  { note }: Launched,
+  { record }: LaunchedContainer,
   hasSandbox: boolean,
   cx: Context,
   then: (failure: string | undefined) => void = () => undefined,
 ) {
   cx.job(
     async () => {
-      await removeFiles(note, hasSandbox, cx.ports.disk)
-      await state.store.commit([deleteNote(note)])
+      await removeFiles(record, hasSandbox, cx.ports.disk)
+      await state.store.commit([deleteContainerRecord(record)])
     },
     (outcome) => {
-      if (outcome.ok) state.launched.containers.delete(containerName(note.id))
+      if (outcome.ok) state.launched.containers.delete(containerName(record.id))
       then(outcome.ok ? undefined : outcome.error.message)
     },
   )

@@ -1,16 +1,26 @@
 /** What tasks may ask for, and what an agent refuses. */
-import { type OwnRights, rights } from '../../../actors/containers/isolators/privileges.ts'
+import {
+  type AgentPrivileges,
+  privileges,
+} from '../../../actors/containers/isolators/privileges.ts'
 import type { ContainerInfo } from '../../../protocol/v1/container.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('rights')
 const image = { mesos: { image: { type: 'DOCKER', docker: { name: 'x' } } } } as const
-const free: OwnRights = { noNewPrivileges: false, profiles: '/p', profile: '' }
+const free: AgentPrivileges = { noNewPrivileges: false, profiles: '/p', profile: '' }
 
-function plan(container: Partial<ContainerInfo>, own: Partial<OwnRights> = {}, missing = {}) {
-  const wants = { command: undefined, container: { type: 'MESOS', ...container }, resources: [] }
-  const means = { missing, rights: { ...free, ...own } }
-  const part = rights.plan(wants as never, means as never, { sandbox: '/s', control: '/s' })
+function plan(container: Partial<ContainerInfo>, own: Partial<AgentPrivileges> = {}, missing = {}) {
+  const containerConfig = {
+    command: undefined,
+    container: { type: 'MESOS', ...container },
+    resources: [],
+  }
+  const support = { missing, rights: { ...free, ...own } }
+  const part = privileges.plan(containerConfig as never, support as never, {
+    sandbox: '/s',
+    control: '/s',
+  })
   return part.ok ? part.value : part.error
 }
 const capabilities = (effective: string[], bounding?: string[]) =>
@@ -22,7 +32,7 @@ const capabilities = (effective: string[], bounding?: string[]) =>
   }) as Partial<ContainerInfo>
 const rlimit = (limit: object) => ({ rlimit_info: { rlimits: [limit] } }) as Partial<ContainerInfo>
 
-test('a task without wishes needs nothing', () => {
+test('a task that requests no privileges needs no isolator', () => {
   assert.is(plan({}), undefined)
   assert.is(plan(image), undefined)
 })
@@ -60,15 +70,15 @@ test('limits need both numbers or none, and the largest one means none', () => {
 })
 
 test('a profile is named by the task or its agent, and only for images', () => {
-  const seccomp = (wish: object) => ({ ...image, linux_info: { seccomp: wish } })
+  const seccomp = (userRequest: object) => ({ ...image, linux_info: { seccomp: userRequest } })
   const own = { profile: 'usual.json' }
   assert.equal(plan(image, own), { rights: {}, profile: '/p/usual.json' })
   assert.is(plan({}, own), undefined)
   assert.is(plan(seccomp({ unconfined: true }), own), undefined)
   assert.equal(plan(seccomp({ profile_name: 'a.json' }), own), { rights: {}, profile: '/p/a.json' })
   assert.match(plan(seccomp({ profile_name: '../a' })), /not the name/)
-  for (const wish of [{}, { profile_name: 'a', unconfined: true }])
-    assert.match(plan(seccomp(wish)), /either a profile_name or unconfined/)
+  for (const userRequest of [{}, { profile_name: 'a', unconfined: true }])
+    assert.match(plan(seccomp(userRequest)), /either a profile_name or unconfined/)
 })
 
 test.run()

@@ -11,14 +11,18 @@ import { run } from './run.ts'
  * Begins the name of each layer that matched its digest. Layers without it come from releases that
  * did not check them. They stay for the containers that use them, and no other gets them.
  */
-export const checked = 'checked-'
+export const verifiedPrefix = 'checked-'
 
-const layer = new RegExp(`^(${checked})?[0-9a-f]{64}$`)
+const layer = new RegExp(`^(${verifiedPrefix})?[0-9a-f]{64}$`)
 const size = '.size'
 export const lastUse = '.used'
-const going = '.going'
+const evictedSuffix = '.going'
 
-export async function use(store: string, container: string, ids: readonly string[]): Promise<void> {
+export async function recordUse(
+  store: string,
+  container: string,
+  ids: readonly string[],
+): Promise<void> {
   await mkdir(usersOf(store), { recursive: true })
   await writeFile(userFile(store, container), ids.join('\n'))
 }
@@ -47,7 +51,7 @@ export async function measure(folder: string): Promise<void> {
  * @param kept ids of layers to keep although nothing uses them
  * @returns the size of the removed layers
  */
-export async function makeRoom(
+export async function evictLayers(
   store: string,
   bytesMax: number,
   disk: Disk,
@@ -65,14 +69,14 @@ export async function makeRoom(
   for (const { path, id, bytes } of layers.sort((a, b) => a.mtimeMs - b.mtimeMs)) {
     if (total <= bytesMax) break
     if (kept.has(id) || (await used(store, disk)).has(id)) continue
-    const gone = `${path}${going}`
+    const gone = `${path}${evictedSuffix}`
     // Another program may have removed it.
     if (!(await moved(path, gone, disk))) continue
     // A program that just started to use the layer has it back, or has unpacked its own.
     if ((await used(store, disk)).has(id) && (await moved(gone, path, disk))) continue
     await disk.removeTree(gone)
     if ((await disk.stat(path)) !== undefined) continue
-    for (const note of [size, lastUse]) await disk.removeTree(`${path}${note}`)
+    for (const suffix of [size, lastUse]) await disk.removeTree(`${path}${suffix}`)
     total -= bytes
   }
   return before - total

@@ -18,7 +18,7 @@ function wantedOf(total: number): number {
 }
 
 /** Whether there is enough room afterwards. */
-export async function makeRoom(workDir: string, ports: Ports): Promise<boolean> {
+export async function reclaimDisk(workDir: string, ports: Ports): Promise<boolean> {
   const { disk } = ports
   const isEnough = async () => {
     const { total, free } = await disk.space(workDir)

@@ -23,7 +23,7 @@ interface Commit {
   readonly reject: (error: Error) => void
 }
 
-export class PatientStore implements Store {
+export class RetryingStore implements Store {
   readonly #open: (closed: AbortSignal) => Promise<Store>
   readonly #closed = new AbortController()
   #store: Store
@@ -121,25 +121,25 @@ export class PatientStore implements Store {
   }
 }
 
-export interface Place {
+export interface StoreOpener {
   /** Frees space on a full disk. Returns whether there is enough room afterwards. */
-  readonly makeRoom: () => Promise<boolean>
+  readonly reclaimDisk: () => Promise<boolean>
   readonly open: () => Promise<Store>
 }
 
 /** Opens a store, and waits for room as long as necessary. */
-export async function openPatiently(place: Place, ports: Ports): Promise<PatientStore> {
+export async function openWithRetry(opener: StoreOpener, ports: Ports): Promise<RetryingStore> {
   const { clock } = ports
   let openedMs = Number.NEGATIVE_INFINITY
   const open = async (closed?: AbortSignal): Promise<Store> => {
     // A store that has just failed for lack of room would fail again, whatever the disk reports
     // (because of a quota, for example).
     const isRepeated = clock.monotonic() - openedMs < pauseMs
-    let isHopeful = ((await place.makeRoom()) && !isRepeated) || closed === undefined
+    let shouldTry = ((await opener.reclaimDisk()) && !isRepeated) || closed === undefined
     for (;;) {
       try {
-        if (isHopeful) {
-          const store = await place.open()
+        if (shouldTry) {
+          const store = await opener.open()
           openedMs = clock.monotonic()
           return store
         }
@@ -151,11 +151,11 @@ export async function openPatiently(place: Place, ports: Ports): Promise<Patient
         'the disk is full: the agent is waiting for free space; its tasks keep running',
       )
       await pause(clock, closed)
-      await place.makeRoom()
-      isHopeful = true
+      await opener.reclaimDisk()
+      shouldTry = true
     }
   }
-  return new PatientStore(await open(), open)
+  return new RetryingStore(await open(), open)
 }
 
 /** Rejects at once if the store is closed in the meantime. */
