@@ -13,11 +13,13 @@ import {
   type ProcessHandle,
   recordSuffixes,
 } from '../../src/runtime/index.ts'
+import type { ContainerConfig } from './config.ts'
 import type { HostSupport } from './host/support.ts'
-import type { ContainerConfig, LaunchInfo, Limitation } from './isolator.ts'
+import type { LaunchInfo, Limitation } from './isolator.ts'
 import { networksOf } from './isolators/network.ts'
 import { awaitDockerStart, dockerLaunch, dockerNetworks, dockerState } from './launchers/docker.ts'
 import { ociLaunch } from './launchers/oci.ts'
+import type { ContainerPaths } from './paths.ts'
 import {
   destroyIsolators,
   isolatorConfig,
@@ -40,7 +42,7 @@ import {
   retriesMax,
   retryMs,
 } from './record.ts'
-import { type ContainerPaths, type Program, recordedOutput, spawnOptions } from './spawn.ts'
+import { type Program, recordedOutput, spawnOptions } from './spawn.ts'
 import { runsAs } from './user.ts'
 
 export interface Container {

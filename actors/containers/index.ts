@@ -1,5 +1,6 @@
 /** Containers, in which the commands of tasks run. See isolator.ts and container.ts. */
 
+export type { ContainerConfig } from './config.ts'
 export {
   type Container,
   type ContainerEvents,
@@ -29,18 +30,19 @@ export {
   writeSession,
 } from './exec/session.ts'
 export { makeInSandbox } from './folders.ts'
+export { detectHostSupport } from './host/detect.ts'
 export { featureDocuments } from './host/features.ts'
 export { hasOwnNetwork } from './host/networks.ts'
-export { detectHostSupport, type HostSupport, sharingNetwork } from './host/support.ts'
-export type { ContainerConfig } from './isolator.ts'
+export { type HostSupport, sharingNetwork } from './host/support.ts'
 export { replaceSecretFile } from './isolators/secrets.ts'
 export { sandboxPath } from './launchers/oci-config.ts'
 export { type ContainerOptions, containerOptions } from './options.ts'
+export type { ContainerPaths } from './paths.ts'
 export { containerProblem, containerUsage } from './pipeline.ts'
 export { forgetProgram } from './programs.ts'
 export { progressOf } from './progress.ts'
 export type { ExitStatus } from './record.ts'
 export { makeSharedNetwork, networkOwner, sharedNetworkProblem } from './shared-network.ts'
 export { signalContainer } from './signal.ts'
-export type { ContainerPaths, Program } from './spawn.ts'
+export type { Program } from './spawn.ts'
 export { runsAs } from './user.ts'

@@ -6,32 +6,18 @@
  * before accepting it. The plan is written to disk before the first isolator begins, so everything
  * can be undone later, even if the agent dies in between.
  */
+
 import type { Result } from '../../protocol/result.ts'
-import type { CommandInfo } from '../../protocol/v1/command.ts'
-import type { ContainerInfo, NetworkInfo } from '../../protocol/v1/container.ts'
-import type { Resource } from '../../protocol/v1/resources.ts'
+import type { NetworkInfo } from '../../protocol/v1/container.ts'
 import type { ResourceStatistics } from '../../protocol/v1/state.ts'
 import type { TaskStatus } from '../../protocol/v1/status.ts'
-import type { TaskInfo } from '../../protocol/v1/task.ts'
 import type { UnpackedImage } from '../../src/containers/images/index.ts'
 import type { Ports, SpawnOptions } from '../../src/runtime/index.ts'
-import type { HostSupport } from './host/support.ts'
-import type { DockerConfig } from './isolators/docker.ts'
+import type { ContainerConfig } from './config.ts'
+import type { Docker, HostSupport } from './host/support.ts'
 import type { RelativeMount } from './launchers/working-directory.ts'
-import type { ContainerPaths } from './spawn.ts'
+import type { ContainerPaths } from './paths.ts'
 import type { RunsAs } from './user.ts'
-
-/** What a program requests for its container. */
-export interface ContainerConfig {
-  readonly command: CommandInfo | undefined
-  readonly container: ContainerInfo | undefined
-  /** Resources of the executor and its tasks. */
-  readonly resources: readonly Resource[]
-  /** Limits that differ from the requested resources: cpus, mem, disk (MB), pids. */
-  readonly limits?: TaskInfo['limits']
-  /** Names of its check commands (isolators/checks.ts). */
-  readonly checks?: readonly string[]
-}
 
 /** The input of an isolator. */
 export interface IsolatorContext {
@@ -104,4 +90,13 @@ export interface Isolator<Config> {
   ) => Promise<Partial<ResourceStatistics>>
   /** Undoes `prepare`, even if that was incomplete. May be called several times. */
   readonly destroy?: (config: Config, run: ContainerPaths, ports: Ports) => Promise<void>
+}
+
+export interface DockerConfig extends Docker {
+  readonly image: string
+  /** Whether to pull the image again. */
+  readonly fresh: boolean
+  readonly options: readonly string[]
+  /** MB. */
+  readonly memory: number
 }

@@ -2,15 +2,10 @@
 import { err, ok, type Result } from '../../protocol/result.ts'
 import type { ResourceStatistics } from '../../protocol/v1/state.ts'
 import { type Ports, parseGroup, recordSuffixes } from '../../src/runtime/index.ts'
+import type { ContainerConfig } from './config.ts'
 import { cpuTimesOf } from './group-usage.ts'
 import type { HostSupport } from './host/support.ts'
-import type {
-  ContainerConfig,
-  Isolator,
-  IsolatorContext,
-  LaunchInfo,
-  Limitation,
-} from './isolator.ts'
+import type { Isolator, IsolatorContext, LaunchInfo, Limitation } from './isolator.ts'
 import { checks } from './isolators/checks.ts'
 import { disk } from './isolators/disk.ts'
 import { docker } from './isolators/docker.ts'
@@ -24,9 +19,9 @@ import { privileges } from './isolators/privileges.ts'
 import { quota } from './isolators/quota.ts'
 import { secrets } from './isolators/secrets.ts'
 import { volumes } from './isolators/volumes.ts'
+import type { ContainerPaths } from './paths.ts'
 import { planPath, setupPath } from './paths.ts'
 import { pause, readText } from './record.ts'
-import type { ContainerPaths } from './spawn.ts'
 import { unsupported } from './unsupported.ts'
 
 /** Each isolator knows only its own configuration. */

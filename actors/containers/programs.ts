@@ -4,9 +4,9 @@
  */
 import { type Ports, recordSuffixes } from '../../src/runtime/index.ts'
 import type { IsolatorContext } from './isolator.ts'
+import type { ContainerPaths } from './paths.ts'
 import { setupPath } from './paths.ts'
 import { collectExitStatus, destroyRecord, type ExitStatus, readText } from './record.ts'
-import type { ContainerPaths } from './spawn.ts'
 
 interface OwnProgram {
   readonly command: string

@@ -1,9 +1,9 @@
 /** What a container is waiting for before it starts, for people. */
 import { progressIn } from '../../src/containers/fetcher/index.ts'
 import { type Ports, recordSuffixes } from '../../src/runtime/index.ts'
+import type { ContainerPaths } from './paths.ts'
 import { setupPath } from './paths.ts'
 import { readText } from './record.ts'
-import type { ContainerPaths } from './spawn.ts'
 
 /** The last progress message of the current helper program; undefined if there is none. */
 export async function progressOf(run: ContainerPaths, ports: Ports): Promise<string | undefined> {

@@ -1,9 +1,10 @@
 /** The shared network of a task group. An empty container holds it while the group lives. */
 import type { ContainerInfo } from '../../protocol/v1/container.ts'
 import type { Ports } from '../../src/runtime/index.ts'
+import type { ContainerConfig } from './config.ts'
 import type { HostSupport } from './host/support.ts'
-import type { ContainerConfig } from './isolator.ts'
 import { hasNetwork } from './isolators/network.ts'
+import type { ContainerPaths } from './paths.ts'
 import { setupPath } from './paths.ts'
 import {
   containerProblem,
@@ -12,7 +13,6 @@ import {
   prepareIsolators,
   readPlan,
 } from './pipeline.ts'
-import type { ContainerPaths } from './spawn.ts'
 
 /**
  * The container with the network.

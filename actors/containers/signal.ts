@@ -1,7 +1,7 @@
 /** Sends signals to the command of a container. */
 import { type Ports, type ProcessSignal, recordSuffixes } from '../../src/runtime/index.ts'
+import type { ContainerPaths } from './paths.ts'
 import { readIdentity } from './record.ts'
-import type { ContainerPaths } from './spawn.ts'
 
 /** Signals its process group. Returns false if it does not run. */
 export async function signalContainer(

@@ -5,19 +5,9 @@
 
 import { type Streams, withStreamHolder } from '../../src/containers/exec/input.ts'
 import type { RecordedOutput, SpawnOptions } from '../../src/runtime/index.ts'
-import type { ContainerConfig } from './isolator.ts'
+import type { ContainerConfig } from './config.ts'
+import type { ContainerPaths } from './paths.ts'
 import type { RunsAs, UserRequest } from './user.ts'
-
-/** The paths of one container: a "run" in the work directory, as Mesos calls it. */
-export interface ContainerPaths {
-  /** Working directory of the command; holds `stdout` and `stderr`. */
-  readonly sandbox: string
-  /**
-   * Prefix of the paths of its record, which is outside the sandbox, where the task cannot change
-   * it.
-   */
-  readonly control: string
-}
 
 export interface Program {
   /** Program and arguments. */

@@ -1,7 +1,8 @@
 /** Runs a health check's command in its task's container. */
 import type { Ports, SpawnOptions } from '../../../src/runtime/index.ts'
+import type { ContainerPaths } from '../paths.ts'
 import { forgetProgram } from '../programs.ts'
-import type { ContainerPaths, Program } from '../spawn.ts'
+import type { Program } from '../spawn.ts'
 import { nestedProcess } from './nested-process.ts'
 
 /** Resolves with its exit status. Rejects if there is none, or the signal aborts. */

@@ -3,17 +3,18 @@
  * check or a shell. It ends with the container at the latest.
  */
 import { type Ports, recordSuffixes, type SpawnOptions } from '../../../src/runtime/index.ts'
-import type { DockerConfig } from '../isolators/docker.ts'
+import type { DockerConfig } from '../isolator.ts'
 import { type LimitsConfig, nestedCgroups } from '../isolators/limits.ts'
 import type { PrivilegesConfig } from '../isolators/privileges.ts'
 import { readSecretVariables } from '../isolators/secrets.ts'
 import type { VolumesConfig } from '../isolators/volumes.ts'
 import { dockerExec } from '../launchers/docker.ts'
 import { ociExec } from '../launchers/oci.ts'
+import type { ContainerPaths } from '../paths.ts'
 import { isolatorConfig, readPlan } from '../pipeline.ts'
 import { recordOf } from '../programs.ts'
 import { readIdentity } from '../record.ts'
-import { type ContainerPaths, holdStreams, type Program, spawnOptions } from '../spawn.ts'
+import { holdStreams, type Program, spawnOptions } from '../spawn.ts'
 import { runsAs } from '../user.ts'
 
 /**

@@ -4,10 +4,10 @@
  */
 import type { Ports } from '../../../src/runtime/index.ts'
 import { namespaceFor } from '../isolators/network.ts'
+import type { ContainerPaths } from '../paths.ts'
 import { isolatorConfig, readPlan } from '../pipeline.ts'
 import { recordOf } from '../programs.ts'
 import { readText } from '../record.ts'
-import type { ContainerPaths } from '../spawn.ts'
 import { execInContainer } from './check.ts'
 
 /** Part of every Debian installation, unlike programs for HTTP. */

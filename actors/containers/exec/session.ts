@@ -16,8 +16,9 @@ import {
   recordSuffixes,
   type SpawnOptions,
 } from '../../../src/runtime/index.ts'
+import type { ContainerPaths } from '../paths.ts'
 import { forgetProgram } from '../programs.ts'
-import type { ContainerPaths, Program } from '../spawn.ts'
+import type { Program } from '../spawn.ts'
 import { runsAs } from '../user.ts'
 import { nestedProcess } from './nested-process.ts'
 

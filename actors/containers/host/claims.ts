@@ -4,7 +4,7 @@
  */
 import { basename } from 'node:path'
 import { type Disk, DiskError } from '../../../src/runtime/index.ts'
-import type { ContainerPaths } from '../spawn.ts'
+import type { ContainerPaths } from '../paths.ts'
 
 /** Claims up to `count` of the names, and returns those that it got. */
 export async function claimExclusive(

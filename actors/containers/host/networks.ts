@@ -5,8 +5,8 @@
 import type { ContainerInfo, NetworkInfo } from '../../../protocol/v1/container.ts'
 import { isIpAddress } from '../../../src/input/ip-address.ts'
 import { type Disk, DiskError } from '../../../src/runtime/index.ts'
+import type { ContainerPaths } from '../paths.ts'
 import { readText } from '../record.ts'
-import type { ContainerPaths } from '../spawn.ts'
 
 export interface Networks {
   /** Directory of the operator's network configurations. */

@@ -1,16 +1,8 @@
-/** The agent's support for containers, determined at its start from its options and its host. */
-import { err, ok, type Result } from '../../../protocol/result.ts'
-import { LinuxCapability } from '../../../protocol/v1/container.ts'
-import { readJsonSetting } from '../../../src/input/json-setting.ts'
-import type { Ports } from '../../../src/runtime/index.ts'
-import type { AgentPrivileges } from '../isolators/privileges.ts'
-import { findQuotas, type Quotas } from '../isolators/quota.ts'
-import { type Docker, findDocker } from '../launchers/docker.ts'
-import type { ContainerOptions } from '../options.ts'
-import type { ContainerPaths } from '../spawn.ts'
-import { type CgroupTree, type Controller, hasController, openTree } from './cgroup-tree.ts'
-import type { Feature, MissingFeatures } from './features.ts'
-import { hasProgram, mountingProblem } from './mounting.ts'
+/** What an agent and its host support for containers. detect.ts finds it out. */
+
+import type { ContainerPaths } from '../paths.ts'
+import type { CgroupTree } from './cgroup-tree.ts'
+import type { MissingFeatures } from './features.ts'
 import type { Networks } from './networks.ts'
 
 export interface HostSupport {
@@ -76,181 +68,32 @@ export interface Limits {
   readonly processes: number
 }
 
-/** Mesos' isolators that are always enabled. */
-const builtInIsolators = [
-  ...['docker/runtime', 'environment_secret', 'filesystem/linux', 'filesystem/posix'],
-  ...['gpu/nvidia', 'linux/capabilities', 'linux/seccomp', 'network/cni', 'posix/rlimits'],
-  ...['volume/host_path', 'volume/image', 'volume/sandbox_path', 'volume/secret'],
-]
-
-/** Mesos' isolators that an operator can enable. Those for `posix` only measure, which always happens. */
-const optionalIsolators: Readonly<Record<string, Controller | undefined>> = {
-  'posix/cpu': undefined,
-  'posix/mem': undefined,
-  'cgroups/cpu': 'cpu',
-  'cgroups/mem': 'memory',
-  'cgroups/pids': 'pids',
-  'disk/du': undefined,
-  'disk/xfs': undefined,
-  'linux/nnp': undefined,
-}
-const capabilityNames: readonly string[] = LinuxCapability.enum
-const controllers = ['cpu', 'memory', 'pids'] as const
-
-/** An error is a message for the operator. */
-export async function detectHostSupport(
-  options: ContainerOptions,
-  ports: Ports,
-): Promise<Result<HostSupport>> {
-  const names = options.isolation.split(',').map((name) => name.trim())
-  const known = Object.keys(optionalIsolators)
-  const unknownName = names.find(
-    (name) => name !== '' && ![...known, ...builtInIsolators].includes(name),
-  )
-  if (unknownName !== undefined) {
-    return err(`isolation: '${unknownName}' is unknown; use ${known.join(', ')}`)
-  }
-  const wanted = names.flatMap((name) => optionalIsolators[name] ?? [])
-  const tree = await findTree(wanted, ports)
-  if (!tree.ok && wanted.length > 0) return err(`isolation: ${tree.error}`)
-  const variables = await readVariables(options.executor_environment_variables, ports)
-  if (!variables.ok) return variables
-  const rights = parsePrivileges(options, names.includes('linux/nnp'))
-  if (!rights.ok) return rights
-  const quotas = names.includes('disk/xfs')
-    ? await findQuotas(options.work_dir, options.xfs_project_range, ports)
-    : ok(undefined)
-  if (!quotas.ok) return err(`isolation: ${quotas.error}`)
-  const unmounted = await mountingProblem(ports)
-  const lack = quotas.value && (unmounted ?? (await missingProgram('xfs_quota', 'xfsprogs', ports)))
-  if (lack !== undefined) return err(`isolation: disk/xfs is not possible: ${lack}`)
-  const networks = {
-    configs: options.network_cni_config_dir,
-    plugins: options.network_cni_plugins_dir.split(':').filter((folder) => folder !== ''),
-  }
-  const [crun, skopeo, ip, plugins, setpriv] = await Promise.all([
-    missingProgram('crun', 'crun', ports),
-    missingProgram('skopeo', 'skopeo', ports),
-    missingProgram('ip', 'iproute2', ports),
-    missingProgram('bridge', 'containernetworking-plugins iptables', ports, networks.plugins),
-    missingProgram('setpriv', 'util-linux', ports),
-  ])
-  const imageless = unmounted ?? crun
-  const docker = await findDocker(options, ports)
-  const limitless = (each: Controller) =>
-    tree.ok
-      ? hasController(tree.value, each)
-        ? undefined
-        : `its host has no control groups for ${each}`
-      : tree.error
-  const missing = definedOf({
-    ...{ cpus: limitless('cpu'), mem: limitless('memory'), pids: limitless('pids') },
-    ...{ mounts: unmounted, images: imageless, registry: imageless ?? skopeo },
-    ...{ network: unmounted ?? ip, bridge: unmounted ?? ip ?? plugins },
-    docker: docker.ok ? undefined : docker.error,
-    capabilities: unmounted ?? setpriv,
-  })
-  const cpu = wanted.includes('cpu')
-  return ok({
-    missing,
-    fetcher: {
-      directory: `${options.work_dir}/fetch`,
-      cacheBytes: options.fetcher_cache_size * 2 ** 20,
-      stallMs: options.fetcher_stall_timeout_ms,
-    },
-    images: {
-      store: `${options.work_dir}/images`,
-      bytesMax: options.image_store_size * 2 ** 20,
-      logins: options.docker_config,
-    },
-    networks,
-    secretsDirectory: options.secrets_dir,
-    ...(docker.ok && { docker: docker.value }),
-    rights: rights.value,
-    variables: variables.value,
-    gpus: { ...(await findGpus(options, ports)), claims: `${options.work_dir}/gpus` },
-    disk: {
-      isBound: names.includes('disk/du') || quotas.value !== undefined,
-      watchMs: options.container_disk_watch_interval_ms,
-      ...(quotas.value !== undefined && { quotas: quotas.value }),
-    },
-    ...(tree.ok && {
-      limits: {
-        tree: tree.value,
-        cpu,
-        cap: cpu && options.cgroups_enable_cfs,
-        memory: wanted.includes('memory'),
-        processes: wanted.includes('pids') ? options.cgroups_pids_max : 0,
-      },
-    }),
-  })
+/** Where quotas can be set. */
+export interface Quotas {
+  /** Mount point of the file system. */
+  readonly place: string
+  /** Numbers for the projects, one for each container. */
+  readonly first: number
+  readonly last: number
+  /** Directory that records which container has which number. */
+  readonly claims: string
 }
 
-/** @throws MesetaError USAGE if it is not JSON */
-async function readVariables(text: string, { disk }: Ports) {
-  const option = 'executor_environment_variables'
-  const given = (await readJsonSetting(option, text, disk)) ?? {}
-  const isMap = typeof given === 'object' && given !== null && !Array.isArray(given)
-  const entries = Object.entries(isMap ? given : { '': given })
-  const wrong = entries.find(
-    ([name, value]) => !/^[^=\0]+$/.test(name) || typeof value !== 'string',
-  )
-  return wrong === undefined
-    ? ok(Object.fromEntries(entries) as Record<string, string>)
-    : err(`${option}: must be a JSON object of names and texts, as in {"LANG": "C.UTF-8"}`)
+/** The agent's settings, which apply to all tasks. */
+export interface AgentPrivileges {
+  /** The most that tasks can have. Absent: everything. */
+  readonly bounding?: readonly string[]
+  /** For tasks that do not say what they need. */
+  readonly effective?: readonly string[]
+  readonly noNewPrivileges: boolean
+  readonly profiles: string
+  /** Name of the seccomp profile for tasks that do not name one; empty: none. */
+  readonly profile: string
 }
 
-function parsePrivileges(
-  options: ContainerOptions,
-  noNewPrivileges: boolean,
-): Result<AgentPrivileges> {
-  const lists: Partial<Record<'bounding' | 'effective', readonly string[]>> = {}
-  for (const kind of ['bounding', 'effective'] as const) {
-    const text = options[`${kind}_capabilities`].trim()
-    if (text === '') continue
-    const names = text.split(',').map((name) => name.trim().toUpperCase().replace(/^CAP_/, ''))
-    const unknownName = names.find((name) => !capabilityNames.includes(name))
-    if (unknownName !== undefined)
-      return err(`${kind}_capabilities: '${unknownName}' is not a capability, such as NET_RAW`)
-    lists[kind] = names
-  }
-  const { seccomp_config_dir: profiles, seccomp_profile_name: profile } = options
-  return ok({ ...lists, noNewPrivileges, profiles, profile })
-}
-
-/** Those in the options, else all NVIDIA GPUs. */
-async function findGpus({ gpu_devices }: ContainerOptions, { disk }: Ports) {
-  const given = gpu_devices.split(',').filter((path) => path !== '')
-  const names = await disk.list('/dev').catch(() => [])
-  const found = names.filter((name) => /^nvidia\d+$/.test(name)).map((name) => `/dev/${name}`)
-  const shared = names.filter((name) => /^nvidia(ctl|-uvm|-uvm-tools|-modeset)$/.test(name))
-  return {
-    devices: given.length > 0 ? given : found,
-    shared: shared.map((name) => `/dev/${name}`),
-  }
-}
-
-/** What to install if the host lacks a program. */
-async function missingProgram(
-  program: string,
-  packages: string,
-  { disk }: Ports,
-  folders?: string[],
-) {
-  if (await hasProgram(program, { disk }, folders)) return undefined
-  const what = folders === undefined ? `the program ${program}` : 'plugins for networks'
-  return `it needs ${what} (Debian: apt-get install ${packages})`
-}
-
-/** Everything that a task may need, if the host has it. */
-async function findTree(wanted: readonly Controller[], ports: Ports) {
-  const mayMove = wanted.length > 0
-  const all = await openTree(controllers, ports, mayMove)
-  return all.ok || !mayMove ? all : openTree(wanted, ports, mayMove)
-}
-
-function definedOf(reasons: Readonly<Record<Feature, string | undefined>>): MissingFeatures {
-  return Object.fromEntries(Object.entries(reasons).filter(([, reason]) => reason !== undefined))
+export interface Docker {
+  /** Socket of the daemon. */
+  readonly socket: string
 }
 
 /** The support for containers that join the network of `owner`. */

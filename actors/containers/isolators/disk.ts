@@ -2,12 +2,13 @@
 import { ok } from '../../../protocol/result.ts'
 import { resources, scalarMillis } from '../../../src/resources/index.ts'
 import type { Ports } from '../../../src/runtime/index.ts'
+import type { ContainerConfig } from '../config.ts'
 import type { DiskEnforcement } from '../host/support.ts'
-import type { ContainerConfig, Isolator } from '../isolator.ts'
+import type { Isolator } from '../isolator.ts'
+import type { ContainerPaths } from '../paths.ts'
 import { setupPath } from '../paths.ts'
 import { destroyProgram, forgetProgram, outputOf } from '../programs.ts'
 import { readText } from '../record.ts'
-import type { ContainerPaths } from '../spawn.ts'
 
 interface DiskConfig {
   readonly limitMb: number

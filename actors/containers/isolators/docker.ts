@@ -2,26 +2,18 @@
  * Containers of docker: fetches the image before the start, and removes everything afterwards.
  * Docker enforces the limits itself.
  */
+
 import { err, ok } from '../../../protocol/result.ts'
 import { type Disk, ownCgroups, type Ports } from '../../../src/runtime/index.ts'
 import { groupUsage } from '../group-usage.ts'
 import { featureRefusal } from '../host/features.ts'
-import type { Isolator } from '../isolator.ts'
-import { callDocker, type Docker, dockerState, reasonIn } from '../launchers/docker.ts'
+import type { DockerConfig, Isolator } from '../isolator.ts'
+import { callDocker, dockerState, reasonIn } from '../launchers/docker.ts'
 import { createOptions, dockerNameOf } from '../launchers/docker-options.ts'
+import type { ContainerPaths } from '../paths.ts'
 import { setupPath } from '../paths.ts'
 import { destroyProgram, forgetProgram, recordOf } from '../programs.ts'
 import { findProcess, pause, readText } from '../record.ts'
-import type { ContainerPaths } from '../spawn.ts'
-
-export interface DockerConfig extends Docker {
-  readonly image: string
-  /** Whether to pull the image again. */
-  readonly fresh: boolean
-  readonly options: readonly string[]
-  /** MB. */
-  readonly memory: number
-}
 
 /** The logins that the task has fetched into its sandbox, else the agent's. */
 async function loginsFor(

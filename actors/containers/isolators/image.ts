@@ -19,8 +19,8 @@ import { featureRefusal } from '../host/features.ts'
 import type { HostSupport } from '../host/support.ts'
 import type { Isolator, IsolatorContext } from '../isolator.ts'
 import { sandboxPath } from '../launchers/oci-config.ts'
+import type { ContainerPaths } from '../paths.ts'
 import { destroyProgram, runProgram } from '../programs.ts'
-import type { ContainerPaths } from '../spawn.ts'
 
 /** An image that a container uses. */
 export interface ImageConfig {

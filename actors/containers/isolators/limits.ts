@@ -8,11 +8,12 @@ import { basename, dirname } from 'node:path'
 import { err, ok } from '../../../protocol/result.ts'
 import { isRevocable, resources, scalarMillis } from '../../../src/resources/index.ts'
 import type { Disk, Ports } from '../../../src/runtime/index.ts'
+import type { ContainerConfig } from '../config.ts'
 import { groupUsage } from '../group-usage.ts'
 import { writeText } from '../host/cgroup-tree.ts'
 import { featureRefusal } from '../host/features.ts'
 import type { Limits } from '../host/support.ts'
-import type { ContainerConfig, Isolator, Limitation } from '../isolator.ts'
+import type { Isolator, Limitation } from '../isolator.ts'
 import { pause, readText } from '../record.ts'
 
 export interface LimitsConfig {

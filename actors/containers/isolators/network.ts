@@ -20,10 +20,10 @@ import {
   withoutPrefix,
 } from '../host/networks.ts'
 import type { Isolator, IsolatorContext, LaunchInfo } from '../isolator.ts'
+import type { ContainerPaths } from '../paths.ts'
 import { setupPath } from '../paths.ts'
 import { destroyProgram, forgetProgram, outputOf, runProgram } from '../programs.ts'
 import { readText } from '../record.ts'
-import type { ContainerPaths } from '../spawn.ts'
 
 interface NetworkIsolatorConfig extends Pick<Networks, 'configs' | 'plugins'> {
   /** The container's settings for each network. None: only loopback. */

@@ -3,25 +3,15 @@
  * kernel for processes, and for a container with an image the system calls. It follows Mesos'
  * isolators `linux/capabilities`, `posix/rlimits`, `linux/nnp` and `linux/seccomp`.
  */
+
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { ContainerInfo, LinuxInfo, RlimitInfo } from '../../../protocol/v1/container.ts'
 import { imageCapabilities, seccompFilter } from '../../../src/containers/images/index.ts'
 import type { ResourceLimit, Rights } from '../../../src/runtime/index.ts'
 import { featureRefusal } from '../host/features.ts'
+import type { AgentPrivileges } from '../host/support.ts'
 import type { Isolator } from '../isolator.ts'
 import { readText } from '../record.ts'
-
-/** The agent's settings, which apply to all tasks. */
-export interface AgentPrivileges {
-  /** The most that tasks can have. Absent: everything. */
-  readonly bounding?: readonly string[]
-  /** For tasks that do not say what they need. */
-  readonly effective?: readonly string[]
-  readonly noNewPrivileges: boolean
-  readonly profiles: string
-  /** Name of the seccomp profile for tasks that do not name one; empty: none. */
-  readonly profile: string
-}
 
 export interface PrivilegesConfig {
   readonly rights: Rights

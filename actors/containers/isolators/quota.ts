@@ -3,26 +3,17 @@
  * writes in its sandbox and its image, and writes beyond the limit fail. Other containers measure
  * from time to time instead (disk.ts).
  */
+
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { Ports } from '../../../src/runtime/index.ts'
 import { claimExclusive, claimedBy, releaseClaims } from '../host/claims.ts'
+import type { Quotas } from '../host/support.ts'
 import type { Isolator, IsolatorContext } from '../isolator.ts'
+import type { ContainerPaths } from '../paths.ts'
 import { imageChanges } from '../paths.ts'
 import { destroyProgram, forgetProgram, outputOf, runProgram } from '../programs.ts'
 import { readText } from '../record.ts'
-import type { ContainerPaths } from '../spawn.ts'
 import { limitMbOf } from './disk.ts'
-
-/** Where quotas can be set. */
-export interface Quotas {
-  /** Mount point of the file system. */
-  readonly place: string
-  /** Numbers for the projects, one for each container. */
-  readonly first: number
-  readonly last: number
-  /** Directory that records which container has which number. */
-  readonly claims: string
-}
 
 interface QuotaConfig extends Quotas {
   readonly limitMb: number

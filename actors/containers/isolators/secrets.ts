@@ -18,10 +18,11 @@ import {
   referenceProblem,
   textOf,
 } from '../../../src/security/secrets/index.ts'
-import type { ContainerConfig, Isolator, IsolatorContext } from '../isolator.ts'
+import type { ContainerConfig } from '../config.ts'
+import type { Isolator, IsolatorContext } from '../isolator.ts'
+import type { ContainerPaths } from '../paths.ts'
 import { setupPath } from '../paths.ts'
 import { readText } from '../record.ts'
-import type { ContainerPaths } from '../spawn.ts'
 
 /** Only their numbers, because others can read the plan. */
 export interface SecretsConfig {

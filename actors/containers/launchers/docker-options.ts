@@ -5,9 +5,9 @@ import type { CommandInfo } from '../../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../../protocol/v1/container.ts'
 import type { Volume } from '../../../protocol/v1/resources.ts'
 import { isPersistentVolume, resources, scalarMillis } from '../../../src/resources/index.ts'
-import type { ContainerConfig } from '../isolator.ts'
+import type { ContainerConfig } from '../config.ts'
 import { withSecretFile } from '../isolators/secrets.ts'
-import type { ContainerPaths } from '../spawn.ts'
+import type { ContainerPaths } from '../paths.ts'
 import { sandboxPath } from './oci-config.ts'
 
 /** Options with which the agent finds the container, notices its end and reads its output. */

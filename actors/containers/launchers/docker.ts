@@ -3,6 +3,7 @@
  * available. A small program next to each container (docker-program.ts) starts and represents it.
  * So the agent can recover, signal and watch them like all others.
  */
+
 import { posix } from 'node:path'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { NetworkInfo } from '../../../protocol/v1/container.ts'
@@ -13,19 +14,16 @@ import {
   type SpawnOptions,
 } from '../../../src/runtime/index.ts'
 import { hasProgram } from '../host/mounting.ts'
+import type { Docker } from '../host/support.ts'
 import type { ContainerOptions } from '../options.ts'
+import type { ContainerPaths } from '../paths.ts'
 import { setupPath } from '../paths.ts'
 import { outputOf } from '../programs.ts'
 import { pause, readText } from '../record.ts'
-import type { ContainerPaths, Program } from '../spawn.ts'
+import type { Program } from '../spawn.ts'
 import { commandOptions, dockerNameOf, persistentPaths } from './docker-options.ts'
 import { dockerProgram } from './docker-program.ts'
 import { sandboxPath } from './oci-config.ts'
-
-export interface Docker {
-  /** Socket of the daemon. */
-  readonly socket: string
-}
 
 const path = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
 const neverAborted = new AbortController().signal

@@ -11,8 +11,8 @@ import type { Disk, Mount, Rights, SpawnOptions } from '../../../src/runtime/ind
 import { writeText } from '../host/cgroup-tree.ts'
 import { imageArgv, imageVariables } from '../image-command.ts'
 import type { LaunchInfo } from '../isolator.ts'
-import { setupPath } from '../paths.ts'
-import { type ContainerPaths, holdStreams, type Program } from '../spawn.ts'
+import { type ContainerPaths, setupPath } from '../paths.ts'
+import { holdStreams, type Program } from '../spawn.ts'
 import { bundleConfig, sandboxPath, terminalOf } from './oci-config.ts'
 import { inWorkingDirectory, workingDirectory } from './working-directory.ts'
 

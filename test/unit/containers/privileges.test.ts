@@ -1,8 +1,7 @@
 /** What tasks may ask for, and what an agent refuses. */
-import {
-  type AgentPrivileges,
-  privileges,
-} from '../../../actors/containers/isolators/privileges.ts'
+
+import type { AgentPrivileges } from '../../../actors/containers/host/support.ts'
+import { privileges } from '../../../actors/containers/isolators/privileges.ts'
 import type { ContainerInfo } from '../../../protocol/v1/container.ts'
 import { assert, suite } from '../../support/suite.ts'
 

@@ -1,0 +1,18 @@
+/** The input from which the isolators plan a container. */
+
+import type { CommandInfo } from '../../protocol/v1/command.ts'
+import type { ContainerInfo } from '../../protocol/v1/container.ts'
+import type { Resource } from '../../protocol/v1/resources.ts'
+import type { TaskInfo } from '../../protocol/v1/task.ts'
+
+/** What a program requests for its container. */
+export interface ContainerConfig {
+  readonly command: CommandInfo | undefined
+  readonly container: ContainerInfo | undefined
+  /** Resources of the executor and its tasks. */
+  readonly resources: readonly Resource[]
+  /** Limits that differ from the requested resources: cpus, mem, disk (MB), pids. */
+  readonly limits?: TaskInfo['limits']
+  /** Names of its check commands (isolators/checks.ts). */
+  readonly checks?: readonly string[]
+}
