@@ -64,6 +64,16 @@ test('the bytes match those of protobuf', () => {
   assert.is(Buffer.from(bytes).toString('hex'), '0a030a0146' + '1001')
 })
 
+test('a fraction in an integer field is dropped, and the document is still written', () => {
+  const written = (nanoseconds: number) => {
+    const kill_policy = { grace_period: { nanoseconds } }
+    const event = { type: 'KILL', kill: { task_id: { value: 'T' }, kill_policy } }
+    return toProtobuf('executor.Event', event)
+  }
+  for (const whole of [1, -1, 5e9]) assert.equal(written(whole * (1 + 1e-10)), written(whole))
+  assert.not.equal(written(5e9), written(5e9 + 1))
+})
+
 test('JSON has the fields of protobuf, and no others', () => {
   const uuid = new Uint8Array([1])
   const scalar = { value: Number.POSITIVE_INFINITY, own: 1 }
@@ -137,7 +147,7 @@ test('broken or incomplete messages are refused with their place', () => {
   }
   assert.match(problem('0a00'), 'framework_id.value: is missing')
   assert.match(problem('0801'), 'framework_id: has the wrong type')
-  assert.ok(problem('0a05'))
+  assert.is(problem('0a05'), 'it is truncated')
   assert.ok(problem('ffffffffffffffffffffffff'))
 })
 

@@ -2,6 +2,7 @@
  * Mesos' v1 documents in protobuf. In the program they are the same plain objects as in JSON, with
  * bytes as `Uint8Array`. Undeclared fields are left out, so that no client receives Meseta's own.
  */
+import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { err, ok, type Result } from '../../../../protocol/result.ts'
 import { executorMessages, schedulerMessages } from './client-messages.ts'
 import type { Field, FieldType, MessageType, Scalar } from './notation.ts'
@@ -14,7 +15,6 @@ import {
   quotaMessages,
 } from './operator-messages.ts'
 import { sharedMessages } from './shared-messages.ts'
-import { bit64, delimited, Reader, varint, Writer } from './wire.ts'
 
 type Document = Readonly<Record<string, unknown>>
 
@@ -51,7 +51,7 @@ export function messageTypes(): ReadonlyMap<string, MessageType> {
 }
 
 export function toProtobuf(name: TopMessage, document: object): Uint8Array {
-  const writer = new Writer()
+  const writer = new BinaryWriter()
   writeMessage(writer, typeOf(name), document as Document)
   return writer.finish()
 }
@@ -59,10 +59,11 @@ export function toProtobuf(name: TopMessage, document: object): Uint8Array {
 /** The error is a sentence with the place. */
 export function fromProtobuf(name: TopMessage, bytes: Uint8Array): Result<Document> {
   try {
-    const reader = new Reader(bytes)
+    const reader = new BinaryReader(bytes)
     return ok(readMessage(reader, bytes.length, typeOf(name), '', 0))
   } catch (error) {
-    return err((error as Error).message)
+    // The reader throws a RangeError at the end of the bytes.
+    return err(error instanceof RangeError ? 'it is truncated' : (error as Error).message)
   }
 }
 
@@ -72,7 +73,7 @@ function typeOf(name: string): MessageType {
   return type
 }
 
-function writeMessage(writer: Writer, type: MessageType, document: Document): void {
+function writeMessage(writer: BinaryWriter, type: MessageType, document: Document): void {
   for (const field of type.byNumber.values()) {
     const value = document[field.name]
     if (value === undefined || value === null) continue
@@ -80,10 +81,13 @@ function writeMessage(writer: Writer, type: MessageType, document: Document): vo
       for (const each of value as unknown[]) writeField(writer, field.number, field.type, each)
     } else if (field.label === 'map') {
       for (const [key, each] of Object.entries(value)) {
-        writer.tag(field.number, delimited).inside(() => {
-          writer.tag(1, delimited).text(key)
-          writeField(writer, 2, field.type, each)
-        })
+        writer
+          .tag(field.number, WireType.LengthDelimited)
+          .fork()
+          .tag(1, WireType.LengthDelimited)
+          .string(key)
+        writeField(writer, 2, field.type, each)
+        writer.join()
       }
     } else {
       writeField(writer, field.number, field.type, value)
@@ -91,39 +95,53 @@ function writeMessage(writer: Writer, type: MessageType, document: Document): vo
   }
 }
 
-function writeField(writer: Writer, number: number, type: FieldType, value: unknown): void {
+function writeField(writer: BinaryWriter, number: number, type: FieldType, value: unknown): void {
   if (type.kind === 'message') {
-    const write = () => writeMessage(writer, type.message, value as Document)
-    writer.tag(number, delimited).inside(write)
+    writeMessage(
+      writer.tag(number, WireType.LengthDelimited).fork(),
+      type.message,
+      value as Document,
+    )
+    writer.join()
   } else if (type.kind === 'enum') {
     const known = type.values.numbers.get(value as string)
-    if (known !== undefined) writer.tag(number, varint).integer(known)
+    if (known !== undefined) writer.tag(number, WireType.Varint).int32(known)
   } else {
     writeScalar(writer.tag(number, kinds[type.scalar]), type.scalar, value)
   }
 }
 
-const kinds: Readonly<Record<Scalar, number>> = {
-  bool: varint,
-  bytes: delimited,
-  double: bit64,
-  int32: varint,
-  int64: varint,
-  string: delimited,
-  uint32: varint,
-  uint64: varint,
+const kinds: Readonly<Record<Scalar, WireType>> = {
+  bool: WireType.Varint,
+  bytes: WireType.LengthDelimited,
+  double: WireType.Bit64,
+  int32: WireType.Varint,
+  int64: WireType.Varint,
+  string: WireType.LengthDelimited,
+  uint32: WireType.Varint,
+  uint64: WireType.Varint,
 }
 
-function writeScalar(writer: Writer, scalar: Scalar, value: unknown): void {
-  if (scalar === 'string') writer.text(String(value))
+function writeScalar(writer: BinaryWriter, scalar: Scalar, value: unknown): void {
+  if (scalar === 'string') writer.string(String(value))
   else if (scalar === 'bytes') writer.bytes(value as Uint8Array)
   // Documents contain "Infinity" as text, because JSON has no such number.
   else if (scalar === 'double') writer.double(Number(value))
-  else writer.integer(Number(value))
+  else writeInteger(writer, Number(value))
+}
+
+/**
+ * All types of integers have the same encoding. The library's method for each type throws on a
+ * fraction or a value out of range, and one such field must not cost a client the whole document.
+ */
+function writeInteger(writer: BinaryWriter, value: number): void {
+  const whole = Math.trunc(value) || 0
+  if (whole === whole >>> 0) writer.uint32(whole)
+  else writer.uint64(BigInt.asUintN(64, BigInt(whole)))
 }
 
 function readMessage(
-  reader: Reader,
+  reader: BinaryReader,
   end: number,
   type: MessageType,
   place: string,
@@ -131,18 +149,17 @@ function readMessage(
 ): Document {
   if (depth > depthMax) throw new Error(`${place}: nested too deeply`)
   const document: Record<string, unknown> = {}
-  while (reader.position < end) {
-    const { field: number, kind } = reader.tag()
+  while (reader.pos < end) {
+    const [number, kind] = reader.tag()
     const field = type.byNumber.get(number)
     if (field === undefined) {
-      reader.skip(kind)
+      reader.skip(kind, number)
       continue
     }
     const own = place === '' ? field.name : `${place}.${field.name}`
     readField(reader, kind, field, document, own, depth)
   }
-  if (reader.position > end)
-    throw new Error(`${place || type.name}: longer than its declared length`)
+  if (reader.pos > end) throw new Error(`${place || type.name}: longer than its declared length`)
   for (const { name, label } of type.byNumber.values()) {
     if (label === 'required' && document[name] === undefined)
       throw new Error(`${place === '' ? name : `${place}.${name}`}: is missing`)
@@ -151,8 +168,8 @@ function readMessage(
 }
 
 function readField(
-  reader: Reader,
-  kind: number,
+  reader: BinaryReader,
+  kind: WireType,
   { name, type, label }: Field,
   document: Record<string, unknown>,
   place: string,
@@ -164,12 +181,12 @@ function readField(
     document[name] = { ...(document[name] as object), [entry.key]: entry.value }
     return
   }
-  const isPacked = kind === delimited && expected !== kind
+  const isPacked = kind === WireType.LengthDelimited && expected !== kind
   if (kind !== expected && !(isPacked && label === 'repeated'))
     throw new Error(`${place}: has the wrong type`)
-  const end = isPacked ? reader.unsigned() + reader.position : reader.position + 1
+  const end = isPacked ? reader.uint32() + reader.pos : reader.pos + 1
   const values: unknown[] = []
-  while (reader.position < end) values.push(readValue(reader, type, place, depth))
+  while (reader.pos < end) values.push(readValue(reader, type, place, depth))
   const known = values.filter((value) => value !== undefined)
   if (label === 'repeated') {
     const list = (document[name] ?? []) as unknown[]
@@ -178,50 +195,52 @@ function readField(
   } else if (known.length > 0) document[name] = known[0]
 }
 
-function kindOf(type: FieldType): number {
+function kindOf(type: FieldType): WireType {
   if (type.kind === 'scalar') return kinds[type.scalar]
-  return type.kind === 'message' ? delimited : varint
+  return type.kind === 'message' ? WireType.LengthDelimited : WireType.Varint
 }
 
-function readEntry(reader: Reader, type: FieldType, place: string, depth: number) {
-  const end = reader.unsigned() + reader.position
+function readEntry(reader: BinaryReader, type: FieldType, place: string, depth: number) {
+  const end = reader.uint32() + reader.pos
   let key = ''
   let value: unknown
-  while (reader.position < end) {
-    const { field, kind } = reader.tag()
-    if (field === 1) key = reader.text()
+  while (reader.pos < end) {
+    const [field, kind] = reader.tag()
+    if (field === 1) key = reader.string()
     else if (field === 2) value = readValue(reader, type, place, depth)
-    else reader.skip(kind)
+    else reader.skip(kind, field)
   }
   return { key, value }
 }
 
 /** Undefined for an unknown enum name, which counts as not set. */
-function readValue(reader: Reader, type: FieldType, place: string, depth: number): unknown {
+function readValue(reader: BinaryReader, type: FieldType, place: string, depth: number): unknown {
   if (type.kind === 'message') {
-    const length = reader.unsigned()
-    return readMessage(reader, reader.position + length, type.message, place, depth + 1)
+    const length = reader.uint32()
+    return readMessage(reader, reader.pos + length, type.message, place, depth + 1)
   }
-  if (type.kind === 'enum') return type.values.names.get(reader.signed(32))
+  if (type.kind === 'enum') return type.values.names.get(reader.int32())
   return readScalar(reader, type.scalar)
 }
 
-function readScalar(reader: Reader, scalar: Scalar): unknown {
+function readScalar(reader: BinaryReader, scalar: Scalar): unknown {
   switch (scalar) {
     case 'bool':
-      return reader.unsigned() !== 0
+      return reader.bool()
     case 'bytes':
-      return reader.bytes()
+      // A copy, because a view would keep the whole message in memory.
+      return new Uint8Array(reader.bytes())
     case 'double':
       return reader.double()
     case 'string':
-      return reader.text()
+      return reader.string()
     case 'int32':
-      return reader.signed(32)
+      return reader.int32()
     case 'int64':
-      return reader.signed(64)
+      return Number(reader.int64())
     case 'uint32':
     case 'uint64':
-      return reader.unsigned()
+      // `uint32()` would silently drop the upper bits of a value that is too large.
+      return Number(reader.uint64())
   }
 }
