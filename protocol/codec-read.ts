@@ -3,6 +3,9 @@
  * within its limits, and free of extension types. msgpackr has no such limits, and its strings are
  * slices of the payload, which keep all of it in memory and are slow as keys of maps. The format is
  * described at https://msgpack.org.
+ *
+ * Against a scan followed by msgpackr, this gains about a quarter in tasks per second (`launch --part
+ * simulated`). msgpackr encodes, and tests compare the two, so its version is pinned.
  */
 import type { DecodeLimits } from './codec.ts'
 import { tooDeep, tooMany } from './codec-scan.ts'

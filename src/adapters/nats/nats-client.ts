@@ -7,7 +7,8 @@
  * the host name itself.
  *
  * The library connects, logs in, pings and reconnects. Messages take a shorter way, through nats-writer.ts
- * and nats-reader.ts.
+ * and nats-reader.ts. That gains about a third in tasks per second (`launch --part simulated`), and
+ * nothing measurable in offers. It overrides private methods, so the library's version is pinned.
  */
 import { isIP } from 'node:net'
 import { checkServerIdentity, type PeerCertificate } from 'node:tls'
