@@ -47,6 +47,17 @@ const route = Type.Object({
 export interface Route extends Static<typeof route> {}
 export const Route = named<Route>('Work.Route', route)
 
+const shadowedRoute = Type.Object({
+  service: Type.String(),
+  /** `port 8080`, or a host name and path: `shop.example.com/cart`. */
+  at: Type.String(),
+  /** The service that claimed it first, and gets the traffic. */
+  by: Type.String(),
+})
+/** A part of a route that another service holds. It is left out of the service's `Route`. */
+export interface ShadowedRoute extends Static<typeof shadowedRoute> {}
+export const ShadowedRoute = named<ShadowedRoute>('Work.ShadowedRoute', shadowedRoute)
+
 export const RouteChanged = member('ROUTE_CHANGED', 'The route of a service has changed.', {
   route_changed: Type.Object({ route: Route }),
 })

@@ -9,7 +9,7 @@
 import Type, { type Static, type TProperties } from 'typebox'
 import { type AnyOf, member, validator } from './family.ts'
 import { list } from './paging.ts'
-import { Route } from './routes.ts'
+import { Route, ShadowedRoute } from './routes.ts'
 import { GetScheduler } from './scheduler-identity.ts'
 import { Double, mapOf, named, Uint32 } from './schema.ts'
 
@@ -177,7 +177,10 @@ export const RemoveService = member(
 )
 
 export const GetRoutes = list('GET_ROUTES', 'The routes of all services, for proxies.', {
-  get_routes: Type.Object({ routes: Type.Array(Route) }),
+  get_routes: Type.Object({
+    routes: Type.Array(Route),
+    shadowed: Type.Optional(Type.Array(ShadowedRoute)),
+  }),
 })
 
 export const ShareTraffic = member(

@@ -56,6 +56,8 @@ export interface SchedulerState {
   readonly isRevived: Map<string, boolean>
   /** As last published, by service. */
   readonly routes: Map<string, Route>
+  /** The service that holds each port, and each host name and path. Undefined: not computed yet. */
+  routeHolders: ReadonlyMap<string, string> | undefined
   /** Where removed services left their data, by service name. */
   readonly retainedVolumes: Map<string, VolumeBindings>
   /** Oldest first. */
@@ -112,6 +114,7 @@ export function createState(
     maintenance: new Map(),
     isRevived: new Map(),
     routes: new Map(),
+    routeHolders: undefined,
     retainedVolumes: new Map(),
     removals: [],
     gatherMs: 0,

@@ -42,14 +42,16 @@ export class RouteTable {
    */
   find(host: string, target: string): Route | undefined {
     const name = host.replace(/\.?(?::\d*)?$/, '').toLowerCase()
-    const path = normalized(target)
+    // `OPTIONS *` asks about the whole host.
+    const path = target === '*' ? '/' : normalizedPath(escapeBytes(target))
     let best: Route | undefined
     let bestRank = -1
     for (const route of this.#routes.values()) {
       if (route.kind !== 'http' || (route.hosts.length === 0 && route.path === '/')) continue
-      if (!isBelow(path, normalized(route.path))) continue
+      const prefix = normalizedPath(route.path)
+      if (!isBelow(path, prefix)) continue
       const exactness = route.hosts.length === 0 ? 0 : exactnessOf(route.hosts, name)
-      const rank = exactness === undefined ? -1 : exactness * 10_000 + route.path.length
+      const rank = exactness === undefined ? -1 : exactness * 10_000 + prefix.length
       if (rank > bestRank) {
         best = route
         bestRank = rank
@@ -73,7 +75,7 @@ function exactnessOf(hosts: readonly string[], name: string): number | undefined
  * The path as servers understand it, without the query. Otherwise `/shop/../admin` would reach a
  * service that is meant to get only `/shop`.
  */
-function normalized(target: string): string {
+export function normalizedPath(target: string): string {
   const end = target.search(/[?#]/)
   const path = end === -1 ? target : target.slice(0, end)
   if (!/%|\/[./]/.test(path)) return path
@@ -84,6 +86,11 @@ function normalized(target: string): string {
     else if (segment !== '.' && segment !== '') segments.push(segment)
   }
   return ['', ...segments, ...(/\/\.{0,2}$/.test(decoded) ? [''] : [])].join('/')
+}
+
+/** Each character of a request's target is one byte. */
+function escapeBytes(target: string): string {
+  return target.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`)
 }
 
 /** `/shop` matches `/shop` and `/shop/cart`, but not `/shopping`. */

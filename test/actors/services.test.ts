@@ -319,4 +319,48 @@ test('a plan and the service tell of what does not exist', async () => {
   await w.stop()
 })
 
+test('the first service keeps a route that others claim, until it gives the route up', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  const at = (route: unknown) => ({ command: 'sleep infinity', ports: ['http'], route })
+  const table = async () => {
+    const { routes, shadowed = [] } = (await w.call({ type: 'GET_ROUTES' })).get_routes
+    return [
+      ...routes.map((each) => `${each.service} ${each.listen} ${each.hosts}${each.path}`),
+      ...shadowed.map(({ service, at, by }) => `${service} at ${at} by ${by}`),
+    ]
+  }
+  await w.apply({ service: { api: at('api.test') } })
+  await w.apply({ service: { web: at({ hosts: ['web.test'], path: '/a', listen: 80 }) } })
+  const service = {
+    api: at({ hosts: ['api.test', 'WEB.test'], path: '/%61' }),
+    db: at({ kind: 'tcp', listen: 80 }),
+    cache: at({ hosts: ['web.test'], path: '/a', listen: 81 }),
+  }
+  const planned = await w.call({
+    type: 'APPLY_WORK',
+    apply_work: { work: { service }, plan: true },
+  })
+  const changes = await w.apply({ service })
+  assert.equal(changes, planned.apply_work.changes)
+  for (const { warnings } of changes) assert.match(warnings[0], 'shadowed by the service web')
+  const contested = [
+    ...['api undefined api.test/%61', 'cache 81 /', 'web 80 web.test/a'],
+    ...['api at web.test/a by web', 'cache at web.test/a by web', 'db at port 80 by web'],
+  ]
+  assert.equal(await table(), contested)
+
+  const [leader = ''] = w.leaders()
+  await w.crash(leader)
+  await w.boot(leader)
+  await w.until(async () => (await w.call({ type: 'GET_ROUTES' }))?.get_routes !== undefined)
+  assert.equal(await table(), contested)
+
+  await w.call({ type: 'REMOVE_SERVICE', remove_service: { name: 'web' } })
+  assert.equal(await table(), [
+    ...['api undefined api.test,WEB.test/%61', 'cache 81 /', 'db 80 /'],
+    'cache at web.test/a by api',
+  ])
+  await w.stop()
+})
+
 test.run()

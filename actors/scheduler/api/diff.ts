@@ -3,6 +3,8 @@ import type { WorkChange } from '../../../protocol/work.ts'
 import type { WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import { applyJob, JobWorkload, jobOf, nextDueTimes, scheduleOf } from '../jobs/workload.ts'
 import type { Service } from '../services/reconciler.ts'
+import { holdersOf, recordClaims, shadowedClaims } from '../services/route-claims.ts'
+import { reassignRoutes, servicesOf } from '../services/routing.ts'
 import { adoptRetainedVolumes, forgetRetainedVolumes } from '../services/storage-calls.ts'
 import { applyDocument, isServed, ServiceWorkload, servicePrefix } from '../services/workload.ts'
 import { addWorkload, type SchedulerState, saveWorkload } from '../state.ts'
@@ -60,19 +62,30 @@ function serviceChanges(
   services: WorkloadDocuments['service'],
   owned: Owned,
 ): Change[] {
-  return Object.entries(services).map(([name, document]) => {
+  const nowMs = state.cx.now()
+  const all = servicesOf(state)
+  const applied = Object.entries(services).map(([name, document]) =>
+    applyDocument(name, document, all.get(name), nowMs),
+  )
+  recordClaims(
+    applied.map(({ service }) => service),
+    all,
+    nowMs,
+  )
+  for (const { service } of applied) all.set(service.name, service)
+  const holders = holdersOf(all.values())
+  return applied.map(({ service, change, fields }) => {
+    const { name, document } = service
     const present = state.workloads.get(servicePrefix + name) as ServiceWorkload | undefined
-    const { service, change, fields } = applyDocument(
-      name,
-      document,
-      present?.document,
-      state.cx.now(),
-    )
     const workload = present ?? new ServiceWorkload(Object.assign(service, owned), isServed(state))
     const missing = document.after.filter(
       (other) => !Object.hasOwn(services, other) && !state.workloads.has(servicePrefix + other),
     )
     const warnings = missing.map((other) => `waits for the service ${other}, which does not exist`)
+    for (const { at, by } of shadowedClaims(name, document.route, holders))
+      warnings.push(
+        `gets no traffic at ${at}: it is shadowed by the service ${by}, which had that route first`,
+      )
     return {
       summary: { kind: 'service', name, change, fields: [...fields], ...warned(warnings) },
       workload,
@@ -82,6 +95,7 @@ function serviceChanges(
         workload.document = service
         if (present === undefined) adoptRetainedVolumes(state, workload)
         addWorkload(state, workload)
+        if (present === undefined ? document.route : fields.includes('route')) reassignRoutes(state)
         saveWorkload(state, workload, () => forgetRetainedVolumes(state, name))
       },
     }

@@ -5,7 +5,7 @@ import { existingService, maySee } from '../api/access.ts'
 import type { Answer, Handlers } from '../api/handlers.ts'
 import { removeWorkload, type SchedulerState } from '../state.ts'
 import { revert, type Service } from './reconciler.ts'
-import { forgetRoute } from './routing.ts'
+import { forgetRoute, reassignRoutes } from './routing.ts'
 import { instances, serviceState } from './status.ts'
 import { retainVolumes } from './storage-calls.ts'
 import {
@@ -131,6 +131,7 @@ export const serviceCalls: Handlers<Types> = {
         done,
       })
       forgetRoute(state, name)
+      reassignRoutes(state)
     })
   },
 }

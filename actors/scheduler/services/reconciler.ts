@@ -63,6 +63,8 @@ export interface Service extends HasIdempotencyRecords {
   homes?: Record<string, VolumeBinding>
   /** Percentages of the traffic by version, set by an operator. The next update resets them. */
   shares?: Readonly<Record<string, number>>
+  /** When it claimed each part of its route (route-claims.ts). Default: `created_ms`. */
+  claimed_ms?: Readonly<Record<string, number>>
 }
 
 /** Failures in a row. */

@@ -1,18 +1,51 @@
 /** Tells proxies when the route of a service changes. */
 import { encode } from '../../../protocol/codec.ts'
-import type { Route, WorkEvent } from '../../../protocol/routes.ts'
+import type { Route, ShadowedRoute, WorkEvent } from '../../../protocol/routes.ts'
 import { subjects } from '../../../protocol/subjects.ts'
+import type { RouteDocument } from '../../../src/workloads/traffic.ts'
 import type { SchedulerState } from '../state.ts'
 import type { Workload } from '../workload.ts'
+import type { Service } from './reconciler.ts'
+import { claimsOf, holdersOf, type RouteHolders, shadowedClaims } from './route-claims.ts'
 import { routeOf } from './traffic.ts'
-import { ServiceWorkload } from './workload.ts'
+import { ServiceWorkload, servicePrefix } from './workload.ts'
+
+/** All services, by name. */
+export function servicesOf({ workloads }: SchedulerState): Map<string, Service> {
+  const services = [...workloads.values()].filter((each) => each instanceof ServiceWorkload)
+  return new Map(services.map(({ document }) => [document.name, document]))
+}
+
+export function routeHolders(state: SchedulerState): RouteHolders {
+  state.routeHolders ??= holdersOf(servicesOf(state).values())
+  return state.routeHolders
+}
+
+/** The claims that a document adds to the route of a service, and that other services hold. */
+export function newShadowedClaims(
+  state: SchedulerState,
+  name: string,
+  route: RouteDocument | undefined,
+): ShadowedRoute[] {
+  const present = state.workloads.get(servicePrefix + name)
+  const before = present instanceof ServiceWorkload ? claimsOf(present.document.document.route) : []
+  return shadowedClaims(name, route, routeHolders(state)).filter(({ at }) => !before.includes(at))
+}
+
+/** Call this when a route is added, changed or removed: a shadowed one may take its place. */
+export function reassignRoutes(state: SchedulerState): void {
+  state.routeHolders = undefined
+  state.cx.after('reassign routes', 0, () => {
+    for (const workload of state.workloads.values()) publishRoute(state, workload)
+  })
+}
 
 /** Publishes the route if it has changed. */
 export function publishRoute(state: SchedulerState, workload: Workload): void {
   if (!(workload instanceof ServiceWorkload)) return
   const { name } = workload.document
   const before = state.routes.get(name)
-  const route = routeOf(workload.document, before?.revision ?? 0)
+  const route = routeOf(workload.document, before?.revision ?? 0, routeHolders(state))
   if (route === undefined) {
     forgetRoute(state, name)
     return

@@ -2,7 +2,8 @@
 import { entries } from '../../../src/paging/index.ts'
 import type { Handlers } from '../api/handlers.ts'
 import { changeService, refusal } from './calls.ts'
-import { publishRoute } from './routing.ts'
+import { shadowedClaims } from './route-claims.ts'
+import { publishRoute, routeHolders, servicesOf } from './routing.ts'
 
 export const trafficCalls: Handlers<'GET_ROUTES' | 'SHARE_TRAFFIC'> = {
   GET_ROUTES(state, _call, answer) {
@@ -10,7 +11,12 @@ export const trafficCalls: Handlers<'GET_ROUTES' | 'SHARE_TRAFFIC'> = {
     for (const [record, workload] of state.workloads)
       if (!state.plans.has(record)) publishRoute(state, workload)
     const all = [...state.routes.values()].sort((a, b) => (a.service < b.service ? -1 : 1))
-    answer.listed({ get_routes: { routes: entries(all, (route) => route) } })
+    const services = [...servicesOf(state).values()].sort((a, b) => (a.name < b.name ? -1 : 1))
+    const shadowed = services.flatMap(({ name, document }) =>
+      shadowedClaims(name, document.route, routeHolders(state)),
+    )
+    const routes = entries(all, (route) => route)
+    answer.listed({ get_routes: { routes, ...(shadowed.length > 0 && { shadowed }) } })
   },
 
   SHARE_TRAFFIC(state, { share_traffic: { name, shares } }, answer) {

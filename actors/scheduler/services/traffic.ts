@@ -6,11 +6,16 @@
 import type { Route, RouteTarget } from '../../../protocol/routes.ts'
 import type { TaskRecord } from '../task-records.ts'
 import { isReady, type Service } from './reconciler.ts'
+import { heldRoute, type RouteHolders } from './route-claims.ts'
 
-/** Undefined: the service has no route. */
-export function routeOf(service: Service, revision: number): Route | undefined {
-  const { name, document, update, target } = service
-  const { route } = document
+/** Undefined: the service has no route, or others hold all of it. */
+export function routeOf(
+  service: Service,
+  revision: number,
+  holders: RouteHolders,
+): Route | undefined {
+  const { name, update, target } = service
+  const route = heldRoute(service, holders)
   if (route === undefined) return undefined
   const { kind, listen, hosts, path, sticky, header } = route
   const isTested = update !== undefined && !update.promoted

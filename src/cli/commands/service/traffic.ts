@@ -25,7 +25,16 @@ export const routes = command({
     withCluster(options, (client) =>
       printOrWatch(options, terminal, async () => {
         const { get_routes } = await callScheduler(client, GetRoutes, {})
-        return renderListing(listing, get_routes.routes, options.output, terminal)
+        const { routes, shadowed = [] } = get_routes
+        const lines = shadowed.map(
+          ({ service, at, by }) =>
+            `warning: ${service} gets no traffic at ${at}: it is shadowed by ${by}`,
+        )
+        const table = renderListing(listing, routes, options.output, terminal)
+        if (['table', 'wide'].includes(options.output))
+          return table + lines.map((line) => `${line}\n`).join('')
+        for (const line of lines) terminal.note(line)
+        return table
       }),
     ),
 })
