@@ -26,6 +26,7 @@ import {
   upgradeHeaders,
 } from './headers.ts'
 import type { UpstreamError } from './metrics.ts'
+import { maskRepeatedLength, UpgradeSocket } from './repairs.ts'
 import { CONNECT_MS, type ProxiedService, stickyCookieOf } from './service.ts'
 import { join } from './streams.ts'
 
@@ -52,6 +53,7 @@ export interface Exchange {
   readonly answerMs: number
   /** Present if the instance may switch to another protocol. */
   readonly upgrade: Upgrade | undefined
+  readonly warn: (message: string) => void
 }
 
 export interface Upgrade {
@@ -63,11 +65,17 @@ export interface Upgrade {
 /** Why an instance did not respond. `idle`: a reused connection was closed. */
 export type Failure = UpstreamError | 'idle'
 
+/** An error of a connection. Those of Node's parser have a code `HPE_...`, and a reason. */
+export interface ParseError extends NodeJS.ErrnoException {
+  readonly reason?: string
+}
+
 interface Attempt {
   readonly target: RouteTarget
   /** Uses a new connection. */
   readonly isFresh: boolean
-  readonly failed: (failure: Failure, mayRepeat: boolean) => void
+  /** @param invalid what is wrong with the answer, if there was one */
+  readonly failed: (failure: Failure, mayRepeat: boolean, invalid?: string) => void
   /** Counts the answer. */
   readonly answered: (status: number) => void
   /** Answers instead of the instance. */
@@ -131,16 +139,18 @@ export function attemptRequest(exchange: Exchange, attempt: Attempt): void {
   response.once('close', gone)
   outgoing.once('socket', (socket) => {
     unused = counts.use(socket)
+    socket.prependOnceListener('data', maskRepeatedLength)
     if (socket.connecting) socket.once('connect', begin)
     else if (!socket.destroyed) begin()
   })
   outgoing.on('information', (information) => inform(exchange, information))
   outgoing.once('response', (answer) => {
-    if (!beginAnswer(exchange, target, answer)) {
+    const problem = beginAnswer(exchange, target, answer)
+    if (problem !== undefined) {
       isAnswered = true
       outgoing.destroy()
       counts.failed('broken')
-      deny(502, `An instance of ${service.route.service} sent an invalid answer.`)
+      failed('broken', false, problem)
       return
     }
     accept(answer.statusCode)
@@ -165,7 +175,10 @@ export function attemptRequest(exchange: Exchange, attempt: Attempt): void {
       join(upgrade.client, socket)
     })
   // `close` follows. An answer that is cut short has an error of its own.
-  outgoing.on('error', () => {})
+  let invalid: string | undefined
+  outgoing.on('error', ({ code, reason }: ParseError) => {
+    if (code?.startsWith('HPE_')) invalid = reason
+  })
   outgoing.once('close', () => {
     clock.clearTimeout(timer)
     unused()
@@ -177,7 +190,7 @@ export function attemptRequest(exchange: Exchange, attempt: Attempt): void {
     else {
       counts.failed(blame)
       if (blame === 'unreachable') balancer.failed(target, clock.monotonic())
-      failed(blame, blame === 'unreachable' || isRepeatable)
+      failed(blame, blame === 'unreachable' || isRepeatable, invalid)
     }
   })
 }
@@ -202,7 +215,9 @@ function openTo(target: RouteTarget, exchange: Exchange, mayReuse: boolean): Cli
     createConnection: mayReuse
       ? undefined
       : () =>
-          (exchange.upgrade ? new Socket() : new UploadSocket()).setNoDelay().connect(port, host),
+          (exchange.upgrade ? new UpgradeSocket() : new UploadSocket())
+            .setNoDelay()
+            .connect(port, host),
   })
   outgoing.maxHeadersCount = 0
   outgoing.shouldKeepAlive = mayReuse
@@ -296,11 +311,15 @@ function statusLine(answer: Pick<IncomingMessage, 'statusCode' | 'statusMessage'
   return `HTTP/1.1 ${answer.statusCode} ${answer.statusMessage}`
 }
 
-/** False if the status or a header is invalid. */
-function beginAnswer(exchange: Exchange, target: RouteTarget, answer: IncomingMessage): boolean {
+/** Returns the problem if the status or a header is invalid. */
+function beginAnswer(
+  exchange: Exchange,
+  target: RouteTarget,
+  answer: IncomingMessage,
+): string | undefined {
   const { request, response } = exchange
   const { statusCode: status = 0, statusMessage = '' } = answer
-  if (status < 200) return false
+  if (status < 200) return `Unexpected status ${status}`
   const mayChunk = request.httpVersion === '1.1' && status !== 204 && status !== 304
   const headers = answerHeaders(exchange, target, answer)
   // Upgrade Required must name the protocol.
@@ -308,9 +327,9 @@ function beginAnswer(exchange: Exchange, target: RouteTarget, answer: IncomingMe
   headers.push(...framingHeaders(answer, mayChunk))
   try {
     response.writeHead(status, statusMessage, headers)
-    return true
-  } catch {
-    return false
+    return undefined
+  } catch (error) {
+    return (error as Error).message
   }
 }
 
@@ -342,6 +361,19 @@ export function refuse(
   finish(response, clock)
 }
 
+/** The same for a connection without a request that could be answered. Closes it. */
+export function refuseConnection(client: Duplex, status: number, reason: string): void {
+  const body = Buffer.from(`${reason}\n`)
+  const headers = ['Content-Type', 'text/plain; charset=utf-8', 'Content-Length', `${body.length}`]
+  const head = headOf(`HTTP/1.1 ${status} ${STATUS_CODES[status]}`, [
+    ...headers,
+    'Connection',
+    'close',
+  ])
+  if (client.writable) client.write(Buffer.concat([head, body]))
+  client.destroy()
+}
+
 /**
  * Ends a response, and discards what the client still uploads. Closing a connection with unread
  * input resets it, and the client may then lose the response.
@@ -349,7 +381,7 @@ export function refuse(
 function finish(response: ServerResponse, clock: Clock): void {
   const { req: request } = response
   if (hasBody(request)) request.unpipe().resume()
-  if (response.shouldKeepAlive || request.complete) response.end()
+  if (response.shouldKeepAlive || request.complete || !hasBody(request)) response.end()
   else {
     const timer = clock.setTimeout(() => response.end(), LINGER_MS)
     request.once('end', () => response.end())

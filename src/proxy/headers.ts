@@ -80,16 +80,17 @@ export interface Resource {
   readonly path: string
 }
 
-/** Undefined if the request names several hosts, of which the instance might use another. */
+/** Undefined if `Host` is missing, or if there are several, of which the instance might use another. */
 export function resourceOf({
   url = '/',
   headers,
   rawHeaders,
+  httpVersion,
 }: IncomingMessage): Resource | undefined {
   let hosts = 0
   for (let index = 0; index < rawHeaders.length; index += 2)
     if (/^host$/i.test(rawHeaders[index] as string)) hosts++
-  if (hosts > 1) return undefined
+  if (hosts > 1 || (hosts === 0 && httpVersion === '1.1')) return undefined
   // A whole URL overrides the header (RFC 9112, 3.2.2).
   const [, host, rest = ''] = /^[a-z]+:\/\/(?:[^/?#]*@)?([^/?#]*)\/?(.*)/is.exec(url) ?? []
   return host === undefined ? { host: headers.host ?? '', path: url } : { host, path: `/${rest}` }
@@ -148,7 +149,7 @@ function pairsOf(list: readonly string[]): Array<[string, string]> {
   return list.flatMap((name, index) => (index % 2 === 0 ? [[name, list[index + 1] ?? '']] : []))
 }
 
-function tokensOf(value: string | undefined): string[] {
+export function tokensOf(value: string | undefined): string[] {
   return value ? value.toLowerCase().split(/\s*,\s*/) : []
 }
 

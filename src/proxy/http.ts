@@ -20,6 +20,7 @@ export function forward(exchange: Exchange): void {
   const version = service.versionFor(request.headers)
   let isFresh = false
   let isLate = false
+  let invalid: string | undefined
   let broken = 0
   let last = 0
   const answered = (status: number) =>
@@ -30,6 +31,7 @@ export function forward(exchange: Exchange): void {
   }
   const giveUp = () => {
     if (isLate) deny(504, `An instance of ${name} did not answer in time.`)
+    else if (invalid) deny(502, `An instance of ${name} sent an invalid answer: ${invalid}.`)
     else deny(502, `An instance of ${name} broke off.`)
   }
   const attempt = (): void => {
@@ -43,7 +45,9 @@ export function forward(exchange: Exchange): void {
       return
     }
     last = target.version
-    const failed = (failure: Failure, mayRepeat: boolean): void => {
+    const failed = (failure: Failure, mayRepeat: boolean, problem?: string): void => {
+      invalid = problem
+      if (problem) exchange.warn(`${target.task_id} of ${name} sent an invalid answer: ${problem}`)
       isLate = failure === 'silent'
       // The instance has closed an idle connection, which is no reason to choose another.
       if (failure === 'idle') isFresh = true

@@ -6,10 +6,18 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { createServer as createTcpServer, type Socket, type Server as TcpServer } from 'node:net'
 import type { Route } from '../../protocol/routes.ts'
 import type { Clock } from '../runtime/ports.ts'
-import { CLIENT_MS, HEADER_BYTES_MAX, refuse, type Upgrade } from './attempt.ts'
+import {
+  CLIENT_MS,
+  HEADER_BYTES_MAX,
+  type ParseError,
+  refuse,
+  refuseConnection,
+  type Upgrade,
+} from './attempt.ts'
 import { hasBody, type Resource, requestHeaders, resourceOf } from './headers.ts'
 import { forward } from './http.ts'
 import type { ServiceMetrics } from './metrics.ts'
+import { RawTargets } from './repairs.ts'
 import { ProxiedService } from './service.ts'
 import { forwardConnection } from './streams.ts'
 import { RouteTable } from './table.ts'
@@ -34,6 +42,8 @@ const KEEP_ALIVE_MS = 75_000
 /** How often to retry a port that is in use. */
 const LISTEN_AGAIN_MS = 5000
 const STOP_POLL_MS = 20
+/** Minimum time between two warnings about the answers of one service. */
+const WARN_AGAIN_MS = 10_000
 
 /** For errors of sockets, after which `close` follows. */
 const ignore = () => {}
@@ -49,6 +59,7 @@ export class ProxyServer {
   #shared: Server | undefined
   #isStopped = false
   readonly #clients = new Set<Socket>()
+  readonly #warnedMs = new WeakMap<ProxiedService, number>()
   /** Connections of clients beyond the limit. */
   refused = 0
 
@@ -173,6 +184,8 @@ export class ProxyServer {
       requestTimeout: 0,
       headersTimeout: CLIENT_MS,
       maxHeaderSize: HEADER_BYTES_MAX,
+      // Node's refusal has no body.
+      requireHostHeader: false,
       // Node 26 parses the body of an offer, which then cannot be read again. Node 20 lacks the option.
       shouldUpgradeCallback: (request: IncomingMessage) =>
         !hasBody(request) || forwardsUpgrade(request),
@@ -181,12 +194,13 @@ export class ProxyServer {
       const resource = resourceOf(request)
       const service = resource && find(resource)
       if (this.#isStopped) response.shouldKeepAlive = false
-      if (resource === undefined) refuse(response, 400, 'Send only one Host header.', clock)
+      if (resource === undefined) refuse(response, 400, 'Send exactly one Host header.', clock)
       else if (service === undefined)
         refuse(response, 404, `There is no service for ${resource.host}.`, clock)
       else {
         const headers = requestHeaders(request, resource, isTrusted, upgrade !== undefined)
-        forward({ service, request, response, resource, headers, answerMs, upgrade })
+        const warn = (message: string) => this.#warn(service, message)
+        forward({ service, request, response, resource, headers, answerMs, upgrade, warn })
       }
     }
     /** The latest response of each connection. Pipelined requests wait for it to keep their order. */
@@ -197,7 +211,9 @@ export class ProxyServer {
       if (before === undefined || before.closed) next()
       else before.once('close', next)
     }
+    const targets = new WeakMap<Socket, RawTargets>()
     const take = (request: IncomingMessage, response: ServerResponse) => {
+      targets.get(request.socket)?.restore(request)
       inTurn(request, () => answer(request, response))
       latest.set(request.socket, response)
     }
@@ -205,18 +221,39 @@ export class ProxyServer {
     server.maxHeadersCount = 0
     // Without this, Node drops the request of a client that closes its side. It has no option for it.
     Object.assign(server, { httpAllowHalfOpen: true })
+    server.on('connection', (client: Socket) => targets.set(client, new RawTargets(client)))
     server.on('checkExpectation', take)
+    server.on('clientError', (error: ParseError, client: Socket) => {
+      const before = latest.get(client)
+      // Never in the middle of another response.
+      if (before === undefined || before.closed || (before.socket && !before.headersSent))
+        refuseConnection(client, ...refusalOf(error))
+      else client.destroy()
+    })
+    server.on('connect', (request: IncomingMessage, client: Socket) => {
+      client.on('error', ignore)
+      inTurn(request, () => refuseConnection(client, 501, 'CONNECT is not supported.'))
+    })
     server.on('upgrade', (request: IncomingMessage, client: Socket, rest: Buffer) => {
       client.off('error', ignore).on('error', ignore)
+      targets.get(client)?.restore(request)
+      targets.get(client)?.stop()
       if (rest.length > 0) client.unshift(rest)
       const begin = () => {
         if (!forwardsUpgrade(request)) declineUpgrade(server, request, client)
-        else forwardUpgrade(request, client, clock, (...way) => answer(request, ...way))
+        else forwardUpgrade(server, request, client, clock, (...way) => answer(request, ...way))
       }
       // Node is still busy with the parser of this connection.
       process.nextTick(inTurn, request, begin)
     })
     return server
+  }
+
+  #warn(service: ProxiedService, message: string): void {
+    const nowMs = this.#options.clock.monotonic()
+    if (nowMs - (this.#warnedMs.get(service) ?? Number.NEGATIVE_INFINITY) < WARN_AGAIN_MS) return
+    this.#warnedMs.set(service, nowMs)
+    this.#options.log('warn', message)
   }
 
   #limit(server: Listener): void {
@@ -229,4 +266,12 @@ export class ProxyServer {
       client.once('close', () => this.#clients.delete(client))
     })
   }
+}
+
+/** The answer to a request that Node could not read. */
+function refusalOf({ code, reason, message }: ParseError): [status: number, reason: string] {
+  if (code === 'ERR_HTTP_REQUEST_TIMEOUT') return [408, 'The headers did not arrive in time.']
+  if (code === 'HPE_HEADER_OVERFLOW') return [431, `The headers exceed ${HEADER_BYTES_MAX} bytes.`]
+  const status = code === 'HPE_CHUNK_EXTENSIONS_OVERFLOW' ? 413 : 400
+  return [status, `The request is not valid HTTP/1: ${reason ?? message}.`]
 }

@@ -7,7 +7,7 @@ import { type IncomingMessage, type Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Clock } from '../runtime/ports.ts'
 import { CLIENT_MS, type Upgrade } from './attempt.ts'
-import { headOf, withoutHeaders } from './headers.ts'
+import { headOf, tokensOf, withoutHeaders } from './headers.ts'
 
 /** The body is kept in memory until an instance takes it. */
 const BODY_BYTES_MAX = 64 * 1024
@@ -36,8 +36,9 @@ export function declineUpgrade(server: Server, request: IncomingMessage, client:
   server.emit('connection', client)
 }
 
-/** Reads the body, and calls `answer`. The connection ends unless the instance accepts the offer. */
+/** Reads the body, and calls `answer`. The server gets the connection back if the instance declines. */
 export function forwardUpgrade(
+  server: Server,
   request: IncomingMessage,
   client: Socket,
   clock: Clock,
@@ -45,10 +46,21 @@ export function forwardUpgrade(
 ): void {
   readBody(request, client, clock, (body) => {
     const response = new ServerResponse(request)
-    response.shouldKeepAlive = false
+    // Bytes that were sent ahead belong to the other protocol. After a body, the versions of Node
+    // leave the connection in different states.
+    response.shouldKeepAlive =
+      body.length + client.readableLength === 0 &&
+      !tokensOf(request.headers.connection).includes('close')
     response.assignSocket(client)
-    client.on('drain', () => response.emit('drain'))
-    response.once('finish', () => client.resume().end(() => client.destroy()))
+    const drained = () => response.emit('drain')
+    client.on('drain', drained)
+    response.once('finish', () => {
+      if (response.shouldKeepAlive && client.readable && server.listening) {
+        response.detachSocket(client.off('drain', drained))
+        response.emit('close')
+        server.emit('connection', client.setTimeout(0))
+      } else client.resume().end(() => client.destroy())
+    })
     answer(response, { client, body })
   })
 }

@@ -241,6 +241,68 @@ test('answers are adapted to what the client can read, and invalid ones give 502
   }
 })
 
+test('unencoded bytes in a target pass, also on a reused connection, and bodies stay', async () => {
+  const { next } = await instance({ path: '/café' })
+  const client = new Peer(port)
+  const line = utf8('POST /café?q=à')
+  const body = `${line} HTTP/1.1\r\n`
+  for (const status of [200, 201]) {
+    client.send(ask(line, `Content-Length: ${body.length}`))
+    const server = await next()
+    client.send(body)
+    const seen = await server.gets(/\r\n\r\n.+\r\n/)
+    assert.ok(seen.startsWith(body) && seen.endsWith(body), seen)
+    server.send(head(`HTTP/1.1 ${status} OK`, 'Content-Length: 0'))
+    await client.gets(new RegExp(` ${status} OK`))
+  }
+})
+
+test('an answer may repeat its length, and an invalid one is refused with the cause', async () => {
+  const { next } = await instance()
+  const answerWith = async (second: number) => {
+    const client = new Peer(port).send(ask('POST /', 'Connection: close'))
+    const server = await next()
+    server.end(`${ok('Content-Length: 2', `content-length: ${second}`)}ok`)
+    return client.all()
+  }
+  assert.match(await answerWith(2), /^HTTP.1.1 200 .*\r\n\r\nok$/s)
+  assert.match(await answerWith(1), /^HTTP.1.1 502 .*invalid answer: .*Content-Length/s)
+})
+
+test('requests that cannot pass are refused with the cause', async () => {
+  const refusals: Array<[string, RegExp]> = [
+    [ask('BAN /'), /^HTTP.1.1 400 .*not valid HTTP.1: .*method/s],
+    [ask('POST /', chunked, 'Content-Length: 1'), /^HTTP.1.1 400 .*not valid HTTP.1: /s],
+    [head('GET / HTTP/1.1'), /^HTTP.1.1 400 .*Host header/s],
+    [ask('CONNECT web:443'), /^HTTP.1.1 501 .*CONNECT/s],
+  ]
+  for (const [text, refusal] of refusals)
+    assert.match(await new Peer(port).send(text).all(), refusal)
+})
+
+test('OPTIONS * reaches the service of the host', async () => {
+  const { next } = await instance()
+  const client = new Peer(port).send(ask('OPTIONS *'))
+  const server = await next(/^OPTIONS \* /)
+  server.end(ok('Content-Length: 0'))
+  await client.gets(/^HTTP.1.1 200/)
+})
+
+test('a connection goes on after a declined upgrade, and a 101 needs no Connection', async () => {
+  const { next } = await instance()
+  const client = new Peer(port).send(ask('GET /1', ...offer))
+  const first = await next()
+  first.send(`${ok('Content-Length: 2')}no`)
+  await client.gets(/no$/)
+  client.send(ask(utf8('GET /é'), ...offer))
+  const second = await next(new RegExp(utf8('^GET /é ')))
+  second.send(`${head('HTTP/1.1 101 Switching Protocols', 'Upgrade: echo')}hello`)
+  await client.gets(/ 101 .*Connection: Upgrade.*hello$/s)
+  const inside = utf8('GET /é HTTP/1.1\r\n')
+  client.send(inside)
+  await second.gets(new RegExp(`\r\n\r\n${inside}$`))
+})
+
 test('a whole URL names the host, and two hosts are refused', async () => {
   const { next } = await instance()
   new Peer(port).send(head('POST http://web/a?b HTTP/1.1', 'Host: other'))
@@ -338,7 +400,12 @@ test('pipelined requests take effect in their order, also around offers', async 
     })
   })
   lead([await listening(server)])
-  const all = [ask('POST /1'), ask('GET /2', ...h2c), ask('GET /3'), ask('GET /4', ...offer)]
+  const all = [
+    ask('POST /1'),
+    ask('GET /2', ...h2c),
+    ask('GET /3'),
+    ask('GET /4', ...offer, 'Connection: close'),
+  ]
   const received = await new Peer(port).send(all.join('')).all()
   assert.equal(received.match(/(?<=\r\n)\/\d/g), ['/1', '/2', '/3', '/4'])
   assert.equal(
