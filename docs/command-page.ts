@@ -66,7 +66,9 @@ export async function commandPages(): Promise<Page[]> {
     ['| group | commands |', '| --- | --- |', ...contents].join('\n'),
     settings,
     '## Shared options',
+    'Several commands have these options, but not every command has all of them. The page of each command lists its own.',
     block(sharedHelp),
+    questions,
     exitCodes,
   ]
   return [
@@ -202,6 +204,10 @@ Values have the same format in all three places, and in files that options name:
 - Paths, including those in a file, are relative to the directory where the command is started; \`~/\` is the home directory.
 - Sections and keys may use hyphens instead of underscores; \`[task.ls]\` is \`[task_ls]\`.
 - JSON may have comments and trailing commas. Any file may be UTF-8 or UTF-16.`
+
+const questions = `Before an irreversible command acts on a prefix of an id, it asks, unless you give \`--yes\`. It asks only if you typed
+it yourself: its input and output are a terminal, and it is the foreground job, alone or behind \`npx\` or \`sudo\`. In a
+script, in a pipeline or under \`timeout\` it does not ask, even on a terminal.`
 
 const exitCodes = `## Exit codes
 

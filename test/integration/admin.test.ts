@@ -83,8 +83,9 @@ test(
   async () => {
     const [id = ''] = (await done('agent', 'ls', '-o', 'name')).split('\n')
     const prefix = id.slice(0, 5)
-    const onTerminal = (input: string) => {
-      const line = [process.execPath, ...mesetaCommand(), 'agent', 'drain', prefix].join(' ')
+    const onTerminal = (input: string, before = 'exec', after = '') => {
+      const words = [process.execPath, ...mesetaCommand(), 'agent', 'drain', prefix]
+      const line = [before, ...words, after].join(' ')
       const env = { ...userEnvironment(), MESETA_NATS_URL: cluster().natsUrl }
       return new Promise<string>((resolve) => {
         const child = execFile('script', ['-qec', line, '/dev/null'], { env }, (_, shown) =>
@@ -101,6 +102,9 @@ test(
     assert.match(declined, 'not confirmed')
     assert.is(await state(), 'active')
     assert.match(await onTerminal('y\n'), 'agent-1 is draining')
+    // A script asks nothing, even if it runs on a terminal.
+    for (const before of ['', 'timeout 60'])
+      assert.match(await onTerminal('', before, '; true'), /^agent-1 is draining/)
     await done('agent', 'drain', prefix, '--grace', '30s', '--wait')
     await done('agent', 'activate', prefix)
   },

@@ -135,7 +135,7 @@ test('a run names the helper whose failure ended the other tasks', slow, async (
 test('impossible operations are refused with a code and a next step', slow, async () => {
   const refusals: Array<[number, RegExp, string[]]> = [
     [3, /NOT_FOUND.*volume/, ['volume', 'rm', 'nothing']],
-    [3, /NOT_FOUND.*reservation/, ['reservation', 'rm', 'agent-1/ops']],
+    [3, /NOT_FOUND.*reservation.*AGENT\/ROLE/s, ['reservation', 'rm', 'agent-1/ops']],
     [2, /USAGE.*--role/, ['reservation', 'create', 'agent-1', 'cpus:1']],
     [2, /USAGE.*resources/, ['reservation', 'create', 'agent-1', 'cpus', '--role', 'ops']],
     [2, /USAGE.*megabytes/, ['volume', 'create', 'v', 'x', '--agent', 'agent-1', '--role', 'ops']],

@@ -5,7 +5,7 @@ import type { Resource } from '../../../protocol/v1/resources.ts'
 import { formatFault, parseResources } from '../../resources/index.ts'
 import { agentsOf, findAgent } from '../cluster/agents.ts'
 import { type ClusterClient, withCluster } from '../cluster/connection.ts'
-import { resolveId, resolveToEnd } from '../cluster/ids.ts'
+import { notFound, resolveId, resolveToEnd } from '../cluster/ids.ts'
 import {
   agentIdOf,
   partOf,
@@ -13,7 +13,7 @@ import {
   reservationsOf,
   withReservation,
 } from '../cluster/reserved.ts'
-import { usage } from '../errors.ts'
+import { CommandError, usage } from '../errors.ts'
 import { command, noun } from '../options/command.ts'
 import {
   connectionSettings,
@@ -107,12 +107,20 @@ const rm = command({
   run: ({ options, operands, terminal }) =>
     withCluster(options, async (client) => {
       const [given = '', text = ''] = operands
-      const { reservation } = await resolveToEnd(
-        'reservation',
-        given,
-        dynamicOnes(reservationsOf(await agentsOf(client))),
-        { yes: options.yes, terminal },
-      )
+      const candidates = dynamicOnes(reservationsOf(await agentsOf(client)))
+      if (!candidates.some(({ id, label }) => id.startsWith(given) || label === given)) {
+        // The usual advice is a prefix, but only the end of this name may be left out.
+        const { message } = notFound('reservation', given, [])
+        throw new CommandError(
+          'NOT_FOUND',
+          message,
+          'Name it as AGENT/ROLE, with the whole host name or id of the agent. "meseta reservation ls" lists them.',
+        )
+      }
+      const { reservation } = await resolveToEnd('reservation', given, candidates, {
+        yes: options.yes,
+        terminal,
+      })
       const resources = partOf(reservation, text === '' ? [] : parse(text))
       await client.master(UnreserveResources, {
         unreserve_resources: { agent_id: { value: agentIdOf(reservation.agent) }, resources },

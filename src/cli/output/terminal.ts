@@ -2,6 +2,7 @@
  * The environment of the command: output, colours, variables. One object, so that tests can replace
  * it.
  */
+import { readFileSync } from 'node:fs'
 import { isatty } from 'node:tty'
 import { createColors } from 'picocolors'
 
@@ -13,7 +14,7 @@ export interface Terminal {
   err(text: string | Uint8Array): void
   /** Whether standard output is a terminal that can be redrawn. */
   readonly live: boolean
-  /** Asks a question and resolves with the typed line. Absent in a script, where nobody answers. */
+  /** Asks a question and resolves with the typed line. Absent in a script, even on a terminal. */
   readonly ask?: (question: string) => Promise<string>
   /**
    * Calls the listener once when the reader of the output is gone (`| head`). Without a listener
@@ -49,11 +50,30 @@ export function systemTerminal(): Terminal {
     note: (line) => void stderr.write(`${line}\n`),
     err: (text) => void stderr.write(text),
     live,
-    ...([0, 1, 2].every(isatty) && { ask }),
+    ...([0, 1, 2].every(isatty) && isForegroundJob() && { ask }),
     onClosed: (listener) => void listeners.push(listener),
     columns: () => stdout.columns || 80,
     color: createColors(live && !env.NO_COLOR),
     env,
+  }
+}
+
+/**
+ * Whether somebody typed this command. A shell makes each typed command the leader of the terminal's
+ * foreground process group, whereas the commands of a script join the script's group.
+ */
+function isForegroundJob(): boolean {
+  try {
+    const stat = readFileSync('/proc/self/stat', 'utf8')
+    const [, parent, group, , , foreground] = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
+    if (group !== foreground) return false
+    if (Number(group) === process.pid) return true
+    const leader = readFileSync(`/proc/${group}/cmdline`, 'utf8')
+    // `npx` shows itself as `npm exec`, and starts the command through a shell.
+    return /^npm exec meseta\b/.test(leader) || (group === parent && /^(\S*\/)?sudo\0/.test(leader))
+  } catch {
+    // Without /proc, the terminal is the only sign.
+    return true
   }
 }
 

@@ -324,7 +324,13 @@ async function follow(
         state === 'paused' || (outcome !== undefined && outcome.reason !== 'done'),
     )
     if (isFailed) {
-      for (const { name, outcome } of all) if (outcome) terminal.out(`${name}: ${outcome.reason}\n`)
+      for (const { name, outcome, state, version } of all) {
+        if (outcome === undefined) continue
+        terminal.out(`${name}: ${outcome.reason}\n`)
+        if (outcome.reason === 'done') continue
+        const next = state === 'paused' ? 'is paused' : `was reverted to version ${version}`
+        terminal.out(`${name}: the update to version ${outcome.version} failed and ${next}\n`)
+      }
       return 1
     }
     if (all.every(({ state }) => ['running', 'canary', 'stopped'].includes(state))) {
