@@ -24,7 +24,7 @@ import { voting } from './voting.ts'
 import { catchUpHandlers } from './waiters.ts'
 import { writer } from './writer.ts'
 
-export { logOptions, logSettings } from './settings.ts'
+export { type LogOptions, logOptions, logSettings } from './settings.ts'
 
 /**
  * The child spec of a node's part of a log.
