@@ -132,6 +132,48 @@ test('a revocation is reported for each broker until that broker has applied it'
   assert.ok(await secured.reload(first))
 })
 
+test('a renewal is applied only when the broker serves the new certificate', async () => {
+  const secured = authority()
+  const [address, place] = [await brokerAddress(), temporaryDirectory('broker')]
+  const copy = (...files: string[]) => {
+    for (const file of files) copyFileSync(secured.brokerFile(address, file), join(place, file))
+  }
+  await secured.security('init', '--brokers', address, '--broker-dir', place)
+  for (const name of ['eve', 'bob']) await secured.security('issue', 'operator', name)
+  await secured.security('revoke', 'eve', '--yes')
+  copy('cert.pem', 'key.pem')
+  await secured.start(address)
+
+  await secured.security('renew')
+  const { stdout } = await secured.run('status')
+  assert.match(stdout, /has not applied the renewal of the certificates\n/)
+  assert.match(stdout, 'Copy accounts.conf, cert.pem and ca.pem')
+  await secured.security('revoke', 'bob', '--yes')
+  assert.match((await secured.run('status')).stdout, /may still work there: bob\n/)
+
+  assert.ok(await secured.reload(address))
+  const stale = await secured.run('status')
+  assert.is(stale.code, 1)
+  assert.match(stale.stdout, 'still serves another certificate')
+  copy('cert.pem')
+  assert.ok(await secured.reload(address))
+  await secured.security('status')
+})
+
+test('a later init keeps what it is not given, and prints only what changes', async () => {
+  const secured = authority()
+  await secured.security('init', '--brokers', 'h1', '--masters', 'm1', '--cluster-name', 'prod-eu')
+  const grown = await secured.security('init', '--brokers', 'h1,h2', '--yes')
+  assert.match(grown, 'The authority of prod-eu')
+  assert.match(grown, /Start the new brokers:\n.* on h2\n/)
+  assert.match(grown, 'still list only the brokers h1:4222.')
+  assert.not.match(grown, 'HOST-OF')
+  const more = await secured.security('init', '--masters', 'm1,m2,m3', '--yes')
+  assert.match(more, 'still list only the masters m1.')
+  assert.equal(more.match(/HOST-OF-\w+/g), ['HOST-OF-m2', 'HOST-OF-m3'])
+  assert.is((await secured.run('init', '--cluster-name', 'meseta', '--yes')).code, 2)
+})
+
 function isStrict(secured: Secured, address: string): boolean {
   const files = [join(secured.directory, 'ca.pem'), secured.brokerFile(address, 'cert.pem')]
   const verify = ['verify', '-x509_strict', '-purpose', 'sslserver', '-CAfile', ...files]

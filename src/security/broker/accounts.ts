@@ -58,7 +58,13 @@ interface Revision {
   readonly key: string
   /** What changed last, as in `the revocation of eve`. */
   readonly change: string
+  /** The time of the last revocation that it includes; empty if there was none. */
+  readonly lastRevoked?: string
+  /** The revisions before it, newest first. They tell how far behind a broker is. */
+  readonly earlier?: ReadonlyArray<{ readonly key: string; readonly lastRevoked: string }>
 }
+
+const earlierRevisionsMax = 10
 
 /** Brokers learn accounts only by a reload, so they get this many in advance. */
 const spareAccounts = 100
@@ -80,10 +86,23 @@ export function accountOfRole(keys: Keys, role: Role): 'nodes' | 'users' | 'own'
 export function revised<K extends Keys>(keys: K, change: string): K {
   const { spare = [], revision } = keys
   const wanted = roleNames.some((role) => accountOfRole(keys, role) === 'own') ? spareAccounts : 0
+  const earlier = revision
+    ? [{ key: revision.key, lastRevoked: revision.lastRevoked ?? '' }, ...(revision.earlier ?? [])]
+    : []
   return {
     ...keys,
     spare: [...spare, ...Array.from({ length: wanted - spare.length }, newAccount)],
-    revision: { account: revision?.account ?? newAccount(), key: newSeed(), change },
+    revision: {
+      account: revision?.account ?? newAccount(),
+      key: newSeed(),
+      change,
+      lastRevoked:
+        keys.issued
+          .map(({ revoked = '' }) => revoked)
+          .sort()
+          .at(-1) ?? '',
+      earlier: earlier.slice(0, earlierRevisionsMax),
+    },
   }
 }
 

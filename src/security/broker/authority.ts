@@ -143,6 +143,18 @@ export class Authority {
     return revision && { change: revision.change, credentials: revisionLogin(revision, now) }
   }
 
+  /** The same credentials for the changes before it, newest first. */
+  earlierRevisions(
+    now: Date,
+  ): Array<{ readonly credentials: string; readonly lastRevoked: string }> {
+    const { revision } = this.#keys
+    if (revision?.earlier === undefined) return []
+    return revision.earlier.map(({ key, lastRevoked }) => ({
+      credentials: revisionLogin({ ...revision, key }, now),
+      lastRevoked,
+    }))
+  }
+
   /** The certificate of the authority, for clients. */
   get certificatePath(): string {
     return this.#certificates.certificate

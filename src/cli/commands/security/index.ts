@@ -37,6 +37,9 @@ const directorySetting = {
 
 const roleTable = roleNames.map((role) => `  ${role.padEnd(10)} ${roles[role].about}`).join('\n')
 
+const defaultBroker = '127.0.0.1'
+const defaultMaster = 'master'
+
 const init = command({
   name: 'init',
   section: 'security_init',
@@ -44,7 +47,7 @@ const init = command({
   about:
     'Clients then need credentials, and the brokers speak TLS. Each broker gets a directory with its nats.conf. ' +
     'Typed once more, it renews certificates of brokers that end within two months, and with --yes it takes other ' +
-    'masters or brokers; existing credentials stay valid. Needs the program openssl.',
+    'masters or brokers; existing credentials stay valid, and so do the options that you leave out. Needs the program openssl.',
   examples: [
     ['meseta security init --masters m1,m2,m3 --agents a1,a2', 'a cluster on this machine'],
     [
@@ -63,12 +66,12 @@ const init = command({
     }),
     brokers: Type.String({
       description: 'hosts of the brokers, separated by commas, with a port if it is not 4222',
-      default: '127.0.0.1',
+      default: defaultBroker,
       placeholder: 'HOST,...',
     }),
     masters: Type.String({
       description: 'names of all masters, separated by commas',
-      default: 'master',
+      default: defaultMaster,
       placeholder: 'NAME,...',
     }),
     agents: Type.String({
@@ -83,8 +86,19 @@ const init = command({
       placeholder: 'DIR',
     }),
   },
-  async run({ options, terminal }) {
-    const directory = resolve(options.dir)
+  async run({ options: typed, sources, terminal }) {
+    const directory = resolve(typed.dir)
+    const present = Authority.open(directory)
+    // What is left out stays as it is.
+    const isOmitted = (flag: string, value: string, initial: string) =>
+      value === initial && !sources.flags.has(flag)
+    const options = { ...typed }
+    if (present !== undefined) {
+      if (isOmitted('--cluster-name', typed.name, defaultCluster)) options.name = present.cluster
+      if (isOmitted('--masters', typed.masters, defaultMaster))
+        options.masters = present.masters.join(',')
+    }
+    const keepsBrokers = present && isOmitted('--brokers', typed.brokers, defaultBroker)
     checkCluster(options.name)
     if (reservedClusterNames.includes(options.name))
       throw usage(`--cluster-name: ${options.name} is reserved for the subjects of answers`)
@@ -93,17 +107,19 @@ const init = command({
     const twice = [...agents, 'admin'].find((name) => masters.includes(name))
     if (twice !== undefined || agents.includes('admin'))
       throw usage(`--masters, --agents: duplicate name ${twice ?? 'admin'}`)
-    const brokers = listOf(options.brokers).map(
-      (text): Broker => brokerOf(text, options.broker_dir),
-    )
+    const brokers = keepsBrokers
+      ? present.brokers.map((each) =>
+          brokerOf(addressOf(each), options.broker_dir || (each.directory ?? '')),
+        )
+      : listOf(options.brokers).map((text) => brokerOf(text, options.broker_dir))
     if (brokers.length === 0 || masters.length === 0)
       throw usage('--brokers, --masters: give at least one of each')
     const given = { cluster: options.name, masters, brokers }
-    const present = Authority.open(directory)
+    const former = present && { masters: present.masters, brokers: present.brokers }
     if (present !== undefined && present.cluster !== options.name)
       throw usage(
         `${directory} has the authority of another cluster, ${present.cluster}`,
-        'Name another directory with --dir.',
+        'Leave out --cluster-name to change that one, or name another directory with --dir.',
       )
     const users = [
       ...masters.map((name) => ({ role: 'master', name }) as const),
@@ -117,10 +133,15 @@ const init = command({
     )
     for (const user of users)
       if (authority.find(user.name) === undefined) authority.issue(user, new Date())
-    terminal.out(
-      `The authority of ${options.name} is in ${directory}. Keep this directory secret.\n\n`,
-    )
-    terminal.out(brokers.every(isHere) ? stepsHere(authority, agents) : stepsOnHosts(authority))
+    if (former === undefined || isDeepStrictEqual(former, { masters, brokers })) {
+      terminal.out(
+        `The authority of ${options.name} is in ${directory}. Keep this directory secret.\n\n`,
+      )
+      terminal.out(brokers.every(isHere) ? stepsHere(authority, agents) : stepsOnHosts(authority))
+    } else {
+      terminal.out(`The authority of ${options.name} in ${directory} has changed.\n\n`)
+      terminal.out(stepsAfterChange(authority, former))
+    }
     for (const note of notes) terminal.note(note)
   },
 })
@@ -188,20 +209,15 @@ function stepsHere(authority: Authority, agents: readonly string[]): string {
 
 function stepsOnHosts(authority: Authority): string {
   const { brokers, masters } = authority
-  const copies = brokers.map(
-    (broker) =>
-      `scp -r ${authority.brokerDirectory(broker)}/. root@${broker.host}:${broker.directory}`,
-  )
-  const join = (role: Role, name: string, host: string) =>
-    `meseta security issue ${role} ${name} --join | ssh ${host} sudo meseta join -`
+  const copies = brokers.map((broker) => copyLine(authority, broker))
   return steps([
     ['Copy the files of the brokers', copies],
     ['Start each broker on its host', [`nats-server -c ${brokers[0]!.directory}/nats.conf`]],
     [
       'Set up the hosts of the masters, then run "meseta start master" there',
-      masters.map((name) => join('master', name, `HOST-OF-${name}`)),
+      masters.map((name) => joinLine('master', name, `HOST-OF-${name}`)),
     ],
-    ['Do the same for each agent, with "meseta start agent"', [join('agent', 'NAME', 'HOST')]],
+    ['Do the same for each agent, with "meseta start agent"', [joinLine('agent', 'NAME', 'HOST')]],
     [
       'Check the cluster',
       [
@@ -209,6 +225,51 @@ function stepsOnHosts(authority: Authority): string {
       ],
     ],
   ])
+}
+
+/** The next steps for a running cluster that has got other masters or brokers. */
+function stepsAfterChange(authority: Authority, former: Omit<NewAuthority, 'cluster'>): string {
+  const { brokers, masters } = authority
+  const [known, present] = [former.brokers.map(addressOf), brokers.map(addressOf)]
+  const outdated = [
+    ...(isDeepStrictEqual(known, present) ? [] : [`the brokers ${known.join(',')}`]),
+    ...(isDeepStrictEqual(former.masters, masters)
+      ? []
+      : [`the masters ${former.masters.join(',')}`]),
+  ]
+  const start = (broker: Broker) =>
+    `nats-server -c ${broker.directory ?? authority.brokerDirectory(broker)}/nats.conf   # on ${broker.host}`
+  const all = [
+    [
+      'Copy the files of the brokers',
+      brokers
+        .filter((each) => each.directory !== undefined)
+        .map((each) => copyLine(authority, each)),
+    ],
+    [
+      'Start the new brokers',
+      brokers.filter((each) => !known.includes(addressOf(each))).map(start),
+    ],
+    [
+      'Set up the hosts of the new masters',
+      masters
+        .filter((name) => !former.masters.includes(name))
+        .map((name) => joinLine('master', name, `HOST-OF-${name}`)),
+    ],
+    [
+      `Hosts that have joined still list only ${outdated.join(' and ')}. Join each again, which applies when its node next starts`,
+      outdated.length === 0 ? [] : [joinLine('ROLE', 'NAME', 'HOST')],
+    ],
+  ] as const
+  return steps(all.filter(([, lines]) => lines.length > 0))
+}
+
+function copyLine(authority: Authority, broker: Broker): string {
+  return `scp -r ${authority.brokerDirectory(broker)}/. root@${broker.host}:${broker.directory}`
+}
+
+function joinLine(role: string, name: string, host: string): string {
+  return `meseta security issue ${role} ${name} --join | ssh ${host} sudo meseta join -`
 }
 
 function steps(all: ReadonlyArray<readonly [title: string, lines: readonly string[]]>): string {
@@ -373,7 +434,7 @@ function checkLine({ directory }: Authority): string {
 const status = command({
   name: 'status',
   section: 'security_status',
-  summary: 'Check that every broker has applied the last revocation or other change.',
+  summary: 'Check that every broker has applied the last revocation, renewal or other change.',
   about: 'Logs in to each broker. Exits with 1 if one has not applied it, or does not answer.',
   examples: [['meseta security status', 'after a reload of the brokers']],
   shared: { ...outputSettings },
