@@ -277,6 +277,66 @@ channels:
         $ref: "#/components/messages/agentCall.REMOVE_NESTED_CONTAINER"
       PRUNE_IMAGES:
         $ref: "#/components/messages/agentCall.PRUNE_IMAGES"
+  workCall:
+    address: "{cluster}.work.call"
+    description: "Calls of operators to the scheduler of services and jobs."
+    parameters:
+      cluster: {}
+    messages:
+      APPLY_WORK:
+        $ref: "#/components/messages/workCall.APPLY_WORK"
+      GET_SERVICES:
+        $ref: "#/components/messages/workCall.GET_SERVICES"
+      GET_SERVICE:
+        $ref: "#/components/messages/workCall.GET_SERVICE"
+      GET_VERSIONS:
+        $ref: "#/components/messages/workCall.GET_VERSIONS"
+      GET_INSTANCES:
+        $ref: "#/components/messages/workCall.GET_INSTANCES"
+      RETRY_SERVICE:
+        $ref: "#/components/messages/workCall.RETRY_SERVICE"
+      SCALE_SERVICE:
+        $ref: "#/components/messages/workCall.SCALE_SERVICE"
+      PROMOTE_SERVICE:
+        $ref: "#/components/messages/workCall.PROMOTE_SERVICE"
+      REVERT_SERVICE:
+        $ref: "#/components/messages/workCall.REVERT_SERVICE"
+      RESTART_SERVICE:
+        $ref: "#/components/messages/workCall.RESTART_SERVICE"
+      REMOVE_SERVICE:
+        $ref: "#/components/messages/workCall.REMOVE_SERVICE"
+      GET_ROUTES:
+        $ref: "#/components/messages/workCall.GET_ROUTES"
+      SHARE_TRAFFIC:
+        $ref: "#/components/messages/workCall.SHARE_TRAFFIC"
+      GET_STORAGE:
+        $ref: "#/components/messages/workCall.GET_STORAGE"
+      FORGET_STORAGE:
+        $ref: "#/components/messages/workCall.FORGET_STORAGE"
+      GET_JOBS:
+        $ref: "#/components/messages/workCall.GET_JOBS"
+      GET_JOB:
+        $ref: "#/components/messages/workCall.GET_JOB"
+      START_JOB:
+        $ref: "#/components/messages/workCall.START_JOB"
+      PAUSE_JOB:
+        $ref: "#/components/messages/workCall.PAUSE_JOB"
+      STOP_RUN:
+        $ref: "#/components/messages/workCall.STOP_RUN"
+      REMOVE_JOB:
+        $ref: "#/components/messages/workCall.REMOVE_JOB"
+      GET_SCHEDULER:
+        $ref: "#/components/messages/workCall.GET_SCHEDULER"
+  workEvent:
+    address: "{cluster}.work.event"
+    description: "Changes of the routes to services, for proxies."
+    parameters:
+      cluster: {}
+    messages:
+      ROUTE_CHANGED:
+        $ref: "#/components/messages/workEvent.ROUTE_CHANGED"
+      ROUTE_REMOVED:
+        $ref: "#/components/messages/workEvent.ROUTE_REMOVED"
   clusterEvent:
     address: "{cluster}.events.{kind}.{id}"
     description: "Events of the cluster, for anyone. kind: task, agent, framework or leader."
@@ -501,6 +561,50 @@ channels:
         $ref: "#/components/messages/agentCall.REMOVE_NESTED_CONTAINER.reply"
       agentCall.PRUNE_IMAGES.reply:
         $ref: "#/components/messages/agentCall.PRUNE_IMAGES.reply"
+      workCall.APPLY_WORK.reply:
+        $ref: "#/components/messages/workCall.APPLY_WORK.reply"
+      workCall.GET_SERVICES.reply:
+        $ref: "#/components/messages/workCall.GET_SERVICES.reply"
+      workCall.GET_SERVICE.reply:
+        $ref: "#/components/messages/workCall.GET_SERVICE.reply"
+      workCall.GET_VERSIONS.reply:
+        $ref: "#/components/messages/workCall.GET_VERSIONS.reply"
+      workCall.GET_INSTANCES.reply:
+        $ref: "#/components/messages/workCall.GET_INSTANCES.reply"
+      workCall.RETRY_SERVICE.reply:
+        $ref: "#/components/messages/workCall.RETRY_SERVICE.reply"
+      workCall.SCALE_SERVICE.reply:
+        $ref: "#/components/messages/workCall.SCALE_SERVICE.reply"
+      workCall.PROMOTE_SERVICE.reply:
+        $ref: "#/components/messages/workCall.PROMOTE_SERVICE.reply"
+      workCall.REVERT_SERVICE.reply:
+        $ref: "#/components/messages/workCall.REVERT_SERVICE.reply"
+      workCall.RESTART_SERVICE.reply:
+        $ref: "#/components/messages/workCall.RESTART_SERVICE.reply"
+      workCall.REMOVE_SERVICE.reply:
+        $ref: "#/components/messages/workCall.REMOVE_SERVICE.reply"
+      workCall.GET_ROUTES.reply:
+        $ref: "#/components/messages/workCall.GET_ROUTES.reply"
+      workCall.SHARE_TRAFFIC.reply:
+        $ref: "#/components/messages/workCall.SHARE_TRAFFIC.reply"
+      workCall.GET_STORAGE.reply:
+        $ref: "#/components/messages/workCall.GET_STORAGE.reply"
+      workCall.FORGET_STORAGE.reply:
+        $ref: "#/components/messages/workCall.FORGET_STORAGE.reply"
+      workCall.GET_JOBS.reply:
+        $ref: "#/components/messages/workCall.GET_JOBS.reply"
+      workCall.GET_JOB.reply:
+        $ref: "#/components/messages/workCall.GET_JOB.reply"
+      workCall.START_JOB.reply:
+        $ref: "#/components/messages/workCall.START_JOB.reply"
+      workCall.PAUSE_JOB.reply:
+        $ref: "#/components/messages/workCall.PAUSE_JOB.reply"
+      workCall.STOP_RUN.reply:
+        $ref: "#/components/messages/workCall.STOP_RUN.reply"
+      workCall.REMOVE_JOB.reply:
+        $ref: "#/components/messages/workCall.REMOVE_JOB.reply"
+      workCall.GET_SCHEDULER.reply:
+        $ref: "#/components/messages/workCall.GET_SCHEDULER.reply"
       leader.reply:
         $ref: "#/components/messages/leader.reply"
 operations:
@@ -1789,6 +1893,306 @@ operations:
       messages:
         - $ref: "#/channels/replies/messages/agentCall.PRUNE_IMAGES.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.APPLY_WORK:
+    action: "receive"
+    summary: "Creates or updates these services and jobs. Others are not changed."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/APPLY_WORK"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.APPLY_WORK.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.GET_SERVICES:
+    action: "receive"
+    summary: "The services and their status."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/GET_SERVICES"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.GET_SERVICES.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.GET_SERVICE:
+    action: "receive"
+    summary: "One service with its document."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/GET_SERVICE"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.GET_SERVICE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.GET_VERSIONS:
+    action: "receive"
+    summary: "The last versions of a service, oldest first."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/GET_VERSIONS"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.GET_VERSIONS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.GET_INSTANCES:
+    action: "receive"
+    summary: "The tasks of a service."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/GET_INSTANCES"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.GET_INSTANCES.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.RETRY_SERVICE:
+    action: "receive"
+    summary: "Starts failed instances now, without waiting for the end of their back-off."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/RETRY_SERVICE"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.RETRY_SERVICE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.SCALE_SERVICE:
+    action: "receive"
+    summary: "Sets the number of instances of a service."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/SCALE_SERVICE"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.SCALE_SERVICE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.PROMOTE_SERVICE:
+    action: "receive"
+    summary: "Approves the canaries and continues the update."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/PROMOTE_SERVICE"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.PROMOTE_SERVICE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.REVERT_SERVICE:
+    action: "receive"
+    summary: "Returns to an earlier version; by default to the last one that worked."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/REVERT_SERVICE"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.REVERT_SERVICE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.RESTART_SERVICE:
+    action: "receive"
+    summary: "Replaces all instances step by step, as in an update. They get the current image and secrets."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/RESTART_SERVICE"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.RESTART_SERVICE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.REMOVE_SERVICE:
+    action: "receive"
+    summary: "Removes a service and ends its instances."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/REMOVE_SERVICE"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.REMOVE_SERVICE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.GET_ROUTES:
+    action: "receive"
+    summary: "The routes of all services, for proxies."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/GET_ROUTES"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.GET_ROUTES.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.SHARE_TRAFFIC:
+    action: "receive"
+    summary: "Sets each version's share of a service's traffic, in percent. Without shares every instance gets the same."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/SHARE_TRAFFIC"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.SHARE_TRAFFIC.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.GET_STORAGE:
+    action: "receive"
+    summary: "The locations of a service's data, even if the service was removed."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/GET_STORAGE"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.GET_STORAGE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.FORGET_STORAGE:
+    action: "receive"
+    summary: "Lets instances start with empty volumes. The old volumes remain until they are destroyed."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/FORGET_STORAGE"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.FORGET_STORAGE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.GET_JOBS:
+    action: "receive"
+    summary: "The jobs and the results of their last runs."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/GET_JOBS"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.GET_JOBS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.GET_JOB:
+    action: "receive"
+    summary: "One job with its document, its next due times and its last runs."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/GET_JOB"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.GET_JOB.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.START_JOB:
+    action: "receive"
+    summary: "Runs a job now, with additional variables for its tasks."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/START_JOB"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.START_JOB.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.PAUSE_JOB:
+    action: "receive"
+    summary: "Suspends or resumes a job's schedule."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/PAUSE_JOB"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.PAUSE_JOB.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.STOP_RUN:
+    action: "receive"
+    summary: "Ends a run of a job."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/STOP_RUN"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.STOP_RUN.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.REMOVE_JOB:
+    action: "receive"
+    summary: "Removes a job and ends its runs."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/REMOVE_JOB"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.REMOVE_JOB.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.GET_SCHEDULER:
+    action: "receive"
+    summary: "The leading scheduler. Schedulers ask each other, because a cluster can have only one."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/GET_SCHEDULER"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.GET_SCHEDULER.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workEvent.ROUTE_CHANGED:
+    action: "send"
+    summary: "The route of a service has changed."
+    channel:
+      $ref: "#/channels/workEvent"
+    messages:
+      - $ref: "#/channels/workEvent/messages/ROUTE_CHANGED"
+  workEvent.ROUTE_REMOVED:
+    action: "send"
+    summary: "The route of a service was removed."
+    channel:
+      $ref: "#/channels/workEvent"
+    messages:
+      - $ref: "#/channels/workEvent/messages/ROUTE_REMOVED"
   clusterEvent.TASK_ADDED:
     action: "send"
     summary: "A task was accepted, or its agent reported it."
@@ -5456,6 +5860,931 @@ components:
       summary: "Answers PRUNE_IMAGES."
       payload:
         $ref: "#/components/schemas/Images.Pruned"
+    workCall.APPLY_WORK:
+      name: "APPLY_WORK"
+      summary: "Creates or updates these services and jobs. Others are not changed."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "apply_work"
+        properties:
+          type:
+            type: "string"
+            const: "APPLY_WORK"
+          apply_work:
+            type: "object"
+            required:
+              - "work"
+            properties:
+              work:
+                type: "object"
+                properties: {}
+                additionalProperties: true
+              plan:
+                type: "boolean"
+          request_id:
+            type: "string"
+            minLength: 1
+            maxLength: 64
+    workCall.APPLY_WORK.reply:
+      name: "APPLY_WORK reply"
+      summary: "Answers APPLY_WORK."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "apply_work"
+        properties:
+          type:
+            type: "string"
+            const: "APPLY_WORK"
+          apply_work:
+            type: "object"
+            required:
+              - "changes"
+            properties:
+              changes:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.Change"
+    workCall.GET_SERVICES:
+      name: "GET_SERVICES"
+      summary: "The services and their status."
+      payload:
+        type: "object"
+        required:
+          - "type"
+        properties:
+          type:
+            type: "string"
+            const: "GET_SERVICES"
+          page_size:
+            type: "integer"
+            minimum: 1
+            maximum: 9007199254740991
+          page_token:
+            type: "string"
+    workCall.GET_SERVICES.reply:
+      name: "GET_SERVICES reply"
+      summary: "Answers GET_SERVICES."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_services"
+        properties:
+          type:
+            type: "string"
+            const: "GET_SERVICES"
+          get_services:
+            type: "object"
+            required:
+              - "services"
+            properties:
+              services:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.Service"
+          next_page_token:
+            type: "string"
+    workCall.GET_SERVICE:
+      name: "GET_SERVICE"
+      summary: "One service with its document."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_service"
+        properties:
+          type:
+            type: "string"
+            const: "GET_SERVICE"
+          get_service:
+            type: "object"
+            required:
+              - "name"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 64
+    workCall.GET_SERVICE.reply:
+      name: "GET_SERVICE reply"
+      summary: "Answers GET_SERVICE."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_service"
+        properties:
+          type:
+            type: "string"
+            const: "GET_SERVICE"
+          get_service:
+            type: "object"
+            required:
+              - "service"
+              - "document"
+              - "versions"
+            properties:
+              service:
+                $ref: "#/components/schemas/Work.Service"
+              document:
+                type: "object"
+                properties: {}
+                additionalProperties: true
+              versions:
+                type: "array"
+                items:
+                  type: "integer"
+                  minimum: 0
+                  maximum: 4294967295
+    workCall.GET_VERSIONS:
+      name: "GET_VERSIONS"
+      summary: "The last versions of a service, oldest first."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_versions"
+        properties:
+          type:
+            type: "string"
+            const: "GET_VERSIONS"
+          get_versions:
+            type: "object"
+            required:
+              - "name"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 64
+    workCall.GET_VERSIONS.reply:
+      name: "GET_VERSIONS reply"
+      summary: "Answers GET_VERSIONS."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_versions"
+        properties:
+          type:
+            type: "string"
+            const: "GET_VERSIONS"
+          get_versions:
+            type: "object"
+            required:
+              - "versions"
+            properties:
+              versions:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.Version"
+    workCall.GET_INSTANCES:
+      name: "GET_INSTANCES"
+      summary: "The tasks of a service."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_instances"
+        properties:
+          type:
+            type: "string"
+            const: "GET_INSTANCES"
+          get_instances:
+            type: "object"
+            required:
+              - "name"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 64
+          page_size:
+            type: "integer"
+            minimum: 1
+            maximum: 9007199254740991
+          page_token:
+            type: "string"
+    workCall.GET_INSTANCES.reply:
+      name: "GET_INSTANCES reply"
+      summary: "Answers GET_INSTANCES."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_instances"
+        properties:
+          type:
+            type: "string"
+            const: "GET_INSTANCES"
+          get_instances:
+            type: "object"
+            required:
+              - "instances"
+            properties:
+              instances:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.Task"
+          next_page_token:
+            type: "string"
+    workCall.RETRY_SERVICE:
+      name: "RETRY_SERVICE"
+      summary: "Starts failed instances now, without waiting for the end of their back-off."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "retry_service"
+        properties:
+          type:
+            type: "string"
+            const: "RETRY_SERVICE"
+          retry_service:
+            type: "object"
+            required:
+              - "name"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 64
+          request_id:
+            type: "string"
+            minLength: 1
+            maxLength: 64
+    workCall.RETRY_SERVICE.reply:
+      name: "RETRY_SERVICE reply"
+      summary: "Answers RETRY_SERVICE."
+      payload:
+        type: "object"
+        properties: {}
+    workCall.SCALE_SERVICE:
+      name: "SCALE_SERVICE"
+      summary: "Sets the number of instances of a service."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "scale_service"
+        properties:
+          type:
+            type: "string"
+            const: "SCALE_SERVICE"
+          scale_service:
+            type: "object"
+            required:
+              - "name"
+              - "count"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 64
+              count:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+          request_id:
+            type: "string"
+            minLength: 1
+            maxLength: 64
+    workCall.SCALE_SERVICE.reply:
+      name: "SCALE_SERVICE reply"
+      summary: "Answers SCALE_SERVICE."
+      payload:
+        type: "object"
+        properties: {}
+    workCall.PROMOTE_SERVICE:
+      name: "PROMOTE_SERVICE"
+      summary: "Approves the canaries and continues the update."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "promote_service"
+        properties:
+          type:
+            type: "string"
+            const: "PROMOTE_SERVICE"
+          promote_service:
+            type: "object"
+            required:
+              - "name"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 64
+          request_id:
+            type: "string"
+            minLength: 1
+            maxLength: 64
+    workCall.PROMOTE_SERVICE.reply:
+      name: "PROMOTE_SERVICE reply"
+      summary: "Answers PROMOTE_SERVICE."
+      payload:
+        type: "object"
+        properties: {}
+    workCall.REVERT_SERVICE:
+      name: "REVERT_SERVICE"
+      summary: "Returns to an earlier version; by default to the last one that worked."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "revert_service"
+        properties:
+          type:
+            type: "string"
+            const: "REVERT_SERVICE"
+          revert_service:
+            type: "object"
+            required:
+              - "name"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 64
+              version:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+          request_id:
+            type: "string"
+            minLength: 1
+            maxLength: 64
+    workCall.REVERT_SERVICE.reply:
+      name: "REVERT_SERVICE reply"
+      summary: "Answers REVERT_SERVICE."
+      payload:
+        type: "object"
+        properties: {}
+    workCall.RESTART_SERVICE:
+      name: "RESTART_SERVICE"
+      summary: "Replaces all instances step by step, as in an update. They get the current image and secrets."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "restart_service"
+        properties:
+          type:
+            type: "string"
+            const: "RESTART_SERVICE"
+          restart_service:
+            type: "object"
+            required:
+              - "name"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 64
+          request_id:
+            type: "string"
+            minLength: 1
+            maxLength: 64
+    workCall.RESTART_SERVICE.reply:
+      name: "RESTART_SERVICE reply"
+      summary: "Answers RESTART_SERVICE."
+      payload:
+        type: "object"
+        properties: {}
+    workCall.REMOVE_SERVICE:
+      name: "REMOVE_SERVICE"
+      summary: "Removes a service and ends its instances."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "remove_service"
+        properties:
+          type:
+            type: "string"
+            const: "REMOVE_SERVICE"
+          remove_service:
+            type: "object"
+            required:
+              - "name"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 64
+          request_id:
+            type: "string"
+            minLength: 1
+            maxLength: 64
+    workCall.REMOVE_SERVICE.reply:
+      name: "REMOVE_SERVICE reply"
+      summary: "Answers REMOVE_SERVICE."
+      payload:
+        type: "object"
+        properties: {}
+    workCall.GET_ROUTES:
+      name: "GET_ROUTES"
+      summary: "The routes of all services, for proxies."
+      payload:
+        type: "object"
+        required:
+          - "type"
+        properties:
+          type:
+            type: "string"
+            const: "GET_ROUTES"
+          page_size:
+            type: "integer"
+            minimum: 1
+            maximum: 9007199254740991
+          page_token:
+            type: "string"
+    workCall.GET_ROUTES.reply:
+      name: "GET_ROUTES reply"
+      summary: "Answers GET_ROUTES."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_routes"
+        properties:
+          type:
+            type: "string"
+            const: "GET_ROUTES"
+          get_routes:
+            type: "object"
+            required:
+              - "routes"
+            properties:
+              routes:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.Route"
+              shadowed:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.ShadowedRoute"
+          next_page_token:
+            type: "string"
+    workCall.SHARE_TRAFFIC:
+      name: "SHARE_TRAFFIC"
+      summary: "Sets each version's share of a service's traffic, in percent. Without shares every instance gets the same."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "share_traffic"
+        properties:
+          type:
+            type: "string"
+            const: "SHARE_TRAFFIC"
+          share_traffic:
+            type: "object"
+            required:
+              - "name"
+              - "shares"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 64
+              shares:
+                type: "object"
+                additionalProperties:
+                  type: "number"
+          request_id:
+            type: "string"
+            minLength: 1
+            maxLength: 64
+    workCall.SHARE_TRAFFIC.reply:
+      name: "SHARE_TRAFFIC reply"
+      summary: "Answers SHARE_TRAFFIC."
+      payload:
+        type: "object"
+        properties: {}
+    workCall.GET_STORAGE:
+      name: "GET_STORAGE"
+      summary: "The locations of a service's data, even if the service was removed."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_storage"
+        properties:
+          type:
+            type: "string"
+            const: "GET_STORAGE"
+          get_storage:
+            type: "object"
+            required:
+              - "name"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 64
+    workCall.GET_STORAGE.reply:
+      name: "GET_STORAGE reply"
+      summary: "Answers GET_STORAGE."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_storage"
+        properties:
+          type:
+            type: "string"
+            const: "GET_STORAGE"
+          get_storage:
+            type: "object"
+            required:
+              - "role"
+              - "homes"
+            properties:
+              role:
+                type: "string"
+              homes:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.Home"
+    workCall.FORGET_STORAGE:
+      name: "FORGET_STORAGE"
+      summary: "Lets instances start with empty volumes. The old volumes remain until they are destroyed."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "forget_storage"
+        properties:
+          type:
+            type: "string"
+            const: "FORGET_STORAGE"
+          forget_storage:
+            type: "object"
+            required:
+              - "name"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 64
+              index:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+          request_id:
+            type: "string"
+            minLength: 1
+            maxLength: 64
+    workCall.FORGET_STORAGE.reply:
+      name: "FORGET_STORAGE reply"
+      summary: "Answers FORGET_STORAGE."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "forget_storage"
+        properties:
+          type:
+            type: "string"
+            const: "FORGET_STORAGE"
+          forget_storage:
+            type: "object"
+            required:
+              - "role"
+              - "homes"
+            properties:
+              role:
+                type: "string"
+              homes:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.Home"
+    workCall.GET_JOBS:
+      name: "GET_JOBS"
+      summary: "The jobs and the results of their last runs."
+      payload:
+        type: "object"
+        required:
+          - "type"
+        properties:
+          type:
+            type: "string"
+            const: "GET_JOBS"
+          page_size:
+            type: "integer"
+            minimum: 1
+            maximum: 9007199254740991
+          page_token:
+            type: "string"
+    workCall.GET_JOBS.reply:
+      name: "GET_JOBS reply"
+      summary: "Answers GET_JOBS."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_jobs"
+        properties:
+          type:
+            type: "string"
+            const: "GET_JOBS"
+          get_jobs:
+            type: "object"
+            required:
+              - "jobs"
+            properties:
+              jobs:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.Job"
+          next_page_token:
+            type: "string"
+    workCall.GET_JOB:
+      name: "GET_JOB"
+      summary: "One job with its document, its next due times and its last runs."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_job"
+        properties:
+          type:
+            type: "string"
+            const: "GET_JOB"
+          get_job:
+            type: "object"
+            required:
+              - "name"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 64
+    workCall.GET_JOB.reply:
+      name: "GET_JOB reply"
+      summary: "Answers GET_JOB."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_job"
+        properties:
+          type:
+            type: "string"
+            const: "GET_JOB"
+          get_job:
+            type: "object"
+            required:
+              - "job"
+              - "document"
+              - "next"
+              - "runs"
+            properties:
+              job:
+                $ref: "#/components/schemas/Work.Job"
+              document:
+                type: "object"
+                properties: {}
+                additionalProperties: true
+              next:
+                type: "array"
+                items:
+                  type: "number"
+              runs:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.Run"
+    workCall.START_JOB:
+      name: "START_JOB"
+      summary: "Runs a job now, with additional variables for its tasks."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "start_job"
+        properties:
+          type:
+            type: "string"
+            const: "START_JOB"
+          start_job:
+            type: "object"
+            required:
+              - "name"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 64
+              env:
+                type: "object"
+                additionalProperties:
+                  type: "string"
+          request_id:
+            type: "string"
+            minLength: 1
+            maxLength: 64
+    workCall.START_JOB.reply:
+      name: "START_JOB reply"
+      summary: "Answers START_JOB."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "start_job"
+        properties:
+          type:
+            type: "string"
+            const: "START_JOB"
+          start_job:
+            type: "object"
+            required:
+              - "run"
+            properties:
+              run:
+                $ref: "#/components/schemas/Work.Run"
+    workCall.PAUSE_JOB:
+      name: "PAUSE_JOB"
+      summary: "Suspends or resumes a job's schedule."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "pause_job"
+        properties:
+          type:
+            type: "string"
+            const: "PAUSE_JOB"
+          pause_job:
+            type: "object"
+            required:
+              - "name"
+              - "paused"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 64
+              paused:
+                type: "boolean"
+          request_id:
+            type: "string"
+            minLength: 1
+            maxLength: 64
+    workCall.PAUSE_JOB.reply:
+      name: "PAUSE_JOB reply"
+      summary: "Answers PAUSE_JOB."
+      payload:
+        type: "object"
+        properties: {}
+    workCall.STOP_RUN:
+      name: "STOP_RUN"
+      summary: "Ends a run of a job."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "stop_run"
+        properties:
+          type:
+            type: "string"
+            const: "STOP_RUN"
+          stop_run:
+            type: "object"
+            required:
+              - "name"
+              - "run"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 64
+              run:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+          request_id:
+            type: "string"
+            minLength: 1
+            maxLength: 64
+    workCall.STOP_RUN.reply:
+      name: "STOP_RUN reply"
+      summary: "Answers STOP_RUN."
+      payload:
+        type: "object"
+        properties: {}
+    workCall.REMOVE_JOB:
+      name: "REMOVE_JOB"
+      summary: "Removes a job and ends its runs."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "remove_job"
+        properties:
+          type:
+            type: "string"
+            const: "REMOVE_JOB"
+          remove_job:
+            type: "object"
+            required:
+              - "name"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 64
+          request_id:
+            type: "string"
+            minLength: 1
+            maxLength: 64
+    workCall.REMOVE_JOB.reply:
+      name: "REMOVE_JOB reply"
+      summary: "Answers REMOVE_JOB."
+      payload:
+        type: "object"
+        properties: {}
+    workCall.GET_SCHEDULER:
+      name: "GET_SCHEDULER"
+      summary: "The leading scheduler. Schedulers ask each other, because a cluster can have only one."
+      payload:
+        type: "object"
+        required:
+          - "type"
+        properties:
+          type:
+            type: "string"
+            const: "GET_SCHEDULER"
+          get_scheduler:
+            type: "object"
+            properties:
+              asker:
+                $ref: "#/components/schemas/Work.Scheduler"
+    workCall.GET_SCHEDULER.reply:
+      name: "GET_SCHEDULER reply"
+      summary: "Answers GET_SCHEDULER."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_scheduler"
+        properties:
+          type:
+            type: "string"
+            const: "GET_SCHEDULER"
+          get_scheduler:
+            type: "object"
+            required:
+              - "scheduler"
+            properties:
+              scheduler:
+                $ref: "#/components/schemas/Work.Scheduler"
+    workEvent.ROUTE_CHANGED:
+      name: "ROUTE_CHANGED"
+      summary: "The route of a service has changed."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "route_changed"
+        properties:
+          type:
+            type: "string"
+            const: "ROUTE_CHANGED"
+          route_changed:
+            type: "object"
+            required:
+              - "route"
+            properties:
+              route:
+                $ref: "#/components/schemas/Work.Route"
+    workEvent.ROUTE_REMOVED:
+      name: "ROUTE_REMOVED"
+      summary: "The route of a service was removed."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "route_removed"
+        properties:
+          type:
+            type: "string"
+            const: "ROUTE_REMOVED"
+          route_removed:
+            type: "object"
+            required:
+              - "service"
+              - "revision"
+            properties:
+              service:
+                type: "string"
+              revision:
+                type: "number"
     clusterEvent.TASK_ADDED:
       name: "TASK_ADDED"
       summary: "A task was accepted, or its agent reported it."
@@ -8316,6 +9645,363 @@ components:
           type: "number"
         role:
           type: "string"
+    Work.Change:
+      type: "object"
+      required:
+        - "kind"
+        - "name"
+        - "change"
+        - "fields"
+      properties:
+        kind:
+          enum:
+            - "service"
+            - "job"
+        name:
+          type: "string"
+        change:
+          enum:
+            - "create"
+            - "replace"
+            - "change"
+            - "none"
+        fields:
+          type: "array"
+          items:
+            type: "string"
+        next:
+          type: "array"
+          items:
+            type: "number"
+        warnings:
+          type: "array"
+          items:
+            type: "string"
+    Work.Home:
+      type: "object"
+      required:
+        - "id"
+        - "index"
+        - "agent_id"
+        - "hostname"
+        - "volumes"
+        - "used"
+      properties:
+        id:
+          type: "string"
+        index:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        agent_id:
+          type: "string"
+        hostname:
+          type: "string"
+        volumes:
+          type: "object"
+          additionalProperties:
+            type: "number"
+        used:
+          type: "boolean"
+    Work.Job:
+      type: "object"
+      required:
+        - "name"
+        - "paused"
+      properties:
+        name:
+          type: "string"
+        owner:
+          type: "string"
+        description:
+          type: "string"
+        trigger:
+          type: "string"
+        paused:
+          type: "boolean"
+        next:
+          type: "number"
+        last:
+          $ref: "#/components/schemas/Work.Run"
+        ended:
+          type: "object"
+          additionalProperties:
+            type: "integer"
+            minimum: 0
+            maximum: 4294967295
+        succeeded:
+          type: "number"
+    Work.Route:
+      type: "object"
+      required:
+        - "service"
+        - "revision"
+        - "kind"
+        - "hosts"
+        - "path"
+        - "sticky"
+        - "header"
+        - "targets"
+      properties:
+        service:
+          type: "string"
+        revision:
+          type: "number"
+        kind:
+          enum:
+            - "http"
+            - "tcp"
+        listen:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        hosts:
+          type: "array"
+          items:
+            type: "string"
+        path:
+          type: "string"
+        sticky:
+          type: "boolean"
+        header:
+          type: "object"
+          additionalProperties:
+            type: "string"
+        tested:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        targets:
+          type: "array"
+          items:
+            $ref: "#/components/schemas/Work.RouteTarget"
+    Work.RouteTarget:
+      type: "object"
+      required:
+        - "task_id"
+        - "index"
+        - "version"
+        - "address"
+        - "port"
+        - "weight"
+      properties:
+        task_id:
+          type: "string"
+        index:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        version:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        address:
+          type: "string"
+        port:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        weight:
+          type: "number"
+    Work.Run:
+      type: "object"
+      required:
+        - "number"
+        - "due"
+        - "cause"
+        - "state"
+        - "failures"
+        - "tasks"
+      properties:
+        number:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        due:
+          type: "number"
+        cause:
+          type: "string"
+        state:
+          enum:
+            - "waiting"
+            - "running"
+            - "finished"
+            - "failed"
+            - "missed"
+            - "skipped"
+            - "stopped"
+        begun:
+          type: "number"
+        ended:
+          type: "number"
+        reason:
+          type: "string"
+        failures:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        tasks:
+          type: "array"
+          items:
+            type: "object"
+            required:
+              - "index"
+              - "task_id"
+              - "hostname"
+            properties:
+              index:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+              task_id:
+                type: "string"
+              hostname:
+                type: "string"
+    Work.Scheduler:
+      type: "object"
+      required:
+        - "node"
+        - "leading_since"
+      properties:
+        node:
+          type: "string"
+        leading_since:
+          type: "number"
+        working_since:
+          type: "number"
+    Work.Service:
+      type: "object"
+      required:
+        - "name"
+        - "count"
+        - "running"
+        - "available"
+        - "version"
+        - "state"
+      properties:
+        name:
+          type: "string"
+        owner:
+          type: "string"
+        description:
+          type: "string"
+        count:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        running:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        available:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        version:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        state:
+          enum:
+            - "running"
+            - "starting"
+            - "updating"
+            - "canary"
+            - "reverting"
+            - "paused"
+            - "stopped"
+        reason:
+          type: "string"
+        failing:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        outcome:
+          type: "object"
+          required:
+            - "version"
+            - "ended"
+            - "reason"
+          properties:
+            version:
+              type: "integer"
+              minimum: 0
+              maximum: 4294967295
+            ended:
+              type: "number"
+            reason:
+              type: "string"
+    Work.ShadowedRoute:
+      type: "object"
+      required:
+        - "service"
+        - "at"
+        - "by"
+      properties:
+        service:
+          type: "string"
+        at:
+          type: "string"
+        by:
+          type: "string"
+    Work.Task:
+      type: "object"
+      required:
+        - "index"
+        - "version"
+        - "task_id"
+        - "agent_id"
+        - "hostname"
+        - "ports"
+        - "state"
+        - "launched"
+      properties:
+        index:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        version:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        task_id:
+          type: "string"
+        agent_id:
+          type: "string"
+        hostname:
+          type: "string"
+        ports:
+          type: "object"
+          additionalProperties:
+            type: "integer"
+            minimum: 0
+            maximum: 4294967295
+        state:
+          enum:
+            - "starting"
+            - "running"
+            - "available"
+            - "unreachable"
+            - "ending"
+        launched:
+          type: "number"
+    Work.Version:
+      type: "object"
+      required:
+        - "number"
+        - "created"
+        - "document"
+      properties:
+        number:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        created:
+          type: "number"
+        document:
+          type: "object"
+          properties: {}
+          additionalProperties: true
     allocator.InverseOfferStatus:
       type: "object"
       required:

@@ -9,9 +9,11 @@ import { executorCalls, executorEvents } from './executor.ts'
 import { Leader } from './leader.ts'
 import type { Message } from './message.ts'
 import { agentCalls, masterCalls } from './operator.ts'
+import { workEvents } from './routes.ts'
 import { OffersEvent, RescindEvent, schedulerCalls, schedulerEvents } from './scheduler.ts'
 import { defaultCluster, type ExecutorAddress, subjects } from './subjects.ts'
 import * as documents from './v1/index.ts'
+import { workCalls } from './work.ts'
 
 /** Version of the messages, not of the program. Within 1.x fields are only added. */
 export const protocolVersion = '1.0.0'
@@ -95,6 +97,20 @@ function channels(): Channel[] {
       description: 'Calls of operators to an agent.',
       action: 'receive',
       messages: agentCalls,
+    },
+    {
+      name: 'workCall',
+      address: of.workCall,
+      description: 'Calls of operators to the scheduler of services and jobs.',
+      action: 'receive',
+      messages: workCalls,
+    },
+    {
+      name: 'workEvent',
+      address: of.workEvent,
+      description: 'Changes of the routes to services, for proxies.',
+      action: 'send',
+      messages: workEvents,
     },
     {
       name: 'clusterEvent',

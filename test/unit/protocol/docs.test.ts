@@ -44,6 +44,7 @@ test('each call and event has its schema, summary and, where there is one, its r
     assert.ok(operations![key], key)
   }
   assert.ok('reply' in operations!['masterCall.GET_STATE']!)
+  assert.ok('reply' in operations!['workCall.APPLY_WORK']!)
   assert.not.ok('reply' in operations!['frameworkEvent.OFFERS']!)
 })
 
