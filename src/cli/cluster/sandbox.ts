@@ -62,7 +62,7 @@ export async function followFile({ write, ended, ...file }: FollowOptions): Prom
       }
       return
     } catch (error) {
-      if (!(error instanceof CommandError)) throw error
+      if (!(error instanceof CommandError) || error.code === 'DENIED') throw error
       // The task has not started, or its sandbox is gone.
       if (error.code === 'NOT_FOUND') {
         if (last) return

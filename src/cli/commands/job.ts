@@ -109,6 +109,7 @@ interface Described {
   readonly cpus: number
   readonly mem: number
   readonly gpus: number
+  readonly user: string
   readonly env: readonly string[]
   readonly secret: readonly string[]
 }

@@ -1,4 +1,4 @@
-/** The command of a service or job, and its variables, as given on a command line. */
+/** The command of a service or job, its user and its variables, as given on a command line. */
 import Type from 'typebox'
 import { referencesOf } from '../commands/run/secrets.ts'
 import { usage } from '../errors.ts'
@@ -6,6 +6,11 @@ import { usage } from '../errors.ts'
 /** @param owner what gets the variables */
 export function variableSettings(owner: string) {
   return {
+    user: Type.String({
+      description: `user that the ${owner} run as (default: the scheduler's --user)`,
+      default: '',
+      placeholder: 'USER',
+    }),
     env: Type.Array(Type.String(), {
       description: `environment variable of the ${owner}`,
       default: [],
@@ -27,11 +32,16 @@ export function variableSettings(owner: string) {
  */
 export function commandFields(
   words: readonly string[],
-  { env, secret }: { readonly env: readonly string[]; readonly secret: readonly string[] },
+  {
+    user,
+    env,
+    secret,
+  }: { readonly user: string; readonly env: readonly string[]; readonly secret: readonly string[] },
 ) {
   const secrets = referencesOf({ env, secret })
   return {
     command: words.length === 1 ? words[0] : words,
+    ...(user !== '' && { user }),
     env: variablesOf(env),
     ...(Object.keys(secrets).length > 0 && { secrets }),
   }

@@ -84,6 +84,8 @@ export async function follow(run: FollowRun): Promise<number> {
       if (!single || task.state !== 'TASK_RUNNING' || output !== undefined) return
       for (const line of portLines(task)) terminal.note(line)
       output = streams(run, task, connected.frameworkId)
+      // A failure is reported when the task has ended.
+      output.catch(() => undefined)
       if (options.interactive) typing = typeFor(run, task)
     },
     onDone: done,
@@ -91,9 +93,11 @@ export async function follow(run: FollowRun): Promise<number> {
   const shown = new Set<TaskProgress>()
   /** Follows the output of a task in a group, each line with its name. */
   const show = (task: TaskProgress) => {
-    if (shown.has(task) || task.taskId === undefined) return
+    if (shown.has(task) || !hasSandbox(task)) return
     shown.add(task)
-    outputs.push(streams(run, task, connected.frameworkId, group?.nameOf(task.spec)))
+    outputs.push(
+      noted(streams(run, task, connected.frameworkId, group?.nameOf(task.spec)), terminal),
+    )
   }
   const endHelpers = () => {
     const all = tasks.progress
@@ -138,12 +142,12 @@ export async function follow(run: FollowRun): Promise<number> {
       return exitCodes.ok
     }
     const [task] = all
-    if (single && task?.taskId !== undefined && task.done) {
+    if (single && task?.done && hasSandbox(task)) {
       // A task that ended before it was seen running also has output.
       output ??= streams(run, task, connected.frameworkId)
       await (typeof first === 'string' ? noted(output, terminal) : output)
     } else output?.catch(() => undefined)
-    for (const each of outputs) await noted(each, terminal)
+    await Promise.all(outputs)
     // A helper counts only if it failed, because that ended the others.
     const main = all.filter((task) => !isHelper(task) || hasFailed(task))
     progress.finish(main)
@@ -166,6 +170,11 @@ export async function follow(run: FollowRun): Promise<number> {
     connected.driver.teardown()
     await connected.close()
   }
+}
+
+/** A task that the master refused has never reached an agent. */
+function hasSandbox({ taskId, state }: TaskProgress): boolean {
+  return taskId !== undefined && state !== 'TASK_ERROR'
 }
 
 function hasFailed({ done, state }: TaskProgress): boolean {
