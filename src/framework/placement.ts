@@ -3,6 +3,7 @@
 import type { PortMapping } from '../../protocol/v1/container.ts'
 import type { Offer } from '../../protocol/v1/offer.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
+import { serviceReservation } from '../resources/service-storage.ts'
 
 /** The request of a task. `mem` and `disk` are in MB. */
 export interface Request {
@@ -72,7 +73,11 @@ export class Room {
   constructor(offer: Offer) {
     this.#offer = offer
     this.#role = offer.allocation_info?.role
-    for (const resource of offer.resources ?? []) {
+    const { resources = [] } = offer
+    // These come last, because the rules may keep a framework from using them.
+    const ofServices = resources.filter(serviceReservation)
+    const others = resources.filter((each) => !ofServices.includes(each))
+    for (const resource of [...others, ...ofServices]) {
       const { disk, revocable } = resource
       const name = NAMES.find((each) => each === resource.name)
       if (disk?.persistence !== undefined) this.#volumes.set(disk.persistence.id, resource)
@@ -81,7 +86,8 @@ export class Room {
         const piece = { resource, left: thousandths(resource.scalar?.value ?? 0) }
         const stock = (revocable === undefined ? this.#own : this.#lent)[name]
         stock.left += piece.left
-        if (revocable === undefined && isReserved(resource)) stock.pieces.unshift(piece)
+        const isFirst = isReserved(resource) && !ofServices.includes(resource)
+        if (revocable === undefined && isFirst) stock.pieces.unshift(piece)
         else stock.pieces.push(piece)
       }
     }

@@ -263,7 +263,50 @@ test('a login that may end its own frameworks may kill their tasks and rescind t
     await framework.call('SUPPRESS')
   }
   assert.is(await code('RESCIND_OFFERS', { all: true }), 'DENIED')
-  assert.is(await code('KILL_TASK', { task_id: { value: 'unknown' } }), 'DENIED')
+  const kill_task = { task_id: { value: 'unknown' } }
+  const { error } = await m.operateAs('shop', { type: 'KILL_TASK', kill_task })
+  assert.match(error.message, /may not teardown_frameworks for all principals: .*service restart/)
+  await m.stop()
+})
+
+test('a task gets the volume of a service only with the permission to remove that service', async () => {
+  const m = await secured({
+    teardown_frameworks: [{ principals: named('dev'), framework_principals: none }],
+  })
+  const agent_id = {
+    value: (await m.agent('a', [scalar('cpus', 4), scalar('mem', 1024), scalar('disk', 100)])).id,
+  }
+  const labels = { labels: [{ key: 'instance', value: 'db-0-0123abcd' }] }
+  const disk = {
+    ...scalar('disk', 10),
+    reservations: [{ type: 'DYNAMIC', role: 'services', labels }],
+  }
+  const mount = { container_path: 'data', mode: 'RW' }
+  const volume = { ...disk, disk: { persistence: { id: 'db-0-0123abcd-data' }, volume: mount } }
+  await m.operateAs('ops', {
+    type: 'RESERVE_RESOURCES',
+    reserve_resources: { agent_id, resources: [disk] },
+  })
+  await m.operateAs('ops', {
+    type: 'CREATE_VOLUMES',
+    create_volumes: { agent_id, volumes: [volume] },
+  })
+  const refusal = async (login: string) => {
+    const framework = await m.framework(
+      { id: { value: `run-${login}` }, role: 'services' },
+      { login },
+    )
+    const offer = await framework.offer()
+    await framework.accept(offer, [launch(task('t', offer, [scalar('cpus', 0.1), volume]))])
+    await m.world.settle()
+    await framework.call('TEARDOWN')
+    return framework.updates.find(({ state }: Document) => state === 'TASK_ERROR')?.message
+  }
+  assert.is(
+    await refusal('dev'),
+    'dev may not teardown_frameworks for all principals: the volume db-0-0123abcd-data belongs to a service.',
+  )
+  assert.is(await refusal('ops'), undefined)
   await m.stop()
 })
 

@@ -1,4 +1,5 @@
 /** The rules of the masters apply to services and jobs, in the name of the caller. */
+import type { Resource } from '../../protocol/v1/index.ts'
 import type { WorkCall } from '../../protocol/work.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'
@@ -13,9 +14,9 @@ const only = (field: string, ...values: string[]) => [
 const asWeb = { run_tasks: only('users', 'web') }
 
 /** Only the master has the rules. The scheduler's default user is root. */
-async function secured(acls: object) {
+async function secured(acls: object, resources?: string) {
   const master = { authenticate: true, acls: JSON.stringify(acls) }
-  const w = await WorkWorld.start({ agents: 1, master })
+  const w = await WorkWorld.start({ agents: 1, master, ...(resources && { resources }) })
   await w.until(async () => (await w.request('meseta.master.call', { type: 'GET_ACLS' }))?.get_acls)
   const call = (login: string | undefined, type: string, fields: object = {}, more = {}) =>
     w.call({ type, [type.toLowerCase()]: fields, ...more } as WorkCall, login)
@@ -66,7 +67,7 @@ const documents: ReadonlyArray<[rules: object, fields: object, refused: string |
   [
     { teardown_frameworks: only('framework_principals', 'dev') },
     { class: 'preferred' },
-    '.class: dev may not teardown_frameworks',
+    '.class: dev may not teardown_frameworks for all principals: it can end the tasks of others',
   ],
   [{ permissive: false }, { user: 'web' }, '.user: dev may not run_tasks web'],
 ]
@@ -136,7 +137,10 @@ test('a service belongs to its creator, also after a change by another login and
   await w.until(async () => (await w.call({ type: 'GET_SERVICES' })) !== undefined)
   const removal = (name: string) => refusal('dev', 'REMOVE_SERVICE', { name })
   assert.is(await removal('theirs'), 'service.theirs: dev may not teardown_frameworks ops.')
-  assert.is(await removal('old'), 'service.old: dev may not teardown_frameworks.')
+  assert.is(
+    await removal('old'),
+    'service.old: dev may not teardown_frameworks for all principals: it has no owner.',
+  )
   assert.is(await removal('mine'), undefined)
   await w.reaches('old', 'running')
   await w.stop()
@@ -157,9 +161,68 @@ test('a login sees the services, versions and jobs whose tasks it may see', asyn
     versions.map(({ number }: { number: number }) => number),
     [2],
   )
-  assert.match(await refusal('dev', 'GET_SERVICE', { name: 'db' }), 'may not view_tasks root')
+  for (const type of ['GET_SERVICE', 'GET_VERSIONS', 'GET_INSTANCES', 'GET_STORAGE', 'GET_JOB']) {
+    const name = type === 'GET_JOB' ? 'dump' : 'db'
+    const [hidden, absent] = [
+      await refusal('dev', type, { name }),
+      await refusal('dev', type, { name: 'x' }),
+    ]
+    assert.is(hidden, absent.replace(/\bx\b/, name), type)
+  }
+  assert.is(await apply('dev', { service: { db: idle() } }), 'dev may not change the service db.')
   await w.stop()
 })
+
+for (const [disk, resources] of [
+  ['an unreserved', 'cpus:4;mem:1024;disk:1000'],
+  ['a statically reserved', 'cpus:4;mem:1024;disk(services):1000'],
+] as const) {
+  test(`the data of a service on ${disk} disk is guarded like the service`, async () => {
+    const rules = { teardown_frameworks: only('framework_principals', 'dev') }
+    const { w, apply, call, refusal } = await secured(rules, resources)
+    const operate = async (login: string, type: string, fields: object) =>
+      w.request('meseta.master.call', { type, [type.toLowerCase()]: fields }, login)
+    for (const [login, name] of [
+      ['boss', 'db'],
+      ['dev', 'own'],
+    ] as const) {
+      await apply(login, { service: { [name]: idle({ count: 1, storage: 10 }) } })
+      await w.reaches(name, 'running')
+      await call(login, 'REMOVE_SERVICE', { name })
+      await w.until(async () => w.running().length === 0)
+    }
+    const [agent] = (await operate('dev', 'GET_AGENTS', {})).get_agents.agents
+    const [agent_id, total] = [agent.agent_info.id, agent.total_resources as Resource[]]
+    const volumeOf = (name: string) =>
+      total.find(({ disk }) => disk?.persistence?.id.startsWith(name))!
+    const volume = volumeOf('db')
+    const cpus = total.find(
+      ({ name, reservations }) => name === 'cpus' && reservations?.[0]?.principal === 'boss',
+    )
+    const persistence = { id: volume.disk?.persistence?.id, principal: 'dev' }
+    for (const [type, fields] of Object.entries({
+      DESTROY_VOLUMES: { volumes: [{ ...volume, disk: { ...volume.disk, persistence } }] },
+      SHRINK_VOLUME: { volume, subtract: { value: 1 } },
+      UNRESERVE_RESOURCES: { resources: [cpus] },
+    })) {
+      const { error } = await operate('dev', type, { agent_id, ...fields })
+      assert.match(
+        error?.message,
+        /dev may not teardown_frameworks boss: .* belongs to a service/,
+        type,
+      )
+    }
+    const takeOver = { service: { db: idle({ storage: 10 }) } }
+    assert.match(await apply('dev', takeOver), 'may not teardown_frameworks boss')
+    assert.match(await refusal('dev', 'FORGET_STORAGE', { name: 'db' }), 'teardown_frameworks boss')
+
+    assert.is(await refusal('dev', 'FORGET_STORAGE', { name: 'own' }), undefined)
+    const destroy = { agent_id, volumes: [volumeOf('own')] }
+    assert.is((await operate('dev', 'DESTROY_VOLUMES', destroy)).error, undefined)
+    assert.is(await apply('boss', takeOver), undefined)
+    await w.stop()
+  })
+}
 
 test('a node speaks for its clients, and a client for itself alone', async () => {
   const { w, call } = await secured(asWeb)

@@ -69,6 +69,7 @@ const httpLogins = ['anonymous', 'screen', ...restricted, 'operator']
 
 let brokers: NatsCluster
 let gateway = ''
+let devConfig = ''
 let target: table.Target
 const nodes: Running[] = []
 const connections = new Map<string, NatsConnection>()
@@ -79,6 +80,7 @@ test.before(async () => {
   const cluster = { cluster: 'meseta', directory, masters: ['m1'], agents: ['a1'] }
   const { credentials, config } = makeSecurity(cluster, port)
   const authority = dirname(credentials)
+  devConfig = join(credentials, 'dev.toml')
   for (const login of [...restricted, loginOfRole.executor, loginOfRole.framework]) {
     const role = brokerLogins.get(login) as Role
     const { code, stderr } = await meseta(['security', 'issue', role, login, '--dir', authority])
@@ -443,6 +445,19 @@ for (const [what, rows] of Object.entries(routeTables)) {
     findings.assertNone()
   })
 }
+
+test('a restricted login hears why its run is refused, and names a user for its services and jobs', async () => {
+  const asDev = (line: string) =>
+    meseta(line.replace('run', `run --config ${devConfig}`).split(' '))
+  const refused = await asDev('run --user root -- true')
+  assert.is(refused.code, 5, refused.stderr)
+  assert.match(refused.stderr, 'dev may not run_tasks root')
+  for (const kind of ['service', 'job']) {
+    assert.match((await asDev(`${kind} run --user db mine -- true`)).stderr, 'may not run_tasks db')
+    const { code, stderr } = await asDev(`${kind} run --user dev mine -- true`)
+    assert.is(code, 0, stderr)
+  }
+})
 
 // Last, because the nodes receive these messages too.
 test('the broker passes on only the messages that a role needs', async () => {

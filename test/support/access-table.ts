@@ -16,7 +16,7 @@ export const name = 'ledger'
  * nothing   every operator may send it, and it does not show tasks
  * hide      the answer leaves out the tasks that the caller may not see
  * deny      a rule refuses it
- * user      it runs something as another user, so `run_tasks` refuses it too
+ * user      it runs or ends something as another user, so `run_tasks` refuses it too
  *
  * With `hide or`, a login that may not see the object is told that it does not exist.
  */
@@ -116,7 +116,7 @@ export const agentCallRows: Calls = {
   GET_METRICS: ['reads', 'nothing'],
   GET_AGENT: ['reads', 'nothing'],
   GET_FRAMEWORKS: ['reads', 'nothing'],
-  GET_EXECUTORS: ['reads', 'nothing'],
+  GET_EXECUTORS: ['reads', 'hide'],
   GET_OPERATIONS: ['reads', 'nothing'],
   GET_STATE: ['reads', 'hide'],
   GET_TASKS: ['reads', 'hide'],
@@ -127,16 +127,16 @@ export const agentCallRows: Calls = {
   FOLLOW_FILE: ['reads', 'deny', file],
   OPEN_SESSION: ['changes', 'user', inTask('shell', { command })],
   // It discards the output that comes before its offsets.
-  READ_SESSION: ['changes', 'deny', inTask('shell', { stdout: 0, stderr: 0 })],
+  READ_SESSION: ['changes', 'user', inTask('shell', { stdout: 0, stderr: 0 })],
   WRITE_SESSION: ['changes', 'user', inTask('shell', { close: true })],
   LAUNCH_CONTAINER: ['changes', 'user', () => ({ container_id: id('alone'), command })],
   WAIT_CONTAINER: ['changes', 'deny', () => ({ container_id: id('alone') })],
-  KILL_CONTAINER: ['changes', 'deny', () => ({ container_id: id('alone') })],
-  REMOVE_CONTAINER: ['changes', 'deny', () => ({ container_id: id('alone') })],
+  KILL_CONTAINER: ['changes', 'user', () => ({ container_id: id('alone') })],
+  REMOVE_CONTAINER: ['changes', 'user', () => ({ container_id: id('alone') })],
   LAUNCH_NESTED_CONTAINER: ['changes', 'user', inTask('nested', { command })],
   WAIT_NESTED_CONTAINER: ['changes', 'deny', inTask('nested')],
-  KILL_NESTED_CONTAINER: ['changes', 'deny', inTask('nested')],
-  REMOVE_NESTED_CONTAINER: ['changes', 'deny', inTask('nested')],
+  KILL_NESTED_CONTAINER: ['changes', 'user', inTask('nested')],
+  REMOVE_NESTED_CONTAINER: ['changes', 'user', inTask('nested')],
   PRUNE_IMAGES: ['changes', 'deny'],
 }
 
@@ -157,7 +157,11 @@ export const httpAgentCallRows: Calls = {
   SET_LOGGING_LEVEL: ['changes', 'deny', level],
   GET_RESOURCE_PROVIDERS: ['reads', 'nothing'],
   LAUNCH_NESTED_CONTAINER_SESSION: ['changes', 'user', inTask('session', { command })],
-  ATTACH_CONTAINER_OUTPUT: ['reads', 'deny', ({ container }) => ({ container_id: id(container) })],
+  ATTACH_CONTAINER_OUTPUT: [
+    'reads',
+    'hide or deny',
+    ({ container }) => ({ container_id: id(container) }),
+  ],
 }
 
 /** No agent has room for it. */
@@ -171,11 +175,11 @@ export const workCallRows: Calls = {
   GET_ROUTES: ['reads', 'nothing'],
   GET_SERVICES: ['reads', 'hide'],
   GET_JOBS: ['reads', 'hide'],
-  GET_SERVICE: ['reads', 'deny', named()],
-  GET_VERSIONS: ['reads', 'deny', named()],
-  GET_INSTANCES: ['reads', 'deny', named()],
-  GET_STORAGE: ['reads', 'deny', named()],
-  GET_JOB: ['reads', 'deny', named()],
+  GET_SERVICE: ['reads', 'hide', named({ name: confidential })],
+  GET_VERSIONS: ['reads', 'hide or deny', named()],
+  GET_INSTANCES: ['reads', 'hide', named({ name: confidential })],
+  GET_STORAGE: ['reads', 'hide or deny', named()],
+  GET_JOB: ['reads', 'hide', named({ name: confidential })],
   APPLY_WORK: ['changes', 'user', () => ({ work: { job: { fresh: unplaceable } } })],
   RETRY_SERVICE: ['changes', 'user', named()],
   SCALE_SERVICE: ['changes', 'user', named({ count: 2 })],
@@ -312,24 +316,24 @@ export const marathonRouteRows: readonly RouteRow[] = [
   ['GET /groups', 'reads', 'hide'],
   ['GET /groups/apps', 'reads', 'hide'],
   ['GET /tasks', 'reads', 'hide'],
-  [`GET /apps/${name}`, 'reads', 'deny'],
-  [`GET /apps/${name}/tasks`, 'reads', 'deny'],
-  [`GET /apps/${name}/versions`, 'reads', 'deny'],
-  [`GET /apps/${name}/versions/2020-01-01T00:00:00.000Z`, 'reads', 'deny'],
+  [`GET /apps/${confidential}`, 'reads', 'hide'],
+  [`GET /apps/${confidential}/tasks`, 'reads', 'hide'],
+  [`GET /apps/${name}/versions`, 'reads', 'hide or deny'],
+  [`GET /apps/${name}/versions/2020-01-01T00:00:00.000Z`, 'reads', 'hide or deny'],
   ['POST /apps', 'changes', 'user', fresh],
   ['PUT /apps', 'changes', 'user', [changed]],
-  ['PATCH /apps', 'changes', 'user', [changed]],
+  ['PATCH /apps', 'changes', 'hide or user', [changed]],
   [`PUT /apps/${name}`, 'changes', 'user', changed],
-  [`PATCH /apps/${name}`, 'changes', 'user', { instances: 3 }],
-  [`POST /apps/${name}/restart`, 'changes', 'user'],
-  [`DELETE /queue/${name}/delay`, 'changes', 'user'],
+  [`PATCH /apps/${name}`, 'changes', 'hide or user', { instances: 3 }],
+  [`POST /apps/${name}/restart`, 'changes', 'hide or user'],
+  [`DELETE /queue/${name}/delay`, 'changes', 'hide or user'],
   [`DELETE /deployments/${name}.2`, 'changes', 'hide or user'],
   ['POST /groups', 'changes', 'user', { id: '/team', apps: [fresh] }],
   ['PUT /groups/team', 'changes', 'user', { apps: [fresh] }],
   ['DELETE /groups/books', 'changes', 'hide or deny'],
-  [`DELETE /apps/${name}`, 'changes', 'deny'],
-  [`DELETE /apps/${confidential}/tasks`, 'kills', 'deny'],
-  [`DELETE /apps/${confidential}/tasks/{task}`, 'kills', 'deny'],
+  [`DELETE /apps/${name}`, 'changes', 'hide or deny'],
+  [`DELETE /apps/${confidential}/tasks`, 'kills', 'hide or deny'],
+  [`DELETE /apps/${confidential}/tasks/{task}`, 'kills', 'hide or deny'],
   ['POST /tasks/delete', 'kills', 'hide or deny', { ids: ['{task}'] }],
 ]
 
@@ -351,9 +355,9 @@ export const pageRouteRows: readonly RouteRow[] = [
   ['GET /live?at=/frameworks/{framework}', 'reads', 'hide'],
   ['GET /live?at=/tasks', 'reads', 'hide'],
   ['GET /live?at=/services', 'reads', 'hide'],
-  [`GET /live?at=/services/${name}`, 'reads', 'deny'],
+  [`GET /live?at=/services/${name}`, 'reads', 'hide or deny'],
   ['GET /live?at=/jobs', 'reads', 'hide'],
-  [`GET /live?at=/jobs/${name}`, 'reads', 'deny'],
+  [`GET /live?at=/jobs/${name}`, 'reads', 'hide or deny'],
   ['GET /live?at=/offers', 'reads', 'nothing'],
   ['GET /live?at=/roles', 'reads', 'nothing'],
   ['GET /live?at=/maintenance', 'reads', 'deny'],

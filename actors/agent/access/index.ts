@@ -3,20 +3,22 @@
  * users: those that the containers run as.
  */
 import { containerName } from '../../../protocol/container-names.ts'
-import type { Failure } from '../../../protocol/errors.ts'
+import { type Failure, failure } from '../../../protocol/errors.ts'
 import type { AgentCall } from '../../../protocol/operator.ts'
 import type { CommandInfo } from '../../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../../protocol/v1/container.ts'
 import type { ContainerId } from '../../../protocol/v1/ids.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import {
+  actions,
+  decide,
   type Permission,
   permissionsForContainer,
   refusalOf,
 } from '../../../src/security/acl/index.ts'
 import { containerOf } from '../operator/find-container.ts'
 import type { AgentState } from '../state.ts'
-import { askerOf, userAt } from './users.ts'
+import { askerOf, userAt, userOfContainer } from './users.ts'
 
 export { onlyVisible } from './lists.ts'
 
@@ -30,11 +32,14 @@ export function admit(
   principal: string | undefined,
   cx: Context,
 ): Failure | undefined {
-  const permissions = requiredPermissions(state, call)
-  const refusal = refusalOf(state, askerOf(principal), permissions, cx)
+  const permissions = requiredPermissions(state, call, principal)
+  const denial = refusalOf(state, askerOf(principal), permissions, cx)
+  // Rules for some users refuse an unknown one, but the real cause is that the object is missing.
+  const ofUsers = permissions.filter(([action]) => actions.get(action) === 'users')
+  const isUnknown = ofUsers.some(([, user]) => user === undefined)
+  const refusal = denial !== undefined && isUnknown ? notFound(call) : denial
   if (changing.test(call.type)) {
     const by = principal === undefined ? {} : { by: principal }
-    const ofUsers = permissions.filter(([action]) => action !== 'mount_host_paths')
     const users = [...new Set(ofUsers.map(([, user]) => user))].join(', ')
     const refused = refusal === undefined ? {} : { refused: refusal.code }
     cx.log('info', 'operator call', {
@@ -65,13 +70,21 @@ function containerIn(call: AgentCall): string {
   return container_id === undefined ? '' : containerName(container_id)
 }
 
-function requiredPermissions(state: AgentState, call: AgentCall): Permission[] {
+function notFound(call: AgentCall): Failure {
+  const { path } = fieldsOf(call)
+  const what =
+    path === undefined ? { kind: 'container', id: containerIn(call) } : { kind: 'file', id: path }
+  return failure('NOT_FOUND', what)
+}
+
+function requiredPermissions(
+  state: AgentState,
+  call: AgentCall,
+  principal: string | undefined,
+): Permission[] {
   const { path = '', container_id, command, container } = fieldsOf(call)
   const { parent } = container_id ?? {}
-  const userOf = (id: ContainerId | undefined) => {
-    const found = id && containerOf(state, id)
-    return found && (found.command?.user || found.context.framework.user)
-  }
+  const userOf = (id: ContainerId | undefined) => id && userOfContainer(state, id)
   const kind = parent === undefined ? 'standalone' : 'nested'
   const above = userOf(parent)
   const own = command?.user || above
@@ -109,8 +122,16 @@ function requiredPermissions(state: AgentState, call: AgentCall): Permission[] {
     case 'WAIT_NESTED_CONTAINER':
       return [[`wait_${kind}_containers`, above ?? userOf(container_id)]]
     case 'KILL_CONTAINER':
-    case 'KILL_NESTED_CONTAINER':
-      return [[`kill_${kind}_containers`, above ?? userOf(container_id)]]
+    case 'KILL_NESTED_CONTAINER': {
+      const kill = [`kill_${kind}_containers`, above ?? userOf(container_id)] as const
+      const framework = container_id && containerOf(state, container_id)?.executor?.framework.info
+      if (framework === undefined || principal === undefined || framework.principal === principal)
+        return [kill]
+      // It ends a task, so without a rule of its own it needs what the masters require for that.
+      return decide(state.access.acls, principal, ...kill) === undefined
+        ? [kill, ['teardown_frameworks', framework.principal, 'the container is that of a task']]
+        : [kill]
+    }
     case 'REMOVE_CONTAINER':
     case 'REMOVE_NESTED_CONTAINER':
       return [[`remove_${kind}_containers`, above ?? userOf(container_id)]]

@@ -1,14 +1,16 @@
 /** Removes the entries of lists that their caller may not see. */
 import type { ExecutorInfo } from '../../../protocol/v1/command.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/framework.ts'
+import type { ContainerId } from '../../../protocol/v1/ids.ts'
 import { type Action, mayOf } from '../../../src/security/acl/index.ts'
 import type { AgentState } from '../state.ts'
-import { askerOf, userOfFramework } from './users.ts'
+import { askerOf, userOfContainer, userOfFramework } from './users.ts'
 
 /** An entry of any of the lists. */
 interface Entry {
   readonly user?: string
   readonly framework_id?: { readonly value: string }
+  readonly container_id?: ContainerId
   readonly executor_info?: ExecutorInfo
   readonly framework_info?: FrameworkInfo
 }
@@ -31,11 +33,13 @@ export function onlyVisible(
   if (acls.permissive !== false && !lists.some(([, action]) => acls.rules.has(action)))
     return document
   const may = mayOf(state, askerOf(principal))
-  const userOf = ({ user, framework_id, executor_info, framework_info }: Entry) =>
-    user ||
-    framework_info?.user ||
-    executor_info?.command?.user ||
-    userOfFramework(state, (framework_id ?? executor_info?.framework_id)?.value)
+  const userOf = ({ user, container_id, framework_id, executor_info, framework_info }: Entry) =>
+    container_id !== undefined
+      ? userOfContainer(state, container_id)
+      : user ||
+        framework_info?.user ||
+        executor_info?.command?.user ||
+        userOfFramework(state, (framework_id ?? executor_info?.framework_id)?.value)
   const shown = (value: unknown, name: string): unknown => {
     const [, action] = lists.find(([end]) => name.endsWith(end)) ?? []
     if (Array.isArray(value))

@@ -1,6 +1,9 @@
 /** The users that tasks on an agent run, or ran, as. */
+import type { ContainerId } from '../../../protocol/v1/ids.ts'
 import type { Asker } from '../../../src/security/acl/index.ts'
 import { locateIn } from '../operator/files.ts'
+import { completedTaskIn, executorOf, taskOf } from '../operator/find-container.ts'
+import { launchedOf } from '../operator/launched/lifecycle.ts'
 import type { AgentState } from '../state.ts'
 
 /** Only operators reach an agent, because brokers keep frameworks away from it. */
@@ -13,6 +16,20 @@ export function userOfFramework(state: AgentState, id: string | undefined): stri
   const { frameworks, completedFrameworks } = state
   const past = completedFrameworks.findLast((info) => info.id?.value === id)
   return (frameworks.get(id ?? '')?.info ?? past)?.user
+}
+
+/** The user of a container, even if it has ended; undefined if the agent does not know it. */
+export function userOfContainer(state: AgentState, id: ContainerId): string | undefined {
+  const { record } = launchedOf(state, id) ?? {}
+  if (record !== undefined) return record.task.command?.user || record.framework.user
+  const executor = executorOf(state, id)
+  const task = executor && taskOf(executor, id)
+  if (executor !== undefined && (id.parent === undefined || task !== undefined))
+    return (task?.info.command ?? executor.info.command)?.user || executor.framework.info.user
+  const past = completedTaskIn(state, id)
+  if (past === undefined) return undefined
+  const command = past.info.command ?? past.info.executor?.command
+  return command?.user || userOfFramework(state, past.framework)
 }
 
 /** The user who owns the sandbox that a path leads to, after any `..` in it. */

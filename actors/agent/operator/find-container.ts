@@ -18,7 +18,13 @@ import {
 } from '../../executor/index.ts'
 import { runPaths } from '../disk/paths.ts'
 import { isLive } from '../phases.ts'
-import { type AgentState, type AgentTask, type Executor, executorsOf } from '../state.ts'
+import {
+  type AgentState,
+  type AgentTask,
+  type CompletedTask,
+  type Executor,
+  executorsOf,
+} from '../state.ts'
 import { executorContext, idsOf } from '../tasks/executors.ts'
 import { contextOfLaunched, hasEnded, launchedOf } from './launched/lifecycle.ts'
 
@@ -78,6 +84,18 @@ export function taskOf(
   if (parent === undefined) return command ? all[0] : undefined
   const isIn = ({ container_status }: TaskStatus) => container_status?.container_id?.value === value
   return all.find(({ statuses }) => statuses.some(isIn))
+}
+
+/** The ended task that ran in a container. */
+export function completedTaskIn(
+  { completedTasks }: AgentState,
+  id: ContainerId,
+): CompletedTask | undefined {
+  const isIn = ({ container_status }: TaskStatus) => {
+    const own = container_status?.container_id
+    return own?.value === id.value && own.parent?.value === id.parent?.value
+  }
+  return completedTasks.findLast(({ statuses }) => statuses.some(isIn))
 }
 
 export function parentOf(state: AgentState, id: ContainerId) {

@@ -1,5 +1,5 @@
 /**
- * Tasks whose user is not permitted for the framework end as TASK_ERROR, before any other check.
+ * Tasks that need a permission that the framework lacks end as TASK_ERROR, before any other check.
  */
 import type { OfferOperation, TaskInfo, TaskStatusReason } from '../../../protocol/v1/index.ts'
 import { sendStatus } from '../books/events.ts'
@@ -8,6 +8,7 @@ import { countRefusal } from '../books/tasks.ts'
 import type { Acceptance } from '../offers/accept-state.ts'
 import { askerOf, refusalOf } from './index.ts'
 import { permissionsForTask } from './permissions.ts'
+import { permissionsForServiceStorage } from './service-storage.ts'
 
 /** The operation without refused tasks. A group is launched as a whole or not at all. */
 export function permittedLaunch(acceptance: Acceptance, operation: OfferOperation): OfferOperation {
@@ -29,8 +30,13 @@ export function permittedLaunch(acceptance: Acceptance, operation: OfferOperatio
   return { type: 'UNKNOWN' }
 }
 
-function refused({ state, framework, cx }: Acceptance, task: TaskInfo): string | undefined {
-  return refusalOf(state, askerOf(framework), permissionsForTask(framework, task), cx)?.message
+function refused({ state, framework, agent, cx }: Acceptance, task: TaskInfo): string | undefined {
+  const resources = [...(task.resources ?? []), ...(task.executor?.resources ?? [])]
+  const permissions = [
+    ...permissionsForTask(framework, task),
+    ...permissionsForServiceStorage(resources, agent, framework.info.principal),
+  ]
+  return refusalOf(state, askerOf(framework), permissions, cx)?.message
 }
 
 function tell(

@@ -4,7 +4,7 @@ import type { Call } from '../../../protocol/scheduler.ts'
 import type { OfferOperation, Resource, TaskInfo } from '../../../protocol/v1/index.ts'
 import { reservationRole, topReservation, upgrade } from '../../../src/resources/index.ts'
 import { permissionsForContainer } from '../../../src/security/acl/index.ts'
-import type { Framework, MasterState } from '../books/state.ts'
+import type { Agent, Framework, MasterState } from '../books/state.ts'
 import { rolesOf } from '../frameworks/validation.ts'
 import { ownersOf } from '../operator/kill.ts'
 import { selectOffers } from '../operator/offers.ts'
@@ -12,6 +12,7 @@ import { operationOf } from '../operator/resource-calls.ts'
 import { weightRole } from '../operator/weights.ts'
 import type { Permission } from './index.ts'
 import { permissionsForReservation } from './reservations.ts'
+import { permissionsForServiceStorage, resourcesOfOperation } from './service-storage.ts'
 
 export function permissionsForSubscription(info: Framework['info']): Permission[] {
   return rolesOf(info).map((role) => ['register_frameworks', role])
@@ -58,7 +59,7 @@ export function permissionsForOtherPrincipal(framework: Framework, call: Call): 
 }
 
 /** The permissions that an operation on resources requires. */
-export function permissionsForOperation(operation: OfferOperation): Permission[] {
+function permissionsForOperation(operation: OfferOperation): Permission[] {
   const { reserve, unreserve, create, destroy, grow_volume, shrink_volume } = operation
   const each = (
     list: readonly Resource[] = [],
@@ -71,6 +72,18 @@ export function permissionsForOperation(operation: OfferOperation): Permission[]
     ...each(create?.volumes, (one) => ['create_volumes', reservationRole(one)]),
     ...each(destroy?.volumes, (one) => ['destroy_volumes', one.disk?.persistence?.principal]),
     ...each(resized, (one) => ['resize_volumes', reservationRole(one)]),
+  ]
+}
+
+/** The same, with those for the resources of services. */
+export function permissionsForOperationOn(
+  agent: Agent | undefined,
+  operation: OfferOperation,
+  principal: string | undefined,
+): Permission[] {
+  return [
+    ...permissionsForOperation(operation),
+    ...permissionsForServiceStorage(resourcesOfOperation(operation), agent, principal),
   ]
 }
 
@@ -89,7 +102,7 @@ export function requiredPermissions(
     case 'TEARDOWN':
       return permissionsForFrameworks([state.frameworks.get(call.teardown.framework_id.value)])
     case 'KILL_TASK':
-      return permissionsForFrameworks(ownersOf(state, call.kill_task))
+      return permissionsForFrameworks(ownersOf(state, call.kill_task), taskWithoutPrincipal)
     case 'RESCIND_OFFERS': {
       const offers = selectOffers(state, call.rescind_offers)
       return permissionsForFrameworks(
@@ -110,8 +123,10 @@ export function requiredPermissions(
     case 'CREATE_VOLUMES':
     case 'DESTROY_VOLUMES':
     case 'GROW_VOLUME':
-    case 'SHRINK_VOLUME':
-      return permissionsForOperation(operationOf(call).operation)
+    case 'SHRINK_VOLUME': {
+      const { agentId, operation } = operationOf(call)
+      return permissionsForOperationOn(state.agents.get(agentId), operation, caller)
+    }
     case 'DRAIN_AGENT':
       return [['drain_agents', undefined]]
     case 'DEACTIVATE_AGENT':
@@ -135,12 +150,23 @@ export function requiredPermissions(
   }
 }
 
+const frameworkWithoutPrincipal = 'the framework has no principal, or does not exist'
+const taskWithoutPrincipal =
+  'the task is unknown, or its framework has no principal, like that of all services and jobs. To end tasks of your own, use "meseta service restart" or "meseta job stop"'
+
 /**
  * To interfere with frameworks. If there are none, only a rule for all frameworks permits the call,
  * so that its answer tells others nothing.
  */
-function permissionsForFrameworks(frameworks: readonly (Framework | undefined)[]): Permission[] {
+function permissionsForFrameworks(
+  frameworks: readonly (Framework | undefined)[],
+  reason = frameworkWithoutPrincipal,
+): Permission[] {
   const principals = new Set(frameworks.map((framework) => framework?.info.principal))
   if (principals.size === 0) principals.add(undefined)
-  return [...principals].map((principal) => ['teardown_frameworks', principal])
+  return [...principals].map((principal) =>
+    principal === undefined
+      ? ['teardown_frameworks', principal, reason]
+      : ['teardown_frameworks', principal],
+  )
 }

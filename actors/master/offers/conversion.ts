@@ -29,7 +29,7 @@ import {
 } from '../../../src/resources/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { askerOf, refusalOf } from '../access/index.ts'
-import { permissionsForOperation } from '../access/permissions.ts'
+import { permissionsForOperationOn } from '../access/permissions.ts'
 import { rescindOffers } from '../books/offers.ts'
 import { expectTotal } from '../books/reports.ts'
 import { usedOnAgent } from '../books/shares.ts'
@@ -70,7 +70,12 @@ function carryOut(acceptance: Acceptance, operation: OfferOperation): string | u
     operationIdProblem(agent, framework, operation) ??
     problemOf(operation, contextOf(agent, framework)) ??
     foreignRoleProblem(operation, role) ??
-    refusalOf(state, askerOf(framework), permissionsForOperation(operation), cx)?.message
+    refusalOf(
+      state,
+      askerOf(framework),
+      permissionsForOperationOn(agent, operation, framework.info.principal),
+      cx,
+    )?.message
   if (problem !== undefined) return problem
   const plain = unallocatedOperation(operation)
   const left = applyOperation(remaining, plain)

@@ -4,7 +4,7 @@
  * login. A service or job belongs to the login that created it, as a framework does.
  */
 import { decode, encode } from '../../../protocol/codec.ts'
-import { type Failure, fail } from '../../../protocol/errors.ts'
+import { type Failure, fail, failure } from '../../../protocol/errors.ts'
 import type { Reply } from '../../../protocol/message.ts'
 import { GetAcls } from '../../../protocol/operator.ts'
 import { err, ok } from '../../../protocol/result.ts'
@@ -51,6 +51,9 @@ export interface ExistingWorkload {
 /** A permission, and the field of a document that needs it. */
 type Need = readonly [permission: Permission, field?: string]
 
+/** What a call needs for a subject, such as `job.backup`, and the subject if it exists. */
+type SubjectNeeds = readonly [subject: string, needs: Need[], present?: ExistingWorkload]
+
 export function masterAcls(cx: Context): MasterAcls {
   const { cluster } = cx
   return new MasterAcls(
@@ -74,15 +77,26 @@ export function refusalOfCall(
   call: WorkCall,
 ): Failure | undefined {
   const [guarded, asker] = asked(caller)
-  for (const [subject, needs] of needsOfCall(state, caller, call)) {
+  for (const [subject, needs, present] of needsOfCall(state, caller, call)) {
     for (const [permission, field] of needs) {
       const refusal = refusalOf(guarded, asker, [permission], state.cx)
       if (refusal === undefined) continue
+      if (present !== undefined && !maySee(caller, present))
+        return hiddenRefusal(caller, call, subject)
       const place = field === undefined ? subject : `${subject}.${field}`
       return { ...refusal, message: `${place}: ${refusal.message}` }
     }
   }
   return undefined
+}
+
+/** Names neither the user nor the owner of a service or job that lists hide from the caller. */
+function hiddenRefusal({ principal }: Caller, call: WorkCall, subject: string): Failure {
+  const [kind = '', ...name] = subject.split('.')
+  const id = name.join('.')
+  return call.type.startsWith('GET_')
+    ? failure('NOT_FOUND', { kind, id })
+    : failure('DENIED', { principal, action: `change the ${kind} ${id}` })
 }
 
 /** Whether the caller may read a service or job. Undefined is a caller without a login. */
@@ -110,11 +124,7 @@ export function existingJob(job: { owner?: string; document: JobDocument }): Exi
 }
 
 /** The permissions of a call, by service or job, as in `job.backup`. */
-function needsOfCall(
-  state: SchedulerState,
-  caller: Caller,
-  call: WorkCall,
-): Array<[string, Need[]]> {
+function needsOfCall(state: SchedulerState, caller: Caller, call: WorkCall): SubjectNeeds[] {
   const toRun = (...tasks: readonly GuardedFields[]) =>
     tasks.flatMap((each) => toLaunch(state, caller, each))
   const toStart = (present: ExistingWorkload) => [
@@ -130,19 +140,33 @@ function needsOfCall(
   const service = (
     { name }: { readonly name: string },
     needs: (present: ExistingWorkload, workload: ServiceWorkload) => Need[],
-  ): Array<[string, Need[]]> => {
+  ): SubjectNeeds[] => {
     const workload = serviceOf(name)
-    return [
-      [`service.${name}`, workload === undefined ? [] : needs(existingService(workload), workload)],
-    ]
+    if (workload === undefined) return []
+    const present = existingService(workload)
+    return [[`service.${name}`, needs(present, workload), present]]
   }
   const job = (
     { name }: { readonly name: string },
     needs: (present: ExistingWorkload) => Need[],
-  ): Array<[string, Need[]]> => {
+  ): SubjectNeeds[] => {
     const workload = jobOf(state, name)
-    return [[`job.${name}`, workload === undefined ? [] : needs(existingJob(workload.document))]]
+    if (workload === undefined) return []
+    const present = existingJob(workload.document)
+    return [[`job.${name}`, needs(present), present]]
   }
+  const storage = (
+    name: string,
+    bindings = state.retainedVolumes.get(name) ?? {},
+  ): SubjectNeeds => [
+    `service.${name}`,
+    Object.values(bindings)
+      .filter(({ owner }) => owner !== caller.principal)
+      .map(({ owner }) => [
+        ['teardown_frameworks', owner, 'the data belongs to another login'],
+        'storage',
+      ]),
+  ]
   switch (call.type) {
     case 'APPLY_WORK': {
       const given = documents.read(call.apply_work.work)
@@ -150,11 +174,13 @@ function needsOfCall(
       if (!given.ok) return []
       // The new tasks inherit the data, the routes and the pending runs of the old ones.
       const replace = (present: ExistingWorkload) =>
-        present.owner === caller.principal ? [] : toStart(present)
+        present.owner === caller.principal ? [] : [...read(present), ...toStart(present)]
       return Object.entries({ service, job }).flatMap(([kind, existing]) =>
         Object.entries<GuardedFields>(given.value[kind as 'service' | 'job']).flatMap(
-          ([name, document]): Array<[string, Need[]]> => [
+          ([name, document]): SubjectNeeds[] => [
             ...existing({ name }, replace),
+            // A new service takes over the data that a removed one with its name has left.
+            ...(kind === 'service' ? [storage(name)] : []),
             [`${kind}.${name}`, toRun(document)],
           ],
         ),
@@ -197,12 +223,15 @@ function needsOfCall(
       return service(call.share_traffic, stop)
     case 'REMOVE_SERVICE':
       return service(call.remove_service, stop)
-    case 'FORGET_STORAGE':
-      // The scheduler creates volumes without a principal.
-      return [
-        ...service(call.forget_storage, stop),
-        [`service.${call.forget_storage.name}`, [[['destroy_volumes', undefined], 'storage']]],
-      ]
+    case 'FORGET_STORAGE': {
+      const { name } = call.forget_storage
+      const bindings = serviceOf(name)?.document.homes ?? state.retainedVolumes.get(name) ?? {}
+      const creators = Object.values(bindings).map(({ owner }) => owner)
+      if (creators.length === 0) creators.push(undefined)
+      // The masters check the same when the caller goes on to destroy the volumes.
+      const toDestroy = creators.map((owner): Need => [['destroy_volumes', owner], 'storage'])
+      return [...service({ name }, stop), storage(name, bindings), [`service.${name}`, toDestroy]]
+    }
     case 'GET_JOB':
       return job(call.get_job, read)
     case 'START_JOB':
@@ -221,7 +250,14 @@ function toRead({ principal, defaultUser }: Caller, { owner, tasks }: ExistingWo
 }
 
 function toStop({ principal }: Caller, { owner }: ExistingWorkload): Need[] {
-  return owner === principal ? [] : [[['teardown_frameworks', owner]]]
+  if (owner === principal) return []
+  return [
+    [
+      owner === undefined
+        ? ['teardown_frameworks', owner, 'it has no owner']
+        : ['teardown_frameworks', owner],
+    ],
+  ]
 }
 
 function toLaunch({ roles }: SchedulerState, caller: Caller, wanted: GuardedFields): Need[] {
@@ -237,15 +273,17 @@ function toLaunch({ roles }: SchedulerState, caller: Caller, wanted: GuardedFiel
     needs.push([['create_volumes', roles.storage], 'storage'])
   }
   // It preempts the tasks of any other service or job.
-  if (wanted.class === 'preferred') needs.push([['teardown_frameworks', undefined], 'class'])
+  if (wanted.class === 'preferred')
+    needs.push([['teardown_frameworks', undefined, 'it can end the tasks of others'], 'class'])
   return needs
 }
 
 /** The agent mounts any path with the rights of root. So without a rule for the path, it takes those. */
 function toMount({ acls, principal }: Caller, volume: string): Permission {
   const permission = permissionForHostPath(volume.slice(0, volume.indexOf(':')))
+  const [action, path] = permission
   const isOpen = acls.permissive !== false || !acls.rules.has('mount_host_paths')
-  return isOpen && decide(acls, principal, ...permission) === undefined
+  return isOpen && decide(acls, principal, action, path) === undefined
     ? ['run_tasks', 'root']
     : permission
 }

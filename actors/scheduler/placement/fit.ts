@@ -102,13 +102,14 @@ export class RemainingOffer {
     random,
     binding,
     newBindingId,
+    owner,
     isSpare,
   }: PlacementRequest): Placement {
     this.used = true
     const bound =
       template.storage === undefined
         ? undefined
-        : bindVolumes(template, binding, this.offer, this.#room, newBindingId)
+        : bindVolumes(template, binding, this.offer, this.#room, newBindingId, owner)
     const resources = [...(bound?.resources ?? this.#room.take(amountsOf(template, isSpare)))]
     const wanted = Object.entries(hostPorts(template.ports))
     const ports: Record<string, number> = {}
@@ -212,6 +213,8 @@ export interface PlacementRequest {
   readonly binding?: VolumeBinding | undefined
   /** Id for a new volume binding. */
   readonly newBindingId: string
+  /** Owner of a new volume binding. */
+  readonly owner?: string | undefined
   /** It runs on revocable resources. */
   readonly isSpare?: boolean
 }

@@ -9,6 +9,8 @@ export interface TaskGroup {
   readonly record: string
   /** Prefix of its task ids. */
   readonly name: string
+  /** The login that created the service. */
+  readonly owner?: string | undefined
   readonly pending: readonly PendingTask[]
   /** Its tasks. Launching adds to them. */
   readonly members: TaskRecord[]

@@ -155,6 +155,7 @@ function fit(
       ...{ template, constraints, counts, binding: bindingFor(group, pendingTask) },
       random: state.cx.random.next(),
       isSpare: state.workloads.get(group.record)?.rank === 0,
+      owner: group.owner,
       newBindingId: `${group.name}-${pendingTask.index}-${state.cx.newId().slice(0, 8)}`,
     }
     // The role of its resources decides which secrets a task gets.

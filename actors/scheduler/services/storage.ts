@@ -12,6 +12,8 @@ import type { Template } from '../../../src/workloads/spec.ts'
 export interface VolumeBinding {
   /** In the label of its reservations, and at the beginning of its volume ids. */
   readonly id: string
+  /** The principal of its reservations and volumes, by which the masters guard them. */
+  readonly owner?: string
   readonly agent_id: string
   readonly host: string
   /** Sizes in MB, by directory. */
@@ -81,16 +83,19 @@ export function bindingFailure(
   return undefined
 }
 
-/** Call this only if the instance fits. `newId` is for a new binding. */
+/** Call this only if the instance fits. `newId` and `newOwner` are for a new binding. */
 export function bindVolumes(
   template: Template,
   known: VolumeBinding | undefined,
   offer: Offer,
   room: Room,
   newId: string,
+  newOwner: string | undefined,
 ): BoundVolumes {
   const own = ownResources(offer, known)
   const id = known !== undefined && (known.used || own.length > 0) ? known.id : newId
+  const owner = known?.id === id ? known.owner : newOwner
+  const principal = owner === undefined ? {} : { principal: owner }
   const role = offer.allocation_info?.role as string
   const resources: Resource[] = []
   const reserved: Resource[] = []
@@ -99,7 +104,10 @@ export function bindVolumes(
   const claim = (taken: Resource): Resource => {
     if (isReserved(taken)) return taken
     const labels = { labels: [{ key: homeLabel, value: id }] }
-    const claimed: Resource = { ...taken, reservations: [{ type: 'DYNAMIC', role, labels }] }
+    const claimed: Resource = {
+      ...taken,
+      reservations: [{ type: 'DYNAMIC', role, ...principal, labels }],
+    }
     reserved.push(claimed)
     return claimed
   }
@@ -124,7 +132,7 @@ export function bindVolumes(
     const volume: Resource = {
       ...claim(taken as Resource),
       disk: {
-        persistence: { id: `${id}-${folder}` },
+        persistence: { id: `${id}-${folder}`, ...principal },
         volume: { mode: 'RW', container_path: folder },
       },
     }
@@ -135,6 +143,7 @@ export function bindVolumes(
   return {
     binding: {
       id,
+      ...(owner !== undefined && { owner }),
       agent_id: offer.agent_id.value,
       host: offer.hostname,
       volumes,

@@ -100,6 +100,7 @@ export class ServiceWorkload implements Workload {
     return {
       record: this.record,
       name,
+      owner: this.document.owner,
       pending,
       members,
       place: document.place,

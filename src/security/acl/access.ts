@@ -10,8 +10,11 @@ import type { Context, Disk } from '../../runtime/index.ts'
 import { type Action, actions } from './actions.ts'
 import { type Acls, decide, isNumber, noAcls, parseAcls } from './rules.ts'
 
-/** One action of a call. Objects without a name are undefined. */
-export type Permission = readonly [action: Action, object: string | undefined]
+/**
+ * One action of a call. Objects without a name are undefined. The reason tells a refused caller why
+ * the call needs the action, where that is not obvious.
+ */
+export type Permission = readonly [action: Action, object: string | undefined, reason?: string]
 
 export interface Access {
   readonly acls: Acls
@@ -37,8 +40,7 @@ export function mayDo(
   { principal, kind }: Asker,
   [action, given]: Permission,
 ): boolean {
-  // Without a user, a program runs as the agent's, which is root wherever agents switch users.
-  const object = given === '' && actions.get(action) === 'users' ? 'root' : given
+  const object = objectOf(action, given)
   // Nodes and admins could do it without the master anyway.
   if (authenticate && principal === undefined) return true
   const decision = decide(acls, principal, action, object)
@@ -47,6 +49,11 @@ export function mayDo(
   if (action === 'mount_host_paths') return acls.permissive !== false || !acls.rules.has(action)
   if (acls.permissive !== undefined) return acls.permissive
   return !authenticate || kind === 'operator' || isOwn(principal ?? '', action, object)
+}
+
+/** Without a user, a program runs as the agent's, which is root wherever agents switch users. */
+function objectOf(action: Action, given: string | undefined): string | undefined {
+  return given === '' && actions.get(action) === 'users' ? 'root' : given
 }
 
 /** The default permissions of a framework. */
@@ -88,8 +95,11 @@ export function refusalOf(
 ): Failure | undefined {
   for (const permission of permissions) {
     if (mayDo(access, asker, permission)) continue
-    const [action, object] = permission
-    return denied(asker.principal, action, object, cx)
+    const [action, object, reason] = permission
+    const refusal = denied(asker.principal, action, objectOf(action, object), cx)
+    const isForAll = object === undefined && actions.get(action)?.endsWith('_principals')
+    const explanation = `${isForAll ? ' for all principals' : ''}${reason ? `: ${reason}` : ''}`
+    return { ...refusal, message: `${refusal.message.slice(0, -1)}${explanation}.` }
   }
   return undefined
 }

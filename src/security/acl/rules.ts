@@ -85,19 +85,31 @@ export interface Decision {
   readonly of?: Action
 }
 
-/** Other ways than a task to run commands as a user. */
-const runningAsUser: ReadonlySet<Action> = new Set([
-  'attach_containers_input',
-  'launch_nested_container_sessions_as_user',
-  'launch_nested_container_sessions_under_parent_with_user',
-  'launch_nested_containers_as_user',
-  'launch_nested_containers_under_parent_with_user',
-  'launch_standalone_containers',
+/**
+ * Actions that reach the same things as another one, and so follow its denials: other ways to run
+ * or end the commands of a user, and other views of its tasks.
+ */
+export const followedActions: ReadonlyMap<Action, Action> = new Map([
+  ['attach_containers_input', 'run_tasks'],
+  ['attach_containers_output', 'run_tasks'],
+  ['launch_nested_container_sessions_as_user', 'run_tasks'],
+  ['launch_nested_container_sessions_under_parent_with_user', 'run_tasks'],
+  ['launch_nested_containers_as_user', 'run_tasks'],
+  ['launch_nested_containers_under_parent_with_user', 'run_tasks'],
+  ['launch_standalone_containers', 'run_tasks'],
+  ['kill_nested_containers', 'run_tasks'],
+  ['kill_standalone_containers', 'run_tasks'],
+  ['remove_nested_containers', 'run_tasks'],
+  ['remove_standalone_containers', 'run_tasks'],
+  ['wait_nested_containers', 'view_tasks'],
+  ['wait_standalone_containers', 'view_tasks'],
+  ['view_containers', 'view_tasks'],
+  ['view_executors', 'view_tasks'],
 ])
 
 /**
- * The decision of the rules; undefined if none matches. A login that may not run tasks as a user may
- * not run other commands as that user either, unless a rule of that action allows it.
+ * The decision of the rules; undefined if none matches. Where an action has no matching rule, a
+ * login is denied what the action that it follows denies.
  * @param principal undefined for a client without a login
  * @param object undefined for an object without a name
  */
@@ -108,9 +120,10 @@ export function decide(
   object: string | undefined,
 ): Decision | undefined {
   const own = firstMatch(acls, principal, action, object)
-  if (own !== undefined || principal === undefined || !runningAsUser.has(action)) return own
-  const ofTasks = firstMatch(acls, principal, 'run_tasks', object)
-  return ofTasks?.allowed === false ? { ...ofTasks, of: 'run_tasks' } : undefined
+  const of = followedActions.get(action)
+  if (own !== undefined || principal === undefined || of === undefined) return own
+  const followed = firstMatch(acls, principal, of, object)
+  return followed?.allowed === false ? { ...followed, of } : undefined
 }
 
 function firstMatch(

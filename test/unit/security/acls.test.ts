@@ -3,7 +3,15 @@ import { resolve } from 'node:path'
 import { type Failure, fail } from '../../../protocol/errors.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
 import type { Action } from '../../../src/security/acl/actions.ts'
-import { actions, decide, MasterAcls, noAcls, parseAcls } from '../../../src/security/acl/index.ts'
+import {
+  actions,
+  decide,
+  MasterAcls,
+  mayDo,
+  noAcls,
+  parseAcls,
+} from '../../../src/security/acl/index.ts'
+import { followedActions } from '../../../src/security/acl/rules.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('ACLs')
@@ -100,8 +108,44 @@ test('the ACLs of masters of neighbouring releases can be used', () => {
   assert.equal(readFrom(ok({ get_acls: { acls: newer } })), [ok(aclsOf({ permissive: false }))])
 })
 
+const guide = readFileSync(resolve(import.meta.dirname, '../../../docs/security.md'), 'utf8')
+
+test('the guide lists every action, and the action that it follows', () => {
+  const rows = guide.split('### Actions')[1]!.split('\n#')[0]!.split('\n')
+  for (const action of actions.keys()) {
+    const row = rows.find((each) => each.replace(/(?<=.) \|.*/, '').includes(`\`${action}\``))
+    assert.ok(row, action)
+    assert.is(/`(\w+)` \|$/.exec(row)?.[1], followedActions.get(action as Action), action)
+  }
+})
+
+test('the confined login of the guide may do its own work, and nothing else', () => {
+  const acls = aclsOf(JSON.parse(/### A confined login.*?```jsonc\n(.*?)```/s.exec(guide)![1]!))
+  const may = (principal: string, action: string, object: string | undefined) =>
+    mayDo({ acls, authenticate: true }, { principal, kind: 'operator' }, [action as Action, object])
+  const objectsFor = (action: string) =>
+    ['root', 'db', 'web', 'boss', 'dev', 'services', '/etc', '/srv/web', undefined].filter(
+      (object) => may('dev', action, object),
+    )
+  const open =
+    /^(get_(quotas|maint)|view_(roles|frameworks))|_disks$|resource_provider|^register_agents|^view_standalone/
+  for (const [action, field] of actions) {
+    assert.ok(may('boss', action, 'root'), action)
+    if (open.test(action)) continue
+    const own = {
+      register_frameworks: ['dev', 'services'],
+      reserve_resources: ['services'],
+      create_volumes: ['services'],
+      teardown_frameworks: ['dev'],
+      unreserve_resources: ['dev'],
+      destroy_volumes: ['dev'],
+      mount_host_paths: ['/srv/web'],
+    }[action]
+    assert.equal(objectsFor(action), own ?? (field === 'users' ? ['web'] : []), action)
+  }
+})
+
 test('the rules in the guide do what it says', () => {
-  const guide = readFileSync(resolve(import.meta.dirname, '../../../docs/security.md'), 'utf8')
   const acls = aclsOf(JSON.parse(/```jsonc\n(.*?)```/s.exec(guide)?.[1] ?? ''))
   assert.ok(decide(acls, 'shop', 'register_frameworks', 'eng/web')?.allowed)
   assert.ok(decide(acls, 'shop', 'run_tasks', 'root')?.allowed)

@@ -19,7 +19,7 @@ import { containerProblem } from '../../../containers/index.ts'
 import { signalContainer } from '../../../executor/index.ts'
 import { isLive } from '../../phases.ts'
 import { type AgentState, agentId } from '../../state.ts'
-import { containerOf, executorOf, taskOf } from '../find-container.ts'
+import { completedTaskIn, containerOf, executorOf, taskOf } from '../find-container.ts'
 import { findOpen, type Sessions, signalSession } from '../sessions.ts'
 import {
   forget,
@@ -211,7 +211,7 @@ function endOf(
     const runs = isLive(executor) && (task === undefined || isLive(task))
     return then(ok(runs ? { running: true } : status === undefined ? {} : endIn(status)))
   }
-  const past = completed(state, id)
+  const past = completedTaskIn(state, id)?.statuses.at(-1)
   if (past !== undefined) return then(ok(endIn(past)))
   if (id.parent === undefined) return then(fail('NOT_FOUND', { kind: 'container', id: id.value }))
   findOpen(state, sessions, { container_id: id }, cx, (found) => {
@@ -231,15 +231,6 @@ function endIn({ state, reason, message, limitation, labels }: TaskStatus): Cont
     ...(limitation !== undefined && { limitation }),
     ...(message !== undefined && { message }),
   }
-}
-
-/** The last status of an ended task. */
-function completed({ completedTasks }: AgentState, id: ContainerId): TaskStatus | undefined {
-  const isIn = ({ container_status }: TaskStatus) => {
-    const own = container_status?.container_id
-    return own?.value === id.value && own.parent?.value === id.parent?.value
-  }
-  return completedTasks.findLast(({ statuses }) => statuses.some(isIn))?.statuses.at(-1)
 }
 
 function kill(
