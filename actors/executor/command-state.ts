@@ -1,5 +1,10 @@
 /** The state of a command task's actor, and the status for its end. */
-import { exitStatusLabel, type TaskState, type TaskStatus } from '../../protocol/v1/status.ts'
+import {
+  exitStatusLabel,
+  type TaskState,
+  type TaskStatus,
+  unknownExitMessage,
+} from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import type { Pid } from '../../src/runtime/index.ts'
 import {
@@ -135,7 +140,7 @@ function endOf(
 
 /** Like a shell, this cannot distinguish `exit 137` from death by signal 9. */
 function exitMessage(status: ExitStatus): string {
-  if (status === undefined) return 'Command exited with an unknown status'
+  if (status === undefined) return unknownExitMessage
   return status > 128 && status <= 192
     ? `Command terminated by signal ${status - 128}`
     : `Command exited with status ${status}`

@@ -46,6 +46,9 @@ export function isTerminal(state: TaskState): boolean {
  */
 export const exitStatusLabel = 'exit_status'
 
+/** The message of a task whose command has ended, if its exit status was not recorded. */
+export const unknownExitMessage = 'Command exited with an unknown status'
+
 export const TaskStatusSource = Type.Enum(['SOURCE_MASTER', 'SOURCE_AGENT', 'SOURCE_EXECUTOR'])
 export type TaskStatusSource = Static<typeof TaskStatusSource>
 

@@ -292,7 +292,7 @@ function missing({ count }: JobDocument, { members, done, failures }: Run): Pend
     .map((index) => ({ index, version: failures + 1 }))
 }
 
-/** What the end of a task means for its run. */
+/** What the end of a task means for its run. `lost`: nobody knows whether it did its work. */
 export type Outcome = 'finished' | 'never ran' | 'moved' | 'failed' | 'lost'
 
 export function taskEnded(
@@ -322,6 +322,7 @@ export function taskEnded(
   if (task.ending === true) return
   run.failures++
   run.reason = document.count > 1 ? `task ${index}: ${reason}` : reason
+  if (outcome === 'lost') run.reason += '; not retried, because it may have succeeded'
   if (outcome === 'lost' || run.failures > document.retries) {
     endRun(run, 'failed', undefined, nowMs)
     return

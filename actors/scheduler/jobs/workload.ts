@@ -1,5 +1,5 @@
 /** Wraps a job (reconciler.ts) as a workload, and applies documents to it. */
-import type { TaskStatus } from '../../../protocol/v1/status.ts'
+import { type TaskStatus, unknownExitMessage } from '../../../protocol/v1/status.ts'
 import { readSchedule, type Schedule } from '../../../src/workloads/schedule.ts'
 import type { JobDocument, Template } from '../../../src/workloads/spec.ts'
 import type { PendingTask, TaskGroup } from '../placement/groups.ts'
@@ -103,14 +103,16 @@ export class JobWorkload implements Workload {
   }
 }
 
-function outcomeOf(task: TaskRecord, { state, reason }: TaskStatus): Outcome {
+function outcomeOf(task: TaskRecord, { state, reason, message }: TaskStatus): Outcome {
   if (state === 'TASK_FINISHED') return 'finished'
   const isUnknown = state === 'TASK_GONE' && reason === 'REASON_RECONCILIATION'
   // Agents forget a task only after they have reported its end. One that was never heard of has not
   // arrived.
   if (state === 'TASK_DROPPED' || (isUnknown && task.running_ms === undefined)) return 'never ran'
   if (reason === 'REASON_AGENT_DRAINING') return 'moved'
-  return state === 'TASK_UNKNOWN' ? 'lost' : 'failed'
+  // By its message, because the reason is also that of a task whose host was rebooted.
+  const hasNoExitStatus = state === 'TASK_FAILED' && message === unknownExitMessage
+  return state === 'TASK_UNKNOWN' || isUnknown || hasNoExitStatus ? 'lost' : 'failed'
 }
 
 export function jobOf(state: SchedulerState, name: string): JobWorkload | undefined {

@@ -1,7 +1,14 @@
 /** A year of schedules. What the clocks of the zones show comes from the runtime's own tables. */
 
-import { decide, type Job, settle, taskEnded } from '../../../actors/scheduler/jobs/reconciler.ts'
-import { applyJob, scheduleOf } from '../../../actors/scheduler/jobs/workload.ts'
+import { terminalStatus } from '../../../actors/executor/command-state.ts'
+import {
+  decide,
+  type Job,
+  requestRun,
+  settle,
+  taskEnded,
+} from '../../../actors/scheduler/jobs/reconciler.ts'
+import { applyJob, JobWorkload, scheduleOf } from '../../../actors/scheduler/jobs/workload.ts'
 import { pack, unpack } from '../../../protocol/codec.ts'
 import { stream } from '../../../src/adapters/index.ts'
 import { readSchedule } from '../../../src/workloads/schedule.ts'
@@ -174,6 +181,33 @@ test('a start that is not a date is refused, with or without an offset', () => {
 
 test('a schedule with a number of runs ends', () => {
   assert.is(yearOf({ schedule: 'R3//P1D' }).launched.length, 3)
+})
+
+/** The state and reason of a run with retries left, after its running task ends with this status. */
+function runAfter(status) {
+  const job = apply({})
+  const run = requestRun(job, beginMs, 'by hand', {}, beginMs)
+  const member = { task_id: 't', index: 0, version: 1, state: 'running', running_ms: beginMs }
+  Object.assign(run, { state: 'running', members: [member] })
+  new JobWorkload(job, { workloads: new Map() }).ended(member, status, beginMs)
+  return [run.state, run.reason]
+}
+
+const exitWith = (status) => terminalStatus({ exit: { status }, args: {} })
+
+test('a task whose outcome is unknown is not retried, and its run says why', () => {
+  const forgotten = (state) => ({ state, reason: 'REASON_RECONCILIATION', message: 'forgotten' })
+  for (const status of [exitWith(undefined), forgotten('TASK_UNKNOWN'), forgotten('TASK_GONE')]) {
+    const reason = `${status.message}; not retried, because it may have succeeded`
+    assert.equal(runAfter(status), ['failed', reason])
+  }
+})
+
+test('a task that failed, or whose host was rebooted, is retried', () => {
+  const message = 'the host was rebooted'
+  const rebooted = { state: 'TASK_FAILED', reason: 'REASON_EXECUTOR_TERMINATED', message }
+  for (const status of [exitWith(1), rebooted])
+    assert.equal(runAfter(status), ['running', status.message])
 })
 
 test.run()
