@@ -20,7 +20,11 @@ export const suffixes = {
 } as const
 
 /** The named pipes for its output, which exist only while it runs (output-pipes.ts). */
-export const pipeSuffixes = { stdoutPath: '.stdout', stderrPath: '.stderr' } as const
+export const pipeSuffixes = {
+  directory: '.pipes',
+  stdoutPath: '.pipes/stdout',
+  stderrPath: '.pipes/stderr',
+} as const
 
 /** A process as described by /proc/PID/stat: its pid, and its start time in ticks (field 22). */
 export interface Identity {

@@ -2,8 +2,9 @@
 import { chmodSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ContainerLab } from '../support/container-lab.ts'
-import { dockerArchive, hasImages } from '../support/image.ts'
+import { copyPrograms, dockerArchive, hasImages } from '../support/image.ts'
 import { assert, suite } from '../support/suite.ts'
+import { temporaryDirectory } from '../support/temp.ts'
 
 const test = suite('outputs by name')
 const slow = { timeoutMs: 180_000 }
@@ -26,6 +27,12 @@ async function assertWhole(task) {
   assert.equal([state, ...said], ['TASK_FINISHED', '1\n2\n3\n', 'a\nb\nc\n'], message)
 }
 
+function image() {
+  const layer = temporaryDirectory('layer')
+  copyPrograms(['setpriv'], layer)
+  return dockerArchive({}, layer)
+}
+
 const containers = {
   'a plain task': () => ({}),
   'a task with mounts': () => ({
@@ -33,18 +40,22 @@ const containers = {
   }),
   'a task with an open input': () => ({ stdin: true }),
   'a task in an image': () => ({
-    mesos: { image: { type: 'DOCKER', docker: { name: dockerArchive({}) } } },
+    mesos: { image: { type: 'DOCKER', docker: { name: image() } } },
   }),
 }
 
 for (const [what, containerOf] of Object.entries(containers)) {
   withImages(`${what} loses nothing, as any user, with and without rotation`, slow, async () => {
     const container = { type: 'MESOS', ...containerOf() }
-    for (const user of ['root', 'nobody']) {
+    const commands = {
+      root: { value, user: 'root' },
+      nobody: { value, user: 'nobody' },
+      dropping: { value: `setpriv --reuid=5432 sh -c '${value}'`, user: 'root' },
+    }
+    for (const [name, command] of Object.entries(commands)) {
       for (const bytes of [0, 1e6]) {
         lab.outputBytesMax = bytes
-        const more = { container, command: { value, user } }
-        await assertWhole(await lab.run(`${user}-${bytes}`, '', more))
+        await assertWhole(await lab.run(`${name}-${bytes}`, '', { container, command }))
       }
     }
   })

@@ -5,6 +5,9 @@
  *
  * Everybody opens the pipes for reading and writing, which Linux allows (fifo(7)). So a process
  * gets no SIGPIPE while nobody copies, and its output waits in the pipe.
+ *
+ * Opening /dev/stdout checks the mode of the pipe, but not of its directory. So the pipes allow
+ * everyone, for processes that change their user, and a private directory keeps all others out.
  */
 import { spawnSync } from 'node:child_process'
 import {
@@ -12,6 +15,7 @@ import {
   closeSync,
   constants,
   fstatSync,
+  mkdirSync,
   openSync,
   readSync,
   rmSync,
@@ -35,13 +39,14 @@ const outputs = ['stdoutPath', 'stderrPath'] as const
  */
 export function makePipes(output: RecordedOutput): Omit<RecordedOutput, 'record'> {
   const paths: { stdoutPath?: string; stderrPath?: string } = {}
+  mkdirSync(output.record + pipeSuffixes.directory, 0o700)
   for (const name of outputs) {
     const [path, pipe] = [output[name], output.record + pipeSuffixes[name]]
     if (path === undefined) continue
     const file = openSync(path, 'a', 0o644)
     const { uid, gid } = fstatSync(file)
     closeSync(file)
-    const { status } = spawnSync('mkfifo', ['-m', '600', '--', pipe], { env: ownVariables })
+    const { status } = spawnSync('mkfifo', ['-m', '666', '--', pipe], { env: ownVariables })
     if (status === 0 && process.getuid?.() === 0) chownSync(pipe, uid, gid)
     paths[name] = status === 0 ? pipe : path
   }
@@ -49,7 +54,7 @@ export function makePipes(output: RecordedOutput): Omit<RecordedOutput, 'record'
 }
 
 export function removePipes(record: string): void {
-  for (const name of outputs) attempt(() => rmSync(record + pipeSuffixes[name], { force: true }))
+  attempt(() => rmSync(record + pipeSuffixes.directory, { force: true, recursive: true }))
 }
 
 /** Returns a function that copies the rest, and stops. A process without pipes needs nothing. */

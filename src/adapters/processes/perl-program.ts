@@ -53,6 +53,7 @@ sub open_pipe {
   keys %files < $pipesMax and -f $file or return;
   my @owner = $user ne '' ? (split /[:,]/, $user)[0, 1] : (stat _)[4, 5];
   POSIX::mkfifo($path, 0600) or return;
+  chmod 0666, $path;
   chown @owner, $path if $owner[0] != $>;
   my $pipe = POSIX::open($path, O_RDWR | O_NONBLOCK | $closeOnExec) // return;
   $files{$pipe} = 0 + fcntl $file, $duplicate, 3;
@@ -74,13 +75,15 @@ sub copy {
 }
 
 sub close_pipes {
-  for (grep { defined } @_) {
+  my ($record, @pipes) = @_;
+  for (grep { defined } @pipes) {
     my ($path, $pipe) = @$_;
     copy($pipe);
     unlink $path;
     vec($pipes, $pipe, 1) = 0;
     POSIX::close($_) for $pipe, delete $files{$pipe};
   }
+  rmdir "$record${pipeSuffixes.directory}" if @pipes;
 }
 
 # ---- control groups
@@ -180,7 +183,7 @@ sub begin {
   # Gives the claim back.
   my $refuse = sub {
     my ($error, $why) = ($! + 0, @_);
-    close_pipes(@pipes);
+    close_pipes($record, @pipes);
     rmdir $group if defined $group;
     unlink "$record${suffixes.shim}";
     answer($id, 'failed', $error, $why);
@@ -193,7 +196,7 @@ sub begin {
     $group = make_group($groups, "$name.$$.$id")
       or return $refuse->("cannot make a control group in $groups: $!");
   }
-  if ($isPiped) {
+  if ($isPiped && mkdir "$record${pipeSuffixes.directory}", 0700) {
     $pipes[0] = open_pipe("$record${pipeSuffixes.stdoutPath}", $out, $user);
     $pipes[1] = open_pipe("$record${pipeSuffixes.stderrPath}", $err, $user);
   }
@@ -250,7 +253,7 @@ sub ended {
   my ($id, $record, $group, @pipes) = @{ delete $running{$pid} // return };
   kill 'KILL', -$pid;
   push @full, $group if defined $group && !clear($group);
-  close_pipes(@pipes);
+  close_pipes($record, @pipes);
   my $signal = $status & 127;
   my $code = $signal ? 128 + $signal : $status >> 8;
   if (open my $file, '>', "$record${suffixes.exit}") { print $file "$code\n" }

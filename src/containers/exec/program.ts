@@ -74,6 +74,8 @@ if ($size ne '') {
     pipe my $from, $theirs[$_] or die "cannot make a pipe: $!\n";
     push @streams, { name => (qw(stdin stdout stderr))[$_], from => $from };
   }
+  # A command that changes its user must still be able to open them by name, as /dev/stdout.
+  chmod 0666, $stdin, map { $_->{from} } @streams;
 }
 unblock($stdin);
 $closing = 1 if $directory eq '';

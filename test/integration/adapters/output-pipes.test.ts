@@ -4,6 +4,7 @@ import {
   readdirSync,
   readFileSync,
   renameSync,
+  statSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
@@ -50,7 +51,7 @@ async function start(processes, script) {
     output,
     said: (name = 'out') => readFileSync(join(cwd, name), 'utf8'),
     go: () => writeFileSync(join(cwd, 'go'), ''),
-    pipes: () => readdirSync(cwd).filter((name) => name.startsWith('run.std')),
+    pipes: () => readdirSync(cwd).filter((name) => name === 'run.pipes'),
   }
 }
 
@@ -71,6 +72,14 @@ for (const [how, kind] of Object.entries({ 'with Perl': {}, 'without Perl': { pe
     assert.ok(task.said() === `one\ntwo\n${counted}`)
     assert.ok(task.said('err') === `a\nb\n${counted}`)
     assert.equal(task.pipes(), [])
+  })
+
+  test(`${how}: the pipes are open to any user, in a private directory`, slow, async () => {
+    const task = await start(watcher(kind), waiting)
+    const modes = ['', 'stdout', 'stderr'].map(
+      (name) => statSync(join(task.cwd, 'run.pipes', name)).mode & 0o777,
+    )
+    assert.equal(modes, [0o700, 0o666, 0o666])
   })
 
   test(`${how}: output is complete at the end, even if its starter is gone`, slow, async () => {
