@@ -249,4 +249,37 @@ withImages('volumes and secrets are in the working directory of an image', slow,
     assert.is(readFileSync(join(lab.directory, `volume-${name}/rows`), 'utf8'), 'row\n')
 })
 
+/** Runs a task that writes to its storage `data`, in an image whose working directory is /app. */
+async function withStorage(archive: string, volumes: object[]) {
+  const lab = await start()
+  const labels = { labels: [{ key: homeLabel, value: 'home' }] }
+  const reservations = [{ type: 'DYNAMIC', role: 'services', labels }]
+  const resources = [persistent(lab, 't', 'data', { reservations })]
+  const task = await lab.run('t', 'echo row > data/rows', {
+    ...inImage(archive, { volumes }),
+    resources,
+  })
+  return { ...(await task.ended()), stored: readdirSync(join(lab.directory, 'volume-data')) }
+}
+
+withImages('storage is mounted inside a volume of the host, but hides no files', slow, async () => {
+  const archive = dockerArchive({ WorkingDir: '/app' })
+  const host_path = temporaryDirectory('site')
+  const run = (mode: string) => withStorage(archive, [{ mode, container_path: '/app', host_path }])
+  assert.match((await run('RO')).message, `is read-only; create the directory ${host_path}/data`)
+  for (const mode of ['RW', 'RO']) assert.equal((await run(mode)).stored, ['rows'])
+  assert.equal(readdirSync(join(host_path, 'data')), [])
+  writeFileSync(join(host_path, 'data/old'), '')
+  assert.match((await run('RW')).message, `it would hide ${host_path}/data of the volume at /app`)
+})
+
+withImages('a file of the image in the place of storage is named', slow, async () => {
+  const run = (...more) =>
+    withStorage(dockerArchive({ WorkingDir: '/app' }, { 'app/data': '' }, ...more), [])
+  const { message } = await run({ 'app/code': '' })
+  assert.match(message, "the storage 'data' cannot be mounted at /app/data: the image has a file")
+  for (const removal of ['app/.wh.data', '.wh.app'])
+    assert.equal((await run({ [removal]: '' })).stored, ['rows'])
+})
+
 test.run()

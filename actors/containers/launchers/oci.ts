@@ -14,7 +14,7 @@ import type { LaunchInfo } from '../isolator.ts'
 import { type ContainerPaths, setupPath } from '../paths.ts'
 import { holdStreams, type Program } from '../spawn.ts'
 import { bundleConfig, sandboxPath, terminalOf } from './oci-config.ts'
-import { inWorkingDirectory, workingDirectory } from './working-directory.ts'
+import { withRelativeMounts, workingDirectory } from './working-directory.ts'
 
 const crun = `
 # It refuses a host that has both versions of control groups, though it is to leave them alone.
@@ -44,6 +44,8 @@ export async function ociLaunch(
   for (const [layer, link] of layers) await disk.symlink(layer, `${bundle}/${link}`)
   const { uid = 0, gid = 0, groups = [], mounts = [], namespaces, env, ...others } = options
   const { rights = {}, ...rest } = others
+  const allMounts = await withRelativeMounts(mounts, image.relativeMounts ?? [], image, disk)
+  if (!allMounts.ok) return allMounts
   const { hostname, linux_info } = program.containerConfig.container ?? {}
   /** Programs look up their own host name. */
   const ownNames = async (name: string): Promise<Mount> => {
@@ -60,11 +62,7 @@ export async function ociLaunch(
     directory: workingDirectory(image),
     user: { uid, gid, groups },
     sandbox: run.sandbox,
-    mounts: [
-      ...(await inWorkingDirectory(image.relativeMounts ?? [], image, mounts, disk)),
-      ...mounts,
-      ...(hostname === undefined ? [] : [await ownNames(hostname)]),
-    ],
+    mounts: [...allMounts.value, ...(hostname === undefined ? [] : [await ownNames(hostname)])],
     window: program.streams?.window,
     ...(namespaces?.net !== undefined && { network: namespaces.net }),
     ...{ rights, linux: linux_info ?? {} },

@@ -4,13 +4,17 @@
  * or the task would write its data into the image, and lose it.
  */
 import { posix } from 'node:path'
+import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { UnpackedImage } from '../../../src/containers/images/index.ts'
 import type { Disk, DiskError, Mount } from '../../../src/runtime/index.ts'
 import { sandboxPath } from './oci-config.ts'
 
 /** Its target is relative to the working directory. */
 export interface RelativeMount extends Mount {
-  /** Whether it may hide files of the image. Frameworks expect volumes in the sandbox only. */
+  /**
+   * Whether it must be there, even if it hides files of the image. Frameworks expect volumes in the
+   * sandbox only.
+   */
   readonly mayHide: boolean
 }
 
@@ -19,25 +23,72 @@ export function workingDirectory({ directory }: Pick<UnpackedImage, 'directory'>
 }
 
 /**
- * Outer mounts come first.
- * @param others mounts at paths that the task has chosen itself, which stay as they are
+ * All mounts, each after those that contain it.
+ * @param chosen mounts at paths that the task has chosen itself
  */
-export async function inWorkingDirectory(
+export async function withRelativeMounts(
+  chosen: readonly Mount[],
   wanted: readonly RelativeMount[],
   image: UnpackedImage,
-  others: readonly Mount[],
   disk: Disk,
-): Promise<Mount[]> {
+): Promise<Result<Mount[]>> {
   const directory = workingDirectory(image)
-  if (directory === sandboxPath) return []
-  const mounts: Mount[] = []
-  for (const { mayHide, ...mount } of wanted) {
+  const mounts = [...chosen]
+  if (directory === sandboxPath) return ok(mounts)
+  const outerFirst = wanted.toSorted((a, b) => a.target.length - b.target.length)
+  for (const { mayHide, ...mount } of outerFirst) {
     const target = posix.resolve(directory, mount.target)
-    const isTaken = others.some((other) => `${target}/`.startsWith(posix.join(other.target, '/')))
-    if (isTaken || (!mayHide && (await hasFiles(image, target, disk)))) continue
-    mounts.push({ ...mount, target })
+    const contains = (other: Mount) => `${target}/`.startsWith(posix.join(other.target, '/'))
+    const outer = chosen.findLast(contains)
+    if (outer !== undefined && posix.resolve('/', outer.target) === target) continue
+    if (mayHide) {
+      const obstacle = await (outer === undefined
+        ? obstacleInImage(image, target, disk)
+        : obstacleInVolume(outer, target, disk))
+      if (obstacle !== undefined)
+        return err(`the storage '${mount.target}' cannot be mounted at ${target}: ${obstacle}`)
+    } else if (outer !== undefined || (await hasFiles(image, target, disk))) continue
+    mounts.splice(mounts.findLastIndex(contains) + 1, 0, { ...mount, target })
   }
-  return mounts.sort((a, b) => a.target.length - b.target.length)
+  return ok(mounts)
+}
+
+/** A directory cannot be mounted on a file. */
+async function obstacleInImage(
+  { layers }: UnpackedImage,
+  path: string,
+  disk: Disk,
+): Promise<string | undefined> {
+  for (const layer of layers.toReversed()) {
+    const found = await disk.stat(layer + path)
+    if (found?.kind === 'file') return 'the image has a file there; give the storage another name'
+    if (found !== undefined || (await removesParent(layer, path, disk))) break
+  }
+  return undefined
+}
+
+/** A layer removes a directory of those below it by putting anything else in its place. */
+async function removesParent(layer: string, path: string, disk: Disk): Promise<boolean> {
+  const parent = posix.dirname(path)
+  const found = await disk.stat(layer + parent)
+  if (found !== undefined || parent === '/') return found?.kind !== 'directory'
+  return removesParent(layer, parent, disk)
+}
+
+/** Files of the host may be the task's data, which must not seem to vanish. */
+async function obstacleInVolume(
+  { source, target, readOnly }: Mount,
+  path: string,
+  disk: Disk,
+): Promise<string | undefined> {
+  const place = posix.join(source, posix.relative(target, path))
+  const found = await disk.stat(place)
+  if (found === undefined)
+    return readOnly
+      ? `the volume at ${target} is read-only; create the directory ${place}`
+      : undefined
+  if (found.kind === 'directory' && (await disk.list(place)).length === 0) return undefined
+  return `it would hide ${place} of the volume at ${target}; move that away, or give the storage another name`
 }
 
 /** Whether a layer has anything but an empty directory at the path, or a file on the way to it. */
