@@ -20,6 +20,8 @@ export interface Reading {
   readonly follows?: () => boolean
   /** The task whose end is the end of the file; default: its executor. */
   readonly taskId?: string
+  /** Called when the file has shrunk, before it is read again from its start. */
+  readonly restarted?: () => void
 }
 
 /** Number of parts requested at the same time. */
@@ -33,7 +35,7 @@ const waitMs = 2000
  */
 export async function* readParts(
   call: FollowCall,
-  { path, offset = 0, follows = () => false, taskId }: Reading,
+  { path, offset = 0, follows = () => false, taskId, restarted }: Reading,
 ): AsyncGenerator<Uint8Array, void> {
   const task = taskId === undefined ? {} : { task_id: { value: taskId } }
   let ahead: Array<{ readonly length: number; readonly answer: ReturnType<FollowCall> }> = []
@@ -61,7 +63,10 @@ export async function* readParts(
     if (data.length === length) continue
     if (data.length === 0 && size <= reached && (part.ended || !waits)) return
     // A truncated file starts anew.
-    if (size < reached) reached = 0
+    if (size < reached) {
+      reached = 0
+      restarted?.()
+    }
     // The agent returns less at a time than was requested.
     else if (data.length > 0 && reached < size) most = data.length
     // The parts requested after this one no longer follow it.

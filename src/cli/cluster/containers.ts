@@ -97,7 +97,7 @@ export async function showOutput(
   const show = (output: 'stdout' | 'stderr') => {
     const path = `/containers/${name}/${output}`
     const write = output === 'stdout' ? terminal.out : terminal.err
-    return followFile({ client, agentId, path, write, ended })
+    return followFile({ client, agentId, path, write, ended, warn: terminal.note })
   }
   await Promise.all(outputs.map(show))
 }

@@ -1,4 +1,5 @@
 /** Reading files of a task's sandbox from its agent. */
+import { posix } from 'node:path'
 import { FollowFile, ReadFile } from '../../../protocol/operator.ts'
 import type { Task } from '../../../protocol/v1/task.ts'
 import { type FollowCall, readParts } from '../../client/sandbox-file.ts'
@@ -33,6 +34,8 @@ export interface FollowOptions {
    * file is complete.
    */
   readonly ended: () => boolean
+  /** Gets one warning if the agent has rotated the file. */
+  readonly warn?: (text: string) => void
 }
 
 /** Pause between two attempts while the file does not exist or the agent does not answer. */
@@ -45,22 +48,44 @@ const retryTimeoutMs = 10_000
  * on.
  * @throws CommandError if the rest cannot be read from the agent
  */
-export async function followFile({ write, ended, ...file }: FollowOptions): Promise<void> {
+export async function followFile({ write, ended, warn, ...file }: FollowOptions): Promise<void> {
   const { path, taskId } = file
   const call = followCall(file)
   let { offset = 0 } = file
   let troubleMs: number | undefined
+  let hasWarned = false
+  // At the end too, because a new file may outgrow the offset between two reads.
+  const checkRotation = async () => {
+    if (warn === undefined || hasWarned) return
+    const previous = await call({ path: `${path}.1`, offset: 0, length: 0 }).catch(() => undefined)
+    if (previous === undefined || hasWarned) return
+    hasWarned = true
+    const name = posix.basename(path)
+    warn(
+      `warning: output may have been skipped, because the agent rotated ${name} (--task-output-max); the sandbox has the previous part in ${name}.1`,
+    )
+  }
+  const restarted = () => {
+    offset = 0
+    void checkRotation()
+  }
   for (;;) {
     // Checked before the file is read, so that output written in between is read now.
     const last = ended()
     try {
-      const reading = { path, offset, follows: () => !ended(), ...(taskId && { taskId }) }
+      const reading = {
+        path,
+        offset,
+        restarted,
+        follows: () => !ended(),
+        ...(taskId && { taskId }),
+      }
       for await (const data of readParts(call, reading)) {
         offset += data.length
         troubleMs = undefined
         write(data)
       }
-      return
+      return await checkRotation()
     } catch (error) {
       if (!(error instanceof CommandError) || error.code === 'DENIED') throw error
       // The task has not started, or its sandbox is gone.

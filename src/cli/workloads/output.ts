@@ -53,7 +53,7 @@ export async function followTask(
     if (now === undefined || isTerminal(now.state)) ended = true
   }, lookMs)
   try {
-    await followFile({ ...file, write: (data) => terminal.out(data), ended: () => ended })
+    await followFile({ ...file, write: terminal.out, warn: terminal.note, ended: () => ended })
   } finally {
     clearInterval(look)
   }

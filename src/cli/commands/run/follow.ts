@@ -257,6 +257,7 @@ async function streams(
       ...(name !== undefined && { taskId }),
       write,
       ended: () => task.done,
+      warn: terminal.note,
     })
   if (name === undefined) {
     await Promise.all([file('stdout', terminal.out), file('stderr', terminal.err)])

@@ -59,6 +59,7 @@ export const logsCommand = command({
     const { since, tail, stderr, follow } = options
     const part = {
       ...{ name: stderr ? 'stderr' : 'stdout', follow, tail },
+      ...((follow || (tail < 0 && since === '')) && { warn: terminal.note }),
       sinceMs: since === '' ? 0 : Date.now() - parseDuration(since, '--since'),
     }
     return withCluster(options, async (client) => {
@@ -84,12 +85,13 @@ interface Part {
   readonly follow: boolean
   readonly tail: number
   readonly sinceMs: number
+  readonly warn?: (text: string) => void
 }
 
 async function print(
   client: ClusterClient,
   task: Task,
-  { name, follow, tail, sinceMs }: Part,
+  { name, follow, tail, sinceMs, warn }: Part,
   write: (data: Uint8Array) => void,
 ): Promise<void> {
   const path = `${sandboxPath(task)}/${name}`
@@ -106,7 +108,7 @@ async function print(
     if (now === undefined || isTerminal(now.state)) ended = true
   }, lookMs)
   try {
-    await followFile({ ...file, offset, write, ended: () => ended })
+    await followFile({ ...file, offset, write, ended: () => ended, ...(warn && { warn }) })
   } finally {
     clearInterval(look)
   }

@@ -1,0 +1,44 @@
+import { followFile } from '../../../src/cli/cluster/sandbox.ts'
+import { commandError } from '../../../src/cli/errors.ts'
+import { assert, suite } from '../../support/suite.ts'
+
+const test = suite('following output')
+
+/** Follows `stdout`. After each piece of output, the sandbox has the next set of files. */
+async function follow(...sandboxes) {
+  const agent = async (_id, _call, { follow_file: { path, offset, length } }) => {
+    const text = sandboxes[0][path]
+    if (text === undefined) throw commandError('NOT_FOUND', { kind: 'file', id: path })
+    const data = Buffer.from(text).subarray(offset, offset + length)
+    return { follow_file: { size: text.length, offset, data, ended: data.length === 0 } }
+  }
+  const seen = { output: '', warnings: [] }
+  await followFile({
+    ...{ client: { agent }, agentId: 'a', path: 'stdout', ended: () => false },
+    write(data) {
+      seen.output += data
+      if (sandboxes.length > 1) sandboxes.shift()
+    },
+    warn: (text) => seen.warnings.push(text),
+  })
+  return seen
+}
+
+test('a file that only grows is printed without a warning', async () => {
+  assert.equal(await follow({ stdout: '12' }, { stdout: '123' }), { output: '123', warnings: [] })
+})
+
+test('a rotation gives one warning, whenever it happens', async () => {
+  const rotations = {
+    before: [{ 'stdout.1': '123', stdout: '4' }],
+    shorter: [{ stdout: '12' }, { 'stdout.1': '123', stdout: '4' }],
+    longer: [{ stdout: '12' }, { 'stdout.1': '123', stdout: '456' }],
+  }
+  for (const [when, sandboxes] of Object.entries(rotations)) {
+    const { warnings } = await follow(...sandboxes)
+    assert.is(warnings.length, 1, when)
+    assert.match(warnings[0], /output may have been skipped.*stdout\.1/)
+  }
+})
+
+test.run()
