@@ -185,4 +185,19 @@ test('an instance does not start if the directory of its volume is missing', asy
   await w.stop()
 })
 
+test('a plan warns of changes after which instances cannot use their data', async () => {
+  const w = await WorkWorld.start({ agents: 2 })
+  await w.apply(db())
+  await w.reaches('db', 'running')
+  const warningsFor = async (more) => {
+    const answer = await w.call({ type: 'APPLY_WORK', apply_work: { work: db(more), plan: true } })
+    return answer.apply_work.changes[0].warnings ?? []
+  }
+  for (const storage of [{ files: '100MB' }, undefined])
+    assert.match((await warningsFor({ storage })).join(), "no longer gets its storage 'data'")
+  assert.match((await warningsFor({ user: 'nobody' })).join(), 'keep their owner')
+  assert.equal(await warningsFor({ storage: { data: '200MB', log: '10MB' }, cpus: 1 }), [])
+  await w.stop()
+})
+
 test.run()

@@ -1,12 +1,18 @@
 /** Finds out what a document changes. */
 import type { WorkChange } from '../../../protocol/work.ts'
-import type { WorkloadDocuments } from '../../../src/workloads/spec.ts'
+import type { ServiceDocument, WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import { applyJob, JobWorkload, jobOf, nextDueTimes, scheduleOf } from '../jobs/workload.ts'
 import type { Service } from '../services/reconciler.ts'
 import { holdersOf, recordClaims, shadowedClaims } from '../services/route-claims.ts'
 import { reassignRoutes, servicesOf } from '../services/routing.ts'
 import { adoptRetainedVolumes, forgetRetainedVolumes } from '../services/storage-calls.ts'
-import { applyDocument, isServed, ServiceWorkload, servicePrefix } from '../services/workload.ts'
+import {
+  applyDocument,
+  isServed,
+  ServiceWorkload,
+  servicePrefix,
+  versionOf,
+} from '../services/workload.ts'
 import { addWorkload, type SchedulerState, saveWorkload } from '../state.ts'
 import type { Workload } from '../workload.ts'
 
@@ -86,6 +92,7 @@ function serviceChanges(
       warnings.push(
         `gets no traffic at ${at}: it is shadowed by the service ${by}, which had that route first`,
       )
+    if (present !== undefined) warnings.push(...storageWarnings(present.document, document))
     return {
       summary: { kind: 'service', name, change, fields: [...fields], ...warned(warnings) },
       workload,
@@ -100,6 +107,26 @@ function serviceChanges(
       },
     }
   })
+}
+
+/** Changes after which the instances cannot use their data. */
+function storageWarnings(present: Service, { storage = {}, user }: ServiceDocument): string[] {
+  const before = versionOf(present)?.template
+  if (!Object.values(present.homes ?? {}).some(({ used }) => used)) return []
+  const folders = Object.keys(before?.storage ?? {})
+  const warnings = folders
+    .filter((folder) => !Object.hasOwn(storage, folder))
+    .map(
+      (folder) =>
+        `no longer gets its storage '${folder}'; the data stays on the agents under that name`,
+    )
+  if (
+    user !== before?.user &&
+    user !== 'root' &&
+    folders.some((folder) => Object.hasOwn(storage, folder))
+  )
+    warnings.push('changes its user, but the files in its storage keep their owner')
+  return warnings
 }
 
 function warned(warnings: string[]): Pick<WorkChange, 'warnings'> {
