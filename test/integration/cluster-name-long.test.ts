@@ -40,6 +40,18 @@ test('an operator who has joined runs a command', async () => {
   assert.is(ran.stdout, 'hello\n', ran.stderr)
 })
 
+test('doctor finds the leader with the login of an agent, but not in another cluster', async () => {
+  const issued = await meseta(['security', 'issue', 'agent', 'h7', '--join', '--dir', authority()])
+  const host = join(up.directory, 'h7')
+  await meseta(['join', issued.stdout, '--dir', host])
+  const doctor = (...args) =>
+    meseta(['doctor', ...args], { MESETA_CONFIG: join(host, 'config.toml') })
+  const { code, stdout } = await doctor()
+  assert.is(code, 0, stdout)
+  assert.match(stdout, `the leader of ${cluster} answers`)
+  assert.is((await doctor('--cluster', 'other')).code, 1)
+})
+
 test('custom executors log in with credentials from their agent, or of the role executor', async () => {
   const issued = await meseta(['security', 'issue', 'executor', 'shared', '--dir', authority()])
   assert.match(issued.stderr, `MESETA_CLUSTER=${cluster} `)

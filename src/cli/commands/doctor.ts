@@ -20,7 +20,7 @@ import { checkBrokers } from '../doctor/brokers.ts'
 import type { Finding } from '../doctor/finding.ts'
 import { checkDisk, checkSecrecy, checkService, stateDirectories } from '../doctor/host.ts'
 import { checkMasters, checkVersions } from '../doctor/masters.ts'
-import { CommandError, exitCodes } from '../errors.ts'
+import { CommandError, commandError, exitCodes } from '../errors.ts'
 import { command } from '../options/command.ts'
 import { readConfigFile, systemConfigDirectory } from '../options/config-file.ts'
 import { connectionSettings, outputSettings } from '../options/shared-settings.ts'
@@ -169,8 +169,11 @@ async function* checkBroker(
 }
 
 async function* checkCluster(client: ClusterClient): AsyncGenerator<Finding> {
-  const { get_master } = await client.master(GetMaster)
-  const { id, hostname } = get_master.master_info ?? { id: '?', hostname: '?' }
+  const answer = await client.master(GetMaster).catch((error) => {
+    if (!(error instanceof CommandError) || error.code !== 'DENIED') throw error
+  })
+  if (answer === undefined) return yield* checkAsAgent(client)
+  const { id, hostname } = answer.get_master.master_info ?? { id: '?', hostname: '?' }
   yield {
     check: 'leader',
     level: 'ok',
@@ -199,6 +202,21 @@ async function* checkCluster(client: ClusterClient): AsyncGenerator<Finding> {
     }
   } else yield { check: 'agents', level: 'ok', what: `${active} agents, all active` }
   yield* checkFeatures(agents)
+}
+
+/** The login of an agent may only look for the leader. With a wrong cluster name, that fails too. */
+async function* checkAsAgent(client: ClusterClient): AsyncGenerator<Finding> {
+  const { cluster, leader } = client.subjects
+  await client.request(leader, {}).catch((error) => {
+    throw error.code === 'NO_RESPONDERS' ? commandError('NO_LEADER', { cluster }) : error
+  })
+  yield { check: 'leader', level: 'ok', what: `the leader of ${cluster} answers` }
+  yield {
+    check: 'agents',
+    level: 'info',
+    what: 'this login may not list the agents',
+    next: 'To check the whole cluster, run "meseta doctor" as an operator.',
+  }
 }
 
 export function* checkFeatures(agents: readonly AgentState[]): Generator<Finding> {
