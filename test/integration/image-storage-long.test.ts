@@ -1,8 +1,17 @@
-/** PostgreSQL in an image with a working directory of its own, as a service with storage. */
+/** PostgreSQL in an image with a working directory of its own, as docs/databases.md runs it. */
 import { execFile, execFileSync } from 'node:child_process'
-import { copyFileSync, cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
+import {
+  copyFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  writeFileSync,
+} from 'node:fs'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
+import { parse } from 'smol-toml'
 import { clusterFor } from '../support/cluster.ts'
 import { dockerArchive, hasImages } from '../support/image.ts'
 import { Running } from '../support/meseta.ts'
@@ -16,7 +25,7 @@ const servers = '/usr/lib/postgresql'
 const withServer = hasImages && existsSync(servers) ? test : test.skip
 
 const directory = temporaryDirectory('image-storage')
-writeFileSync(join(directory, 'password'), 'sesame\n')
+writeFileSync(join(directory, 'postgres-password'), 'sesame\n')
 const cluster = clusterFor(test, { agents: 1, agentFlags: { 'secrets-dir': directory } })
 const begin = (...args) => new Running(args, { MESETA_NATS_URL: cluster().natsUrl })
 
@@ -40,16 +49,10 @@ function postgresImage() {
   }
   for (const path of [`/usr/share/postgresql/${version}`, '/usr/share/zoneinfo/Etc'])
     cpSync(path, layer + path, { recursive: true })
-  const script = `
-    chown 5432 data
-    set -- setpriv --reuid=5432 --regid=5432 --clear-groups
-    if [ ! -s data/PG_VERSION ]; then
-      cat keys/password > /password
-      "$@" initdb -D data -A scram-sha-256 --pwfile=/password --no-locale --no-sync || exit 1
-    fi
-    exec "$@" postgres -D data -p $PORT -c listen_addresses=127.0.0.1 -c unix_socket_directories=`
-  const config = { WorkingDir: '/srv/db', Env: [`PATH=/bin:${bin}`], Cmd: ['sh', '-c', script] }
-  return dockerArchive(config, layer, { 'etc/passwd': 'postgres:x:5432:5432::/:/bin/sh\n' })
+  return dockerArchive({ WorkingDir: '/srv/db', Env: [`PATH=/bin:${bin}`] }, layer, {
+    'etc/passwd': 'postgres:x:5432:5432::/:/bin/sh\n',
+    'etc/group': 'postgres:x:5432:\n',
+  })
 }
 
 /** Waits until that version of the service answers. */
@@ -69,9 +72,13 @@ withServer('it keeps its rows through a restart', { timeoutMs: 400_000 }, async 
   const scheduler = begin('start', 'scheduler', '--work-dir', join(directory, 'scheduler'))
   try {
     await scheduler.says(/became the leading scheduler/)
+    const page = readFileSync(join(import.meta.dirname, '../../docs/databases.md'), 'utf8')
+    const { service } = parse(/\[service\.db\][^`]+/.exec(page)[0])
     const db = {
-      ...{ image: postgresImage(), storage: '200MB', mem: '256MB', ports: ['db'] },
-      ...{ secrets: { 'keys/password': 'password' }, update: { healthy_after: '1s' } },
+      ...service.db,
+      image: postgresImage(),
+      storage: '200MB',
+      update: { healthy_after: '1s' },
     }
     writeFileSync(join(directory, 'db.json'), JSON.stringify({ service: { db } }))
     await meseta('apply', '-f', join(directory, 'db.json'))
