@@ -4,7 +4,7 @@ import type { Attribute, ValueType } from '../../protocol/v1/resources.ts'
 import { refuse, splitEntries } from './entries.ts'
 import type { Checked } from './fault.ts'
 import { equalRanges } from './ranges.ts'
-import { equalScalars, fromMillis, toMillis } from './scalar.ts'
+import { equalScalars } from './scalar.ts'
 import { equalSets } from './sets.ts'
 import { formatValue, parseValue } from './value-text.ts'
 
@@ -54,9 +54,7 @@ export function attributesToV0(attributes: readonly Attribute[]): Record<string,
   return Object.fromEntries(
     attributes.map((attribute) => [
       attribute.name,
-      attribute.type === 'SCALAR'
-        ? fromMillis(toMillis(attribute.scalar?.value ?? 0))
-        : formatValue(attribute),
+      attribute.type === 'SCALAR' ? Number(formatValue(attribute)) : formatValue(attribute),
     ]),
   )
 }

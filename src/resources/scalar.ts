@@ -38,6 +38,9 @@ export function isExactScalar(value: number): boolean {
 
 /** Decimal text with at most three decimals and no exponent. */
 export function formatScalar(value: number): string {
+  // Its thousandths would be rounding errors.
+  if (!isExactScalar(value))
+    return value.toLocaleString('en', { useGrouping: false, maximumFractionDigits: 3 })
   const millis = toMillis(value)
   const whole = Math.trunc(Math.abs(millis) / 1000)
   const rest = Math.abs(millis) % 1000

@@ -175,23 +175,27 @@ export function list<T>(item: Field<T>): Field<readonly T[]> {
   }
 }
 
+/** Messages cannot carry this key, which sets the prototype of an object in JavaScript. */
+export const reservedKey = '__proto__'
+
 /** A table with arbitrary keys. */
 export function mapOf<T>(
   item: Field<T>,
   {
     takes = 'a name',
     key = /./s,
-    whole: integer = 'a table',
+    whole = 'a table',
   }: { readonly takes?: string; readonly key?: RegExp; readonly whole?: string } = {},
 ): Field<Readonly<Record<string, T>>> {
   return {
     read(value) {
-      if (!isTable(value)) return mustBe(integer, value)
+      if (!isTable(value)) return mustBe(whole, value)
       const errors: FieldError[] = []
       const entries: Array<[string, T]> = []
       for (const [name, each] of Object.entries(value)) {
         const read = readAs(item, each)
         if (!key.test(name)) errors.push({ path: [name], problem: `the name must be ${takes}` })
+        else if (name === reservedKey) errors.push({ path: [name], problem: 'is a reserved name' })
         else if (read.ok) entries.push([name, read.value])
         else errors.push(...below(name, read.error))
       }

@@ -54,6 +54,7 @@ function readYaml(text: string): Result<DocumentFile> {
   const lines = new LineCounter()
   const document = parseDocument(text, {
     lineCounter: lines,
+    merge: true,
     prettyErrors: false,
     stringKeys: true,
   })

@@ -10,7 +10,7 @@
  */
 import type { Result } from '../../protocol/result.ts'
 import { sourceOf } from '../containers/fetcher/index.ts'
-import { imageSource } from '../containers/images/index.ts'
+import { imageAdvice, imageSource } from '../containers/images/index.ts'
 import { referenceProblem } from '../security/secrets/index.ts'
 import { limit } from './budget.ts'
 import {
@@ -98,7 +98,7 @@ export type HealthDocument = Read<typeof health>
 
 const image = withRule(text('an image, as in docker://nginx:1.27'), (name) => {
   const source = imageSource(name)
-  return source.ok ? undefined : `is not an image: ${name}`
+  return source.ok ? undefined : `is not an image: ${name}; ${imageAdvice}`
 })
 
 /** A directory of the agent's host, and its path for the task. */

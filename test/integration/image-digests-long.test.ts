@@ -89,6 +89,12 @@ for (const [format, write] of Object.entries(formats)) {
     assert.equal((await unpack(write(files), store)).map(wordIn), ['true'])
   })
 
+  test(`${format}: a missing layer is named`, slow, async () => {
+    const { [blobName(good)]: _, ...files } = image([good]).files
+    const reason = await unpack(write(files), temporaryDirectory('store'))
+    assert.match(reason, `lacks the file ${blobName(good)}; build or copy the image again`)
+  })
+
   test(`${format}: a changed configuration is refused`, slow, async () => {
     const { files, config } = image([good])
     const path = write({ ...files, [blobName(config)]: `${config} ` })

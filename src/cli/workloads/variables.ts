@@ -1,6 +1,6 @@
 /** The command of a service or job, its user and its variables, as given on a command line. */
 import Type from 'typebox'
-import { referencesOf } from '../commands/run/secrets.ts'
+import { checkVariableName, referencesOf } from '../commands/run/secrets.ts'
 import { usage } from '../errors.ts'
 
 /** @param owner what gets the variables */
@@ -58,6 +58,7 @@ export function variablesOf(pairs: readonly string[]): Record<string, string> {
     pairs.map((pair) => {
       const [, name, value] = /^([^=\s]+)=(.*)$/s.exec(pair) ?? []
       if (name === undefined) throw usage(`a variable must be KEY=VALUE, not '${pair}'`)
+      checkVariableName(name)
       return [name, value ?? '']
     }),
   )

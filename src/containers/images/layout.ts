@@ -44,6 +44,12 @@ export async function readLayout(path: string, opener: Opener): Promise<Layout> 
   return found.isDirectory() ? readFolder(path, opener) : readArchive(path, opener)
 }
 
+function missing(path: string, name: string): ImageError {
+  return new ImageError(
+    `the image is damaged: ${path} lacks the file ${name}; build or copy the image again`,
+  )
+}
+
 interface Entry {
   readonly Config: string
   readonly Layers: readonly string[]
@@ -59,11 +65,14 @@ async function readArchive(path: string, opener: Opener): Promise<Layout> {
   })
   const [entry] = JSON.parse(manifest.toString()) as Entry[]
   if (entry === undefined) throw wrong()
-  const bytes = await member(entry.Config)
+  const explain = (name: string) => (error: Error) => {
+    throw /Not found in archive/.test(error.message) ? missing(path, name) : error
+  }
+  const bytes = await member(entry.Config).catch(explain(entry.Config))
   const digest = digestIn(entry.Config)
   if (digest !== undefined) await check([bytes], digest, 'the configuration')
   const copy = async (name: string, to: string) => {
-    await runInto(to, 'tar', extracting(name), file.fd)
+    await runInto(to, 'tar', extracting(name), file.fd).catch(explain(name))
     if ((await stat(to)).size > 0) return
     // Docker saves a repeated layer as a link to the first one.
     const listed = await run('tar', ['-tvf', '/dev/fd/3', '--', name], file.fd)
@@ -88,8 +97,14 @@ interface Descriptor {
 }
 
 async function readFolder(path: string, opener: Opener): Promise<Layout> {
+  const open = (name: string) =>
+    opener(join(path, name)).catch((error) => {
+      if ((error.cause ?? error).code !== 'ENOENT') throw error
+      if (name !== 'index.json') throw missing(path, name)
+      throw new ImageError(`${path} is not an image in OCI's layout: it has no index.json`)
+    })
   const read = async (name: string) => {
-    const file = await opener(join(path, name))
+    const file = await open(name)
     return file.readFile().finally(() => file.close())
   }
   const blob = (digest: string) => {
@@ -110,7 +125,7 @@ async function readFolder(path: string, opener: Opener): Promise<Layout> {
     (manifest.layers as Descriptor[]).map(({ digest }) => ({
       digest,
       async copyTo(to) {
-        const file = await opener(join(path, blob(digest)))
+        const file = await open(blob(digest))
         await writeFile(to, file.createReadStream(), { mode: 0o600 })
       },
     })),

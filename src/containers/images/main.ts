@@ -26,7 +26,7 @@ const opener: Opener = async (file) => {
   try {
     return await open(file, 'r')
   } catch (error) {
-    throw new ImageError(`cannot read the image: ${(error as Error).message}`)
+    throw new ImageError(`cannot read the image: ${(error as Error).message}`, { cause: error })
   } finally {
     process.seteuid?.(0)
     process.setegid?.(0)

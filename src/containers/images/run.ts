@@ -30,7 +30,7 @@ export function bytesOf(
 ): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const child = spawn(program, args, {
-      env: { ...process.env, PATH: '/usr/sbin:/usr/bin:/sbin:/bin' },
+      env: { ...process.env, LC_ALL: 'C', PATH: '/usr/sbin:/usr/bin:/sbin:/bin' },
       stdio: ['ignore', output ?? 'pipe', 'pipe', input ?? 'ignore'],
     })
     const [out, err]: [Buffer[], Buffer[]] = [[], []]

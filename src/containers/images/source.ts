@@ -9,15 +9,15 @@ export interface ImageSource {
 
 export const remote = 'docker://'
 
+export const imageAdvice = `use docker://HOST/NAME:TAG, or the full path of an archive of "docker save" or of a folder in OCI's layout on the agent's host`
+
 export function imageSource(name: string): Result<ImageSource> {
   const path = name.replace(/^file:\/\//, '')
   const isRemote = name.startsWith(remote) || !(path.startsWith('/') || path.endsWith('.tar'))
   if (!isRemote) return ok({ from: path, isRemote })
   const reference = name.startsWith(remote) ? name.slice(remote.length) : name
   if (/^\w[\w.:@/-]*$/.test(reference)) return ok({ from: remote + reference, isRemote })
-  return err(
-    `'${name}' is not an image: use docker://HOST/NAME:TAG, or the full path of an archive of "docker save" or of a folder in OCI's layout on the agent's host`,
-  )
+  return err(`'${name}' is not an image: ${imageAdvice}`)
 }
 
 /** As with docker, a registry on this host needs no TLS. */

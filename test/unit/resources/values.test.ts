@@ -56,6 +56,8 @@ scalars('what has no exact count of thousandths is told apart', () => {
 scalars('text has no exponent and no needless zeros', () => {
   assert.is(formatScalar(0.1 + 0.2), '0.3')
   assert.is(formatScalar(4), '4')
+  for (const large of ['12345678901234567000', '9007199254740991', '1000000000000000000000'])
+    assert.is(formatScalar(Number(large)), large)
   assert.is(formatScalar(-0.05), '-0.05')
   assert.is(formatScalar(2_251_799_813_685.24), '2251799813685.24')
 })

@@ -1,4 +1,6 @@
 /** Values of documents stay as they were typed. */
+import { referencesOf } from '../../../src/cli/commands/run/secrets.ts'
+import { variablesOf } from '../../../src/cli/workloads/variables.ts'
 import { attributePattern } from '../../../src/workloads/attribute-pattern.ts'
 import { type Field, readAs } from '../../../src/workloads/fields.ts'
 import { readFile } from '../../../src/workloads/files.ts'
@@ -172,6 +174,37 @@ test('a number in a constraint matches the attribute that was typed the same way
   assert.ok(matches('1.10', '1.1') && matches('1\\.10', '1.1') && matches('007', '7'))
   assert.ok(matches('1.10', '1.10') && matches('r[12]', 'r1'))
   assert.not(matches('1.10', '1.2') || matches('007', '70'))
+})
+
+test('YAML merge keys copy fields, and own fields take precedence', () => {
+  const text = `job:
+  a: &defaults
+    command: x
+    retries: 5
+    env: &env {V: 1.10}
+  b:
+    retries: 0
+    <<: *defaults
+    env: {<<: [*env], W: 2}
+`
+  const { command, retries, env } = read(work, 'a.yaml', text).job.b
+  assert.equal([command, retries, env], ['x', 0, { V: '1.10', W: '2' }])
+})
+
+test('a name that messages cannot carry is refused', () => {
+  const files = {
+    'a.yaml': 'job: {a: {command: x, env: {__proto__: x}}}',
+    'a.toml': '[job.a]\ncommand = "x"\nenv = { __proto__ = "x" }',
+  }
+  for (const [name, text] of Object.entries(files))
+    assert.throws(() => read(work, name, text), /__proto__.*is a reserved name/)
+  assert.throws(() => variablesOf(['__proto__=1']), /__proto__ is a reserved name/)
+  const secret = { secret: ['__proto__=db'], env: [] }
+  assert.throws(() => referencesOf(secret), /__proto__ is a reserved name/)
+})
+
+test('the relative path of an image is refused with advice', () => {
+  assert.throws(() => read(work, 'a.yaml', 'job: {a: {image: ./img/bb}}'), /or the full path of/)
 })
 
 test.run()

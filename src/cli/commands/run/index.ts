@@ -17,7 +17,7 @@ import { healthOf } from './health.ts'
 import { withShortMounts } from './mounts.ts'
 import { type RunOptions, runSettings, shared } from './options.ts'
 import type { Verdict } from './plan.ts'
-import { secretsOf } from './secrets.ts'
+import { checkVariableName, secretsOf } from './secrets.ts'
 
 export const runCommand = command({
   name: 'run',
@@ -95,6 +95,7 @@ function checked(options: RunOptions, operands: readonly string[]) {
     if (!/^[^=\s]+=/.test(pair)) {
       throw usage(`--env: '${pair}' must be KEY=VALUE, as in ${pair.trim() || 'KEY'}=VALUE`)
     }
+    checkVariableName(pair.slice(0, pair.indexOf('=')))
   }
   containerOf(options)
   healthOf(options)

@@ -4,6 +4,7 @@
  */
 import type { Secret } from '../../../../protocol/v1/resources.ts'
 import { referenceProblem } from '../../../security/secrets/index.ts'
+import { reservedKey } from '../../../workloads/fields.ts'
 import { usage } from '../../errors.ts'
 import type { RunOptions } from './options.ts'
 
@@ -43,9 +44,15 @@ export function referencesOf({
   )
 }
 
+/** @throws CommandError USAGE */
+export function checkVariableName(name: string): void {
+  if (name === reservedKey) throw usage(`${name} is a reserved name; give the variable another one`)
+}
+
 function parse(text: string, env: readonly string[]) {
   const [, variable = '', , name] = /^([^=\s]+)(=(.*))?$/.exec(text) ?? []
   if (variable === '') throw usage(`--secret: '${text}' must be VARIABLE or VARIABLE=SECRET`)
+  checkVariableName(variable)
   if (env.some((pair) => pair.startsWith(`${variable}=`)))
     throw usage(`--secret, --env: both set ${variable}`)
   return { variable, name }
