@@ -258,4 +258,17 @@ test('a scheduler that has never heard the rules refuses logins', async () => {
   await w.stop()
 })
 
+test('a login claims the route of a service only if it may change that service', async () => {
+  const { w, apply } = await secured({ teardown_frameworks: only('framework_principals', 'dev') })
+  const at = (route: string) => idle({ ports: ['http'], route })
+  assert.is(await apply('ops', { service: { web: at('web.test') } }), undefined)
+  assert.match(
+    await apply('dev', { service: { api: at('WEB.test') } }),
+    'service.web.route: dev may not teardown_frameworks ops',
+  )
+  assert.is(await apply('dev', { service: { api: at('api.test') } }), undefined)
+  assert.is(await apply('ops', { service: { next: at('api.test') } }), undefined)
+  await w.stop()
+})
+
 test.run()

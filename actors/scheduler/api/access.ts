@@ -27,6 +27,7 @@ import {
   type ServiceDocument,
 } from '../../../src/workloads/spec.ts'
 import { jobOf } from '../jobs/workload.ts'
+import { newShadowedClaims } from '../services/routing.ts'
 import { documentOf, revertTarget, ServiceWorkload, servicePrefix } from '../services/workload.ts'
 import type { SchedulerState } from '../state.ts'
 
@@ -175,7 +176,15 @@ function needsOfCall(state: SchedulerState, caller: Caller, call: WorkCall): Sub
       // The new tasks inherit the data, the routes and the pending runs of the old ones.
       const replace = (present: ExistingWorkload) =>
         present.owner === caller.principal ? [] : [...read(present), ...toStart(present)]
-      return Object.entries({ service, job }).flatMap(([kind, existing]) =>
+      // A shadowed route gets the traffic of its holder as soon as that one lets go.
+      const holders = Object.entries(given.value.service)
+        .flatMap(([name, { route }]) => newShadowedClaims(state, name, route))
+        .flatMap(({ by }) =>
+          service({ name: by }, (present) =>
+            replace(present).map(([permission]) => [permission, 'route']),
+          ),
+        )
+      const own = Object.entries({ service, job }).flatMap(([kind, existing]) =>
         Object.entries<GuardedFields>(given.value[kind as 'service' | 'job']).flatMap(
           ([name, document]): SubjectNeeds[] => [
             ...existing({ name }, replace),
@@ -185,6 +194,7 @@ function needsOfCall(state: SchedulerState, caller: Caller, call: WorkCall): Sub
           ],
         ),
       )
+      return [...own, ...holders]
     }
     case 'GET_SCHEDULER':
     case 'GET_SERVICES':
