@@ -16,7 +16,7 @@ import * as documents from './v1/index.ts'
 import { workCalls } from './work.ts'
 
 /** Version of the messages, not of the program. Within 1.x fields are only added. */
-export const protocolVersion = '1.0.0'
+const protocolVersion = '1.0.0'
 
 type Json = string | number | boolean | null | readonly Json[] | { readonly [name: string]: Json }
 type JsonObject = Record<string, Json>

@@ -12,7 +12,7 @@ import { member } from './family.ts'
 import type { Message } from './message.ts'
 
 /** Fields of a call that lists, in addition to its own. */
-export const pageRequest = {
+const pageRequest = {
   /**
    * Maximum number of entries in one page, which has fewer if they do not fit. Absent: the whole
    * list at once.

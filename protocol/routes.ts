@@ -58,11 +58,11 @@ const shadowedRoute = Type.Object({
 export interface ShadowedRoute extends Static<typeof shadowedRoute> {}
 export const ShadowedRoute = named<ShadowedRoute>('Work.ShadowedRoute', shadowedRoute)
 
-export const RouteChanged = member('ROUTE_CHANGED', 'The route of a service has changed.', {
+const RouteChanged = member('ROUTE_CHANGED', 'The route of a service has changed.', {
   route_changed: Type.Object({ route: Route }),
 })
 
-export const RouteRemoved = member('ROUTE_REMOVED', 'The route of a service was removed.', {
+const RouteRemoved = member('ROUTE_REMOVED', 'The route of a service was removed.', {
   route_removed: Type.Object({ service: Type.String(), revision: Double }),
 })
 

@@ -26,7 +26,7 @@ interface Parts {
 /**
  * The document of a task: its launch without the fields that only executors need, plus its states.
  */
-export function taskDocument(info: TaskInfo, parts: Parts): Task {
+function taskDocument(info: TaskInfo, parts: Parts): Task {
   const { name, task_id, agent_id, resources, labels, discovery, container, limits } = info
   const { health_check, kill_policy } = info
   const { framework, owner, executor, state, statuses, forwarded } = parts

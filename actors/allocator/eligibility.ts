@@ -24,7 +24,7 @@ import type { Agent, AgentProfile, Client, Settings } from './model.ts'
  * Capabilities of frameworks that affect offers, as bits. The first three have the bits of the
  * corresponding traits.
  */
-export const Capability = {
+const Capability = {
   REVOCABLE_RESOURCES: Trait.REVOCABLE,
   SHARED_RESOURCES: Trait.SHARED,
   RESERVATION_REFINEMENT: Trait.REFINED,

@@ -5,7 +5,7 @@ import { type AllocationOptions, recoveryOf, settingsOf } from './options.ts'
 import type { AllocatorArgs } from './state.ts'
 
 export type { AllocationOptions } from './options.ts'
-export { loadPolicy, type Policy } from './policies.ts'
+export { loadPolicy } from './policies.ts'
 
 export interface AllocatorOptions extends AllocationOptions {
   /** Receives the allocations. Default: the actor `master` of the same node. */

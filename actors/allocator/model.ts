@@ -128,7 +128,7 @@ export interface AgentProfile {
   readonly flatRolesOnly: boolean
 }
 
-export interface Maintenance {
+interface Maintenance {
   readonly unavailability: Unavailability
   /** Frameworks with pending inverse offers. */
   readonly asked: Set<Framework>
@@ -156,7 +156,7 @@ export interface Requests {
 }
 
 /** The pending offers of one agent. */
-export interface Offered {
+interface Offered {
   /** Thousandths, indexed by the number of the name. */
   readonly millis: Float64Array
   /** By need: the number of tasks that these offers have room for. */

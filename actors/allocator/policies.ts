@@ -13,7 +13,7 @@ import { importDefault } from '../../src/input/module-file.ts'
  *     export default { name: 'coarse', order: 'ranked',
  *       rank: (share, weight) => Math.floor((share / weight) * 10) }
  */
-export interface RankedPolicy {
+interface RankedPolicy {
   readonly name: string
   readonly order: 'ranked'
   /**
@@ -27,7 +27,7 @@ export interface RankedPolicy {
 }
 
 /** The order is drawn for each agent, with probabilities proportional to the weights. */
-export interface DrawnPolicy {
+interface DrawnPolicy {
   readonly name: string
   readonly order: 'drawn'
 }

@@ -27,7 +27,7 @@ export interface Quota {
 
 /** How much of the free resources a role may have. */
 export const NOTHING = 0
-export const SOME = 1
+const SOME = 1
 export const ALL = 2
 export type Allowance = typeof NOTHING | typeof SOME | typeof ALL
 

@@ -13,7 +13,7 @@ export {
   signal,
 } from './container.ts'
 export { runCheck } from './exec/check.ts'
-export { nestedProcess } from './exec/nested-process.ts'
+
 export { probe } from './exec/probe.ts'
 export {
   exitCodeOf,
@@ -39,7 +39,7 @@ export { sandboxPath } from './launchers/oci-config.ts'
 export { type ContainerOptions, containerOptions } from './options.ts'
 export type { ContainerPaths } from './paths.ts'
 export { containerProblem, containerUsage } from './pipeline.ts'
-export { forgetProgram } from './programs.ts'
+
 export { progressOf } from './progress.ts'
 export type { ExitStatus } from './record.ts'
 export { makeSharedNetwork, networkOwner, sharedNetworkProblem } from './shared-network.ts'

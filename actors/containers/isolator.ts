@@ -49,7 +49,7 @@ export interface LaunchInfo extends Partial<SpawnOptions> {
 export type Limitation = Pick<TaskStatus, 'reason' | 'message' | 'limitation'>
 
 /** Detects that a container has exceeded a limit. */
-export interface LimitWatch<Config> {
+interface LimitWatch<Config> {
   /** How often to check while it runs, ms. */
   readonly everyMs: (config: Config) => number
   /** Check again after its end, because the kernel may have ended it for this reason. */

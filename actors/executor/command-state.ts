@@ -49,7 +49,7 @@ export interface CommandState {
   exit: ContainerTermination | undefined
 }
 
-export interface Kill {
+interface Kill {
   /** Monotonic time of the first kill, once SIGTERM was sent. */
   sinceMs: number | undefined
   graceMs: number

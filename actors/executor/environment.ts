@@ -100,7 +100,7 @@ export function argvOf(command: CommandInfo): Result<readonly string[]> {
 }
 
 /** A duration in Mesos' format: `5secs`, `1500ms`, `15mins`. */
-export function durationText(ms: number): string {
+function durationText(ms: number): string {
   if (ms >= 60_000 && ms % 60_000 === 0) return `${ms / 60_000}mins`
   return ms % 1000 === 0 ? `${ms / 1000}secs` : `${ms}ms`
 }

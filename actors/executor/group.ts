@@ -37,7 +37,7 @@ import type { ExecutorContext } from './environment.ts'
 import { findTaskSandbox, makeTaskSandbox, type TaskSandbox } from './group-sandboxes.ts'
 
 /** A task from before the agent restarted. */
-export type FormerTask = Pick<CommandArgs, 'task' | 'recovered' | 'runningSinceMs'>
+type FormerTask = Pick<CommandArgs, 'task' | 'recovered' | 'runningSinceMs'>
 
 export interface GroupArgs {
   /** The agent. */

@@ -11,7 +11,7 @@ export {
 export { commandExecutor, programOf } from './command.ts'
 export type { CommandArgs } from './command-state.ts'
 export { customExecutor } from './custom.ts'
-export type { CustomArgs } from './custom-state.ts'
-export { argvOf, commandVariables, type ExecutorContext, executorVariables } from './environment.ts'
-export { type FormerTask, groupExecutor } from './group.ts'
+
+export { argvOf, type ExecutorContext } from './environment.ts'
+export { groupExecutor } from './group.ts'
 export { destroy, nestedPaths } from './group-sandboxes.ts'

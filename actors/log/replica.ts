@@ -28,7 +28,7 @@ export interface OpenRecord {
 }
 
 /** Changes that must be durable before the answer to the message that caused them. */
-export type Change =
+type Change =
   | { readonly type: 'METADATA' }
   /** `learned`: the body is chosen. */
   | { readonly type: 'RECORD'; readonly position: number; readonly record: OpenRecord }
@@ -66,7 +66,7 @@ export interface Replica {
 }
 
 /** Maximum size of bodies in open records. Beyond it, writes are ignored until some are learned. */
-export const OPEN_BYTES_MAX = 256 * 1024 * 1024
+const OPEN_BYTES_MAX = 256 * 1024 * 1024
 
 export function emptyReplica(node: string, status: Status = 'EMPTY'): Replica {
   return {

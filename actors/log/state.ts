@@ -54,7 +54,7 @@ export interface LogArgs {
 }
 
 /** A request that waits until all positions up to `to` are learned. */
-export interface Waiter {
+interface Waiter {
   readonly to: number
   readonly done: () => void
 }

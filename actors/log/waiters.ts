@@ -111,7 +111,7 @@ export function afterLearning(state: ReplicaState, cx: Context): void {
 }
 
 /** Answers the requests whose entries are learned. */
-export function check(state: ReplicaState, cx: Context): void {
+function check(state: ReplicaState, cx: Context): void {
   if (state.waiters.length === 0) return
   const { replica } = state
   const ready = state.waiters.filter(({ to }) => missing(replica, to).length === 0)

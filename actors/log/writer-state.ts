@@ -6,7 +6,7 @@ import * as coordinators from './coordinator.ts'
 import { type LogArgs, replicaOf } from './state.ts'
 
 /** A request that waits for an append. */
-export interface Pending {
+interface Pending {
   readonly body: Body
   readonly held: ReplyTo | undefined
 }

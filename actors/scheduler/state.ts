@@ -68,14 +68,14 @@ export interface SchedulerState {
   readonly gangs: Map<string, GangHold>
 }
 
-export interface Feasibility {
+interface Feasibility {
   /** By group: why no agent can ever run its tasks, as far as the master knows. */
   readonly reasons: Map<string, string>
   /** Monotonic. */
   nextCheckMs: number
 }
 
-export interface Roles {
+interface Roles {
   readonly main: string
   /** Storage must be reserved, which the role * does not allow. */
   readonly storage: string
@@ -246,7 +246,7 @@ export interface PendingRemoval {
 }
 
 /** How a gang collects offers; times are monotonic. */
-export interface GangHold {
+interface GangHold {
   tries: number
   /** When it returns its offers. */
   untilMs: number

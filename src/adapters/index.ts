@@ -110,18 +110,9 @@ export function memoryPorts(options: MemoryPortsOptions): MemoryPorts {
   }
 }
 
-export type { Behaviour, Outcome } from './memory/memory-processes.ts'
+export type { Behaviour } from './memory/memory-processes.ts'
 export { type Seed, stream } from './memory/seeded-random.ts'
 export { type VirtualClock, virtualClock } from './memory/virtual-clock.ts'
 export { systemClock } from './system/system-clock.ts'
 export { systemHost } from './system/system-host.ts'
-export type {
-  MemoryDisk,
-  MemoryHost,
-  MemoryHttp,
-  MemoryLog,
-  MemoryProcesses,
-  MemoryStorage,
-  PinoLogOptions,
-  SystemProcesses,
-}
+export type { PinoLogOptions }

@@ -12,7 +12,7 @@ export type Decision =
    */
   | { readonly outcome: 'refused'; readonly because: string }
 
-export type OperationOf<Type extends RegistryOperation['type']> = Extract<
+type OperationOf<Type extends RegistryOperation['type']> = Extract<
   RegistryOperation,
   { type: Type }
 >

@@ -24,7 +24,7 @@ const ID_BYTES_MAX = 255
 const ID_FORBIDDEN = /[\x00-\x1f\x7f/\\]/
 
 /** Merging compares all pairs of elements, so lists from outside are limited. */
-export const LIST_LENGTH_MAX = 1000
+const LIST_LENGTH_MAX = 1000
 
 /**
  * R1-R13 and M1-M5, for tasks, executors and most operations. Returns the list in its canonical

@@ -33,7 +33,7 @@ export function agentResources(given: readonly Resource[], detected: Detected): 
 }
 
 /** The default resources of an agent: cpus, mem, disk, ports. */
-export function detectedResources(detected: Detected): Resource[] {
+function detectedResources(detected: Detected): Resource[] {
   const { cpus = 1, memoryMb, diskMb } = detected
   return [
     scalar('cpus', cpus),

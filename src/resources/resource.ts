@@ -112,7 +112,7 @@ export function equalLabels(a: Labels | undefined, b: Labels | undefined): boole
 }
 
 /** Same source and same persistence id; the volume and the persistence's principal do not count. */
-export function sameDisk(a: DiskInfo | undefined, b: DiskInfo | undefined): boolean {
+function sameDisk(a: DiskInfo | undefined, b: DiskInfo | undefined): boolean {
   if (a === b) return true
   if (a === undefined || b === undefined) return false
   return a.persistence?.id === b.persistence?.id && sameSource(a.source, b.source)

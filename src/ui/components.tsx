@@ -28,7 +28,7 @@ export function PageHeader({ title, above, actions, children }: PageHeaderProps)
   )
 }
 
-export function Unit({ children }: { children: Child }) {
+function Unit({ children }: { children: Child }) {
   return <span class="muted">{children}</span>
 }
 

@@ -21,7 +21,7 @@ export const faultNames = [
 ] as const
 export type FaultName = (typeof faultNames)[number]
 
-export interface FaultContext {
+interface FaultContext {
   readonly cluster: TestCluster
   readonly keeper: Keeper
   readonly random: Random

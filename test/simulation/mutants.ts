@@ -26,7 +26,7 @@ export interface Mutant extends Change {
 
 /** How a mutant was found: with its kept plan, or by a seed. */
 export type Finding = PlanFinding | SeedFinding
-export interface PlanFinding {
+interface PlanFinding {
   readonly plan: string
   readonly rule: string
 }

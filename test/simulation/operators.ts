@@ -14,7 +14,7 @@ import { quota, reservation, service, weight } from './operator-calls.ts'
 import type { Order } from './plan.ts'
 
 /** What operators can do to machines, and see of them. */
-export interface Machines {
+interface Machines {
   /** Id of the agent on a host, according to its log. */
   agentId(host: string): string | undefined
   /** Whether its agent has started. */

@@ -5,7 +5,7 @@
  */
 import type { SchedulerOptions } from '../../src/framework/index.ts'
 
-export const paces = ['brisk', 'storm', 'real'] as const
+const paces = ['brisk', 'storm', 'real'] as const
 export type Pace = (typeof paces)[number]
 
 /** Settings of a pace; times in ms unless stated otherwise. */

@@ -151,7 +151,7 @@ export const orderTypes = [
   'maintain',
   'look',
 ] as const
-export type OrderType = (typeof orderTypes)[number]
+type OrderType = (typeof orderTypes)[number]
 
 export interface Order {
   readonly at: number

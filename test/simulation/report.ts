@@ -191,7 +191,7 @@ export function renderFailure(plan: Plan, { failure, lines, hash }: Result): str
   ].join('\n')
 }
 
-export function replayCommand({ seed }: Plan): string {
+function replayCommand({ seed }: Plan): string {
   return `npm run simulate -- --seed ${seed}`
 }
 

@@ -22,7 +22,7 @@ export const name = 'ledger'
  */
 export type Rules = 'nothing' | 'hide' | 'deny' | 'user' | 'hide or deny' | 'hide or user'
 /** Read-only logins may send only those that read. */
-export type Effect = 'reads' | 'changes'
+type Effect = 'reads' | 'changes'
 
 /** The task of the confidential service. */
 export interface Target {
@@ -32,7 +32,7 @@ export interface Target {
   readonly container: string
 }
 
-export type CallRow = readonly [Effect, Rules, fields?: (target: Target) => object]
+type CallRow = readonly [Effect, Rules, fields?: (target: Target) => object]
 type Calls = Readonly<Record<string, CallRow>>
 
 const id = (value: string) => ({ value })

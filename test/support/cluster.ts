@@ -22,7 +22,7 @@ import { temporaryDirectory } from './temp.ts'
 import { until } from './wait.ts'
 
 /** Options of a module by flag, without the dashes: `{ 'agent-ping-timeout-ms': 500 }`. */
-export type Flags = Readonly<Record<string, string | number | boolean>>
+type Flags = Readonly<Record<string, string | number | boolean>>
 
 export interface ClusterOptions {
   /** Default 1, called `master`; several are called `master-1`, `master-2`, ... */
@@ -56,7 +56,7 @@ export interface ClusterOptions {
  * lease on a busy machine. Tests that kill the leader wait for the end of the lease, and set a
  * short one.
  */
-export const testMasterFlags: Flags = {
+const testMasterFlags: Flags = {
   'lease-ms': 10_000,
   'allocation-interval-ms': 50,
   'agent-ping-timeout-ms': 2000,
@@ -64,7 +64,7 @@ export const testMasterFlags: Flags = {
   // A scheduler that misses three heartbeats subscribes again, and its offers are void.
   'heartbeat-interval-ms': 3000,
 }
-export const testAgentFlags: Flags = {
+const testAgentFlags: Flags = {
   'registration-backoff-ms': 50,
   'update-retry-min-ms': 500,
   'update-retry-max-ms': 2000,

@@ -5,7 +5,7 @@ import gatewayModule from '../../actors/gateway/index.ts'
 import type { GatewayOptions } from '../../actors/gateway/options.ts'
 import type { Document, MasterWorld } from './master-world.ts'
 
-export interface Answer {
+interface Answer {
   readonly status: number
   readonly headers: Headers
   readonly text: string

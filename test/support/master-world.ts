@@ -68,7 +68,7 @@ export interface MasterWorld {
   stop(): Promise<void>
 }
 
-export interface FrameworkOptions {
+interface FrameworkOptions {
   readonly format?: Format
   /** It never listens to events. */
   readonly deaf?: boolean

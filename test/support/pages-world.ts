@@ -42,7 +42,7 @@ const scalar = (name: string, value: number): Resource => ({
 })
 
 /** The state of a master; equal for equal options. */
-export function worldState({ agents, tasks, name = '' }: WorldOptions, nowMs: number): MasterState {
+function worldState({ agents, tasks, name = '' }: WorldOptions, nowMs: number): MasterState {
   const random = stream(`pages ${agents} ${tasks}`)
   const nanoseconds = (agoMs: number) => ({ nanoseconds: (nowMs - agoMs) * 1e6 })
   const used = Array.from({ length: agents }, () => ({ cpus: 0, mem: 0 }))

@@ -17,14 +17,7 @@ import type { FrameworkInfo } from '../../protocol/v1/framework.ts'
 import type { TaskState, TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import type { Cell } from '../../src/runtime/actor/cell.ts'
-import {
-  type ChildSpec,
-  child,
-  type Node,
-  nameOf,
-  type Pid,
-  table,
-} from '../../src/runtime/index.ts'
+import { type ChildSpec, child, type Node, type Pid, table } from '../../src/runtime/index.ts'
 
 export interface ScriptedMaster {
   readonly spec: ChildSpec
@@ -187,5 +180,3 @@ export function scriptedMaster({ epoch = 1, agentId = 'A1' } = {}): ScriptedMast
   }
   return master
 }
-
-export { nameOf }

@@ -22,9 +22,9 @@ import { type Report, reportVariable } from './report.ts'
 export * as assert from 'uvu/assert'
 
 /** The body of a test or a hook. It fails by throwing or rejecting. */
-export type Body = () => unknown
+type Body = () => unknown
 
-export interface TestOptions {
+interface TestOptions {
   /** Limit for the test together with its `each` hooks, in milliseconds of fair time. Default 60,000. */
   readonly timeoutMs?: number
 }

@@ -42,7 +42,7 @@ export interface TaskRecord {
   readonly container_id?: string
 }
 
-export interface Identity {
+interface Identity {
   readonly info: AgentInfo | undefined
   readonly boot: string | undefined
   readonly diskAge: number
@@ -105,7 +105,7 @@ export const deleteTask = (framework: string, task: string): StoreOperation => (
 })
 
 /** The identity of the agent, and the boot id of its host. */
-export async function readIdentity(store: Store): Promise<Identity> {
+async function readIdentity(store: Store): Promise<Identity> {
   const [info, boot, age, leaving] = await Promise.all([
     store.get(keys.agent),
     store.get(keys.boot),

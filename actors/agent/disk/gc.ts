@@ -12,7 +12,7 @@ import { agentPath, executorPath, frameworkPath, type RunIds, runPaths } from '.
 const garbageMax = 100_000
 
 /** Maximum age of sandboxes in ms, for a used fraction of the disk (0 to 1). */
-export function maxAgeMs(delayMs: number, headroom: number, usage: number): number {
+function maxAgeMs(delayMs: number, headroom: number, usage: number): number {
   return delayMs * Math.max(0, 1 - headroom - usage)
 }
 

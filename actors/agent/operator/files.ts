@@ -20,7 +20,7 @@ const linksMax = 40
 const entriesMax = 10_000
 
 /** The real path for an operator's path, and the directory that it must stay in. */
-export interface Located {
+interface Located {
   readonly path: string
   readonly within: string
 }
@@ -45,11 +45,7 @@ export function locateIn({ options, info, launched }: AgentState): Locate {
 }
 
 /** Resolves an operator's path. */
-export async function resolve(
-  disk: Disk,
-  locate: Locate,
-  path: string,
-): Promise<Result<string, Failure>> {
+async function resolve(disk: Disk, locate: Locate, path: string): Promise<Result<string, Failure>> {
   const notFound = fail('NOT_FOUND', { kind: 'file', id: path })
   const located = path.includes('\0') ? undefined : locate(path)
   if (located === undefined || !isWithin(located.path, located.within)) return notFound

@@ -49,7 +49,7 @@ export interface Ledger {
   waitingNext: Array<() => void>
 }
 
-export interface AgentOperation {
+interface AgentOperation {
   /** Includes its terminal status, which must be acknowledged. */
   readonly document: Operation
   /** The operation and its effects are on disk. */

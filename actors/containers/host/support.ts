@@ -41,7 +41,7 @@ export interface DiskEnforcement {
   readonly quotas?: Quotas
 }
 
-export interface Images {
+interface Images {
   /** Directory of the layers, and their maximum size. */
   readonly store: string
   readonly bytesMax: number
@@ -49,7 +49,7 @@ export interface Images {
   readonly logins: string
 }
 
-export interface Fetcher {
+interface Fetcher {
   /** Directory for files that several tasks download. */
   readonly directory: string
   readonly cacheBytes: number

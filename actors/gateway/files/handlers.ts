@@ -133,7 +133,7 @@ function fileName(name: string): string {
 }
 
 /** Without an incomplete character at the end, which the next request returns whole. */
-export function wholeCharacters(data: Uint8Array): Uint8Array {
+function wholeCharacters(data: Uint8Array): Uint8Array {
   for (let back = 1; back <= Math.min(3, data.length); back++) {
     const byte = data[data.length - back] ?? 0
     if (byte >= 0xc0) {

@@ -16,7 +16,7 @@ import type { CallRefused } from '../http/responses.ts'
 import { Contents } from './contents.ts'
 
 export type { Contents } from './contents.ts'
-export type { StateCounts, TaskList, TaskRow, TaskTable } from './tasks.ts'
+export type { TaskList, TaskRow } from './tasks.ts'
 
 /** The readers' side; mirror/feed.ts keeps it up to date while it is used. */
 export class Mirror {

@@ -10,7 +10,7 @@ import { acceptsGzip } from '../http/compression.ts'
 import { text } from '../http/responses.ts'
 
 /** Everything must come from here, and no other page may frame it or receive its forms. */
-export const contentSecurityPolicy = [
+const contentSecurityPolicy = [
   "default-src 'none'",
   "script-src 'self'",
   "style-src 'self'",

@@ -19,7 +19,7 @@ const foreign = {
   'cache-control': 'no-store, no-transform',
 }
 
-export interface FileRow {
+interface FileRow {
   readonly name: string
   readonly path: string
   readonly isFolder: boolean

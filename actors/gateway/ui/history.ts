@@ -5,7 +5,7 @@
 import { decode } from '../../../protocol/codec.ts'
 import type { ClusterEvent } from '../../../protocol/events.ts'
 
-export const eventsMax = 10_000
+const eventsMax = 10_000
 /** Number of samples, and the time between two. */
 export const samplesMax = 720
 export const sampleMs = 5000

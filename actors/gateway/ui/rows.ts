@@ -64,7 +64,7 @@ export const agentSums = memoize((agent: AgentState) => ({
   offered: sumsOf(agent.offered_resources),
 }))
 
-export function addSums(left: Sums, right: Sums): Sums {
+function addSums(left: Sums, right: Sums): Sums {
   return {
     cpus: left.cpus + right.cpus,
     mem: left.mem + right.mem,
@@ -133,7 +133,7 @@ export function agentRow(agent: AgentState, { tasks }: Pick<Contents, 'tasks'>):
 }
 
 /** Number of tasks that have not ended. */
-export function activeOf(counts: Counts<TaskState>): number {
+function activeOf(counts: Counts<TaskState>): number {
   let sum = 0
   for (const [state, count] of Object.entries(counts))
     if (!isTerminal(state as TaskState)) sum += count

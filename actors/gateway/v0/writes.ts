@@ -2,7 +2,7 @@
 import type { MasterCall } from '../../../protocol/operator.ts'
 
 /** The parameters of a request: the fields of its form, or its JSON body. */
-export interface RequestParams {
+interface RequestParams {
   readonly form: URLSearchParams
   /** Throws BadRequest unless the body is JSON. */
   json(): unknown

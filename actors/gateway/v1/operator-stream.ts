@@ -105,7 +105,7 @@ function toMesosEvent({
 }
 
 /** In the format of GET_STATE. */
-export function stateOf(contents: Contents): Document {
+function stateOf(contents: Contents): Document {
   const tasks = { tasks: [], unreachable_tasks: [], completed_tasks: [] } as Record<
     string,
     object[]

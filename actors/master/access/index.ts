@@ -7,7 +7,6 @@ export {
   type Asker,
   denied,
   type May,
-  mayDo,
   mayOf,
   type Permission,
   refusalOf,

@@ -49,11 +49,7 @@ function disksWithoutAgent({ registry }: MasterState): Map<string, TimeInfo> {
  * `max`.
  * @param left id -> time
  */
-export function overdue(
-  left: ReadonlyMap<string, TimeInfo>,
-  beforeMs: number,
-  max: number,
-): string[] {
+function overdue(left: ReadonlyMap<string, TimeInfo>, beforeMs: number, max: number): string[] {
   const oldestFirst = [...left].sort(([, a], [, b]) => a.nanoseconds - b.nanoseconds)
   const surplus = oldestFirst.length - max
   return oldestFirst

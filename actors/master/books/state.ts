@@ -115,7 +115,7 @@ export interface InverseOffer {
  * - disconnected: its failover time-out is running
  * - recovered: only agents have reported it so far; its failover time-out is running
  */
-export type FrameworkPhase = 'subscribing' | 'connected' | 'disconnected' | 'recovered'
+type FrameworkPhase = 'subscribing' | 'connected' | 'disconnected' | 'recovered'
 
 export interface Framework {
   readonly id: string
@@ -164,7 +164,7 @@ export type Transition =
   | 'removing'
 
 /** A table that drops the least recently used entries. */
-export interface Recent<Value> extends Iterable<[string, Value]> {
+interface Recent<Value> extends Iterable<[string, Value]> {
   readonly size: number
   has(key: string): boolean
   get(key: string): Value | undefined
@@ -312,7 +312,7 @@ export interface Removal {
 }
 
 /** All removals share one rate, regardless of their reason. */
-export interface Removals {
+interface Removals {
   /** In order, with at most one for each agent and reason. */
   readonly waiting: Map<string, Removal>
   /** Time of the next turn, on the monotonic clock. */

@@ -134,7 +134,7 @@ function agentsOn({ agents }: MasterState, machines: readonly MachineId[]): Agen
 }
 
 /** Why a schedule is invalid in itself; begins with the place. */
-export function scheduleProblem(windows: readonly MaintenanceWindow[]): string | undefined {
+function scheduleProblem(windows: readonly MaintenanceWindow[]): string | undefined {
   const seen = new Set<string>()
   for (const [at, { machine_ids, unavailability }] of windows.entries()) {
     const fieldPath = `[${at}]`

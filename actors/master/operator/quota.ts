@@ -80,7 +80,7 @@ const MEGABYTES_MAX = 2 ** 40
 const AMOUNT_MIN = 0.001
 
 /** Why the configurations are invalid in themselves; begins with the place. */
-export function quotaProblem(configs: readonly QuotaConfig[]): string | undefined {
+function quotaProblem(configs: readonly QuotaConfig[]): string | undefined {
   if (configs.length === 0) return ': must contain a role'
   const seen = new Set<string>()
   for (const [index, { role, guarantees = {}, limits = {} }] of configs.entries()) {

@@ -166,7 +166,7 @@ function healthCheck(
 }
 
 /** `PORT` and `PORT0` for the first port, `PORT1` for the second, and `PORT_HTTP` by name. */
-export function portVariables(ports: Readonly<Record<string, number>>): Record<string, string> {
+function portVariables(ports: Readonly<Record<string, number>>): Record<string, string> {
   const variables: Record<string, string> = {}
   for (const [index, [name, number]] of Object.entries(ports).entries()) {
     if (index === 0) variables.PORT = String(number)

@@ -140,7 +140,7 @@ export function refusal(problem: string): Failure {
   return failure('INVALID_MESSAGE', { problem })
 }
 
-export function withService(
+function withService(
   state: SchedulerState,
   name: string,
   answer: Answer,

@@ -68,7 +68,7 @@ export interface Service extends HasIdempotencyRecords {
 }
 
 /** Failures in a row. */
-export interface Failures {
+interface Failures {
   readonly version: number
   readonly count: number
   readonly until_ms: number

@@ -77,7 +77,7 @@ function uncheckedOf(workload: ServiceWorkload): string | undefined {
   return `instance ${unready.index} ${how} health check${check}`
 }
 
-export function taskState(task: TaskRecord, isReady: boolean): WorkTask {
+function taskState(task: TaskRecord, isReady: boolean): WorkTask {
   const { index, version, task_id, agent_id, host, ports, state, launched_ms } = task
   return {
     index,

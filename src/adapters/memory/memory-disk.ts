@@ -24,7 +24,7 @@ import {
 } from './memory-tree.ts'
 import { Volume } from './memory-volume.ts'
 
-export type { DiskFaults, DiskOperation } from './memory-calls.ts'
+export type { DiskFaults } from './memory-calls.ts'
 
 export interface MemoryDiskOptions {
   readonly clock: Clock

@@ -5,7 +5,7 @@
 import type { Random } from '../../runtime/ports.ts'
 
 /** The unit that a disk writes atomically. */
-export const sectorBytes = 512
+const sectorBytes = 512
 
 export class FileContent {
   /** The content that programs read. */

@@ -18,7 +18,7 @@ import { formatIdentity, type Identity, suffixes } from '../../runtime/process-r
 import type { MemoryDisk } from './memory-disk.ts'
 import { type Behaviour, type Outcome, standardBehaviour } from './scripted-commands.ts'
 
-export type { Behaviour, Outcome } from './scripted-commands.ts'
+export type { Behaviour } from './scripted-commands.ts'
 
 type Signal = Parameters<Processes['kill']>[1]
 
@@ -28,7 +28,7 @@ export interface MemoryProcessesOptions {
   readonly disk?: MemoryDisk
 }
 
-export interface RunningProcess {
+interface RunningProcess {
   readonly pid: number
   readonly pgid: number
   readonly options: SpawnOptions

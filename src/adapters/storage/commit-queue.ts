@@ -7,7 +7,7 @@
 import { DiskError, type StoreOperation } from '../../runtime/ports.ts'
 
 /** Maximum number of operations waiting for the current write. Further commits fail with NO_SPACE. */
-export const queuedOperationsMax = 200_000
+const queuedOperationsMax = 200_000
 
 /** The same for the size of their values, bytes. */
 export const queuedBytesMax = 256 * 1024 * 1024

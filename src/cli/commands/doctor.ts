@@ -96,7 +96,7 @@ function* checkHost({ nats_credentials, nats_url }: ConnectionOptions, env: Term
   yield* checkAuthority(credentialsFileOf(nats_credentials), Date.now())
 }
 
-export function checkNode(version: string): Finding {
+function checkNode(version: string): Finding {
   const good = Number(version.split('.')[0]) >= nodeMajorMin
   return good
     ? { check: 'node', level: 'ok', what: `Node ${version}` }
@@ -108,7 +108,7 @@ export function checkNode(version: string): Finding {
       }
 }
 
-export function checkNatsServer(path: string | undefined): Finding {
+function checkNatsServer(path: string | undefined): Finding {
   if (path !== undefined)
     return { check: 'nats-server', level: 'ok', what: `nats-server at ${path}` }
   return {
@@ -219,7 +219,7 @@ async function* checkAsAgent(client: ClusterClient): AsyncGenerator<Finding> {
   }
 }
 
-export function* checkFeatures(agents: readonly AgentState[]): Generator<Finding> {
+function* checkFeatures(agents: readonly AgentState[]): Generator<Finding> {
   for (const { reason, names, hosts } of missingFeatures(agents)) {
     const where = hosts.length === agents.length ? 'any agent' : hosts.join(', ')
     // An agent names the flag if the feature is only switched off, as docker is by default.

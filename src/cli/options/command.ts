@@ -14,7 +14,7 @@ import { configSetting } from './shared-settings.ts'
 import { type Example, fullName, refusal, withExample } from './usage-errors.ts'
 
 /** The input of a command. */
-export interface Invocation<Options> {
+interface Invocation<Options> {
   readonly options: Options
   /** Arguments other than options. */
   readonly operands: readonly string[]

@@ -8,7 +8,7 @@ import type { Terminal } from './terminal.ts'
 
 export type OutputFormat = 'table' | 'wide' | 'json' | 'name'
 
-export interface Column<Row> {
+interface Column<Row> {
   readonly title: string
   readonly value: (row: Row) => string
   /** Only with `-o wide`. */

@@ -11,7 +11,7 @@
 import { segmentBytes, segmentsMax } from './streams.ts'
 
 /** A command whose client is silent for this long gets SIGTERM, and then SIGKILL. */
-export const idleTimeoutSeconds = 20
+const idleTimeoutSeconds = 20
 const graceSeconds = 3
 
 export const sessionProgram = String.raw`

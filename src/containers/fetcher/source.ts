@@ -17,7 +17,7 @@ export interface Source {
   readonly cache: boolean
 }
 
-export type Archive = 'tar' | 'zip' | 'gz'
+type Archive = 'tar' | 'zip' | 'gz'
 
 const archives: ReadonlyArray<readonly [ending: RegExp, kind: Archive]> = [
   [/\.(tar|tgz|tbz2|txz|tar\.(gz|bz2|xz))$/i, 'tar'],

@@ -3,7 +3,7 @@
 export { cacheFile, findCachedImage } from './cache.ts'
 export { imageCapabilities } from './capabilities.ts'
 export { filesOf } from './eviction.ts'
-export { type UnpackedImage, type UnpackJob, unpackCommand } from './job.ts'
+export { type UnpackedImage, unpackCommand } from './job.ts'
 export { pruneImages } from './prune.ts'
 export { seccompFilter } from './seccomp.ts'
 export { imageAdvice, imageSource } from './source.ts'

@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path'
 import { check, ImageError, isDigest } from './digests.ts'
 import { bytesOf, run, runInto } from './run.ts'
 
-export interface ImageConfig {
+interface ImageConfig {
   readonly config?: {
     readonly Entrypoint?: readonly string[] | null
     readonly Cmd?: readonly string[] | null

@@ -20,7 +20,7 @@ export type Handlers<S, Ms extends readonly Message[], Cx = Context> = {
 }
 
 /** A message before its handler. */
-export interface Admissible {
+interface Admissible {
   readonly name: string
   readonly body: unknown
 }

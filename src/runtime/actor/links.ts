@@ -24,7 +24,7 @@ export interface Link {
   readonly me: Pid
 }
 
-export function linkKey(other: Pid, me: Pid): string {
+function linkKey(other: Pid, me: Pid): string {
   return `${other} ${me}`
 }
 

@@ -28,7 +28,7 @@ export interface SupervisorOptions {
   readonly periodMs: number
 }
 
-export const ROOT_ID = 'root'
+const ROOT_ID = 'root'
 
 /** Starts a child under a supervisor on the same node. The spec must be frozen (`Object.freeze`). */
 export const StartChild = message(

@@ -1,7 +1,7 @@
 /** The last lines that a node has logged, and its log level, for requests over the broker. */
 import type { LogLevel } from '../ports.ts'
 
-export const logLevels: readonly LogLevel[] = ['trace', 'debug', 'info', 'warn', 'error', 'fatal']
+const logLevels: readonly LogLevel[] = ['trace', 'debug', 'info', 'warn', 'error', 'fatal']
 
 export interface LogLine {
   /** Numbered from 1. */

@@ -108,7 +108,7 @@ function respondListing(node: Node, { reply }: Delivery, format: 'json' | 'msgpa
 }
 
 /** The node and at most so many of its actors, parents before their children. */
-export function describeNode(node: Node, actorsMax: number = ACTORS_MAX): NodeInfo {
+function describeNode(node: Node, actorsMax: number = ACTORS_MAX): NodeInfo {
   const actors: ActorInfo[] = []
   for (const cell of node.cells()) {
     if (actors.length === actorsMax) break

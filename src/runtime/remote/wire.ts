@@ -16,7 +16,7 @@ import { type DecodeLimits, decodeLimits, pack } from '../../../protocol/codec.t
 import { readMessagePack } from '../../../protocol/codec-read.ts'
 import { exactPid, isToken, type Pid, parsePid, pid } from '../pid.ts'
 
-export const WIRE_VERSION = 2
+const WIRE_VERSION = 2
 export const KIND_ENVELOPES = 0
 export const KIND_PIECE = 1
 

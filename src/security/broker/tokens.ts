@@ -18,7 +18,7 @@ export interface Permissions {
   readonly answers?: boolean
 }
 
-export interface SigningKey {
+interface SigningKey {
   readonly role: string
   readonly key: KeyPair
   readonly permissions: Permissions

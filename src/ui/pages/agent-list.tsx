@@ -66,7 +66,7 @@ const columns: ReadonlyArray<
   },
 ]
 
-export function Condition({ agent: { condition, until } }: { agent: AgentRow }) {
+function Condition({ agent: { condition, until } }: { agent: AgentRow }) {
   return (
     <State state={condition}>
       {condition === 'draining' && until !== undefined

@@ -7,7 +7,7 @@ import { type Column, Filter, Table } from '../table.tsx'
 import type { ServiceRow, ServicesView } from '../workload-view-models.ts'
 
 /** `▓▓░ 2 of 3` */
-export function Available({ of: { available, count: wanted } }: { of: ServiceRow }) {
+function Available({ of: { available, count: wanted } }: { of: ServiceRow }) {
   return (
     <span class="usage">
       <Bar allocated={available} total={wanted} />

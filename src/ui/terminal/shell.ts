@@ -14,7 +14,7 @@ const fullMs = 20
 /** Maximum number of input bytes in one call. */
 const pieceMax = 32 * 1024
 
-export interface Size {
+interface Size {
   readonly rows: number
   readonly columns: number
 }

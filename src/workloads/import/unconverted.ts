@@ -7,7 +7,7 @@
  * - a value and a text: the same, unless it has this usual value
  * - a table: of its fields, also in each entry of a list
  */
-export type FieldMapping = true | string | readonly [usual: unknown, advice: string] | FieldMappings
+type FieldMapping = true | string | readonly [usual: unknown, advice: string] | FieldMappings
 export interface FieldMappings {
   readonly [field: string]: FieldMapping
 }

@@ -143,7 +143,7 @@ export const engDisk = (size: number) => reserved(scalar('disk', size), dynamic(
 // --- Generators ---
 
 /** Thousandths up to a few thousand, as a scalar. */
-export const anyScalar = fc.integer({ min: 1, max: 5_000_000 }).map((millis) => millis / 1000)
+const anyScalar = fc.integer({ min: 1, max: 5_000_000 }).map((millis) => millis / 1000)
 
 /** Valid ranges, neither sorted nor disjoint. */
 export const anyRanges = fc.array(
@@ -162,7 +162,7 @@ const anyStack = fc.constantFrom<ReservationInfo[][]>(
 )
 
 /** Divisible resources of a few names and stacks, so that many of them merge. */
-export const anyDivisible: fc.Arbitrary<Resource> = fc
+const anyDivisible: fc.Arbitrary<Resource> = fc
   .oneof(
     fc
       .tuple(fc.constantFrom('cpus', 'mem', 'disk'), anyScalar)

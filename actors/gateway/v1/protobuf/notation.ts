@@ -31,7 +31,7 @@ export interface MessageType {
   readonly standards: readonly Field[]
 }
 
-export interface EnumType {
+interface EnumType {
   readonly names: ReadonlyMap<number, string>
   readonly numbers: ReadonlyMap<string, number>
 }
