@@ -1,6 +1,8 @@
 /**
- * The program that unpacks an image for a container, and reports its layers and default command.
+ * The program that prepares an image for a container. It pulls the image unless the store has it,
+ * unpacks it, and reports its layers and default command.
  */
+import { openSync } from 'node:fs'
 import { mkdir, open, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { systemDisk } from '../../adapters/storage/disk.ts'
@@ -16,7 +18,7 @@ import { unpackLayers } from './store.ts'
 const job = JSON.parse(process.argv[2] ?? '') as UnpackJob
 const { path, user } = job
 
-/** Runs a function with the rights of the task's user. */
+/** Opens a file with the rights of the task's user. */
 const opener: Opener = async (file) => {
   if (user === undefined) return open(file, 'r')
   const own = process.getgroups?.() ?? []
@@ -37,9 +39,8 @@ const opener: Opener = async (file) => {
 async function unpacked(): Promise<UnpackedImage> {
   if (!path.startsWith(remote)) return imageOf(await readLayout(path, opener))
   // Only one program fetches the image at a time. The lock is released when the process ends for
-  // any reason.
-  const lock = await open(job.known, 'a')
-  await run('flock', ['3'], lock.fd)
+  // any reason. It is a bare descriptor, because garbage collection would close a FileHandle.
+  await run('flock', ['3'], openSync(job.known, 'a'))
   const found = job.fresh ? undefined : await findCachedImage(job, systemDisk)
   return found ?? imageOf(await pull(job))
 }
