@@ -79,7 +79,7 @@ export type May = (action: Action, object: string | undefined) => boolean
 export function mayOf({ access }: Guarded, asker: Asker): May {
   const known = new Map<string, boolean>()
   return (action, object) => {
-    const key = `${action} ${object ?? ''}`
+    const key = object === undefined ? action : `${action} ${object}`
     const answer = known.get(key) ?? mayDo(access, asker, [action, object])
     known.set(key, answer)
     return answer

@@ -8,6 +8,7 @@ import {
   decide,
   MasterAcls,
   mayDo,
+  mayOf,
   noAcls,
   parseAcls,
 } from '../../../src/security/acl/index.ts'
@@ -170,6 +171,13 @@ test('a mistake in the document is refused with its place', () => {
     problem({ run_tasks: [{ principals: { type: 'ALL' }, users: any }] }),
     'run_tasks[0].principals.type',
   )
+})
+
+test('lists do not take the answer for an unknown user as that for root', () => {
+  const rule = { principals: any, users: { values: ['root'] } }
+  const access = { acls: aclsOf({ permissive: false, view_tasks: [rule] }), authenticate: true }
+  const may = mayOf({ access }, { principal: 'dev', kind: 'operator' })
+  assert.equal([may('view_tasks', ''), may('view_tasks', undefined)], [true, false])
 })
 
 test.run()
