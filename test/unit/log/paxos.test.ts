@@ -51,7 +51,7 @@ test('a hole answers an explicit promise with the promise for all', () => {
   promised(replica, 3)
   assert.equal(promised(replica, 3, 5), { type: 'REJECT', promised: 3 })
   assert.equal(promised(replica, 4, 5), accept)
-  assert.is(replica.end, 5, 'a position that holds a promise only is in use (§2)')
+  assert.is(replica.end, 5, 'a position that holds a promise only is in use')
 })
 
 test('late accept: accepting a write raises the promise of its position', () => {

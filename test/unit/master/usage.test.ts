@@ -1,9 +1,9 @@
 /** What a look at the whole cluster finds, against sums that are made the long way. */
 
 import type { MasterState } from '../../../actors/master/books/state.ts'
-import type { Usage } from '../../../actors/master/books/surveys.ts'
+import type { SurveyHandler, Usage } from '../../../actors/master/books/surveys.ts'
 import { accountsOf } from '../../../actors/master/operator/roles.ts'
-import { type Asker, measureUsage, survey } from '../../../actors/master/operator/usage.ts'
+import { measureUsage, survey } from '../../../actors/master/operator/usage.ts'
 import type { Resource } from '../../../protocol/v1/index.ts'
 import { ancestorsOf } from '../../../src/resources/index.ts'
 import { world } from '../../support/nodes.ts'
@@ -154,7 +154,7 @@ test('requests during a look share the result of the next one', async () => {
   const state = books(Array.from({ length: 10_000 }, () => idle))
   const told: Array<readonly [string, Usage]> = []
   const asker =
-    (name: string): Asker =>
+    (name: string): SurveyHandler =>
     (usage) => {
       told.push([name, usage])
       return [].values()
