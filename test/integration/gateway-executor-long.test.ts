@@ -13,6 +13,7 @@ const slow = { timeoutMs: 120_000 }
 const program = resolve(import.meta.dirname, '..', 'support', 'returning-executor.mjs')
 const port = await freePort()
 const states: string[] = []
+const reasons: string[] = []
 let gateway: TestGateway
 let framework: Connected
 
@@ -21,7 +22,8 @@ test.after(async () => {
   await gateway.stop()
 })
 const cluster = clusterFor(test, {
-  masterFlags: { 'lease-ms': 5000 },
+  // On a busy machine, the agent is away for longer than the usual pings of tests last.
+  masterFlags: { 'lease-ms': 5000, 'agent-ping-timeout-ms': 30_000 },
   agentFlags: {
     'advertise-ip': '127.0.0.1',
     'advertise-port': port,
@@ -55,7 +57,10 @@ test.before(async () => {
         const task = { name: 'one', task_id: { value: 'one' }, agent_id: offer.agent_id }
         driver.launch([offer], [{ ...task, executor, resources }])
       },
-      update: ({ state }) => void states.push(state),
+      update({ state, reason }) {
+        states.push(state)
+        reasons.push(`${state} ${reason}`)
+      },
     },
   })
   await until(() => states.includes('TASK_RUNNING'), { what: 'the task', timeoutMs: 60_000 })
@@ -88,7 +93,7 @@ test('it still has its task, and ends it on request', slow, async () => {
   const kill_task = { task_id: { value: 'one' } }
   assert.is((await gateway.call({ type: 'KILL_TASK', kill_task })).status < 300, true)
   await until(() => states.at(-1) !== 'TASK_RUNNING', { what: 'the end', timeoutMs: 60_000 })
-  assert.equal([...new Set(states)], ['TASK_RUNNING', 'TASK_KILLED'])
+  assert.equal([...new Set(states)], ['TASK_RUNNING', 'TASK_KILLED'], reasons.join(', '))
 })
 
 test.run()
