@@ -47,7 +47,7 @@ async function measure(bench: BenchCluster, secured: boolean): Promise<Figures> 
   const call = JSON.stringify({ type: 'GET_HEALTH' })
   for (let index = 0; index < questions; index++) {
     const begin = performance.now()
-    await bench.nats.request(subjects(bench.cluster).masterCall, call)
+    await bench.nats.request(subjects(bench.cluster).masterCall, call, { timeout: 30_000 })
     times.push((performance.now() - begin) * 1000)
   }
   let offered = 0
