@@ -261,11 +261,12 @@ export class Driver {
 
   /** Marks the current code as a turn of the actor. For the scheduler, which runs in one. */
   asTurn(run: () => void): void {
+    const wasInTurn = this.#turn
     this.#turn = true
     try {
       run()
     } finally {
-      this.#turn = false
+      this.#turn = wasInTurn
     }
   }
 

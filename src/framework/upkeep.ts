@@ -52,13 +52,17 @@ function reconcile(state: SchedulerState, cx: Context): void {
     return
   }
   const framework_id = { value: state.frameworkId }
-  for (const part of parts(tasks)) {
-    state.driver.call({ type: 'RECONCILE', framework_id, reconcile: { tasks: part } })
-  }
-  for (const part of parts(operations)) {
-    const reconcile_operations = { operations: part }
-    state.driver.call({ type: 'RECONCILE_OPERATIONS', framework_id, reconcile_operations })
-  }
+  // In this turn. In a later one, the acknowledgement of a task's end could overtake the question,
+  // and the master would answer TASK_GONE for a task that has finished.
+  state.driver.asTurn(() => {
+    for (const part of parts(tasks)) {
+      state.driver.call({ type: 'RECONCILE', framework_id, reconcile: { tasks: part } })
+    }
+    for (const part of parts(operations)) {
+      const reconcile_operations = { operations: part }
+      state.driver.call({ type: 'RECONCILE_OPERATIONS', framework_id, reconcile_operations })
+    }
+  })
   cx.after('reconcile', state.reconcileMs, () => reconcile(state, cx))
   state.reconcileMs = Math.min(state.reconcileMs * 2, RECONCILE_MAX_MS)
 }
