@@ -433,7 +433,7 @@ for (const [what, rows] of Object.entries(routeTables)) {
     const findings = new Findings()
     await restoreWork()
     for (const [line, effect, rules, body] of rows()) {
-      if (effect === 'changes' && /\/v2\/|\/ui\/work/.test(line)) await restoreWork()
+      if (effect === 'changes' && /\/ui\/work|\/v2\//.test(line)) await restoreWork()
       for (const login of httpLogins) {
         const { task } = target
         const outcome = await overHttp(login, line, body)
