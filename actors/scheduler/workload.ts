@@ -40,6 +40,19 @@ export interface Workload {
   onBound?(task: TaskRecord, binding: VolumeBinding): void
   /** How long a task that gets no new requests may finish the current ones, ms. */
   drainMs?(task: TaskRecord): number
+  /** When a time limit ends the task at the latest. */
+  deadlineMs?(task: TaskRecord): number | undefined
+  /** Its work that waits for something other than resources, for the queue. */
+  held?(nowMs: number): readonly HeldWork[]
+}
+
+export interface HeldWork {
+  /** Number of the run. */
+  readonly run?: number
+  readonly tasks: number
+  readonly submittedMs: number
+  /** As in "waits for run 3 to end". */
+  readonly reason: string
 }
 
 /** The result of an evaluation: tasks to launch and to kill. It is never stored. */

@@ -9,7 +9,7 @@ import type { Reply } from '../../../protocol/message.ts'
 import { GetAcls } from '../../../protocol/operator.ts'
 import { err, ok } from '../../../protocol/result.ts'
 import { subjects } from '../../../protocol/subjects.ts'
-import type { WorkCall } from '../../../protocol/work.ts'
+import { type WorkCall, workJobCalls } from '../../../protocol/work.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import {
   type Acls,
@@ -252,7 +252,21 @@ function needsOfCall(state: SchedulerState, caller: Caller, call: WorkCall): Sub
       return job(call.stop_run, stop)
     case 'REMOVE_JOB':
       return job(call.remove_job, stop)
+    default: {
+      // Any other call reads its service or job, or may start tasks of it.
+      const { type } = call as WorkCall
+      const name = nameIn(call)
+      if (name === undefined) return []
+      const isOfJob = workJobCalls.some((each) => each.name === type)
+      return (isOfJob ? job : service)({ name }, type.startsWith('GET_') ? read : toStart)
+    }
   }
+}
+
+/** The service or job that a call is about. */
+export function nameIn(call: WorkCall): string | undefined {
+  const fields = call as unknown as Record<string, { readonly name?: string } | undefined>
+  return fields[call.type.toLowerCase()]?.name
 }
 
 function toRead({ principal, defaultUser }: Caller, { owner, tasks }: ExistingWorkload): Need[] {

@@ -14,7 +14,7 @@ import { serviceCalls } from '../services/calls.ts'
 import { storageCalls } from '../services/storage-calls.ts'
 import { trafficCalls } from '../services/traffic-calls.ts'
 import { type SchedulerState, saveWorkload, whenSaved } from '../state.ts'
-import { type Caller, masterAcls, refusalOfCall } from './access.ts'
+import { type Caller, masterAcls, nameIn, refusalOfCall } from './access.ts'
 import { changesOf, findDependencyCycle } from './diff.ts'
 import type { Answer, Handlers } from './handlers.ts'
 import { answerIn, answerTo, recordAnswer, recordRemoval, removalsRecord } from './idempotency.ts'
@@ -113,8 +113,7 @@ function namesIn(call: WorkCall): string[] {
     const tables = Object.values(call.apply_work.work).filter((each) => typeof each === 'object')
     return tables.flatMap((table) => Object.keys(table ?? {}))
   }
-  const fields = call as unknown as Record<string, { readonly name: string }>
-  return [fields[call.type.toLowerCase()]!.name]
+  return [nameIn(call) ?? '']
 }
 
 function dispatch(
