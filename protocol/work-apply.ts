@@ -19,9 +19,15 @@ const change = Type.Object({
 export interface WorkChange extends Static<typeof change> {}
 export const WorkChange = named<WorkChange>('Work.Change', change)
 
+/** Who makes a change, for the history of a service. The name of a login takes precedence. */
+export const author = Type.Optional(Type.String({ minLength: 1, maxLength: 128 }))
+
 export const ApplyWork = answered(
   'APPLY_WORK',
   'Creates or updates these services and jobs. Others are not changed.',
-  { apply_work: Type.Object({ work: Table, plan: Type.Optional(Type.Boolean()) }), ...identified },
+  {
+    apply_work: Type.Object({ work: Table, plan: Type.Optional(Type.Boolean()), author }),
+    ...identified,
+  },
   { apply_work: Type.Object({ changes: Type.Array(WorkChange) }) },
 )

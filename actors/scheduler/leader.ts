@@ -24,11 +24,12 @@ import type { Job } from './jobs/reconciler.ts'
 import { JobWorkload, jobPrefix } from './jobs/workload.ts'
 import { onUnsatisfiable } from './placement/feasibility.ts'
 import { startAutoscaler } from './services/autoscaler.ts'
+import { serviceContext } from './services/context.ts'
 import { followVolumes } from './services/moved-volumes.ts'
 import { hasStorage, type Service } from './services/reconciler.ts'
 import type { VolumeBindings } from './services/storage.ts'
 import { storagePrefix } from './services/storage-calls.ts'
-import { isServed, ServiceWorkload, servicePrefix } from './services/workload.ts'
+import { ServiceWorkload, servicePrefix } from './services/workload.ts'
 import {
   addWorkload,
   createState,
@@ -189,7 +190,7 @@ function subscribe(
       )
     }
     for (const service of services)
-      addWorkload(created, new ServiceWorkload(service, isServed(created)))
+      addWorkload(created, new ServiceWorkload(service, serviceContext(created)))
     for (const job of jobs) addWorkload(created, new JobWorkload(job, created))
     serveCalls(created, args.user)
     exclusive.check()
