@@ -42,8 +42,8 @@ test('after the permanent loss of a majority, new masters take over from the sur
     mkdirSync(join(cluster().directory, name))
   }
   await Promise.all(cluster().masters.map((name) => cluster().start(name)))
-  await cluster().replicasVoting()
-  await cluster().agentsActive(1)
+  // The agent may ignore the new masters until the restore, because their epochs start again.
+  await until(() => cluster().client.master(GetMaster), { what: 'a leader among the new masters' })
   assert.match(await run('quota', 'ls'), 'No role has a quota')
   await run('registry', 'restore', file)
   await cluster().agentsActive(1)

@@ -41,12 +41,11 @@ function tasksFor({ agent_id }: Offer): TaskInfo[] {
   ]
 }
 
-/** Of all files below a directory. */
-function textIn(directory: string): string[] {
+/** Regular files only: reading a task's pipe would take its output and block until it ends. */
+function filesIn(directory: string): string[] {
   return readdirSync(directory, { withFileTypes: true, recursive: true })
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name))
-    .flatMap((path) => (holds(readFileSync(path, 'latin1')) ? [path] : []))
 }
 
 const holds = (text: string) => forms.some((form) => text.includes(form))
@@ -68,9 +67,9 @@ test('a search finds them nowhere', { timeoutMs: 120_000 }, async () => {
     },
   })
   const outputs = () =>
-    readdirSync(directory, { recursive: true, encoding: 'utf8' })
+    filesIn(directory)
       .filter((path) => path.endsWith('/stdout') && !path.includes('latest'))
-      .map((path) => readFileSync(join(directory, path), 'utf8'))
+      .map((path) => readFileSync(path, 'utf8'))
   const areBoth = () => outputs().filter((text) => text === 'same\n').length === 2
   await until(areBoth, { what: 'both tasks to read their secrets' })
 
@@ -89,7 +88,8 @@ test('a search finds them nowhere', { timeoutMs: 120_000 }, async () => {
   assert.not(holds(execFileSync('tar', ['xzOf', archive], { encoding: 'latin1' })))
   assert.match(events, 'plain')
   assert.not(holds(events))
-  assert.equal(textIn(directory), [])
+  const leaks = filesIn(directory).filter((path) => holds(readFileSync(path, 'latin1')))
+  assert.equal(leaks, [])
   driver.teardown()
   await close()
 })
