@@ -1,63 +1,48 @@
 /** `meseta actor`: the actors of every node, as reported by the nodes. */
 import type { ActorInfo, NodeInfo } from '../../../protocol/node.ts'
-import { withCluster } from '../cluster/connection.ts'
+import { clusterCommand, viewCommand } from '../cluster/cluster-command.ts'
 import { resolveId } from '../cluster/ids.ts'
 import { nodesOf } from '../cluster/nodes.ts'
-import { command, noun } from '../options/command.ts'
-import { connectionSettings, outputSettings, watchSettings } from '../options/shared-settings.ts'
-import {
-  type Listing,
-  printOrWatch,
-  renderFacts,
-  renderJson,
-  renderListing,
-} from '../output/listing.ts'
+import { noun } from '../options/command.ts'
+import { outputSettings } from '../options/shared-settings.ts'
+import { type Listing, renderFacts, renderJson, renderListing } from '../output/listing.ts'
 import { age } from '../output/times.ts'
 
-const tree = command({
+const tree = viewCommand({
   name: 'tree',
-  section: 'actor_tree',
   summary: 'List the actors of every node as a supervision tree.',
   examples: [
     ['meseta actor tree', 'supervisors, their children and their load'],
     ['meseta actor tree -o wide --watch', 'with counters, refreshed every two seconds'],
   ],
-  shared: { ...connectionSettings, ...outputSettings, ...watchSettings },
-  own: {},
-  run: ({ options, terminal }) =>
-    withCluster(options, (client) =>
-      printOrWatch(options, terminal, async () => {
-        const nodes = await nodesOf(client)
-        if (options.output === 'json') return renderJson(nodes)
-        return renderListing(listing, nodes.flatMap(rowsOf), options.output, terminal)
-      }),
-    ),
+  async render({ client, options, terminal }) {
+    const nodes = await nodesOf(client)
+    if (options.output === 'json') return renderJson(nodes)
+    return renderListing(listing, nodes.flatMap(rowsOf), options.output, terminal)
+  },
 })
 
-const info = command({
+const info = clusterCommand({
   name: 'info',
-  section: 'actor_info',
   operands: '<id>',
   summary: "Show one actor, and its node's lost messages.",
   examples: [
     ['meseta actor info allocator', 'by id, if only one node has such an actor'],
     ['meseta actor info agent@agent-2 -o json', 'by id and node, as JSON'],
   ],
-  shared: { ...connectionSettings, ...outputSettings },
-  own: {},
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const candidates = (await nodesOf(client)).flatMap((node) =>
-        node.actors.map((actor) => {
-          const name = `${actor.id}@${node.node}`
-          return { id: name, names: [actor.id, actor.pid], label: name, actor, node }
-        }),
-      )
-      const { actor, node } = resolveId('actor', operands[0]!, candidates)
-      if (options.output === 'json') return terminal.out(renderJson(actor))
-      if (options.output === 'name') return terminal.out(`${actor.pid}\n`)
-      terminal.out(renderFacts(factsOf(actor, node), terminal))
-    }),
+  shared: outputSettings,
+  async run({ client, options, operands, terminal }) {
+    const candidates = (await nodesOf(client)).flatMap((node) =>
+      node.actors.map((actor) => {
+        const name = `${actor.id}@${node.node}`
+        return { id: name, names: [actor.id, actor.pid], label: name, actor, node }
+      }),
+    )
+    const { actor, node } = resolveId('actor', operands[0]!, candidates)
+    if (options.output === 'json') return terminal.out(renderJson(actor))
+    if (options.output === 'name') return terminal.out(`${actor.pid}\n`)
+    terminal.out(renderFacts(factsOf(actor, node), terminal))
+  },
 })
 
 export const actorCommand = noun('actor', 'Inspect the actors that the nodes consist of.', [

@@ -13,8 +13,6 @@ export const completionCommand = command({
     ['source <(meseta completion zsh)', 'in ~/.zshrc, after compinit'],
     ['meseta completion fish > ~/.config/fish/completions/meseta.fish', 'once'],
   ],
-  shared: {},
-  own: {},
   async run({ operands, terminal, program }) {
     const shell = shells.find((each) => each === operands[0])
     if (shell === undefined) {

@@ -11,6 +11,7 @@ import {
 } from '../../../protocol/operator-containers.ts'
 import type { AgentState, ContainerState } from '../../../protocol/v1/state.ts'
 import { agentsOf, idOf } from '../cluster/agents.ts'
+import { clusterCommand } from '../cluster/cluster-command.ts'
 import { type ClusterClient, withCluster } from '../cluster/connection.ts'
 import { agentFor, endOf, findContainer, showOutput } from '../cluster/containers.ts'
 import { CommandError, exitCodes, usage } from '../errors.ts'
@@ -33,7 +34,6 @@ const { image, fetch, net, ip, env, user, volume, mount } = runSettings
 
 const run = command({
   name: 'run',
-  section: 'container_run',
   operands: '[command...]',
   passThrough: true,
   summary: 'Run a command in a standalone container on one agent.',
@@ -128,24 +128,22 @@ interface Row extends ContainerState {
   readonly agent: AgentState
 }
 
-const ls = command({
+const ls = clusterCommand({
   name: 'ls',
-  section: 'container_ls',
   summary: 'List running containers of tasks, executors and operators.',
   examples: [
     ['meseta container ls', 'on all agents'],
     ['meseta container ls --agent host7 -o name', 'only the names, on one agent'],
   ],
-  shared: { ...connectionSettings, ...outputSettings },
+  shared: outputSettings,
   own: agentSetting,
-  run: ({ options, terminal }) =>
-    withCluster(options, async (client) => {
-      const agents = await agentsOf(client)
-      const wanted = options.agent === '' ? undefined : await agentFor(client, options.agent)
-      const asked = agents.filter((agent) => wanted === undefined || idOf(agent) === wanted)
-      const rows = await Promise.all(asked.map((agent) => containersOn(client, agent)))
-      terminal.out(renderListing(listing, rows.flat(), options.output, terminal))
-    }),
+  async run({ client, options, terminal }) {
+    const agents = await agentsOf(client)
+    const wanted = options.agent === '' ? undefined : await agentFor(client, options.agent)
+    const asked = agents.filter((agent) => wanted === undefined || idOf(agent) === wanted)
+    const rows = await Promise.all(asked.map((agent) => containersOn(client, agent)))
+    terminal.out(renderListing(listing, rows.flat(), options.output, terminal))
+  },
 })
 
 async function containersOn(client: ClusterClient, agent: AgentState): Promise<Row[]> {
@@ -183,13 +181,11 @@ const listing: Listing<Row> = {
   ],
 }
 
-const logs = command({
+const logs = clusterCommand({
   name: 'logs',
-  section: 'container_logs',
   operands: '<name>',
   summary: 'Print the output of a container.',
   examples: [['meseta container logs -f backup', 'and follow it until the container ends']],
-  shared: connectionSettings,
   own: {
     ...agentSetting,
     follow: Type.Boolean({
@@ -198,37 +194,31 @@ const logs = command({
       short: 'f',
     }),
   },
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const ref = await findContainer(client, operands[0]!, options.agent)
-      await showOutput(client, ref, terminal, () => !options.follow)
-    }),
+  async run({ client, options, operands, terminal }) {
+    const ref = await findContainer(client, operands[0]!, options.agent)
+    await showOutput(client, ref, terminal, () => !options.follow)
+  },
 })
 
-const wait = command({
+const wait = clusterCommand({
   name: 'wait',
-  section: 'container_wait',
   operands: '<name>',
   summary: 'Wait until a container ends, and exit with its exit code.',
   examples: [['meseta container wait backup', 'returns its exit code']],
-  shared: connectionSettings,
   own: agentSetting,
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const ref = await findContainer(client, operands[0]!, options.agent)
-      const { code, message } = await endOf(client, ref)
-      if (code !== 0) terminal.note(`${ref.name}: ${message}`)
-      return code ?? exitCodes.failure
-    }),
+  async run({ client, options, operands, terminal }) {
+    const ref = await findContainer(client, operands[0]!, options.agent)
+    const { code, message } = await endOf(client, ref)
+    if (code !== 0) terminal.note(`${ref.name}: ${message}`)
+    return code ?? exitCodes.failure
+  },
 })
 
-const kill = command({
+const kill = clusterCommand({
   name: 'kill',
-  section: 'container_kill',
   operands: '<name>',
   summary: 'Send a signal to a container.',
   examples: [['meseta container kill --signal 15 backup', 'SIGTERM']],
-  shared: connectionSettings,
   own: {
     ...agentSetting,
     signal: Type.Integer({
@@ -238,30 +228,26 @@ const kill = command({
       minimum: 1,
     }),
   },
-  run: ({ options, operands }) =>
-    withCluster(options, async (client) => {
-      const { agentId, container_id } = await findContainer(client, operands[0]!, options.agent)
-      const kill_container = { container_id, signal: options.signal }
-      await client.agent(agentId, KillContainer, { kill_container })
-    }),
+  async run({ client, options, operands }) {
+    const { agentId, container_id } = await findContainer(client, operands[0]!, options.agent)
+    const kill_container = { container_id, signal: options.signal }
+    await client.agent(agentId, KillContainer, { kill_container })
+  },
 })
 
-const rm = command({
+const rm = clusterCommand({
   name: 'rm',
-  section: 'container_rm',
   operands: '<name...>',
   summary: 'Remove ended containers and their files.',
   examples: [['meseta container rm backup', 'its sandbox, too']],
-  shared: connectionSettings,
   own: agentSetting,
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      for (const name of operands) {
-        const { agentId, container_id } = await findContainer(client, name, options.agent)
-        await client.agent(agentId, RemoveContainer, { remove_container: { container_id } })
-        terminal.out(`${name}\n`)
-      }
-    }),
+  async run({ client, options, operands, terminal }) {
+    for (const name of operands) {
+      const { agentId, container_id } = await findContainer(client, name, options.agent)
+      await client.agent(agentId, RemoveContainer, { remove_container: { container_id } })
+      terminal.out(`${name}\n`)
+    }
+  },
 })
 
 export const containerCommand = noun('container', 'Run and inspect containers on agents.', [

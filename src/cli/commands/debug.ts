@@ -5,12 +5,11 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { GetMaster, GetMetrics, GetRoles, GetState } from '../../../protocol/operator.ts'
 import { versionLine } from '../../version.ts'
-import { type ClusterClient, withCluster } from '../cluster/connection.ts'
+import { clusterCommand } from '../cluster/cluster-command.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
 import { nodesOf } from '../cluster/nodes.ts'
 import type { Finding } from '../doctor/finding.ts'
 import { CommandError } from '../errors.ts'
-import { command } from '../options/command.ts'
-import { connectionSettings } from '../options/shared-settings.ts'
 import { renderJson } from '../output/listing.ts'
 import { examine } from './doctor.ts'
 
@@ -23,7 +22,7 @@ const parts: Readonly<Record<string, (client: ClusterClient) => Promise<unknown>
   nodes: nodesOf,
 }
 
-export const debugCommand = command({
+export const debugCommand = clusterCommand({
   name: 'debug',
   operands: '[file]',
   summary: 'Collect diagnostic information in an archive, for bug reports.',
@@ -31,38 +30,35 @@ export const debugCommand = command({
     'The archive contains names of hosts, frameworks and tasks, and the commands of tasks. It does not contain logins, options of nodes or ' +
     'environment variables of tasks. It lists everything that could not be collected.',
   examples: [['meseta debug', 'writes meseta-debug.tar.gz']],
-  shared: connectionSettings,
-  own: {},
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const file = resolve(operands[0] ?? 'meseta-debug.tar.gz')
-      const work = mkdtempSync(join(tmpdir(), 'meseta-debug-'))
-      try {
-        const directory = join(work, 'meseta-debug')
-        mkdirSync(directory)
-        const put = (name: string, text: string) => writeFileSync(join(directory, name), text)
-        put('about.txt', `${versionLine}\n${process.platform} ${process.arch}\n`)
-        const findings: Finding[] = []
-        for await (const finding of examine(options, terminal.env)) findings.push(finding)
-        put('doctor.json', renderJson(findings))
-        for (const [name, collect] of Object.entries(parts)) {
-          const part = await collect(client).catch((error: Error) => ({ missing: error.message }))
-          put(`${name}.json`, renderJson(withoutSecrets(part)))
-        }
-        execFileSync('tar', ['czf', file, '-C', work, 'meseta-debug'])
-      } catch (error) {
-        throw new CommandError(
-          'STORAGE_FAILED',
-          `could not write ${file}: ${(error as Error).message}`,
-        )
-      } finally {
-        rmSync(work, { recursive: true, force: true })
+  async run({ client, options, operands, terminal }) {
+    const file = resolve(operands[0] ?? 'meseta-debug.tar.gz')
+    const work = mkdtempSync(join(tmpdir(), 'meseta-debug-'))
+    try {
+      const directory = join(work, 'meseta-debug')
+      mkdirSync(directory)
+      const put = (name: string, text: string) => writeFileSync(join(directory, name), text)
+      put('about.txt', `${versionLine}\n${process.platform} ${process.arch}\n`)
+      const findings: Finding[] = []
+      for await (const finding of examine(options, terminal.env)) findings.push(finding)
+      put('doctor.json', renderJson(findings))
+      for (const [name, collect] of Object.entries(parts)) {
+        const part = await collect(client).catch((error: Error) => ({ missing: error.message }))
+        put(`${name}.json`, renderJson(withoutSecrets(part)))
       }
-      terminal.out(`${file}\n`)
-      terminal.note(
-        `It contains the findings of doctor, and ${Object.keys(parts).join(', ')}. Check the contents before you share it.`,
+      execFileSync('tar', ['czf', file, '-C', work, 'meseta-debug'])
+    } catch (error) {
+      throw new CommandError(
+        'STORAGE_FAILED',
+        `could not write ${file}: ${(error as Error).message}`,
       )
-    }),
+    } finally {
+      rmSync(work, { recursive: true, force: true })
+    }
+    terminal.out(`${file}\n`)
+    terminal.note(
+      `It contains the findings of doctor, and ${Object.keys(parts).join(', ')}. Check the contents before you share it.`,
+    )
+  },
 })
 
 /** Variables of commands often contain passwords, and so do addresses of files. */

@@ -9,24 +9,14 @@ import {
 } from '../../../protocol/operator.ts'
 import type { FrameworkState } from '../../../protocol/v1/state.ts'
 import { findAgent } from '../cluster/agents.ts'
-import { type ClusterClient, withCluster } from '../cluster/connection.ts'
+import { clusterCommand, viewCommand } from '../cluster/cluster-command.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
 import { type Candidate, resolveId, resolveToEnd } from '../cluster/ids.ts'
 import { CommandError } from '../errors.ts'
-import { command, noun } from '../options/command.ts'
-import {
-  connectionSettings,
-  outputSettings,
-  watchSettings,
-  yesSetting,
-} from '../options/shared-settings.ts'
+import { noun } from '../options/command.ts'
+import { outputSettings, yesSetting } from '../options/shared-settings.ts'
 import { amountsOf, amountsText, number } from '../output/amounts.ts'
-import {
-  type Listing,
-  printOrWatch,
-  renderFacts,
-  renderJson,
-  renderListing,
-} from '../output/listing.ts'
+import { type Listing, renderFacts, renderJson, renderListing } from '../output/listing.ts'
 import type { Terminal } from '../output/terminal.ts'
 import { age, timeMs, timestamp } from '../output/times.ts'
 
@@ -36,73 +26,64 @@ interface Row {
   readonly completed: boolean
 }
 
-const ls = command({
+const ls = viewCommand({
   name: 'ls',
-  section: 'framework_ls',
   summary: 'List the frameworks.',
   examples: [
     ['meseta framework ls', 'registered frameworks'],
     ['meseta framework ls --all', 'including ended ones'],
   ],
-  shared: { ...connectionSettings, ...outputSettings, ...watchSettings },
   own: {
     all: Type.Boolean({ description: 'include ended frameworks', default: false, short: 'a' }),
   },
-  run: ({ options, terminal }) =>
-    withCluster(options, (client) =>
-      printOrWatch(options, terminal, async () => {
-        const rows = await frameworks(client)
-        const shown = rows.filter(({ completed }) => options.all || !completed)
-        return renderListing(listing(terminal), shown, options.output, terminal)
-      }),
-    ),
+  async render({ client, options, terminal }) {
+    const rows = await frameworks(client)
+    const shown = rows.filter(({ completed }) => options.all || !completed)
+    return renderListing(listing(terminal), shown, options.output, terminal)
+  },
 })
 
-const info = command({
+const info = clusterCommand({
   name: 'info',
-  section: 'framework_info',
   operands: '<id>',
   summary: 'Show one framework and its tasks.',
   examples: [['meseta framework info 3f', 'the framework whose id begins with 3f']],
-  shared: { ...connectionSettings, ...outputSettings },
-  own: {},
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const row = await findFramework(client, operands[0]!)
-      const { framework } = row
-      if (options.output === 'json') return terminal.out(renderJson(framework))
-      if (options.output === 'name') return terminal.out(`${idOf(row)}\n`)
-      const { framework_info } = framework
-      const { get_tasks } = await client.master(GetTasks)
-      const tasks = [...get_tasks.tasks, ...get_tasks.unreachable_tasks].filter(
-        ({ framework_id }) => framework_id.value === idOf(row),
-      )
-      terminal.out(
-        renderFacts(
+  shared: outputSettings,
+  async run({ client, options, operands, terminal }) {
+    const row = await findFramework(client, operands[0]!)
+    const { framework } = row
+    if (options.output === 'json') return terminal.out(renderJson(framework))
+    if (options.output === 'name') return terminal.out(`${idOf(row)}\n`)
+    const { framework_info } = framework
+    const { get_tasks } = await client.master(GetTasks)
+    const tasks = [...get_tasks.tasks, ...get_tasks.unreachable_tasks].filter(
+      ({ framework_id }) => framework_id.value === idOf(row),
+    )
+    terminal.out(
+      renderFacts(
+        [
+          ['id', idOf(row)],
+          ['name', framework_info.name],
+          ['state', stateOf(row)],
+          ['user', framework_info.user],
+          ['roles', rolesOf(row)],
+          ['failover', `${framework_info.failover_timeout ?? 0} s`],
+          ['registered', timestamp(timeMs(framework.registered_time))],
+          ['used', amountsText(framework.allocated_resources)],
+          ['offered', amountsText(framework.offered_resources)],
           [
-            ['id', idOf(row)],
-            ['name', framework_info.name],
-            ['state', stateOf(row)],
-            ['user', framework_info.user],
-            ['roles', rolesOf(row)],
-            ['failover', `${framework_info.failover_timeout ?? 0} s`],
-            ['registered', timestamp(timeMs(framework.registered_time))],
-            ['used', amountsText(framework.allocated_resources)],
-            ['offered', amountsText(framework.offered_resources)],
-            [
-              'tasks',
-              tasks.map(({ task_id, state }) => `${task_id.value} ${state}`).join('\n') || '-',
-            ],
+            'tasks',
+            tasks.map(({ task_id, state }) => `${task_id.value} ${state}`).join('\n') || '-',
           ],
-          terminal,
-        ),
-      )
-    }),
+        ],
+        terminal,
+      ),
+    )
+  },
 })
 
-const why = command({
+const why = clusterCommand({
   name: 'why',
-  section: 'framework_why',
   operands: '<id>',
   summary: 'Explain why agents are or are not offered to a framework.',
   about:
@@ -112,7 +93,7 @@ const why = command({
     ['meseta framework why 3f --agent host7', 'one agent'],
     ['meseta framework why 3f -o json', 'as JSON'],
   ],
-  shared: { ...connectionSettings, ...outputSettings },
+  shared: outputSettings,
   own: {
     agent: Type.String({
       description: 'only this agent: host name, id, or a prefix of the id',
@@ -120,26 +101,24 @@ const why = command({
       placeholder: 'AGENT',
     }),
   },
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const id = idOf(await findRunningFramework(client, operands[0]!))
-      const agent = options.agent === '' ? undefined : await findAgent(client, options.agent)
-      const agent_id = agent?.agent_info.id
-      const { explain_offers } = await client.master(ExplainOffers, {
-        explain_offers: { framework_id: { value: id }, ...(agent_id && { agent_id }) },
-      })
-      const { explanations } = explain_offers
-      terminal.out(renderListing(whyListing(terminal), explanations, options.output, terminal))
-      const forPeople = options.output === 'table' || options.output === 'wide'
-      if (forPeople && explanations.length > 0) {
-        terminal.out(terminal.color.dim(`${summaryOf(explanations)}\n`))
-      }
-    }),
+  async run({ client, options, operands, terminal }) {
+    const id = idOf(await findRunningFramework(client, operands[0]!))
+    const agent = options.agent === '' ? undefined : await findAgent(client, options.agent)
+    const agent_id = agent?.agent_info.id
+    const { explain_offers } = await client.master(ExplainOffers, {
+      explain_offers: { framework_id: { value: id }, ...(agent_id && { agent_id }) },
+    })
+    const { explanations } = explain_offers
+    terminal.out(renderListing(whyListing(terminal), explanations, options.output, terminal))
+    const forPeople = options.output === 'table' || options.output === 'wide'
+    if (forPeople && explanations.length > 0) {
+      terminal.out(terminal.color.dim(`${summaryOf(explanations)}\n`))
+    }
+  },
 })
 
-const teardown = command({
+const teardown = clusterCommand({
   name: 'teardown',
-  section: 'framework_teardown',
   operands: '<id>',
   summary: 'Remove a framework and kill its tasks.',
   about: 'On a terminal, it asks before it acts on a prefix of the id, unless you give --yes.',
@@ -147,24 +126,22 @@ const teardown = command({
     ['meseta framework teardown shop', 'by name'],
     ['meseta framework teardown 3f', 'by a prefix of its id'],
   ],
-  shared: { ...connectionSettings, ...yesSetting },
-  own: {},
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const { row } = await resolveToEnd(
-        'framework',
-        operands[0]!,
-        running(operands[0]!, await frameworkCandidates(client)),
-        {
-          yes: options.yes,
-          terminal,
-          describe: (candidate) =>
-            `called ${candidate.row.framework.framework_info.name}: its tasks would be killed`,
-        },
-      )
-      await client.master(Teardown, { teardown: { framework_id: { value: idOf(row) } } })
-      terminal.out(`removed the framework ${idOf(row)}\n`)
-    }),
+  shared: yesSetting,
+  async run({ client, options, operands, terminal }) {
+    const { row } = await resolveToEnd(
+      'framework',
+      operands[0]!,
+      running(operands[0]!, await frameworkCandidates(client)),
+      {
+        yes: options.yes,
+        terminal,
+        describe: (candidate) =>
+          `called ${candidate.row.framework.framework_info.name}: its tasks would be killed`,
+      },
+    )
+    await client.master(Teardown, { teardown: { framework_id: { value: idOf(row) } } })
+    terminal.out(`removed the framework ${idOf(row)}\n`)
+  },
 })
 
 export const frameworkCommand = noun(

@@ -1,12 +1,11 @@
 /** `meseta leader`: shows the leading master. */
 import { GetMaster } from '../../../protocol/operator.ts'
-import { withCluster } from '../cluster/connection.ts'
-import { command } from '../options/command.ts'
-import { connectionSettings, outputSettings } from '../options/shared-settings.ts'
+import { clusterCommand } from '../cluster/cluster-command.ts'
+import { outputSettings } from '../options/shared-settings.ts'
 import { renderFacts, renderJson } from '../output/listing.ts'
 import { timestamp } from '../output/times.ts'
 
-export const leaderCommand = command({
+export const leaderCommand = clusterCommand({
   name: 'leader',
   summary: 'Show the leading master and when it was elected.',
   about: 'Exits with 4 if there is no leader.',
@@ -14,28 +13,26 @@ export const leaderCommand = command({
     ['meseta leader', 'a few lines'],
     ['meseta leader -o name', 'only its id'],
   ],
-  shared: { ...connectionSettings, ...outputSettings },
-  own: {},
-  run: ({ options, terminal }) =>
-    withCluster(options, async (client) => {
-      const { get_master: master } = await client.master(GetMaster)
-      const { master_info: info, elected_time, start_time, epoch, masters } = master
-      if (options.output === 'json') return terminal.out(renderJson(master))
-      if (options.output === 'name') return terminal.out(`${info?.id ?? ''}\n`)
-      terminal.out(
-        renderFacts(
-          [
-            ['leader', info?.id ?? '-'],
-            ['host', info?.hostname ?? '-'],
-            ['actor', info?.pid ?? '-'],
-            ['epoch', epoch === undefined ? '-' : String(epoch)],
-            ['masters', masters?.join(', ') ?? '-'],
-            ['version', info?.version ?? '-'],
-            ['elected', timestamp(elected_time === undefined ? undefined : elected_time * 1000)],
-            ['started', timestamp(start_time === undefined ? undefined : start_time * 1000)],
-          ],
-          terminal,
-        ),
-      )
-    }),
+  shared: outputSettings,
+  async run({ client, options, terminal }) {
+    const { get_master: master } = await client.master(GetMaster)
+    const { master_info: info, elected_time, start_time, epoch, masters } = master
+    if (options.output === 'json') return terminal.out(renderJson(master))
+    if (options.output === 'name') return terminal.out(`${info?.id ?? ''}\n`)
+    terminal.out(
+      renderFacts(
+        [
+          ['leader', info?.id ?? '-'],
+          ['host', info?.hostname ?? '-'],
+          ['actor', info?.pid ?? '-'],
+          ['epoch', epoch === undefined ? '-' : String(epoch)],
+          ['masters', masters?.join(', ') ?? '-'],
+          ['version', info?.version ?? '-'],
+          ['elected', timestamp(elected_time === undefined ? undefined : elected_time * 1000)],
+          ['started', timestamp(start_time === undefined ? undefined : start_time * 1000)],
+        ],
+        terminal,
+      ),
+    )
+  },
 })

@@ -15,42 +15,29 @@ import {
   machineKey,
 } from '../../../protocol/v1/maintenance.ts'
 import { nearest } from '../../input/suggestions.ts'
-import { type ClusterClient, withCluster } from '../cluster/connection.ts'
+import { clusterCommand, viewCommand } from '../cluster/cluster-command.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
 import { namesIn } from '../cluster/ids.ts'
 import { commandError } from '../errors.ts'
-import { command, noun } from '../options/command.ts'
-import {
-  confirmed,
-  connectionSettings,
-  outputSettings,
-  watchSettings,
-  yesSetting,
-} from '../options/shared-settings.ts'
-import { type Listing, printOrWatch, renderListing } from '../output/listing.ts'
+import { noun } from '../options/command.ts'
+import { confirmed, yesSetting } from '../options/shared-settings.ts'
+import { type Listing, renderListing } from '../output/listing.ts'
 import type { Terminal } from '../output/terminal.ts'
 import { age, parseDuration, timeMs, timestamp } from '../output/times.ts'
 
-const status = command({
+const status = viewCommand({
   name: 'status',
-  section: 'maintenance_status',
   summary: "List the scheduled machines and the frameworks' answers.",
   examples: [
     ['meseta maintenance status', 'a table'],
     ['meseta maintenance status -o name', 'host names only'],
   ],
-  shared: { ...connectionSettings, ...outputSettings, ...watchSettings },
-  own: {},
-  run: ({ options, terminal }) =>
-    withCluster(options, (client) =>
-      printOrWatch(options, terminal, async () =>
-        renderListing(listing, await machinesOf(client), options.output, terminal),
-      ),
-    ),
+  render: async ({ client, options, terminal }) =>
+    renderListing(listing, await machinesOf(client), options.output, terminal),
 })
 
-const schedule = command({
+const schedule = clusterCommand({
   name: 'schedule',
-  section: 'maintenance_schedule',
   operands: '<host...>',
   summary: 'Plan maintenance of machines.',
   about:
@@ -59,7 +46,6 @@ const schedule = command({
     ['meseta maintenance schedule host7 host8 --in 2h --for 30m', 'two machines, in two hours'],
     ['meseta maintenance schedule host7', 'from now on, without end'],
   ],
-  shared: connectionSettings,
   own: {
     in: Type.String({ description: 'time until it starts (default: now)', default: '0s' }),
     for: Type.String({
@@ -68,81 +54,69 @@ const schedule = command({
       placeholder: 'DURATION',
     }),
   },
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const hosts = namesIn(operands)
-      const startMs = Date.now() + parseDuration(options.in, '--in')
-      const unavailability: Unavailability = {
-        start: { nanoseconds: startMs * 1e6 },
-        ...(options.for !== '' && {
-          duration: { nanoseconds: parseDuration(options.for, '--for') * 1e6 },
-        }),
-      }
-      await warnOfUnknownHosts(client, hosts, terminal)
-      const others = without(await windowsOf(client), hosts)
-      const machine_ids = hosts.map((hostname) => ({ hostname }))
-      await update(client, [...others, { machine_ids, unavailability }])
-      terminal.out(`maintenance of ${hosts.join(', ')} starts ${timestamp(startMs)}\n`)
-    }),
+  async run({ client, options, operands, terminal }) {
+    const hosts = namesIn(operands)
+    const startMs = Date.now() + parseDuration(options.in, '--in')
+    const unavailability: Unavailability = {
+      start: { nanoseconds: startMs * 1e6 },
+      ...(options.for !== '' && {
+        duration: { nanoseconds: parseDuration(options.for, '--for') * 1e6 },
+      }),
+    }
+    await warnOfUnknownHosts(client, hosts, terminal)
+    const others = without(await windowsOf(client), hosts)
+    const machine_ids = hosts.map((hostname) => ({ hostname }))
+    await update(client, [...others, { machine_ids, unavailability }])
+    terminal.out(`maintenance of ${hosts.join(', ')} starts ${timestamp(startMs)}\n`)
+  },
 })
 
-const cancel = command({
+const cancel = clusterCommand({
   name: 'cancel',
-  section: 'maintenance_cancel',
   operands: '<host...>',
   summary: 'Remove machines from the schedule.',
   examples: [['meseta maintenance cancel host7', 'its maintenance is cancelled']],
-  shared: connectionSettings,
-  own: {},
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const hosts = namesIn(operands)
-      const windows = await windowsOf(client)
-      const planned = windows.flatMap(({ machine_ids }) => machine_ids.map(machineKey))
-      const unscheduled = hosts.find((hostname) => !planned.includes(machineKey({ hostname })))
-      if (unscheduled !== undefined) {
-        throw commandError('NOT_FOUND', { kind: 'scheduled machine', id: unscheduled })
-      }
-      await update(client, without(windows, hosts))
-      terminal.out(`cancelled the maintenance of ${hosts.join(', ')}\n`)
-    }),
+  async run({ client, operands, terminal }) {
+    const hosts = namesIn(operands)
+    const windows = await windowsOf(client)
+    const planned = windows.flatMap(({ machine_ids }) => machine_ids.map(machineKey))
+    const unscheduled = hosts.find((hostname) => !planned.includes(machineKey({ hostname })))
+    if (unscheduled !== undefined) {
+      throw commandError('NOT_FOUND', { kind: 'scheduled machine', id: unscheduled })
+    }
+    await update(client, without(windows, hosts))
+    terminal.out(`cancelled the maintenance of ${hosts.join(', ')}\n`)
+  },
 })
 
-const start = command({
+const start = clusterCommand({
   name: 'start',
-  section: 'maintenance_start',
   operands: '<host...>',
   summary: 'Start maintenance: shut down the agents on scheduled machines.',
   about:
     'Their tasks are lost. Agents on these machines cannot register until the maintenance is stopped.',
   examples: [['meseta maintenance start host7 --yes', 'then it can be switched off']],
-  shared: { ...connectionSettings, ...yesSetting },
-  own: {},
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      confirmed(options, 'all tasks on these machines will be lost')
-      const hosts = namesIn(operands)
-      const machines = hosts.map((hostname) => ({ hostname }))
-      await client.master(StartMaintenance, { start_maintenance: { machines } })
-      terminal.out(`${hosts.join(', ')} can be taken down\n`)
-    }),
+  shared: yesSetting,
+  async run({ client, options, operands, terminal }) {
+    confirmed(options, 'all tasks on these machines will be lost')
+    const hosts = namesIn(operands)
+    const machines = hosts.map((hostname) => ({ hostname }))
+    await client.master(StartMaintenance, { start_maintenance: { machines } })
+    terminal.out(`${hosts.join(', ')} can be taken down\n`)
+  },
 })
 
-const stop = command({
+const stop = clusterCommand({
   name: 'stop',
-  section: 'maintenance_stop',
   operands: '<host...>',
   summary: 'End maintenance, so that agents on these machines can register again.',
   examples: [['meseta maintenance stop host7', 'then start its agent']],
-  shared: connectionSettings,
-  own: {},
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const hosts = namesIn(operands)
-      const machines = hosts.map((hostname) => ({ hostname }))
-      await client.master(StopMaintenance, { stop_maintenance: { machines } })
-      terminal.out(`${hosts.join(', ')} can be used again\n`)
-    }),
+  async run({ client, operands, terminal }) {
+    const hosts = namesIn(operands)
+    const machines = hosts.map((hostname) => ({ hostname }))
+    await client.master(StopMaintenance, { stop_maintenance: { machines } })
+    terminal.out(`${hosts.join(', ')} can be used again\n`)
+  },
 })
 
 export const maintenanceCommand = noun(

@@ -15,7 +15,6 @@ const waitMs = 2000
 
 const log = command({
   name: 'log',
-  section: 'node_log',
   operands: '<name>',
   summary: 'Show the log of a node, or change its log level.',
   about: 'A node keeps its last 1000 lines. "meseta actor tree" lists the nodes.',

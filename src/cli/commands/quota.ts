@@ -11,20 +11,19 @@ import {
   parseResources,
 } from '../../resources/index.ts'
 import { agentsOf } from '../cluster/agents.ts'
-import { type ClusterClient, withCluster } from '../cluster/connection.ts'
+import { clusterCommand, viewCommand } from '../cluster/cluster-command.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
 import { namesIn } from '../cluster/ids.ts'
 import { usage } from '../errors.ts'
-import { command, noun } from '../options/command.ts'
-import { connectionSettings, outputSettings, watchSettings } from '../options/shared-settings.ts'
+import { noun } from '../options/command.ts'
 import { amountsOf, scalarsText } from '../output/amounts.ts'
-import { type Listing, printOrWatch, renderListing } from '../output/listing.ts'
+import { type Listing, renderListing } from '../output/listing.ts'
 import type { Terminal } from '../output/terminal.ts'
 
 type Amounts = NonNullable<QuotaConfig['limits']>
 
-const ls = command({
+const ls = viewCommand({
   name: 'ls',
-  section: 'quota_ls',
   summary: 'List the quotas of roles and their consumption.',
   about:
     'The consumption of a role includes its subroles. It consists of all reservations, whether used or not, and all other resources that tasks use. Offers do not count.',
@@ -32,20 +31,14 @@ const ls = command({
     ['meseta quota ls', 'a table'],
     ['meseta quota ls -o json', 'as JSON'],
   ],
-  shared: { ...connectionSettings, ...outputSettings, ...watchSettings },
-  own: {},
-  run: ({ options, terminal }) =>
-    withCluster(options, (client) =>
-      printOrWatch(options, terminal, async () => {
-        const { status } = (await client.master(GetQuota)).get_quota
-        return renderListing(listing, status.configs, options.output, terminal)
-      }),
-    ),
+  async render({ client, options, terminal }) {
+    const { status } = (await client.master(GetQuota)).get_quota
+    return renderListing(listing, status.configs, options.output, terminal)
+  },
 })
 
-const set = command({
+const set = clusterCommand({
   name: 'set',
-  section: 'quota_set',
   operands: '<role>',
   summary: 'Set the guarantees and limits of a role.',
   about:
@@ -55,7 +48,6 @@ const set = command({
     ["meseta quota set eng --guarantee 'cpus:10' --limit 'cpus:10'", 'exactly this much'],
     ["meseta quota set eng --guarantee 'cpus:10' --force", 'even if the agents have less'],
   ],
-  shared: connectionSettings,
   own: {
     guarantee: Type.String({
       description: 'resources guaranteed to the role',
@@ -72,54 +64,49 @@ const set = command({
       default: false,
     }),
   },
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const [role = ''] = operands
-      const { guarantee, limit, force } = options
-      if (guarantee === '' && limit === '') {
-        throw usage('give --guarantee or --limit; use "meseta quota rm" to remove a quota')
-      }
-      const config: QuotaConfig = {
-        role,
-        ...(guarantee !== '' && { guarantees: parseAmounts(guarantee, '--guarantee') }),
-        ...(limit !== '' && { limits: parseAmounts(limit, '--limit') }),
-      }
-      await client.master(UpdateQuota, { update_quota: { force, quota_configs: [config] } })
-      await warnOfUnknownResources(client, config, terminal)
-      const parts = [
-        config.guarantees && `is guaranteed ${scalarsText(config.guarantees)}`,
-        config.limits && `is limited to ${scalarsText(config.limits)}`,
-      ]
-      terminal.out(`${role} ${parts.filter(Boolean).join(' and ')}\n`)
-    }),
+  async run({ client, options, operands, terminal }) {
+    const [role = ''] = operands
+    const { guarantee, limit, force } = options
+    if (guarantee === '' && limit === '') {
+      throw usage('give --guarantee or --limit; use "meseta quota rm" to remove a quota')
+    }
+    const config: QuotaConfig = {
+      role,
+      ...(guarantee !== '' && { guarantees: parseAmounts(guarantee, '--guarantee') }),
+      ...(limit !== '' && { limits: parseAmounts(limit, '--limit') }),
+    }
+    await client.master(UpdateQuota, { update_quota: { force, quota_configs: [config] } })
+    await warnOfUnknownResources(client, config, terminal)
+    const parts = [
+      config.guarantees && `is guaranteed ${scalarsText(config.guarantees)}`,
+      config.limits && `is limited to ${scalarsText(config.limits)}`,
+    ]
+    terminal.out(`${role} ${parts.filter(Boolean).join(' and ')}\n`)
+  },
 })
 
-const rm = command({
+const rm = clusterCommand({
   name: 'rm',
-  section: 'quota_rm',
   operands: '<role...>',
   summary: 'Remove the quotas of roles.',
   examples: [['meseta quota rm eng', 'of one role']],
-  shared: connectionSettings,
-  own: {},
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const known = (await client.master(GetQuota)).get_quota.status.configs.map(({ role }) => role)
-      const roles = namesIn(operands, (role) => known.includes(role))
-      const quota_configs = roles.map((role) => ({ role }))
-      // Forced, because the remaining quotas may already exceed the agents' resources. This call
-      // does not cause that.
-      await client.master(UpdateQuota, { update_quota: { force: true, quota_configs } })
-      for (const role of roles) {
-        if (known.includes(role)) {
-          terminal.out(`removed the quota of role ${role}\n`)
-          continue
-        }
-        const near = nearest(role, known)
-        const hint = near === undefined ? '' : ` Did you mean ${near}?`
-        terminal.note(`warning: role ${role} had no quota.${hint}`)
+  async run({ client, operands, terminal }) {
+    const known = (await client.master(GetQuota)).get_quota.status.configs.map(({ role }) => role)
+    const roles = namesIn(operands, (role) => known.includes(role))
+    const quota_configs = roles.map((role) => ({ role }))
+    // Forced, because the remaining quotas may already exceed the agents' resources. This call
+    // does not cause that.
+    await client.master(UpdateQuota, { update_quota: { force: true, quota_configs } })
+    for (const role of roles) {
+      if (known.includes(role)) {
+        terminal.out(`removed the quota of role ${role}\n`)
+        continue
       }
-    }),
+      const near = nearest(role, known)
+      const hint = near === undefined ? '' : ` Did you mean ${near}?`
+      terminal.note(`warning: role ${role} had no quota.${hint}`)
+    }
+  },
 })
 
 export const quotaCommand = noun('quota', 'Manage quotas, the guarantees and limits of roles.', [

@@ -4,7 +4,8 @@ import { ReserveResources, UnreserveResources } from '../../../protocol/operator
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { formatFault, parseResources } from '../../resources/index.ts'
 import { agentsOf, findAgent } from '../cluster/agents.ts'
-import { type ClusterClient, withCluster } from '../cluster/connection.ts'
+import { clusterCommand, viewCommand } from '../cluster/cluster-command.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
 import { notFound, resolveId, resolveToEnd } from '../cluster/ids.ts'
 import {
   agentIdOf,
@@ -14,41 +15,30 @@ import {
   withReservation,
 } from '../cluster/reserved.ts'
 import { CommandError, usage } from '../errors.ts'
-import { command, noun } from '../options/command.ts'
-import {
-  connectionSettings,
-  outputSettings,
-  watchSettings,
-  yesSetting,
-} from '../options/shared-settings.ts'
+import { noun } from '../options/command.ts'
+import { yesSetting } from '../options/shared-settings.ts'
 import { amountsText } from '../output/amounts.ts'
-import { type Listing, printOrWatch, renderListing } from '../output/listing.ts'
+import { type Listing, renderListing } from '../output/listing.ts'
 import { roleFilter } from './role.ts'
 
-const ls = command({
+const ls = viewCommand({
   name: 'ls',
-  section: 'reservation_ls',
   summary: 'List the reservations.',
   examples: [
     ['meseta reservation ls', 'all reservations'],
     ['meseta reservation ls --role eng', 'only of one role'],
     ['meseta reservation ls -o name', 'as AGENT/ROLE, for "reservation rm"'],
   ],
-  shared: { ...connectionSettings, ...outputSettings, ...watchSettings },
   own: { role: Type.String({ description: 'only reservations of this role', default: '' }) },
-  run: ({ options, terminal }) =>
-    withCluster(options, (client) =>
-      printOrWatch(options, terminal, async () => {
-        const isMeant = await roleFilter(client, options.role, terminal)
-        const shown = reservationsOf(await agentsOf(client)).filter(({ role }) => isMeant(role))
-        return renderListing(listing, shown, options.output, terminal)
-      }),
-    ),
+  async render({ client, options, terminal }) {
+    const isMeant = await roleFilter(client, options.role, terminal)
+    const shown = reservationsOf(await agentsOf(client)).filter(({ role }) => isMeant(role))
+    return renderListing(listing, shown, options.output, terminal)
+  },
 })
 
-const create = command({
+const create = clusterCommand({
   name: 'create',
-  section: 'reservation_create',
   operands: '<agent> <resources>',
   summary: 'Reserve resources of an agent for a role.',
   about:
@@ -61,7 +51,6 @@ const create = command({
       'from the reservation of eng',
     ],
   ],
-  shared: connectionSettings,
   own: {
     role: Type.String({ description: 'role to reserve them for', default: '' }),
     on: Type.String({
@@ -74,26 +63,24 @@ const create = command({
       default: '',
     }),
   },
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const [agentGiven = '', text = ''] = operands
-      const { role, on, principal } = options
-      if (role === '') throw usage('--role is missing, as in --role eng')
-      const agent = await findAgent(client, agentGiven)
-      const below = on === '' ? [] : (await onlyReservation(client, agentIdOf(agent), on)).stack
-      const top = { type: 'DYNAMIC' as const, role, ...(principal !== '' && { principal }) }
-      const resources = withReservation(parse(text), below, top)
-      await client.master(ReserveResources, {
-        reserve_resources: { agent_id: { value: agentIdOf(agent) }, resources },
-      })
-      const { hostname } = agent.agent_info
-      terminal.out(`${amountsText(resources)} of ${hostname} is reserved for role ${role}\n`)
-    }),
+  async run({ client, options, operands, terminal }) {
+    const [agentGiven = '', text = ''] = operands
+    const { role, on, principal } = options
+    if (role === '') throw usage('--role is missing, as in --role eng')
+    const agent = await findAgent(client, agentGiven)
+    const below = on === '' ? [] : (await onlyReservation(client, agentIdOf(agent), on)).stack
+    const top = { type: 'DYNAMIC' as const, role, ...(principal !== '' && { principal }) }
+    const resources = withReservation(parse(text), below, top)
+    await client.master(ReserveResources, {
+      reserve_resources: { agent_id: { value: agentIdOf(agent) }, resources },
+    })
+    const { hostname } = agent.agent_info
+    terminal.out(`${amountsText(resources)} of ${hostname} is reserved for role ${role}\n`)
+  },
 })
 
-const rm = command({
+const rm = clusterCommand({
   name: 'rm',
-  section: 'reservation_rm',
   operands: '<reservation> [resources]',
   summary: 'Remove reservations.',
   about:
@@ -102,35 +89,33 @@ const rm = command({
     ['meseta reservation rm host7/eng', 'the whole reservation of eng on host7'],
     ["meseta reservation rm host7/eng 'cpus:1'", 'only a part of it'],
   ],
-  shared: { ...connectionSettings, ...yesSetting },
-  own: {},
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const [given = '', text = ''] = operands
-      const candidates = dynamicOnes(reservationsOf(await agentsOf(client)))
-      if (!candidates.some(({ id, label }) => id.startsWith(given) || label === given)) {
-        // The usual advice is a prefix, but only the end of this name may be left out.
-        const { message } = notFound('reservation', given, [])
-        throw new CommandError(
-          'NOT_FOUND',
-          message,
-          'Name it as AGENT/ROLE, with the whole host name or id of the agent. "meseta reservation ls" lists them.',
-        )
-      }
-      const { reservation } = await resolveToEnd('reservation', given, candidates, {
-        yes: options.yes,
-        terminal,
-      })
-      const resources = partOf(reservation, text === '' ? [] : parse(text))
-      await client.master(UnreserveResources, {
-        unreserve_resources: { agent_id: { value: agentIdOf(reservation.agent) }, resources },
-      })
-      const { hostname } = reservation.agent.agent_info
-      const { role } = reservation
-      terminal.out(
-        `${amountsText(resources)} of ${hostname} is no longer reserved for role ${role}\n`,
+  shared: yesSetting,
+  async run({ client, options, operands, terminal }) {
+    const [given = '', text = ''] = operands
+    const candidates = dynamicOnes(reservationsOf(await agentsOf(client)))
+    if (!candidates.some(({ id, label }) => id.startsWith(given) || label === given)) {
+      // The usual advice is a prefix, but only the end of this name may be left out.
+      const { message } = notFound('reservation', given, [])
+      throw new CommandError(
+        'NOT_FOUND',
+        message,
+        'Name it as AGENT/ROLE, with the whole host name or id of the agent. "meseta reservation ls" lists them.',
       )
-    }),
+    }
+    const { reservation } = await resolveToEnd('reservation', given, candidates, {
+      yes: options.yes,
+      terminal,
+    })
+    const resources = partOf(reservation, text === '' ? [] : parse(text))
+    await client.master(UnreserveResources, {
+      unreserve_resources: { agent_id: { value: agentIdOf(reservation.agent) }, resources },
+    })
+    const { hostname } = reservation.agent.agent_info
+    const { role } = reservation
+    terminal.out(
+      `${amountsText(resources)} of ${hostname} is no longer reserved for role ${role}\n`,
+    )
+  },
 })
 
 export const reservationCommand = noun(

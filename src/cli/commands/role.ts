@@ -2,23 +2,17 @@
 import { GetFrameworks, GetRoles } from '../../../protocol/operator.ts'
 import type { Role } from '../../../protocol/v1/state.ts'
 import { nearest } from '../../input/suggestions.ts'
-import { type ClusterClient, withCluster } from '../cluster/connection.ts'
+import { clusterCommand, viewCommand } from '../cluster/cluster-command.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
 import { resolveId } from '../cluster/ids.ts'
-import { command, noun } from '../options/command.ts'
-import { connectionSettings, outputSettings, watchSettings } from '../options/shared-settings.ts'
+import { noun } from '../options/command.ts'
+import { outputSettings } from '../options/shared-settings.ts'
 import { scalarsText } from '../output/amounts.ts'
-import {
-  type Listing,
-  printOrWatch,
-  renderFacts,
-  renderJson,
-  renderListing,
-} from '../output/listing.ts'
+import { type Listing, renderFacts, renderJson, renderListing } from '../output/listing.ts'
 import type { Terminal } from '../output/terminal.ts'
 
-const ls = command({
+const ls = viewCommand({
   name: 'ls',
-  section: 'role_ls',
   summary: 'List the roles and their share of the cluster.',
   about:
     'Lists roles with a framework, weight, quota, reservation or allocated resources, and their parents. Amounts include subroles.',
@@ -26,49 +20,40 @@ const ls = command({
     ['meseta role ls', 'a table'],
     ['meseta role ls -o wide', 'with quotas and their consumption'],
   ],
-  shared: { ...connectionSettings, ...outputSettings, ...watchSettings },
-  own: {},
-  run: ({ options, terminal }) =>
-    withCluster(options, (client) =>
-      printOrWatch(options, terminal, async () =>
-        renderListing(listing, await rolesOf(client), options.output, terminal),
-      ),
-    ),
+  render: async ({ client, options, terminal }) =>
+    renderListing(listing, await rolesOf(client), options.output, terminal),
 })
 
-const info = command({
+const info = clusterCommand({
   name: 'info',
-  section: 'role_info',
   operands: '<role>',
   summary: 'Show one role, its frameworks, quota and resources.',
   examples: [['meseta role info eng', 'the role eng and its subroles']],
-  shared: { ...connectionSettings, ...outputSettings },
-  own: {},
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const candidates = (await rolesOf(client)).map((role) => ({ id: role.name, role }))
-      const { role } = resolveId('role', operands[0]!, candidates)
-      if (options.output === 'json') return terminal.out(renderJson(role))
-      if (options.output === 'name') return terminal.out(`${role.name}\n`)
-      const below = candidates.filter(({ id }) => id.startsWith(`${role.name}/`))
-      terminal.out(
-        renderFacts(
-          [
-            ['role', role.name],
-            ['weight', String(role.weight)],
-            ['guaranteed', scalarsText(role.quota?.guarantees)],
-            ['limited to', scalarsText(role.quota?.limits)],
-            ['consumed', scalarsText(role.quota?.consumed)],
-            ['used', scalarsText(role.allocated)],
-            ['offered', scalarsText(role.offered)],
-            ['reserved', scalarsText(role.reserved)],
-            ['subroles', below.map(({ id }) => id).join('\n') || '-'],
-            ['frameworks', await frameworksText(client, role)],
-          ],
-          terminal,
-        ),
-      )
-    }),
+  shared: outputSettings,
+  async run({ client, options, operands, terminal }) {
+    const candidates = (await rolesOf(client)).map((role) => ({ id: role.name, role }))
+    const { role } = resolveId('role', operands[0]!, candidates)
+    if (options.output === 'json') return terminal.out(renderJson(role))
+    if (options.output === 'name') return terminal.out(`${role.name}\n`)
+    const below = candidates.filter(({ id }) => id.startsWith(`${role.name}/`))
+    terminal.out(
+      renderFacts(
+        [
+          ['role', role.name],
+          ['weight', String(role.weight)],
+          ['guaranteed', scalarsText(role.quota?.guarantees)],
+          ['limited to', scalarsText(role.quota?.limits)],
+          ['consumed', scalarsText(role.quota?.consumed)],
+          ['used', scalarsText(role.allocated)],
+          ['offered', scalarsText(role.offered)],
+          ['reserved', scalarsText(role.reserved)],
+          ['subroles', below.map(({ id }) => id).join('\n') || '-'],
+          ['frameworks', await frameworksText(client, role)],
+        ],
+        terminal,
+      ),
+    )
+  },
 })
 
 export const roleCommand = noun('role', 'Inspect roles, among which the cluster is shared.', [

@@ -1,17 +1,16 @@
 /** `meseta top`: current resource usage of tasks. */
 import Type from 'typebox'
 import { agentsOf } from '../cluster/agents.ts'
-import { withCluster } from '../cluster/connection.ts'
+import { clusterCommand } from '../cluster/cluster-command.ts'
 import { idFilter } from '../cluster/ids.ts'
 import { type ContainerUsage, UsageReader } from '../cluster/usage.ts'
-import { command } from '../options/command.ts'
-import { connectionSettings, outputSettings } from '../options/shared-settings.ts'
+import { outputSettings } from '../options/shared-settings.ts'
 import { type Listing, printOrWatch, renderListing } from '../output/listing.ts'
 
 /** Cpu usage is the difference between two samples. The first two are this far apart, ms. */
 const firstMs = 1000
 
-export const topCommand = command({
+export const topCommand = clusterCommand({
   name: 'top',
   summary: 'Show the cpu and memory usage of tasks.',
   about:
@@ -20,7 +19,7 @@ export const topCommand = command({
     ['meseta top', 'the busiest tasks, refreshed continuously'],
     ['meseta top --sort mem --agent web-1 --once', 'tasks of one agent, sorted by memory'],
   ],
-  shared: { ...connectionSettings, ...outputSettings },
+  shared: outputSettings,
   own: {
     sort: Type.Enum(['cpu', 'mem'], { description: 'sort key', default: 'cpu' }),
     agent: Type.String({
@@ -41,31 +40,30 @@ export const topCommand = command({
       placeholder: 'MS',
     }),
   },
-  run: ({ options, terminal }) =>
-    withCluster(options, async (client) => {
-      const { agent, output, lines, sort } = options
-      const reader = new UsageReader(client)
-      const look = async () => {
-        const agents = (await agentsOf(client)).map(({ agent_info }) => agent_info)
-        const hosts = new Map(agents.map(({ id, hostname }) => [id?.value ?? '', hostname]))
-        const isMeant = idFilter(
-          'agent',
-          agent,
-          [...hosts].map(([id, hostname]) => ({ id, names: [hostname] })),
-        )
-        return { hosts, usage: await reader.look([...hosts.keys()].filter(isMeant)) }
-      }
-      await look()
-      await new Promise((resolve) => setTimeout(resolve, firstMs))
-      const watch = terminal.live && !options.once && output !== 'json' && output !== 'name'
-      await printOrWatch({ watch, interval_ms: options.refresh_ms }, terminal, async () => {
-        const { hosts, usage } = await look()
-        const measure = ({ cpus, memoryMb }: ContainerUsage) => (sort === 'cpu' ? cpus : memoryMb)
-        usage.sort((a, b) => (measure(b) ?? -1) - (measure(a) ?? -1))
-        const shown = lines === 0 ? usage : usage.slice(0, lines)
-        return renderListing(listing(hosts), shown, output, terminal)
-      })
-    }),
+  async run({ client, options, terminal }) {
+    const { agent, output, lines, sort } = options
+    const reader = new UsageReader(client)
+    const look = async () => {
+      const agents = (await agentsOf(client)).map(({ agent_info }) => agent_info)
+      const hosts = new Map(agents.map(({ id, hostname }) => [id?.value ?? '', hostname]))
+      const isMeant = idFilter(
+        'agent',
+        agent,
+        [...hosts].map(([id, hostname]) => ({ id, names: [hostname] })),
+      )
+      return { hosts, usage: await reader.look([...hosts.keys()].filter(isMeant)) }
+    }
+    await look()
+    await new Promise((resolve) => setTimeout(resolve, firstMs))
+    const watch = terminal.live && !options.once && output !== 'json' && output !== 'name'
+    await printOrWatch({ watch, interval_ms: options.refresh_ms }, terminal, async () => {
+      const { hosts, usage } = await look()
+      const measure = ({ cpus, memoryMb }: ContainerUsage) => (sort === 'cpu' ? cpus : memoryMb)
+      usage.sort((a, b) => (measure(b) ?? -1) - (measure(a) ?? -1))
+      const shown = lines === 0 ? usage : usage.slice(0, lines)
+      return renderListing(listing(hosts), shown, output, terminal)
+    })
+  },
 })
 
 function listing(hosts: ReadonlyMap<string, string>): Listing<ContainerUsage> {

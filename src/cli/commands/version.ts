@@ -6,8 +6,6 @@ export const versionCommand = command({
   name: 'version',
   summary: 'Print the version of this command and of Node.',
   examples: [['meseta version', 'as in "meseta 1.2.3 (node v22.0.0)"']],
-  shared: {},
-  own: {},
   async run({ terminal }) {
     terminal.out(`${versionLine}\n`)
   },

@@ -9,44 +9,34 @@ import {
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { parseAmount, stripVolume } from '../../resources/index.ts'
 import { agentsOf, findAgent } from '../cluster/agents.ts'
-import { type ClusterClient, withCluster } from '../cluster/connection.ts'
+import { clusterCommand, viewCommand } from '../cluster/cluster-command.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
 import { resolveAllToEnd, resolveId } from '../cluster/ids.ts'
 import { agentIdOf, kindOf, spaceFor, type VolumeEntry, volumesOf } from '../cluster/reserved.ts'
 import { usage } from '../errors.ts'
-import { command, noun } from '../options/command.ts'
-import {
-  connectionSettings,
-  outputSettings,
-  watchSettings,
-  yesSetting,
-} from '../options/shared-settings.ts'
+import { noun } from '../options/command.ts'
+import { yesSetting } from '../options/shared-settings.ts'
 import { sizeText } from '../output/amounts.ts'
-import { type Listing, printOrWatch, renderListing } from '../output/listing.ts'
+import { type Listing, renderListing } from '../output/listing.ts'
 import { roleFilter } from './role.ts'
 
-const ls = command({
+const ls = viewCommand({
   name: 'ls',
-  section: 'volume_ls',
   summary: 'List the persistent volumes.',
   examples: [
     ['meseta volume ls', 'all volumes'],
     ['meseta volume ls --role eng -o json', 'only of one role, as JSON'],
   ],
-  shared: { ...connectionSettings, ...outputSettings, ...watchSettings },
   own: { role: Type.String({ description: 'only volumes of this role', default: '' }) },
-  run: ({ options, terminal }) =>
-    withCluster(options, (client) =>
-      printOrWatch(options, terminal, async () => {
-        const isMeant = await roleFilter(client, options.role, terminal)
-        const shown = volumesOf(await agentsOf(client)).filter(({ role }) => isMeant(role))
-        return renderListing(listing, shown, options.output, terminal)
-      }),
-    ),
+  async render({ client, options, terminal }) {
+    const isMeant = await roleFilter(client, options.role, terminal)
+    const shown = volumesOf(await agentsOf(client)).filter(({ role }) => isMeant(role))
+    return renderListing(listing, shown, options.output, terminal)
+  },
 })
 
-const create = command({
+const create = clusterCommand({
   name: 'create',
-  section: 'volume_create',
   operands: '<id> <megabytes>',
   summary: 'Create a persistent volume from reserved disk space.',
   about:
@@ -56,7 +46,6 @@ const create = command({
     ['meseta volume create db 1024 --agent 3f --role eng --path data', 'as ./data'],
     ['meseta volume create db 1024 --agent 3f --role eng --disk /ssd', 'on a separate disk'],
   ],
-  shared: connectionSettings,
   own: {
     agent: Type.String({ description: 'agent for the volume: host name or id', default: '' }),
     role: Type.String({ description: 'role whose reservation provides the space', default: '' }),
@@ -75,75 +64,64 @@ const create = command({
     }),
     principal: Type.String({ description: 'principal to record as the creator', default: '' }),
   },
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const [id = '', amount = ''] = operands
-      const { agent: agentGiven, role, path, disk, principal } = options
-      if (role === '')
-        throw usage('--role is missing: the role whose reservation provides the space')
-      if (agentGiven === '') throw usage('--agent is missing: the host name or id of the agent')
-      const agent = await findAgent(client, agentGiven)
-      const root = disk === '' ? undefined : disk
-      const space = spaceFor(agent, role, megabytes(amount), root)
-      const volume: Resource = {
-        ...space,
-        disk: {
-          ...space.disk,
-          persistence: { id, ...(principal !== '' && { principal }) },
-          volume: { mode: 'RW', container_path: path },
-        },
-        ...(options.shared && { shared: {} }),
-      }
-      await client.master(CreateVolumes, {
-        create_volumes: { agent_id: { value: agentIdOf(agent) }, volumes: [volume] },
-      })
-      terminal.out(`created volume ${id} on ${agent.agent_info.hostname}\n`)
-    }),
+  async run({ client, options, operands, terminal }) {
+    const [id = '', amount = ''] = operands
+    const { agent: agentGiven, role, path, disk, principal } = options
+    if (role === '') throw usage('--role is missing: the role whose reservation provides the space')
+    if (agentGiven === '') throw usage('--agent is missing: the host name or id of the agent')
+    const agent = await findAgent(client, agentGiven)
+    const root = disk === '' ? undefined : disk
+    const space = spaceFor(agent, role, megabytes(amount), root)
+    const volume: Resource = {
+      ...space,
+      disk: {
+        ...space.disk,
+        persistence: { id, ...(principal !== '' && { principal }) },
+        volume: { mode: 'RW', container_path: path },
+      },
+      ...(options.shared && { shared: {} }),
+    }
+    await client.master(CreateVolumes, {
+      create_volumes: { agent_id: { value: agentIdOf(agent) }, volumes: [volume] },
+    })
+    terminal.out(`created volume ${id} on ${agent.agent_info.hostname}\n`)
+  },
 })
 
-const grow = command({
+const grow = clusterCommand({
   name: 'grow',
-  section: 'volume_grow',
   operands: '<id> <megabytes>',
   summary: 'Add reserved disk space to an unused volume.',
   examples: [['meseta volume grow db 256', 'by 256 MB']],
-  shared: connectionSettings,
-  own: {},
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const [given = '', amount = ''] = operands
-      const { agent, id, resource } = await findVolume(client, given)
-      const addition = { ...stripVolume(resource), scalar: { value: megabytes(amount) } }
-      await client.master(GrowVolume, {
-        grow_volume: { agent_id: { value: agentIdOf(agent) }, volume: resource, addition },
-      })
-      terminal.out(`${id} has ${sizeText(size(resource) + megabytes(amount))}\n`)
-    }),
+  async run({ client, operands, terminal }) {
+    const [given = '', amount = ''] = operands
+    const { agent, id, resource } = await findVolume(client, given)
+    const addition = { ...stripVolume(resource), scalar: { value: megabytes(amount) } }
+    await client.master(GrowVolume, {
+      grow_volume: { agent_id: { value: agentIdOf(agent) }, volume: resource, addition },
+    })
+    terminal.out(`${id} has ${sizeText(size(resource) + megabytes(amount))}\n`)
+  },
 })
 
-const shrink = command({
+const shrink = clusterCommand({
   name: 'shrink',
-  section: 'volume_shrink',
   operands: '<id> <megabytes>',
   summary: 'Remove disk space from an unused volume.',
   examples: [['meseta volume shrink db 256', 'by 256 MB']],
-  shared: connectionSettings,
-  own: {},
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const [given = '', amount = ''] = operands
-      const { agent, id, resource } = await findVolume(client, given)
-      const subtract = { value: megabytes(amount) }
-      await client.master(ShrinkVolume, {
-        shrink_volume: { agent_id: { value: agentIdOf(agent) }, volume: resource, subtract },
-      })
-      terminal.out(`${id} has ${sizeText(size(resource) - subtract.value)}\n`)
-    }),
+  async run({ client, operands, terminal }) {
+    const [given = '', amount = ''] = operands
+    const { agent, id, resource } = await findVolume(client, given)
+    const subtract = { value: megabytes(amount) }
+    await client.master(ShrinkVolume, {
+      shrink_volume: { agent_id: { value: agentIdOf(agent) }, volume: resource, subtract },
+    })
+    terminal.out(`${id} has ${sizeText(size(resource) - subtract.value)}\n`)
+  },
 })
 
-const rm = command({
+const rm = clusterCommand({
   name: 'rm',
-  section: 'volume_rm',
   operands: '<id...>',
   summary: 'Destroy unused volumes and their data.',
   about:
@@ -152,20 +130,18 @@ const rm = command({
     ['meseta volume rm db', 'by its id'],
     ['meseta volume rm host7/eng/db', 'if several volumes have the same id'],
   ],
-  shared: { ...connectionSettings, ...yesSetting },
-  own: {},
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const candidates = await volumeCandidates(client)
-      const caution = { yes: options.yes, terminal }
-      for (const { entry } of await resolveAllToEnd('volume', operands, candidates, caution)) {
-        const { agent, id, resource } = entry
-        await client.master(DestroyVolumes, {
-          destroy_volumes: { agent_id: { value: agentIdOf(agent) }, volumes: [resource] },
-        })
-        terminal.out(`destroyed volume ${id}\n`)
-      }
-    }),
+  shared: yesSetting,
+  async run({ client, options, operands, terminal }) {
+    const candidates = await volumeCandidates(client)
+    const caution = { yes: options.yes, terminal }
+    for (const { entry } of await resolveAllToEnd('volume', operands, candidates, caution)) {
+      const { agent, id, resource } = entry
+      await client.master(DestroyVolumes, {
+        destroy_volumes: { agent_id: { value: agentIdOf(agent) }, volumes: [resource] },
+      })
+      terminal.out(`destroyed volume ${id}\n`)
+    }
+  },
 })
 
 export const volumeCommand = noun('volume', 'Manage persistent volumes.', [

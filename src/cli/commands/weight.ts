@@ -7,32 +7,24 @@ import {
   type WeightInfo,
 } from '../../../protocol/operator.ts'
 import { parseWeights } from '../../resources/weights.ts'
-import { withCluster } from '../cluster/connection.ts'
+import { clusterCommand, viewCommand } from '../cluster/cluster-command.ts'
 import { namesIn, notFound } from '../cluster/ids.ts'
 import { usage } from '../errors.ts'
-import { command, noun } from '../options/command.ts'
-import { connectionSettings, outputSettings, watchSettings } from '../options/shared-settings.ts'
-import { type Listing, printOrWatch, renderListing } from '../output/listing.ts'
+import { noun } from '../options/command.ts'
+import { type Listing, renderListing } from '../output/listing.ts'
 
-const ls = command({
+const ls = viewCommand({
   name: 'ls',
-  section: 'weight_ls',
   summary: 'List the weights of roles. Unlisted roles have weight 1.',
   examples: [['meseta weight ls', 'a table']],
-  shared: { ...connectionSettings, ...outputSettings, ...watchSettings },
-  own: {},
-  run: ({ options, terminal }) =>
-    withCluster(options, (client) =>
-      printOrWatch(options, terminal, async () => {
-        const { weight_infos } = (await client.master(GetWeights)).get_weights
-        return renderListing(listing, weight_infos, options.output, terminal)
-      }),
-    ),
+  async render({ client, options, terminal }) {
+    const { weight_infos } = (await client.master(GetWeights)).get_weights
+    return renderListing(listing, weight_infos, options.output, terminal)
+  },
 })
 
-const set = command({
+const set = clusterCommand({
   name: 'set',
-  section: 'weight_set',
   operands: '<role=weight...>',
   summary: 'Set the weights of roles.',
   about:
@@ -41,40 +33,33 @@ const set = command({
     ['meseta weight set eng=2', 'one role'],
     ['meseta weight set eng=2 ops=0.5', 'several at once'],
   ],
-  shared: connectionSettings,
-  own: {},
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const parsed = parseWeights(operands)
-      if (!parsed.ok) throw usage(parsed.error)
-      const weight_infos = [...parsed.value].map(([role, weight]) => ({ role, weight }))
-      await client.master(UpdateWeights, { update_weights: { weight_infos } })
-      for (const { role, weight } of weight_infos) terminal.out(`${role} has weight ${weight}\n`)
-    }),
+  async run({ client, operands, terminal }) {
+    const parsed = parseWeights(operands)
+    if (!parsed.ok) throw usage(parsed.error)
+    const weight_infos = [...parsed.value].map(([role, weight]) => ({ role, weight }))
+    await client.master(UpdateWeights, { update_weights: { weight_infos } })
+    for (const { role, weight } of weight_infos) terminal.out(`${role} has weight ${weight}\n`)
+  },
 })
 
-const rm = command({
+const rm = clusterCommand({
   name: 'rm',
-  section: 'weight_rm',
   operands: '<role...>',
   summary: "Reset the weights of roles to the masters' option --weights, or to 1.",
   examples: [
     ['meseta weight rm eng', 'one role'],
     ['meseta weight rm eng ops', 'several at once'],
   ],
-  shared: connectionSettings,
-  own: {},
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const known = weightsOf(await client.master(GetWeights))
-      const candidates = [...known.keys()].map((id) => ({ id }))
-      const roles = namesIn(operands, (role) => known.has(role))
-      const unknownRole = roles.find((role) => !known.has(role))
-      if (unknownRole !== undefined) throw notFound('weight of role', unknownRole, candidates)
-      await client.master(RemoveWeights, { remove_weights: { roles } })
-      const now = weightsOf(await client.master(GetWeights))
-      for (const role of roles) terminal.out(`${role} has weight ${now.get(role) ?? 1}\n`)
-    }),
+  async run({ client, operands, terminal }) {
+    const known = weightsOf(await client.master(GetWeights))
+    const candidates = [...known.keys()].map((id) => ({ id }))
+    const roles = namesIn(operands, (role) => known.has(role))
+    const unknownRole = roles.find((role) => !known.has(role))
+    if (unknownRole !== undefined) throw notFound('weight of role', unknownRole, candidates)
+    await client.master(RemoveWeights, { remove_weights: { roles } })
+    const now = weightsOf(await client.master(GetWeights))
+    for (const role of roles) terminal.out(`${role} has weight ${now.get(role) ?? 1}\n`)
+  },
 })
 
 export const weightCommand = noun('weight', 'Manage weights, the relative shares of roles.', [

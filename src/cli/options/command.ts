@@ -1,6 +1,6 @@
 /**
  * Commands are declared as data: name, summary, examples, settings, and the function to run. Flags, help, the
- * keys of the configuration file and `docs/command.md` are derived from that.
+ * keys of the configuration file and `docs/commands` are derived from that.
  */
 import { type Command, Option } from 'commander'
 import Type, { type Static, type TObject, type TProperties } from 'typebox'
@@ -14,7 +14,7 @@ import { configSetting } from './shared-settings.ts'
 import { type Example, fullName, refusal, withExample } from './usage-errors.ts'
 
 /** The input of a command. */
-interface Invocation<Options> {
+export interface Invocation<Options> {
   readonly options: Options
   /** Arguments other than options. */
   readonly operands: readonly string[]
@@ -39,9 +39,9 @@ export interface CommandOptions<Shared extends TProperties, Own extends TPropert
   readonly operands?: string
   readonly examples: readonly Example[]
   /** Settings from shared-settings.ts: keys at the top level of the file. */
-  readonly shared: Shared
-  /** Settings of this command only: keys of the table `section` (default: the name). */
-  readonly own: Own
+  readonly shared?: Shared
+  /** Settings of this command only: keys of a table such as `status` or `agent_ls`. */
+  readonly own?: Own
   readonly section?: string
   /**
    * Options after the first operand belong to the operand. After a `name` they still belong to this
@@ -50,12 +50,15 @@ export interface CommandOptions<Shared extends TProperties, Own extends TPropert
   readonly passThrough?: boolean | 'name'
   /** Advice about unknown options, in addition to `--help`. */
   readonly unknownOptionHint?: string
-  /** Returns the exit code; nothing means 0. */
-  run(
-    invocation: Invocation<Static<TObject<Shared>> & Static<TObject<Own>>>,
-    // biome-ignore lint/suspicious/noConfusingVoidType: most commands return nothing
-  ): Promise<number | void>
 }
+
+/** The exit code; nothing means 0. */
+// biome-ignore lint/suspicious/noConfusingVoidType: most commands return nothing
+export type Outcome = Promise<number | void>
+
+export type Values<Settings extends TProperties> = Static<TObject<Settings>>
+
+export type NoSettings = Record<never, never>
 
 /** The environment of one run of the program. */
 export interface Host {
@@ -71,19 +74,27 @@ export interface CliCommand {
   readonly name: string
   readonly sections: readonly Section[]
   attach(parent: Command, host: Host): void
+  /** The same as a subcommand of a noun, which then begins the name of its table: `agent_ls`. */
+  under?(noun: string): CliCommand
 }
 
 const configSection = section(undefined, Type.Object(configSetting))
 
 /** Declares a command. */
-export function command<Shared extends TProperties, Own extends TProperties>(
-  spec: CommandOptions<Shared, Own>,
+export function command<
+  Shared extends TProperties = NoSettings,
+  Own extends TProperties = NoSettings,
+>(
+  spec: CommandOptions<Shared, Own> & {
+    run(invocation: Invocation<Values<Shared> & Values<Own>>): Outcome
+  },
 ): CliCommand {
-  const own = section(spec.section ?? spec.name, Type.Object(spec.own))
-  const shared = section(undefined, Type.Object(spec.shared))
+  const shared = section(undefined, Type.Object(spec.shared ?? {}))
+  const own = section(spec.section ?? spec.name, Type.Object(spec.own ?? {}))
   return {
     name: spec.name,
     sections: [own, shared],
+    under: (noun) => command({ section: `${noun}_${spec.name}`, ...spec }),
     attach(parent, host) {
       const built = parent.command(`${spec.name}${spec.operands ? ` ${spec.operands}` : ''}`)
       describe(built, spec)
@@ -91,7 +102,7 @@ export function command<Shared extends TProperties, Own extends TProperties>(
       addOptions(built, [...shared.settings, ...configSection.settings], 'Shared options:')
       built.passThroughOptions(Boolean(spec.passThrough))
       if (spec.passThrough === 'name') takeOptionsAfterName(built)
-      type Options = Static<TObject<Shared>> & Static<TObject<Own>>
+      type Options = Values<Shared> & Values<Own>
       const warnings = new Set<string>()
       const warn = (problem: string) => {
         if (!warnings.has(problem)) host.terminal.note(`warning: ${problem}`)
@@ -134,7 +145,8 @@ function takeOptionsAfterName(built: Command): void {
 }
 
 /** Declares a noun: `agent` with the subcommands `ls` and `info`. */
-export function noun(name: string, summary: string, commands: readonly CliCommand[]): CliCommand {
+export function noun(name: string, summary: string, verbs: readonly CliCommand[]): CliCommand {
+  const commands = verbs.map((verb) => verb.under?.(name) ?? verb)
   return {
     name,
     sections: commands.flatMap(({ sections }) => sections),

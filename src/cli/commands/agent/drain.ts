@@ -9,18 +9,17 @@ import {
   ReactivateAgent,
 } from '../../../../protocol/operator.ts'
 import type { AgentInfo } from '../../../../protocol/v1/agent.ts'
-import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
+import { clusterCommand } from '../../cluster/cluster-command.ts'
+import type { ClusterClient } from '../../cluster/connection.ts'
 import { type Caution, resolveToEnd } from '../../cluster/ids.ts'
-import { command } from '../../options/command.ts'
-import { confirmed, connectionSettings, yesSetting } from '../../options/shared-settings.ts'
+import { confirmed, yesSetting } from '../../options/shared-settings.ts'
 import { parseDuration } from '../../output/times.ts'
 
 /** How often to check whether an agent is drained. */
 const POLL_MS = 500
 
-const drain = command({
+const drain = clusterCommand({
   name: 'drain',
-  section: 'agent_drain',
   operands: '<id>',
   summary: 'Kill the tasks of an agent and stop offering it.',
   about:
@@ -33,7 +32,7 @@ const drain = command({
     ],
     ['meseta agent drain host7 --gone --yes', 'then mark it as gone for good'],
   ],
-  shared: { ...connectionSettings, ...yesSetting },
+  shared: yesSetting,
   own: {
     grace: Type.String({
       description: 'maximum time for a task to end, as in 30s or 5m',
@@ -46,24 +45,23 @@ const drain = command({
     }),
     wait: Type.Boolean({ description: 'wait until the agent is drained', default: false }),
   },
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const { grace, gone, wait } = options
-      if (gone) confirmed(options, 'an agent that is marked as gone can never return')
-      const agent = await agentNamed(client, operands[0]!, { yes: options.yes, terminal })
-      const ms = grace === '' ? undefined : parseDuration(grace, '--grace')
-      const seconds = Math.floor((ms ?? 0) / 1000)
-      const period = { seconds, nanos: Math.round(((ms ?? 0) % 1000) * 1e6) }
-      await client.master(DrainAgent, {
-        drain_agent: {
-          agent_id: agent.id,
-          ...(ms !== undefined && { max_grace_period: period }),
-          mark_gone: gone,
-        },
-      })
-      if (wait) await drained(client, agent.id.value)
-      terminal.out(`${agent.name} ${wait ? 'is drained' : 'is draining'}\n`)
-    }),
+  async run({ client, options, operands, terminal }) {
+    const { grace, gone, wait } = options
+    if (gone) confirmed(options, 'an agent that is marked as gone can never return')
+    const agent = await agentNamed(client, operands[0]!, { yes: options.yes, terminal })
+    const ms = grace === '' ? undefined : parseDuration(grace, '--grace')
+    const seconds = Math.floor((ms ?? 0) / 1000)
+    const period = { seconds, nanos: Math.round(((ms ?? 0) % 1000) * 1e6) }
+    await client.master(DrainAgent, {
+      drain_agent: {
+        agent_id: agent.id,
+        ...(ms !== undefined && { max_grace_period: period }),
+        mark_gone: gone,
+      },
+    })
+    if (wait) await drained(client, agent.id.value)
+    terminal.out(`${agent.name} ${wait ? 'is drained' : 'is draining'}\n`)
+  },
 })
 
 /** Waits until no agent drains under that id: it is drained, or gone. */
@@ -77,55 +75,44 @@ async function drained(client: ClusterClient, id: string): Promise<void> {
   }
 }
 
-const deactivate = command({
+const deactivate = clusterCommand({
   name: 'deactivate',
-  section: 'agent_deactivate',
   operands: '<id>',
   summary: 'Stop offering an agent. Its tasks continue.',
   examples: [['meseta agent deactivate host7', 'until it is activated again']],
-  shared: connectionSettings,
-  own: {},
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const { id, name } = await agentNamed(client, operands[0]!)
-      await client.master(DeactivateAgent, { deactivate_agent: { agent_id: id } })
-      terminal.out(`${name} is deactivated\n`)
-    }),
+  async run({ client, operands, terminal }) {
+    const { id, name } = await agentNamed(client, operands[0]!)
+    await client.master(DeactivateAgent, { deactivate_agent: { agent_id: id } })
+    terminal.out(`${name} is deactivated\n`)
+  },
 })
 
-const activate = command({
+const activate = clusterCommand({
   name: 'activate',
-  section: 'agent_activate',
   operands: '<id>',
   summary: 'Return a deactivated or drained agent to service.',
   examples: [['meseta agent activate host7', 'it is offered to frameworks again']],
-  shared: connectionSettings,
-  own: {},
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const { id, name } = await agentNamed(client, operands[0]!)
-      await client.master(ReactivateAgent, { reactivate_agent: { agent_id: id } })
-      terminal.out(`${name} is active\n`)
-    }),
+  async run({ client, operands, terminal }) {
+    const { id, name } = await agentNamed(client, operands[0]!)
+    await client.master(ReactivateAgent, { reactivate_agent: { agent_id: id } })
+    terminal.out(`${name} is active\n`)
+  },
 })
 
-const gone = command({
+const gone = clusterCommand({
   name: 'gone',
-  section: 'agent_gone',
   operands: '<id>',
   summary: 'Mark an agent as gone for good.',
   about:
     'Its frameworks are notified that the tasks are gone, and may start them elsewhere. If the agent is still alive, it is shut down and cannot register again; its host needs an empty work directory to rejoin. Give the full id of an unreachable agent.',
   examples: [['meseta agent gone host7 --yes', 'its disk is broken']],
-  shared: { ...connectionSettings, ...yesSetting },
-  own: {},
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      confirmed(options, 'an agent that is marked as gone can never return')
-      const { id, name } = await agentNamed(client, operands[0]!)
-      await client.master(MarkAgentGone, { mark_agent_gone: { agent_id: id } })
-      terminal.out(`${name} is gone\n`)
-    }),
+  shared: yesSetting,
+  async run({ client, options, operands, terminal }) {
+    confirmed(options, 'an agent that is marked as gone can never return')
+    const { id, name } = await agentNamed(client, operands[0]!)
+    await client.master(MarkAgentGone, { mark_agent_gone: { agent_id: id } })
+    terminal.out(`${name} is gone\n`)
+  },
 })
 
 export const drainCommands = [drain, deactivate, activate, gone] as const

@@ -2,19 +2,16 @@
 import Type from 'typebox'
 import type { ImagesPruned } from '../../../../protocol/operator-images.ts'
 import { agentsOf, idOf } from '../../cluster/agents.ts'
-import { withCluster } from '../../cluster/connection.ts'
+import { clusterCommand } from '../../cluster/cluster-command.ts'
 import { idsIn, resolveId } from '../../cluster/ids.ts'
 import { exitCodes } from '../../errors.ts'
-import { command } from '../../options/command.ts'
-import { connectionSettings } from '../../options/shared-settings.ts'
 
 const mebibyte = 2 ** 20
 /** Layers may have a hundred thousand files. */
 const pruneMs = 120_000
 
-export const prune = command({
+export const prune = clusterCommand({
   name: 'prune',
-  section: 'agent_prune',
   operands: '[id...]',
   summary: 'Remove the images that no container uses.',
   about:
@@ -23,7 +20,6 @@ export const prune = command({
     ['meseta agent prune host7', 'on one host'],
     ['meseta agent prune --keep alpine --keep docker://registry/shop:2', 'on all, but for these'],
   ],
-  shared: connectionSettings,
   own: {
     keep: Type.Array(Type.String(), {
       description: 'an image to keep, named as tasks name it',
@@ -31,32 +27,31 @@ export const prune = command({
       placeholder: 'IMAGE',
     }),
   },
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const candidates = (await agentsOf(client)).map((agent) => ({
-        id: idOf(agent),
-        names: [agent.agent_info.hostname],
-      }))
-      const chosen =
-        operands.length === 0
-          ? candidates
-          : idsIn(operands, candidates).map((given) => resolveId('agent', given, candidates))
-      const excluded_images = options.keep.map((name) => ({
-        type: 'DOCKER' as const,
-        docker: { name },
-      }))
-      const call = { type: 'PRUNE_IMAGES', prune_images: { excluded_images } }
-      const done = chosen.map(async ({ id, names: [host] }) => {
-        const subject = client.subjects.agentCall(id)
-        try {
-          const { freed_bytes } = (await client.request(subject, call, pruneMs)) as ImagesPruned
-          terminal.out(`${host}: freed ${Math.round(freed_bytes / mebibyte)} MB\n`)
-          return true
-        } catch (error) {
-          terminal.note(`${host}: ${(error as Error).message}`)
-          return false
-        }
-      })
-      return (await Promise.all(done)).every(Boolean) ? exitCodes.ok : exitCodes.failure
-    }),
+  async run({ client, options, operands, terminal }) {
+    const candidates = (await agentsOf(client)).map((agent) => ({
+      id: idOf(agent),
+      names: [agent.agent_info.hostname],
+    }))
+    const chosen =
+      operands.length === 0
+        ? candidates
+        : idsIn(operands, candidates).map((given) => resolveId('agent', given, candidates))
+    const excluded_images = options.keep.map((name) => ({
+      type: 'DOCKER' as const,
+      docker: { name },
+    }))
+    const call = { type: 'PRUNE_IMAGES', prune_images: { excluded_images } }
+    const done = chosen.map(async ({ id, names: [host] }) => {
+      const subject = client.subjects.agentCall(id)
+      try {
+        const { freed_bytes } = (await client.request(subject, call, pruneMs)) as ImagesPruned
+        terminal.out(`${host}: freed ${Math.round(freed_bytes / mebibyte)} MB\n`)
+        return true
+      } catch (error) {
+        terminal.note(`${host}: ${(error as Error).message}`)
+        return false
+      }
+    })
+    return (await Promise.all(done)).every(Boolean) ? exitCodes.ok : exitCodes.failure
+  },
 })

@@ -5,82 +5,66 @@ import { agentFeatures } from '../../../../protocol/v1/agent.ts'
 import type { AgentState } from '../../../../protocol/v1/state.ts'
 import { formatAttributes } from '../../../resources/index.ts'
 import { agentsOf, findAgent, idOf } from '../../cluster/agents.ts'
-import { withCluster } from '../../cluster/connection.ts'
-import { command, noun } from '../../options/command.ts'
-import { connectionSettings, outputSettings, watchSettings } from '../../options/shared-settings.ts'
+import { clusterCommand, viewCommand } from '../../cluster/cluster-command.ts'
+import { noun } from '../../options/command.ts'
+import { outputSettings } from '../../options/shared-settings.ts'
 import { amountsOf, amountsText, share } from '../../output/amounts.ts'
-import {
-  type Listing,
-  printOrWatch,
-  renderFacts,
-  renderJson,
-  renderListing,
-} from '../../output/listing.ts'
+import { type Listing, renderFacts, renderJson, renderListing } from '../../output/listing.ts'
 import type { Terminal } from '../../output/terminal.ts'
 import { age, timeMs, timestamp } from '../../output/times.ts'
 import { drainCommands } from './drain.ts'
 import { prune } from './images.ts'
 
-const ls = command({
+const ls = viewCommand({
   name: 'ls',
-  section: 'agent_ls',
   summary: 'List the agents and their resources.',
   examples: [
     ['meseta agent ls', 'a table; CPUS and MEM are used/total'],
     ['meseta agent ls -o name', 'ids only'],
     ['meseta agent ls --watch', 'refreshed every two seconds'],
   ],
-  shared: { ...connectionSettings, ...outputSettings, ...watchSettings },
-  own: {},
-  run: ({ options, terminal }) =>
-    withCluster(options, (client) =>
-      printOrWatch(options, terminal, async () =>
-        renderListing(listing(terminal), await agentsOf(client), options.output, terminal),
-      ),
-    ),
+  render: async ({ client, options, terminal }) =>
+    renderListing(listing(terminal), await agentsOf(client), options.output, terminal),
 })
 
-const info = command({
+const info = clusterCommand({
   name: 'info',
-  section: 'agent_info',
   operands: '<id>',
   summary: 'Show one agent and its tasks.',
   examples: [
     ['meseta agent info 3f', 'the agent whose id begins with 3f'],
     ['meseta agent info host7 -o json', 'by host name, as JSON'],
   ],
-  shared: { ...connectionSettings, ...outputSettings },
-  own: {},
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const agent = await findAgent(client, operands[0]!)
-      if (options.output === 'json') return terminal.out(renderJson(agent))
-      if (options.output === 'name') return terminal.out(`${idOf(agent)}\n`)
-      const { get_tasks } = await client.master(GetTasks)
-      const running = get_tasks.tasks.filter(({ agent_id }) => agent_id.value === idOf(agent))
-      terminal.out(
-        renderFacts(
+  shared: outputSettings,
+  async run({ client, options, operands, terminal }) {
+    const agent = await findAgent(client, operands[0]!)
+    if (options.output === 'json') return terminal.out(renderJson(agent))
+    if (options.output === 'name') return terminal.out(`${idOf(agent)}\n`)
+    const { get_tasks } = await client.master(GetTasks)
+    const running = get_tasks.tasks.filter(({ agent_id }) => agent_id.value === idOf(agent))
+    terminal.out(
+      renderFacts(
+        [
+          ['id', idOf(agent)],
+          ['host', agent.agent_info.hostname],
+          ['state', stateOf(agent)],
+          ['version', agent.version],
+          ...drainFacts(agent),
+          ['registered', timestamp(timeMs(agent.registered_time))],
+          ['attributes', formatAttributes(agent.agent_info.attributes ?? []) || '-'],
+          ...featureFacts(agent),
+          ['total', amountsText(agent.total_resources)],
+          ['used', amountsText(agent.allocated_resources)],
+          ['offered', amountsText(agent.offered_resources)],
           [
-            ['id', idOf(agent)],
-            ['host', agent.agent_info.hostname],
-            ['state', stateOf(agent)],
-            ['version', agent.version],
-            ...drainFacts(agent),
-            ['registered', timestamp(timeMs(agent.registered_time))],
-            ['attributes', formatAttributes(agent.agent_info.attributes ?? []) || '-'],
-            ...featureFacts(agent),
-            ['total', amountsText(agent.total_resources)],
-            ['used', amountsText(agent.allocated_resources)],
-            ['offered', amountsText(agent.offered_resources)],
-            [
-              'tasks',
-              running.map(({ task_id, state }) => `${task_id.value} ${state}`).join('\n') || '-',
-            ],
+            'tasks',
+            running.map(({ task_id, state }) => `${task_id.value} ${state}`).join('\n') || '-',
           ],
-          terminal,
-        ),
-      )
-    }),
+        ],
+        terminal,
+      ),
+    )
+  },
 })
 
 export const agentCommand = noun('agent', 'Manage agents, the machines that offer resources.', [

@@ -4,38 +4,32 @@ import { GetOffers, RescindOffers } from '../../../../protocol/operator.ts'
 import type { FrameworkId, OfferId } from '../../../../protocol/v1/ids.ts'
 import type { Offer } from '../../../../protocol/v1/offer.ts'
 import { findAgent } from '../../cluster/agents.ts'
+import { viewCommand } from '../../cluster/cluster-command.ts'
 import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
 import { idsIn, resolveId } from '../../cluster/ids.ts'
 import { usage } from '../../errors.ts'
 import { command, noun } from '../../options/command.ts'
-import { connectionSettings, outputSettings, watchSettings } from '../../options/shared-settings.ts'
+import { connectionSettings } from '../../options/shared-settings.ts'
 import { amountsText } from '../../output/amounts.ts'
-import { type Listing, printOrWatch, renderListing } from '../../output/listing.ts'
+import { type Listing, renderListing } from '../../output/listing.ts'
 import { findRunningFramework } from '../framework.ts'
 import { watchCommand } from './watch.ts'
 
-const ls = command({
+const ls = viewCommand({
   name: 'ls',
-  section: 'offer_ls',
   summary: 'List the pending offers.',
   examples: [
     ['meseta offer ls', 'with framework, role and resources'],
     ['meseta offer ls --watch', 'refreshed every two seconds'],
   ],
-  shared: { ...connectionSettings, ...outputSettings, ...watchSettings },
-  own: {},
-  run: ({ options, terminal }) =>
-    withCluster(options, (client) =>
-      printOrWatch(options, terminal, async () => {
-        const { get_offers } = await client.master(GetOffers)
-        return renderListing(listing, get_offers.offers, options.output, terminal)
-      }),
-    ),
+  async render({ client, options, terminal }) {
+    const { get_offers } = await client.master(GetOffers)
+    return renderListing(listing, get_offers.offers, options.output, terminal)
+  },
 })
 
 const rescind = command({
   name: 'rescind',
-  section: 'offer_rescind',
   operands: '[id...]',
   summary: 'Rescind offers and free their resources.',
   about:

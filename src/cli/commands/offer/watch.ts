@@ -5,10 +5,10 @@ import { toJson } from '../../../../protocol/json.ts'
 import { WatchOffers } from '../../../../protocol/operator.ts'
 import { type Event, validateEvent } from '../../../../protocol/scheduler.ts'
 import type { Offer } from '../../../../protocol/v1/offer.ts'
-import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
+import { clusterCommand } from '../../cluster/cluster-command.ts'
+import type { ClusterClient } from '../../cluster/connection.ts'
 import { idFilter } from '../../cluster/ids.ts'
-import { command } from '../../options/command.ts'
-import { connectionSettings, outputSettings } from '../../options/shared-settings.ts'
+import { outputSettings } from '../../options/shared-settings.ts'
 import { amountsText } from '../../output/amounts.ts'
 import type { Terminal } from '../../output/terminal.ts'
 import { timestamp } from '../../output/times.ts'
@@ -24,9 +24,8 @@ type Change =
   | { readonly type: 'OFFER'; readonly framework_id: string; readonly offer: Offer }
   | { readonly type: 'RESCIND'; readonly framework_id: string; readonly offer_id: string }
 
-export const watchCommand = command({
+export const watchCommand = clusterCommand({
   name: 'watch',
-  section: 'offer_watch',
   summary: 'Show offers as they are made and rescinded, until Ctrl-C.',
   about: 'Existing offers are listed by "meseta offer ls". Answers of frameworks are not shown.',
   examples: [
@@ -34,7 +33,7 @@ export const watchCommand = command({
     ['meseta offer watch --framework 3f', 'only of one framework'],
     ['meseta offer watch -o json', 'documents, one a line'],
   ],
-  shared: { ...connectionSettings, ...outputSettings },
+  shared: outputSettings,
   own: {
     framework: Type.String({
       description: 'only this framework: name, id, or a prefix of the id',
@@ -48,36 +47,35 @@ export const watchCommand = command({
       placeholder: 'N',
     }),
   },
-  run: ({ options, terminal }) =>
-    withCluster(options, async (client) => {
-      const { framework, count, output } = options
-      const frameworks = framework === '' ? [] : await frameworkCandidates(client)
-      const isMeant = idFilter('framework', framework, frameworks, terminal.note)
-      let left = count === 0 ? Number.POSITIVE_INFINITY : count
-      let end: () => void = () => {}
-      const ended = new Promise<void>((resolve) => {
-        end = resolve
-      })
-      for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, end)
-      client.connection.subscribe(client.subjects.allOffers, ({ subject, data }) => {
-        const id = client.subjects.parseOffers(subject)
-        if (id === undefined || !isMeant(id)) return
-        const decoded = decode(data)
-        const event = decoded.ok ? validateEvent(decoded.value.value) : decoded
-        if (!event.ok) return terminal.note('skipped a malformed event')
-        for (const change of changesOf(id, event.value)) {
-          if (left-- <= 0) break
-          const text = output === 'json' ? JSON.stringify(toJson(change)) : line(change, terminal)
-          terminal.out(`${text}\n`)
-        }
-        if (left <= 0) end()
-      })
-      await client.connection.flush()
-      await client.master(WatchOffers)
-      const stop = renew(client, terminal)
-      await ended
-      stop()
-    }),
+  async run({ client, options, terminal }) {
+    const { framework, count, output } = options
+    const frameworks = framework === '' ? [] : await frameworkCandidates(client)
+    const isMeant = idFilter('framework', framework, frameworks, terminal.note)
+    let left = count === 0 ? Number.POSITIVE_INFINITY : count
+    let end: () => void = () => {}
+    const ended = new Promise<void>((resolve) => {
+      end = resolve
+    })
+    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, end)
+    client.connection.subscribe(client.subjects.allOffers, ({ subject, data }) => {
+      const id = client.subjects.parseOffers(subject)
+      if (id === undefined || !isMeant(id)) return
+      const decoded = decode(data)
+      const event = decoded.ok ? validateEvent(decoded.value.value) : decoded
+      if (!event.ok) return terminal.note('skipped a malformed event')
+      for (const change of changesOf(id, event.value)) {
+        if (left-- <= 0) break
+        const text = output === 'json' ? JSON.stringify(toJson(change)) : line(change, terminal)
+        terminal.out(`${text}\n`)
+      }
+      if (left <= 0) end()
+    })
+    await client.connection.flush()
+    await client.master(WatchOffers)
+    const stop = renew(client, terminal)
+    await ended
+    stop()
+  },
 })
 
 /** Renews the watch at the current leader. Resolves with the reason that ends it. */
