@@ -7,6 +7,7 @@
  * cluster has an unrelated scheduler, it may end, and its node with it (exclusive.ts).
  */
 import { Elected } from '../../protocol/election.ts'
+import { roleOfName } from '../../protocol/work-names.ts'
 import { type Driver, type SchedulerCallbacks, scheduler } from '../../src/framework/index.ts'
 import {
   type ChildSpec,
@@ -20,9 +21,11 @@ import { serveCalls } from './api/calls.ts'
 import { removalsIn } from './api/idempotency.ts'
 import { evaluate } from './evaluate.ts'
 import { Exclusive, whenAlone } from './exclusive.ts'
-import type { Job } from './jobs/reconciler.ts'
+import { serveFiles } from './jobs/files.ts'
+import { jobFrom } from './jobs/records.ts'
 import { JobWorkload, jobPrefix } from './jobs/workload.ts'
 import { onUnsatisfiable } from './placement/feasibility.ts'
+import { FrameworkRoles } from './roles.ts'
 import { startAutoscaler } from './services/autoscaler.ts'
 import { serviceContext } from './services/context.ts'
 import { followVolumes } from './services/moved-volumes.ts'
@@ -118,9 +121,7 @@ function subscribe(
   const services = loaded
     .filter(({ name }) => name.startsWith(servicePrefix))
     .map(({ document }) => document as Service)
-  const jobs = loaded
-    .filter(({ name }) => name.startsWith(jobPrefix))
-    .map(({ document }) => document as Job)
+  const jobs = loaded.filter(({ name }) => name.startsWith(jobPrefix)).map(jobFrom)
   const runs = jobs.flatMap(({ runs }) => runs)
   const members = [...services, ...runs].flatMap(({ members }) => members)
   // The last leader may have died before it sent the kill, so decide again.
@@ -130,7 +131,11 @@ function subscribe(
   const storageRole = args.role === '*' ? args.name.replaceAll(/[^\w-]/g, '-') : args.role
   const roles = [args.role]
   // Only if needed, because access rules of the master may not allow this role.
-  if (retainedVolumes.length > 0 || services.some(hasStorage)) roles.push(storageRole)
+  const withStorage = [
+    ...retainedVolumes.map(({ name }) => name.slice(storagePrefix.length)),
+    ...services.filter(hasStorage).map(({ name }) => name),
+  ]
+  if (withStorage.some((name) => roleOfName(name) === undefined)) roles.push(storageRole)
   const framework = {
     id: { value: id },
     name: args.name,
@@ -160,17 +165,12 @@ function subscribe(
   }
   const begin = (driver: Driver, own: Context) => {
     const records = new RecordStore(own, args.state, loaded)
-    const add = (role: string) => {
-      if (framework.roles.includes(role)) return
-      // For later subscriptions.
-      framework.roles.push(role)
-      driver.call({
-        type: 'UPDATE_FRAMEWORK',
-        framework_id: framework.id,
-        update_framework: { framework_info: framework },
-      })
-    }
-    const roles = { main: args.role, storage: storageRole, add }
+    const defaults = { main: args.role, storage: storageRole }
+    const roles = new FrameworkRoles(defaults, framework, driver, own, () => {
+      // The update has ended the suppression of all roles.
+      created.isRevived.clear()
+      scheduleEvaluation(created)
+    })
     let isDeferred = isUnused
     const exclusive = new Exclusive(own)
     if (retainedVolumes.length > 0) exclusive.working()
@@ -180,7 +180,15 @@ function subscribe(
       isDeferred = false
       records.put(frameworkRecord, { id }, () => driver.subscribe())
     }
-    const created = createState({ cx: own, driver, records, exclusive, evaluate, roles, begin })
+    const created: SchedulerState = createState({
+      cx: own,
+      driver,
+      records,
+      exclusive,
+      evaluate,
+      roles,
+      begin,
+    })
     state = created
     created.removals = removalsIn(loaded)
     for (const { name, document } of retainedVolumes) {
@@ -192,6 +200,7 @@ function subscribe(
     for (const service of services)
       addWorkload(created, new ServiceWorkload(service, serviceContext(created)))
     for (const job of jobs) addWorkload(created, new JobWorkload(job, created))
+    serveFiles(created, loaded)
     serveCalls(created, args.user)
     exclusive.check()
     startAutoscaler(created)
@@ -207,6 +216,7 @@ function callbacks(state: () => SchedulerState): SchedulerCallbacks {
       state().exclusive.check()
       state().offers.clear()
       state().isRevived.clear()
+      state().roles.subscribeToNext()
       scheduleEvaluation(state())
     },
     offers(offers) {

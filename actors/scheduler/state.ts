@@ -10,6 +10,8 @@ import type { Driver } from '../../src/framework/index.ts'
 import { noLists, type OpenLists } from '../../src/paging/index.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import type { Exclusive } from './exclusive.ts'
+import type { SentFile } from './jobs/files.ts'
+import { type FrameworkRoles, rolesOfName } from './roles.ts'
 import { addressOf } from './services/hosts.ts'
 import type { VolumeBindings } from './services/storage.ts'
 import type { RecordStore } from './store.ts'
@@ -51,7 +53,7 @@ export interface SchedulerState {
   readonly waiting: Map<string, number>
   /** When maintenance or a drain begins, by agent id. */
   readonly maintenance: Map<string, number>
-  readonly roles: Roles
+  readonly roles: FrameworkRoles
   /** By role: whether the master was last asked for offers. */
   readonly isRevived: Map<string, boolean>
   /** As last published, by service. */
@@ -60,6 +62,8 @@ export interface SchedulerState {
   routeHolders: ReadonlyMap<string, string> | undefined
   /** Where removed services left their data, by service name. */
   readonly retainedVolumes: Map<string, VolumeBindings>
+  /** Files that were sent for jobs, by their SHA-256. */
+  readonly files: Map<string, SentFile>
   /** Oldest first. */
   removals: Removal[]
   /** Until this monotonic time, offers are only collected, so that there is a choice. */
@@ -73,14 +77,6 @@ interface Feasibility {
   readonly reasons: Map<string, string>
   /** Monotonic. */
   nextCheckMs: number
-}
-
-interface Roles {
-  readonly main: string
-  /** Storage must be reserved, which the role * does not allow. */
-  readonly storage: string
-  /** Adds a role to the framework. */
-  add(role: string): void
 }
 
 /** How long before maintenance an agent is vacated. */
@@ -116,6 +112,7 @@ export function createState(
     routes: new Map(),
     routeHolders: undefined,
     retainedVolumes: new Map(),
+    files: new Map(),
     removals: [],
     gatherMs: 0,
     gangs: new Map(),
@@ -125,6 +122,7 @@ export function createState(
 /** Adds or replaces a service or job. */
 export function addWorkload(state: SchedulerState, workload: Workload): void {
   state.begin()
+  state.roles.add(rolesOfName(state.roles, workload.document.name).main)
   state.workloads.set(workload.record, workload)
   state.dirty.add(workload.record)
   for (const task of workload.members()) {

@@ -27,7 +27,11 @@ export interface EvaluationContext {
 export interface Workload {
   /** Name of its variable in the state. */
   readonly record: string
-  readonly document: HasIdempotencyRecords & { readonly created_ms: number }
+  readonly document: HasIdempotencyRecords & {
+    readonly name: string
+    readonly owner?: string | undefined
+    readonly created_ms: number
+  }
   /** Updates the document for the current time. Returns whether it changed. */
   settle(nowMs: number): boolean
   decide(context: EvaluationContext): Plan

@@ -22,11 +22,21 @@ import {
 import { net, ports, validateNetwork } from './network.ts'
 import { pattern, withShortForm } from './traffic.ts'
 
-export const NAME = /^[A-Za-z0-9](?:[A-Za-z0-9_-]{0,62}[A-Za-z0-9])?$/
+const NAME_SOURCE = '[A-Za-z0-9](?:[A-Za-z0-9_-]{0,62}[A-Za-z0-9])?'
+export const NAME = new RegExp(`^${NAME_SOURCE}$`)
 export const NAME_TAKES =
   'up to 64 letters, digits, "-" and "_", with a letter or digit at both ends'
 
-export const name = text(`a name: ${NAME_TAKES}`, NAME)
+/** Stricter than the masters, because the role becomes a part of the ids of tasks. */
+const ROLE_SOURCE = String.raw`(?:\*|\w[\w.-]{0,31}(?:/\w[\w.-]{0,31}){0,3})`
+export const ROLE = new RegExp(`^${ROLE_SOURCE}$`)
+export const ROLE_TAKES =
+  'a role, as in shop or eng/web: up to 4 parts of up to 32 letters, digits, "-", "_" and "."'
+
+/** A name that may begin with its role (protocol/work-names.ts). */
+export const FULL_NAME = new RegExp(`^(?:${ROLE_SOURCE}/)?${NAME_SOURCE}$`)
+
+export const name = text(`a name: ${NAME_TAKES}`, FULL_NAME)
 
 /** A shell command, or a program and its arguments. */
 const command: Field<string | readonly string[]> = {

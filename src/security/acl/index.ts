@@ -1,6 +1,7 @@
 /** Access control by Mesos' ACL documents. See rules.ts and access.ts. */
 export {
   type Access,
+  type Asked,
   type Asker,
   denied,
   type May,
@@ -15,3 +16,4 @@ export { seenAgent, seenInfo } from './agents.ts'
 export { permissionForHostPath, permissionsForContainer } from './host-paths.ts'
 export { aclsTimeoutMs, MasterAcls } from './master.ts'
 export { type Acls, decide, noAcls, parseAcls } from './rules.ts'
+export { allocatedRole } from './teams.ts'
