@@ -1,8 +1,108 @@
 /**
- * Checks the limits of a JSON payload in one pass, without recursion, before the parser sees it. Also
- * has the sentences about limits, which are the same for MessagePack.
+ * Checks the limits of a payload in one pass, before a decoder sees it. MessagePack is described at
+ * https://msgpack.org.
  */
 import type { DecodeLimits } from './codec.ts'
+
+/**
+ * Checks that one value fills `bytes`, keeps the limits, and has only plain types and string keys.
+ * @throws Error with a sentence about the first fault
+ */
+export function scanMessagePack(bytes: Uint8Array, limits: DecodeLimits): void {
+  const rest = bytes.length - new Scanner(bytes, limits).value(0, 0)
+  if (rest < 0) throw cutOff(bytes)
+  if (rest > 0) throw new Error(`${rest} bytes follow the value`)
+}
+
+/** Each method returns the offset after what it has checked, which may be beyond the payload. */
+class Scanner {
+  readonly #bytes: Uint8Array
+  readonly #limits: DecodeLimits
+  /** Number of values that were passed or announced by a container. */
+  #values = 1
+
+  constructor(bytes: Uint8Array, limits: DecodeLimits) {
+    this.#bytes = bytes
+    this.#limits = limits
+  }
+
+  value(at: number, depth: number): number {
+    const type = this.#byte(at)
+    if (type < 0x80 || type >= 0xe0) return at + 1
+    if (type < 0x90) return this.#map(at + 1, type & 0x0f, depth + 1)
+    if (type < 0xa0) return this.#array(at + 1, type & 0x0f, depth + 1)
+    return type < 0xc0 ? at + 1 + (type & 0x1f) : this.#tagged(type, at + 1, depth)
+  }
+
+  /** A value whose first byte is only its type. In each group of types, the size doubles. */
+  #tagged(type: number, at: number, depth: number): number {
+    // Nil and booleans.
+    if (type <= 0xc3) {
+      if (type === 0xc1) throw new Error(`0xc1 at byte ${at - 1} is not valid MessagePack`)
+      return at
+    }
+    // Binaries, floats, integers and strings.
+    if (type <= 0xc6) return this.#sized(at, 1 << (type - 0xc4))
+    if (type === 0xca || type === 0xcb) return at + (4 << (type & 1))
+    if (type >= 0xcc && type <= 0xd3) return at + (1 << (type & 3))
+    if (type >= 0xd9 && type <= 0xdb) return this.#sized(at, 1 << (type - 0xd9))
+    if (type < 0xdc) {
+      throw new Error(
+        `unsupported extension type at byte ${at - 1}; only plain MessagePack is accepted`,
+      )
+    }
+    const size = 2 << (type & 1)
+    const count = this.#unsigned(at, size)
+    return type < 0xde
+      ? this.#array(at + size, count, depth + 1)
+      : this.#map(at + size, count, depth + 1)
+  }
+
+  #map(start: number, count: number, depth: number): number {
+    this.#admit(2 * count, depth)
+    let at = start
+    for (let i = 0; i < count; i++) at = this.value(this.#key(at), depth)
+    return at
+  }
+
+  #key(at: number): number {
+    const type = this.#byte(at)
+    if (type >= 0xa0 && type < 0xc0) return at + 1 + (type & 0x1f)
+    if (type >= 0xd9 && type <= 0xdb) return this.#sized(at + 1, 1 << (type - 0xd9))
+    throw new Error(`the map key at byte ${at} is not a string`)
+  }
+
+  #array(start: number, count: number, depth: number): number {
+    this.#admit(count, depth)
+    let at = start
+    for (let i = 0; i < count; i++) at = this.value(at, depth)
+    return at
+  }
+
+  /** Each value takes at least one byte. */
+  #admit(values: number, depth: number): void {
+    this.#values += values
+    if (this.#values > this.#bytes.length) throw cutOff(this.#bytes)
+    if (depth > this.#limits.depthMax) throw new Error(tooDeep(this.#limits))
+    if (this.#values > this.#limits.valuesMax) throw new Error(tooMany(this.#limits))
+  }
+
+  /** A length of `size` bytes, and the content that follows it. */
+  #sized(at: number, size: number): number {
+    return at + size + this.#unsigned(at, size)
+  }
+
+  #unsigned(at: number, size: number): number {
+    let value = 0
+    for (let i = 0; i < size; i++) value = (value << 8) | this.#byte(at + i)
+    return value >>> 0
+  }
+
+  #byte(at: number): number {
+    if (at >= this.#bytes.length) throw cutOff(this.#bytes)
+    return this.#bytes[at]!
+  }
+}
 
 const quote = 0x22
 const backslash = 0x5c
@@ -45,10 +145,14 @@ export function scanJson(bytes: Uint8Array, limits: DecodeLimits): string | unde
   return undefined
 }
 
-export function tooMany(limits: DecodeLimits): string {
+function tooMany(limits: DecodeLimits): string {
   return `it holds more than ${limits.valuesMax} values`
 }
 
-export function tooDeep(limits: DecodeLimits): string {
+function tooDeep(limits: DecodeLimits): string {
   return `it is nested more than ${limits.depthMax} deep`
+}
+
+function cutOff(bytes: Uint8Array): Error {
+  return new Error(`it is cut off after ${bytes.length} bytes`)
 }

@@ -9,9 +9,9 @@
  * those in JSON. Beyond 2^53 this may be inexact, so all schemas except those of times refuse such
  * numbers.
  */
-import { Packr, Unpackr } from 'msgpackr'
+import { Packr } from 'msgpackr'
 import { writeIntegers } from './codec-integers.ts'
-import { readMessagePack } from './codec-read.ts'
+import { readMessagePack, readTrusted } from './codec-read.ts'
 import { scanJson } from './codec-scan.ts'
 import { toJson } from './json.ts'
 import { err, ok, type Result } from './result.ts'
@@ -65,14 +65,6 @@ const packr = new Packr({
 } as ConstructorParameters<typeof Packr>[0])
 // Results are views into a buffer, which is replaced when it is full: by default after 6 KiB.
 packr.useBuffer(Buffer.allocUnsafeSlow(64 * 1024))
-
-const unpackr = new Unpackr({
-  useRecords: false,
-  mapsAsObjects: true,
-  // Views would keep the whole record in memory.
-  copyBuffers: true,
-  int64AsType: 'auto',
-} as unknown as ConstructorParameters<typeof Unpackr>[0])
 
 const textEncoder = new TextEncoder()
 const textDecoder = new TextDecoder('utf-8', { fatal: true })
@@ -165,10 +157,5 @@ export function pack(value: unknown): Uint8Array {
  * @throws if it is malformed; use `decode` for input from others
  */
 export function unpack(bytes: Uint8Array): unknown {
-  // With a Node Buffer every binary field would be a Buffer too, which prints and compares
-  // differently.
-  const plain = Buffer.isBuffer(bytes)
-    ? new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-    : bytes
-  return unpackr.unpack(plain)
+  return readTrusted(bytes, 'exact')
 }

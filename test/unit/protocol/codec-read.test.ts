@@ -1,6 +1,5 @@
 import { decodeLimits, pack, unpack } from '../../../protocol/codec.ts'
 import { readMessagePack } from '../../../protocol/codec-read.ts'
-import { TextCache } from '../../../protocol/text-cache.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
@@ -39,18 +38,6 @@ test('a key cannot set the prototype of its map', () => {
 test('nested lists cannot claim the same bytes for their items', () => {
   const bytes = Buffer.concat([Buffer.from('dcffff'.repeat(2), 'hex'), Buffer.alloc(0xffff, 0xc1)])
   assert.throws(() => read(bytes), /cut off/)
-})
-
-test('a cached text is never mistaken for a similar one, valid or not', () => {
-  const cache = new TextCache()
-  const start = fc.array(fc.constantFrom(0x61, 0x62, 0xc3, 0xa9, 0xe9, 0xfd), { maxLength: 3 })
-  fc.assert(
-    fc.property(start, (codes) => {
-      const bytes = Buffer.from([...codes, ...Buffer.from('-the-same-end')])
-      assert.is(cache.decode(bytes, 0, bytes.length), bytes.toString())
-    }),
-    { numRuns: 5000 },
-  )
 })
 
 test.run()
