@@ -4,11 +4,9 @@
  *
  * On its own, the library gives up after two refused logins, forgets refused subscriptions, waits for a
  * frozen broker to accept unsent data, and checks certificates against `localhost` unless it has resolved
- * the host name itself.
- *
- * The library connects, logs in, pings and reconnects. Messages take a shorter way, through nats-writer.ts
- * and nats-reader.ts. That gains about a third in tasks per second (`launch --part simulated`), and
- * nothing measurable in offers. It overrides private methods, so the library's version is pinned.
+ * the host name itself. It also does not tell how many bytes wait to be sent. No option changes this, so
+ * the client extends the class behind the library's `connect`, whose version is therefore pinned. The library
+ * writes and parses all messages.
  */
 import { isIP } from 'node:net'
 import { checkServerIdentity, type PeerCertificate } from 'node:tls'
@@ -16,9 +14,9 @@ import {
   type Authenticator,
   buildAuthenticator,
   type ConnectionOptions,
-  type Deferred,
-  deferred,
   Events,
+  type Msg,
+  type MsgImpl,
   ProtocolHandler,
   type Server,
   type Status,
@@ -29,8 +27,7 @@ import {
 import { NodeTransport, nodeResolveHost } from 'nats/lib/src/node_transport.js'
 import type { Delivery } from '../../runtime/ports.ts'
 import { Inboxes, isInbox } from './inboxes.ts'
-import { NatsReader } from './nats-reader.ts'
-import { NatsWriter } from './nats-writer.ts'
+import { NatsDelivery } from './nats-delivery.ts'
 import { issuedTag, readUserToken } from './user-token.ts'
 
 export {
@@ -94,9 +91,6 @@ export interface NatsClientListener {
   silent(): void
 }
 
-/** So many bytes are written at once. Fewer wait until the running code has returned. */
-const WRITE_BYTES = 96 * 1024
-
 export class NatsClient extends ProtocolHandler {
   readonly #options: NatsClientOptions
   listener: NatsClientListener | undefined
@@ -104,10 +98,6 @@ export class NatsClient extends ProtocolHandler {
   readonly failures: Error[] = []
   /** Addresses tried before the first success. */
   readonly #tried = new Set<string>()
-  readonly #writer = new NatsWriter()
-  #writeIsDue = false
-  /** By the number of the subscription. */
-  readonly #handlers = new Map<number, (delivery: Delivery) => void>()
   /** Subjects as the subscribers gave them. */
   readonly #patterns = new WeakMap<object, string>()
   readonly #inboxes: Inboxes
@@ -141,20 +131,18 @@ export class NatsClient extends ProtocolHandler {
     queue: string | undefined,
     handler: (delivery: Delivery) => void,
   ): { unsubscribe(): void } {
-    // Without a callback the library would prepare an iterator.
-    const options = { ...(queue === undefined ? {} : { queue }), callback: () => undefined }
     const inboxes = this.#inboxes
-    const subscription = new SubscriptionImpl(this, inboxes.toBroker(subject), options)
+    const translator = isInbox(subject) ? inboxes : undefined
+    const subscription = new SubscriptionImpl(this, inboxes.toBroker(subject), {
+      ...(queue === undefined ? {} : { queue }),
+      callback: (_, message) => handler(new NatsDelivery(message, rawHeaders(message), translator)),
+    })
     this.subscribe(subscription)
     const { sid } = subscription
     this.#patterns.set(subscription, subject)
     inboxes.add(subject, sid)
-    const translating = (delivery: Delivery) =>
-      handler({ ...delivery, subject: inboxes.fromBroker(delivery.subject) })
-    this.#handlers.set(sid, isInbox(subject) ? translating : handler)
     return {
       unsubscribe: () => {
-        this.#handlers.delete(sid)
         inboxes.remove(subject, sid)
         subscription.unsubscribe()
       },
@@ -163,27 +151,8 @@ export class NatsClient extends ProtocolHandler {
 
   publishTo(subject: string, data: Uint8Array, reply: string | undefined): void {
     const inboxes = this.#inboxes
-    this.#writer.publication(inboxes.destination(subject), data, reply && inboxes.toBroker(reply))
-    this.#writeSoon()
-  }
-
-  /** Commands wait until the login has succeeded. */
-  #write(): void {
-    if (!this.infoReceived || !this.connected) return
-    if (this.transport.isClosed) this.#writer.clear()
-    else this.#writer.writeTo((this.transport as NodeTransport).socket)
-  }
-
-  #writeSoon(): void {
-    if (this.#writer.size >= WRITE_BYTES) this.#write()
-    else if (!this.#writeIsDue) {
-      this.#writeIsDue = true
-      // Before promises, which may start slow work that the receivers need not wait for.
-      process.nextTick(() => {
-        this.#writeIsDue = false
-        this.#write()
-      })
-    }
+    const options = { reply: reply === undefined ? '' : inboxes.toBroker(reply) }
+    this.publish(inboxes.destination(subject), data, options)
   }
 
   /**
@@ -197,7 +166,7 @@ export class NatsClient extends ProtocolHandler {
 
   /** Number of bytes waiting to be sent. */
   pendingBytes(): number {
-    return this.#writer.size + (this.#socket?.writableLength ?? 0)
+    return this.outbound.size() + (this.#socket?.writableLength ?? 0)
   }
 
   get #socket(): NodeTransport['socket'] | undefined {
@@ -206,12 +175,6 @@ export class NatsClient extends ProtocolHandler {
 
   // ---- called by the library
 
-  /** SUB and UNSUB, which must stay in order with publications. */
-  override sendCommand(command: string): void {
-    this.#writer.text(command)
-    this.#writeSoon()
-  }
-
   /** After each login, which may have another inbox than the last one. */
   override sendSubscriptions(): void {
     for (const subscription of this.subscriptions.all()) {
@@ -219,18 +182,6 @@ export class NatsClient extends ProtocolHandler {
       subscription.subject = this.#inboxes.toBroker(pattern)
     }
     super.sendSubscriptions()
-  }
-
-  override flush(pong: Deferred<void> = deferred()): Promise<void> {
-    this.pongs.push(pong)
-    this.#writer.text('PING\r\n')
-    this.#write()
-    return pong
-  }
-
-  override resetOutbound(): void {
-    super.resetOutbound()
-    this.#writer.clear()
   }
 
   override async dial(server: Server): Promise<void> {
@@ -244,8 +195,7 @@ export class NatsClient extends ProtocolHandler {
     // The new transport of this attempt, before it begins TLS.
     const transport = this.transport as NodeTransport
     transport.options = { ...this.options, tls: this.#tlsFor(server as DialledServer) }
-    transport.iterate = () => this.#readDirectly(transport)
-    transport.send = (bytes) => void (transport.isClosed || transport.socket.write(bytes))
+    this.#disconnectOnParseError(transport)
     try {
       await dialled
     } catch (error) {
@@ -254,33 +204,21 @@ export class NatsClient extends ProtocolHandler {
       else this.failures.push(error as Error)
       throw error
     }
-    this.#write()
   }
 
-  /**
-   * The library would pass each chunk through a dozen promises, which for a single message take longer than
-   * parsing it. So the reader gets the chunks from the socket, and the library an iterator without values.
-   */
-  #readDirectly({ socket, yields }: NodeTransport): AsyncIterableIterator<Uint8Array> {
-    const reader = new NatsReader({
-      message: (sid, delivery) => this.#handlers.get(sid)?.(delivery),
-      control: (line) => this.parser.parse(line),
-    })
-    const read = (bytes: Buffer) => {
+  /** The library would print the error, stop reading and keep the connection. */
+  #disconnectOnParseError(transport: NodeTransport): void {
+    const { parser } = this
+    const parse = parser.parse.bind(parser)
+    parser.parse = (bytes) => {
       try {
-        reader.read(bytes)
+        parse(bytes)
       } catch (error) {
         // Nothing after this can be understood.
-        socket.destroy(error as Error)
+        parser.parse = () => {}
+        transport.socket?.destroy(error as Error)
       }
     }
-    for (const early of yields.splice(0)) read(Buffer.from(early))
-    socket.removeAllListeners('data').on('data', read)
-    const idle: AsyncIterableIterator<Uint8Array> = {
-      next: () => new Promise(() => undefined),
-      [Symbol.asyncIterator]: () => idle,
-    }
-    return idle
   }
 
   /**
@@ -335,6 +273,16 @@ export class NatsClient extends ProtocolHandler {
 interface DialledServer extends Server {
   /** Announced by the cluster, not given by the user. */
   readonly gossiped: boolean
+}
+
+/**
+ * The headers as the broker sent them. `message.headers` cannot tell who sent a message: it throws on
+ * fields that a client has malformed, and loses the order that sets the broker's field apart from a
+ * forged one (callers.ts).
+ */
+function rawHeaders(message: Msg): Buffer | undefined {
+  const { _msg: head, _rdata: bytes } = message as MsgImpl
+  return head.hdr > 0 ? Buffer.from(bytes.buffer, bytes.byteOffset, head.hdr) : undefined
 }
 
 function libraryOptions(options: NatsClientOptions, inboxes: Inboxes): ConnectionOptions {

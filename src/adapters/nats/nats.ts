@@ -190,7 +190,6 @@ function authoritiesIn(path: string | undefined): { readonly ca: string } | unde
 }
 
 class NatsTransportConnection implements Connection, NatsClientListener {
-  readonly copies = true
   readonly #client: NatsClient
   readonly #pendingBytesMax: number
   readonly #listeners: Array<(status: ConnectionStatus) => void> = []
