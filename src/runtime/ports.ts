@@ -85,7 +85,7 @@ export interface Connection {
   /** Maximum size of a payload for this broker, bytes. */
   readonly maxPayload: number
   readonly connected: boolean
-  /** Whether `publish` copies the data before it returns. The caller may then reuse its buffer. */
+  /** @deprecated Ignored: the runtime never reuses a buffer that it has published. */
   readonly copies?: boolean
   /**
    * Publishes a buffer, which the caller must not use afterwards. With `reply`, answers and the

@@ -99,11 +99,7 @@ export class FrameSender {
     const { maxPayload } = connection
     try {
       if (bytes + HEADER_BYTES_MAX <= maxPayload) {
-        connection.publish(
-          subject,
-          encodeFrame(this.#header(to, KIND_ENVELOPES), envelopes, connection.copies),
-          reply,
-        )
+        connection.publish(subject, encodeFrame(this.#header(to, KIND_ENVELOPES), envelopes), reply)
       } else {
         const nextHeader = () => this.#header(to, KIND_PIECE)
         for (const piece of encodePieces(nextHeader, envelopes, maxPayload)) {

@@ -3,7 +3,8 @@
  * mix. Their total size is bounded. A frame that does not fit is refused, and its sender learns
  * that the connection between the nodes is broken.
  */
-import { concat, decodeArray, FRAME_BYTES_MAX, type Piece } from './wire.ts'
+import { concat } from '../../../protocol/splice.ts'
+import { decodeArray, FRAME_BYTES_MAX, type Piece } from './wire.ts'
 
 /** Maximum size of all unfinished frames together, bytes. */
 const ASSEMBLY_BYTES_MAX = 4 * FRAME_BYTES_MAX

@@ -66,12 +66,7 @@ export function encodeEnvelope(
   return pack([type, sender.id, sender.serial, receiver, ask, body])
 }
 
-/** @param transient the next call may overwrite the result */
-export function encodeFrame(
-  header: Header,
-  values: readonly Uint8Array[],
-  transient = false,
-): Uint8Array {
+export function encodeFrame(header: Header, values: readonly Uint8Array[]): Uint8Array {
   const head = pack([
     WIRE_VERSION,
     header.node,
@@ -82,7 +77,7 @@ export function encodeFrame(
     header.seen,
     header.kind,
   ])
-  const frame = joinArray([head, ...values, noChecksum], transient)
+  const frame = joinArray([head, ...values, noChecksum])
   const end = frame.length - noChecksum.length
   frame.writeUInt32BE(crc32(frame.subarray(0, end)), end + 1)
   return frame
@@ -209,34 +204,17 @@ export function decodeArray(data: Uint8Array): unknown[] {
 /** Number of bytes before the elements of an array: its type (array 32) and their number. */
 const ARRAY_HEAD_BYTES = 5
 
-/** For transient frames, because allocating memory costs more than filling it. */
-const scratch = Buffer.allocUnsafeSlow(64 * 1024)
-
 /** An encoded array of values that are already encoded. */
-function joinArray(values: readonly Uint8Array[], transient = false): Buffer {
+function joinArray(values: readonly Uint8Array[]): Buffer {
   let length = ARRAY_HEAD_BYTES
   for (const value of values) length += value.length
-  const reuses = transient && length <= scratch.length
-  const joined = reuses ? scratch.subarray(0, length) : Buffer.allocUnsafe(length)
+  const joined = Buffer.allocUnsafe(length)
   joined[0] = 0xdd
   joined.writeUInt32BE(values.length, 1)
   let at = ARRAY_HEAD_BYTES
   for (const value of values) {
     joined.set(value, at)
     at += value.length
-  }
-  return joined
-}
-
-/** Concatenates bytes. */
-export function concat(parts: readonly Uint8Array[]): Uint8Array {
-  let length = 0
-  for (const part of parts) length += part.length
-  const joined = new Uint8Array(length)
-  let at = 0
-  for (const part of parts) {
-    joined.set(part, at)
-    at += part.length
   }
   return joined
 }
