@@ -20,6 +20,8 @@ export class TaskRow {
   readonly executor: string
   /** The user that it runs as. */
   readonly user: string | undefined
+  /** The role that its resources are allocated to. */
+  readonly role: string | undefined
   readonly state: TaskState
   readonly list: TaskList
   /**
@@ -37,6 +39,7 @@ export class TaskRow {
     this.agent = task.agent_id.value
     this.executor = task.executor_id?.value ?? ''
     this.user = task.user
+    this.role = task.resources?.[0]?.allocation_info?.role
     this.state = task.state
     this.list = list
     this.begun = statuses[0]?.timestamp ?? 0

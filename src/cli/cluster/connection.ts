@@ -26,12 +26,16 @@ export interface ConnectionOptions {
   readonly nats_credentials: string
   readonly cluster: string
   readonly request_timeout_ms: number
+  /** Of `roleSetting`, for commands about services and jobs. */
+  readonly role?: string
 }
 
 /** A connection to a cluster. */
 export interface ClusterClient {
   readonly connection: Connection
   readonly subjects: Subjects
+  /** The role in which it names services and jobs; empty: none. */
+  readonly role?: string
   /**
    * Calls the leading master. Lists are read page by page.
    * @throws CommandError NO_LEADER, TIMEOUT, or the master's refusal
@@ -137,7 +141,8 @@ export async function connectCluster(
 ): Promise<ClusterClient> {
   checkCluster(options.cluster)
   const connection = await connect(transport)
-  return client(connection, options.cluster, options.request_timeout_ms)
+  const { cluster, request_timeout_ms, role = '' } = options
+  return { ...client(connection, cluster, request_timeout_ms), role }
 }
 
 async function connect(transport: Transport): Promise<Connection> {
