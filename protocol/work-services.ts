@@ -4,6 +4,7 @@ import { member } from './family.ts'
 import { list } from './paging.ts'
 import { Route, ShadowedRoute } from './routes.ts'
 import { Double, mapOf, named, Uint32 } from './schema.ts'
+import { author } from './work-apply.ts'
 import { answered, identified, name, Table, WorkTask } from './work-fields.ts'
 
 const serviceState = Type.Object({
@@ -21,6 +22,8 @@ const serviceState = Type.Object({
   reason: Type.Optional(Type.String()),
   /** The instance that failed last and is to start again. */
   failing: Type.Optional(Uint32),
+  /** Number of instances that have yet to move after REBALANCE_SERVICE. */
+  moving: Type.Optional(Uint32),
   /** Result of the last update. */
   outcome: Type.Optional(Type.Object({ version: Uint32, ended: Double, reason: Type.String() })),
 })
@@ -31,6 +34,22 @@ export const GetServices = list('GET_SERVICES', 'The services and their status.'
   get_services: Type.Object({ services: Type.Array(ServiceState) }),
 })
 
+const serviceFailure = Type.Object({
+  index: Uint32,
+  version: Uint32,
+  task_id: Type.String(),
+  agent_id: Type.String(),
+  hostname: Type.String(),
+  /** Seconds since the Unix epoch. */
+  ended: Double,
+  reason: Type.String(),
+  /** As in a shell: 128 + n after signal n. Absent if the program did not start, or was ended. */
+  exit_code: Type.Optional(Uint32),
+})
+/** A task of a service that ended without being asked to. */
+export interface ServiceFailure extends Static<typeof serviceFailure> {}
+export const ServiceFailure = named<ServiceFailure>('Work.Failure', serviceFailure)
+
 export const GetService = answered(
   'GET_SERVICE',
   'One service with its document.',
@@ -40,6 +59,10 @@ export const GetService = answered(
       service: ServiceState,
       document: Table,
       versions: Type.Array(Uint32),
+      /** Where REVERT_SERVICE leads without a version. */
+      reverts_to: Type.Optional(Uint32),
+      /** The last ones, oldest first. */
+      failures: Type.Optional(Type.Array(ServiceFailure)),
     }),
   },
 )
@@ -47,8 +70,18 @@ export const GetService = answered(
 const version = Type.Object({
   number: Uint32,
   created: Double,
-  /** The changed part of the service's document. */
+  /** The service's whole document. Schedulers of 0.2.0 give only the fields of its tasks. */
   document: Table,
+  author: Type.Optional(Type.String()),
+  /** Absent until its update has ended, and if a newer one came first. */
+  outcome: Type.Optional(
+    Type.Object({
+      /** `reverted`: an operator went back from it. */
+      state: Type.Enum(['worked', 'failed', 'reverted']),
+      ended: Double,
+      reason: Type.Optional(Type.String()),
+    }),
+  ),
 })
 /** An earlier version that a service can return to. */
 export interface WorkVersion extends Static<typeof version> {}
@@ -92,15 +125,22 @@ export const PromoteService = member(
 export const RevertService = member(
   'REVERT_SERVICE',
   'Returns to an earlier version; by default to the last one that worked.',
-  { revert_service: Type.Object({ name, version: Type.Optional(Uint32) }), ...identified },
+  { revert_service: Type.Object({ name, version: Type.Optional(Uint32), author }), ...identified },
   Type.Object({}),
 )
 
 export const RestartService = member(
   'RESTART_SERVICE',
   'Replaces all instances step by step, as in an update. They get the current image and secrets.',
-  { restart_service: Type.Object({ name }), ...identified },
+  { restart_service: Type.Object({ name, author }), ...identified },
   Type.Object({}),
+)
+
+export const RebalanceService = answered(
+  'REBALANCE_SERVICE',
+  'Moves instances step by step to the hosts that have the fewest.',
+  { rebalance_service: Type.Object({ name }), ...identified },
+  { rebalance_service: Type.Object({ moving: Uint32 }) },
 )
 
 export const RemoveService = member(
@@ -167,6 +207,7 @@ export const workServiceCalls = [
   PromoteService,
   RevertService,
   RestartService,
+  RebalanceService,
   RemoveService,
   GetRoutes,
   ShareTraffic,

@@ -3,22 +3,24 @@ import type { ServiceDocument, WorkloadDocuments } from '../../../src/workloads/
 import { type Change, warned } from '../api/change.ts'
 import { addWorkload, type SchedulerState, saveWorkload } from '../state.ts'
 import { serviceContext } from './context.ts'
-import type { Service } from './reconciler.ts'
 import { holdersOf, recordClaims, shadowedClaims } from './route-claims.ts'
 import { reassignRoutes, servicesOf } from './routing.ts'
+import { type Service, versionOf } from './service.ts'
 import { adoptRetainedVolumes, forgetRetainedVolumes } from './storage-calls.ts'
-import { applyDocument, ServiceWorkload, servicePrefix, versionOf } from './workload.ts'
+import { applyDocument } from './updates.ts'
+import { renumberInstances } from './versions.ts'
+import { ServiceWorkload, servicePrefix } from './workload.ts'
 
 export function serviceChanges(
   state: SchedulerState,
   services: WorkloadDocuments['service'],
   owned: Pick<Service, 'owner'>,
-  _author: string | undefined,
+  author: string | undefined,
 ): Change[] {
   const nowMs = state.cx.now()
   const all = servicesOf(state)
   const applied = Object.entries(services).map(([name, document]) =>
-    applyDocument(name, document, all.get(name), nowMs),
+    applyDocument(name, document, all.get(name), nowMs, author),
   )
   recordClaims(
     applied.map(({ service }) => service),
@@ -48,6 +50,7 @@ export function serviceChanges(
       apply() {
         if (change === 'none') return
         workload.document = service
+        renumberInstances(service)
         if (present === undefined) adoptRetainedVolumes(state, workload)
         addWorkload(state, workload)
         if (present === undefined ? document.route : fields.includes('route')) reassignRoutes(state)
