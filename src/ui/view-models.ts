@@ -76,6 +76,7 @@ export type View =
   | FrameworkView
   | TasksView
   | TaskView
+  | SandboxView
   | ServicesView
   | ServiceView
   | JobsView
@@ -340,6 +341,15 @@ export interface TaskView extends TaskRow {
   readonly container?: Container
   readonly runs: readonly TaskRow[]
 }
+
+/** A task of which only the sandbox is left. */
+export interface SandboxView extends Pick<TaskView, 'id' | 'agent' | 'host' | 'sandbox'> {
+  readonly page: 'sandbox'
+}
+
+/** What a page needs to show the files of a task. */
+export type TaskFiles = Pick<TaskView, 'agent' | 'sandbox' | 'over'> &
+  Partial<Pick<TaskView, 'id' | 'name' | 'state'>>
 
 export interface OfferRow {
   readonly id: string

@@ -7,6 +7,7 @@ import type { MissingView, View } from '../../../src/ui/view-models.ts'
 import { CallRefused } from '../http/responses.ts'
 import type { Contents } from '../mirror/index.ts'
 import { type PageLocation, parseLocation } from './location.ts'
+import { sandboxView } from './task-output.ts'
 import { withTimeout } from './timeout.ts'
 import { agentsView, agentView, mapView } from './views/agents.ts'
 import { maintenanceView, offersView, rolesView } from './views/cluster.ts'
@@ -37,6 +38,7 @@ export const views: Readonly<Record<string, ViewBuilder>> = {
       : frameworkView(location, contents),
   tasks: (location, contents) =>
     location.path[2] === undefined ? tasksView(location, contents) : taskView(location, contents),
+  sandboxes: sandboxView,
   services: (location, contents, sources) =>
     (location.path[1] === undefined ? servicesView : serviceView)(location, contents, sources),
   jobs: (location, contents, sources) =>

@@ -18,6 +18,7 @@ import { OffersPage } from './offers.tsx'
 import { OverviewPage } from './overview.tsx'
 import { LogPage } from './replicated-log.tsx'
 import { RolesPage } from './roles.tsx'
+import { SandboxPage } from './sandbox.tsx'
 import { ServicePage } from './service.tsx'
 import { ServicesPage } from './service-list.tsx'
 import { TaskPage } from './task.tsx'
@@ -47,6 +48,8 @@ export function Page({ view, location, frame }: PageProps) {
       return <TasksPage view={view} location={location} />
     case 'task':
       return <TaskPage view={view} location={location} />
+    case 'sandbox':
+      return <SandboxPage view={view} location={location} />
     case 'services':
       return <ServicesPage view={view} location={location} />
     case 'service':
