@@ -1,6 +1,7 @@
 /** The output and the files of a task that only the scheduler of services and jobs remembers. */
-import { onBehalfOf } from '../../../protocol/speaker.ts'
+
 import { GetScheduler } from '../../../protocol/scheduler-identity.ts'
+import { onBehalfOf } from '../../../protocol/speaker.ts'
 import { type RecordedTask, type Sandbox, searchSandbox } from '../../../src/client/task-files.ts'
 import type { MissingView, SandboxView, TaskView } from '../../../src/ui/view-models.ts'
 import { askScheduler } from '../cluster/ask-scheduler.ts'

@@ -1,21 +1,16 @@
 /** `meseta service logs` and `meseta job logs`. */
 import Type from 'typebox'
 import { GetTasks } from '../../../protocol/operator.ts'
-import {
-  GetInstances,
-  GetJob,
-  GetJobs,
-  GetService,
-  GetServices,
-  type RunState,
-} from '../../../protocol/work.ts'
+import { GetInstances, GetJob, GetService, type RunState } from '../../../protocol/work.ts'
+import { idPrefixOf } from '../../../protocol/work-names.ts'
 import type { RecordedTask } from '../../client/task-files.ts'
 import { type ClusterClient, withCluster } from '../cluster/connection.ts'
 import { notFound, resolveId } from '../cluster/ids.ts'
 import { CommandError, commandError, usage } from '../errors.ts'
 import { command } from '../options/command.ts'
 import { connectionSettings } from '../options/shared-settings.ts'
-import { callScheduler } from './client.ts'
+import { callScheduler, roleSetting } from './client.ts'
+import { resolveWorkload } from './names.ts'
 import { type ListedTask, printTask, printTasks } from './task-output.ts'
 
 const outputSettings = {
@@ -38,7 +33,6 @@ interface IndexedTask extends ListedTask {
 
 export const serviceLogs = command({
   name: 'logs',
-  section: 'service_logs',
   operands: '<name> [index]',
   summary: 'Print the output of one instance, or of all.',
   about:
@@ -49,7 +43,7 @@ export const serviceLogs = command({
     ['meseta service logs web 2 --follow', 'follow instance 2 until it ends'],
     ['meseta service logs web 2 --previous --stderr', 'why instance 2 failed last time'],
   ],
-  shared: connectionSettings,
+  shared: { ...connectionSettings, ...roleSetting },
   own: {
     ...outputSettings,
     all: Type.Boolean({
@@ -72,8 +66,7 @@ export const serviceLogs = command({
     if ([all, previous, taskId !== ''].filter(Boolean).length > 1)
       throw usage('give only one of --all, --previous and --task')
     return withCluster(options, async (client) => {
-      const { services } = (await callScheduler(client, GetServices, {})).get_services
-      const name = resolveId('service', given, services.map(asCandidate)).id
+      const name = await resolveWorkload(client, 'service', given)
       const list = async () => {
         const tasks = await tasksOfService(client, name)
         return { tasks: tasks.filter(hasIndex(index)), isOver: false }
@@ -135,7 +128,7 @@ function lastFailed(name: string, tasks: readonly IndexedTask[]): IndexedTask {
 async function lastEnded(client: ClusterClient, name: string, index: string): Promise<ListedTask> {
   const { completed_tasks } = (await client.master(GetTasks)).get_tasks
   const task = completed_tasks.findLast(
-    (each) => each.name === name && each.task_id.value.startsWith(`${name}-${index}-`),
+    (each) => each.name === name && each.task_id.value.startsWith(`${idPrefixOf(name)}-${index}-`),
   )
   if (task === undefined) throw commandError('NOT_FOUND', { kind: 'instance', id: index })
   const agent_id = task.agent_id.value
@@ -144,7 +137,6 @@ async function lastEnded(client: ClusterClient, name: string, index: string): Pr
 
 export const jobLogs = command({
   name: 'logs',
-  section: 'job_logs',
   operands: '<name> [run] [index]',
   summary: 'Print the output of a run.',
   about: 'The output is readable for as long as the agent keeps the sandbox.',
@@ -153,7 +145,7 @@ export const jobLogs = command({
     ['meseta job logs backup 17 --stderr', 'standard error of run 17'],
     ['meseta job logs render 3 --all', 'both streams of all tasks of run 3'],
   ],
-  shared: connectionSettings,
+  shared: { ...connectionSettings, ...roleSetting },
   own: {
     ...outputSettings,
     all: Type.Boolean({
@@ -164,8 +156,7 @@ export const jobLogs = command({
   },
   run: ({ options, operands: [given = '', number, index], terminal }) =>
     withCluster(options, async (client) => {
-      const { jobs } = (await callScheduler(client, GetJobs, {})).get_jobs
-      const name = resolveId('job', given, jobs.map(asCandidate)).id
+      const name = await resolveWorkload(client, 'job', given)
       const runs = (await runsOf(client, name)).filter(({ tasks }) => tasks.length > 0)
       const run = runs.find((each) => number === undefined || String(each.number) === number)
       const known = runs.map((each) => ({ id: String(each.number) }))
@@ -193,10 +184,6 @@ async function runsOf(client: ClusterClient, name: string): Promise<RunState[]> 
 
 function hasIndex(index: string | undefined): (task: IndexedTask) => boolean {
   return (task) => index === undefined || String(task.index) === index
-}
-
-function asCandidate({ name }: { readonly name: string }) {
-  return { id: name }
 }
 
 function withId(task: IndexedTask) {

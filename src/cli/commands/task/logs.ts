@@ -72,7 +72,9 @@ export const logsCommand = command({
       const width = Math.max(...tasks.map(({ task_id }) => task_id.value.length))
       await Promise.all(
         tasks.map(async (task) => {
-          const lines = new PrefixedLines(terminal.color.dim(`${task.task_id.value.padEnd(width)} | `))
+          const lines = new PrefixedLines(
+            terminal.color.dim(`${task.task_id.value.padEnd(width)} | `),
+          )
           await print(client, task, part, (data) => terminal.out(lines.add(data)))
           terminal.out(lines.rest())
         }),
