@@ -107,9 +107,16 @@ function installForTests() {
     ip: 'iproute2',
     openssl: 'openssl',
     perl: 'perl',
+    systemctl: 'systemd',
+    cc: 'gcc',
+    'mkfs.ext4': 'e2fsprogs',
+    curl: 'curl',
+    pgrep: 'procps',
+    promtool: 'prometheus',
   }
-  const missing = Object.entries(packages).filter(([program]) => !find(program))
-  if (missing.length > 0) installPackage(...missing.map(([, name]) => name))
+  const missing = Object.entries(packages).flatMap(([program, name]) => (find(program) ? [] : name))
+  if (!existsSync('/usr/include/stdio.h')) missing.push('libc6-dev')
+  if (missing.length > 0) installPackage(...missing)
 }
 
 function installPackage(...names) {

@@ -43,8 +43,9 @@ test('after the permanent loss of a majority, new masters take over from the sur
   }
   await Promise.all(cluster().masters.map((name) => cluster().start(name)))
   // The agent may ignore the new masters until the restore, because their epochs start again.
-  await until(() => cluster().client.master(GetMaster), { what: 'a leader among the new masters' })
-  assert.match(await run('quota', 'ls'), 'No role has a quota')
+  await cluster().replicasVoting()
+  const quotas = await until(() => run('quota', 'ls'), { what: 'a leader among the new masters' })
+  assert.match(quotas, 'No role has a quota')
   await run('registry', 'restore', file)
   await cluster().agentsActive(1)
   assert.match(await run('quota', 'ls'), /web/)
