@@ -4,7 +4,9 @@
  * It is also applied to MessagePack. So clients may send Base64 text for bytes, or the text "3" for
  * a number, in either format.
  */
+
 import type { TSchema } from 'typebox'
+import { isObject } from './is-object.ts'
 import { bytesEncoding } from './schema.ts'
 
 /** Converts a value towards its schema. Undefined means that the field counts as not set. */
@@ -148,15 +150,6 @@ function bytesOf(value: unknown): unknown {
 function base64(bytes: Uint8Array): string {
   // A copy, because asking a small array for its buffer makes V8 allocate one.
   return Buffer.from(bytes).toString('base64')
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return (
-    typeof value === 'object' &&
-    value !== null &&
-    !Array.isArray(value) &&
-    !(value instanceof Uint8Array)
-  )
 }
 
 /**

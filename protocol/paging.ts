@@ -7,8 +7,10 @@
  *
  * Meseta only: Mesos' operator API always returns the whole list, over HTTP.
  */
+
 import Type, { type TProperties } from 'typebox'
 import { member } from './family.ts'
+import { isObject } from './is-object.ts'
 import type { Message } from './message.ts'
 
 /** Fields of a call that lists, in addition to its own. */
@@ -54,14 +56,10 @@ export function joinPages<Answer extends object>(pages: readonly Answer[]): Answ
 
 function join<T>(left: T, right: T): T {
   if (Array.isArray(left) && Array.isArray(right)) return [...left, ...right] as T
-  if (!isMap(left) || !isMap(right)) return right
+  if (!isObject(left) || !isObject(right)) return right
   const joined: Record<string, unknown> = { ...left }
   for (const [name, value] of Object.entries(right)) {
     joined[name] = name in joined ? join(joined[name], value) : value
   }
   return joined as T
-}
-
-function isMap(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

@@ -4,6 +4,7 @@
  * is a child of the agent. If it crashes, the agent kills the container and fails the task. If the
  * agent dies, the command continues, and a new actor recovers it.
  */
+
 import { agentToExecutor, ExecutorEnded, ReportStatus } from '../../protocol/container.ts'
 import { ok, type Result } from '../../protocol/result.ts'
 import type { TaskStatus } from '../../protocol/v1/status.ts'
@@ -11,6 +12,7 @@ import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { inputOf, withoutInput } from '../../src/containers/exec/input.ts'
 import type { ChildSpec, Context } from '../../src/runtime/index.ts'
 import { statechart } from '../../src/runtime/index.ts'
+import { hex, uuidBytes } from '../../src/uuid.ts'
 import {
   type ContainerEvents,
   launch,
@@ -245,13 +247,4 @@ function finish(state: CommandState, cx: Context): void {
     status: exit?.status ?? -1,
   })
   cx.raise({ type: 'TAKEN' })
-}
-
-function hex(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('hex')
-}
-
-/** The 16 bytes of a UUID's text. */
-export function uuidBytes(text: string): Uint8Array {
-  return new Uint8Array(Buffer.from(text.replaceAll('-', ''), 'hex'))
 }

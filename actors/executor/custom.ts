@@ -32,6 +32,7 @@ import type { TaskInfo } from '../../protocol/v1/task.ts'
 import type { ChildSpec, Context, Delivery } from '../../src/runtime/index.ts'
 import { statechart } from '../../src/runtime/index.ts'
 import { hasLost, unseal } from '../../src/security/secrets/index.ts'
+import { uuidBytes } from '../../src/uuid.ts'
 import {
   type ContainerConfig,
   type ContainerEvents,
@@ -41,7 +42,6 @@ import {
   resize,
   signal,
 } from '../containers/index.ts'
-import { uuidBytes } from './command.ts'
 import { customMachine } from './custom-machine.ts'
 import type { Cause, CustomArgs, CustomState } from './custom-state.ts'
 import { argvOf, commandVariables, endpointVariables, executorVariables } from './environment.ts'

@@ -4,6 +4,7 @@
  * one actor for each such executor, a child of the agent, with a command executor below it for each
  * task. If it crashes, the agent destroys all containers and fails the tasks.
  */
+
 import {
   agentToExecutor,
   EndExecutor,
@@ -23,6 +24,7 @@ import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { isPersistentVolume } from '../../src/resources/index.ts'
 import type { ChildSpec, Context, Pid } from '../../src/runtime/index.ts'
 import { table } from '../../src/runtime/index.ts'
+import { uuidBytes } from '../../src/uuid.ts'
 import {
   type ContainerPaths,
   destroy,
@@ -31,7 +33,7 @@ import {
   networkOwner,
   sharingNetwork,
 } from '../containers/index.ts'
-import { commandExecutor, uuidBytes } from './command.ts'
+import { commandExecutor } from './command.ts'
 import type { CommandArgs } from './command-state.ts'
 import type { ExecutorContext } from './environment.ts'
 import { findTaskSandbox, makeTaskSandbox, type TaskSandbox } from './group-sandboxes.ts'

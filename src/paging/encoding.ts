@@ -1,7 +1,9 @@
 /**
  * Encodes answers with long lists. Each entry is encoded only once, while determining how many fit.
  */
+
 import { encode, encodeText, type Format } from '../../protocol/codec.ts'
+import { isObject } from '../../protocol/is-object.ts'
 import { field, joinFields, joinItems } from '../../protocol/splice.ts'
 
 /** One value: in MessagePack, or as JSON text. */
@@ -33,26 +35,17 @@ export function encodeSpliced(answer: object, format: Format): Uint8Array {
 
 function textOf(value: unknown): string {
   if (value instanceof EncodedList) return `[${value.items.join()}]`
-  if (!isMap(value)) return encodeText(value)
+  if (!isObject(value)) return encodeText(value)
   const fields = fieldsOf(value).map(([name, each]) => `${JSON.stringify(name)}:${textOf(each)}`)
   return `{${fields.join()}}`
 }
 
 function packed(value: unknown, format: Format): Uint8Array {
   if (value instanceof EncodedList) return joinItems(value.items as Uint8Array[])
-  if (!isMap(value)) return encode(value, format)
+  if (!isObject(value)) return encode(value, format)
   return joinFields(...fieldsOf(value).map(([name, each]) => field(name, packed(each, format))))
 }
 
 function fieldsOf(map: object): [string, unknown][] {
   return Object.entries(map).filter(([, value]) => value !== undefined)
-}
-
-function isMap(value: unknown): value is object {
-  return (
-    typeof value === 'object' &&
-    value !== null &&
-    !Array.isArray(value) &&
-    !ArrayBuffer.isView(value)
-  )
 }

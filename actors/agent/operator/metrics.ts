@@ -1,6 +1,8 @@
 /** The metrics of an agent, under Mesos' names where there are any. */
+
 import type { Metric } from '../../../protocol/v1/state.ts'
 import type { TaskState } from '../../../protocol/v1/status.ts'
+import { readUtf8OrEmpty } from '../../../src/input/disk-text.ts'
 import { filter, isRevocable, type Resources, scalarMillis } from '../../../src/resources/index.ts'
 import type { Context, Disk } from '../../../src/runtime/index.ts'
 import { type ExecutorPhase, isLive } from '../phases.ts'
@@ -64,23 +66,16 @@ function shares(kind: string, total: Resources, used: Resources): Record<string,
 
 /** 0 on systems other than Linux. */
 async function loadOf(disk: Disk): Promise<Record<string, number>> {
-  const loads = (await textOf(disk, '/proc/loadavg')).split(' ').map(Number)
+  const loads = (await readUtf8OrEmpty('/proc/loadavg', disk)).split(' ').map(Number)
   return Object.fromEntries(
     ['1min', '5min', '15min'].map((time, index) => [`system/load_${time}`, loads[index] || 0]),
   )
 }
 
 async function memoryOf(disk: Disk, total: number): Promise<Record<string, number>> {
-  const free = /^MemFree: +(\d+) kB$/m.exec(await textOf(disk, '/proc/meminfo'))?.[1]
+  const free = /^MemFree: +(\d+) kB$/m.exec(await readUtf8OrEmpty('/proc/meminfo', disk))?.[1]
   return {
     'system/mem_total_bytes': total,
     'system/mem_free_bytes': Number(free ?? 0) * 1024,
   }
-}
-
-async function textOf(disk: Disk, path: string): Promise<string> {
-  return disk.readFile(path).then(
-    (data) => new TextDecoder().decode(data),
-    () => '',
-  )
 }

@@ -8,7 +8,6 @@ import { perl, type Streams, type WindowSize } from '../../../src/containers/exe
 import { type InputChunk, readOutput, writeChunk } from '../../../src/containers/exec/streams.ts'
 import {
   type Disk,
-  DiskError,
   type Ports,
   type ProcessHandle,
   parseExit,
@@ -18,6 +17,7 @@ import {
 } from '../../../src/runtime/index.ts'
 import type { ContainerPaths } from '../paths.ts'
 import { forgetProgram } from '../programs.ts'
+import { readText } from '../record.ts'
 import type { Program } from '../spawn.ts'
 import { runsAs } from '../user.ts'
 import { nestedProcess } from './nested-process.ts'
@@ -44,7 +44,7 @@ export async function openSession(
   const { disk, processes } = ports
   const [name, directory] = sessionPaths(run, id)
   await checkPerl(disk)
-  const owner = parseIdentity(await textOf(`${run.control}${recordSuffixes.pid}`, disk))
+  const owner = parseIdentity(await readText(`${run.control}${recordSuffixes.pid}`, { disk }))
   if (owner === undefined) throw new Error('the container is not running')
   const streams = { directory, window, owner: owner.pid }
   const options = await nestedProcess(run, name, { ...program, streams }, ports)
@@ -64,9 +64,7 @@ export async function findSession(
   ports: Ports,
 ): Promise<Session | undefined> {
   const [name, directory] = sessionPaths(run, id)
-  const found = parseIdentity(
-    await textOf(`${recordOf(run, name)}${recordSuffixes.pid}`, ports.disk),
-  )
+  const found = parseIdentity(await readText(`${recordOf(run, name)}${recordSuffixes.pid}`, ports))
   const process = found && (await ports.processes.adopt(found.pid, found.startTime))
   return process && { run, name, directory, process }
 }
@@ -118,9 +116,7 @@ export async function writeSession(
 export async function exitCodeOf({ run, name, process }: Session, ports: Ports): Promise<number> {
   const { code } = await process.exited
   return (
-    code ??
-    parseExit(await textOf(`${recordOf(run, name)}${recordSuffixes.exit}`, ports.disk)) ??
-    -1
+    code ?? parseExit(await readText(`${recordOf(run, name)}${recordSuffixes.exit}`, ports)) ?? -1
   )
 }
 
@@ -171,7 +167,7 @@ export async function findInput(
   { disk }: Ports,
 ): Promise<StdinPipe | undefined> {
   const directory = inputOf(run)
-  const process = parseIdentity(await textOf(`${run.control}${recordSuffixes.pid}`, disk))
+  const process = parseIdentity(await readText(`${run.control}${recordSuffixes.pid}`, { disk }))
   const isOpen = process !== undefined && (await disk.stat(directory)) !== undefined
   return isOpen ? { directory, process } : undefined
 }
@@ -193,14 +189,4 @@ async function makeStreams(
 ): Promise<void> {
   await disk.makeDirectory(directory)
   if (uid !== undefined && gid !== undefined) await disk.giveTo(directory, { uid, gid })
-}
-
-/** Empty if the file does not exist. */
-async function textOf(path: string, disk: Disk): Promise<string> {
-  try {
-    return new TextDecoder().decode(await disk.readFile(path))
-  } catch (error) {
-    if (error instanceof DiskError && error.code === 'NOT_FOUND') return ''
-    throw error
-  }
 }

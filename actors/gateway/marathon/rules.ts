@@ -3,6 +3,7 @@
  * refused by name (422). A field that only tunes Marathon itself is ignored, and the answer says
  * so. Empty values are always accepted.
  */
+import { isObject } from '../../../protocol/is-object.ts'
 
 export interface Problem {
   /** As in Marathon: `/healthChecks(0)/protocol`. */
@@ -12,8 +13,6 @@ export interface Problem {
 }
 
 export type Rule = (value: unknown, path: string) => readonly Problem[]
-
-type Fields = Readonly<Record<string, unknown>>
 
 const fault = (path: string, kind: Problem['kind'], problem: string) => [{ path, kind, problem }]
 
@@ -71,10 +70,6 @@ export function object(fields: Readonly<Record<string, Rule>>): Rule {
       return (rule ?? ignored('is unknown'))(each, `${path}/${name}`)
     })
   }
-}
-
-export function isObject(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 function isEmpty(value: unknown): boolean {

@@ -1,8 +1,9 @@
 /** Checks the body of a request. */
 
+import { isObject } from '../../../protocol/is-object.ts'
 import { absoluteId } from './app-definition.ts'
 import { MarathonError } from './responses.ts'
-import { isObject, type Problem, type Rule } from './rules.ts'
+import type { Problem, Rule } from './rules.ts'
 
 export interface ValidatedBody {
   readonly fields: Readonly<Record<string, unknown>>

@@ -2,6 +2,7 @@
  * Converts documents of the cluster to those of Mesos: removes Meseta's own fields, and fills in
  * missing ones.
  */
+import { isObject } from '../../../protocol/is-object.ts'
 import type { AgentInfo, VersionInfo } from '../../../protocol/v1/agent.ts'
 import { agentAddress } from '../cluster/addresses.ts'
 
@@ -39,7 +40,7 @@ export function operatorDocument(answer: Document, master: MasterAddress): Docum
     case 'GET_MASTER':
       return mapField(answer, 'get_master', ({ epoch: _, masters: __, master_info, ...rest }) => ({
         ...rest,
-        ...(isDocument(master_info) && { master_info: masterInfo(master_info, master) }),
+        ...(isObject(master_info) && { master_info: masterInfo(master_info, master) }),
       }))
     case 'GET_VERSION':
       return mapField(answer, 'get_version', ({ version_info }) => ({
@@ -109,7 +110,7 @@ export function mapField(
   change: (body: Document) => Document,
 ): Document {
   const body = document[field]
-  return isDocument(body) ? { ...document, [field]: change(body) } : document
+  return isObject(body) ? { ...document, [field]: change(body) } : document
 }
 
 /** Changes each document of a list. */
@@ -120,8 +121,4 @@ export function mapDocuments(
 ): Document {
   const items = document[field]
   return Array.isArray(items) ? { ...document, [field]: items.map(change) } : document
-}
-
-function isDocument(value: unknown): value is Document {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

@@ -1,11 +1,10 @@
 /**
  * Tasks that need a permission that the framework lacks end as TASK_ERROR, before any other check.
  */
-import type { OfferOperation, TaskInfo, TaskStatusReason } from '../../../protocol/v1/index.ts'
-import { sendStatus } from '../books/events.ts'
-import { masterStatus } from '../books/statuses.ts'
-import { countRefusal } from '../books/tasks.ts'
+
+import type { OfferOperation, TaskInfo } from '../../../protocol/v1/index.ts'
 import type { Acceptance } from '../offers/accept-state.ts'
+import { taskError } from '../offers/launch.ts'
 import { askerOf, refusalOf } from './index.ts'
 import { permissionsForTask } from './permissions.ts'
 import { permissionsForServiceStorage } from './service-storage.ts'
@@ -16,7 +15,7 @@ export function permittedLaunch(acceptance: Acceptance, operation: OfferOperatio
   if (launch !== undefined) {
     const task_infos = (launch.task_infos ?? []).filter((task) => {
       const problem = refused(acceptance, task)
-      if (problem !== undefined) tell(acceptance, task, 'REASON_TASK_UNAUTHORIZED', problem)
+      if (problem !== undefined) taskError(acceptance, task, 'REASON_TASK_UNAUTHORIZED', problem)
       return problem === undefined
     })
     return { ...operation, launch: { task_infos } }
@@ -26,7 +25,7 @@ export function permittedLaunch(acceptance: Acceptance, operation: OfferOperatio
   const whole = (task_group.tasks ?? []).map((task) => ({ ...task, executor }))
   const problem = whole.map((task) => refused(acceptance, task)).find((each) => each !== undefined)
   if (problem === undefined) return operation
-  for (const task of whole) tell(acceptance, task, 'REASON_TASK_GROUP_UNAUTHORIZED', problem)
+  for (const task of whole) taskError(acceptance, task, 'REASON_TASK_GROUP_UNAUTHORIZED', problem)
   return { type: 'UNKNOWN' }
 }
 
@@ -37,21 +36,4 @@ function refused({ state, framework, agent, cx }: Acceptance, task: TaskInfo): s
     ...permissionsForServiceStorage(resources, agent, framework.info.principal),
   ]
   return refusalOf(state, askerOf(framework), permissions, cx)?.message
-}
-
-function tell(
-  { state, framework, agent, cx }: Acceptance,
-  task: TaskInfo,
-  reason: TaskStatusReason,
-  message: string,
-): void {
-  const status = {
-    ...masterStatus(task.task_id.value, 'TASK_ERROR', cx),
-    reason,
-    message,
-    agent_id: { value: agent.id },
-    ...(task.executor !== undefined && { executor_id: task.executor.executor_id }),
-  }
-  countRefusal(state, status)
-  sendStatus(state, framework, status, cx)
 }

@@ -15,9 +15,10 @@ import {
   type Resources,
   resources,
   toWire,
+  withoutAllocation,
 } from '../../../src/resources/index.ts'
 import { oncePerDocument } from './interning.ts'
-import { type Agent, withoutAllocation } from './state.ts'
+import type { Agent } from './state.ts'
 import type { Tally } from './surveys.ts'
 
 /** Whether a task still holds its resources. */

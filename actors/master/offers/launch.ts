@@ -93,7 +93,7 @@ function launchContext({ framework, agent, role }: Acceptance): LaunchContext {
   }
 }
 
-function taskError(
+export function taskError(
   { state, framework, agent, cx }: Acceptance,
   { task_id, executor }: TaskInfo,
   reason: TaskStatusReason,

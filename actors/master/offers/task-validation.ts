@@ -2,6 +2,7 @@
  * Checks tasks before their launch, with the rules of Mesos in the same order. A problem is a sentence that names the
  * field, and becomes the message of TASK_ERROR.
  */
+
 import { isDeepStrictEqual } from 'node:util'
 import {
   type ExecutorInfo,
@@ -20,10 +21,10 @@ import {
   none,
   type Resources,
   transform,
+  withoutAllocation,
 } from '../../../src/resources/index.ts'
 import { seal } from '../../../src/security/secrets/index.ts'
 import { oncePerDocument } from '../books/interning.ts'
-import { withoutAllocation } from '../books/state.ts'
 import {
   checkProblem,
   containerProblem,

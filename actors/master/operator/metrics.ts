@@ -1,4 +1,5 @@
 /** Counters and gauges of a master, with Mesos' names where they exist. */
+
 import { Measure } from '../../../protocol/allocator.ts'
 import { encode } from '../../../protocol/codec.ts'
 import { masterCalls } from '../../../protocol/operator.ts'
@@ -9,9 +10,14 @@ import {
   type Resource,
   terminalTaskStates,
 } from '../../../protocol/v1/index.ts'
-import { equalResources, isRevocable, quantityMillis } from '../../../src/resources/index.ts'
+import {
+  equalResources,
+  isRevocable,
+  quantityMillis,
+  withoutAllocation,
+} from '../../../src/resources/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
-import { type MasterState, withoutAllocation } from '../books/state.ts'
+import type { MasterState } from '../books/state.ts'
 import type { Usage } from '../books/surveys.ts'
 import { measureCalls } from '../intake/intake.ts'
 import { survey } from './usage.ts'

@@ -1,4 +1,5 @@
 /** `meseta wait`: for scripts that restart nodes one by one. */
+import { setTimeout as pause } from 'node:timers/promises'
 import Type from 'typebox'
 import type { NodeInfo } from '../../../protocol/node.ts'
 import { type ClusterClient, withCluster } from '../cluster/connection.ts'
@@ -44,7 +45,7 @@ export const waitCommand = command({
         terminal.note(`not ready after ${durationText(options.timeout_ms)}: ${missing}`)
         return exitCodes.timeout
       }
-      await pause()
+      await pause(lookEveryMs)
     }
   },
 })
@@ -57,12 +58,8 @@ async function waitUntil(
   for (;;) {
     const missing = await look()
     if (missing === undefined || performance.now() + lookEveryMs >= endMs) return missing
-    await pause()
+    await pause(lookEveryMs)
   }
-}
-
-function pause(): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, lookEveryMs))
 }
 
 /** The broker may be starting, too. */

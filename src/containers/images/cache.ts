@@ -3,9 +3,11 @@
  * unpack it. An image from a registry is identified by its name, and one on the host also by its
  * size and time.
  */
+
 import { createHash } from 'node:crypto'
 import { basename, isAbsolute, join } from 'node:path'
-import { type Disk, DiskError } from '../../runtime/index.ts'
+import { readUtf8OrEmpty } from '../../input/disk-text.ts'
+import type { Disk } from '../../runtime/index.ts'
 import { lastUse, userFile, verifiedPrefix } from './eviction.ts'
 import type { UnpackedImage, UnpackJob } from './job.ts'
 
@@ -44,18 +46,9 @@ export async function readCachedImage(
   known: string,
   disk: Disk,
 ): Promise<UnpackedImage | undefined> {
-  const text = await read(known, disk)
+  const text = await readUtf8OrEmpty(known, disk)
   // Otherwise it is incomplete.
   return text.endsWith('\n') ? (JSON.parse(text) as UnpackedImage) : undefined
-}
-
-async function read(path: string, disk: Disk): Promise<string> {
-  try {
-    return new TextDecoder().decode(await disk.readFile(path))
-  } catch (error) {
-    if (error instanceof DiskError) return ''
-    throw error
-  }
 }
 
 function write(path: string, text: string, disk: Disk): Promise<void> {

@@ -2,8 +2,10 @@
  * Limits the size of the store. A container records which layers it uses before it looks for them.
  * Of the others, the least recently used are removed first.
  */
+
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { readUtf8OrEmpty } from '../../input/disk-text.ts'
 import type { Disk } from '../../runtime/index.ts'
 import { run } from './run.ts'
 
@@ -60,7 +62,7 @@ export async function evictLayers(
   const layers: Array<{ path: string; id: string; bytes: number; mtimeMs: number }> = []
   for (const id of (await namesIn(store, disk)).filter((name) => layer.test(name))) {
     const path = join(store, id)
-    const bytes = Number(await textOf(`${path}${size}`, disk))
+    const bytes = Number(await readUtf8OrEmpty(`${path}${size}`, disk))
     const found = await disk.stat(`${path}${lastUse}`)
     layers.push({ path, id, bytes, mtimeMs: found?.mtimeMs ?? 0 })
   }
@@ -92,19 +94,13 @@ async function moved(from: string, to: string, disk: Disk): Promise<boolean> {
 async function used(store: string, disk: Disk): Promise<Set<string>> {
   const ids = new Set<string>()
   for (const name of await namesIn(usersOf(store), disk))
-    for (const id of (await textOf(join(usersOf(store), name), disk)).split('\n')) ids.add(id)
+    for (const id of (await readUtf8OrEmpty(join(usersOf(store), name), disk)).split('\n'))
+      ids.add(id)
   return ids
 }
 
 async function namesIn(folder: string, disk: Disk): Promise<string[]> {
   return (await disk.stat(folder)) === undefined ? [] : disk.list(folder)
-}
-
-async function textOf(path: string, disk: Disk): Promise<string> {
-  return disk.readFile(path).then(
-    (data) => new TextDecoder().decode(data),
-    () => '',
-  )
 }
 
 function usersOf(store: string): string {

@@ -2,6 +2,7 @@
  * Runs tasks through the SDK and follows them: output, progress, time limit, Ctrl-C, exit code. At
  * the end the framework is always torn down, which kills all remaining tasks.
  */
+import { setTimeout as pause } from 'node:timers/promises'
 import { GetMaster } from '../../../../protocol/operator.ts'
 import { systemPorts } from '../../../adapters/index.ts'
 import { pinoLog } from '../../../adapters/system/pino-log.ts'
@@ -179,10 +180,6 @@ function hasSandbox({ taskId, state }: TaskProgress): boolean {
 
 function hasFailed({ done, state }: TaskProgress): boolean {
   return done && state !== 'TASK_FINISHED' && state !== 'TASK_KILLED'
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms))
 }
 
 /** The exit code of a shell for a program that it cannot find. */
