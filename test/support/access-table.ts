@@ -186,6 +186,7 @@ export const workCallRows: Calls = {
   PROMOTE_SERVICE: ['changes', 'user', named()],
   REVERT_SERVICE: ['changes', 'user', named({ version: 1 })],
   RESTART_SERVICE: ['changes', 'user', named()],
+  REBALANCE_SERVICE: ['changes', 'user', named()],
   START_JOB: ['changes', 'user', named()],
   PAUSE_JOB: ['changes', 'user', named({ paused: false })],
   SHARE_TRAFFIC: ['changes', 'deny', named({ shares: {} })],
