@@ -175,7 +175,8 @@ export interface MasterState {
   readonly options: MasterOptions
   readonly rates: RateLimits
   readonly access: Access
-  readonly masters: readonly string[]
+  /** Nodes of the members of the log. */
+  masters: readonly string[]
   readonly subjects: Subjects
   readonly registrar: Pid
   readonly allocator: Pid

@@ -19,6 +19,7 @@ import { CommandError } from '../errors.ts'
 import { command, noun } from '../options/command.ts'
 import { connectionSettings, outputSettings, watchSettings } from '../options/shared-settings.ts'
 import { type Listing, printOrWatch, renderJson, renderListing } from '../output/listing.ts'
+import { memberCommands } from './log-members.ts'
 
 const logSetting = {
   log: Type.String({
@@ -56,7 +57,7 @@ const status = command({
     withCluster(options, (client) =>
       asNode(options, (ask) =>
         printOrWatch(options, terminal, async () => {
-          const replicas = await replicasOf(client, ask, options.log)
+          const replicas = await replicasOf(client, ask, options.log, { others: true })
           return renderListing(listing, replicas, options.output, terminal)
         }),
       ),
@@ -258,6 +259,6 @@ const init = command({
 
 export const logCommand = noun(
   'log',
-  'Inspect the replicated logs of the cluster and of frameworks.',
-  [status, read, append, init],
+  'Inspect the replicated logs of the cluster and of frameworks, and change their members.',
+  [status, ...memberCommands, read, append, init],
 )
