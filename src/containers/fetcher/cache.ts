@@ -3,10 +3,10 @@
  * recently used files are removed first. Agents of one host, and fetchers of one agent, may use it
  * at the same time.
  */
-import { createHash } from 'node:crypto'
 import { type FileHandle, mkdir, open, readdir, rename, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { cacheEntry } from './job.ts'
 
 export interface CacheOptions {
   readonly directory: string
@@ -24,7 +24,7 @@ export async function cached(
   options: CacheOptions,
   load: (path: string) => Promise<void>,
 ): Promise<FileHandle> {
-  const entry = join(options.directory, createHash('sha256').update(address).digest('hex'))
+  const entry = cacheEntry(options.directory, address)
   await mkdir(options.directory, { recursive: true, mode: 0o700 })
   for (;;) {
     const found = await openUsed(entry)
