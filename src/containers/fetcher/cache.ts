@@ -26,10 +26,12 @@ export async function cached(
 ): Promise<FileHandle> {
   const entry = cacheEntry(options.directory, address)
   await mkdir(options.directory, { recursive: true, mode: 0o700 })
+  const hasStalled = stallWatch(`${entry}${partial}`, options.stallMs)
   for (;;) {
     const found = await openUsed(entry)
     if (found !== undefined) return found
-    if (!(await claim(`${entry}${partial}`, options.stallMs))) {
+    if (!(await claim(`${entry}${partial}`))) {
+      if (await hasStalled()) await rm(`${entry}${partial}`, { force: true })
       await pause(pollMs)
       continue
     }
@@ -65,16 +67,31 @@ async function openUsed(entry: string): Promise<FileHandle | undefined> {
 }
 
 /** Whether this fetcher must download it. */
-async function claim(part: string, stallMs: number): Promise<boolean> {
+async function claim(part: string): Promise<boolean> {
   try {
     await (await open(part, 'wx')).close()
     return true
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
   }
-  const { mtimeMs } = (await stat(part).catch(() => undefined)) ?? { mtimeMs: Date.now() }
-  if (Date.now() - mtimeMs > stallMs) await rm(part, { force: true })
   return false
+}
+
+/**
+ * Tells whether another fetcher's download has stopped. The time of the file is compared with the
+ * clock only once, because the clock may be set meanwhile.
+ */
+function stallWatch(part: string, stallMs: number): () => Promise<boolean> {
+  let last: { readonly mtimeMs: number; readonly sinceMs: number } | undefined
+  return async () => {
+    const { mtimeMs } = (await stat(part).catch(() => undefined)) ?? {}
+    if (mtimeMs === undefined) return false
+    if (mtimeMs !== last?.mtimeMs) {
+      const ageMs = last === undefined ? Math.max(0, Date.now() - mtimeMs) : 0
+      last = { mtimeMs, sinceMs: performance.now() - ageMs }
+    }
+    return performance.now() - last.sinceMs > stallMs
+  }
 }
 
 async function evict({ directory, bytesMax }: CacheOptions): Promise<void> {
