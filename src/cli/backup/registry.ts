@@ -11,6 +11,7 @@ import { parsePid, pid } from '../../runtime/index.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { CommandError, codeOf, commandError } from '../errors.ts'
 import { callScheduler } from '../workloads/client.ts'
+import { tasksOfRun } from '../workloads/sandboxes.ts'
 import { counted, type PartKind } from './parts.ts'
 import { isReadAlone, logsAmong } from './replicas.ts'
 
@@ -106,7 +107,9 @@ async function tasksOfActiveRuns(client: ClusterClient): Promise<RecordedTask[]>
     await client.request(client.subjects.workCall, { type: 'GET_SCHEDULER' })
     for (const { name } of (await callScheduler(client, GetJobs, {})).get_jobs.jobs) {
       const { runs } = (await callScheduler(client, GetJob, { get_job: { name } })).get_job
-      for (const run of runs) if (run.state === 'running') tasks.push(...run.tasks)
+      for (const run of runs.filter(({ state }) => state === 'running'))
+        for (const task of await tasksOfRun(client, name, run, { state: 'running' }))
+          tasks.push(task)
     }
   } catch (error) {
     if (!(error instanceof CommandError)) throw error

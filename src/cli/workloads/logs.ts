@@ -11,6 +11,7 @@ import { command } from '../options/command.ts'
 import { connectionSettings } from '../options/shared-settings.ts'
 import { callScheduler, roleSetting } from './client.ts'
 import { resolveWorkload } from './names.ts'
+import { tasksOfRun } from './sandboxes.ts'
 import { type ListedTask, printTask, printTasks } from './task-output.ts'
 
 const outputSettings = {
@@ -161,10 +162,13 @@ export const jobLogs = command({
       const run = runs.find((each) => number === undefined || String(each.number) === number)
       const known = runs.map((each) => ({ id: String(each.number) }))
       if (run === undefined) throw notFound('run with output', number ?? name, known)
+      const wanted = index ?? (options.all ? '' : '0')
+      const filter = /^\d{1,9}$/.test(wanted) ? { index: Number(wanted) } : {}
       const list = async () => {
         const now = (await runsOf(client, name)).find((each) => each.number === run.number)
         const isLive = now?.state === 'waiting' || now?.state === 'running'
-        const tasks = (now?.tasks ?? []).map((task) => ({ ...task, isLive }))
+        const listed = now === undefined ? [] : await tasksOfRun(client, name, now, filter)
+        const tasks = listed.map((task) => ({ ...task, isLive }))
         return { tasks: tasks.filter(hasIndex(index)), isOver: !isLive }
       }
       const source = { client, terminal, list }

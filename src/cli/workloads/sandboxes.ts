@@ -1,6 +1,7 @@
 /** The sandboxes of the tasks of services and jobs, whether or not the master remembers them. */
 import { GetAgents, GetFrameworks, ListFiles } from '../../../protocol/operator.ts'
 import { GetScheduler } from '../../../protocol/scheduler-identity.ts'
+import { GetRunTasks, type RunState } from '../../../protocol/work.ts'
 import {
   lastLines,
   type RecordedTask,
@@ -66,6 +67,18 @@ async function frameworksOf(client: ClusterClient): Promise<readonly string[]> {
   if (ids !== undefined) return ids
   const { frameworks } = (await client.master(GetFrameworks)).get_frameworks
   return frameworks.flatMap(({ framework_info }) => framework_info.id?.value ?? [])
+}
+
+/** The last task of each index of a run. The filter only shortens the lists of large runs. */
+export async function tasksOfRun(
+  client: ClusterClient,
+  name: string,
+  run: RunState,
+  filter: { readonly index?: number; readonly state?: 'running' },
+): Promise<RunState['tasks']> {
+  if (run.tasks_omitted !== true) return run.tasks
+  const get_run_tasks = { name, run: run.number, ...filter }
+  return (await callScheduler(client, GetRunTasks, { get_run_tasks })).get_run_tasks.tasks
 }
 
 /** The last lines of both streams; undefined if they cannot be read. */
