@@ -17,6 +17,7 @@ import {
   withDefault,
   withRule,
 } from './fields.ts'
+import { validateSize } from './limits.ts'
 import { handling, name, template, validateTemplate } from './task-spec.ts'
 import { route, scale, withShortForm } from './traffic.ts'
 
@@ -85,7 +86,7 @@ export const service = withRule(
     after: withDefault(list(name), []),
     update: withDefault(update, updateDefaults),
   }),
-  (document) => validateTemplate(document) ?? validateService(document),
+  (document) => validateTemplate(document) ?? validateService(document) ?? validateSize(document),
 )
 export type ServiceDocument = Read<typeof service>
 export type Template = Pick<ServiceDocument, keyof typeof serviceTemplate>

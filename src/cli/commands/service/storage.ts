@@ -10,7 +10,7 @@ import { connectionSettings, outputSettings, yesSetting } from '../../options/sh
 import { sizeText } from '../../output/amounts.ts'
 import { type Listing, renderListing } from '../../output/listing.ts'
 import type { Terminal } from '../../output/terminal.ts'
-import { callScheduler } from '../../workloads/client.ts'
+import { callScheduler, roleSetting } from '../../workloads/client.ts'
 
 export const storage = command({
   name: 'storage',
@@ -18,7 +18,7 @@ export const storage = command({
   operands: '<name>',
   summary: "Show the location of a service's data, even if the service was removed.",
   examples: [['meseta service storage db', 'hosts and volumes of each instance']],
-  shared: { ...connectionSettings, ...outputSettings },
+  shared: { ...connectionSettings, ...roleSetting, ...outputSettings },
   own: {},
   run: ({ options, operands: [name = ''], terminal }) =>
     withCluster(options, async (client) => {
@@ -38,7 +38,7 @@ export const wipe = command({
     ['meseta service wipe db --yes', 'all data of a removed service'],
     ['meseta service wipe db 2 --yes', 'the data of instance 2, whose host is lost'],
   ],
-  shared: connectionSettings,
+  shared: { ...connectionSettings, ...roleSetting },
   own: yesSetting,
   run: ({ options, operands: [name = '', text], terminal }) => {
     if (text !== undefined && !/^\d{1,5}$/.test(text))

@@ -7,7 +7,7 @@ import { usage } from '../../errors.ts'
 import { command } from '../../options/command.ts'
 import { connectionSettings, outputSettings, watchSettings } from '../../options/shared-settings.ts'
 import { type Listing, printOrWatch, renderListing } from '../../output/listing.ts'
-import { callScheduler } from '../../workloads/client.ts'
+import { callScheduler, roleSetting } from '../../workloads/client.ts'
 
 export const routes = command({
   name: 'routes',
@@ -51,7 +51,7 @@ export const traffic = command({
     ['meseta service traffic web 3=50% 4=50%', '50 % for each'],
     ['meseta service traffic web', 'evenly over all instances again'],
   ],
-  shared: connectionSettings,
+  shared: { ...connectionSettings, ...roleSetting },
   own: {},
   run: ({ options, operands: [name = '', ...texts], terminal }) => {
     const shares = Object.fromEntries(texts.map(shareIn))
