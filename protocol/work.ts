@@ -10,14 +10,22 @@ import { type AnyOf, validator } from './family.ts'
 import { GetScheduler } from './scheduler-identity.ts'
 import { ApplyWork } from './work-apply.ts'
 import { workJobCalls } from './work-jobs.ts'
+import { GetQueue } from './work-queue.ts'
 import { workServiceCalls } from './work-services.ts'
 
 export * from './work-apply.ts'
 export { WorkTask } from './work-fields.ts'
 export * from './work-jobs.ts'
+export * from './work-queue.ts'
 export * from './work-services.ts'
 
-export const workCalls = [ApplyWork, ...workServiceCalls, ...workJobCalls, GetScheduler] as const
+export const workCalls = [
+  ApplyWork,
+  ...workServiceCalls,
+  ...workJobCalls,
+  GetQueue,
+  GetScheduler,
+] as const
 
 export type WorkCall = AnyOf<typeof workCalls>
 

@@ -25,6 +25,8 @@ import { serveFiles } from './jobs/files.ts'
 import { jobFrom } from './jobs/records.ts'
 import { JobWorkload, jobPrefix } from './jobs/workload.ts'
 import { onUnsatisfiable } from './placement/feasibility.ts'
+import { usageByAgent } from './placement/hold.ts'
+import { Surveyor } from './placement/survey.ts'
 import { FrameworkRoles } from './roles.ts'
 import { startAutoscaler } from './services/autoscaler.ts'
 import { serviceContext } from './services/context.ts'
@@ -171,6 +173,11 @@ function subscribe(
       created.isRevived.clear()
       scheduleEvaluation(created)
     })
+    const surveyor = new Surveyor(
+      own,
+      () => usageByAgent(created),
+      () => scheduleEvaluation(created),
+    )
     let isDeferred = isUnused
     const exclusive = new Exclusive(own)
     if (retainedVolumes.length > 0) exclusive.working()
@@ -187,6 +194,7 @@ function subscribe(
       exclusive,
       evaluate,
       roles,
+      surveyor,
       begin,
     })
     state = created

@@ -24,7 +24,7 @@ export function rolesOfName(defaults: WorkloadRoles, name: string): WorkloadRole
 }
 
 const TIMEOUT_MS = 5000
-const AGAIN_MS = 10_000
+const AGAIN_MS = 5000
 
 /**
  * The default roles, and those that the framework has subscribed to. It adds one role at a time,
@@ -41,6 +41,8 @@ export class FrameworkRoles implements WorkloadRoles {
   readonly #onAdded: () => void
   /** In the order in which they are tried. */
   readonly #missing = new Set<string>()
+  /** To be tried again later. */
+  readonly #paused = new Set<string>()
   #isAsking = false
 
   /** @param framework gets the new roles, for later subscriptions */
@@ -59,12 +61,16 @@ export class FrameworkRoles implements WorkloadRoles {
     this.#onAdded = onAdded
   }
 
+  get subscribed(): readonly string[] {
+    return this.#framework.roles
+  }
+
   has(role: string): boolean {
     return this.#framework.roles.includes(role)
   }
 
   add(role: string): void {
-    if (this.#missing.has(role) || this.has(role)) return
+    if (this.#missing.has(role) || this.#paused.has(role) || this.has(role)) return
     this.#missing.add(role)
     this.subscribeToNext()
   }
@@ -95,7 +101,13 @@ export class FrameworkRoles implements WorkloadRoles {
         this.refusals.delete(role)
         this.#framework.roles.push(role)
         this.#onAdded()
-      } else cx.after(`role ${role}`, AGAIN_MS, () => this.add(role))
+      } else {
+        this.#paused.add(role)
+        cx.after(`role ${role}`, AGAIN_MS, () => {
+          this.#paused.delete(role)
+          this.add(role)
+        })
+      }
       this.subscribeToNext()
     })
   }

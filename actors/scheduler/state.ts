@@ -11,6 +11,8 @@ import { noLists, type OpenLists } from '../../src/paging/index.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import type { Exclusive } from './exclusive.ts'
 import type { SentFile } from './jobs/files.ts'
+import type { Surveyor } from './placement/survey.ts'
+import type { Hold, Wait } from './placement/waiting.ts'
 import { type FrameworkRoles, rolesOfName } from './roles.ts'
 import { addressOf } from './services/hosts.ts'
 import type { VolumeBindings } from './services/storage.ts'
@@ -68,8 +70,12 @@ export interface SchedulerState {
   removals: Removal[]
   /** Until this monotonic time, offers are only collected, so that there is a choice. */
   gatherMs: number
-  /** Gangs that are collecting offers, by group name. */
-  readonly gangs: Map<string, GangHold>
+  /** By the name of each group that wants tasks. */
+  waits: Map<string, Wait>
+  hold: Hold | undefined
+  /** When each role last got a task (monotonic). */
+  readonly servedMs: Map<string, number>
+  readonly surveyor: Surveyor
 }
 
 interface Feasibility {
@@ -91,7 +97,7 @@ export function maintenanceMs({ unavailability }: Pick<Offer, 'unavailability'>)
 export function createState(
   given: Pick<
     SchedulerState,
-    'cx' | 'driver' | 'records' | 'exclusive' | 'evaluate' | 'roles' | 'begin'
+    'cx' | 'driver' | 'records' | 'exclusive' | 'evaluate' | 'roles' | 'surveyor' | 'begin'
   >,
 ): SchedulerState {
   return {
@@ -115,7 +121,9 @@ export function createState(
     files: new Map(),
     removals: [],
     gatherMs: 0,
-    gangs: new Map(),
+    waits: new Map(),
+    hold: undefined,
+    servedMs: new Map(),
   }
 }
 
@@ -241,13 +249,4 @@ export interface PendingRemoval {
   /** Continues once the answer is written. Before that, the record must not be removed. */
   whenRecorded(then: () => void): void
   done(): void
-}
-
-/** How a gang collects offers; times are monotonic. */
-interface GangHold {
-  tries: number
-  /** When it returns its offers. */
-  untilMs: number
-  /** When it may try again. */
-  againMs: number
 }

@@ -271,6 +271,7 @@ function needsOfCall(state: SchedulerState, caller: Caller, call: WorkCall): Sub
     case 'GET_SCHEDULER':
     case 'GET_SERVICES':
     case 'GET_JOBS':
+    case 'GET_QUEUE':
     case 'GET_ROUTES':
       return []
     case 'GET_SERVICE':

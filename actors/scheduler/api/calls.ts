@@ -19,6 +19,7 @@ import { changesOf, findDependencyCycle } from './diff.ts'
 import type { Answer, Handlers } from './handlers.ts'
 import { answerIn, answerTo, recordAnswer, recordRemoval, removalsRecord } from './idempotency.ts'
 import { documentsOf, namespacesFor, resolveNames } from './names.ts'
+import { queueCalls } from './queue.ts'
 
 const handlers: Handlers = {
   APPLY_WORK(state, call, answer, caller) {
@@ -58,6 +59,7 @@ const handlers: Handlers = {
   ...storageCalls,
   ...trafficCalls,
   ...jobCalls,
+  ...queueCalls,
 }
 
 type Respond = (outcome: Result<object, Failure>) => void
