@@ -4,6 +4,7 @@
  */
 
 import type { Fact } from './fact.ts'
+import type { QueueView } from './queue-view-model.ts'
 import type { JobsView, JobView, ServicesView, ServiceView } from './workload-view-models.ts'
 
 /** The same as in the protocol, whose modules do not work in browsers. */
@@ -81,6 +82,7 @@ export type View =
   | ServiceView
   | JobsView
   | JobView
+  | QueueView
   | OffersView
   | RolesView
   | MaintenanceView

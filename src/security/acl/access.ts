@@ -6,11 +6,12 @@
  * their roles (teams.ts).
  */
 import { type Failure, failure, MesetaError } from '../../../protocol/errors.ts'
+import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
 import { readJsonSetting } from '../../input/json-setting.ts'
 import type { Context, Disk } from '../../runtime/index.ts'
 import { type Action, actions } from './actions.ts'
 import { type Acls, decide, isNumber, noAcls, parseAcls } from './rules.ts'
-import { isWithin } from './teams.ts'
+import { isWithin, rolesOfFramework } from './teams.ts'
 
 /**
  * `use_role` has no rules. Anything that belongs to a role needs it, and only the logins of other
@@ -120,6 +121,12 @@ export function mayOf({ access }: Guarded, asker: Asker): May {
     known.set(key, answer)
     return answer
   }
+}
+
+/** A team sees the frameworks that use one of its roles, such as the scheduler of services. */
+export function seesFramework(may: May, info: FrameworkInfo | undefined): boolean {
+  const roles = info === undefined ? [undefined] : rolesOfFramework(info)
+  return may('view_frameworks', info?.user) && roles.some((role) => may('use_role', role))
 }
 
 /** The first refused action. */

@@ -10,10 +10,11 @@ export {
   type Permission,
   readAccess,
   refusalOf,
+  seesFramework,
 } from './access.ts'
 export { type Action, actions } from './actions.ts'
 export { seenAgent, seenInfo } from './agents.ts'
 export { permissionForHostPath, permissionsForContainer } from './host-paths.ts'
 export { aclsTimeoutMs, MasterAcls } from './master.ts'
 export { type Acls, decide, noAcls, parseAcls } from './rules.ts'
-export { allocatedRole } from './teams.ts'
+export { allocatedRole, rolesOfFramework } from './teams.ts'

@@ -4,7 +4,7 @@
  * below them.
  */
 import { err, ok, type Result } from '../../../protocol/result.ts'
-import type { Resource } from '../../../protocol/v1/index.ts'
+import type { FrameworkInfo, Resource } from '../../../protocol/v1/index.ts'
 import { isInSubtree, roleNameError } from '../../resources/index.ts'
 
 /** The roles of each login that is in a team, in the order of the document. */
@@ -34,4 +34,12 @@ export function allocatedRole(
   holder: { readonly resources?: readonly Resource[] } | undefined,
 ): string | undefined {
   return holder?.resources?.[0]?.allocation_info?.role
+}
+
+/** A framework without `roles` has one role, by default `*`. */
+export function rolesOfFramework({
+  roles = [],
+  role = '*',
+}: Pick<FrameworkInfo, 'roles' | 'role'>): readonly string[] {
+  return roles.length > 0 ? roles : [role]
 }

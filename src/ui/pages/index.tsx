@@ -16,6 +16,7 @@ import { MetricsPage } from './metrics.tsx'
 import { LinesPage } from './node-log.tsx'
 import { OffersPage } from './offers.tsx'
 import { OverviewPage } from './overview.tsx'
+import { QueuePage } from './queue.tsx'
 import { LogPage } from './replicated-log.tsx'
 import { RolesPage } from './roles.tsx'
 import { SandboxPage } from './sandbox.tsx'
@@ -58,6 +59,8 @@ export function Page({ view, location, frame }: PageProps) {
       return <JobsPage view={view} location={location} />
     case 'job':
       return <JobPage key={view.name} view={view} />
+    case 'queue':
+      return <QueuePage view={view} location={location} />
     case 'offers':
       return <OffersPage view={view} location={location} />
     case 'roles':
