@@ -1,11 +1,13 @@
 /** The commands that submit work: `job run` and `job start`. */
+import { isDeepStrictEqual } from 'node:util'
 import Type from 'typebox'
 import { GetJob, type RunState, StartJob } from '../../../protocol/work.ts'
 import { shortName } from '../../../protocol/work-names.ts'
 import { type JobDocument, job as jobField } from '../../workloads/spec.ts'
 import { type ClusterClient, withCluster } from '../cluster/connection.ts'
 import { CommandError, usage } from '../errors.ts'
-import { command } from '../options/command.ts'
+import { command, type Values } from '../options/command.ts'
+import type { SettingSchema } from '../options/setting-types.ts'
 import { connectionSettings, outputSettings } from '../options/shared-settings.ts'
 import { renderJson } from '../output/listing.ts'
 import { applyWork, readWork, renderChanges } from './applying.ts'
@@ -32,6 +34,39 @@ const inputSettings = {
   }),
 }
 
+/** The fields of a job that is given on the command line. */
+const jobSettings = {
+  schedule: Type.String({
+    description: 'cron, "every 15m", or R/START/PERIOD (default: run now)',
+    default: '',
+    placeholder: 'SCHEDULE',
+  }),
+  zone: Type.String({ description: 'time zone of the schedule', default: 'UTC' }),
+  count: Type.Integer({
+    description: 'number of tasks in a run',
+    default: 1,
+    minimum: 1,
+    short: 'n',
+  }),
+  together: Type.Boolean({ description: 'start all tasks together or none', default: false }),
+  parallelism: Type.Integer({
+    description: 'maximum number of tasks of a run at a time; 0: as many as fit',
+    default: 0,
+    minimum: 0,
+  }),
+  concurrency: Type.Integer({ description: 'number of runs at a time', default: 1, minimum: 1 }),
+  retries: Type.Integer({ description: 'retries of each failed task', default: 2, minimum: 0 }),
+  time_limit: Type.String({
+    description: 'end a run that takes longer, as in 2h',
+    default: '',
+    placeholder: 'DURATION',
+  }),
+  cpus: Type.Number({ description: 'cpus for each task', default: 0.1, amount: 'cpus' }),
+  mem: Type.Number({ description: 'memory for each task, in MB', default: 32, amount: 'mem' }),
+  gpus: Type.Integer({ description: 'GPUs for each task', default: 0, minimum: 0 }),
+  ...variableSettings('tasks'),
+}
+
 export const runCommand = command({
   name: 'run',
   operands: '<file-or-name> [command...]',
@@ -53,35 +88,7 @@ export const runCommand = command({
   ],
   shared,
   own: {
-    schedule: Type.String({
-      description: 'cron, "every 15m", or R/START/PERIOD (default: run now)',
-      default: '',
-      placeholder: 'SCHEDULE',
-    }),
-    zone: Type.String({ description: 'time zone of the schedule', default: 'UTC' }),
-    count: Type.Integer({
-      description: 'number of tasks in a run',
-      default: 1,
-      minimum: 1,
-      short: 'n',
-    }),
-    together: Type.Boolean({ description: 'start all tasks together or none', default: false }),
-    parallelism: Type.Integer({
-      description: 'maximum number of tasks of a run at a time; 0: as many as fit',
-      default: 0,
-      minimum: 0,
-    }),
-    concurrency: Type.Integer({ description: 'number of runs at a time', default: 1, minimum: 1 }),
-    retries: Type.Integer({ description: 'retries of each failed task', default: 2, minimum: 0 }),
-    time_limit: Type.String({
-      description: 'end a run that takes longer, as in 2h',
-      default: '',
-      placeholder: 'DURATION',
-    }),
-    cpus: Type.Number({ description: 'cpus for each task', default: 0.1, amount: 'cpus' }),
-    mem: Type.Number({ description: 'memory for each task, in MB', default: 32, amount: 'mem' }),
-    gpus: Type.Integer({ description: 'GPUs for each task', default: 0, minimum: 0 }),
-    ...variableSettings('tasks'),
+    ...jobSettings,
     ...inputSettings,
     ...waitSettings,
   },
@@ -90,6 +97,10 @@ export const runCommand = command({
       throw usage(`put ${rest[0]} with the other options, before or after ${name}`)
     const words = wordsOf(rest)
     const given = words.length === 0 ? jobsIn(name) : described(name, options, words)
+    if (words.length === 0 && describesJob(options))
+      terminal.note(
+        `warning: ${name} describes the job, so options such as --count and --env are ignored`,
+      )
     const starts = Object.keys(given).filter((each) => startsNow(given[each] as JobDocument))
     const waits = options.wait || options.results !== ''
     if (waits && starts.length === 0)
@@ -187,16 +198,13 @@ function jobsIn(path: string): Readonly<Record<string, JobDocument>> {
   throw usage(`${path} has no jobs`, `For its services: meseta apply -f ${path}`)
 }
 
-type Numbers = 'count' | 'parallelism' | 'concurrency' | 'retries' | 'cpus' | 'mem' | 'gpus'
+type Described = Values<typeof jobSettings>
 
-interface Described extends Readonly<Record<Numbers, number>> {
-  readonly schedule: string
-  readonly zone: string
-  readonly time_limit: string
-  readonly together: boolean
-  readonly user: string
-  readonly env: readonly string[]
-  readonly secret: readonly string[]
+function describesJob(options: Described): boolean {
+  return Object.entries(jobSettings).some(
+    ([key, schema]) =>
+      !isDeepStrictEqual(options[key as keyof Described], (schema as SettingSchema).default),
+  )
 }
 
 function described(name: string, options: Described, words: readonly string[]) {
