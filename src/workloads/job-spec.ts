@@ -13,6 +13,7 @@ import {
   withDefault,
   withRule,
 } from './fields.ts'
+import { validateSize } from './limits.ts'
 import { schedule, zone } from './schedule-syntax.ts'
 import { handling, name, template, validateTemplate } from './task-spec.ts'
 import { withShortForm } from './traffic.ts'
@@ -71,7 +72,7 @@ export const job = withRule(
       return 'starts all its tasks together: leave out parallelism'
     if (together && count > GANG_COUNT_MAX)
       return `starts ${count} tasks together; the limit is ${GANG_COUNT_MAX}`
-    return validateTemplate(document)
+    return validateTemplate(document) ?? validateSize(document)
   },
 )
 export type JobDocument = Read<typeof job>

@@ -7,7 +7,7 @@ import {
   type WorkloadDocuments,
 } from '../../../src/workloads/spec.ts'
 import { type Change, warned } from '../api/change.ts'
-import { differences } from '../services/workload.ts'
+import { differences } from '../services/updates.ts'
 import { addWorkload, type SchedulerState, saveWorkload } from '../state.ts'
 import { problemOfFiles } from './files.ts'
 import { findCycle, type JobLookup, parentsOf } from './graph.ts'

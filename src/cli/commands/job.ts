@@ -21,6 +21,7 @@ import { outputSettings, watchSettings, yesSetting } from '../options/shared-set
 import { printOrWatch, renderFacts, renderJson, renderListing } from '../output/listing.ts'
 import { timestampWithZone } from '../output/times.ts'
 import { callScheduler, roleSetting } from '../workloads/client.ts'
+import { jobExport } from '../workloads/exporting.ts'
 import {
   isActive,
   jobListing,
@@ -252,6 +253,7 @@ export const jobCommand = noun('job', 'Manage jobs, which run on a schedule or o
   wait,
   tasks,
   jobLogs,
+  jobExport,
   retry,
   pausing('pause', true, 'Suspend the schedule of a job.', 'is paused'),
   pausing('resume', false, 'Resume the schedule of a job.', 'runs on schedule again'),
