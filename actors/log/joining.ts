@@ -3,6 +3,7 @@ import { failure } from '../../protocol/errors.ts'
 import type { Ensemble, Invite } from '../../protocol/log.ts'
 import { type Handlers, parsePid } from '../../src/runtime/index.ts'
 import { adopt, hearMembers } from './comparing.ts'
+import { whenDurable } from './journal.ts'
 import { haveSameNames, isBlank, isSame } from './members.ts'
 import { learnedTo } from './replica.ts'
 import { membersOf, type ReplicaState, timing } from './state.ts'
@@ -30,7 +31,9 @@ export const joining: Handlers<ReplicaState, readonly [typeof Invite]> = {
       cx.cancel(timer)
       const { status, generations } = replica
       const generation = generations[args.node] ?? 0
-      cx.answer(held, { status, learned: learnedTo(replica), generation })
+      const progress = { status, learned: learnedTo(replica), generation }
+      // A restart must not undo it: the second of two members has no quorum to catch up from.
+      whenDurable(state, cx, () => cx.answer(held, progress))
     }
     cx.after(timer, timing.inviteMs, answer)
     if (replica.status === 'JOINING' && state.waiters.length === 0)
