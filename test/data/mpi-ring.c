@@ -4,11 +4,14 @@
  */
 #include <mpi.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 int main(int count, char **arguments) {
   int rank, size, received;
   char host[256];
+  // These directories must be on its own host.
+  if (chdir(getenv("TMPDIR")) || chdir(getenv("MESOS_SANDBOX"))) return 1;
   MPI_Init(&count, &arguments);
   MPI_Comm_rank(MPI_COMM_WORLD, &rank);
   MPI_Comm_size(MPI_COMM_WORLD, &size);
