@@ -141,6 +141,11 @@ export async function hostModule(
       ...(module.near && { near: module.near(options, name) }),
       onFailure: end('gave up'),
       onEnd: end('has nothing left to do'),
+      onReplaced: () =>
+        fail({
+          problem: `another node took the name ${name} while this one did not answer`,
+          isLasting: true,
+        }),
     })
     return { node, failed }
   } catch (error) {

@@ -10,6 +10,7 @@ import { canIssueRuns } from '../../../security/broker/runs.ts'
 import { isIssued } from '../../../security/broker/tokens.ts'
 import {
   type ClusterClient,
+  type ConnectionOptions,
   checkCluster,
   connectCluster,
   credentialsFileOf,
@@ -72,6 +73,10 @@ export const startCommand: CliCommand = command({
       default: '',
       placeholder: 'NAME',
     }),
+    nats_discovery: Type.Boolean({
+      description: 'also use the brokers that those in --nats announce',
+      default: true,
+    }),
   },
   async run(invocation) {
     const [moduleName, ...rest] = invocation.operands
@@ -93,10 +98,7 @@ export const startCommand: CliCommand = command({
   },
 })
 
-interface NodeSettings {
-  readonly nats_url: string
-  readonly nats_credentials: string
-  readonly cluster: string
+interface NodeSettings extends ConnectionOptions {
   readonly log_level: LogLevel
   readonly log_format: 'auto' | 'json' | 'pretty'
   readonly name: string
@@ -215,6 +217,8 @@ function endOfProcess(): Promise<string> {
 
 /** How long to wait for another node with the same name to answer, ms. */
 const duplicateTimeoutMs = 500
+/** After this much more silence, that node counts as dead, ms. */
+const silenceMs = 4000
 
 /** @throws CommandError DUPLICATE_NODE, or START_FAILED with the module's objection */
 async function requirePlace(hosting: HostOptions, transport: Transport): Promise<void> {
@@ -224,7 +228,7 @@ async function requirePlace(hosting: HostOptions, transport: Transport): Promise
     transport,
   )
   try {
-    await refuseDuplicate(client, cluster, node)
+    await refuseDuplicate(client, hosting)
     const ask = (subject: string, request: object) =>
       client.request(subject, request).catch(() => undefined)
     const objection = await module.objection?.(options, { cluster, node, ask })
@@ -234,20 +238,27 @@ async function requirePlace(hosting: HostOptions, transport: Transport): Promise
   }
 }
 
-/** Two nodes with one name would receive each other's messages. */
-async function refuseDuplicate(
-  client: ClusterClient,
-  cluster: string,
-  name: string,
-): Promise<void> {
-  try {
-    await client.request(client.subjects.nodeActors(name), {})
-  } catch (error) {
-    const code = codeOf(error)
-    if (code === 'NO_RESPONDERS') return
-    // A node that is too busy to answer in time still exists.
-    if (code === 'DENIED' || code === 'CONNECTION_CLOSED') throw error
+/**
+ * Two nodes with one name would receive each other's messages. But a host that loses power leaves
+ * its subscriptions on the broker for minutes, so only an answer proves that the name is taken. If
+ * a silent node returns, it finds itself replaced, and ends.
+ */
+async function refuseDuplicate(client: ClusterClient, { cluster, name, ports }: HostOptions) {
+  const subject = client.subjects.nodeActors(name)
+  const ask = (timeoutMs: number) =>
+    client.request(subject, { actors_max: 0 }, timeoutMs).then(
+      () => 'ANSWERED',
+      (error: unknown) => {
+        if (['DENIED', 'CONNECTION_CLOSED'].includes(codeOf(error))) throw error
+        return codeOf(error)
+      },
+    )
+  let outcome = await ask(duplicateTimeoutMs)
+  if (outcome === 'TIMEOUT') {
+    ports.log.write('info', `an earlier node called ${name} does not answer: waiting for it`)
+    outcome = await ask(silenceMs)
   }
+  if (outcome !== 'ANSWERED') return
   throw new CommandError(
     'DUPLICATE_NODE',
     `the cluster ${cluster} already has a node called ${name}`,
