@@ -2,8 +2,10 @@
  * Stores tasks compactly: the fields for lists and filters are directly available, and the rest is
  * packed.
  */
+
 import { pack, unpack } from '../../../protocol/codec.ts'
 import type { Task, TaskState, TaskStatus } from '../../../protocol/v1/index.ts'
+import { enteredAt, withStatus } from '../../../protocol/v1/status.ts'
 
 /**
  * The master's list that contains the task. An ended task is active until its end is acknowledged.
@@ -42,7 +44,7 @@ export class TaskRow {
     this.role = task.resources?.[0]?.allocation_info?.role
     this.state = task.state
     this.list = list
-    this.begun = statuses[0]?.timestamp ?? 0
+    this.begun = enteredAt(statuses[0]) ?? 0
     this.updated = statuses.at(-1)?.timestamp ?? 0
     this.#packed = pack(task)
   }
@@ -56,9 +58,8 @@ export class TaskRow {
   after(status: TaskStatus, state: TaskState): TaskRow {
     const task = this.document()
     const { statuses = [] } = task
-    const kept = statuses.at(-1)?.state === status.state ? statuses.slice(0, -1) : statuses
     const list = state === 'TASK_UNREACHABLE' ? 'unreachable' : this.list
-    return new TaskRow({ ...task, state, statuses: [...kept, status] }, list)
+    return new TaskRow({ ...task, state, statuses: withStatus(statuses, status) }, list)
   }
 
   in(list: TaskList): TaskRow {
