@@ -8,6 +8,7 @@
  */
 import { Elected } from '../../protocol/election.ts'
 import { roleOfName } from '../../protocol/work-names.ts'
+import { schedulerFrameworkName, schedulerLabel } from '../../src/client/work-scheduler.ts'
 import { type Driver, type SchedulerCallbacks, scheduler } from '../../src/framework/index.ts'
 import {
   type ChildSpec,
@@ -44,6 +45,7 @@ import {
   scheduleEvaluation,
 } from './state.ts'
 import { loadRecords, RecordStore, type StoredRecord } from './store.ts'
+import { latestTimeIn } from './stored-time.ts'
 import type { TaskRecord } from './task-records.ts'
 
 export interface LeaderArgs {
@@ -143,6 +145,7 @@ function subscribe(
     name: args.name,
     user: args.user,
     roles: [...new Set(roles)],
+    ...(args.name !== schedulerFrameworkName && { labels: { labels: [{ key: schedulerLabel }] } }),
     failover_timeout: FAILOVER_SECONDS,
     checkpoint: true,
     capabilities: [
@@ -213,7 +216,8 @@ function subscribe(
     exclusive.check()
     startAutoscaler(created)
   }
-  cx.spawn({ ...scheduler(options, begin), restart: 'temporary' })
+  const steadyClock = { notBeforeMs: latestTimeIn(loaded) }
+  cx.spawn({ ...scheduler(options, begin), restart: 'temporary', steadyClock })
 }
 
 function callbacks(state: () => SchedulerState): SchedulerCallbacks {
