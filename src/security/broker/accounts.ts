@@ -35,6 +35,8 @@ export interface Keys {
   /** Part of the operator's token. A running broker accepts no other system account. */
   readonly created: string
   readonly masters: readonly string[]
+  /** The nodes that store these keys, if servers share them. */
+  readonly replicas?: readonly string[]
   readonly operator: string
   readonly accounts: Readonly<Record<'nodes' | 'users', string>>
   readonly roles: Readonly<Record<Role, string>>
@@ -154,21 +156,22 @@ export function tokensOf(keys: Keys): Tokens {
 }
 
 function accountsOf(keys: Keys): Account[] {
-  const { cluster, masters, issued, runs, revision, spare = [] } = keys
+  const { cluster, masters, replicas = [], issued, runs, revision, spare = [] } = keys
   const signersIn = (accountName: ReturnType<typeof accountOfRole>) =>
     roleNames
       .filter((role) => accountOfRole(keys, role) === accountName)
       .map((role) => {
         const inbox = isIsolated(keys, role) ? 'private' : 'shared'
-        const permissions = permissionsOf(cluster, masters, inbox)[role]
+        const permissions = permissionsOf(cluster, [...masters, ...replicas], inbox)[role]
         return { role, key: keyOf(keys.roles[role]), permissions }
       })
   const revokedIn = (own: string | undefined) =>
     Object.fromEntries(
-      issued.flatMap(({ key, account, revoked }) =>
+      issued.flatMap(({ key, account, issued: since, revoked }) =>
         revoked === undefined || account !== own
           ? []
-          : [[key, Math.ceil(Date.parse(revoked) / 1000)]],
+          : // Brokers keep a login that is younger than its revocation, and clocks can go back.
+            [[key, Math.ceil(Math.max(Date.parse(revoked), Date.parse(since)) / 1000)]],
       ),
     )
   const signer = (role: string, seed: string) => ({

@@ -264,6 +264,14 @@ export class Authority {
     return single.filter((each) => hasRoutes(confOf(each)))
   }
 
+  /** For servers, which make the files of their own brokers. */
+  setServers(servers: Pick<State, 'masters' | 'replicas' | 'brokers'>, now: Date): void {
+    this.#change(() => {
+      this.#keys = revised({ ...this.#keys, ...servers }, 'the last change of the servers')
+      return []
+    }, now)
+  }
+
   /** Replaces a role's signing key and the credentials of all its users. Returns their names. */
   rotate(role: Role, now: Date): string[] {
     const names: string[] = []
