@@ -12,9 +12,9 @@ import { join } from 'node:path'
 import type { MasterAgents } from '../../../../protocol/operator.ts'
 import { systemHost } from '../../../adapters/index.ts'
 import { type ClusterClient, connectCluster } from '../../cluster/connection.ts'
+import { ownCommand, SupervisedChild } from '../../daemon/child.ts'
 import { CommandError } from '../../errors.ts'
 import { Brokers } from './brokers.ts'
-import { SupervisedChild } from './child.ts'
 import { killProcessesIn } from './leftovers.ts'
 import { freePort } from './occupied.ts'
 import { awaitAgents } from './ready.ts'
@@ -174,12 +174,13 @@ export class LocalCluster {
     if (module !== 'gateway') assigned.push(`--work-dir=${join(workDirectory, name)}`)
     const child = new SupervisedChild({
       name,
-      args: [
-        ...['start', '--name', name, '--nats', this.#natsUrl, '--cluster', cluster],
-        ...(natsCredentials === '' ? [] : ['--nats-credentials', natsCredentials]),
-        ...['--log-level', logLevel, '--log-format', 'json'],
-        ...[module, ...assigned],
-      ],
+      command: () =>
+        ownCommand([
+          ...['start', '--name', name, '--nats', this.#natsUrl, '--cluster', cluster],
+          ...(natsCredentials === '' ? [] : ['--nats-credentials', natsCredentials]),
+          ...['--log-level', logLevel, '--log-format', 'json'],
+          ...[module, ...assigned],
+        ]),
       logPath: this.logPath(name),
       stopMs,
       onChange,
