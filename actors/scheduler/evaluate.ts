@@ -94,11 +94,14 @@ function decideAll(state: SchedulerState, nowMs: number): boolean {
     const before = state.plans.get(record)
     if (!state.dirty.has(record) && before !== undefined && before.nextEvaluationMs > nowMs)
       continue
-    // One change can lead to the next: reverting a failed update may complete it at once.
-    let steps = 0
-    while (steps < STEPS_MAX && workload.settle(nowMs)) steps++
-    if (steps > 0) state.records.put(record, workload.document)
-    const plan = workload.decide({ nowMs, leaving })
+    const decide = () => {
+      // One change can lead to the next: reverting a failed update may complete it at once.
+      let steps = 0
+      while (steps < STEPS_MAX && workload.settle(nowMs)) steps++
+      if (steps > 0) state.records.put(record, workload.document)
+      return workload.decide({ nowMs, leaving })
+    }
+    const plan = state.adoption?.plan(workload, decide) ?? decide()
     state.plans.set(record, plan)
     state.dirty.delete(record)
     isNew ||= hasNewPlacements(plan, before)

@@ -13,6 +13,7 @@ import type { Exclusive } from './exclusive.ts'
 import type { SentFile } from './jobs/files.ts'
 import type { Surveyor } from './placement/survey.ts'
 import type { Hold, Wait } from './placement/waiting.ts'
+import type { Adoption } from './restore/adoption.ts'
 import { type FrameworkRoles, rolesOfName } from './roles.ts'
 import { addressOf } from './services/hosts.ts'
 import type { VolumeBindings } from './services/storage.ts'
@@ -29,6 +30,10 @@ export interface SchedulerState {
   readonly begin: () => void
   readonly records: RecordStore
   readonly exclusive: Exclusive
+  /** The ids that the framework has had, the current one first. */
+  frameworkIds: readonly string[]
+  /** Present if the records have ever been restored from a backup. */
+  adoption?: Adoption
   readonly lists: OpenLists
   readonly workloads: Map<string, Workload>
   /** Records of the workloads to evaluate. */
@@ -102,6 +107,7 @@ export function createState(
 ): SchedulerState {
   return {
     ...given,
+    frameworkIds: [],
     lists: noLists(),
     workloads: new Map(),
     dirty: new Set(),
@@ -204,6 +210,7 @@ export function onStatusUpdate(
   state: SchedulerState,
   status: TaskStatus,
 ): Promise<void> | undefined {
+  if (state.adoption?.onStatus(status)) return undefined
   const taskId = status.task_id.value
   const known = state.tasks.get(taskId)
   const nowMs = state.cx.now()

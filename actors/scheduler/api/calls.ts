@@ -53,7 +53,8 @@ const handlers: Handlers = {
     )
   },
   GET_SCHEDULER(state, { get_scheduler }, answer) {
-    answer.done({ get_scheduler: { scheduler: state.exclusive.identify(get_scheduler?.asker) } })
+    const scheduler = state.exclusive.identify(get_scheduler?.asker)
+    answer.done({ get_scheduler: { scheduler, framework_ids: state.frameworkIds } })
   },
   ...serviceCalls,
   ...storageCalls,
