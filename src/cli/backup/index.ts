@@ -124,6 +124,9 @@ export function saveBackup(
     const parts: Part[] = []
     for (const kind of kinds) parts.push(...(await kind.save(cluster, { ...choices, wants })))
     checkNames({ only: choices.only ?? [] }, found)
+    // Not an error, because its nodes may be down.
+    for (const name of (choices.skip ?? []).filter((each) => !found.includes(each)))
+      terminal.note(`warning: --skip: the cluster has no part ${name}`)
     await warnOfPlainLogs(cluster)
     return { cluster: options.cluster, saved, parts }
   })

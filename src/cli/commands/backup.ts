@@ -106,7 +106,7 @@ function write(file: string, bytes: Buffer, contents: Contents | undefined): voi
     const loss = exists && contents && lossBy(readFileSync(file), contents)
     const next = 'Choose another file, or overwrite it with --force.'
     if (loss) throw new CommandError('CONFLICT', `${file} ${loss}`, next)
-    writeWhole(exists ? realpathSync(file) : file, bytes as never, 0o600)
+    writeWhole(exists ? realpathSync(file) : file, bytes, 0o600)
   } catch (error) {
     if (error instanceof CommandError) throw error
     throw usage(`could not write the file: ${(error as Error).message}`, '')

@@ -3,7 +3,6 @@ import Type from 'typebox'
 import { GetTasks } from '../../../protocol/operator.ts'
 import { GetInstances, GetJob, GetService, type RunState } from '../../../protocol/work.ts'
 import { idPrefixOf } from '../../../protocol/work-names.ts'
-import type { RecordedTask } from '../../client/task-files.ts'
 import { type ClusterClient, withCluster } from '../cluster/connection.ts'
 import { notFound, resolveId } from '../cluster/ids.ts'
 import { CommandError, commandError, usage } from '../errors.ts'
@@ -94,7 +93,7 @@ async function tasksOfService(client: ClusterClient, name: string): Promise<Inde
   // In this order, so that a task that fails in between is not missed.
   const { get_instances } = await callScheduler(client, GetInstances, { get_instances: { name } })
   const { get_service } = await callScheduler(client, GetService, { get_service: { name } })
-  const { failures = [] } = get_service as { failures?: Array<RecordedTask & { index: number }> }
+  const { failures = [] } = get_service
   const failed = new Set(failures.map(({ task_id }) => task_id))
   return [
     ...failures.map((task) => ({ ...task, isLive: false })),
