@@ -115,8 +115,16 @@ function installForTests() {
     promtool: 'prometheus',
   }
   const missing = Object.entries(packages).flatMap(([program, name]) => (find(program) ? [] : name))
-  if (!existsSync('/usr/include/stdio.h')) missing.push('libc6-dev')
+  missing.push(
+    ...['libc6-dev', 'libopenmpi-dev', 'libmpich-dev'].filter((name) => !hasPackage(name)),
+  )
   if (missing.length > 0) installPackage(...missing)
+}
+
+/** For packages without a program. */
+function hasPackage(name) {
+  const status = spawnSync('dpkg-query', ['--status', name], { encoding: 'utf8' })
+  return /^Status: install ok installed$/m.test(status.stdout ?? '')
 }
 
 function installPackage(...names) {
