@@ -149,9 +149,8 @@ export default nodeModule({
   // operators.
   lanes: ['frameworks', CONTROL],
   vouched: 'hears',
-  // Likewise for the simultaneous return of all agents. With its own name the list is never empty, so
-  // that every master listens there: masters that are added later may name this one.
-  near: (options, node) => logOptions(options, node).replicas,
+  // Likewise for the simultaneous return of all agents. Masters that are added later are not in the list.
+  near: (options, node) => [...logOptions(options, node).replicas, 'log@*'],
   // Without automatic initialization, the operator decides when a new log begins.
   objection: async ({ log_auto_initialize, join }, view) =>
     log_auto_initialize && !join ? foreignLeader(view) : undefined,
