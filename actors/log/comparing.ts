@@ -66,7 +66,7 @@ export function adopt(state: ReplicaState, ensemble: Ensemble, cx: Context): voi
   const { version, replicas } = ensemble
   cx.log('info', 'the members of the log have changed', { version, replicas: replicas.join(',') })
   if (status === 'REMOVED') {
-    cx.log('warn', `this replica was removed from the log ${args.id}, and never votes again`)
+    cx.log('warn', 'this replica was removed from its log, and never votes again')
     state.waiters = []
   }
   if (state.catchingUp) {

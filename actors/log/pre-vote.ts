@@ -62,6 +62,9 @@ export function preVote(
       const waits = votes.map(({ remaining_ms }) => remaining_ms).sort((a, b) => a - b)
       const whose = votes.find((vote) => vote.holder !== undefined)?.holder
       if (votes.length >= quorum) wait(whose, waits[quorum - 1])
+      // With an even number of members, or one down, a single lease decides before a quorum has answered.
+      else if (whose !== undefined && votes.length + replicas.length - outcomes.size >= quorum)
+        wait(whose, waits.at(-1))
       else end(() => stepDown(state, cx, whyLost(0)))
     }
   }

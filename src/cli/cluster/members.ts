@@ -80,6 +80,7 @@ export async function addMember(
     const hosts = (log: string) => survey.get(log)?.some(({ replica }) => replica.node === node)
     const ids = logs ?? [...survey.keys()].filter(hosts)
     if (ids.length > 0 && ids.every(hosts)) {
+      refuseOldest(survey, ids)
       const targets = ids.map((log) => logToJoin(membersIn(survey), log, node, beside))
       return changeAll(ask, targets, 'add', request)
     }
@@ -107,6 +108,7 @@ export async function removeMember(
 ): Promise<LogMembers[]> {
   const { node, logs } = request
   const survey = await surveyLogs(client, ask)
+  refuseOldest(survey, logs ?? [...survey.keys()], node)
   const all = membersIn(survey).filter(({ log }) => logs?.includes(log) ?? true)
   const silent = logs?.find((id) => !all.some(({ log }) => log === id))
   if (silent !== undefined) throw noSuchLog(silent)
@@ -115,6 +117,23 @@ export async function removeMember(
     survey.get(log)?.some(({ replica }) => replica.node === node && replica.status === 'REMOVED')
   const targets = all.filter(({ log, replicas }) => replicas.includes(node) || hasLeft(log))
   return changeAll(ask, targets, 'remove', request)
+}
+
+/** Release 0.1.0 does not even name its members, so their log would seem to be absent. */
+function refuseOldest(
+  survey: ReadonlyMap<string, readonly Answer[]>,
+  logs: readonly string[],
+  only?: string,
+): void {
+  for (const { replica, replicas } of logs.flatMap((log) => survey.get(log) ?? [])) {
+    const { node, status } = replica
+    if (status !== 'no answer' && replicas === undefined && node === (only ?? node))
+      throw tooOld(node)
+  }
+}
+
+function tooOld(node: string): CommandError {
+  return refusal(`the release on ${node} cannot change members; upgrade it first`)
 }
 
 function logToJoin(
@@ -210,7 +229,7 @@ async function guideOf(
     if (replica.status === 'no answer') continue
     if (ensemble === undefined) {
       if (node === subject) continue
-      throw refusal(`the release on ${node} cannot change members; upgrade it first`)
+      throw tooOld(node)
     }
     if (replica.status === 'VOTING') return node
     if (ensemble.replicas.length > 0) fallback ??= node
