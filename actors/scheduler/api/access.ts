@@ -303,9 +303,7 @@ function needsOfCall(state: SchedulerState, caller: Caller, call: WorkCall): Sub
       const { document } = serviceOf(name) ?? {}
       const wanted = document && revertTarget(document, version)
       if (document === undefined || wanted === undefined) return service({ name }, stop)
-      const { settings = document.document } = wanted as {
-        settings?: Pick<ServiceDocument, 'class' | 'route'>
-      }
+      const { settings = document.document } = wanted
       const tasks = { class: settings.class, ...wanted.template }
       return [
         ...service({ name }, (present) => [...stop(present), ...toRun(name, tasks)]),
@@ -385,8 +383,8 @@ function toLaunch(roles: WorkloadRoles, caller: Caller, wanted: GuardedFields): 
     needs.push([['reserve_resources', roles.storage], 'storage'])
     needs.push([['create_volumes', roles.storage], 'storage'])
   }
-  // It preempts the tasks of any other service or job.
-  if (wanted.class === 'preferred')
+  // It preempts the tasks of any other service or job in its role.
+  if (wanted.class === 'preferred' && !isInTeam(caller))
     needs.push([['teardown_frameworks', undefined, 'it can end the tasks of others'], 'class'])
   return needs
 }

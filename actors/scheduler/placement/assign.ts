@@ -3,7 +3,9 @@
  * the masters' allocator divides the cluster between roles, and order.ts divides a role's part.
  *
  * An offer is all that is free on an agent. While several roles wait, a role therefore takes only a
- * little of each offer, and the allocator decides again who gets the rest.
+ * little of each offer, and the allocator decides again who gets the rest. The allocator counts
+ * whole offers as used, which can make it skip the role with the smallest share. So such an offer
+ * goes back, too, without a filter. If the allocator insists, it knows better.
  */
 
 import { idPrefixOf } from '../../../protocol/work-names.ts'
@@ -13,7 +15,7 @@ import type { SchedulerState } from '../state.ts'
 import { Constraints, SpreadCounts } from './constraints.ts'
 import { type Placement, place, type RemainingOffer } from './fit.ts'
 import type { PendingTask, TaskGroup } from './groups.ts'
-import { barrierFor, considerHold, notePassing, outranks } from './hold.ts'
+import { barrierFor, considerHold, isHoldUnfair, notePassing, outranks } from './hold.ts'
 import { levelsOf, Shares } from './order.ts'
 import type { Waiter } from './waiting.ts'
 
@@ -27,6 +29,7 @@ export interface Launch {
 
 /** While roles compete, a group grows by at most this fraction at once, or by a task per offer. */
 const GROWTH = 1 / 32
+const DEFERRALS_MAX = 2
 /** Pause between two times that the holder returns offers for another role. */
 const LEND_MS = 5000
 
@@ -42,6 +45,8 @@ export class Assignment {
   readonly launches: Launch[] = []
   /** Roles that have left a part of an offer to the allocator, although they could use it. */
   readonly yielded = new Set<string>()
+  /** Offers that a role with a smaller share could use. */
+  readonly deferred = new Set<RemainingOffer['offer']>()
   /** Held offers that go back to the allocator, and the role that should get them. */
   readonly lent = new Map<RemainingOffer['offer'], string>()
   /** A group has more tasks than it has shown so far, and they may fit. */
@@ -51,6 +56,8 @@ export class Assignment {
   readonly #turns = new Map<Waiter, Turn>()
   /** Groups that found no place, in the order of the queue. */
   readonly #unplaced: Waiter[] = []
+  /** Groups that want more than they got. */
+  readonly #wanting: Waiter[] = []
   #isContended = false
 
   constructor(state: SchedulerState, candidates: readonly RemainingOffer[]) {
@@ -62,6 +69,13 @@ export class Assignment {
     const state = this.#state
     this.#isContended = waiters.some(({ role }) => role !== waiters[0]?.role)
     const shares = waiters.length > 1 ? new Shares(state) : undefined
+    if (
+      shares !== undefined &&
+      state.hold !== undefined &&
+      isHoldUnfair(state, shares.sort([...waiters]))
+    )
+      this.#endHold()
+    const served = new Set<Waiter>()
     let line = inOrder(state, shares, [...waiters]).reverse()
     for (let waiter = line.pop(); waiter !== undefined; waiter = line.pop()) {
       const { group, workload, role, isService, wait } = waiter
@@ -72,7 +86,7 @@ export class Assignment {
         ? this.#placeGang(waiter)
         : this.#placeTasks(waiter, most)
       if (launches.length > 0) {
-        if (before === 0) notePassing(state, waiter, this.#unplaced)
+        served.add(waiter)
         if (state.hold?.waiter.wait === wait) this.#endHold()
         delete wait.impatientMs
         for (const level of levelsOf(role)) state.servedMs.set(level, state.cx.monotonic())
@@ -84,8 +98,11 @@ export class Assignment {
       const isDone = before + launches.length === group.pending.length
       if (isDone) this.isIncomplete ||= (group.waiting ?? 0) > group.pending.length
       else if (mayGoOn) line.push(waiter)
+      else this.#wanting.push(waiter)
       if (launches.length > 0 && !isService) line = inOrder(state, shares, line.reverse()).reverse()
     }
+    notePassing(state, served, this.#unplaced)
+    if (served.size > 0) for (const { wait } of waiters) wait.deferrals = 0
   }
 
   /** The offers that the first group in the queue keeps. */
@@ -104,9 +121,10 @@ export class Assignment {
   }
 
   #placeTasks(waiter: Waiter, most: number) {
-    const { group, role } = waiter
+    const { group } = waiter
     const turn = this.#turnOf(waiter)
     const launches: Launch[] = []
+    const isWanted = this.#wantedAheadOf(waiter)
     let usable = this.#usableFor(waiter)
     const perOffer = this.#isContended
       ? Math.max(1, Math.floor((group.members.length * GROWTH) / usable.length))
@@ -114,11 +132,17 @@ export class Assignment {
     for (const pendingTask of group.pending.slice(turn.placed, turn.placed + most)) {
       // The versions of a service may need different roles.
       if (waiter.isService) usable = this.#usableFor(waiter, pendingTask)
-      const open = this.#isContended ? usable.filter(({ tasks }) => tasks < perOffer) : usable
-      const placed = place(this.#request(waiter, pendingTask, turn), open)
+      const open = this.#isContended
+        ? usable.filter((each) => each.tasks < perOffer && !isWanted(each))
+        : usable
+      const request = this.#request(waiter, pendingTask, turn)
+      const placed = place(request, open)
       if (placed instanceof Map) {
-        if (open.length < usable.length) this.yielded.add(role)
-        else this.#failed(waiter, placed, turn.placed === 0)
+        const left = this.#isContended
+          ? usable.filter((each) => each.placementFailure(request) === undefined)
+          : []
+        if (left.length === 0) this.#failed(waiter, placed, turn.placed === 0)
+        else this.#yield(waiter, left)
         return { launches, mayGoOn: false }
       }
       this.#state.placementFailures.delete(group.name)
@@ -126,6 +150,30 @@ export class Assignment {
       turn.placed++
     }
     return { launches, mayGoOn: true }
+  }
+
+  /** Whether the first group of an earlier role could use an offer. */
+  #wantedAheadOf({ role, wait }: Waiter): (candidate: RemainingOffer) => boolean {
+    const { hold, feasibility } = this.#state
+    const first =
+      this.#isContended && hold === undefined && wait.deferrals < DEFERRALS_MAX
+        ? this.#wanting.find(
+            ({ group, role: other }) =>
+              other !== role && !group.together && !feasibility.reasons.has(group.name),
+          )
+        : undefined
+    const pendingTask = first?.group.pending.at(-1)
+    if (first === undefined || pendingTask === undefined) return () => false
+    const request = this.#request(first, pendingTask, this.#turnOf(first))
+    return (candidate) => candidate.placementFailure(request) === undefined
+  }
+
+  /** Leaves these offers to the allocator, although its next task fits them. */
+  #yield({ role, wait }: Waiter, left: readonly RemainingOffer[]): void {
+    const unused = left.filter(({ tasks }) => tasks === 0)
+    for (const { offer } of unused) this.deferred.add(offer)
+    if (unused.length > 0) wait.deferrals++
+    if (unused.length < left.length) this.yielded.add(role)
   }
 
   #placeGang(waiter: Waiter) {

@@ -11,7 +11,7 @@
 import { rolesOfName } from '../roles.ts'
 import { servicePrefix } from '../services/workload.ts'
 import { type SchedulerState, scheduleEvaluation } from '../state.ts'
-import { type Amounts, addAmounts, excessOf, noAmounts } from './amounts.ts'
+import { AMOUNT_NAMES, type Amounts, addAmounts, excessOf, noAmounts } from './amounts.ts'
 import { forecast, type Occupant, takesSharedRoom } from './forecast.ts'
 import { topRoleOf } from './order.ts'
 import type { Survey } from './survey.ts'
@@ -60,6 +60,21 @@ export function reviewHold(state: SchedulerState, waiters: readonly Waiter[]): v
   scheduleEvaluation(state)
 }
 
+/**
+ * Whether a single task must end its hold, because another role has fallen below its share. A gang
+ * goes on, or one that needs more than its role's share would never start.
+ * @param waiters in the order of their shares
+ */
+export function isHoldUnfair(state: SchedulerState, waiters: readonly Waiter[]): boolean {
+  const holder = state.hold?.waiter
+  if (holder === undefined || holder.group.together) return false
+  const ahead = waiters.slice(
+    0,
+    waiters.findIndex(({ role }) => role === holder.role),
+  )
+  return ahead.some((waiter) => forecastOf(state, waiter) !== undefined)
+}
+
 export function wantsHold({ group, wait }: Waiter, nowMs: number): boolean {
   return (
     nowMs >= wait.againMs &&
@@ -95,16 +110,28 @@ export function considerHold(
   if (state.roles.has(first.role)) state.driver.revive([first.role])
 }
 
-/** Notes that a task was placed while these groups before it found no place. */
-export function notePassing(state: SchedulerState, passer: Waiter, ahead: readonly Waiter[]): void {
-  const templateOf = ({ group }: Waiter) => group.template(group.pending[0]?.version ?? 0)
-  const small = addAmounts(noAmounts(), templateOf(passer))
+/** Notes which of the groups that found no place have larger tasks than those that did. */
+export function notePassing(
+  state: SchedulerState,
+  placed: Iterable<Waiter>,
+  unplaced: readonly Waiter[],
+): void {
+  const sizeOf = ({ group }: Waiter) =>
+    addAmounts(noAmounts(), group.template(group.pending[0]?.version ?? 0))
+  const smallest = new Map<string, Amounts>()
+  for (const waiter of placed) {
+    const size = sizeOf(waiter)
+    const least = smallest.get(waiter.role) ?? size
+    for (const name of AMOUNT_NAMES) least[name] = Math.min(least[name], size[name])
+    smallest.set(waiter.role, least)
+  }
   const nowMs = state.cx.monotonic()
-  for (const waiter of ahead) {
-    const { wait, role } = waiter
-    if (excessOf(templateOf(waiter), small) === undefined) continue
-    const fromMs = role === passer.role ? nowMs + PATIENCE_MS : nowMs
-    wait.impatientMs = Math.min(wait.impatientMs ?? fromMs, fromMs)
+  for (const [role, least] of smallest) {
+    for (const waiter of unplaced) {
+      if (excessOf(sizeOf(waiter), least) === undefined) continue
+      const fromMs = role === waiter.role ? nowMs + PATIENCE_MS : nowMs
+      waiter.wait.impatientMs = Math.min(waiter.wait.impatientMs ?? fromMs, fromMs)
+    }
   }
 }
 

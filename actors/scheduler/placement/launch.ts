@@ -15,6 +15,7 @@ import type { Waiter } from './waiting.ts'
 const REFUSE_SECONDS = 5
 /** Long enough for the allocator to offer it to another role. */
 const LEND_SECONDS = 1
+const QUICK_AGENTS_MAX = 100
 /** An older survey is of no use. */
 const OUTDATED_MS = 60_000
 
@@ -34,6 +35,7 @@ export function launchAll(
   for (const [agent, { untilMs }] of preemptedAgents)
     if (untilMs <= cx.monotonic()) preemptedAgents.delete(agent)
   reviewHold(state, waiters)
+  reviveAfterEnds(state, waiters)
   if (offers.size === 0) return state.hold === undefined ? Number.POSITIVE_INFINITY : FORECAST_MS
 
   const parts = joinOffers(offers.values())
@@ -64,11 +66,26 @@ export function launchAll(
     driver.decline(take(offer), { refuse_seconds: LEND_SECONDS })
     reviveSoon(state, role)
   }
+  for (const offer of assignment.deferred) {
+    driver.decline(take(offer), { refuse_seconds: 0 })
+    reviveSoon(state, offer.allocation_info?.role ?? '')
+  }
   if (assignment.isIncomplete) return 0
   const held = new Set(assignment.held().map(({ offer }) => offer))
   const others = [...parts.keys()].filter((offer) => !held.has(offer))
   driver.decline(others.flatMap(take), { refuse_seconds: REFUSE_SECONDS })
   return state.hold === undefined ? Number.POSITIVE_INFINITY : FORECAST_MS
+}
+
+/** Otherwise a role with short tasks would lose a part of its share to the allocator's interval. */
+function reviveAfterEnds(state: SchedulerState, waiters: readonly Waiter[]): void {
+  const isContended = waiters.some(({ role }) => role !== waiters[0]?.role)
+  for (const { group, role, wait } of waiters) {
+    // Each revival offers what is left on all agents again.
+    if (isContended && group.members.length < wait.running && state.agents.size <= QUICK_AGENTS_MAX)
+      reviveSoon(state, role)
+    wait.running = group.members.length
+  }
 }
 
 /** Makes the allocator decide now, and not at the end of its interval. */

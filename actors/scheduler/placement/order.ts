@@ -25,6 +25,8 @@ export function waitersOf(state: SchedulerState): Waiter[] {
         tries: 0,
         againMs: 0,
         isBehind: false,
+        deferrals: 0,
+        running: 0,
       }
       state.waits.set(group.name, wait)
       const role = rolesOfName(state.roles, group.name).main

@@ -23,6 +23,10 @@ export interface Wait {
   againMs: number
   /** It found no place that another group does not hold. */
   isBehind: boolean
+  /** How often in a row it has left offers to a role with a smaller share, and nobody launched. */
+  deferrals: number
+  /** Number of its tasks at the last evaluation. */
+  running: number
   forecast?: { readonly value: Forecast | undefined; readonly atMs: number }
 }
 
