@@ -3,6 +3,7 @@ import type { Offer } from '../../../protocol/v1/index.ts'
 import { idPrefixOf } from '../../../protocol/work-names.ts'
 import { resources } from '../../../src/resources/index.ts'
 import { networkOf } from '../../../src/workloads/network.ts'
+import { labelsOf } from '../restore/labels.ts'
 import { maintenanceMs, type SchedulerState, saveWorkload, VACATE_MS } from '../state.ts'
 import type { TaskRecord } from '../task-records.ts'
 import type { Workload } from '../workload.ts'
@@ -141,7 +142,9 @@ function launchOn(
       group.members.push(task)
       if (placed.binding !== undefined) workload.onBound?.(task, placed.binding)
       state.tasks.set(id, { workload, task })
-      return { workload, task, placed, info: taskInfo(group, pendingTask, id, placed, peers) }
+      const labels = labelsOf(group, pendingTask, state.adoption?.restoredMs)
+      const info = { ...taskInfo(group, pendingTask, id, placed, peers), labels }
+      return { workload, task, placed, info }
     },
   )
   const workloads = new Set(all.map(({ workload }) => workload))
