@@ -43,7 +43,13 @@ export function withItem(command: JobDocument['command']): JobDocument['command'
   const words = command.map((word, index) =>
     isShell && /^-[a-z]*c$/.test(command[index - 1] ?? '') ? inShellLine(word) : word,
   )
-  return `exec ${words.map((word) => inShellLine(`'${word.replaceAll("'", `'\\''`)}'`)).join(' ')}`
+  return `exec ${words.map(shellWord).join(' ')}`
+}
+
+function shellWord(word: string): string {
+  const quoted = (text: string) =>
+    /^[\w@%+:,./-]*$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`
+  return word.split(PLACEHOLDER).map(quoted).join('"$MESETA_ITEM"') || "''"
 }
 
 /** Inside each kind of quotes. */

@@ -57,6 +57,7 @@ const jobSettings = {
   }),
   concurrency: Type.Integer({ description: 'number of runs at a time', default: 1, minimum: 1 }),
   retries: Type.Integer({ description: 'retries of each failed task', default: 2, minimum: 0 }),
+  keep: Type.Integer({ description: 'number of ended runs to keep', default: 10, minimum: 1 }),
   time_limit: Type.String({
     description: 'end a run that takes longer, as in 2h',
     default: '',
@@ -210,10 +211,10 @@ function describesJob(options: Described): boolean {
 
 function described(name: string, options: Described, words: readonly string[]) {
   const { schedule, zone, count, together, retries, time_limit, cpus, mem, gpus } = options
-  const { parallelism, concurrency } = options
+  const { parallelism, concurrency, keep } = options
   const read = jobField.read({
     ...commandFields(words, options),
-    ...{ zone, count, together, retries, cpus, mem },
+    ...{ zone, count, together, retries, keep, cpus, mem },
     ...(schedule !== '' && { schedule }),
     ...(time_limit !== '' && { time_limit }),
     ...(parallelism > 0 && { parallelism }),
