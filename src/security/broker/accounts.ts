@@ -39,7 +39,8 @@ export interface Keys {
   readonly replicas?: readonly string[]
   readonly operator: string
   readonly accounts: Readonly<Record<'nodes' | 'users', string>>
-  readonly roles: Readonly<Record<Role, string>>
+  /** A role that is newer than the authority gets its key with its first login. */
+  readonly roles: Readonly<Partial<Record<Role, string>>>
   /**
    * Roles whose logins have private inboxes or accounts of their own. A role from version 0.2 gets
    * them with its next key, because its credentials in use and the running brokers have neither.
@@ -76,6 +77,16 @@ const newAccount = () => keyOf(newSeed()).getPublicKey()
 
 export function isIsolated({ isolated = [] }: Keys, role: Role): boolean {
   return isolated.includes(role)
+}
+
+export function rolesOf(keys: Keys): Role[] {
+  return roleNames.filter((role) => keys.roles[role] !== undefined)
+}
+
+/** Gives a role a new signing key. Brokers must load it. */
+export function withNewKey<K extends Keys>(keys: K, role: Role): K {
+  const isolated = [...new Set([...(keys.isolated ?? []), role])]
+  return { ...keys, roles: { ...keys.roles, [role]: newSeed() }, isolated }
 }
 
 /** Where the logins of a role are. */
@@ -125,7 +136,7 @@ export function loginOf(
     isolation: isIsolated(keys, role) ? isolation : undefined,
   } as const
   const sections = [
-    section('NATS USER JWT', userToken(keyOf(keys.roles[role]), user, now.getTime())),
+    section('NATS USER JWT', userToken(keyOf(keys.roles[role]!), user, now.getTime())),
     section('USER NKEY SEED', seedOf(key)),
     ...(role === 'agent' ? [section(runSignerSection, keys.runs ?? '')] : []),
   ]
@@ -158,12 +169,12 @@ export function tokensOf(keys: Keys): Tokens {
 function accountsOf(keys: Keys): Account[] {
   const { cluster, masters, replicas = [], issued, runs, revision, spare = [] } = keys
   const signersIn = (accountName: ReturnType<typeof accountOfRole>) =>
-    roleNames
+    rolesOf(keys)
       .filter((role) => accountOfRole(keys, role) === accountName)
       .map((role) => {
         const inbox = isIsolated(keys, role) ? 'private' : 'shared'
         const permissions = permissionsOf(cluster, [...masters, ...replicas], inbox)[role]
-        return { role, key: keyOf(keys.roles[role]), permissions }
+        return { role, key: keyOf(keys.roles[role]!), permissions }
       })
   const revokedIn = (own: string | undefined) =>
     Object.fromEntries(

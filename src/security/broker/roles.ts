@@ -20,6 +20,7 @@ export const roles = {
   executor: { account: 'own', about: 'custom executors' },
   admin: { account: 'nodes', about: 'an operator who may do everything, also read and write logs' },
   operator: { account: 'own', about: 'an operator, and "meseta run"' },
+  member: { account: 'own', about: 'a member of a team: an operator who hears no events' },
   framework: { account: 'own', about: 'one framework, whose id is the name' },
 } as const
 export type Role = keyof typeof roles
@@ -126,6 +127,11 @@ export function permissionsOf(
         ...[`${c}.events.>`, `${c}.work.event`, `${c}.offers.*`, `${c}.framework.*.event`],
         ...[...ownServices(c), ...inboxes],
       ],
+    },
+    // Events, offers and routes would show the tasks of other teams.
+    member: {
+      publish: calls.filter((subject) => subject !== `${c}.framework.*.call`),
+      subscribe: [`${c}.events.leader.*`, ...ownServices(c), ...inboxes],
     },
     framework: {
       publish: [`${c}.framework.${self}.call`],

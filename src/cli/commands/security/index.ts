@@ -69,7 +69,7 @@ const issue = command({
     const authority = place.open()
     if (needsReload && !place.isShared)
       terminal.note(
-        `The brokers have no spare account left, so ${name} can log in only after a reload. ${reloadLine(authority)}`,
+        `The brokers have no spare account left, or do not know this role yet, so ${name} can log in only after a reload. ${reloadLine(authority)}`,
       )
     if (authority.outdated.includes(role))
       terminal.note(
@@ -92,7 +92,7 @@ function useOf(authority: Authority, role: Role, name: string): string {
   const configuration = authority.configurationPath(name)
   if (role === 'master' || role === 'agent')
     return `meseta start --config ${configuration} ${role} --work-dir ${name}`
-  if (role === 'operator' || role === 'admin') return `export MESETA_CONFIG=${configuration}`
+  if (['member', 'operator', 'admin'].includes(role)) return `export MESETA_CONFIG=${configuration}`
   const cluster = authority.cluster === defaultCluster ? '' : `MESETA_CLUSTER=${authority.cluster} `
   return `${cluster}MESETA_NATS_URL=${authority.servers} MESETA_NATS_CREDENTIALS=${authority.credentialsPath(name)}`
 }
