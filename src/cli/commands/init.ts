@@ -41,7 +41,7 @@ export const initCommand = command({
   about:
     'Creates the authority, and starts a broker, a master, a scheduler, a gateway and an agent as the service meseta. ' +
     'Prints the commands with which further hosts join. Without systemd, it starts "meseta daemon" in the background. ' +
-    'On a host that already is a server, it restarts that server and prints new commands.',
+    'On a host that already is a server, it makes sure that it runs, and prints new commands.',
   examples: [
     ['meseta init', 'a server that also runs tasks'],
     ['meseta init --no-agent --address 10.0.0.1', 'only a server, at this address'],

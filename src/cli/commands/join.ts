@@ -14,7 +14,7 @@ import { type Address, defaultPort } from '../../security/servers/server.ts'
 import { Host } from '../daemon/host.ts'
 import { launch, launchSettings } from '../daemon/launch.ts'
 import { noteEvenCount } from '../daemon/membership.ts'
-import { callServer, meetServer } from '../daemon/requests.ts'
+import { callServer, listOf, meetServer } from '../daemon/requests.ts'
 import {
   checkAddress,
   checkHost,
@@ -108,7 +108,7 @@ async function enrol(host: Host, text: string, servers: string, options: Joining
   const { file, server: present } = host
   if (present !== undefined) refuseChanges(present, options)
   // The command is repeated. With an agent's token, a server gets a new login for its agent.
-  if (present !== undefined && role === 'server') return
+  if (present !== undefined && role === 'server') return refuseRemoved(host, addresses, pin)
   if (file?.agent && !options.agent)
     throw new CommandError(
       'CONFLICT',
@@ -130,6 +130,20 @@ async function enrol(host: Host, text: string, servers: string, options: Joining
   const timed = { ...call, timeoutMs: admissionTimeoutMs }
   const admission = await callServer<Admission>(server, { ca }, timed)
   saveHost(host, { name, certificate: ca }, admission, 'joining')
+}
+
+/** A server does not learn of its removal if it is off until all others that it knows are gone. */
+async function refuseRemoved(host: Host, servers: readonly Address[], pin: string): Promise<void> {
+  const { id, name } = host.requireServer()
+  const met = await meetAny(servers, pin).catch(() => undefined)
+  const list = met && (await listOf(met.server, { ca: met.ca }))
+  if (!list || list.version < host.shared.version || list.servers.some((each) => each.id === id))
+    return
+  throw new CommandError(
+    'CONFLICT',
+    `the server ${name} was removed from the cluster, and this host still has its files`,
+    `Stop it with "systemctl stop meseta", delete ${host.path('server')}, and repeat the command.`,
+  )
 }
 
 /** @throws CommandError USAGE */

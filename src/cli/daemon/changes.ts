@@ -98,15 +98,15 @@ export async function distribute(
   const { id } = host.requireServer()
   const trust = trustOfServer(host)
   const call = { method: 'PUT', path: serverPaths.authority, body: shared } as const
-  const problems = await Promise.all(
-    servers.map((server) =>
-      callServer(server.id === id ? locally(server) : server, trust, call).then(
-        () => [],
-        ({ message }: Error) => [`The server ${server.name} has not applied this yet: ${message}`],
-      ),
-    ),
-  )
-  return problems.flat()
+  const give = async (server: Server) => {
+    try {
+      await callServer(server.id === id ? locally(server) : server, trust, call)
+      return []
+    } catch (error) {
+      return [`The server ${server.name} has not applied this yet: ${(error as Error).message}`]
+    }
+  }
+  return (await Promise.all(servers.map(give))).flat()
 }
 
 /** Stores and distributes the next version. */

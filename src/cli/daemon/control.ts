@@ -7,7 +7,7 @@ import { CommandError, usage } from '../errors.ts'
 import type { Host } from './host.ts'
 import type { Waiting } from './service.ts'
 
-/** `reload` starts the services anew from the host's files. */
+/** `reload` restarts the agent, and the server unless it works. */
 export type Order = 'status' | 'reload'
 
 export interface DaemonStatus {

@@ -41,12 +41,22 @@ export async function runDaemon(host: Host, log: Log): Promise<void> {
   const start = async () => {
     const { file } = host
     agent = file?.agent ? runAgent(host, file, log) : undefined
+    if (server !== undefined) return
     server = host.server && new RunningServer(host, log, () => report('removed'))
     await server?.start()
   }
   const stop = async () => {
     await agent?.stop()
     await server?.stop()
+  }
+  /** A server that works keeps running: a script may repeat its command on all servers at once. */
+  const reload = async () => {
+    await agent?.stop()
+    if (server?.waiting !== undefined) {
+      await server.stop()
+      server = undefined
+    }
+    await start()
   }
   const retire = async () => {
     await server?.stop()
@@ -71,7 +81,7 @@ export async function runDaemon(host: Host, log: Log): Promise<void> {
       const event = events.shift()
       isSettled = event === undefined
       if (event === 'removed') await retire()
-      else if (event === 'reload') await stop().then(start)
+      else if (event === 'reload') await reload()
       else await new Promise<void>((resolve) => (wake = resolve))
     }
   } finally {

@@ -71,8 +71,8 @@ export async function dismiss(
     server.id,
   )
   for (const problem of await distribute(host, shared)) progress(problem)
-  // Last, because it may be this host. If it is down, it learns of its removal when it starts.
-  await distribute(host, shared, [server])
+  // Last, because it may be this host, which may even have learned it already and erased its files.
+  await distribute(host, shared, [server]).catch(() => undefined)
 }
 
 export interface Health {

@@ -1,7 +1,7 @@
 /** The command lines of a host's processes, and the user that they run as. */
 import { spawnSync } from 'node:child_process'
 import { chmodSync, lchownSync, mkdirSync, readdirSync, statSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { readConfiguration, settingIn } from '../../security/broker/configuration.ts'
 import { serverUser } from '../../security/servers/server.ts'
 import { ownCommand } from './child.ts'
@@ -23,6 +23,7 @@ export function serviceUser(): User | undefined {
 
 /** Creates a private directory for the user, or hands over one that root has used so far. */
 export function giveDirectory(path: string, user: User | undefined): void {
+  mkdirSync(dirname(path), { recursive: true })
   mkdirSync(path, { recursive: true, mode: 0o700 })
   if (user === undefined || statSync(path).uid === user.uid) return
   for (const name of [...readdirSync(path, { recursive: true, encoding: 'utf8' }), '.'])
@@ -59,7 +60,7 @@ export interface NodeCommand {
 export function nodeCommand(host: Host, node: NodeCommand): string[] {
   const { module, name, natsUrl, credentials, flags, defaults = {} } = node
   const unset = Object.entries(defaults)
-    .filter(([key]) => !isConfigured(host, module, key))
+    .filter(([key]) => configured(host, module, key) === undefined)
     .map(([key, value]) => `--${key.replaceAll('_', '-')}=${value}`)
   return ownCommand([
     // Named, so that a node that cannot read the file fails instead of running without its rules.
@@ -69,12 +70,13 @@ export function nodeCommand(host: Host, node: NodeCommand): string[] {
   ])
 }
 
-function isConfigured({ config }: Host, module: string, key: string): boolean {
-  if (`MESETA_${module}_${key}`.toUpperCase() in process.env) return true
+/** The operator's value for an option of a module, if there is one. */
+export function configured({ config }: Host, module: string, key: string): unknown {
   try {
-    return settingIn(readConfiguration(config), module, key) !== undefined
+    const variable = process.env[`MESETA_${module}_${key}`.toUpperCase()]
+    return variable ?? settingIn(readConfiguration(config), module, key)
   } catch {
     // The node reports what is wrong with the file.
-    return false
+    return undefined
   }
 }

@@ -1,6 +1,6 @@
 /** The server of a host: its processes, and its copy of the authority, which follows the others. */
-import { chmodSync, mkdirSync, renameSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
+import { chmodSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
+import { isAbsolute, join } from 'node:path'
 import { type ServerList, serverPaths } from '../../../protocol/servers.ts'
 import { installedFile } from '../../installed.ts'
 import type { Log } from '../../runtime/ports.ts'
@@ -21,6 +21,7 @@ import { type Copy, Listener } from './listener.ts'
 import { healthOf, joinLogs, replicatedParts } from './membership.ts'
 import {
   asUser,
+  configured,
   giveDirectory,
   type NodeCommand,
   nodeCommand,
@@ -88,6 +89,9 @@ export class RunningServer implements Service, Copy {
     chmodSync(this.#path(), 0o711)
     for (const part of ['master', 'scheduler']) giveDirectory(this.#path(part), this.#user)
     giveDirectory(this.#path('authority'), undefined)
+    const backups = configured(this.#host, 'master', 'backup_dir')
+    if (typeof backups === 'string' && isAbsolute(backups) && !existsSync(backups))
+      giveDirectory(backups, this.#user)
     await this.accept(this.shared)
     // Before the broker runs, so that it does not admit logins that were revoked meanwhile.
     await this.#catchUp()
@@ -240,7 +244,7 @@ export class RunningServer implements Service, Copy {
     const credentials = this.#path('credentials', `${name}.creds`)
     const parts: Record<Part, Partial<NodeCommand>> = {
       authority: { module: installedFile('actors/authority/index'), credentials: admin },
-      master: { flags: [...replica, '--authenticate'] },
+      master: { flags: [...replica, '--log-dir=', '--authenticate'] },
       // Tasks must not run as the user that can read the server's logins.
       scheduler: { defaults: this.#user ? { user: 'root' } : {} },
       gateway: {

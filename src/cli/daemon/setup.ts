@@ -88,6 +88,8 @@ export function ownAddress(): string {
  */
 export function checkHost(host: Host, pin: string | undefined, options: { yes: boolean }): void {
   socketOf(host)
+  // Servers and tasks run as other users. Secret files get a stricter mode of their own.
+  process.umask(0o022)
   for (const directory of [host.directory, dirname(host.config)]) {
     try {
       makeWritable(directory)
