@@ -1,5 +1,6 @@
 /** The content of the pages for services and jobs; see view-models.ts. */
 import type { Fact } from './fact.ts'
+import type { ServiceHistory } from './service-view-models.ts'
 
 export interface ServiceRow {
   readonly name: string
@@ -45,7 +46,7 @@ export interface Traffic {
 
 export interface ServiceView extends ServiceRow {
   readonly page: 'service'
-  readonly versions: readonly number[]
+  readonly history: ServiceHistory
   /** Result of the last update. */
   readonly outcome?: { readonly version: number; readonly ended: number; readonly reason: string }
   readonly instances: readonly InstanceRow[]

@@ -48,11 +48,23 @@ export function workAnswers(name: string, nowMs: number): Record<string, () => o
     targets: instances.map(({ version }) => ({ version, weight: 25 })),
   }
   const document = { command: `${name}./run`, cpus: 0.1, env: { [`${name}KEY`]: 'hunter2' } }
+  const failure = {
+    ...{ index: 1, version: 4, task_id: `${name}web-1-failed`, agent_id: 'gone' },
+    ...{ hostname: `${name}host`, ended: now - 60, reason: `${name}exited`, exit_code: 7 },
+  }
+  const outcome = { state: 'worked', ended: now - 500 }
+  const versions = [
+    { number: 3, created: now - 600, document: { ...document, cpus: 1 }, outcome },
+    { number: 4, created: now - 90, document, author: `${name}ci` },
+  ]
   return {
     GET_SERVICES: () => ({
       get_services: { services: [service, { ...waiting, reason: `${name}fits nowhere` }] },
     }),
-    GET_SERVICE: () => ({ get_service: { service, document, versions: [3, 4] } }),
+    GET_SERVICE: () => ({
+      get_service: { service, document, versions: [3, 4], reverts_to: 3, failures: [failure] },
+    }),
+    GET_VERSIONS: () => ({ get_versions: { versions } }),
     PROMOTE_SERVICE() {
       service.state = 'updating'
       return {}

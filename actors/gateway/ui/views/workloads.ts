@@ -30,6 +30,7 @@ import { link, type PageLocation } from '../location.ts'
 import { textFilter } from '../pagination.ts'
 import { rounded, withoutUndefined } from '../rows.ts'
 import { outputLink } from '../task-output.ts'
+import { serviceHistory } from './service-history.ts'
 import type { ViewSources } from './sources.ts'
 import { factsOf } from './workload-facts.ts'
 
@@ -111,7 +112,7 @@ export async function serviceView(
     askUnless(gone, GetRoutes, {}, sources),
   ])
   if (answer === undefined || listed === undefined) return missing('service', name)
-  const { service, document, versions } = answer.get_service
+  const { service, document } = answer.get_service
   const { instances } = listed.get_instances
   const linkTo = taskLinks(
     instances.map(({ task_id }) => task_id),
@@ -122,7 +123,7 @@ export async function serviceView(
   return {
     page: 'service',
     ...serviceRow(service),
-    versions,
+    history: await serviceHistory(answer.get_service, contents, sources),
     document: factsOf(document),
     instances: instances.map((each) => ({
       index: each.index,
