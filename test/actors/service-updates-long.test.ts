@@ -152,6 +152,34 @@ for (const [what, fields] of Object.entries(tight)) {
   })
 }
 
+test('a new leader does not count on an instance that the last one told to end', async () => {
+  const w = await WorkWorld.start()
+  for (const agent of ['a1', 'a2'])
+    w.world
+      .ports(agent)
+      .processes.script('/bin/sh', { onTerminate: { afterMs: 40_000, exitCode: 0 } })
+  const update = { min_available: 1, healthy_after: 1 }
+  const web = (command: string, surge: number) => ({
+    service: { web: { command, count: 2, cpus: 4, kill_grace: 60, update: { ...update, surge } } },
+  })
+  const ending = async () =>
+    (await w.instances('web')).filter(({ state }) => state === 'ending').map(({ index }) => index)
+  await w.apply(web('serve 1', 1))
+  await w.reaches('web', 'running')
+  await w.apply(web('serve 2', 1))
+  await w.until(async () => (await ending()).length > 0)
+  const before = await ending()
+  // With this budget, a new decision would choose the other one.
+  await w.apply(web('serve 2', 0))
+  await w.crash('s1')
+  await w.boot('s1')
+  await w.until(async () => (await w.call({ type: 'GET_SERVICES' })) !== undefined)
+  await w.world.advance(2000)
+  assert.equal([before, await ending()], [[1], [1]])
+  await w.reaches('web', 'running')
+  await w.stop()
+})
+
 test('an old instance stays while there is room beside it, or none anywhere', async () => {
   const w = await WorkWorld.start()
   const update = { min_available: 0, healthy_after: 10, deadline: 40 }

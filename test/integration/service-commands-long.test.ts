@@ -74,7 +74,10 @@ place = { max_per = { host = 1 } }
 update = { healthy_after = 0 }`)
   await meseta(`service update ${single(1000)}`)
   for (const command of ['plan', 'apply'])
-    assert.match(await meseta(`${command} ${single(2000)}`), /cannot be updated: .*min_available = 0/)
+    assert.match(
+      await meseta(`${command} ${single(2000)}`),
+      /cannot be updated: .*min_available = 0/,
+    )
 })
 
 test.run()

@@ -17,6 +17,7 @@ export function serviceContext(state: SchedulerState): ServiceContext {
       )
     },
     fitsNowhere: (name) => state.feasibility.reasons.has(name),
+    save: ({ record, document }) => state.records.put(record, document),
     onRestored: (service, before) => onRestored(state, service, before),
   }
 }

@@ -25,8 +25,6 @@ import { advanceTurn, turnTimes } from './turns.ts'
 import { advanceUpdate } from './updates.ts'
 import { renumberInstances } from './versions.ts'
 
-export { hasStorage, type Service }
-
 export interface Conditions extends EvaluationContext {
   /** No new instance can start now, so no old one makes way. */
   readonly isBlocked?: boolean
@@ -77,10 +75,10 @@ export function decide(service: Service, conditions: Conditions): Decision {
   const canaries = isOnTrial ? Math.min(document.update.canary, count) : 0
   const isCanary = ({ version }: TaskRecord) => canaries > 0 && version === target
   const present = service.members.filter((task) => !isCanary(task))
-  const kills = present.filter(
-    ({ task_id, ending }) => ending !== true && task_id === service.turn?.task_id,
-  )
-  const alive = present.filter((task) => task.ending !== true && !kills.includes(task))
+  const decided = new Set([service.turn?.task_id, ...(service.ending ?? [])])
+  const kills = service.members.filter((task) => task.ending !== true && decided.has(task.task_id))
+  const isEnding = (task: TaskRecord) => task.ending === true || decided.has(task.task_id)
+  const alive = present.filter((task) => !isEnding(task))
   const isUpToDate = (task: TaskRecord) =>
     hasWantedVersion(service, task) &&
     (isStateful || !(leaving.has(task.agent_id) || task.moves_until_ms !== undefined))
@@ -111,7 +109,7 @@ export function decide(service: Service, conditions: Conditions): Decision {
 
   // Fewer canaries are wanted than before. One that is still needed counts as an instance.
   for (const task of service.members.filter((each) => isCanary(each) && each.index >= canaries)) {
-    if (task.ending === true) continue
+    if (isEnding(task)) continue
     if (spare >= 0 || !available(task)) kills.push(task)
     else capacity--
   }

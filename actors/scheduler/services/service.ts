@@ -69,6 +69,8 @@ export interface Service extends HasIdempotencyRecords {
   /** The last ones of all instances and versions, oldest first. */
   failed_tasks?: readonly FailedTask[]
   members: TaskRecord[]
+  /** Ids of those that are to end. They may have their SIGTERM, so a new leader keeps the decision. */
+  ending?: readonly string[]
   /** Where its instances keep their data. */
   homes?: Record<string, VolumeBinding>
   /** Percentages of the traffic by version, set by an operator. The next update resets them. */

@@ -13,8 +13,8 @@ export function advanceTurn(service: Service, nowMs: number): boolean {
   const { turn, count, document } = service
   if (service.update === undefined || !hasStorage(service)) return false
   const members = service.members.filter(({ state }) => state !== 'unreachable')
-  if (members.some(({ task_id, index }) => task_id === turn?.task_id || index >= count))
-    return false
+  const ending = new Set([turn?.task_id, ...(service.ending ?? [])])
+  if (members.some(({ task_id, index }) => ending.has(task_id) || index >= count)) return false
   const available = (task: TaskRecord) => isAvailable(service, task, nowMs)
   // Those that are of the least use go first.
   const use = (task: TaskRecord) =>

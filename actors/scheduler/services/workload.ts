@@ -10,7 +10,6 @@ import { hasStorage, isReady, type Service, type Version, versionOf } from './se
 import type { VolumeBinding } from './storage.ts'
 import { recoverOutcomes } from './versions.ts'
 
-export { differences } from './updates.ts'
 export { documentOf, revertTarget } from './versions.ts'
 
 /** An instance that ran for this long did work, so its failures are counted from 1 again. */
@@ -29,6 +28,8 @@ export interface ServiceContext {
   isServed(name: string): boolean
   /** Whether no agent could run a new instance, even if it were idle. */
   fitsNowhere(name: string): boolean
+  /** Writes the record. Kills wait for that. */
+  save(workload: ServiceWorkload): void
   /** A revert has replaced the document of the service. */
   onRestored(service: Service, before: ServiceDocument): void
 }
@@ -61,6 +62,11 @@ export class ServiceWorkload implements Workload {
     const crowded = new Set(this.crowded(nowMs))
     const decision = decide(this.document, { ...context, isBlocked, crowded })
     const { pending, replacing, kills } = decision
+    if (kills.length > 0) {
+      const ending = [...this.document.members.filter((task) => task.ending), ...kills]
+      this.document.ending = ending.map(({ task_id }) => task_id)
+      this.#context.save(this)
+    }
     const waiting = isBlocked ? [] : replacing
     this.#waitingSinceMs = new Map(
       waiting.map((index) => [index, this.#waitingSinceMs.get(index) ?? nowMs]),

@@ -9,8 +9,6 @@ import { timestampWithZone } from '../output/times.ts'
 import { callScheduler } from './client.ts'
 import { explainChanges, type PlannedChange, renderFieldChanges } from './planning.ts'
 
-export { readDocument, readWork } from './reading.ts'
-
 /** Returns the changes, with warnings of updates that cannot proceed. */
 export async function applyWork(
   client: ClusterClient,
