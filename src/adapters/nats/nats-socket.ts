@@ -45,6 +45,9 @@ const GREETING_MS = 300
 /** Addresses of brokers that were found to expect the handshake first. */
 const handshakeFirst = new Set<string>()
 
+/** A socket's own `errored` lacks the alerts of TLS. */
+const firstErrors = new WeakMap<Socket, Error>()
+
 /** One attempt to connect. */
 export class BrokerSocket {
   readonly #options: SocketOptions
@@ -129,8 +132,7 @@ export class BrokerSocket {
   #keep(socket: Socket): Socket {
     this.#socket = socket
     if (this.#aborter.signal.aborted) socket.destroy()
-    // Whoever waits for the socket finds its error in `errored`.
-    return socket.on('error', () => {})
+    return socket.on('error', (error) => firstErrors.has(socket) || firstErrors.set(socket, error))
   }
 
   /** @throws HandshakeError if the two sides do not fit */
@@ -152,7 +154,7 @@ export class BrokerSocket {
 
 /** The error of a socket that has closed. */
 export function hungUp(socket: Socket): Error {
-  return socket.errored ?? Object.assign(new Error('it hung up'), { code: 'ECONNRESET' })
+  return firstErrors.get(socket) ?? Object.assign(new Error('it hung up'), { code: 'ECONNRESET' })
 }
 
 /** Whether nothing arrives for so long. Reads nothing. */
@@ -178,11 +180,11 @@ function readLine(socket: Socket): Promise<Buffer> {
     const read = (chunk: Buffer) => {
       bytes = Buffer.concat([bytes, chunk])
       if (!bytes.includes('\n')) return
-      socket.off('data', read).off('close', fail)
+      socket.off('data', read).off('error', fail).off('close', fail)
       resolve(bytes)
     }
     if (socket.destroyed) fail()
-    else socket.on('data', read).on('close', fail).resume()
+    else socket.on('data', read).on('error', fail).on('close', fail).resume()
   })
 }
 

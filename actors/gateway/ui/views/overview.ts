@@ -61,16 +61,19 @@ export async function overviewView(
 ): Promise<OverviewView> {
   const { context, history } = sources
   const { reads, cluster } = context
-  const ask = () => Promise.all([reads.read(GetMaster), reads.read(GetVersion)])
+  const ask = async () => {
+    const answers = await Promise.all([reads.read(GetMaster), reads.read(GetVersion)])
+    history.masters = [...(answers[0].get_master.masters ?? [])].sort(byText)
+    return answers
+  }
   // A leader that hangs must not keep the last page, which may say that all is well.
-  const [[master, version] = [], alerts] = await Promise.all([
-    context.leader() === undefined ? undefined : withTimeout(ask(), cluster.clock, leaderMs),
-    listAlerts(contents, sources),
-  ])
+  const asked = context.leader() && withTimeout(ask(), cluster.clock, leaderMs)
+  // The alerts need the names of the masters.
+  if (history.masters.length === 0) await asked
+  const [[master, version] = [], alerts] = await Promise.all([asked, listAlerts(contents, sources)])
   if (master === undefined) alerts.unshift(masterAlert('No leading master', 'answers'))
   const { total, allocated, offered } = clusterSums(contents)
   const { elected_time, masters } = master?.get_master ?? {}
-  if (masters !== undefined) history.masters = [...masters].sort(byText)
   return {
     page: 'overview',
     resources: amountsOf(total, allocated, offered),

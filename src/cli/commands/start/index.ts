@@ -1,5 +1,6 @@
 /** `meseta start`: runs a node in the foreground. */
 import { readFileSync } from 'node:fs'
+import { hostname } from 'node:os'
 import { resolve } from 'node:path'
 import { Command, CommanderError } from 'commander'
 import Type, { type Static, type TObject } from 'typebox'
@@ -46,6 +47,8 @@ import { serviceManager } from './systemd.ts'
 
 /** How long `connect` waits for the broker: practically for ever. */
 const retryTimeoutMs = 2 ** 40
+
+const modulesWithoutLog = ['agent', 'gateway', 'proxy']
 
 /** `meseta start MODULE [options of the module]` */
 export const startCommand: CliCommand = command({
@@ -140,7 +143,8 @@ async function serve(
   settings: NodeSettings,
 ): Promise<number> {
   const { cluster, log_level: level, log_format: format } = settings
-  const name = settings.name || defaultNodeName(module.name)
+  const isStored = settings.nats_credentials !== '' || !modulesWithoutLog.includes(module.name)
+  const name = settings.name || defaultNodeName(module.name, hostname(), isStored)
   boundHeap()
   if (!isToken(name))
     throw usage(`--name: may contain only letters, digits, "-" and "_", not ${name}`)
