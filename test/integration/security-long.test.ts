@@ -136,10 +136,13 @@ test('operators, frameworks and a new leader need no more than the permissions o
   endedMaster = name
   process.kill(former, 'SIGTERM')
   await until(() => !isRunning(former), { what: 'the leader to end' })
-  await until(async () => (await as('ops', 'status')).stdout.includes('2 active'), {
-    what: 'another leader',
-    timeoutMs: 60_000,
-  })
+  await until(
+    async () => /: healthy\n.*\nagents +2 active/.test((await as('ops', 'status')).stdout),
+    {
+      what: 'another leader',
+      timeoutMs: 60_000,
+    },
+  )
   const saved = join(directory, 'registry.json')
   assert.is((await as('admin', 'registry', 'save', saved)).code, 0)
   assert.is(JSON.parse(readFileSync(saved, 'utf8')).registry.admitted.length, 2)

@@ -49,6 +49,8 @@ export async function brokerExpiry(options: SocketOptions): Promise<Expiry[]> {
     const { socket } = await attempt.open()
     if (!(socket instanceof TLSSocket)) return []
     const endMs = Math.min(...chainEnds(socket.getPeerCertificate(true)))
+    // An abrupt end would cut off the handshake, which the broker logs as an error.
+    await new Promise((resolve) => socket.on('close', resolve).resume().end())
     return [{ kind: 'broker_certificate', name: `${options.host}:${options.port}`, endMs }]
   } catch {
     return []

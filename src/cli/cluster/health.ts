@@ -39,10 +39,30 @@ export type Work =
   /** `none`: the cluster runs without one. `denied`: the login may not ask it. */
   | { readonly scheduler: 'silent' | 'none' | 'denied' }
 
+/** How long to wait for a scheduler without work if the broker cannot tell that there is none. */
+const guessMs = 1000
+
 /** Services and jobs. Unlike other commands, it does not wait for a scheduler to take over. */
 export async function readWork(
-  { request, subjects }: ClusterClient,
+  client: ClusterClient,
   frameworks: Parameters<typeof expectsScheduler>[0],
+): Promise<Work> {
+  if (expectsScheduler(frameworks)) return askScheduler(client, 'silent')
+  const asked = askScheduler(client, 'none')
+  // Logins with an account of their own never hear that nobody listens: for them, an absent
+  // scheduler is as silent as one that hangs. A call to an agent that does not exist reveals that.
+  const guessed = client.request(client.subjects.agentCall('nobody'), {}, guessMs).then(
+    () => asked,
+    (error: CommandError): Work | Promise<Work> =>
+      error.code === 'TIMEOUT' ? { scheduler: 'none' } : asked,
+  )
+  return Promise.race([asked, guessed])
+}
+
+/** @param ifAbsent what it means if nobody listens */
+async function askScheduler(
+  { request, subjects }: ClusterClient,
+  ifAbsent: 'silent' | 'none',
 ): Promise<Work> {
   const list = <M extends Message>({ name }: M) =>
     readList(
@@ -54,7 +74,6 @@ export async function readWork(
   } catch (error) {
     if (!(error instanceof CommandError)) throw error
     if (error.code === 'DENIED') return { scheduler: 'denied' }
-    const isAbsent = error.code === 'NO_RESPONDERS' && !expectsScheduler(frameworks)
-    return { scheduler: isAbsent ? 'none' : 'silent' }
+    return { scheduler: error.code === 'NO_RESPONDERS' ? ifAbsent : 'silent' }
   }
 }
