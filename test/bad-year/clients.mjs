@@ -12,7 +12,7 @@ import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 const [psql] = process.argv.slice(2)
-const pauseMs = 100
+const pauseMs = 200
 /** A client gives up after this time, and tries again on a new connection. */
 const patienceMs = 5000
 const report = (line) => process.stdout.write(`${line}\n`)
@@ -24,7 +24,7 @@ createServer((_, response) => {
 await Promise.all([write(), browse()])
 
 async function write() {
-  for (let number = 1; ; await sleep(5 * pauseMs)) {
+  for (let number = 1; ; await sleep(2 * pauseMs)) {
     const session = spawn('sh', ['-c', `exec ${psql}`], { stdio: ['pipe', 'pipe', 'ignore'] })
     const patience = setTimeout(() => session.kill('SIGKILL'), patienceMs)
     // The end of its output shows that it has failed.

@@ -10,6 +10,7 @@ export interface Server {
 export class Cluster {
   servers: Host[] = []
   agents: Host[] = []
+  #tokens = { server: '', agent: '' }
   readonly #hosts: Hosts
   readonly #settings: string
 
@@ -31,8 +32,9 @@ export class Cluster {
   async create(servers: number, agents: number): Promise<void> {
     const [first, ...others] = await this.#hosts.add(servers + agents)
     await this.#init(first!)
-    for (const host of others.slice(0, servers - 1)) await this.#join(host, 'server')
-    for (const host of others.slice(servers - 1)) await this.#join(host, 'agent')
+    // All at once, as a tool that provisions hosts would do.
+    const roleOf = (index: number) => (index < servers - 1 ? 'server' : 'agent')
+    await Promise.all(others.map((host, index) => this.#join(host, roleOf(index))))
   }
 
   async leader(): Promise<Host> {
@@ -87,13 +89,15 @@ export class Cluster {
 
   async #init(host: Host, options = ''): Promise<void> {
     await host.write('/etc/meseta/config.toml', this.#settings)
-    await host.run(`meseta init --no-agent ${options}`)
+    const printed = await host.run(`meseta init --no-agent ${options}`)
+    const [server = '', agent = ''] = printed.match(/(?<=^ *meseta join )\S+/gm) ?? []
+    this.#tokens = { server, agent }
     this.servers = [host]
   }
 
   async #join(host: Host, role: 'server' | 'agent', options = ''): Promise<void> {
     await host.write('/etc/meseta/config.toml', this.#settings)
-    const line = (await this.meseta(`join-token create ${role}`)).trim()
+    const line = `meseta join ${this.#tokens[role]} ${this.servers[0]!.address}`
     await host.run(`${line} ${role === 'server' ? '--no-agent' : ''} ${options}`)
     this[`${role}s`].push(host)
   }

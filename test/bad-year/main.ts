@@ -44,7 +44,7 @@ function render({ outages, violations, writes, requests, runs }: Result): string
     row('longest outage', kinds),
     ...rows,
     '',
-    'An outage is the time between two successes. Without faults it is 0.1 s, and 3 s for the job.',
+    'An outage is the time between two successes. Without faults it is 0.2 s, and 3 s for the job.',
     `${writes} writes were acknowledged, ${requests} requests answered and ${runs} runs started.`,
     ...(violations.length === 0 ? ['No write was lost, and no run started twice.'] : violations),
   ].join('\n')

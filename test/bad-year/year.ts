@@ -9,7 +9,7 @@ import { Cluster } from './cluster.ts'
 import { Workloads } from './workloads.ts'
 
 export interface Options {
-  /** Each fault once instead of on every host, and no longer than it takes to recover. */
+  /** Each fault once and no longer than it takes to recover, and never more than three servers. */
   readonly short: boolean
   /** Where a year that fails leaves the journals of its hosts. */
   readonly reports: string
@@ -79,10 +79,7 @@ class Year {
     await this.#workloads.start()
     await this.#recovered()
 
-    await (short ? this.#someFaults() : this.#allFaults())
-    await this.#replaceServer()
-    await this.#growAndShrink()
-    await this.#restore()
+    await (short ? this.#someEvents() : this.#allEvents())
 
     const records = await soon('the records', () => this.#workloads.records())
     return {
@@ -95,20 +92,28 @@ class Year {
     }
   }
 
-  async #someFaults(): Promise<void> {
-    await this.#powerLoss(await this.#leader())
-    await this.#cut(await this.#leader())
-    await this.#clockSteps(await this.#leader())
+  async #someEvents(): Promise<void> {
     await this.#powerLoss(await this.#databaseHost())
+    await this.#cut(await this.#leader())
+    const leader = await this.#leader()
+    await this.#clockSteps(leader)
+    await this.#replace(leader)
+    await this.#restore(1)
   }
 
-  async #allFaults(): Promise<void> {
-    const { servers, agents } = this.#cluster
-    for (const host of [...servers, ...agents]) await this.#powerLoss(host)
-    for (const host of [...servers, ...agents]) await this.#cut(host)
-    for (const host of [...servers, ...agents]) await this.#clockSteps(host)
-    const host = await this.#databaseHost()
-    await this.#event('long cut, agent', host, async () => {
+  async #allEvents(): Promise<void> {
+    const hosts = [...this.#cluster.servers, ...this.#cluster.agents]
+    for (const host of hosts) await this.#powerLoss(host)
+    for (const host of hosts) await this.#cut(host)
+    for (const host of hosts) await this.#clockSteps(host)
+    await this.#longCut(await this.#databaseHost())
+    await this.#replace(await this.#leader())
+    await this.#growAndShrink()
+    await this.#restore(3)
+  }
+
+  #longCut(host: Host): Promise<void> {
+    return this.#event('long cut, agent', host, async () => {
       await host.cut()
       await sleep(longFaultMs)
       await this.#working(['web', 'job'])
@@ -141,8 +146,7 @@ class Year {
     })
   }
 
-  #replaceServer(): Promise<void> {
-    const lost = this.#cluster.servers[0]!
+  #replace(lost: Host): Promise<void> {
     return this.#event('server replaced', lost, async () => {
       await lost.wipe()
       await this.#working()
@@ -165,7 +169,8 @@ class Year {
     })
   }
 
-  #restore(): Promise<void> {
+  /** @param count of the new servers, which have the addresses of old ones */
+  #restore(count: number): Promise<void> {
     return this.#event('all servers lost, restore', undefined, async () => {
       const backup = await this.#cluster.backUp()
       // Runs that the backup does not know must not start again either.
@@ -173,11 +178,12 @@ class Year {
       const { servers } = this.#cluster
       await Promise.all(servers.map((host) => host.wipe()))
       await this.#working(['database', 'web'])
-      for (const host of servers) {
+      const hosts = servers.slice(0, count)
+      for (const host of hosts) {
         await host.powerOn()
         await host.install()
       }
-      await this.#cluster.restore(backup, servers)
+      await this.#cluster.restore(backup, hosts)
     })
   }
 
@@ -247,5 +253,5 @@ class Year {
 const timeoutMs = 180_000
 
 function soon<T>(what: string, condition: () => Promise<T>): Promise<NonNullable<T>> {
-  return until(condition, { what, timeoutMs, intervalMs: 2000 })
+  return until(condition, { what, timeoutMs, intervalMs: 4000 })
 }

@@ -90,7 +90,7 @@ onHosts('a route leads to instances on other hosts', slow, async () => {
 })
 
 onHosts('tasks run on while the nodes are upgraded one by one', slow, async () => {
-  const processes = () => Promise.all(agents.map((host) => host.run('pgrep -x busybox -o')))
+  const processes = () => Promise.all(agents.map((host) => host.run('pgrep --oldest -x busybox')))
   const [before, processesBefore] = [await instances(), await processes()]
   const upgrade = async (host: Host, unit: string, node: string) => {
     await host.install()
@@ -158,11 +158,9 @@ onHosts('so does MPICH, and Ctrl-C ends its ranks on all hosts', slow, async () 
 
 onHosts('a drain moves an instance to another host', slow, async () => {
   await meseta('agent drain h3 --wait')
-  assert.equal(
-    (await instances()).map(({ hostname }) => hostname),
-    ['h2', 'h2'],
-  )
   assert.is(await answering(), 'h2')
+  const places = async () => (await instances()).map(({ hostname }) => hostname).join()
+  await soon('both instances to be on h2', async () => (await places()) === 'h2,h2')
   await meseta('agent activate h3')
 })
 

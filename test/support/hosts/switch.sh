@@ -7,8 +7,10 @@ set -eu
 cgroup=$1
 
 clean_up() {
-  echo 1 >"$cgroup/cgroup.kill"
-  until find "$cgroup" -depth -type d -delete 2>/dev/null; do sleep 0.05; done
+  # Again and again, because the test may still be starting a command.
+  while echo 1 >"$cgroup/cgroup.kill" && ! find "$cgroup" -depth -type d -delete 2>/dev/null; do
+    sleep 0.05
+  done
 }
 
 mkdir "$cgroup"
