@@ -27,9 +27,11 @@ import type { JobDocument, ServiceDocument } from '../../../src/workloads/spec.t
 import { otherDocumentOf } from '../jobs/changes.ts'
 import { jobOf } from '../jobs/workload.ts'
 import { rolesOfName, type WorkloadRoles } from '../roles.ts'
-import { newShadowedClaims, servicesOf } from '../services/routing.ts'
-import { documentOf, revertTarget, ServiceWorkload, servicePrefix } from '../services/workload.ts'
+import { newShadowedClaims } from '../services/routing.ts'
+import { documentOf, revertTarget } from '../services/versions.ts'
+import { ServiceWorkload, servicePrefix } from '../services/workload.ts'
 import type { SchedulerState } from '../state.ts'
+import { foreignHostIn } from './foreign-hosts.ts'
 import { documentsOf } from './names.ts'
 
 /** A login, and what its calls are checked with. */
@@ -87,12 +89,12 @@ export function refusalOfCall(
   const inRoles = namesIn(call).map((name): Permission => ['use_role', roleOf(caller, name)])
   const foreign = refusalOf(guarded, asker, inRoles, state.cx)
   if (foreign !== undefined) return foreign
-  if (isInTeam(caller)) {
-    const taken = foreignHostIn(state, caller, call)
-    if (taken !== undefined) {
-      const action = `route ${taken}, which a service of another role uses`
-      return failure('DENIED', { principal: caller.principal, action })
-    }
+  const taken = isInTeam(caller)
+    ? foreignHostIn(state, call, (name) => mayUse(caller, name))
+    : undefined
+  if (taken !== undefined) {
+    const action = `route ${taken}, which a service of another role uses`
+    return failure('DENIED', { principal: caller.principal, action })
   }
   for (const [subject, needs, present] of needsOfCall(state, caller, call)) {
     for (const [permission, field] of needs) {
@@ -144,28 +146,6 @@ function isInTeam({ acls, principal }: Caller): boolean {
 
 function isOwner(caller: Caller, owner: string | undefined): boolean {
   return owner === caller.principal || isInTeam(caller)
-}
-
-/** A longer path or a more exact host name would take requests away from another role. */
-function foreignHostIn(state: SchedulerState, caller: Caller, call: WorkCall): string | undefined {
-  if (call.type !== 'APPLY_WORK') return undefined
-  const services = servicesOf(state)
-  const theirs = [...services.values()]
-    .filter(({ name }) => !mayUse(caller, name))
-    .flatMap(({ document }) => hostsOf(document))
-  const covers = (pattern: string, host: string) =>
-    pattern === host || (pattern.startsWith('*.') && host.endsWith(pattern.slice(1)))
-  return Object.entries(documentsOf(call).service)
-    .flatMap(([name, document]) => {
-      const before = hostsOf(services.get(name)?.document)
-      return hostsOf(document).filter((host) => !before.includes(host))
-    })
-    .find((host) => theirs.some((pattern) => covers(pattern, host)))
-}
-
-function hostsOf(document: ServiceDocument | undefined): string[] {
-  const { hosts = [], path = '/' } = document?.route ?? {}
-  return hosts.length === 0 && path !== '/' ? ['*'] : hosts.map((host) => host.toLowerCase())
 }
 
 function asked({ acls, principal }: Caller) {
