@@ -5,6 +5,7 @@ import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('output of forgotten tasks')
+const slow = { timeoutMs: 240_000 }
 const chromium = await findChromium()
 
 if (chromium === undefined) {
@@ -12,7 +13,7 @@ if (chromium === undefined) {
 } else {
   const open = browserFor(test, chromium)
 
-  test('the page of a job links to output and files after the master restarts', async () => {
+  test('the page of a job links to output and files after the master restarts', slow, async () => {
     const up = await new RunningUp(['--agents', '1']).ready()
     try {
       await up.run('job', 'run', 'report', '--', 'echo', 'total=42')

@@ -8,7 +8,8 @@ export function reportOf(record: RestoreRecord): string {
   if (phase !== 'done')
     return 'the scheduler waits for the agents, and does not launch or kill yet\n'
   const lines = [`adopted ${counted(adopted, 'running task')}`]
-  if (absent.length > 0) lines.push(`agents that have not returned: ${absent.join(', ')}`)
+  if (absent.length > 0)
+    lines.push(`the tasks of these agents are adopted when they return: ${absent.join(', ')}`)
   if (newer_count === 0) return `${lines.join('\n')}\n`
   const rows = newer.map((task) => [task.task_id, task.hostname, differenceOf(task)])
   return [
