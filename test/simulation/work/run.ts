@@ -197,7 +197,11 @@ class WorkRun {
     const { clock } = this.#cluster
     const endMs = clock.monotonic() + settledMs
     for (let missing = await obstacle(); missing !== false; missing = await obstacle()) {
-      if (clock.monotonic() > endMs) throw new Violation('W4', `not in time: ${what}; ${missing}`)
+      if (clock.monotonic() > endMs) {
+        const lists = serviceNames.map((name) => this.#user.get('GET_INSTANCES', { name }))
+        const instances = JSON.stringify(await Promise.all(lists))
+        throw new Violation('W4', `not in time: ${what}; ${missing}; ${instances}`)
+      }
       await Promise.all([this.#user.pass(lookMs), ...serviceNames.map((name) => this.#look(name))])
     }
   }
