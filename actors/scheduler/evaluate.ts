@@ -13,6 +13,8 @@ import type { Plan, Workload } from './workload.ts'
 
 /** Evaluate at least this often, because somebody may set the clock. */
 const EVALUATION_MS_MAX = 60_000
+/** A kill may get lost unnoticed, which would hold up an update until the next reconciliation. */
+const KILL_AGAIN_MS = 30_000
 /** For one service or job in one evaluation. */
 const STEPS_MAX = 10
 /** Offers arrive within this time after REVIVE. */
@@ -121,9 +123,12 @@ function drainAndKill(
   const drainMs = workload.drainMs?.(task) ?? 0
   task.ending = true
   // The next leader must know the decision that led to it.
-  const kill = () =>
+  const kill = (): void =>
     records.whenWritten(workload.record, () => {
-      if (tasks.has(task_id)) driver.kill(task_id, { agentId: agent_id })
+      if (!tasks.has(task_id)) return
+      driver.kill(task_id, { agentId: agent_id })
+      // If it is unreachable, the SDK repeats the kill when its agent returns.
+      if (task.state !== 'unreachable') cx.after(`end ${task_id}`, KILL_AGAIN_MS, kill)
     })
   if (drainMs === 0) kill()
   else cx.after(`end ${task_id}`, drainMs, kill)
