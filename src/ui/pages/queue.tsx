@@ -36,14 +36,14 @@ const columns: readonly Column<QueueRow>[] = [
     title: 'Reason',
     look: 'remark cell below muted',
     cell: ({ reason, startsBy }) => (
-      <span title={reason}>
+      <div style={{ whiteSpace: 'normal' }}>
+        {reason}
         {startsBy !== undefined && (
           <>
-            at the latest <Until at={startsBy} />:{' '}
+            , at the latest <Until at={startsBy} />
           </>
         )}
-        {reason}
-      </span>
+      </div>
     ),
   },
 ]
