@@ -21,7 +21,10 @@ export const trafficCalls: Handlers<'GET_ROUTES' | 'SHARE_TRAFFIC'> = {
       shadowedClaims(name, document.route, routeHolders(state)),
     )
     const routes = entries(all, (route) => route)
-    answer.listed({ get_routes: { routes, ...(shadowed.length > 0 && { shadowed }) } })
+    const framework_id = state.driver.frameworkId
+    answer.listed({
+      get_routes: { routes, framework_id, ...(shadowed.length > 0 && { shadowed }) },
+    })
   },
 
   SHARE_TRAFFIC(state, { share_traffic: { name, shares } }, answer) {
