@@ -109,12 +109,6 @@ async function enrol(host: Host, text: string, servers: string, options: Joining
   if (present !== undefined) refuseChanges(present, options)
   // The command is repeated. With an agent's token, a server gets a new login for its agent.
   if (present !== undefined && role === 'server') return refuseRemoved(host, addresses, pin)
-  if (file?.agent && !options.agent)
-    throw new CommandError(
-      'CONFLICT',
-      '--no-agent: this host already runs an agent',
-      'Leave the option out. To keep tasks off the host: meseta agent drain',
-    )
   if (role === 'server') await checkServerNeeds(options.port)
 
   const { server, ca, localAddress } = await meetAny(addresses, pin)

@@ -40,7 +40,7 @@ export function runAgent(host: Host, file: HostFile, log: Log): Service {
       try {
         const known = host.list!
         const server = known.servers[turn++ % known.servers.length]!
-        const list = await listOf(server, { ca: file.certificate })
+        const list = await listOf(server, { ca: file.certificate }, { isRepeated: true })
         if (list === undefined || signal.aborted) continue
         waitMs = list.again_ms
         const ids = (each: typeof list) => each.servers.map(({ id }) => id).join()

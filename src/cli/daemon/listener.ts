@@ -28,6 +28,8 @@ export interface Copy {
 const joinBytesMax = 4096
 /** For the handshake, and for the whole request after it. */
 const receiveTimeoutMs = 20_000
+/** Longer than the pause between two questions of a server, or of an agent in a small cluster. */
+const keepAliveMs = 30_000
 const checkJoin = checker('request', JoinRequest)
 const statuses: Readonly<Record<string, number>> = {
   INVALID_MESSAGE: 400,
@@ -53,6 +55,7 @@ export class Listener {
         ...trustOfServer(host),
         ...{ requestCert: true, rejectUnauthorized: false },
         ...{ handshakeTimeout: receiveTimeoutMs, requestTimeout: receiveTimeoutMs },
+        keepAliveTimeout: keepAliveMs,
       },
       (request, response) => void this.#serve(request, response),
     )

@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import type { IncomingMessage } from 'node:http'
-import { request } from 'node:https'
+import { Agent, request } from 'node:https'
 import { type ServerList, serverPaths } from '../../../protocol/servers.ts'
 import { pinOf } from '../../security/servers/join-tokens.ts'
 import type { Address } from '../../security/servers/server.ts'
@@ -23,12 +23,17 @@ export interface Call {
   readonly body?: unknown
   /** For the answer. */
   readonly timeoutMs?: number
+  /** Whether to keep the connection for the next call, which fails if it has broken meanwhile. */
+  readonly isRepeated?: boolean
 }
 
 const connectTimeoutMs = 3000
 const answerTimeoutMs = 10_000
 /** The shared authority is the largest body. */
 const bodyBytesMax = 8 * 1024 * 1024
+
+/** A handshake costs far more than a question. */
+const kept = new Agent({ keepAlive: true, maxFreeSockets: 1 })
 
 export function trustOfServer(host: Host): Trust {
   const read = (name: string) => readFileSync(host.path('server', 'broker', name), 'utf8')
@@ -41,8 +46,13 @@ export async function callServer<T>(server: Address, trust: Trust, call: Call): 
 }
 
 /** Undefined if it does not answer. */
-export function listOf(server: Address, trust: Trust): Promise<ServerList | undefined> {
-  return callServer<ServerList>(server, trust, { path: serverPaths.servers }).catch(() => undefined)
+export function listOf(
+  server: Address,
+  trust: Trust,
+  { isRepeated = false } = {},
+): Promise<ServerList | undefined> {
+  const call = { path: serverPaths.servers, isRepeated }
+  return callServer<ServerList>(server, trust, call).catch(() => undefined)
 }
 
 /**
@@ -80,11 +90,11 @@ function notAServer({ address, port }: Address): CommandError {
 async function exchange(
   server: Address,
   trust: Trust | undefined,
-  { method = 'GET', path, body, timeoutMs = answerTimeoutMs }: Call,
+  { method = 'GET', path, body, timeoutMs = answerTimeoutMs, isRepeated }: Call,
 ): Promise<{ readonly body: unknown; readonly localAddress: string }> {
   const { address, port } = server
   const sent = request({
-    ...{ host: address, port, method, path, agent: false },
+    ...{ host: address, port, method, path, agent: isRepeated ? kept : false },
     ...trust,
     rejectUnauthorized: trust !== undefined,
     // The authority certifies only servers, so any name or balancer may lead to one.
@@ -94,13 +104,14 @@ async function exchange(
     setTimeout(() => sent.destroy(new Error(`no answer within ${ms / 1000} s`)), ms)
   let timer = giveUpAfter(connectTimeoutMs)
   let localAddress = ''
-  sent.once('socket', (socket) =>
+  sent.once('socket', (socket) => {
+    if (!socket.connecting) return
     socket.once('connect', () => {
       localAddress = socket.localAddress ?? ''
       clearTimeout(timer)
       timer = giveUpAfter(timeoutMs)
-    }),
-  )
+    })
+  })
   let response: IncomingMessage
   let answer: unknown
   try {

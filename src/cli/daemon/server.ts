@@ -31,7 +31,7 @@ import {
 import { callServer, listOf, trustOfServer } from './requests.ts'
 import { pauseUnless, type Service, type Waiting, waitingFor } from './service.ts'
 
-const followMs = 2000
+const followMs = 5000
 /** The files are written this often even without a change, which renews the certificate. */
 const rewriteMs = 3_600_000
 const retryMs = 500
@@ -201,7 +201,7 @@ export class RunningServer implements Service, Copy {
     const others = this.shared.servers.filter(({ id }) => id !== this.#server.id)
     await Promise.all(
       others.map(async (other) => {
-        const list = await listOf(other, trust)
+        const list = await listOf(other, trust, { isRepeated: true })
         if (!list || list.version <= this.shared.version || this.#isRemovedIn(list)) return
         const call = { path: serverPaths.authority }
         const fetched = await callServer(other, trust, call).catch(() => undefined)

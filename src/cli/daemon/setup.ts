@@ -82,11 +82,15 @@ export function ownAddress(): string {
 }
 
 /**
- * Whether the host may be set up for the cluster with this pin.
+ * Checks that the host may be set up for the cluster with this pin.
  * @param pin undefined for a new cluster
  * @throws CommandError USAGE, CONFLICT
  */
-export function checkHost(host: Host, pin: string | undefined, options: { yes: boolean }): void {
+export function checkHost(
+  host: Host,
+  pin: string | undefined,
+  options: { readonly yes: boolean; readonly agent: boolean },
+): void {
   socketOf(host)
   // Servers and tasks run as other users. Secret files get a stricter mode of their own.
   process.umask(0o022)
@@ -107,6 +111,12 @@ export function checkHost(host: Host, pin: string | undefined, options: { yes: b
       'CONFLICT',
       `this host is a server of another cluster, ${file.cluster}`,
       `Remove it with "meseta server rm". If that cluster is gone, stop the daemon and delete ${host.path('server')}.`,
+    )
+  if (server === undefined && file?.agent && !options.agent)
+    throw new CommandError(
+      'CONFLICT',
+      '--no-agent: this host already runs an agent',
+      'Leave the option out. To keep tasks off the host: meseta agent drain',
     )
   if (isOfAnother && file.agent)
     confirmed(options, `this host's agent leaves the cluster ${file.cluster} for another one`)
