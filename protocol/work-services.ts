@@ -154,6 +154,8 @@ export const GetRoutes = list('GET_ROUTES', 'The routes of all services, for pro
   get_routes: Type.Object({
     routes: Type.Array(Route),
     shadowed: Type.Optional(Type.Array(ShadowedRoute)),
+    /** Of the scheduler. Its replicas share it, and a restore brings it back. */
+    framework_id: Type.Optional(Type.String()),
   }),
 })
 

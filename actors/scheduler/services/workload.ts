@@ -10,8 +10,6 @@ import { hasStorage, isReady, type Service, type Version, versionOf } from './se
 import type { VolumeBinding } from './storage.ts'
 import { recoverOutcomes } from './versions.ts'
 
-export { documentOf, revertTarget } from './versions.ts'
-
 /** An instance that ran for this long did work, so its failures are counted from 1 again. */
 const PROVEN_MS = 600_000
 /** A new instance without a place after this time does not fit beside the old one. */
