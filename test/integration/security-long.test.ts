@@ -136,13 +136,11 @@ test('operators, frameworks and a new leader need no more than the permissions o
   endedMaster = name
   process.kill(former, 'SIGTERM')
   await until(() => !isRunning(former), { what: 'the leader to end' })
-  await until(
-    async () => /: healthy\n.*\nagents +2 active/.test((await as('ops', 'status')).stdout),
-    {
-      what: 'another leader',
-      timeoutMs: 60_000,
-    },
-  )
+  const status = new RegExp(`: the master ${name} does not answer\n.*\nagents +2 active`)
+  await until(async () => status.test((await as('ops', 'status')).stdout), {
+    what: 'another leader',
+    timeoutMs: 60_000,
+  })
   const saved = join(directory, 'registry.json')
   assert.is((await as('admin', 'registry', 'save', saved)).code, 0)
   assert.is(JSON.parse(readFileSync(saved, 'utf8')).registry.admitted.length, 2)
