@@ -1,8 +1,8 @@
 /** A route with a longer path or a more exact host name would take requests away from another team. */
 import type { WorkCall } from '../../../protocol/work.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
-import type { Service } from '../services/reconciler.ts'
 import { servicesOf } from '../services/routing.ts'
+import type { Service } from '../services/service.ts'
 import { revertTarget } from '../services/versions.ts'
 import type { SchedulerState } from '../state.ts'
 import { documentsOf } from './names.ts'
