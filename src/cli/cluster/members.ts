@@ -82,7 +82,7 @@ export async function addMember(
     if (ids.length > 0 && ids.every(hosts)) {
       refuseOldest(survey, ids)
       const targets = ids.map((log) => logToJoin(membersIn(survey), log, node, beside))
-      return changeAll(ask, targets, 'add', request)
+      return changeAll(ask, survey, targets, 'add', request)
     }
     if (performance.now() >= untilMs) {
       const what = logs === undefined ? 'a log' : logs.filter((log) => !hosts(log)).join(', ')
@@ -116,7 +116,7 @@ export async function removeMember(
   const hasLeft = (log: string) =>
     survey.get(log)?.some(({ replica }) => replica.node === node && replica.status === 'REMOVED')
   const targets = all.filter(({ log, replicas }) => replicas.includes(node) || hasLeft(log))
-  return changeAll(ask, targets, 'remove', request)
+  return changeAll(ask, survey, targets, 'remove', request)
 }
 
 /** Release 0.1.0 does not even name its members, so their log would seem to be absent. */
@@ -164,18 +164,32 @@ function noSuchLog(id: string): CommandError {
   return new CommandError('NOT_FOUND', `no member of a log called ${id} answers`, advice)
 }
 
-/** The logs are independent, so a refusal of one does not interrupt the others. */
+/**
+ * A log with a lease elects a leader, which needs the other logs of its node. So a node enters it last,
+ * and leaves it first.
+ */
 async function changeAll(
   ask: Ask,
+  survey: ReadonlyMap<string, readonly Answer[]>,
   logs: readonly LogMembers[],
   change: 'add' | 'remove',
   request: MemberChange,
 ): Promise<LogMembers[]> {
-  const results = await Promise.allSettled(logs.map((log) => changeOne(ask, log, change, request)))
-  return results.map((result) => {
-    if (result.status === 'rejected') throw result.reason
-    return result.value
-  })
+  const elects = ({ log }: LogMembers) =>
+    survey.get(log)?.some(({ replica }) => replica.holder !== undefined)
+  const groups = [logs.filter(elects), logs.filter((log) => !elects(log))]
+  const changed: LogMembers[] = []
+  for (const group of change === 'add' ? groups.reverse() : groups) {
+    // A refusal of one log does not interrupt the others.
+    const results = await Promise.allSettled(
+      group.map((log) => changeOne(ask, log, change, request)),
+    )
+    for (const result of results) {
+      if (result.status === 'rejected') throw result.reason
+      changed.push(result.value)
+    }
+  }
+  return changed.sort((a, b) => (a.log < b.log ? -1 : 1))
 }
 
 async function changeOne(
