@@ -57,6 +57,17 @@ export function workAnswers(name: string, nowMs: number): Record<string, () => o
     { number: 3, created: now - 600, document: { ...document, cpus: 1 }, outcome },
     { number: 4, created: now - 90, document, author: `${name}ci` },
   ]
+  const waitingRun = {
+    ...{ position: 1, kind: 'job', name: job.name, run: 8, role: '*', owner: `${name}ci` },
+    ...{
+      share: 0.25,
+      weight: 1,
+      waiting: 4,
+      running: 0,
+      submitted: now - 30,
+      reason: `${name}why`,
+    },
+  }
   return {
     GET_SERVICES: () => ({
       get_services: { services: [service, { ...waiting, reason: `${name}fits nowhere` }] },
@@ -71,6 +82,8 @@ export function workAnswers(name: string, nowMs: number): Record<string, () => o
     },
     GET_INSTANCES: () => ({ get_instances: { instances } }),
     GET_ROUTES: () => ({ get_routes: { routes: [route] } }),
+    GET_SCHEDULER: () => ({ get_scheduler: { framework_ids: ['f-1'] } }),
+    GET_QUEUE: () => ({ get_queue: { queue: [waitingRun] } }),
     GET_JOBS: () => ({ get_jobs: { jobs: [job] } }),
     GET_JOB: () => ({ get_job: { job, document, next: [now + 30, now + 90], runs: [run] } }),
   }

@@ -16,7 +16,7 @@ const hostile = `<img src=x onerror=alert(1)>"'&lt;\u202e\u0007 `
 
 const addresses = [
   ...['/', '/tasks', '/agents', '/agents/map', '/frameworks', '/offers', '/roles'],
-  ...['/services', '/services/web', '/jobs', '/jobs/backup'],
+  ...['/services', '/services/web', '/jobs', '/jobs/backup', '/queue'],
   ...['/maintenance', '/events', '/metrics', '/agents/a-1', '/frameworks/f-1'],
   ...['/log', '/actors', '/actors?tab=log', '/services/gone', '/nowhere'],
 ]
