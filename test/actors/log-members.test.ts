@@ -1,5 +1,5 @@
 /** The members of a log change while it runs. */
-import { Positions, PromiseRequest } from '../../protocol/log.ts'
+import { Elect, Positions, PromiseRequest, ProposeMembers } from '../../protocol/log.ts'
 import { pid } from '../../src/runtime/index.ts'
 import {
   append,
@@ -176,6 +176,38 @@ test('a member that slept while all others were replaced catches up from the new
   await c.crash('d')
   await write(c, 'c', 'y')
   assert.equal(await contents(c, 'c'), ['x', 'y'])
+})
+
+test('a change that was chosen without anybody knowing is completed before the next', async () => {
+  const c = await cluster(3)
+  const probe = await c.probe('a')
+  const origin = { id: 'first', replicas: ['a', 'b', 'c'] }
+  const next = { version: 1, replicas: ['a', 'b'], quorum: 2, origin }
+  for (const node of 'bc') {
+    await probe.ask(pid('log', node), ProposeMembers, { version: 0, proposal: 1, next })
+  }
+  // Its vote must survive the loss of its disk.
+  await c.wipe('b')
+  await c.start('b')
+  await c.untilStatus('b', 'VOTING')
+  await c.crash('c')
+  assert.is(await add(c, 'a', 'd'), 'a,b,d')
+})
+
+test('the leader is removed, and another is elected without waiting for its lease', async () => {
+  const c = await cluster(3, { leaseMs: 60_000 })
+  const lead = async (node: string) => {
+    const lease = { holder: node, ms: 60_000 }
+    return (await c.probe(node)).ask(pid('log-writer', node), Elect, { lease })
+  }
+  // A replica that started late waits for leases that it may have forgotten.
+  await c.w.advance(70_000)
+  assert.ok((await lead('a')).ok)
+  assert.is(await changeMembers(c, 'b', 'remove', 'a'), 'b,c')
+  assert.match((await lead('b')).error.message, /is leased to a/)
+  // Its candidate asks again when everything that acted under the lease has ended.
+  assert.match((await lead('a')).error.message, /a is not one of its members/)
+  assert.ok((await lead('b')).ok)
 })
 
 test.run()
