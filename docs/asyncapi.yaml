@@ -6520,6 +6520,8 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Work.ShadowedRoute"
+              framework_id:
+                type: "string"
           next_page_token:
             type: "string"
     workCall.SHARE_TRAFFIC:

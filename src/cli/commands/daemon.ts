@@ -12,7 +12,6 @@ export const daemonCommand = command({
     'Each is a process that is restarted if it dies. SIGTERM and SIGINT stop them in order, and leave tasks running. ' +
     'The unit meseta.service runs this command. It exits with 78 if the host has nothing to run.',
   examples: [['meseta daemon', 'on a host without systemd']],
-  shared: {},
   own: hostDirectorySetting,
   run: ({ options, terminal }) => runDaemon(new Host(options.dir, terminal.env), pinoLog()),
 })

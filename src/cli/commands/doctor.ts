@@ -45,7 +45,6 @@ export const doctorCommand = command({
     ['meseta doctor --nats nats://broker:4222', 'the cluster at another broker'],
   ],
   shared: { ...connectionSettings, ...outputSettings },
-  own: {},
   async run({ options, terminal }) {
     const findings: Finding[] = []
     for await (const finding of examine(options, terminal.env)) {

@@ -57,7 +57,6 @@ const create = command({
     ['meseta join-token create server --ttl 1h', 'for the next server'],
     ['meseta join-token create agent --ttl never', 'for hosts that are created automatically'],
   ],
-  shared: {},
   own: {
     ...hostDirectorySetting,
     ttl: Type.String({
@@ -118,7 +117,6 @@ const revoke = command({
   operands: '<id>',
   summary: 'Revoke a join token. Hosts that have joined with it stay.',
   examples: [['meseta join-token revoke 5f0c2a91', 'by its id, or by the whole token']],
-  shared: {},
   own: hostDirectorySetting,
   async run({ options, operands: [given = ''], terminal }) {
     const whole = parseJoinToken(given)

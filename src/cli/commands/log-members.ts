@@ -1,6 +1,7 @@
 /** `meseta log members`, `add`, `remove` and `replace`. */
 import Type from 'typebox'
 import type { Ask } from '../../framework/asking.ts'
+import { clusterCommand } from '../cluster/cluster-command.ts'
 import { type ClusterClient, withCluster } from '../cluster/connection.ts'
 import {
   addMember,
@@ -41,22 +42,19 @@ interface Row extends LogMembers {
   readonly statuses: Readonly<Record<string, string>>
 }
 
-const members = command({
+const members = clusterCommand({
   name: 'members',
-  section: 'log_members',
   summary: 'Show the members of each log, and which of them vote.',
   examples: [['meseta log members', 'the logs of masters, schedulers and states']],
-  shared: { ...connectionSettings, ...outputSettings, ...watchSettings },
+  shared: { ...outputSettings, ...watchSettings },
   own: logSetting,
-  run: ({ options, terminal }) =>
-    withCluster(options, (client) =>
-      asNode(options, (ask) =>
-        printOrWatch(options, terminal, async () => {
-          const rows = await rowsOf(client, ask)
-          const shown = rows.filter(({ log }) => options.log === '' || log === options.log)
-          return renderListing(overview, shown, options.output, terminal)
-        }),
-      ),
+  run: ({ client, options, terminal }) =>
+    asNode(options, (ask) =>
+      printOrWatch(options, terminal, async () => {
+        const rows = await rowsOf(client, ask)
+        const shown = rows.filter(({ log }) => options.log === '' || log === options.log)
+        return renderListing(overview, shown, options.output, terminal)
+      }),
     ),
 })
 
@@ -101,16 +99,15 @@ const overview: Listing<Row> = {
   ],
 }
 
-const add = command({
+const add = clusterCommand({
   name: 'add',
-  section: 'log_add',
   operands: '<node>',
   summary: 'Add a master, scheduler or state node to its logs.',
   about:
     'Start the node with --join on an empty directory first. It catches up, and then votes. The other members ' +
     'keep running, and need no new settings. If the command is interrupted, run it again.',
   examples: [['meseta log add m2', 'after: meseta start --name m2 master --join']],
-  shared: { ...connectionSettings, ...outputSettings },
+  shared: outputSettings,
   own: {
     ...changeSettings,
     node: Type.String({
@@ -119,39 +116,33 @@ const add = command({
       placeholder: 'NAME',
     }),
   },
-  run: ({ options, operands: [node = ''], terminal }) =>
-    withCluster(options, (client) =>
-      asNode(options, async (ask) => {
-        const request = { ...requestOf(node, options, terminal), beside: options.node }
-        report(await addMember(client, ask, request), options.output, terminal)
-      }),
-    ),
+  run: ({ client, options, operands: [node = ''], terminal }) =>
+    asNode(options, async (ask) => {
+      const request = { ...requestOf(node, options, terminal), beside: options.node }
+      report(await addMember(client, ask, request), options.output, terminal)
+    }),
 })
 
-const remove = command({
+const remove = clusterCommand({
   name: 'remove',
-  section: 'log_remove',
   operands: '<node>',
   summary: 'Remove a node from its logs. It may be the leader, or dead.',
   about:
     'Its replicas never vote again, even after a restart. Stop the node afterwards. The command is refused if ' +
     'the other members would not have a quorum.',
   examples: [['meseta log remove m3', 'from all logs of which it is a member']],
-  shared: { ...connectionSettings, ...outputSettings },
+  shared: outputSettings,
   own: changeSettings,
-  run: ({ options, operands: [node = ''], terminal }) =>
-    withCluster(options, (client) =>
-      asNode(options, async (ask) => {
-        const logs = await removeMember(client, ask, requestOf(node, options, terminal))
-        if (logs.length === 0) throw notAMember(node, options.log)
-        report(logs, options.output, terminal)
-      }),
-    ),
+  run: ({ client, options, operands: [node = ''], terminal }) =>
+    asNode(options, async (ask) => {
+      const logs = await removeMember(client, ask, requestOf(node, options, terminal))
+      if (logs.length === 0) throw notAMember(node, options.log)
+      report(logs, options.output, terminal)
+    }),
 })
 
 const replace = command({
   name: 'replace',
-  section: 'log_replace',
   operands: '<old> <new>',
   summary: 'Add a node to the logs of another, then remove that one.',
   about: 'Start the new node with --join on an empty directory first. The old one may be dead.',

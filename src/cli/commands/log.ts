@@ -12,12 +12,13 @@ import {
 } from '../../../protocol/log.ts'
 import type { Ask } from '../../framework/asking.ts'
 import { pid } from '../../runtime/index.ts'
-import { type ClusterClient, withCluster } from '../cluster/connection.ts'
+import { clusterCommand } from '../cluster/cluster-command.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
 import { asNode } from '../cluster/nodes.ts'
 import { type Replica, replicasOf, requireOneLog } from '../cluster/replicas.ts'
 import { CommandError } from '../errors.ts'
-import { command, noun } from '../options/command.ts'
-import { connectionSettings, outputSettings, watchSettings } from '../options/shared-settings.ts'
+import { noun } from '../options/command.ts'
+import { outputSettings, watchSettings } from '../options/shared-settings.ts'
 import { type Listing, printOrWatch, renderJson, renderListing } from '../output/listing.ts'
 import { memberCommands } from './log-members.ts'
 
@@ -40,9 +41,8 @@ const nodeSetting = {
 /** Completing a log before it is read or written may take a while. */
 const completeMs = 60_000
 
-const status = command({
+const status = clusterCommand({
   name: 'status',
-  section: 'log_status',
   summary: 'Show the status, positions and lease of each replica.',
   about:
     'A replica that is not VOTING takes part in no decision: RECOVERING ones catch up first, RETURNING ones wait\n' +
@@ -51,16 +51,14 @@ const status = command({
     ['meseta log status', 'the log of the masters'],
     ['meseta log status --watch', 'refreshed every two seconds'],
   ],
-  shared: { ...connectionSettings, ...outputSettings, ...watchSettings },
+  shared: { ...outputSettings, ...watchSettings },
   own: { ...logSetting },
-  run: ({ options, terminal }) =>
-    withCluster(options, (client) =>
-      asNode(options, (ask) =>
-        printOrWatch(options, terminal, async () => {
-          const replicas = await replicasOf(client, ask, options.log, { others: true })
-          return renderListing(listing, replicas, options.output, terminal)
-        }),
-      ),
+  run: ({ client, options, terminal }) =>
+    asNode(options, (ask) =>
+      printOrWatch(options, terminal, async () => {
+        const replicas = await replicasOf(client, ask, options.log, { others: true })
+        return renderListing(listing, replicas, options.output, terminal)
+      }),
     ),
 })
 
@@ -83,15 +81,14 @@ function number(value: number | undefined): string {
   return value === undefined ? '-' : String(value)
 }
 
-const read = command({
+const read = clusterCommand({
   name: 'read',
-  section: 'log_read',
   summary: 'Show entries of a log, by default the last ones.',
   examples: [
     ['meseta log read', 'the last 20 entries'],
     ['meseta log read --from 0 --limit 100 -o json', 'from a position on, as JSON'],
   ],
-  shared: { ...connectionSettings, ...outputSettings },
+  shared: outputSettings,
   own: {
     ...logSetting,
     ...nodeSetting,
@@ -106,27 +103,25 @@ const read = command({
       maximum: 100_000,
     }),
   },
-  run: ({ options, terminal }) =>
-    withCluster(options, (client) =>
-      asNode(options, async (ask) => {
-        const { log, from, limit } = options
-        const node = options.node || (await voterOf(client, ask, log))
-        const replica = pid(log, node)
-        const { to: last } = await ask(replica, CatchUp, {}, completeMs)
-        const { begin } = await ask(replica, Positions, {})
-        const first = Math.max(begin, from < 0 ? last - limit + 1 : from)
-        const end = Math.min(last, first + limit - 1)
-        const entries: Entry[] = []
-        for (let next = first; next <= end; ) {
-          const part = await ask(replica, Read, { from: next, to: end })
-          for (const { position, data } of part.entries) {
-            entries.push({ position, bytes: data.length, ...contentOf(data) })
-          }
-          next = part.next
+  run: ({ client, options, terminal }) =>
+    asNode(options, async (ask) => {
+      const { log, from, limit } = options
+      const node = options.node || (await voterOf(client, ask, log))
+      const replica = pid(log, node)
+      const { to: last } = await ask(replica, CatchUp, {}, completeMs)
+      const { begin } = await ask(replica, Positions, {})
+      const first = Math.max(begin, from < 0 ? last - limit + 1 : from)
+      const end = Math.min(last, first + limit - 1)
+      const entries: Entry[] = []
+      for (let next = first; next <= end; ) {
+        const part = await ask(replica, Read, { from: next, to: end })
+        for (const { position, data } of part.entries) {
+          entries.push({ position, bytes: data.length, ...contentOf(data) })
         }
-        terminal.out(renderListing(entryListing, entries, options.output, terminal))
-      }),
-    ),
+        next = part.next
+      }
+      terminal.out(renderListing(entryListing, entries, options.output, terminal))
+    }),
 })
 
 interface Entry {
@@ -193,41 +188,37 @@ async function voterOf(client: ClusterClient, ask: Ask, log: string): Promise<st
   )
 }
 
-const append = command({
+const append = clusterCommand({
   name: 'append',
-  section: 'log_append',
   operands: '<text>',
   summary: 'Append an entry to a log, and print its position.',
   about:
     'This command becomes the writer of the log, and the next append of the previous writer fails. It is refused if ' +
     'the writer holds a lease, as in the log of the masters.',
   examples: [['meseta log append --log journal hello', 'in a log of your own']],
-  shared: { ...connectionSettings, ...outputSettings },
+  shared: outputSettings,
   own: { ...logSetting, ...nodeSetting },
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, (client) =>
-      asNode(options, async (ask) => {
-        const { log } = options
-        const node = options.node || (await voterOf(client, ask, log))
-        const writer = pid(`${log}-writer`, node)
-        const { epoch } = await ask(writer, Elect, {}, completeMs)
-        const data = new TextEncoder().encode(operands[0])
-        const { position } = await ask(writer, Append, { epoch, data }, completeMs)
-        await ask(writer, Resign, { epoch })
-        terminal.out(options.output === 'json' ? renderJson({ position, epoch }) : `${position}\n`)
-      }),
-    ),
+  run: ({ client, options, operands, terminal }) =>
+    asNode(options, async (ask) => {
+      const { log } = options
+      const node = options.node || (await voterOf(client, ask, log))
+      const writer = pid(`${log}-writer`, node)
+      const { epoch } = await ask(writer, Elect, {}, completeMs)
+      const data = new TextEncoder().encode(operands[0])
+      const { position } = await ask(writer, Append, { epoch, data }, completeMs)
+      await ask(writer, Resign, { epoch })
+      terminal.out(options.output === 'json' ? renderJson({ position, epoch }) : `${position}\n`)
+    }),
 })
 
-const init = command({
+const init = clusterCommand({
   name: 'init',
-  section: 'log_init',
   summary: 'Initialize a new log without automatic initialization.',
   about:
     'Makes every EMPTY replica vote with an empty log. Use it only for a new log, never for a replica that ' +
     'lost its disk, because committed entries could be lost. All replicas must be up and EMPTY.',
   examples: [['meseta log init', 'the log of the masters, started with --no-log-auto-initialize']],
-  shared: { ...connectionSettings, ...outputSettings },
+  shared: outputSettings,
   own: {
     ...logSetting,
     replicas: Type.Integer({
@@ -236,25 +227,23 @@ const init = command({
       minimum: 1,
     }),
   },
-  run: ({ options, terminal }) =>
-    withCluster(options, (client) =>
-      asNode(options, async (ask) => {
-        const { log } = options
-        const found = await replicasOf(client, ask, log)
-        const others = found.filter(({ status }) => status !== 'EMPTY')
-        if (others.length > 0 || found.length !== options.replicas) {
-          const seen = found.map(stateText).join(', ')
-          throw new CommandError(
-            'LOG_NOT_NEW',
-            `the log ${log} was not initialized: it needs ${options.replicas} EMPTY replicas, but ${seen}`,
-            'Start all replicas on empty directories, and set --replicas to their number.',
-          )
-        }
-        const nodes = found.map(({ node }) => node)
-        for (const node of nodes) await ask(pid(log, node), Initialize, {})
-        terminal.out(`${nodes.join(', ')}: VOTING\n`)
-      }),
-    ),
+  run: ({ client, options, terminal }) =>
+    asNode(options, async (ask) => {
+      const { log } = options
+      const found = await replicasOf(client, ask, log)
+      const others = found.filter(({ status }) => status !== 'EMPTY')
+      if (others.length > 0 || found.length !== options.replicas) {
+        const seen = found.map(stateText).join(', ')
+        throw new CommandError(
+          'LOG_NOT_NEW',
+          `the log ${log} was not initialized: it needs ${options.replicas} EMPTY replicas, but ${seen}`,
+          'Start all replicas on empty directories, and set --replicas to their number.',
+        )
+      }
+      const nodes = found.map(({ node }) => node)
+      for (const node of nodes) await ask(pid(log, node), Initialize, {})
+      terminal.out(`${nodes.join(', ')}: VOTING\n`)
+    }),
 })
 
 export const logCommand = noun(

@@ -10,20 +10,19 @@ import {
 } from '../../registry/backup.ts'
 import { isBackup } from '../backup/file.ts'
 import { leadingNode, restoreRegistry } from '../backup/registry.ts'
-import { withCluster } from '../cluster/connection.ts'
+import { clusterCommand } from '../cluster/cluster-command.ts'
 import { asNode } from '../cluster/nodes.ts'
 import { CommandError, codeOf, usage } from '../errors.ts'
 import { command, noun } from '../options/command.ts'
-import { connectionSettings, outputSettings } from '../options/shared-settings.ts'
+import { outputSettings } from '../options/shared-settings.ts'
 import { renderFacts, renderJson } from '../output/listing.ts'
 import { timestamp } from '../output/times.ts'
 
 const withoutLeader =
   'One master has it, too: add --node NAME. To see who is left: meseta log status'
 
-const save = command({
+const save = clusterCommand({
   name: 'save',
-  section: 'registry_save',
   operands: '<file>',
   summary: 'Save the registry of the masters to a file.',
   about:
@@ -36,7 +35,6 @@ const save = command({
       'the copy of m2, after the other masters were lost',
     ],
   ],
-  shared: { ...connectionSettings },
   own: {
     node: Type.String({
       description: 'read only the copy of this master (default: the committed registry)',
@@ -44,29 +42,26 @@ const save = command({
       placeholder: 'NAME',
     }),
   },
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const [file = ''] = operands
-      const node = options.node || (await leadingNode(client, withoutLeader))
-      const source = { cluster: options.cluster, node, alone: options.node !== '' }
-      const backup = await asNode(options, (ask) => readRegistry(ask, source, new Date()))
-      if (file === '-') return terminal.out(backupText(backup))
-      // An interrupted backup leaves the previous one intact.
-      const unfinished = `${file}.${process.pid}`
-      writeFileSync(unfinished, backupText(backup), { mode: 0o600 })
-      renameSync(unfinished, file)
-      terminal.out(`saved to ${file}: ${summaryOf(backup)}\n`)
-    }),
+  async run({ client, options, operands, terminal }) {
+    const [file = ''] = operands
+    const node = options.node || (await leadingNode(client, withoutLeader))
+    const source = { cluster: options.cluster, node, alone: options.node !== '' }
+    const backup = await asNode(options, (ask) => readRegistry(ask, source, new Date()))
+    if (file === '-') return terminal.out(backupText(backup))
+    // An interrupted backup leaves the previous one intact.
+    const unfinished = `${file}.${process.pid}`
+    writeFileSync(unfinished, backupText(backup), { mode: 0o600 })
+    renameSync(unfinished, file)
+    terminal.out(`saved to ${file}: ${summaryOf(backup)}\n`)
+  },
 })
 
 const show = command({
   name: 'show',
-  section: 'registry_show',
   operands: '<file>',
   summary: 'Show the contents of a saved registry.',
   examples: [['meseta registry show registry.json', 'a few lines']],
   shared: { ...outputSettings },
-  own: {},
   async run({ options, operands, terminal }) {
     const backup = readBackup(operands[0]!)
     if (options.output === 'json') return terminal.out(renderJson(backup))
@@ -94,16 +89,14 @@ const show = command({
   },
 })
 
-const restore = command({
+const restore = clusterCommand({
   name: 'restore',
-  section: 'registry_restore',
   operands: '<file>',
   summary: 'Restore a saved registry into new masters.',
   about:
     'Agents that have registered in the meantime keep their state. The leader restarts with the restored registry; tasks ' +
     'keep running.',
   examples: [['meseta registry restore registry.json', 'once the new masters have a leader']],
-  shared: { ...connectionSettings },
   own: {
     force: Type.Boolean({
       description:
@@ -111,18 +104,17 @@ const restore = command({
       default: false,
     }),
   },
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const backup = readBackup(operands[0]!)
-      try {
-        await asNode(options, (ask) => restoreRegistry(client, ask, backup.registry, options.force))
-      } catch (error) {
-        if (codeOf(error) !== 'CONFLICT') throw error
-        const next = 'Use --force to replace it with the contents of the file.'
-        throw new CommandError('CONFLICT', (error as Error).message, next)
-      }
-      terminal.out(`restored: ${summaryOf(backup)}\n`)
-    }),
+  async run({ client, options, operands, terminal }) {
+    const backup = readBackup(operands[0]!)
+    try {
+      await asNode(options, (ask) => restoreRegistry(client, ask, backup.registry, options.force))
+    } catch (error) {
+      if (codeOf(error) !== 'CONFLICT') throw error
+      const next = 'Use --force to replace it with the contents of the file.'
+      throw new CommandError('CONFLICT', (error as Error).message, next)
+    }
+    terminal.out(`restored: ${summaryOf(backup)}\n`)
+  },
 })
 
 /** @throws CommandError USAGE that says where the file is wrong */

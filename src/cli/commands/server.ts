@@ -21,7 +21,6 @@ const answerTimeoutMs = 3000
 
 const ls = command({
   name: 'ls',
-  section: 'server_ls',
   summary: 'List the servers and their health.',
   about:
     'Run it on any server. A server is ready, joining (a replica does not vote yet), degraded (a part does not answer) or down.',
@@ -69,7 +68,6 @@ const listing: Listing<Row> = {
 
 const rm = command({
   name: 'rm',
-  section: 'server_rm',
   operands: '<name>',
   summary: 'Remove a server, running or lost, and revoke its logins.',
   about:

@@ -25,7 +25,6 @@ export const statusCommand = command({
     ['meseta status -o json', 'as JSON'],
   ],
   shared: { ...connectionSettings, ...outputSettings, ...watchSettings },
-  own: {},
   async run({ options, terminal }) {
     // Not `withCluster`, which would end if the broker does not let this login ask the scheduler.
     const client = await connectCluster(options)

@@ -100,7 +100,6 @@ function retrying(ask: Ask): Ask {
 
 const get = command({
   name: 'get',
-  section: 'store_get',
   operands: '<name>',
   summary: 'Print the value of a variable.',
   about: 'Exits with 3 if there is no such variable.',
@@ -125,7 +124,6 @@ const get = command({
 
 const set = command({
   name: 'set',
-  section: 'store_set',
   operands: '<name> <value>',
   summary: 'Set a variable and print its new version. "@FILE" uses the contents of a file.',
   about:
@@ -156,7 +154,6 @@ const set = command({
 
 const rm = command({
   name: 'rm',
-  section: 'store_rm',
   operands: '<name>',
   summary: 'Remove a variable.',
   about: 'Exits with 3 if there is no such variable.',
@@ -202,7 +199,6 @@ async function change(
 
 const ls = command({
   name: 'ls',
-  section: 'store_ls',
   operands: '[prefix]',
   summary: 'List the variables.',
   examples: [['meseta store ls web/', 'only names with this prefix']],

@@ -10,7 +10,6 @@ import { command } from '../../options/command.ts'
 
 export const canCommand = command({
   name: 'can',
-  section: 'security_can',
   operands: '<principal> <action> [object]',
   summary: 'Show whether an ACL file allows an action, and by which rule.',
   about:
@@ -20,7 +19,6 @@ export const canCommand = command({
     ['meseta security can shop run_tasks root --acls acls.json', 'may shop run tasks as root?'],
     ['meseta security can ops drain_agents --acls acls.json', 'may ops drain agents?'],
   ],
-  shared: {},
   own: {
     acls: Type.String({
       description: 'the file that masters use as --acls',

@@ -23,7 +23,6 @@ const roleTable = roleNames.map((role) => `  ${role.padEnd(10)} ${roles[role].ab
 
 const issue = command({
   name: 'issue',
-  section: 'security_issue',
   operands: '<role> <name>',
   summary:
     'Issue credentials for a node, a framework or a person. No change on the brokers is needed.',
@@ -33,7 +32,6 @@ const issue = command({
     ['meseta security issue agent host7 --join', 'a token for "meseta join" on host7'],
     ['meseta security issue framework shop --ttl 90d', 'valid for 90 days'],
   ],
-  shared: {},
   own: {
     ...directorySetting,
     ttl: Type.String({
@@ -106,7 +104,6 @@ function roleOf(text: string): Role {
 
 const revoke = command({
   name: 'revoke',
-  section: 'security_revoke',
   operands: '<name>',
   summary: 'Revoke all credentials of a name.',
   examples: [['meseta security revoke host7 --yes', 'host7 was stolen']],
@@ -156,7 +153,6 @@ async function findingsOf(place: Place): Promise<Finding[]> {
 
 const status = command({
   name: 'status',
-  section: 'security_status',
   summary: 'Check that every broker has applied the last revocation, renewal or other change.',
   about: 'Logs in to each broker. Exits with 1 if one has not applied it, or does not answer.',
   examples: [['meseta security status', 'after a reload of the brokers']],
@@ -178,12 +174,10 @@ const status = command({
 
 const renew = command({
   name: 'renew',
-  section: 'security_renew',
   summary: 'Renew the certificates of the authority and the brokers.',
   about:
     'The keys stay the same, so all credentials stay valid and the cluster keeps running. Needs the program openssl.',
   examples: [['meseta security renew', 'when "meseta doctor" says that it is due']],
-  shared: {},
   own: { ...directorySetting },
   async run({ options, terminal }) {
     const place = placeOf(options.dir, terminal)
@@ -201,7 +195,6 @@ const renew = command({
 
 const rotate = command({
   name: 'rotate',
-  section: 'security_rotate',
   operands: '<role...>',
   summary: 'Replace the signing keys of roles and all their credentials.',
   about:
@@ -235,7 +228,6 @@ const rotate = command({
 
 const ls = command({
   name: 'ls',
-  section: 'security_ls',
   summary: 'List the issued credentials.',
   examples: [['meseta security ls', 'names, roles and expiry dates']],
   shared: { ...outputSettings },

@@ -19,7 +19,6 @@ const defaultMaster = 'master'
 
 export const initCommand = command({
   name: 'init',
-  section: 'security_init',
   summary: 'Create the authority of a cluster and the configuration of its brokers.',
   about:
     'Clients then need credentials, and the brokers speak TLS. Each broker gets a directory with its nats.conf. ' +

@@ -16,7 +16,6 @@ const defaultFile = 'meseta-security/http.json'
 
 export const tokenCommand = command({
   name: 'token',
-  section: 'security_token',
   operands: '<name>',
   summary: 'Create a token for the HTTP APIs and the web pages.',
   about:
@@ -27,7 +26,6 @@ export const tokenCommand = command({
     ['meseta security token screen --read-only', 'with read-only access'],
     ['meseta security token ops --revoke', 'remove the token of ops'],
   ],
-  shared: {},
   own: {
     ...directorySetting,
     file: Type.String({

@@ -18,7 +18,6 @@ interface Entry extends WorkVersion {
 
 export const history = clusterCommand({
   name: 'history',
-  section: 'service_history',
   operands: '<name>',
   summary: 'List the versions of a service, how they ended, and their differences.',
   examples: [['meseta service history web', 'then: meseta service revert web 3']],

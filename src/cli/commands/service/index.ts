@@ -37,7 +37,6 @@ const shared = { ...connectionSettings, ...roleSetting, ...outputSettings }
 
 const run = command({
   name: 'run',
-  section: 'service_run',
   operands: '<name> <command...>',
   passThrough: 'name',
   summary: 'Run a command as a service that is kept running.',
@@ -109,11 +108,9 @@ const run = command({
 
 const ls = command({
   name: 'ls',
-  section: 'service_ls',
   summary: 'List the services.',
   examples: [['meseta service ls --watch', 'refreshed every two seconds']],
   shared: { ...shared, ...watchSettings },
-  own: {},
   run: ({ options, terminal }) =>
     withCluster(options, (client) =>
       printOrWatch(options, terminal, async () => {
@@ -125,12 +122,10 @@ const ls = command({
 
 const scale = command({
   name: 'scale',
-  section: 'service_scale',
   operands: '<name> <count>',
   summary: 'Set the number of instances of a service.',
   examples: [['meseta service scale web 5', 'five instances']],
   shared: { ...connectionSettings, ...roleSetting },
-  own: {},
   run: ({ options, operands: [given = '', text = ''], terminal }) => {
     const count = Number(text)
     if (!/^\d+$/.test(text) || count > 10_000) {
@@ -147,7 +142,6 @@ const scale = command({
 
 const rm = clusterCommand({
   name: 'rm',
-  section: 'service_rm',
   operands: '<name>',
   summary: 'Remove a service and end its instances.',
   examples: [['meseta service rm web', 'its persistent volumes are kept']],
@@ -163,7 +157,6 @@ const rm = clusterCommand({
 
 const importing = command({
   name: 'import',
-  section: 'service_import',
   operands: '<files...>',
   summary: 'Convert Marathon apps and Chronos jobs to documents.',
   about:
@@ -173,7 +166,6 @@ const importing = command({
     ['curl -s marathon:8080/v2/apps | meseta service import -', 'from standard input'],
   ],
   shared: outputSettings,
-  own: {},
   async run({ options, operands, terminal }) {
     const all = operands.flatMap((path) => importDocuments(contentOf(path)))
     if (all.length === 0) {

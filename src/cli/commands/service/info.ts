@@ -26,7 +26,6 @@ import { lastOutput } from '../../workloads/sandboxes.ts'
 
 export const info = clusterCommand({
   name: 'info',
-  section: 'service_info',
   operands: '<name>',
   summary: 'Show one service, its instances and its recent failures.',
   examples: [['meseta service info web', 'including the reasons why instances do not start']],

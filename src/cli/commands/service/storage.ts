@@ -2,6 +2,7 @@
 import { DestroyVolumes, GetHealth, UnreserveResources } from '../../../../protocol/operator.ts'
 import { ForgetStorage, GetStorage, homeLabel, type WorkHome } from '../../../../protocol/work.ts'
 import { agentsOf } from '../../cluster/agents.ts'
+import { clusterCommand } from '../../cluster/cluster-command.ts'
 import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
 import { agentIdOf, partOf, reservationsOf, volumesOf } from '../../cluster/reserved.ts'
 import { codeOf, usage } from '../../errors.ts'
@@ -12,24 +13,20 @@ import { type Listing, renderListing } from '../../output/listing.ts'
 import type { Terminal } from '../../output/terminal.ts'
 import { callScheduler, roleSetting } from '../../workloads/client.ts'
 
-export const storage = command({
+export const storage = clusterCommand({
   name: 'storage',
-  section: 'service_storage',
   operands: '<name>',
   summary: "Show the location of a service's data, even if the service was removed.",
   examples: [['meseta service storage db', 'hosts and volumes of each instance']],
-  shared: { ...connectionSettings, ...roleSetting, ...outputSettings },
-  own: {},
-  run: ({ options, operands: [name = ''], terminal }) =>
-    withCluster(options, async (client) => {
-      const { get_storage } = await callScheduler(client, GetStorage, { get_storage: { name } })
-      terminal.out(renderListing(listing, get_storage.homes, options.output, terminal))
-    }),
+  shared: { ...roleSetting, ...outputSettings },
+  async run({ client, options, operands: [name = ''], terminal }) {
+    const { get_storage } = await callScheduler(client, GetStorage, { get_storage: { name } })
+    terminal.out(renderListing(listing, get_storage.homes, options.output, terminal))
+  },
 })
 
 export const wipe = command({
   name: 'wipe',
-  section: 'service_wipe',
   operands: '<name> [index]',
   summary: 'Delete the data of a service, or of one instance.',
   about:

@@ -2,16 +2,16 @@
 import type { Route } from '../../../../protocol/routes.ts'
 import { GetRoutes, ShareTraffic } from '../../../../protocol/work.ts'
 import { percent } from '../../../workloads/fields.ts'
+import { viewCommand } from '../../cluster/cluster-command.ts'
 import { withCluster } from '../../cluster/connection.ts'
 import { usage } from '../../errors.ts'
 import { command } from '../../options/command.ts'
-import { connectionSettings, outputSettings, watchSettings } from '../../options/shared-settings.ts'
-import { type Listing, printOrWatch, renderListing } from '../../output/listing.ts'
+import { connectionSettings } from '../../options/shared-settings.ts'
+import { type Listing, renderListing } from '../../output/listing.ts'
 import { callScheduler, roleSetting } from '../../workloads/client.ts'
 
-export const routes = command({
+export const routes = viewCommand({
   name: 'routes',
-  section: 'service_routes',
   summary: 'List the routes of services, and the traffic of each version.',
   about:
     'With -o json, prints the routing table of the proxies: every instance with its address, port and share in percent.',
@@ -19,29 +19,23 @@ export const routes = command({
     ['meseta service routes', 'all services with a route'],
     ['meseta service routes -o json', 'for a custom proxy'],
   ],
-  shared: { ...connectionSettings, ...outputSettings, ...watchSettings },
-  own: {},
-  run: ({ options, terminal }) =>
-    withCluster(options, (client) =>
-      printOrWatch(options, terminal, async () => {
-        const { get_routes } = await callScheduler(client, GetRoutes, {})
-        const { routes, shadowed = [] } = get_routes
-        const lines = shadowed.map(
-          ({ service, at, by }) =>
-            `warning: ${service} gets no traffic at ${at}: it is shadowed by ${by}`,
-        )
-        const table = renderListing(listing, routes, options.output, terminal)
-        if (['table', 'wide'].includes(options.output))
-          return table + lines.map((line) => `${line}\n`).join('')
-        for (const line of lines) terminal.note(line)
-        return table
-      }),
-    ),
+  async render({ client, options, terminal }) {
+    const { get_routes } = await callScheduler(client, GetRoutes, {})
+    const { routes, shadowed = [] } = get_routes
+    const lines = shadowed.map(
+      ({ service, at, by }) =>
+        `warning: ${service} gets no traffic at ${at}: it is shadowed by ${by}`,
+    )
+    const table = renderListing(listing, routes, options.output, terminal)
+    if (['table', 'wide'].includes(options.output))
+      return table + lines.map((line) => `${line}\n`).join('')
+    for (const line of lines) terminal.note(line)
+    return table
+  },
 })
 
 export const traffic = command({
   name: 'traffic',
-  section: 'service_traffic',
   operands: '<name> [shares...]',
   summary: "Divide a service's traffic among its versions.",
   about:
@@ -52,7 +46,6 @@ export const traffic = command({
     ['meseta service traffic web', 'evenly over all instances again'],
   ],
   shared: { ...connectionSettings, ...roleSetting },
-  own: {},
   run: ({ options, operands: [name = '', ...texts], terminal }) => {
     const shares = Object.fromEntries(texts.map(shareIn))
     return withCluster(options, async (client) => {

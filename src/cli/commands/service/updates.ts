@@ -33,7 +33,6 @@ import { describeService } from './info.ts'
 
 export const update = command({
   name: 'update',
-  section: 'service_update',
   operands: '<file>',
   summary: 'Update services from a document and wait for the result.',
   about: 'Like "apply", but waits until the update is complete, and exits with 1 if it fails.',
@@ -151,7 +150,6 @@ async function checkRoom(client: ClusterClient, name: string, document: object) 
 
 export const promote = clusterCommand({
   name: 'promote',
-  section: 'service_promote',
   operands: '<name>',
   summary: 'Approve the canaries and continue the update.',
   examples: [['meseta service promote web', 'all instances are updated']],
@@ -166,7 +164,6 @@ export const promote = clusterCommand({
 
 export const revert = clusterCommand({
   name: 'revert',
-  section: 'service_revert',
   operands: '<name> [version]',
   summary: 'Return to an earlier version: the last one that worked, or the given one.',
   about: 'Restores the whole document of that version. "service history" lists the versions.',
@@ -204,7 +201,6 @@ export const revert = clusterCommand({
 
 export const restart = clusterCommand({
   name: 'restart',
-  section: 'service_restart',
   operands: '<name>',
   summary: 'Replace all instances step by step, and wait for the result.',
   about:
@@ -224,7 +220,6 @@ export const restart = clusterCommand({
 
 export const rebalance = clusterCommand({
   name: 'rebalance',
-  section: 'service_rebalance',
   operands: '<name>',
   summary: 'Spread the instances evenly over the hosts, and wait for the result.',
   about:

@@ -3,25 +3,22 @@ import Type from 'typebox'
 import { isTerminal } from '../../../../protocol/v1/status.ts'
 import type { Task } from '../../../../protocol/v1/task.ts'
 import { offsetOfLast } from '../../../client/sandbox-file.ts'
-import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
+import { clusterCommand } from '../../cluster/cluster-command.ts'
+import type { ClusterClient } from '../../cluster/connection.ts'
 import { inputOf, typeInto, windowInfo } from '../../cluster/exec.ts'
 import { followCall, followFile, sandboxPath } from '../../cluster/sandbox.ts'
 import { containerOf, currentTask, findRunningTask } from '../../cluster/tasks.ts'
 import { exitCodes } from '../../errors.ts'
-import { command } from '../../options/command.ts'
-import { connectionSettings } from '../../options/shared-settings.ts'
 import type { Terminal } from '../../output/terminal.ts'
 import { exitStatusOf } from '../run/exit-status.ts'
 
-export const attachCommand = command({
+export const attachCommand = clusterCommand({
   name: 'attach',
-  section: 'task_attach',
   operands: '<id>',
   summary: "Connect to the input and output of a task's command.",
   about:
     'The task must have been started with open input. Exits with the exit code of the task. To detach, press Ctrl-P Ctrl-Q, or Ctrl-C if the task has no terminal.',
   examples: [['meseta task attach shell-3', 'join a running shell']],
-  shared: connectionSettings,
   own: {
     tail: Type.Integer({
       description: 'number of earlier lines to show first',
@@ -30,22 +27,21 @@ export const attachCommand = command({
       placeholder: 'LINES',
     }),
   },
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const task = await findRunningTask(client, operands[0]!)
-      const target = { client, agentId: task.agent_id.value }
-      const write = inputOf({ ...target, containerId: containerOf(task) })
-      const hasTerminal = task.container?.tty_info !== undefined
-      if (hasTerminal) await write({ tty_info: windowInfo() })
-      const typing = typeInto(write, { terminal: hasTerminal, closes: false })
-      try {
-        const shown = show(task, options.tail, client, terminal)
-        if ((await Promise.race([shown, typing.trouble, typing.left])) === 'left') return
-        return await exitCodeOf(task, client)
-      } finally {
-        typing.stop()
-      }
-    }),
+  async run({ client, options, operands, terminal }) {
+    const task = await findRunningTask(client, operands[0]!)
+    const target = { client, agentId: task.agent_id.value }
+    const write = inputOf({ ...target, containerId: containerOf(task) })
+    const hasTerminal = task.container?.tty_info !== undefined
+    if (hasTerminal) await write({ tty_info: windowInfo() })
+    const typing = typeInto(write, { terminal: hasTerminal, closes: false })
+    try {
+      const shown = show(task, options.tail, client, terminal)
+      if ((await Promise.race([shown, typing.trouble, typing.left])) === 'left') return
+      return await exitCodeOf(task, client)
+    } finally {
+      typing.stop()
+    }
+  },
 })
 
 /** Prints both outputs until the task has ended. */

@@ -2,16 +2,13 @@
 import { randomUUID } from 'node:crypto'
 import Type from 'typebox'
 import { OpenSession } from '../../../../protocol/sessions.ts'
-import { withCluster } from '../../cluster/connection.ts'
+import { clusterCommand } from '../../cluster/cluster-command.ts'
 import { joinSession, windowInfo } from '../../cluster/exec.ts'
 import { containerOf, findRunningTask } from '../../cluster/tasks.ts'
 import { CommandError, usage } from '../../errors.ts'
-import { command } from '../../options/command.ts'
-import { connectionSettings } from '../../options/shared-settings.ts'
 
-export const execCommand = command({
+export const execCommand = clusterCommand({
   name: 'exec',
-  section: 'task_exec',
   operands: '<id> <command...>',
   summary: 'Run a command in the container of a task, as its user.',
   about:
@@ -23,7 +20,6 @@ export const execCommand = command({
     ['meseta task exec -i web-3 -- tar x < files.tar', 'copy files into the sandbox'],
   ],
   passThrough: 'name',
-  shared: connectionSettings,
   own: {
     interactive: Type.Boolean({
       description: 'pass standard input to the command',
@@ -36,36 +32,35 @@ export const execCommand = command({
       short: 't',
     }),
   },
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const { interactive: input, tty } = options
-      const [id = '', ...rest] = operands
-      // Everything after the id is passed on unchanged.
-      const [value, ...args] = rest[0] === '--' ? rest.slice(1) : rest
-      if (value === undefined) throw usage('the command is missing')
-      if (input && tty && !process.stdin.isTTY)
-        throw usage('-t: standard input is not a terminal', 'Omit -t to send data.')
-      const task = await findRunningTask(client, id)
-      const containerId = { value: randomUUID(), parent: containerOf(task) }
-      const { TERM = 'xterm' } = terminal.env
-      const variables = tty ? [{ name: 'TERM', value: TERM }] : []
-      await client.agent(task.agent_id.value, OpenSession, {
-        open_session: {
-          container_id: containerId,
-          command: { shell: false, value, arguments: [value, ...args], environment: { variables } },
-          ...(tty && { tty_info: windowInfo() }),
-        },
-      })
-      const agentId = task.agent_id.value
-      const code = await joinSession({
-        ...{ client, agentId, containerId, input, terminal: tty },
-        onClosed: terminal.onClosed,
-      })
-      if (code >= 0) return code
-      throw new CommandError(
-        'SESSION_LOST',
-        'The connection to the command was lost, so its exit code is unknown.',
-        `Check its effects, and whether the task is still running: meseta task info ${task.task_id.value}`,
-      )
-    }),
+  async run({ client, options, operands, terminal }) {
+    const { interactive: input, tty } = options
+    const [id = '', ...rest] = operands
+    // Everything after the id is passed on unchanged.
+    const [value, ...args] = rest[0] === '--' ? rest.slice(1) : rest
+    if (value === undefined) throw usage('the command is missing')
+    if (input && tty && !process.stdin.isTTY)
+      throw usage('-t: standard input is not a terminal', 'Omit -t to send data.')
+    const task = await findRunningTask(client, id)
+    const containerId = { value: randomUUID(), parent: containerOf(task) }
+    const { TERM = 'xterm' } = terminal.env
+    const variables = tty ? [{ name: 'TERM', value: TERM }] : []
+    await client.agent(task.agent_id.value, OpenSession, {
+      open_session: {
+        container_id: containerId,
+        command: { shell: false, value, arguments: [value, ...args], environment: { variables } },
+        ...(tty && { tty_info: windowInfo() }),
+      },
+    })
+    const agentId = task.agent_id.value
+    const code = await joinSession({
+      ...{ client, agentId, containerId, input, terminal: tty },
+      onClosed: terminal.onClosed,
+    })
+    if (code >= 0) return code
+    throw new CommandError(
+      'SESSION_LOST',
+      'The connection to the command was lost, so its exit code is unknown.',
+      `Check its effects, and whether the task is still running: meseta task info ${task.task_id.value}`,
+    )
+  },
 })

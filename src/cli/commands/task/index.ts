@@ -4,6 +4,7 @@ import { KillTask } from '../../../../protocol/operator.ts'
 import { enteredAt, isTerminal } from '../../../../protocol/v1/status.ts'
 import type { Task } from '../../../../protocol/v1/task.ts'
 import { agentsOf } from '../../cluster/agents.ts'
+import { clusterCommand } from '../../cluster/cluster-command.ts'
 import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
 import { idFilter, namesIn, resolveAllToEnd } from '../../cluster/ids.ts'
 import { sandboxPath } from '../../cluster/sandbox.ts'
@@ -38,7 +39,6 @@ const usageMs = 500
 
 const ls = command({
   name: 'ls',
-  section: 'task_ls',
   summary: 'List the tasks.',
   examples: [
     ['meseta task ls', 'tasks that have not ended'],
@@ -113,44 +113,40 @@ function timeOf({ statuses }: Task, which: 0 | -1): number {
   return (which === 0 ? enteredAt(statuses?.[0]) : statuses?.at(-1)?.timestamp) ?? 0
 }
 
-const info = command({
+const info = clusterCommand({
   name: 'info',
-  section: 'task_info',
   operands: '<id>',
   summary: 'Show one task and the history of its states.',
   examples: [['meseta task info web-3', 'the task whose id begins with web-3']],
-  shared: { ...connectionSettings, ...outputSettings },
-  own: {},
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const task = await findTask(client, operands[0]!)
-      if (options.output === 'json') return terminal.out(renderJson(task))
-      if (options.output === 'name') return terminal.out(`${task.task_id.value}\n`)
-      const hosts = await hostNames(client)
-      const usage = await usageText(client, task)
-      terminal.out(
-        renderFacts(
-          [
-            ['id', task.task_id.value],
-            ['name', task.name],
-            ['framework', task.framework_id.value],
-            ['agent', hostOf(task, hosts)],
-            ['state', paintState(task.state, terminal)],
-            ['exit', exitOf(task) || '-'],
-            ['resources', amountsText(task.resources)],
-            ...(usage === undefined ? [] : [['in use', usage] as const]),
-            ['sandbox', sandboxPath(task)],
-            ['history', historyOf(task)],
-          ],
-          terminal,
-        ),
-      )
-    }),
+  shared: outputSettings,
+  async run({ client, options, operands, terminal }) {
+    const task = await findTask(client, operands[0]!)
+    if (options.output === 'json') return terminal.out(renderJson(task))
+    if (options.output === 'name') return terminal.out(`${task.task_id.value}\n`)
+    const hosts = await hostNames(client)
+    const usage = await usageText(client, task)
+    terminal.out(
+      renderFacts(
+        [
+          ['id', task.task_id.value],
+          ['name', task.name],
+          ['framework', task.framework_id.value],
+          ['agent', hostOf(task, hosts)],
+          ['state', paintState(task.state, terminal)],
+          ['exit', exitOf(task) || '-'],
+          ['resources', amountsText(task.resources)],
+          ...(usage === undefined ? [] : [['in use', usage] as const]),
+          ['sandbox', sandboxPath(task)],
+          ['history', historyOf(task)],
+        ],
+        terminal,
+      ),
+    )
+  },
 })
 
-const kill = command({
+const kill = clusterCommand({
   name: 'kill',
-  section: 'task_kill',
   operands: '<id...>',
   summary: 'Kill tasks.',
   about: 'On a terminal, it asks before it acts on a prefix of an id, unless you give --yes.',
@@ -158,7 +154,7 @@ const kill = command({
     ['meseta task kill web-3 web-4', 'two tasks'],
     ['meseta task kill web', 'the task whose id begins with web'],
   ],
-  shared: { ...connectionSettings, ...yesSetting },
+  shared: yesSetting,
   own: {
     grace_ms: Type.Integer({
       description: "time between SIGTERM and SIGKILL, in milliseconds; -1: the task's own setting",
@@ -167,29 +163,28 @@ const kill = command({
       placeholder: 'MS',
     }),
   },
-  run: ({ options, operands, terminal }) =>
-    withCluster(options, async (client) => {
-      const policy = { grace_period: { nanoseconds: options.grace_ms * 1e6 } }
-      const candidates = candidatesOf(await allTasks(client))
-      const caution = { yes: options.yes, terminal }
-      for (const { task } of await resolveAllToEnd('task', operands, candidates, caution)) {
-        const { framework_id, task_id, state } = task
-        if (isTerminal(state)) {
-          terminal.out(`${task_id.value} has already ended (${state})\n`)
-          continue
-        }
-        await client.master(KillTask, {
-          kill_task: {
-            framework_id,
-            task_id,
-            ...(options.grace_ms >= 0 && { kill_policy: policy }),
-          },
-        })
-        const when =
-          state === 'TASK_UNREACHABLE' ? 'will be killed when its agent is back' : 'is being killed'
-        terminal.out(`${task_id.value} ${when}\n`)
+  async run({ client, options, operands, terminal }) {
+    const policy = { grace_period: { nanoseconds: options.grace_ms * 1e6 } }
+    const candidates = candidatesOf(await allTasks(client))
+    const caution = { yes: options.yes, terminal }
+    for (const { task } of await resolveAllToEnd('task', operands, candidates, caution)) {
+      const { framework_id, task_id, state } = task
+      if (isTerminal(state)) {
+        terminal.out(`${task_id.value} has already ended (${state})\n`)
+        continue
       }
-    }),
+      await client.master(KillTask, {
+        kill_task: {
+          framework_id,
+          task_id,
+          ...(options.grace_ms >= 0 && { kill_policy: policy }),
+        },
+      })
+      const when =
+        state === 'TASK_UNREACHABLE' ? 'will be killed when its agent is back' : 'is being killed'
+      terminal.out(`${task_id.value} ${when}\n`)
+    }
+  },
 })
 
 export const taskCommand = noun('task', 'Inspect and control tasks.', [

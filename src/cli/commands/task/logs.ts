@@ -21,7 +21,6 @@ const lookMs = 5000
 
 export const logsCommand = command({
   name: 'logs',
-  section: 'task_logs',
   operands: '<id...>',
   summary: 'Print the output of one or more tasks.',
   about: 'With several tasks, each line is prefixed with the id of its task.',
