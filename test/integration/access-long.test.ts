@@ -81,7 +81,12 @@ test.before(async () => {
   const { credentials, config } = makeSecurity(cluster, port)
   const authority = dirname(credentials)
   devConfig = join(credentials, 'dev.toml')
-  for (const login of [...restricted, loginOfRole.executor, loginOfRole.framework]) {
+  for (const login of [
+    ...restricted,
+    loginOfRole.executor,
+    loginOfRole.member,
+    loginOfRole.framework,
+  ]) {
     const role = brokerLogins.get(login) as Role
     const { code, stderr } = await meseta(['security', 'issue', role, login, '--dir', authority])
     assert.is(code, 0, stderr)
@@ -114,12 +119,15 @@ test.before(async () => {
   const patience = ['--call-timeout-ms', `${timeoutMs}`]
   const http = start('gateway', 'gateway', '--listen', '127.0.0.1:0', ...logins, ...patience)
   for (const [login, role] of brokerLogins) {
-    const connection = await connect({
+    const options = {
+      timeout: 5000,
       servers: [...brokers.urls],
       ...((role === 'master' || role === 'agent') && { inboxPrefix: `${privateInbox}.${login}` }),
       tls: { caFile: join(authority, 'ca.pem') },
       authenticator: credsAuthenticator(readFileSync(join(credentials, `${login}.creds`))),
-    })
+    }
+    // The broker drops a client whose handshake takes two seconds, as it may on a busy machine.
+    const connection = await until(() => connect(options), { what: `the login of ${login}` })
     connections.set(login, connection)
   }
   await http.says(/serving http:/)

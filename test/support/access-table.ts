@@ -365,6 +365,7 @@ export const pageRouteRows: readonly RouteRow[] = [
   ['GET /live?at=/jobs', 'reads', 'hide'],
   [`GET /live?at=/jobs/${name}`, 'reads', 'hide or deny'],
   ['GET /live?at=/sandboxes/{agent}@host/unknown-task/output', 'reads', 'nothing'],
+  ['GET /live?at=/queue', 'reads', 'nothing'],
   ['GET /live?at=/offers', 'reads', 'nothing'],
   ['GET /live?at=/roles', 'reads', 'nothing'],
   ['GET /live?at=/maintenance', 'reads', 'deny'],
@@ -383,6 +384,7 @@ export const loginOfRole: Readonly<Record<Role, string>> = {
   executor: 'runner',
   admin: 'admin',
   operator: 'operator',
+  member: 'teammate',
   framework: 'shop',
 }
 
@@ -394,12 +396,12 @@ const executor = { agent: 'A', framework: 'F', executor: 'E', container: 'C' }
 
 /** By the name in protocol/subjects.ts. Several rows if the names in a subject matter. */
 export const subjectRows: Readonly<Record<string, readonly SubjectRow[]>> = {
-  masterCall: [[of.masterCall, ['master', 'node', 'operator'], ['master']]],
-  agentCall: [[of.agentCall('A'), ['node', 'operator'], ['agent']]],
-  workCall: [[of.workCall, ['node', 'operator'], ['node']]],
+  masterCall: [[of.masterCall, ['master', 'node', 'operator', 'member'], ['master']]],
+  agentCall: [[of.agentCall('A'), ['node', 'operator', 'member'], ['agent']]],
+  workCall: [[of.workCall, ['node', 'operator', 'member'], ['node']]],
   workEvent: [[of.workEvent, ['node'], ['node', 'operator']]],
   workFile: [[of.workFile, ['agent'], ['node']]],
-  leader: [[of.leader, ['agent', 'node', 'operator'], ['master']]],
+  leader: [[of.leader, ['agent', 'node', 'operator', 'member'], ['master']]],
   frameworkCall: [
     [of.frameworkCall('shop'), ['node', 'operator', 'framework'], ['master']],
     [of.frameworkCall('other'), ['node', 'operator'], ['master']],
@@ -411,7 +413,7 @@ export const subjectRows: Readonly<Record<string, readonly SubjectRow[]>> = {
   offers: [[of.offers('other'), ['master'], ['node', 'operator']]],
   event: [
     [of.event('task', 'T'), ['master'], ['node', 'operator']],
-    [of.event('leader', 'L'), ['master'], ['agent', 'node', 'operator', 'framework']],
+    [of.event('leader', 'L'), ['master'], ['agent', 'node', 'operator', 'member', 'framework']],
   ],
   executorCall: [[of.executorCall(executor), ['node', 'executor'], ['agent']]],
   executorEvent: [[of.executorEvent(executor), ['agent'], ['node', 'executor']]],
