@@ -21,7 +21,6 @@ const benchmarks = [
   'answers',
   'scale',
   'services',
-  'arrays',
   'traffic',
   'gateway',
   'output',

@@ -64,7 +64,6 @@ export function newState(
   cx: Context,
 ): AllocatorState {
   const names = new ResourceNames()
-  const monotonic = () => cx.monotonic()
   return {
     cluster: newCluster(settings(names), names, cx.random),
     master: master ?? pid('master', cx.node),
@@ -75,6 +74,6 @@ export function newState(
     intervalDue: false,
     dueMs: cx.monotonic(),
     current: undefined,
-    timings: { run: new Durations(monotonic), latency: new Durations(monotonic) },
+    timings: { run: new Durations(), latency: new Durations() },
   }
 }

@@ -5,7 +5,6 @@ import type { Context, Handlers } from '../../src/runtime/index.ts'
 import { markCorrupt, storeOf, unreadable, whenDurable } from './journal.ts'
 import { granted, leased, remainingFor } from './lease.ts'
 import { isTooLong } from './lease-handlers.ts'
-import { isCurrent } from './member-handlers.ts'
 import { readBody } from './records.ts'
 import * as replicas from './replica.ts'
 import type { ReplicaState } from './state.ts'
@@ -29,7 +28,7 @@ export const voting: Handlers<ReplicaState, Messages> = {
       cx.answer(held, leased(state.lease, remaining))
       return
     }
-    if (!isCurrent(state, request, cx) || (lease !== undefined && isTooLong(state, lease, cx))) {
+    if (lease !== undefined && isTooLong(state, lease, cx)) {
       cx.answer(held, { type: 'IGNORED' })
       return
     }
@@ -61,9 +60,7 @@ export const voting: Handlers<ReplicaState, Messages> = {
 
   WRITE(state, request, cx) {
     const held = cx.hold()
-    const reply = isCurrent(state, request, cx)
-      ? replicas.write(state.replica, request)
-      : ({ type: 'IGNORED' } as const)
+    const reply = replicas.write(state.replica, request)
     whenDurable(state, cx, () => cx.answer(held, reply))
   },
 

@@ -33,14 +33,12 @@ export interface WriterState {
   votes: Votes
   /** A notification to the replicas is scheduled. */
   telling: boolean
-  /** It was removed while it held a lease, which it has not returned yet. */
-  owesLease: boolean
 }
 
 export function newWriter(args: LogArgs): WriterState {
   return {
     args,
-    coordinator: coordinators.newCoordinator(args.configured),
+    coordinator: coordinators.newCoordinator(args.ensemble),
     term: 0,
     owner: undefined,
     monitor: undefined,
@@ -52,7 +50,6 @@ export function newWriter(args: LogArgs): WriterState {
     pendingBytes: 0,
     votes: {},
     telling: false,
-    owesLease: false,
   }
 }
 
@@ -102,6 +99,5 @@ export function stepDown(
 export function release({ lease, args, coordinator }: WriterState, cx: Context): void {
   if (lease === undefined) return
   const { proposal } = coordinator
-  for (const node of coordinator.ensemble.replicas)
-    cx.send(replicaOf(args, node), Release, { proposal })
+  for (const node of args.ensemble.replicas) cx.send(replicaOf(args, node), Release, { proposal })
 }

@@ -11,7 +11,6 @@ import { join } from 'node:path'
 import { agentToMaster } from '../../protocol/agent.ts'
 import { allocatorToMaster } from '../../protocol/allocator.ts'
 import { Elected } from '../../protocol/election.ts'
-import { Members } from '../../protocol/log.ts'
 import {
   type ChildSpec,
   type Context,
@@ -69,14 +68,7 @@ export function master(args: MasterArgs): ChildSpec {
   return child({ id: 'master', behaviour, args, restart: 'permanent', mailboxMax: MAILBOX_MAX })
 }
 
-const messages = [
-  ...agentToMaster,
-  ...allocatorToMaster,
-  Calls,
-  CallsDropped,
-  Elected,
-  Members,
-] as const
+const messages = [...agentToMaster, ...allocatorToMaster, Calls, CallsDropped, Elected] as const
 
 /**
  * A handler for messages of registered agents. Drops messages of other senders.
@@ -117,9 +109,6 @@ const behaviour = statechart<MasterState, typeof messages, MasterArgs>({
       cx.reply({})
     },
     CALLS_DROPPED: callsDropped,
-    MEMBERS(state, { ensemble }) {
-      state.masters = ensemble.replicas
-    },
   },
   settled: settleDrains,
   exited(state, notice, cx) {
@@ -149,11 +138,11 @@ export default nodeModule({
   // operators.
   lanes: ['frameworks', CONTROL],
   vouched: 'hears',
-  // Likewise for the simultaneous return of all agents. Masters that are added later are not in the list.
-  near: (options, node) => [...logOptions(options, node).replicas, 'log@*'],
+  // Likewise for the simultaneous return of all agents.
+  near: (options, node) => logOptions(options, node).replicas.filter((name) => name !== node),
   // Without automatic initialization, the operator decides when a new log begins.
-  objection: async ({ log_auto_initialize, join }, view) =>
-    log_auto_initialize && !join ? foreignLeader(view) : undefined,
+  objection: async ({ log_auto_initialize }, view) =>
+    log_auto_initialize ? foreignLeader(view) : undefined,
   rival: strongerLeader,
   async children(options, { node, ports }) {
     configuredWeights(options)
@@ -190,13 +179,7 @@ export default nodeModule({
       supervisor(
         'leadership',
         [
-          election({
-            node,
-            leaseMs,
-            leader: pid('master', node),
-            fence: FENCE,
-            tellsMembers: true,
-          }),
+          election({ node, leaseMs, leader: pid('master', node), fence: FENCE }),
           ...behindFence.map((spec) => ({ ...spec, fence: FENCE })),
         ],
         { strategy: 'one_for_all', intensity: 10, periodMs: 60_000 },

@@ -12,7 +12,6 @@ import { assertEvent, setup } from 'xstate'
 import { agentToMaster } from '../../protocol/agent.ts'
 import { allocatorToMaster } from '../../protocol/allocator.ts'
 import type { Elected } from '../../protocol/election.ts'
-import { Members } from '../../protocol/log.ts'
 import type { Payload } from '../../protocol/message.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { type MasterArgs, newState } from './books/new-state.ts'
@@ -31,7 +30,7 @@ type Event =
   | { readonly type: 'ELECTED'; readonly body: Payload<typeof Elected> }
   | { readonly type: 'RECOVERED' }
 
-const whileLeading = [...agentToMaster, ...allocatorToMaster, Calls, CallsDropped, Members]
+const whileLeading = [...agentToMaster, ...allocatorToMaster, Calls, CallsDropped]
 
 export const lifecycle = setup({
   types: {} as {
@@ -59,7 +58,6 @@ export const lifecycle = setup({
     },
     recovering: {
       entry: 'recover',
-      meta: { accepts: ['MEMBERS'] },
       on: { RECOVERED: 'leading' },
     },
     leading: {

@@ -9,13 +9,12 @@
 import Type from 'typebox'
 import { failure } from '../../protocol/errors.ts'
 import { Demoted } from '../../protocol/log.ts'
-import { LocateState, stateMessages, VALUE_BYTES_MAX } from '../../protocol/state.ts'
+import { stateMessages, VALUE_BYTES_MAX } from '../../protocol/state.ts'
 import {
   type ChildSpec,
   type Context,
   child,
   nodeModule,
-  parsePid,
   pid,
   type ReplyTo,
   table,
@@ -49,11 +48,9 @@ export function state({ node, log = 'log', id = 'state' }: StateOptions): ChildS
   return child({ id, behaviour, args, restart: 'permanent' })
 }
 
-const messages = [...stateMessages, LocateState, Demoted] as const
-
-const behaviour = table<StateActor, typeof messages, StateArgs>({
+const behaviour = table<StateActor, readonly [...typeof stateMessages, typeof Demoted], StateArgs>({
   label: 'state',
-  messages,
+  messages: [...stateMessages, Demoted],
   init: newState,
   handlers: {
     FETCH_VARIABLE(state, { name }, cx) {
@@ -129,10 +126,6 @@ const behaviour = table<StateActor, typeof messages, StateArgs>({
         )
       }
       whenOpen(state, operation(held, cx, list), cx)
-    },
-
-    LOCATE_STATE(state, _body, cx) {
-      cx.reply({ log: parsePid(state.replica).id })
     },
 
     DEMOTED(state, { epoch, reason }, cx) {

@@ -30,8 +30,6 @@ import { Peers } from './remote/peers.ts'
 import { denied } from './remote/refusals.ts'
 import { Requests } from './remote/requests.ts'
 import { Router } from './remote/router.ts'
-import { watchTwins } from './remote/twins.ts'
-import { SteadyClock } from './steady-clock.ts'
 
 export type { Interceptor }
 
@@ -67,8 +65,6 @@ export interface NodeOptions extends ConnectionOptions {
   readonly onFailure?: (reason: ExitReason) => void
   /** Called once if the root ends because a significant child has ended. The process may end. */
   readonly onEnd?: (reason: ExitReason) => void
-  /** Called once if a node that started later has the same name. The process should end. */
-  readonly onReplaced?: () => void
 }
 
 /**
@@ -107,7 +103,6 @@ export class Node {
   readonly requests: Requests
   readonly connectionEvents: ConnectionEvents
   readonly startedMs: number
-  readonly steadyClock: SteadyClock
   readonly turns: Turns
   readonly router: Router
 
@@ -135,7 +130,6 @@ export class Node {
     this.subjects = subjectsOf(this.cluster)
     this.incarnation = random.uuid().replaceAll('-', '').slice(0, 12)
     this.startedMs = clock.monotonic()
-    this.steadyClock = new SteadyClock(clock)
     this.deadLetters = new DeadLetters(this.ports.log)
     this.registry = new Registry(this)
     this.requests = new Requests(connections.lane(), clock, this.incarnation)
@@ -153,7 +147,6 @@ export class Node {
     this.peers = new Peers(this, { heartbeatMs, silenceMs: options.silenceMs ?? 5 * heartbeatMs })
     const beat = () => {
       this.#heartbeat = clock.setTimeout(beat, heartbeatMs)
-      this.steadyClock.now()
       if (this.peers.beat() || this.#crashed) return
       clock.clearTimeout(this.#heartbeat)
       this.#heartbeat = clock.setTimeout(beat, 0)
@@ -191,9 +184,7 @@ export class Node {
     const started = this.registry.start(spec, undefined)
     if (!started.ok) throw started.error
     this.#root = started.cell
-    const { onReplaced } = this.#options
-    const twins = onReplaced === undefined ? [] : [watchTwins(this, onReplaced)]
-    this.#service = [...openService(this), ...openLogService(this), ...twins]
+    this.#service = [...openService(this), ...openLogService(this)]
   }
 
   /** Stops all actors, children before parents, last started first, then closes the connection. */

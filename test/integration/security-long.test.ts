@@ -136,8 +136,7 @@ test('operators, frameworks and a new leader need no more than the permissions o
   endedMaster = name
   process.kill(former, 'SIGTERM')
   await until(() => !isRunning(former), { what: 'the leader to end' })
-  const status = new RegExp(`: the master ${name} does not answer\n.*\nagents +2 active`)
-  await until(async () => status.test((await as('ops', 'status')).stdout), {
+  await until(async () => (await as('ops', 'status')).stdout.includes('2 active'), {
     what: 'another leader',
     timeoutMs: 60_000,
   })

@@ -6,7 +6,6 @@ import { stream } from '../../src/adapters/index.ts'
 import type { Random } from '../../src/runtime/ports.ts'
 import { pick, someOf, spread } from './chance.ts'
 import { drawFaults, drawVictims } from './draw-faults.ts'
-import { drawMembership } from './draw-members.ts'
 import { type Pace, settingsOf } from './pace.ts'
 import {
   type AgentPlan,
@@ -27,9 +26,6 @@ export const calmSeed = 'calm:'
 const calmOf = 50
 /** Seeds with this prefix draw ten minutes with many more faults and much more work. */
 export const stormSeed = 'storm:'
-/** Seeds with this prefix draw a simulation in which members change. So does one in this many others. */
-export const membersSeed = 'members:'
-const membersOf = 5
 
 /** Parameters for one kind of simulation. */
 interface Kind {
@@ -37,7 +33,6 @@ interface Kind {
   /** Minimum and maximum length of the chaos, ms. */
   readonly chaosMs: readonly [least: number, most: number]
   readonly masters: readonly number[]
-  readonly changesMembers?: boolean
   /** Minimum, and the range above it. */
   readonly agents: readonly [least: number, more: readonly number[]]
   readonly frameworks: readonly [least: number, more: readonly number[]]
@@ -66,13 +61,6 @@ const storm: Kind = {
   leaseMs: [2000, 3000],
   allocationMs: [500, 1000],
 }
-const changing: Kind = {
-  ...brisk,
-  changesMembers: true,
-  masters: [5],
-  agents: [2, [2]],
-  frameworks: [1, [2]],
-}
 const calm: Kind = {
   ...brisk,
   pace: 'real',
@@ -88,11 +76,10 @@ const roles = ['*', 'web', 'db']
 export function drawPlan(seed: string): Plan {
   if (seed.startsWith(calmSeed)) return drawWorld(seed, calm)
   if (seed.startsWith(stormSeed)) return drawWorld(seed, storm)
-  if (seed.startsWith(membersSeed)) return drawWorld(seed, changing)
   // A long simulation is kept shorter when it runs among others.
   if (stream(seed, 'pace').int(calmOf) === 0)
     return drawWorld(seed, { ...calm, chaosMs: [hourMs, 2 * hourMs] })
-  return drawWorld(seed, stream(seed, 'changes').int(membersOf) === 0 ? changing : brisk)
+  return drawWorld(seed, brisk)
 }
 
 function drawWorld(seed: string, kind: Kind): Plan {
@@ -112,21 +99,18 @@ function drawWorld(seed: string, kind: Kind): Plan {
   const [least, most] = kind.chaosMs
   const chaosMs = Math.round(least + draw.next() * (most - least))
   const world = { masters, agents, frameworks }
-  const members = kind.changesMembers ? drawMembership(seed, masters, chaosMs) : undefined
-  const victims = members?.victims ?? drawVictims(stream(seed, 'atlas'), masters)
-  const faults = drawFaults(stream(seed, 'faults'), world, victims, { chaosMs, pace })
+  const victims = drawVictims(stream(seed, 'atlas'), masters)
   return {
     seed,
     pace,
     ...world,
-    ...(members && { first: members.first }),
     leaseMs: pick(draw, kind.leaseMs),
     allocationMs: pick(draw, kind.allocationMs),
     weather: drawWeather(stream(seed, 'weather'), pace),
     lanes: stream(seed, 'lanes').int(2) === 0,
     pendingBytesMax: pick(draw, [2 ** 26, 2 ** 26, 2 ** 20, 2 ** 18]),
     chaosMs,
-    faults: [...faults, ...(members?.faults ?? [])].sort((a, b) => a.at - b.at),
+    faults: drawFaults(stream(seed, 'faults'), world, victims, { chaosMs, pace }),
     orders: drawOrders(stream(seed, 'operators'), world, { chaosMs, pace }),
     lost: drawLost(stream(seed, 'core'), world, victims),
   }

@@ -24,8 +24,7 @@ export const draining = {
     }
     // The master repeats it at each registration, which must not prolong the delays.
     const isRepeated = isDeepStrictEqual(state.drain?.config, config)
-    const begun = { config, startMs: cx.now(), monotonicMs: cx.monotonic() }
-    const drain = isRepeated && state.drain ? state.drain : begun
+    const drain = isRepeated && state.drain ? state.drain : { config, startMs: cx.now() }
     state.drain = drain
     cx.log('info', 'drains', { tasks: state.taskCount })
     for (const { terminating, tasks } of state.frameworks.values()) {
@@ -39,12 +38,12 @@ export const draining = {
 function endSoon(
   state: AgentState,
   task: AgentTask,
-  { config, monotonicMs }: NonNullable<AgentState['drain']>,
+  { config, startMs }: NonNullable<AgentState['drain']>,
   cx: Context,
 ): void {
   const delay = delayOf(config, task)
   const left = (config.max_grace_period?.nanoseconds ?? Number.POSITIVE_INFINITY) - delay
-  const waitMs = delay / 1e6 - (cx.monotonic() - monotonicMs)
+  const waitMs = delay / 1e6 - (cx.now() - startMs)
   if (waitMs <= 0) {
     killTask(state, task, policyFor(left, task), cx)
     return

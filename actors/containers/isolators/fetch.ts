@@ -3,7 +3,6 @@ import { ok } from '../../../protocol/result.ts'
 import { fetcherCommand, sourceOf } from '../../../src/containers/fetcher/index.ts'
 import type { Isolator } from '../isolator.ts'
 import { destroyProgram, runProgram } from '../programs.ts'
-import { withSentFiles } from './sent-files.ts'
 
 /** Not in the plan, which others can read, because addresses may contain secrets. */
 type FetchConfig = { readonly files: number }
@@ -26,9 +25,7 @@ export const fetch: Isolator<FetchConfig> = {
       stallMs,
       ...(user.ids !== undefined && { user: user.ids }),
     }
-    await withSentFiles(context, (received) =>
-      runProgram('fetch', fetcherCommand({ ...job, received }, context.ports.host.env()), context),
-    )
+    await runProgram('fetch', fetcherCommand(job, context.ports.host.env()), context)
     return {}
   },
   destroy: (_config, run, ports) => destroyProgram('fetch', run, ports),

@@ -34,14 +34,7 @@ export interface LostAgent {
   readonly at: number
 }
 
-/** The events of another history, as one login sees them. */
-interface EventFilter {
-  readonly whole: History
-  seen(event: ClusterEvent): ClusterEvent | undefined
-}
-
 export class History {
-  readonly #filter: EventFilter | undefined
   /** Stored encoded, because most of them are never shown. */
   #events: StoredEvent[] = []
   #nextId = 1
@@ -54,12 +47,8 @@ export class History {
   /** When the cluster lost its leader; undefined while it has one. */
   lostAt: number | undefined
 
-  constructor(filter?: EventFilter) {
-    this.#filter = filter
-  }
-
   get eventCount(): number {
-    return (this.#filter === undefined ? this.#events : this.events(eventsMax)).length
+    return this.#events.length
   }
 
   hear(data: Uint8Array, kind: string, nowMs: number): void {
@@ -74,10 +63,9 @@ export class History {
   /** The latest events of these kinds, newest first. */
   events(count: number, wanted: (event: ClusterEvent) => boolean = () => true): ReceivedEvent[] {
     const found: ReceivedEvent[] = []
-    const stored = (this.#filter?.whole ?? this).#events
-    for (let index = stored.length - 1; index >= 0 && found.length < count; index--) {
-      const { id, at, data } = stored[index]!
-      const event = this.#read(data)
+    for (let index = this.#events.length - 1; index >= 0 && found.length < count; index--) {
+      const { id, at, data } = this.#events[index]!
+      const event = eventOf(data)
       if (event === undefined || !wanted(event)) continue
       found.push({ id, at: event.timestamp === undefined ? at : event.timestamp * 1000, event })
     }
@@ -86,13 +74,8 @@ export class History {
 
   /** An event with all its fields; undefined if it has been dropped. */
   event(id: number): ClusterEvent | undefined {
-    const noted = (this.#filter?.whole ?? this).#events.find((each) => each.id === id)
-    return noted && this.#read(noted.data)
-  }
-
-  #read(data: Uint8Array): ClusterEvent | undefined {
-    const event = eventOf(data)
-    return event && this.#filter ? this.#filter.seen(event) : event
+    const noted = this.#events.find((each) => each.id === id)
+    return noted && eventOf(noted.data)
   }
 
   sample(values: ReadonlyMap<string, number>, nowMs: number): void {

@@ -5,7 +5,6 @@ import type { Framework } from '../books/state.ts'
 export {
   type Access,
   type Asker,
-  allocatedRole,
   denied,
   type May,
   mayOf,
@@ -13,7 +12,6 @@ export {
   refusalOf,
   seenAgent,
   seenInfo,
-  seesFramework,
 } from '../../../src/security/acl/index.ts'
 
 /**

@@ -20,7 +20,6 @@ import {
   executorsDocument,
   frameworksDocument,
   operationsDocument,
-  seenOffers,
   tasksDocument,
 } from './documents.ts'
 import { deactivateAgent, drainAgent, reactivateAgent } from './drain.ts'
@@ -133,11 +132,9 @@ function carryOut(
         return { get_roles: { roles: roles.filter(({ name }) => may('view_roles', name)) } }
       })
     case 'GET_OFFERS':
-      return list({
-        get_offers: { offers: entries(seenOffers(state.offers.values(), may), offerDocument) },
-      })
+      return list({ get_offers: { offers: entries(state.offers.values(), offerDocument) } })
     case 'GET_OPERATIONS':
-      return list({ get_operations: { operations: operationsDocument(state, may) } })
+      return list({ get_operations: { operations: operationsDocument(state) } })
     case 'RESERVE_RESOURCES':
     case 'UNRESERVE_RESOURCES':
     case 'CREATE_VOLUMES':

@@ -129,7 +129,8 @@ export function onOperationUpdate(
 /** Whether an unknown framework may still subscribe and ask for its operations. */
 function mayReturn(state: MasterState, agent: Agent, id: string | undefined, cx: Context): boolean {
   if (id === undefined || state.completedFrameworks.has(id)) return false
-  return cx.monotonic() - agent.connectedMs < state.options.agent_reregister_timeout_ms
+  const sinceMs = agent.reregisteredMs ?? agent.registeredMs
+  return cx.now() - sinceMs < state.options.agent_reregister_timeout_ms
 }
 
 /** Acknowledges the last status of an operation, which ends it. */

@@ -143,8 +143,7 @@ export abstract class EffectRecorder implements RuntimeContext {
   }
 
   now(): number {
-    const { steadyClock, ports } = this.owner
-    return this.cell.spec.steadyClock === undefined ? ports.clock.now() : steadyClock.now()
+    return this.owner.ports.clock.now()
   }
 
   monotonic(): number {

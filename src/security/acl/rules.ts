@@ -6,7 +6,6 @@
  */
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import { type Action, actions, type ObjectField } from './actions.ts'
-import { parseTeams, type Teams } from './teams.ts'
 
 type Names = ReadonlySet<string> | 'ANY' | 'NONE'
 
@@ -19,10 +18,9 @@ export interface Acls {
   /** The result if no rule matches and the document does not set one. */
   readonly permissive: boolean | undefined
   readonly rules: ReadonlyMap<string, readonly Rule[]>
-  readonly teams: Teams
 }
 
-export const noAcls: Acls = { permissive: undefined, rules: new Map(), teams: new Map() }
+export const noAcls: Acls = { permissive: undefined, rules: new Map() }
 
 /**
  * The error names the place in the document. Unknown keys are errors, because a misspelt rule must
@@ -30,11 +28,9 @@ export const noAcls: Acls = { permissive: undefined, rules: new Map(), teams: ne
  */
 export function parseAcls(document: unknown): Result<Acls> {
   if (!isObject(document)) return err('must be an object')
-  const { permissive, teams: members = {}, ...rest } = document
+  const { permissive, ...rest } = document
   if (permissive !== undefined && typeof permissive !== 'boolean')
     return err('permissive: must be true or false')
-  const teams = parseTeams(members)
-  if (!teams.ok) return teams
   const all = new Map<string, Rule[]>()
   for (const [action, given] of Object.entries(rest)) {
     const field = actions.get(action)
@@ -48,7 +44,7 @@ export function parseAcls(document: unknown): Result<Acls> {
     }
     all.set(action, rules)
   }
-  return ok({ permissive, rules: all, teams: teams.value })
+  return ok({ permissive, rules: all })
 }
 
 function ruleOf(given: unknown, field: ObjectField): Result<Rule> {

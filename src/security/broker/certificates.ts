@@ -13,12 +13,11 @@ import { rewrite } from './store.ts'
 
 const newKey = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes']
 /** The authority's certificate is part of all credentials, so it has to last. */
-const days = { broker: 3650, authority: 10_950 }
-const dayMs = 86_400_000
+const days = { broker: ['-days', '3650'], authority: ['-days', '10950'] }
 /** RFC 5280 allows no longer name. */
 const commonNameMax = 64
 /** How long before it expires a certificate is renewed. */
-const renewMs = 60 * dayMs
+const renewMs = 60 * 86_400_000
 
 const ofAuthority = [
   'basicConstraints = critical, CA:TRUE',
@@ -34,7 +33,7 @@ const ofBroker = [
   'authorityKeyIdentifier = keyid',
 ]
 
-/** Absolute paths for an authority or a broker: its certificate, which is public, and its key. */
+/** Files of an authority or a broker: its certificate, which is public, and its key. */
 export interface CertificateFiles {
   readonly certificate: string
   readonly key: string
@@ -42,12 +41,13 @@ export interface CertificateFiles {
 
 export function makeAuthority({ certificate, key }: CertificateFiles, name: string): void {
   const request = openssl(['req', '-new', ...subject(name), ...newKey, '-keyout', key])
-  rewrite(certificate, sign(request, ['-selfsign', '-keyfile', key], days.authority, ofAuthority))
+  const signing = ['x509', '-req', '-signkey', key, ...serial(), ...days.authority]
+  rewrite(certificate, openssl(signing, request, ofAuthority))
 }
 
 export function renewAuthority({ certificate, key }: CertificateFiles): void {
-  const request = openssl(['x509', '-x509toreq', '-in', certificate, '-signkey', key])
-  rewrite(certificate, sign(request, ['-selfsign', '-keyfile', key], days.authority, ofAuthority))
+  const signing = ['x509', '-clrext', '-signkey', key, ...serial(), ...days.authority]
+  rewrite(certificate, openssl(signing, readFileSync(certificate, 'utf8'), ofAuthority))
 }
 
 /**
@@ -67,9 +67,12 @@ export function makeCertificate(
   ])
   const key = former === undefined ? [...newKey, '-keyout', files.key] : ['-key', files.key]
   const request = openssl(['req', '-new', ...subject(hosts[0] ?? ''), ...key])
-  const signer = ['-cert', authority.certificate, '-keyfile', authority.key]
+  const signer = ['-CA', authority.certificate, '-CAkey', authority.key, ...serial()]
   const extensions = [...ofBroker, `subjectAltName = ${[...names].join(', ')}`]
-  rewrite(files.certificate, sign(request, signer, days.broker, extensions))
+  rewrite(
+    files.certificate,
+    openssl(['x509', '-req', ...signer, ...days.broker], request, extensions),
+  )
 }
 
 /** Whether there is a certificate for this host that needs no renewal. */
@@ -119,53 +122,27 @@ function subject(name: string): string[] {
   return ['-subj', `/CN=${name.slice(0, commonNameMax)}`]
 }
 
-/**
- * A certificate that is valid since yesterday, because the clocks of other hosts may be behind.
- * Before OpenSSL 3.4, only `ca` can set that date.
- */
-function sign(
-  request: string,
-  signer: readonly string[],
-  validDays: number,
-  extensions: readonly string[],
-): string {
-  const start = new Date(Date.now() - dayMs).toISOString().replaceAll(/^20|[-:T]|\.\d+/g, '')
-  const terms = ['-startdate', start, '-days', String(validDays), '-extensions', 'extensions']
-  const plain = ['-batch', '-notext', '-preserveDN', '-md', 'sha256', '-outdir', '.']
-  return openssl(['ca', '-in', 'request', ...signer, ...terms, ...plain], {
-    request,
-    serial: `${crypto.randomUUID().replaceAll('-', '')}\n`,
-    database: '',
-    settings: `${settings}[extensions]\n${extensions.join('\n')}\n`,
-  })
+function serial(): string[] {
+  return ['-set_serial', `0x${crypto.randomUUID().replaceAll('-', '')}`]
 }
 
-/** Used in place of the host's configuration, which may add or lack extensions. */
-const settings = `[req]
-distinguished_name = name
-[name]
-[ca]
-default_ca = authority
-[authority]
-database = database
-serial = serial
-policy = policy
-[policy]
-commonName = supplied
-`
-
 /**
- * Runs the program in a temporary directory with these files, and returns its output.
+ * Returns the program's output. It reads a configuration of ours, because the host's may add or
+ * lack extensions.
  * @throws Error with the program's message; its `code` is ENOENT if the program is missing
  */
-function openssl(args: readonly string[], files: Readonly<Record<string, string>> = {}): string {
-  const cwd = mkdtempSync(join(tmpdir(), 'meseta-certificate-'))
+function openssl(args: readonly string[], input = '', extensions: readonly string[] = []): string {
+  const directory = mkdtempSync(join(tmpdir(), 'meseta-certificate-'))
+  const file = join(directory, 'settings')
   try {
-    for (const [name, text] of Object.entries({ settings, ...files }))
-      writeFileSync(join(cwd, name), text)
-    const env = { ...process.env, OPENSSL_CONF: join(cwd, 'settings') }
-    return execFileSync('openssl', args, { cwd, env, stdio: 'pipe', encoding: 'utf8' })
+    writeFileSync(file, `${extensions.join('\n')}\n[req]\ndistinguished_name = name\n[name]\n`)
+    const settings = [args[0] === 'req' ? '-config' : '-extfile', file]
+    return execFileSync('openssl', [...args, ...settings], {
+      input,
+      stdio: 'pipe',
+      encoding: 'utf8',
+    })
   } finally {
-    rmSync(cwd, { recursive: true, force: true })
+    rmSync(directory, { recursive: true, force: true })
   }
 }

@@ -81,8 +81,11 @@ function ask<M extends Message>(
 const actorsMax = 300
 
 /** All nodes, including the one in the address. */
-async function nodesOf({ query }: PageLocation, { context: { cluster, subjects } }: ViewSources) {
-  const nodes = await nodeNames(cluster, subjects.cluster)
+async function nodesOf(
+  { query }: PageLocation,
+  { context: { cluster, subjects }, now }: ViewSources,
+) {
+  const nodes = await nodeNames(cluster, subjects.cluster, now)
   return { nodes, node: query.get('node') ?? nodes[0] ?? '' }
 }
 

@@ -14,14 +14,7 @@ import {
   pageSize,
   textFilter,
 } from '../pagination.ts'
-import {
-  conditionOf,
-  frameworkName,
-  hostName,
-  rounded,
-  taskRow,
-  withoutUndefined,
-} from '../rows.ts'
+import { frameworkName, hostName, rounded, taskRow, withoutUndefined } from '../rows.ts'
 
 type Tab = 'all' | 'active' | 'waiting' | 'unreachable' | 'failed' | 'finished' | 'killed'
 
@@ -143,8 +136,6 @@ export function taskView(
       runs.push(each)
   }
   const task = row.document()
-  const agent = contents.agents.get(row.agent)
-  const isWatched = agent !== undefined && conditionOf(agent) !== 'disconnected'
   return {
     page: 'task',
     ...taskRow(row, contents),
@@ -157,7 +148,7 @@ export function taskView(
         ...withoutUndefined({ at: timestamp && Math.round(timestamp * 1000), healthy }),
       }),
     ),
-    facts: factsOf(task, isWatched),
+    facts: factsOf(task),
     labels: (task.labels?.labels ?? []).map(({ key, value = '' }) => ({ name: key, value })),
     resources: (task.resources ?? []).flatMap(({ name, scalar, ranges, set }): Fact[] => {
       const value = scalar
@@ -186,8 +177,7 @@ function containerOf({ statuses = [] }: Task) {
   return statuses.findLast(({ container_status }) => container_status)?.container_status
 }
 
-/** @param isWatched whether its agent is connected, so that its last status still holds */
-function factsOf(task: Task, isWatched: boolean): Fact[] {
+function factsOf(task: Task): Fact[] {
   const { statuses = [], health_check, discovery, limits, executor_id } = task
   const last = statuses.at(-1)
   const container = containerOf(task)
@@ -195,7 +185,6 @@ function factsOf(task: Task, isWatched: boolean): Fact[] {
   const addresses = container?.network_infos?.flatMap(({ ip_addresses = [] }) =>
     ip_addresses.flatMap(({ ip_address }) => ip_address ?? []),
   )
-  const healthy = isWatched ? 'yes' : 'unknown: its agent does not answer'
   const facts: Array<[string, string | undefined]> = [
     ['Exit', exit],
     ['Reason', last?.reason?.replace('REASON_', '').replaceAll('_', ' ').toLowerCase()],
@@ -203,7 +192,7 @@ function factsOf(task: Task, isWatched: boolean): Fact[] {
     ['Container', container?.container_id?.value],
     ['Address', addresses?.join(', ')],
     ['Health check', health_check?.type],
-    ['Healthy', last?.healthy === undefined ? undefined : last.healthy ? healthy : 'no'],
+    ['Healthy', last?.healthy === undefined ? undefined : last.healthy ? 'yes' : 'no'],
     ['Discovery', discovery?.name],
     [
       'Limits',
