@@ -33,6 +33,9 @@ test('after the permanent loss of a majority, new masters take over from the sur
   await run('quota', 'set', 'web', '--limit', 'cpus:2')
   await until(() => readdirSync(backups).length > 0, { what: 'a backup by the leader' })
   const [kept = '', ...lost] = cluster().masters
+  // A majority confirms a change, so one master may hear of it later.
+  const hasQuota = async () => /"web"/.test(await run('registry', 'save', '--node', kept, '-'))
+  await until(hasQuota, { what: `the quota to reach ${kept}` })
   for (const name of lost) await cluster().kill(name)
   await run('registry', 'save', '--node', kept, file)
   assert.match(await run('registry', 'show', file), /quotas +web/)
