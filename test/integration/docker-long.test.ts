@@ -90,19 +90,27 @@ withDocker(
   slow,
   async () => {
     const lab = await start()
-    const script =
-      'i=0; while ! test -e $MESOS_SANDBOX/go; do i=$((i+1)); echo $i; sleep 0.01; done; exit 5'
+    const script = `cd $MESOS_SANDBOX
+      after() { while ! test -e $1; do sleep 0.05; done; echo $1; touch $1.said; }
+      after before; after meanwhile; after again; after last; exit 5`
     const task = await lab.run('t', script, inDocker())
+    const say = async (word: string) => {
+      writeFileSync(join(task.sandbox, word), '')
+      await until(() => existsSync(join(task.sandbox, `${word}.said`)), { what: word })
+    }
     await task.running()
+    await say('before')
+    // A daemon that is killed loses the lines that it has read and not yet stored.
+    await until(() => output(task) === 'before\n', { what: 'its output' })
     await daemon.end('SIGKILL')
+    await say('meanwhile')
     await lab.restart()
     await daemon.start()
-    const before = output(task).length
-    await until(() => output(task).length > before, { what: 'its output' })
-    writeFileSync(join(task.sandbox, 'go'), '')
+    await say('again')
+    await until(() => output(task).endsWith('again\n'), { what: 'its output' })
+    await say('last')
     assert.is((await task.ended()).message, 'Command exited with status 5')
-    const lines = output(task).trim().split('\n').map(Number)
-    assert.ok(lines.every((line, index) => line === index + 1))
+    assert.is(output(task), 'before\nmeanwhile\nagain\nlast\n')
     assert.is(containers(), '')
   },
 )

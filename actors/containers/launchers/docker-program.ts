@@ -53,11 +53,12 @@ sub note_state {
   note('state', $text) if $status == 200;
 }
 
-# Both outputs come in frames: 1 or 2, the length, and so many bytes.
+# Both outputs come in frames: 1 or 2, the length, and so many bytes. False if the daemon
+# is away.
 my @seen = (0, 0, 0);
 sub follow {
   my ($status, $daemon) = request('GET', 'logs?follow=1&stdout=1&stderr=1') or return;
-  return if $status != 200;
+  return 1 if $status != 200;
   # After the daemon was gone, all comes again.
   my @known = @seen;
   while (read($daemon, my $head, 8) == 8) {
@@ -71,6 +72,7 @@ sub follow {
       while ($old < $size) { $old += syswrite($output == 2 ? *STDERR : *STDOUT, $data, $size - $old, $old) // last }
     }
   }
+  return 1;
 }
 
 exit 143 if $ends;
@@ -84,8 +86,8 @@ $runs = 1;
 end() if $ends;
 note_state();
 for (;;) {
-  follow();
-  my ($status, $text) = ask('POST', 'wait');
+  # If the daemon returned just now, waiting would miss all further output.
+  my ($status, $text) = follow() ? ask('POST', 'wait') : ();
   if (defined $status && $status == 200 && $text =~ /"StatusCode":\s*(\d+)/) {
     my $code = $1;
     note_state();
