@@ -21,6 +21,7 @@ const benchmarks = [
   'answers',
   'scale',
   'services',
+  'arrays',
   'traffic',
   'gateway',
   'output',

@@ -303,6 +303,8 @@ channels:
         $ref: "#/components/messages/workCall.REVERT_SERVICE"
       RESTART_SERVICE:
         $ref: "#/components/messages/workCall.RESTART_SERVICE"
+      REBALANCE_SERVICE:
+        $ref: "#/components/messages/workCall.REBALANCE_SERVICE"
       REMOVE_SERVICE:
         $ref: "#/components/messages/workCall.REMOVE_SERVICE"
       GET_ROUTES:
@@ -317,14 +319,24 @@ channels:
         $ref: "#/components/messages/workCall.GET_JOBS"
       GET_JOB:
         $ref: "#/components/messages/workCall.GET_JOB"
+      GET_RUN:
+        $ref: "#/components/messages/workCall.GET_RUN"
+      GET_RUN_TASKS:
+        $ref: "#/components/messages/workCall.GET_RUN_TASKS"
       START_JOB:
         $ref: "#/components/messages/workCall.START_JOB"
+      RETRY_RUN:
+        $ref: "#/components/messages/workCall.RETRY_RUN"
       PAUSE_JOB:
         $ref: "#/components/messages/workCall.PAUSE_JOB"
       STOP_RUN:
         $ref: "#/components/messages/workCall.STOP_RUN"
       REMOVE_JOB:
         $ref: "#/components/messages/workCall.REMOVE_JOB"
+      SEND_FILE:
+        $ref: "#/components/messages/workCall.SEND_FILE"
+      GET_QUEUE:
+        $ref: "#/components/messages/workCall.GET_QUEUE"
       GET_SCHEDULER:
         $ref: "#/components/messages/workCall.GET_SCHEDULER"
   workEvent:
@@ -337,6 +349,14 @@ channels:
         $ref: "#/components/messages/workEvent.ROUTE_CHANGED"
       ROUTE_REMOVED:
         $ref: "#/components/messages/workEvent.ROUTE_REMOVED"
+  workFile:
+    address: "{cluster}.work.file"
+    description: "Requests of agents for files that were sent with a job."
+    parameters:
+      cluster: {}
+    messages:
+      GET_SENT_FILE:
+        $ref: "#/components/messages/workFile.GET_SENT_FILE"
   clusterEvent:
     address: "{cluster}.events.{kind}.{id}"
     description: "Events of the cluster, for anyone. kind: task, agent, framework or leader."
@@ -581,6 +601,8 @@ channels:
         $ref: "#/components/messages/workCall.REVERT_SERVICE.reply"
       workCall.RESTART_SERVICE.reply:
         $ref: "#/components/messages/workCall.RESTART_SERVICE.reply"
+      workCall.REBALANCE_SERVICE.reply:
+        $ref: "#/components/messages/workCall.REBALANCE_SERVICE.reply"
       workCall.REMOVE_SERVICE.reply:
         $ref: "#/components/messages/workCall.REMOVE_SERVICE.reply"
       workCall.GET_ROUTES.reply:
@@ -595,16 +617,28 @@ channels:
         $ref: "#/components/messages/workCall.GET_JOBS.reply"
       workCall.GET_JOB.reply:
         $ref: "#/components/messages/workCall.GET_JOB.reply"
+      workCall.GET_RUN.reply:
+        $ref: "#/components/messages/workCall.GET_RUN.reply"
+      workCall.GET_RUN_TASKS.reply:
+        $ref: "#/components/messages/workCall.GET_RUN_TASKS.reply"
       workCall.START_JOB.reply:
         $ref: "#/components/messages/workCall.START_JOB.reply"
+      workCall.RETRY_RUN.reply:
+        $ref: "#/components/messages/workCall.RETRY_RUN.reply"
       workCall.PAUSE_JOB.reply:
         $ref: "#/components/messages/workCall.PAUSE_JOB.reply"
       workCall.STOP_RUN.reply:
         $ref: "#/components/messages/workCall.STOP_RUN.reply"
       workCall.REMOVE_JOB.reply:
         $ref: "#/components/messages/workCall.REMOVE_JOB.reply"
+      workCall.SEND_FILE.reply:
+        $ref: "#/components/messages/workCall.SEND_FILE.reply"
+      workCall.GET_QUEUE.reply:
+        $ref: "#/components/messages/workCall.GET_QUEUE.reply"
       workCall.GET_SCHEDULER.reply:
         $ref: "#/components/messages/workCall.GET_SCHEDULER.reply"
+      workFile.GET_SENT_FILE.reply:
+        $ref: "#/components/messages/workFile.GET_SENT_FILE.reply"
       leader.reply:
         $ref: "#/components/messages/leader.reply"
 operations:
@@ -2023,6 +2057,19 @@ operations:
       messages:
         - $ref: "#/channels/replies/messages/workCall.RESTART_SERVICE.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.REBALANCE_SERVICE:
+    action: "receive"
+    summary: "Moves instances step by step to the hosts that have the fewest."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/REBALANCE_SERVICE"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.REBALANCE_SERVICE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   workCall.REMOVE_SERVICE:
     action: "receive"
     summary: "Removes a service and ends its instances."
@@ -2114,9 +2161,35 @@ operations:
       messages:
         - $ref: "#/channels/replies/messages/workCall.GET_JOB.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.GET_RUN:
+    action: "receive"
+    summary: "The progress of one run. The run stays listed for at least another minute."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/GET_RUN"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.GET_RUN.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.GET_RUN_TASKS:
+    action: "receive"
+    summary: "The last task of each index of a run, or of those with this index or state."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/GET_RUN_TASKS"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.GET_RUN_TASKS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   workCall.START_JOB:
     action: "receive"
-    summary: "Runs a job now, with additional variables for its tasks."
+    summary: "Adds a run to the queue of a job, with additional variables for its tasks."
     channel:
       $ref: "#/channels/workCall"
     messages:
@@ -2126,6 +2199,19 @@ operations:
         $ref: "#/channels/replies"
       messages:
         - $ref: "#/channels/replies/messages/workCall.START_JOB.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.RETRY_RUN:
+    action: "receive"
+    summary: "Repeats the tasks of a run that failed or never finished, with the document of that run."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/RETRY_RUN"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.RETRY_RUN.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
   workCall.PAUSE_JOB:
     action: "receive"
@@ -2166,6 +2252,32 @@ operations:
       messages:
         - $ref: "#/channels/replies/messages/workCall.REMOVE_JOB.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.SEND_FILE:
+    action: "receive"
+    summary: "Sends a chunk of a file for a job. Continue at `received` until that is the size; the file is then stored."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/SEND_FILE"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.SEND_FILE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.GET_QUEUE:
+    action: "receive"
+    summary: "The waiting work in its order, and why it waits."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/GET_QUEUE"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.GET_QUEUE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   workCall.GET_SCHEDULER:
     action: "receive"
     summary: "The leading scheduler. Schedulers ask each other, because a cluster can have only one."
@@ -2193,6 +2305,19 @@ operations:
       $ref: "#/channels/workEvent"
     messages:
       - $ref: "#/channels/workEvent/messages/ROUTE_REMOVED"
+  workFile.GET_SENT_FILE:
+    action: "receive"
+    summary: "A chunk of a sent file, counted from 0."
+    channel:
+      $ref: "#/channels/workFile"
+    messages:
+      - $ref: "#/channels/workFile/messages/GET_SENT_FILE"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workFile.GET_SENT_FILE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   clusterEvent.TASK_ADDED:
     action: "send"
     summary: "A task was accepted, or its agent reported it."
@@ -5883,6 +6008,10 @@ components:
                 additionalProperties: true
               plan:
                 type: "boolean"
+              author:
+                type: "string"
+                minLength: 1
+                maxLength: 128
           request_id:
             type: "string"
             minLength: 1
@@ -5968,7 +6097,7 @@ components:
               name:
                 type: "string"
                 minLength: 1
-                maxLength: 64
+                maxLength: 320
     workCall.GET_SERVICE.reply:
       name: "GET_SERVICE reply"
       summary: "Answers GET_SERVICE."
@@ -6000,6 +6129,14 @@ components:
                   type: "integer"
                   minimum: 0
                   maximum: 4294967295
+              reverts_to:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+              failures:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.Failure"
     workCall.GET_VERSIONS:
       name: "GET_VERSIONS"
       summary: "The last versions of a service, oldest first."
@@ -6020,7 +6157,7 @@ components:
               name:
                 type: "string"
                 minLength: 1
-                maxLength: 64
+                maxLength: 320
     workCall.GET_VERSIONS.reply:
       name: "GET_VERSIONS reply"
       summary: "Answers GET_VERSIONS."
@@ -6062,7 +6199,7 @@ components:
               name:
                 type: "string"
                 minLength: 1
-                maxLength: 64
+                maxLength: 320
           page_size:
             type: "integer"
             minimum: 1
@@ -6112,7 +6249,7 @@ components:
               name:
                 type: "string"
                 minLength: 1
-                maxLength: 64
+                maxLength: 320
           request_id:
             type: "string"
             minLength: 1
@@ -6144,7 +6281,7 @@ components:
               name:
                 type: "string"
                 minLength: 1
-                maxLength: 64
+                maxLength: 320
               count:
                 type: "integer"
                 minimum: 0
@@ -6179,7 +6316,7 @@ components:
               name:
                 type: "string"
                 minLength: 1
-                maxLength: 64
+                maxLength: 320
           request_id:
             type: "string"
             minLength: 1
@@ -6210,11 +6347,15 @@ components:
               name:
                 type: "string"
                 minLength: 1
-                maxLength: 64
+                maxLength: 320
               version:
                 type: "integer"
                 minimum: 0
                 maximum: 4294967295
+              author:
+                type: "string"
+                minLength: 1
+                maxLength: 128
           request_id:
             type: "string"
             minLength: 1
@@ -6245,7 +6386,11 @@ components:
               name:
                 type: "string"
                 minLength: 1
-                maxLength: 64
+                maxLength: 320
+              author:
+                type: "string"
+                minLength: 1
+                maxLength: 128
           request_id:
             type: "string"
             minLength: 1
@@ -6256,6 +6401,52 @@ components:
       payload:
         type: "object"
         properties: {}
+    workCall.REBALANCE_SERVICE:
+      name: "REBALANCE_SERVICE"
+      summary: "Moves instances step by step to the hosts that have the fewest."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "rebalance_service"
+        properties:
+          type:
+            type: "string"
+            const: "REBALANCE_SERVICE"
+          rebalance_service:
+            type: "object"
+            required:
+              - "name"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 320
+          request_id:
+            type: "string"
+            minLength: 1
+            maxLength: 64
+    workCall.REBALANCE_SERVICE.reply:
+      name: "REBALANCE_SERVICE reply"
+      summary: "Answers REBALANCE_SERVICE."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "rebalance_service"
+        properties:
+          type:
+            type: "string"
+            const: "REBALANCE_SERVICE"
+          rebalance_service:
+            type: "object"
+            required:
+              - "moving"
+            properties:
+              moving:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
     workCall.REMOVE_SERVICE:
       name: "REMOVE_SERVICE"
       summary: "Removes a service and ends its instances."
@@ -6276,7 +6467,7 @@ components:
               name:
                 type: "string"
                 minLength: 1
-                maxLength: 64
+                maxLength: 320
           request_id:
             type: "string"
             minLength: 1
@@ -6329,6 +6520,8 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Work.ShadowedRoute"
+              framework_id:
+                type: "string"
           next_page_token:
             type: "string"
     workCall.SHARE_TRAFFIC:
@@ -6352,7 +6545,7 @@ components:
               name:
                 type: "string"
                 minLength: 1
-                maxLength: 64
+                maxLength: 320
               shares:
                 type: "object"
                 additionalProperties:
@@ -6387,7 +6580,7 @@ components:
               name:
                 type: "string"
                 minLength: 1
-                maxLength: 64
+                maxLength: 320
     workCall.GET_STORAGE.reply:
       name: "GET_STORAGE reply"
       summary: "Answers GET_STORAGE."
@@ -6432,7 +6625,7 @@ components:
               name:
                 type: "string"
                 minLength: 1
-                maxLength: 64
+                maxLength: 320
               index:
                 type: "integer"
                 minimum: 0
@@ -6525,7 +6718,7 @@ components:
               name:
                 type: "string"
                 minLength: 1
-                maxLength: 64
+                maxLength: 320
     workCall.GET_JOB.reply:
       name: "GET_JOB reply"
       summary: "Answers GET_JOB."
@@ -6560,9 +6753,120 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Work.Run"
+    workCall.GET_RUN:
+      name: "GET_RUN"
+      summary: "The progress of one run. The run stays listed for at least another minute."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_run"
+        properties:
+          type:
+            type: "string"
+            const: "GET_RUN"
+          get_run:
+            type: "object"
+            required:
+              - "name"
+              - "run"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 320
+              run:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+    workCall.GET_RUN.reply:
+      name: "GET_RUN reply"
+      summary: "Answers GET_RUN."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_run"
+        properties:
+          type:
+            type: "string"
+            const: "GET_RUN"
+          get_run:
+            type: "object"
+            required:
+              - "run"
+            properties:
+              run:
+                $ref: "#/components/schemas/Work.Run"
+    workCall.GET_RUN_TASKS:
+      name: "GET_RUN_TASKS"
+      summary: "The last task of each index of a run, or of those with this index or state."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_run_tasks"
+        properties:
+          type:
+            type: "string"
+            const: "GET_RUN_TASKS"
+          get_run_tasks:
+            type: "object"
+            required:
+              - "name"
+              - "run"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 320
+              run:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+              index:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+              state:
+                enum:
+                  - "waiting"
+                  - "running"
+                  - "finished"
+                  - "failed"
+                  - "stopped"
+          page_size:
+            type: "integer"
+            minimum: 1
+            maximum: 9007199254740991
+          page_token:
+            type: "string"
+    workCall.GET_RUN_TASKS.reply:
+      name: "GET_RUN_TASKS reply"
+      summary: "Answers GET_RUN_TASKS."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_run_tasks"
+        properties:
+          type:
+            type: "string"
+            const: "GET_RUN_TASKS"
+          get_run_tasks:
+            type: "object"
+            required:
+              - "tasks"
+            properties:
+              tasks:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.RunTask"
+          next_page_token:
+            type: "string"
     workCall.START_JOB:
       name: "START_JOB"
-      summary: "Runs a job now, with additional variables for its tasks."
+      summary: "Adds a run to the queue of a job, with additional variables for its tasks."
       payload:
         type: "object"
         required:
@@ -6580,11 +6884,15 @@ components:
               name:
                 type: "string"
                 minLength: 1
-                maxLength: 64
+                maxLength: 320
               env:
                 type: "object"
                 additionalProperties:
                   type: "string"
+              document:
+                type: "object"
+                properties: {}
+                additionalProperties: true
           request_id:
             type: "string"
             minLength: 1
@@ -6602,6 +6910,55 @@ components:
             type: "string"
             const: "START_JOB"
           start_job:
+            type: "object"
+            required:
+              - "run"
+            properties:
+              run:
+                $ref: "#/components/schemas/Work.Run"
+    workCall.RETRY_RUN:
+      name: "RETRY_RUN"
+      summary: "Repeats the tasks of a run that failed or never finished, with the document of that run."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "retry_run"
+        properties:
+          type:
+            type: "string"
+            const: "RETRY_RUN"
+          retry_run:
+            type: "object"
+            required:
+              - "name"
+              - "run"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 320
+              run:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+          request_id:
+            type: "string"
+            minLength: 1
+            maxLength: 64
+    workCall.RETRY_RUN.reply:
+      name: "RETRY_RUN reply"
+      summary: "Answers RETRY_RUN."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "retry_run"
+        properties:
+          type:
+            type: "string"
+            const: "RETRY_RUN"
+          retry_run:
             type: "object"
             required:
               - "run"
@@ -6629,7 +6986,7 @@ components:
               name:
                 type: "string"
                 minLength: 1
-                maxLength: 64
+                maxLength: 320
               paused:
                 type: "boolean"
           request_id:
@@ -6663,7 +7020,7 @@ components:
               name:
                 type: "string"
                 minLength: 1
-                maxLength: 64
+                maxLength: 320
               run:
                 type: "integer"
                 minimum: 0
@@ -6698,7 +7055,7 @@ components:
               name:
                 type: "string"
                 minLength: 1
-                maxLength: 64
+                maxLength: 320
           request_id:
             type: "string"
             minLength: 1
@@ -6709,6 +7066,106 @@ components:
       payload:
         type: "object"
         properties: {}
+    workCall.SEND_FILE:
+      name: "SEND_FILE"
+      summary: "Sends a chunk of a file for a job. Continue at `received` until that is the size; the file is then stored."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "send_file"
+        properties:
+          type:
+            type: "string"
+            const: "SEND_FILE"
+          send_file:
+            type: "object"
+            required:
+              - "name"
+              - "sha256"
+              - "size"
+              - "offset"
+              - "data"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 320
+              sha256:
+                type: "string"
+                pattern: "^[0-9a-f]{64}$"
+              size:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+              offset:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+              data:
+                type: "string"
+                contentEncoding: "base64"
+    workCall.SEND_FILE.reply:
+      name: "SEND_FILE reply"
+      summary: "Answers SEND_FILE."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "send_file"
+        properties:
+          type:
+            type: "string"
+            const: "SEND_FILE"
+          send_file:
+            type: "object"
+            required:
+              - "received"
+            properties:
+              received:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+    workCall.GET_QUEUE:
+      name: "GET_QUEUE"
+      summary: "The waiting work in its order, and why it waits."
+      payload:
+        type: "object"
+        required:
+          - "type"
+        properties:
+          type:
+            type: "string"
+            const: "GET_QUEUE"
+          page_size:
+            type: "integer"
+            minimum: 1
+            maximum: 9007199254740991
+          page_token:
+            type: "string"
+    workCall.GET_QUEUE.reply:
+      name: "GET_QUEUE reply"
+      summary: "Answers GET_QUEUE."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_queue"
+        properties:
+          type:
+            type: "string"
+            const: "GET_QUEUE"
+          get_queue:
+            type: "object"
+            required:
+              - "queue"
+            properties:
+              queue:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.QueueEntry"
+          next_page_token:
+            type: "string"
     workCall.GET_SCHEDULER:
       name: "GET_SCHEDULER"
       summary: "The leading scheduler. Schedulers ask each other, because a cluster can have only one."
@@ -6744,6 +7201,10 @@ components:
             properties:
               scheduler:
                 $ref: "#/components/schemas/Work.Scheduler"
+              framework_ids:
+                type: "array"
+                items:
+                  type: "string"
     workEvent.ROUTE_CHANGED:
       name: "ROUTE_CHANGED"
       summary: "The route of a service has changed."
@@ -6785,6 +7246,56 @@ components:
                 type: "string"
               revision:
                 type: "number"
+    workFile.GET_SENT_FILE:
+      name: "GET_SENT_FILE"
+      summary: "A chunk of a sent file, counted from 0."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_sent_file"
+        properties:
+          type:
+            type: "string"
+            const: "GET_SENT_FILE"
+          get_sent_file:
+            type: "object"
+            required:
+              - "sha256"
+              - "chunk"
+            properties:
+              sha256:
+                type: "string"
+                pattern: "^[0-9a-f]{64}$"
+              chunk:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+    workFile.GET_SENT_FILE.reply:
+      name: "GET_SENT_FILE reply"
+      summary: "Answers GET_SENT_FILE."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_sent_file"
+        properties:
+          type:
+            type: "string"
+            const: "GET_SENT_FILE"
+          get_sent_file:
+            type: "object"
+            required:
+              - "size"
+              - "data"
+            properties:
+              size:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+              data:
+                type: "string"
+                contentEncoding: "base64"
     clusterEvent.TASK_ADDED:
       name: "TASK_ADDED"
       summary: "A task was accepted, or its agent reported it."
@@ -9328,6 +9839,8 @@ components:
           $ref: "#/components/schemas/ExecutorID"
         timestamp:
           type: "number"
+        first_timestamp:
+          type: "number"
         uuid:
           type: "string"
           contentEncoding: "base64"
@@ -9677,6 +10190,39 @@ components:
           type: "array"
           items:
             type: "string"
+    Work.Failure:
+      type: "object"
+      required:
+        - "index"
+        - "version"
+        - "task_id"
+        - "agent_id"
+        - "hostname"
+        - "ended"
+        - "reason"
+      properties:
+        index:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        version:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        task_id:
+          type: "string"
+        agent_id:
+          type: "string"
+        hostname:
+          type: "string"
+        ended:
+          type: "number"
+        reason:
+          type: "string"
+        exit_code:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
     Work.Home:
       type: "object"
       required:
@@ -9723,6 +10269,18 @@ components:
           type: "number"
         last:
           $ref: "#/components/schemas/Work.Run"
+        running:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        waiting:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        waits_for:
+          type: "array"
+          items:
+            type: "string"
         ended:
           type: "object"
           additionalProperties:
@@ -9731,6 +10289,57 @@ components:
             maximum: 4294967295
         succeeded:
           type: "number"
+    Work.QueueEntry:
+      type: "object"
+      required:
+        - "kind"
+        - "name"
+        - "role"
+        - "share"
+        - "weight"
+        - "waiting"
+        - "running"
+        - "submitted"
+        - "reason"
+      properties:
+        position:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        kind:
+          enum:
+            - "service"
+            - "job"
+        name:
+          type: "string"
+        run:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        role:
+          type: "string"
+        owner:
+          type: "string"
+        share:
+          type: "number"
+        weight:
+          type: "number"
+        waiting:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        running:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        together:
+          type: "boolean"
+        submitted:
+          type: "number"
+        starts_by:
+          type: "number"
+        reason:
+          type: "string"
     Work.Route:
       type: "object"
       required:
@@ -9840,6 +10449,35 @@ components:
           type: "integer"
           minimum: 0
           maximum: 4294967295
+        progress:
+          type: "object"
+          required:
+            - "count"
+            - "finished"
+            - "failed"
+            - "running"
+            - "waiting"
+          properties:
+            count:
+              type: "integer"
+              minimum: 0
+              maximum: 4294967295
+            finished:
+              type: "integer"
+              minimum: 0
+              maximum: 4294967295
+            failed:
+              type: "integer"
+              minimum: 0
+              maximum: 4294967295
+            running:
+              type: "integer"
+              minimum: 0
+              maximum: 4294967295
+            waiting:
+              type: "integer"
+              minimum: 0
+              maximum: 4294967295
         tasks:
           type: "array"
           items:
@@ -9855,8 +10493,50 @@ components:
                 maximum: 4294967295
               task_id:
                 type: "string"
+              agent_id:
+                type: "string"
               hostname:
                 type: "string"
+        tasks_omitted:
+          type: "boolean"
+    Work.RunTask:
+      type: "object"
+      required:
+        - "index"
+        - "task_id"
+        - "hostname"
+        - "state"
+        - "failures"
+      properties:
+        index:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        task_id:
+          type: "string"
+        agent_id:
+          type: "string"
+        hostname:
+          type: "string"
+        state:
+          enum:
+            - "waiting"
+            - "running"
+            - "finished"
+            - "failed"
+            - "stopped"
+        failures:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        reason:
+          type: "string"
+        exit_code:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        item:
+          type: "string"
     Work.Scheduler:
       type: "object"
       required:
@@ -9868,6 +10548,8 @@ components:
         leading_since:
           type: "number"
         working_since:
+          type: "number"
+        restored:
           type: "number"
     Work.Service:
       type: "object"
@@ -9913,6 +10595,10 @@ components:
         reason:
           type: "string"
         failing:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        moving:
           type: "integer"
           minimum: 0
           maximum: 4294967295
@@ -10002,6 +10688,23 @@ components:
           type: "object"
           properties: {}
           additionalProperties: true
+        author:
+          type: "string"
+        outcome:
+          type: "object"
+          required:
+            - "state"
+            - "ended"
+          properties:
+            state:
+              enum:
+                - "worked"
+                - "failed"
+                - "reverted"
+            ended:
+              type: "number"
+            reason:
+              type: "string"
     allocator.InverseOfferStatus:
       type: "object"
       required:

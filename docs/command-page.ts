@@ -12,8 +12,13 @@ const width = 100
 /** The page of a group is `commands/NAME.md`. */
 const groups = [
   { name: 'cluster', title: 'Starting a cluster', commands: ['up', 'start', 'wait'] },
+  {
+    name: 'hosts',
+    title: 'Servers and hosts',
+    commands: ['init', 'join', 'join-token', 'server', 'daemon'],
+  },
   { name: 'services', title: 'Services', commands: ['service', 'apply', 'plan'] },
-  { name: 'jobs', title: 'Jobs', commands: ['job'] },
+  { name: 'jobs', title: 'Jobs', commands: ['job', 'queue'] },
   { name: 'tasks', title: 'Tasks and containers', commands: ['run', 'mpi', 'task', 'container'] },
   { name: 'agents', title: 'Agents and maintenance', commands: ['agent', 'maintenance'] },
   { name: 'frameworks', title: 'Frameworks and offers', commands: ['framework', 'offer'] },
@@ -22,8 +27,8 @@ const groups = [
     title: 'Sharing resources',
     commands: ['role', 'quota', 'weight', 'reservation', 'volume'],
   },
-  { name: 'security', title: 'Security', commands: ['security', 'join'] },
-  { name: 'data', title: 'Replicated data', commands: ['registry', 'log', 'store'] },
+  { name: 'security', title: 'Security', commands: ['security'] },
+  { name: 'data', title: 'Replicated data', commands: ['backup', 'registry', 'log', 'store'] },
   {
     name: 'diagnostics',
     title: 'Status and diagnostics',

@@ -14,6 +14,7 @@ import { OffersEvent, RescindEvent, schedulerCalls, schedulerEvents } from './sc
 import { defaultCluster, type ExecutorAddress, subjects } from './subjects.ts'
 import * as documents from './v1/index.ts'
 import { workCalls } from './work.ts'
+import { GetSentFile } from './work-files.ts'
 
 /** Version of the messages, not of the program. Within 1.x fields are only added. */
 const protocolVersion = '1.0.0'
@@ -111,6 +112,13 @@ function channels(): Channel[] {
       description: 'Changes of the routes to services, for proxies.',
       action: 'send',
       messages: workEvents,
+    },
+    {
+      name: 'workFile',
+      address: of.workFile,
+      description: 'Requests of agents for files that were sent with a job.',
+      action: 'receive',
+      messages: [GetSentFile],
     },
     {
       name: 'clusterEvent',

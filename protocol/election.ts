@@ -14,5 +14,7 @@ export const Elected = message(
      * Last position of the log at the election. The local replica has learned everything up to it.
      */
     position: Uint64,
+    /** The members of the log. */
+    replicas: Type.Optional(Type.Array(Type.String())),
   }),
 )

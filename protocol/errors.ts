@@ -153,7 +153,7 @@ export const errors = {
   INCOMPATIBLE_AGENT: {
     message: 'The agent cannot continue as {agent_id}: {difference}.',
     advice:
-      'Start it with its previous settings. To change them and keep its volumes, mark it gone while it runs, or reboot the host. An empty work directory has no volumes.',
+      'Start it with its previous settings; it may only gain resources and attributes. To change them otherwise and keep its volumes, mark it gone while it runs, or reboot the host. An empty work directory has no volumes.',
   },
   STALE_EPOCH: {
     message: 'The sender was the leader in epoch {epoch}; the current epoch is {current}.',

@@ -27,7 +27,8 @@ export type Entry = Static<typeof Entry>
  * nothing. STARTING: first phase of initializing a new log. RECOVERING: the replica has lost its
  * state and catches up. RETURNING: it was VOTING when it ended, and asks the others whether it
  * still knows its last votes. CORRUPT: its disk cannot be trusted; like EMPTY, but never part of an
- * initialization.
+ * initialization. JOINING: it has caught up, and waits to become a member. REMOVED: it was a member,
+ * and never votes again.
  */
 export const Status = Type.Union([
   Type.Literal('EMPTY'),
@@ -36,6 +37,8 @@ export const Status = Type.Union([
   Type.Literal('RETURNING'),
   Type.Literal('VOTING'),
   Type.Literal('CORRUPT'),
+  Type.Literal('JOINING'),
+  Type.Literal('REMOVED'),
 ])
 export type Status = Static<typeof Status>
 
@@ -58,6 +61,31 @@ export type Voted = Static<typeof Voted>
 /** By node. */
 export const Votes = mapOf(Voted)
 export type Votes = Static<typeof Votes>
+
+/** The members of a log, and how many of them make a decision (docs/internals/members.md). */
+export const Ensemble = Type.Object({
+  /** Number of changes so far. -1: a replica that waits to be added, and knows no member yet. */
+  version: Type.Integer({ minimum: -1 }),
+  /** Nodes that hold a replica. */
+  replicas: Type.Array(Type.String()),
+  /** More than half of them. */
+  quorum: Type.Integer({ minimum: 1 }),
+  /** From version 1 on: a random id, which tells logs apart, and the members of version 0. */
+  origin: Type.Optional(Type.Object({ id: Type.String(), replicas: Type.Array(Type.String()) })),
+  /** The generation with which each member was added. An earlier one was another replica. */
+  added: Type.Optional(Generations),
+})
+export type Ensemble = Static<typeof Ensemble>
+
+/** A replica's part in choosing the next ensemble. */
+export const Ballot = Type.Object({
+  promised: Uint64,
+  accepted: Type.Optional(Type.Object({ proposal: Uint64, ensemble: Ensemble })),
+})
+export type Ballot = Static<typeof Ballot>
+
+/** The version of the ensemble whose votes the sender counts; absent = 0. */
+const version = Type.Optional(Type.Integer({ minimum: -1 }))
 
 const Reject = Type.Object({ type: Type.Literal('REJECT'), promised: Uint64 })
 const Ignored = Type.Object({ type: Type.Literal('IGNORED') })
@@ -121,6 +149,7 @@ export const PromiseRequest = message(
     proposal: Uint64,
     position: Type.Optional(Uint64),
     lease: Type.Optional(Lease),
+    version,
   }),
   PromiseReply,
 )
@@ -145,6 +174,7 @@ export const Grant = message(
      * for the next write.
      */
     chosen: Uint64,
+    version,
   }),
   GrantReply,
 )
@@ -163,7 +193,7 @@ export const Release = message(
 export const Canvass = message(
   'CANVASS',
   'Asks whether the replica would promise all positions to this holder.',
-  Type.Object({ holder: Type.String() }),
+  Type.Object({ holder: Type.String(), version }),
   Type.Object({
     status: Status,
     /** The holder of the lease, if there is one and it is known. */
@@ -190,7 +220,7 @@ export type WriteReply = Static<typeof WriteReply>
 export const WriteRequest = message(
   'WRITE',
   'Asks the replica to accept these bodies under this proposal.',
-  Type.Object({ proposal: Uint64, entries: Type.Array(Entry, { minItems: 1 }) }),
+  Type.Object({ proposal: Uint64, entries: Type.Array(Entry, { minItems: 1 }), version }),
   WriteReply,
 )
 
@@ -230,10 +260,13 @@ export const RecoverReply = Type.Object({
   end: Type.Optional(Uint64),
   promised: Type.Optional(Uint64),
   generations: Type.Optional(Generations),
+  ballot: Type.Optional(Ballot),
+  /** Absent from older releases. */
+  ensemble: Type.Optional(Ensemble),
 })
 export type RecoverReply = Static<typeof RecoverReply>
 
-/** Replica -> replica. Refused if the two have different ensembles. */
+/** Replica -> replica. Refused if the two are configured differently. */
 export const Recover = message(
   'RECOVER',
   "Asks for the replica's status. A generation other than 0 means that the sender has a new disk.",
@@ -242,6 +275,10 @@ export const Recover = message(
     generation: Uint64,
     replicas: Type.Integer({ minimum: 1 }),
     quorum: Type.Integer({ minimum: 1 }),
+    /** Absent from older releases. */
+    ensemble: Type.Optional(Ensemble),
+    /** A quorum of that ensemble was voting a moment ago. */
+    quorate: Type.Optional(Type.Boolean()),
   }),
   RecoverReply,
 )
@@ -304,6 +341,8 @@ export const Positions = message(
     promised: Uint64,
     /** Nodes of all replicas. Absent from older versions. */
     replicas: Type.Optional(Type.Array(Type.String())),
+    /** Absent from releases that cannot change members. */
+    ensemble: Type.Optional(Ensemble),
   }),
 )
 
@@ -316,6 +355,48 @@ export const Read = message(
     entries: Type.Array(Type.Object({ position: Uint64, data: Bytes })),
     /** Where to continue reading; `to + 1` at the end. */
     next: Uint64,
+  }),
+)
+
+/** Replica -> the other actors of its log, or a replica that is behind. Not answered. */
+export const Members = message(
+  'MEMBERS',
+  'This ensemble has been chosen.',
+  Type.Object({ ensemble: Ensemble, status: Status }),
+)
+
+/** A member -> a new replica. Answered when it has caught up, or after a second. */
+export const Invite = message(
+  'INVITE',
+  'Asks a replica to learn the log of this ensemble up to a position, so that it can be added.',
+  Type.Object({ ensemble: Ensemble, to: Type.Integer({ minimum: -1 }) }),
+  Type.Object({ status: Status, learned: Type.Integer({ minimum: -1 }), generation: Uint64 }),
+)
+
+export const ProposeMembersReply = Type.Union([
+  Type.Object({ type: Type.Literal('ACCEPT'), generations: Generations, ballot: Ballot }),
+  Reject,
+  Ignored,
+])
+export type ProposeMembersReply = Static<typeof ProposeMembersReply>
+
+/** Member -> member: both phases of the Paxos round that chooses the next ensemble. */
+export const ProposeMembers = message(
+  'PROPOSE_MEMBERS',
+  'Asks for a promise, or with `next`, to accept that ensemble as the successor of this version.',
+  Type.Object({ version: Uint64, proposal: Uint64, next: Type.Optional(Ensemble) }),
+  ProposeMembersReply,
+)
+
+/** Operator -> any member. Send it again until the answer has no `waiting`. */
+export const ChangeMembers = message(
+  'CHANGE_MEMBERS',
+  'Takes the next step to add or remove one replica. CONFLICT if the change is not safe.',
+  Type.Object({ change: Type.Enum(['add', 'remove']), node: Type.String({ minLength: 1 }) }),
+  Type.Object({
+    ensemble: Ensemble,
+    /** What the change waits for. */
+    waiting: Type.Optional(Type.String()),
   }),
 )
 
@@ -337,6 +418,10 @@ export const replicaMessages = [
   Initialize,
   Positions,
   Read,
+  Members,
+  Invite,
+  ProposeMembers,
+  ChangeMembers,
 ] as const
 
 /**
@@ -357,6 +442,8 @@ export const Elect = message(
     position: Uint64,
     /** End of the lease by the monotonic clock of this node. */
     leased_until_ms: Type.Optional(Type.Number()),
+    /** The members. The holder of a lease gets MEMBERS when they change. */
+    replicas: Type.Optional(Type.Array(Type.String())),
   }),
 )
 
@@ -410,7 +497,15 @@ export const SkipEpochs = message(
 )
 
 /** Messages that a writer accepts. */
-export const writerMessages = [Elect, Append, Truncate, Confirm, Resign, SkipEpochs] as const
+export const writerMessages = [
+  Elect,
+  Append,
+  Truncate,
+  Confirm,
+  Resign,
+  SkipEpochs,
+  Members,
+] as const
 
 /** Writer -> its owner. Nobody else is elected before this time on this node's monotonic clock. */
 export const LeaseExtended = message(

@@ -11,6 +11,12 @@ export const nodeServiceName = 'meseta'
 /** Version of this interface, not of the program. */
 export const nodeServiceVersion = '1.0.0'
 
+/**
+ * A node's answer to `$SRV.PING` has a key in its metadata for each credential that ends: this
+ * prefix and its kind, such as `expires.login`. The value is a time in ISO 8601.
+ */
+export const expiryPrefix = 'expires.'
+
 const actorInfo = Type.Object({
   /** Unique among the live actors of the node. */
   id: Type.String(),
@@ -71,7 +77,7 @@ const nodeInfo = Type.Object({
   /** Number of actors that the bounded list leaves out. */
   truncated: Type.Integer(),
 })
-/** A node and its actors: the answer on `<c>.node.<node>.actors`. */
+/** A node and its actors: the answer on `<c>.node.<node>.actors`. `{ actors_max: 0 }` omits them. */
 export interface NodeInfo extends Static<typeof nodeInfo> {}
 export const NodeInfo = named<NodeInfo>('NodeInfo', nodeInfo)
 

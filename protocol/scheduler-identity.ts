@@ -9,6 +9,8 @@ const identity = Type.Object({
   leading_since: Double,
   /** Since when it has led with services, jobs or volumes. Absent: it has none. */
   working_since: Type.Optional(Double),
+  /** When its records were restored from a backup. Absent: never. */
+  restored: Type.Optional(Double),
 })
 export interface SchedulerIdentity extends Static<typeof identity> {}
 export const SchedulerIdentity = named<SchedulerIdentity>('Work.Scheduler', identity)
@@ -19,6 +21,10 @@ export const GetScheduler = member(
   { get_scheduler: Type.Optional(Type.Object({ asker: Type.Optional(SchedulerIdentity) })) },
   Type.Object({
     type: Type.Literal('GET_SCHEDULER'),
-    get_scheduler: Type.Object({ scheduler: SchedulerIdentity }),
+    get_scheduler: Type.Object({
+      scheduler: SchedulerIdentity,
+      /** The ids that its framework has had, the latest first. They are part of the paths of sandboxes. */
+      framework_ids: Type.Optional(Type.Array(Type.String())),
+    }),
   }),
 )

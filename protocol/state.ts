@@ -54,5 +54,13 @@ export const ListVariables = message(
   Type.Object({ names: Type.Array(Name) }),
 )
 
+/** Backups read the log itself, which gives one point in time and does not disturb the writer. */
+export const LocateState = message(
+  'LOCATE_STATE',
+  'The id of the log that holds the variables.',
+  Type.Object({}),
+  Type.Object({ log: Type.String() }),
+)
+
 /** Messages that a state accepts. */
 export const stateMessages = [FetchVariable, StoreVariable, ExpungeVariable, ListVariables] as const

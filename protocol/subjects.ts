@@ -137,6 +137,8 @@ export interface Subjects {
   readonly workCall: string
   /** Where that scheduler tells proxies how services are reached. */
   readonly workEvent: string
+  /** Where agents request files that were sent to that scheduler. */
+  readonly workFile: string
 
   /** Where an event is published. */
   event(kind: EventKind, id: string): string
@@ -221,6 +223,7 @@ export function subjects(cluster: string): Subjects {
     leader: `${cluster}.leader`,
     workCall: `${cluster}.work.call`,
     workEvent: `${cluster}.work.event`,
+    workFile: `${cluster}.work.file`,
     event: (kind: EventKind, id: string) => `${cluster}.events.${kind}.${token(id)}`,
     events: (kind?: EventKind) => `${cluster}.events.${kind ?? '>'}${kind ? '.*' : ''}`,
     parseEvent(subject: string) {

@@ -164,7 +164,7 @@ function entryPoints() {
   const offered = [bin.meseta, ...Object.values(exports).map((entry) => entry.default)]
   return [
     ...offered.filter(Boolean).map((path) => path.replace(/^(\.\/)?dist\/(.*)\.js$/, '$2.ts')),
-    ...['agent', 'gateway', 'master', 'proxy', 'scheduler', 'state'].map(
+    ...['agent', 'authority', 'gateway', 'master', 'proxy', 'scheduler', 'state'].map(
       (component) => `actors/${component}/index.ts`,
     ),
     'src/containers/fetcher/main.ts',

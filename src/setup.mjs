@@ -107,9 +107,24 @@ function installForTests() {
     ip: 'iproute2',
     openssl: 'openssl',
     perl: 'perl',
+    systemctl: 'systemd',
+    cc: 'gcc',
+    'mkfs.ext4': 'e2fsprogs',
+    curl: 'curl',
+    pgrep: 'procps',
+    promtool: 'prometheus',
   }
-  const missing = Object.entries(packages).filter(([program]) => !find(program))
-  if (missing.length > 0) installPackage(...missing.map(([, name]) => name))
+  const missing = Object.entries(packages).flatMap(([program, name]) => (find(program) ? [] : name))
+  missing.push(
+    ...['libc6-dev', 'libopenmpi-dev', 'libmpich-dev'].filter((name) => !hasPackage(name)),
+  )
+  if (missing.length > 0) installPackage(...missing)
+}
+
+/** For packages without a program. */
+function hasPackage(name) {
+  const status = spawnSync('dpkg-query', ['--status', name], { encoding: 'utf8' })
+  return /^Status: install ok installed$/m.test(status.stdout ?? '')
 }
 
 function installPackage(...names) {

@@ -4,7 +4,7 @@
  */
 import type { ExecutorInfo } from '../../protocol/v1/command.ts'
 import type { FrameworkInfo } from '../../protocol/v1/framework.ts'
-import { isTerminal, type TaskStatus } from '../../protocol/v1/status.ts'
+import { isTerminal, type TaskStatus, withStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import {
   checkExecutorStep,
@@ -132,8 +132,7 @@ export function applyStatus(task: AgentTask, status: TaskStatus): boolean {
   task.state = status.state
   if (isTerminal(status.state)) moveTask(task, 'terminated')
   const { data: _, ...kept } = status
-  if (task.statuses.at(-1)?.state === status.state) task.statuses.pop()
-  task.statuses.push(kept)
+  task.statuses.splice(0, task.statuses.length, ...withStatus(task.statuses, kept))
   return true
 }
 

@@ -24,6 +24,13 @@ export const AgentOptions = Type.Object({
     default: '',
     description: 'attributes of this agent, as in rack:r7;zone:b',
   }),
+  reconfiguration_policy: Type.Optional(
+    Type.Enum(['additive', 'equal'], {
+      default: 'additive',
+      description:
+        'how --resources and --attributes may change at a restart: additive, they may grow; equal, not at all',
+    }),
+  ),
   fault_domain: Type.String({
     default: '',
     description: 'REGION/ZONE of this agent',

@@ -142,8 +142,12 @@ export interface AgentState {
   readonly garbage: Map<string, number>
   /** Sandboxes that are being removed. */
   readonly removing: Set<string>
-  /** Set while the agent drains. */
-  drain: { readonly config: DrainConfig; readonly startMs: number } | undefined
+  /** A leader with which it may register again without a random wait. */
+  waitedFor?: string | undefined
+  /** Set while the agent drains, with its start on both clocks. */
+  drain:
+    | { readonly config: DrainConfig; readonly startMs: number; readonly monotonicMs: number }
+    | undefined
   /** Number of tasks, including pending and terminated ones. */
   taskCount: number
   /** Containers that operators started. */

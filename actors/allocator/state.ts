@@ -64,6 +64,7 @@ export function newState(
   cx: Context,
 ): AllocatorState {
   const names = new ResourceNames()
+  const monotonic = () => cx.monotonic()
   return {
     cluster: newCluster(settings(names), names, cx.random),
     master: master ?? pid('master', cx.node),
@@ -74,6 +75,6 @@ export function newState(
     intervalDue: false,
     dueMs: cx.monotonic(),
     current: undefined,
-    timings: { run: new Durations(), latency: new Durations() },
+    timings: { run: new Durations(monotonic), latency: new Durations(monotonic) },
   }
 }

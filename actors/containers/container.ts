@@ -4,6 +4,7 @@
  * plain container is not polled while the agent that started it lives. All functions record effects
  * through `cx`, and report results in a later turn.
  */
+
 import { ok } from '../../protocol/result.ts'
 import type { NetworkInfo } from '../../protocol/v1/container.ts'
 import {
@@ -17,6 +18,7 @@ import type { ContainerConfig } from './config.ts'
 import type { HostSupport } from './host/support.ts'
 import type { LaunchInfo, Limitation } from './isolator.ts'
 import { networksOf } from './isolators/network.ts'
+import { fileRequestsOf } from './isolators/sent-files.ts'
 import { awaitDockerStart, dockerLaunch, dockerNetworks, dockerState } from './launchers/docker.ts'
 import { ociLaunch } from './launchers/oci.ts'
 import type { ContainerPaths } from './paths.ts'
@@ -117,13 +119,16 @@ export function launch(
   }
   const preparing = new AbortController()
   container.preparing = preparing
+  const files = fileRequestsOf(containerConfig, cx)
   cx.job(
     async (died) => {
       const user = await userOf(program, ports)
       const signal = AbortSignal.any([died, preparing.signal])
-      return prepareIsolators(plan.value, { run, containerConfig, user, support, ports, signal })
+      const context = { run, containerConfig, user, support, ports, signal }
+      return prepareIsolators(plan.value, { ...context, requestFile: files?.request })
     },
     (outcome) => {
+      files?.close()
       container.preparing = undefined
       if (outcome.ok && !preparing.signal.aborted) {
         start(container, program, outcome.value, cx, events)

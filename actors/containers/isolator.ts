@@ -12,7 +12,7 @@ import type { NetworkInfo } from '../../protocol/v1/container.ts'
 import type { ResourceStatistics } from '../../protocol/v1/state.ts'
 import type { TaskStatus } from '../../protocol/v1/status.ts'
 import type { UnpackedImage } from '../../src/containers/images/index.ts'
-import type { Ports, SpawnOptions } from '../../src/runtime/index.ts'
+import type { Outcome, Ports, SpawnOptions } from '../../src/runtime/index.ts'
 import type { ContainerConfig } from './config.ts'
 import type { Docker, HostSupport } from './host/support.ts'
 import type { RelativeMount } from './launchers/working-directory.ts'
@@ -29,6 +29,8 @@ export interface IsolatorContext {
   readonly ports: Ports
   /** Aborts when the container is no longer wanted. */
   readonly signal: AbortSignal
+  /** Asks the scheduler of services and jobs. Present if the command has files that were sent to it. */
+  readonly requestFile?: ((request: Uint8Array) => Promise<Outcome<Uint8Array>>) | undefined
 }
 
 /** What an isolator adds to the start of the process. */

@@ -12,6 +12,8 @@ export interface ElectionArgs {
   readonly leader: Pid
   /** Open as long as the lease lasts. Everything that acts as the leader is behind this fence. */
   readonly fence: string
+  /** The leader also receives MEMBERS. */
+  readonly tellsMembers: boolean
 }
 
 export interface ElectionState {
@@ -51,12 +53,12 @@ export function contend(state: ElectionState, cx: Context): void {
       cx.raise({ type: 'LOST', waitMs: waitFor(outcome.error, leaseMs, cx) })
       return
     }
-    const { epoch, position, leased_until_ms } = outcome.value
+    const { epoch, position, leased_until_ms, replicas } = outcome.value
     if (leased_until_ms === undefined) throw new Error('the writer was elected without a lease')
     state.epoch = epoch
     state.monitor = cx.monitor(writer)
     cx.fence(fence, leased_until_ms, { pauses: true })
-    cx.send(leader, Elected, { epoch, position })
+    cx.send(leader, Elected, { epoch, position, ...(replicas && { replicas }) })
     cx.raise({ type: 'WON' })
   })
 }
@@ -73,12 +75,20 @@ function waitFor(
 ): number {
   const look = leaseMs / LOOKS
   const jitterMs = (cx.random.next() * look) / 4
+  if (isOutside(details)) return look + jitterMs
   if (code !== 'LOG_LEASED') return look / 10 + jitterMs
   const { remaining_ms = 0 } = (details ?? {}) as { remaining_ms?: number }
   return Math.min(remaining_ms, look) + jitterMs
 }
 
+/** Whether the writer has refused because its replica waits to be added, or was removed. */
+function isOutside(details: unknown): boolean {
+  return (details as { member?: boolean } | undefined)?.member === false
+}
+
 function follow(state: ElectionState, { code, details, message }: AskError, cx: Context): void {
+  // It cannot know whether there is a leader.
+  if (isOutside(details)) return
   if (code !== 'LOG_LEASED') {
     const sinceMs = state.leaderlessMs ?? cx.monotonic()
     const isLong = cx.monotonic() - sinceMs >= QUIET_MS

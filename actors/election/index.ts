@@ -8,7 +8,7 @@
  * lost, this actor dies and takes them down, and they restart as followers. In an orderly stop they end first,
  * and this actor then returns the lease.
  */
-import { Demoted, LeaseExtended, Resign } from '../../protocol/log.ts'
+import { Demoted, LeaseExtended, Members, Resign } from '../../protocol/log.ts'
 import { type ChildSpec, child, type Pid, pid, statechart } from '../../src/runtime/index.ts'
 import { die, type ElectionArgs, type ElectionState } from './contending.ts'
 import { lifecycle } from './machine.ts'
@@ -26,12 +26,14 @@ export interface ElectionOptions {
   readonly leader: Pid
   /** The `fence` that the child specs of the leader's actors name. */
   readonly fence: string
+  /** Whether the leader receives MEMBERS when those of the log change. Default false. */
+  readonly tellsMembers?: boolean
 }
 
 /** How long an orderly stop waits for the lease to be returned. After that it simply expires. */
 const RESIGN_TIMEOUT_MS = 1_000
 
-const messages = [LeaseExtended, Demoted] as const
+const messages = [LeaseExtended, Demoted, Members] as const
 
 /** The child spec of a candidate, called `election`. */
 export function election({
@@ -40,8 +42,15 @@ export function election({
   leaseMs,
   leader,
   fence,
+  tellsMembers = false,
 }: ElectionOptions): ChildSpec {
-  const args: ElectionArgs = { writer: pid(`${log}-writer`, node), leaseMs, leader, fence }
+  const args: ElectionArgs = {
+    writer: pid(`${log}-writer`, node),
+    leaseMs,
+    leader,
+    fence,
+    tellsMembers,
+  }
   return child({ id: 'election', behaviour, args, restart: 'permanent' })
 }
 
@@ -52,6 +61,9 @@ const behaviour = statechart<ElectionState, typeof messages, ElectionArgs>({
   handlers: {
     LEASE_EXTENDED(state, { epoch, until_ms }, cx) {
       if (epoch === state.epoch) cx.fence(state.args.fence, until_ms, { pauses: true })
+    },
+    MEMBERS({ args }, body, cx) {
+      if (args.tellsMembers) cx.send(args.leader, Members, body)
     },
   },
   down(state, { ref }) {

@@ -39,7 +39,7 @@ export const lifecycle = setup({
     },
     waiting: { after: { pause: 'contending' } },
     leading: {
-      meta: { accepts: ['LEASE_EXTENDED', 'DEMOTED'] },
+      meta: { accepts: ['LEASE_EXTENDED', 'DEMOTED', 'MEMBERS'] },
       on: { DEMOTED: { actions: 'die' } },
     },
   },

@@ -38,6 +38,7 @@ import type { Handler } from './http/middleware.ts'
 import { readTls, renewTls } from './http/tls.ts'
 import { GroupDeployments } from './marathon/group-deployments.ts'
 import { mirrorFeed } from './mirror/feed.ts'
+import { FilteredMirror } from './mirror/filtered.ts'
 import { Mirror } from './mirror/index.ts'
 import { type Address, GatewayOptions, parseAgentListeners, parseListen } from './options.ts'
 import { History, recorder, webUi } from './ui/index.ts'
@@ -127,20 +128,23 @@ function listen(state: State, detectorPid: Pid, cx: Context): void {
   }
 }
 
-/**
- * A login with restricted access has its own web UI. It lacks past events, which could reveal
- * more.
- */
+/** A login with restricted access has its own web UI, without past metrics. */
 function webUiOf(context: GatewayContext, history: History, cx: Context): Handler {
   const forAll = webUi(context, history, cx.ports)
   const own = new WeakMap<GatewayContext, Handler>()
   return (request) => {
     const viewer = contextForLogin(request, context)
     if (viewer.mirror === context.mirror) return forAll(request)
-    const made = own.get(viewer) ?? webUi(viewer, new History(), cx.ports)
+    const made = own.get(viewer) ?? webUi(viewer, historyFor(viewer, history), cx.ports)
     own.set(viewer, made)
     return made(request)
   }
+}
+
+function historyFor({ mirror }: GatewayContext, whole: History): History {
+  return new History(
+    mirror instanceof FilteredMirror ? { whole, seen: (event) => mirror.seen(event) } : undefined,
+  )
 }
 
 function serve(

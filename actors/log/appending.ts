@@ -56,15 +56,17 @@ function pump(state: WriterState, cx: Context): void {
   }
 }
 
-function send(state: WriterState, cx: Context, batch: coordinators.Batch): void {
+export function send(state: WriterState, cx: Context, batch: coordinators.Batch): void {
   const { coordinator, args } = state
-  const { proposal } = coordinator
+  const { proposal, ensemble } = coordinator
+  const { tally } = batch
   // Frozen, so that the same value goes to all replicas without a copy.
   const request = Object.freeze({
     proposal,
+    version: ensemble.version,
     entries: batch.entries as coordinators.Batch['entries'][0][],
   })
-  const open = () => coordinator.batches.includes(batch)
+  const open = () => coordinator.batches.includes(batch) && batch.tally === tally
   cx.after(deadlineOf(batch), timing.writeMs, () => {
     if (open() && !batch.chosen) stepDown(state, cx, 'no quorum of replicas answered in time')
   })
@@ -88,7 +90,7 @@ function send(state: WriterState, cx: Context, batch: coordinators.Batch): void 
       if (batch.chosen) cx.cancel(deadlineOf(batch))
     })
   }
-  for (const node of args.ensemble.replicas) write(node)
+  for (const node of ensemble.replicas) write(node)
 }
 
 /**
@@ -98,7 +100,7 @@ function send(state: WriterState, cx: Context, batch: coordinators.Batch): void 
 function chosen(state: WriterState, cx: Context, from: number, to: number): void {
   const { coordinator, args } = state
   const { proposal, first } = coordinator
-  for (const node of args.ensemble.replicas) {
+  for (const node of coordinator.ensemble.replicas) {
     // Covers everything since the election, which makes up for lost messages.
     cx.send(replicaOf(args, node), Chosen, { proposal, from: first, to })
   }

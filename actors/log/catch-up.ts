@@ -5,10 +5,12 @@
  */
 import {
   CaughtUp,
+  type Ensemble,
   type Entry,
   Fetch,
   Learn,
   Learned,
+  Members,
   PromiseRequest,
   WriteRequest,
 } from '../../protocol/log.ts'
@@ -35,6 +37,7 @@ const PARTS_MAX = 2
 
 export interface CatchUpArgs {
   readonly log: LogArgs
+  readonly ensemble: Ensemble
   readonly serial: number
   /** The replica that learns. */
   readonly replica: Pid
@@ -62,12 +65,16 @@ interface State {
 }
 
 export function catchUp(args: CatchUpArgs): ChildSpec {
-  return child({ id: `${args.log.id}-catch-up-${args.serial}`, behaviour, args })
+  return child({ id: catchUpId(args.log, args.serial), behaviour, args })
 }
 
-const behaviour = table<State, readonly [], CatchUpArgs>({
+export function catchUpId({ id }: LogArgs, serial: number): string {
+  return `${id}-catch-up-${serial}`
+}
+
+const behaviour = table<State, readonly [typeof Members], CatchUpArgs>({
   label: 'log catch-up',
-  messages: [],
+  messages: [Members],
   init(args, cx) {
     const { proposal } = args
     const state: State = {
@@ -81,7 +88,8 @@ const behaviour = table<State, readonly [], CatchUpArgs>({
     fetchRound(state, cx, args.fetchRounds)
     return state
   },
-  handlers: {},
+  // The replica starts another one, which asks the new members.
+  handlers: { MEMBERS: (state, _body, cx) => finish(state, cx) },
 })
 
 function remaining({ args, done }: State): Range[] {
@@ -120,8 +128,8 @@ function finish(state: State, cx: Context): void {
  * more time than its lease.
  */
 function fetchRound(state: State, cx: Context, rounds: number): void {
-  const { node, ensemble } = state.args.log
-  const others = ensemble.replicas.filter((other) => other !== node)
+  const { log, ensemble } = state.args
+  const others = ensemble.replicas.filter((other) => other !== log.node)
   const start = cx.random.int(Math.max(1, others.length))
   const next = (i: number) => {
     if (remaining(state).length === 0) finish(state, cx)
@@ -187,8 +195,8 @@ function fillMore(state: State, cx: Context): void {
 }
 
 function fill(state: State, cx: Context, position: number): void {
-  const { log, replica } = state.args
-  const { ensemble } = log
+  const { log, replica, ensemble } = state.args
+  const { version } = ensemble
   const own = newFill(ensemble, position, state.proposal)
   state.filling.add(position)
   const options = { timeoutMs: timing.requestMs }
@@ -228,7 +236,7 @@ function fill(state: State, cx: Context, position: number): void {
   const promise = () => {
     const { proposal } = own
     for (const node of ensemble.replicas) {
-      const body = { proposal, position }
+      const body = { proposal, position, version }
       cx.ask(replicaOf(log, node), PromiseRequest, body, options, (outcome) =>
         hear(proposal, () => onPromise(own, node, voteOf(outcome))),
       )
@@ -236,7 +244,7 @@ function fill(state: State, cx: Context, position: number): void {
   }
   const write = () => {
     const { proposal, body } = own
-    const request = { proposal, entries: [{ position, body }] }
+    const request = { proposal, entries: [{ position, body }], version }
     for (const node of ensemble.replicas) {
       cx.ask(replicaOf(log, node), WriteRequest, request, options, (outcome) =>
         hear(proposal, () => onWrite(own, node, voteOf(outcome))),

@@ -18,12 +18,12 @@ export interface Batch {
   readonly entries: readonly Entry[]
   readonly first: number
   readonly last: number
-  readonly tally: Tally<Written>
+  tally: Tally<Written>
   chosen: boolean
 }
 
 export interface Coordinator {
-  readonly ensemble: Ensemble
+  ensemble: Ensemble
   phase: 'IDLE' | 'ELECTING' | 'FILLING' | 'ELECTED'
   /** The last used proposal. While ELECTED, all writes carry it. */
   proposal: number
@@ -143,6 +143,17 @@ export function onWrite(
       coordinator.heard = Math.max(coordinator.heard, batch.tally.promised)
       return { type: 'LOST', promised: batch.tally.promised }
   }
+}
+
+/**
+ * Continues with other members. The votes of two ensembles never add up, so the caller must send the
+ * returned batches again.
+ */
+export function changeEnsemble(coordinator: Coordinator, ensemble: Ensemble): Batch[] {
+  coordinator.ensemble = ensemble
+  const open = coordinator.batches.filter(({ chosen }) => !chosen)
+  for (const batch of open) batch.tally = new Tally(ensemble)
+  return open
 }
 
 /** Stops writing under this proposal. */

@@ -12,22 +12,26 @@ import {
   Positions,
   PromiseRequest,
 } from '../../protocol/log.ts'
-import type { Context } from '../../src/runtime/index.ts'
+import type { Context, ReplyTo } from '../../src/runtime/index.ts'
 import { voteOf } from './catch-up.ts'
 import * as coordinators from './coordinator.ts'
 import { preVote } from './pre-vote.ts'
 import { Tally, type Verdict } from './quorum.ts'
-import { replicaOf, timing } from './state.ts'
+import { randomDuration, replicaOf, timing } from './state.ts'
 import { heard } from './vote-reports.ts'
+import { followMembers, refuseNonMember } from './writer-members.ts'
 import { notWriter, stepDown, type WriterState, whyLost } from './writer-state.ts'
 
 /** Number of times that a lease is renewed within its duration. */
 const EXTENSIONS = 4
+/** Number of times that the replicas are asked to confirm a term while they take up a new ensemble. */
+const CONFIRMATIONS_MAX = 10
 
 /** Starts an election for the owner. */
 export function elect(state: WriterState, cx: Context): void {
   state.term++
-  if (state.lease === undefined) askLocal(state, cx)
+  if (!state.coordinator.ensemble.replicas.includes(state.args.node)) refuseNonMember(state, cx)
+  else if (state.lease === undefined) askLocal(state, cx)
   else preVote(state, state.lease, sameTerm(state), () => askLocal(state, cx), cx)
 }
 
@@ -43,6 +47,9 @@ function askLocal(state: WriterState, cx: Context): void {
   const local = replicaOf(args, args.node)
   const fail = (why: string) => stepDown(state, cx, `the replica on this node ${why}`)
   cx.ask(local, Positions, {}, { timeoutMs: timing.requestMs }, (outcome) => {
+    if (outcome.ok && outcome.value.ensemble !== undefined) {
+      followMembers(state, outcome.value.ensemble, outcome.value.status, cx)
+    }
     if (!current()) return
     if (!outcome.ok) fail(`does not answer: ${outcome.error.message}`)
     else if (outcome.value.status !== 'VOTING') fail(`is ${outcome.value.status}`)
@@ -54,11 +61,12 @@ function campaign(state: WriterState, promised: number, cx: Context): void {
   const { args, coordinator, lease } = state
   const current = sameTerm(state)
   const proposal = coordinators.elect(coordinator, promised)
-  const request = { proposal, ...(lease !== undefined && { lease }) }
+  const { replicas, version } = coordinator.ensemble
+  const request = { proposal, version, ...(lease !== undefined && { lease }) }
   const askedMs = cx.monotonic()
   const options = { timeoutMs: timing.requestMs }
   let leased: Failure | undefined
-  for (const node of args.ensemble.replicas) {
+  for (const node of replicas) {
     cx.ask(replicaOf(args, node), PromiseRequest, request, options, (outcome) => {
       const vote = voteOf(outcome)
       if (vote.type === 'ACCEPT') heard(state, cx, node, vote, { promised: proposal })
@@ -95,7 +103,10 @@ function complete(state: WriterState, index: number, askedMs: number, cx: Contex
     }
     coordinators.lead(coordinator, index)
     cx.log('info', 'log writer elected', { epoch, position: index })
-    const leased = until_ms !== undefined && { leased_until_ms: until_ms }
+    const leased = until_ms !== undefined && {
+      leased_until_ms: until_ms,
+      replicas: coordinator.ensemble.replicas,
+    }
     cx.answer(state.electing, { epoch, position: index, ...leased })
     state.electing = undefined
     if (until_ms !== undefined) {
@@ -118,10 +129,11 @@ export function skipEpochs(state: WriterState, to: number, cx: Context): void {
   state.term++
   cx.cancel('extend lease')
   const held = cx.hold()
-  const request = { proposal, ...(lease !== undefined && { lease }) }
-  const tally = new Tally(args.ensemble)
+  const { ensemble } = coordinator
+  const request = { proposal, version: ensemble.version, ...(lease !== undefined && { lease }) }
+  const tally = new Tally(ensemble)
   const options = { timeoutMs: timing.requestMs }
-  for (const node of args.ensemble.replicas) {
+  for (const node of ensemble.replicas) {
     cx.ask(replicaOf(args, node), PromiseRequest, request, options, (outcome) => {
       if (tally.verdict !== 'OPEN') return
       tally.add(node, voteOf(outcome))
@@ -135,27 +147,37 @@ export function skipEpochs(state: WriterState, to: number, cx: Context): void {
 // ---- confirming the term
 
 /**
- * Answers the current request once a quorum has confirmed that it has made no promise above this epoch. Any
+ * Answers the request once a quorum has confirmed that it has made no promise above this epoch. Any
  * writer elected since then needed one of them.
  */
-export function confirm(state: WriterState, cx: Context): void {
+export function confirm(
+  state: WriterState,
+  held: ReplyTo | undefined,
+  cx: Context,
+  attempt = 1,
+  current = sameTerm(state),
+): void {
   const { args, coordinator } = state
-  const { replicas, quorum } = args.ensemble
+  const { replicas, quorum, version } = coordinator.ensemble
   const { proposal } = coordinator
-  const held = cx.hold()
-  const current = sameTerm(state)
+  let isChanging = false
   let [agreeing, outstanding, open] = [0, replicas.length, true]
   for (const node of replicas) {
     cx.ask(replicaOf(args, node), Positions, {}, { timeoutMs: timing.requestMs }, (outcome) => {
       outstanding--
-      if (outcome.ok && outcome.value.status === 'VOTING' && outcome.value.promised <= proposal) {
-        agreeing++
+      if (outcome.ok && outcome.value.promised <= proposal) {
+        const { status, ensemble } = outcome.value
+        const isShared = (ensemble?.version ?? 0) === version
+        if (isShared && status === 'VOTING') agreeing++
+        else if (!isShared || version > 0) isChanging = true
       }
       if (!open) return
       if (agreeing >= quorum && current()) cx.answer(held, {})
-      else if (agreeing + outstanding < quorum || !current()) {
-        cx.deny(held, notWriter(state, proposal, 'no quorum of replicas confirmed it'))
-      } else return
+      else if (agreeing + outstanding >= quorum && current()) return
+      else if (isChanging && current() && attempt < CONFIRMATIONS_MAX) {
+        const again = () => confirm(state, held, cx, attempt + 1, current)
+        cx.after(`confirm ${cx.newId()}`, randomDuration(timing.writeRetryMs, cx.random), again)
+      } else cx.deny(held, notWriter(state, proposal, 'no quorum of replicas confirmed it'))
       open = false
     })
   }
@@ -180,14 +202,14 @@ function endAt(state: WriterState, untilMs: number, cx: Context): void {
 function extend(state: WriterState, cx: Context): void {
   const { args, coordinator, lease, owner } = state
   if (lease === undefined || owner === undefined) return
-  const { proposal, chosen } = coordinator
+  const { proposal, chosen, ensemble } = coordinator
   const current = sameTerm(state)
-  const tally = new Tally(args.ensemble)
+  const tally = new Tally(ensemble)
   const askedMs = cx.monotonic()
   let open = true
-  const request = { proposal, lease, chosen }
+  const request = { proposal, lease, chosen, version: ensemble.version }
   const options = { timeoutMs: lease.ms }
-  for (const node of args.ensemble.replicas) {
+  for (const node of ensemble.replicas) {
     cx.ask(replicaOf(args, node), Grant, request, options, (outcome) => {
       tally.add(node, voteOf(outcome))
       const { verdict } = tally

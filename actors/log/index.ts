@@ -2,7 +2,7 @@
  * A replicated log: a replica and a writer on each node that is named. Other actors use
  * it by the messages of `protocol/log.ts`:
  *
- *     log@<node>          READ, POSITIONS, CATCH_UP
+ *     log@<node>          READ, POSITIONS, CATCH_UP, CHANGE_MEMBERS
  *     log-writer@<node>   ELECT -> {epoch}, APPEND, TRUNCATE, RESIGN; the owner may get DEMOTED
  *
  * @example
@@ -12,8 +12,13 @@
 import { MesetaError } from '../../protocol/errors.ts'
 import { replicaMessages } from '../../protocol/log.ts'
 import { type ChildSpec, child, statechart, supervisor } from '../../src/runtime/index.ts'
+import { changeHandlers } from './changing-members.ts'
+import { choosingMembers } from './choosing-members.ts'
+import { joining } from './joining.ts'
 import { leaseHandlers } from './lease-handlers.ts'
 import { lifecycle } from './machine.ts'
+import { memberHandlers } from './member-handlers.ts'
+import { noMembers } from './members.ts'
 import { ensembleOf } from './quorum.ts'
 import { reading } from './reading.ts'
 import { recoveryHandlers } from './recovery-handlers.ts'
@@ -32,13 +37,13 @@ export { type LogOptions, logOptions, logSettings } from './settings.ts'
  */
 export function log(options: LogOptions): ChildSpec {
   const { path, node, id = 'log', autoInitialize = true, leaseMs = 0 } = options
-  const ensemble = ensembleOf(options.replicas, options.quorum)
-  if (!ensemble.replicas.includes(node)) {
-    const names = ensemble.replicas.join(', ')
+  const configured = options.join ? noMembers : ensembleOf(options.replicas, options.quorum)
+  if (!options.join && !configured.replicas.includes(node)) {
+    const names = configured.replicas.join(', ')
     const problem = `log: replicas: this node, ${node}, is not in the list ${names}`
     throw new MesetaError('USAGE', { problem })
   }
-  const args: LogArgs = { id, node, path, ensemble, autoInitialize, leaseMs }
+  const args: LogArgs = { id, node, path, configured, autoInitialize, leaseMs }
   const parts = supervisor(`${id}-supervisor`, [replica(args), writer(args)], {
     // Neither needs the other's state, because a writer notices the loss of its replica by missing
     // answers.
@@ -73,5 +78,9 @@ const behaviour = statechart<ReplicaState, typeof replicaMessages, LogArgs>({
     ...returning,
     ...catchUpHandlers,
     ...reading,
+    ...memberHandlers,
+    ...joining,
+    ...choosingMembers,
+    ...changeHandlers,
   },
 })

@@ -6,8 +6,9 @@
 
 import { type ChecksummedStore, isCorrupt } from '../../src/adapters/storage/checksummed-store.ts'
 import type { Context, StoreOperation } from '../../src/runtime/index.ts'
+import { isAlone } from './members.ts'
 import { corruptMarker, removal, takeOperations } from './records.ts'
-import { type LogArgs, type ReplicaState, timing } from './state.ts'
+import { membersOf, type ReplicaState, timing } from './state.ts'
 
 /** Maximum number of truncated records that one commit removes. */
 const SWEEP_MAX = 2_000
@@ -46,13 +47,10 @@ export function storeOf(state: ReplicaState): ChecksummedStore {
 export function endDamaged({ args }: ReplicaState, cx: Context, reason: string): void {
   const detail =
     `the log in ${args.path} is damaged and has no other replica: ` +
-    'restore a copy of the directory, or move it away to start a new log'
+    'restore a copy of the directory, or move it away to start a new log' +
+    ' (or to catch up with --join, if members were added)'
   cx.log('fatal', detail, { reason })
   cx.stop(undefined, { kind: 'shutdown', detail, lasting: true })
-}
-
-export function isOnlyReplica({ ensemble }: LogArgs): boolean {
-  return ensemble.replicas.length === 1
 }
 
 /**
@@ -61,14 +59,14 @@ export function isOnlyReplica({ ensemble }: LogArgs): boolean {
  */
 export function markCorrupt(state: ReplicaState, cx: Context, reason: string): void {
   const { node, path } = state.args
-  if (isOnlyReplica(state.args)) {
+  if (isAlone(membersOf(state), node)) {
     endDamaged(state, cx, reason)
     return
   }
   cx.log('error', 'the log on this disk is corrupt; the replica stops voting', { path, reason })
   state.replica.status = 'CORRUPT'
   cx.job(
-    () => storeOf(state).commit([corruptMarker(node)]),
+    () => storeOf(state).commit([corruptMarker(node, state.replica.ensemble)]),
     () => {
       throw new Error(`log ${path} is corrupt: ${reason}`)
     },

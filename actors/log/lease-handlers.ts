@@ -2,8 +2,10 @@
 import type { Canvass, Grant, Lease, Release } from '../../protocol/log.ts'
 import type { Context, Handlers } from '../../src/runtime/index.ts'
 import { forgotten, granted, grantReply, holderOf, noLease, remainingFor } from './lease.ts'
+import { isCurrent } from './member-handlers.ts'
+import { isAlone } from './members.ts'
 import * as replicas from './replica.ts'
-import type { ReplicaState } from './state.ts'
+import { membersOf, type ReplicaState } from './state.ts'
 import { afterLearning } from './waiters.ts'
 
 type Messages = readonly [typeof Grant, typeof Release, typeof Canvass]
@@ -11,9 +13,10 @@ type Messages = readonly [typeof Grant, typeof Release, typeof Canvass]
 export const leaseHandlers: Handlers<ReplicaState, Messages> = {
   GRANT(state, request, cx) {
     const now = cx.monotonic()
-    const reply = isTooLong(state, request.lease, cx)
-      ? ({ type: 'IGNORED' } as const)
-      : grantReply(state.replica, state.lease, request, now)
+    const reply =
+      !isCurrent(state, request, cx) || isTooLong(state, request.lease, cx)
+        ? ({ type: 'IGNORED' } as const)
+        : grantReply(state.replica, state.lease, request, now)
     if (reply.type === 'ACCEPT') {
       state.lease = { ...granted(now, request.proposal, request.lease), extended: true }
     }
@@ -29,7 +32,9 @@ export const leaseHandlers: Handlers<ReplicaState, Messages> = {
     if (state.lease.proposal === proposal) state.lease = noLease
   },
 
-  CANVASS(state, { holder }, cx) {
+  CANVASS(state, { holder, version }, cx) {
+    // A candidate that has missed its removal learns of it here.
+    if (version !== undefined) isCurrent(state, { version }, cx)
     const now = cx.monotonic()
     const { status } = state.replica
     const remaining_ms = remainingFor(state.lease, holder, now)
@@ -51,10 +56,11 @@ export function isTooLong({ args }: ReplicaState, lease: Lease, cx: Context): bo
 
 /**
  * It may have granted a lease that it has forgotten. The disk of a single replica is used by only
- * one process, so no other process can hold its lease.
+ * one process, so no other process can hold its lease, unless the log once had other members.
  */
 export function waitForForgotten(state: ReplicaState, cx: Context): void {
-  const { leaseMs, ensemble } = state.args
-  if (leaseMs === 0 || ensemble.replicas.length === 1) return
+  const { leaseMs, node } = state.args
+  const ensemble = membersOf(state)
+  if (leaseMs === 0 || (ensemble.version === 0 && isAlone(ensemble, node))) return
   state.lease = forgotten(cx.monotonic(), leaseMs)
 }

@@ -3,29 +3,38 @@
  * continue. A damaged store is moved aside, and the other replicas fill a new one.
  */
 
+import type { Ensemble } from '../../protocol/log.ts'
 import { ChecksummedStore, isCorrupt } from '../../src/adapters/storage/checksummed-store.ts'
 import { type Context, DiskError, type Storage } from '../../src/runtime/index.ts'
-import { endDamaged, isOnlyReplica } from './journal.ts'
+import { compareMembers } from './comparing.ts'
+import { endDamaged } from './journal.ts'
 import { waitForForgotten } from './lease-handlers.ts'
+import { isAlone } from './members.ts'
 import { PositionChecksums } from './position-checksums.ts'
-import { corruptMarker, type Loaded, load as loadStore, ownerOf } from './records.ts'
-import { type LogArgs, type ReplicaState, timing } from './state.ts'
+import { corruptMarker, identityOf, type Loaded, load as loadStore } from './records.ts'
+import { type LogArgs, membersOf, type ReplicaState, timing } from './state.ts'
 
 const REOPEN_ATTEMPTS_MAX = 100
 
 /** Raises the replica's status as an event when it is known. */
 export function load(state: ReplicaState, cx: Context, attempt = 1): void {
-  const { path } = state.args
+  const { path, node, configured } = state.args
   const { storage } = cx.ports
   const read = async (signal: AbortSignal): Promise<Opened> => {
+    // Damage elsewhere in the store must not bring the configured members back.
+    let stored: Ensemble | undefined
+    const open = () =>
+      openStore(storage, state.args, signal, (ensemble) => {
+        stored = ensemble
+      })
     try {
-      return { ...(await openStore(storage, state.args, signal)), damage: undefined }
+      return { ...(await open()), damage: undefined }
     } catch (error) {
       if (!isCorrupt(error)) throw error
       const reason = error.message
-      if (isOnlyReplica(state.args)) return { damage: { reason, aside: undefined } }
-      const aside = await storage.replace(path, begin(state.args))
-      return { ...(await openStore(storage, state.args, signal)), damage: { reason, aside } }
+      if (isAlone(stored ?? configured, node)) return { damage: { reason, aside: undefined } }
+      const aside = await storage.replace(path, begin(state.args, stored))
+      return { ...(await open()), damage: { reason, aside } }
     }
   }
   cx.job(read, (outcome) => {
@@ -48,11 +57,13 @@ export function load(state: ReplicaState, cx: Context, attempt = 1): void {
     state.store = store
     state.replica = loaded.replica
     state.first = loaded.first
-    const { replica, args } = state
-    if (replica.status === 'VOTING' && !isOnlyReplica(args)) replica.status = 'RETURNING'
+    const { replica } = state
+    if (replica.status === 'VOTING' && !isAlone(membersOf(state), node))
+      replica.status = 'RETURNING'
     if (replica.status !== 'EMPTY') waitForForgotten(state, cx)
     cx.log('info', 'log replica loaded', { status: replica.status, end: replica.end })
     cx.raise({ type: replica.status })
+    compareMembers(state, cx)
   })
 }
 
@@ -74,11 +85,17 @@ type Opened =
 /**
  * @throws DiskError CORRUPT if the data differs from what was written. The store is then closed.
  */
-async function openStore(storage: Storage, args: LogArgs, signal: AbortSignal): Promise<Readable> {
-  const { path, node } = args
+async function openStore(
+  storage: Storage,
+  args: LogArgs,
+  signal: AbortSignal,
+  found: (ensemble: Ensemble | undefined) => void,
+): Promise<Readable> {
+  const { path, node, configured } = args
   const store = new ChecksummedStore(await storage.open(path), path, new PositionChecksums())
   try {
-    const owner = await ownerOf(store)
+    const { node: owner, ensemble } = (await identityOf(store)) ?? {}
+    found(ensemble)
     // The votes of another replica must neither be used nor deleted.
     if (owner !== undefined && owner !== node)
       throw new Error(
@@ -88,7 +105,8 @@ async function openStore(storage: Storage, args: LogArgs, signal: AbortSignal): 
     if (!loaded.ok) throw new DiskError('CORRUPT', path, loaded.error)
     const { replica } = loaded.value
     // The mark is from an earlier start. A store that was replaced since then contains only the mark.
-    const isOld = isOnlyReplica(args) || (await store.keys('', '\u{10ffff}', 2)).length > 1
+    const isOld =
+      isAlone(ensemble ?? configured, node) || (await store.keys('', '\u{10ffff}', 2)).length > 1
     if (replica.status === 'CORRUPT' && isOld)
       throw new DiskError('CORRUPT', path, 'it was already marked as corrupt')
     // Closed when this actor ends for any reason.
@@ -103,8 +121,11 @@ async function openStore(storage: Storage, args: LogArgs, signal: AbortSignal): 
 }
 
 /** The initial state of a replica that has lost its votes. */
-function begin({ path, node }: LogArgs): Parameters<Storage['replace']>[1] {
-  return (store) => new ChecksummedStore(store, path).commit([corruptMarker(node)])
+function begin(
+  { path, node }: LogArgs,
+  ensemble: Ensemble | undefined,
+): Parameters<Storage['replace']>[1] {
+  return (store) => new ChecksummedStore(store, path).commit([corruptMarker(node, ensemble)])
 }
 
 function isHeld(error: Error): boolean {

@@ -7,6 +7,11 @@
  *        ├──────> EMPTY ──all empty──> STARTING ──all starting──> VOTING
  *        │          └──── a quorum votes ────┴──> RECOVERING ──caught up──> VOTING
  *        └──────> CORRUPT ── a quorum votes ──────────┘
+ *
+ *     not a member: RECOVERING ──caught up──> JOINING ──added──> RETURNING
+ *     a member with data ──removed──> REMOVED
+ *
+ * MEMBERS: the ensemble has changed, so the replica asks the new members.
  */
 import { setup } from 'xstate'
 import { replicaMessages, type Status } from '../../protocol/log.ts'
@@ -26,7 +31,7 @@ const accepts = replicaMessages.map(({ name }) => name).filter((name) => name !=
 export const lifecycle = setup({
   types: {} as {
     context: Life
-    events: { readonly type: Status }
+    events: { readonly type: Status | 'MEMBERS' }
     input: { cx: Context; args: LogArgs }
   },
   actions: {
@@ -38,6 +43,7 @@ export const lifecycle = setup({
   id: 'log-replica',
   context: ({ input }) => ({ cx: input.cx, state: newState(input.args) }),
   initial: 'loading',
+  on: { REMOVED: '.removed' },
   states: {
     loading: {
       entry: 'load',
@@ -48,34 +54,48 @@ export const lifecycle = setup({
         RETURNING: 'returning',
         VOTING: 'voting',
         CORRUPT: 'corrupt',
+        JOINING: 'joining',
+        REMOVED: 'removed',
       },
     },
     empty: {
       entry: 'recover',
       meta: { accepts: [...accepts, 'INITIALIZE'] },
-      on: { STARTING: 'starting', RECOVERING: 'recovering', VOTING: 'voting' },
+      on: {
+        STARTING: 'starting',
+        RECOVERING: 'recovering',
+        VOTING: 'voting',
+        MEMBERS: { actions: 'recover' },
+      },
     },
     starting: {
       entry: 'recover',
       meta: { accepts },
-      on: { RECOVERING: 'recovering', VOTING: 'voting' },
+      on: { RECOVERING: 'recovering', VOTING: 'voting', MEMBERS: { actions: 'recover' } },
     },
     corrupt: {
       entry: 'recover',
       meta: { accepts },
-      on: { RECOVERING: 'recovering' },
+      on: { RECOVERING: 'recovering', MEMBERS: { actions: 'recover' } },
     },
     recovering: {
       // Entered again when it has learned how far it must catch up.
       entry: 'recover',
       meta: { accepts },
-      on: { RECOVERING: { target: 'recovering', reenter: true }, VOTING: 'voting' },
+      on: {
+        RECOVERING: { target: 'recovering', reenter: true },
+        VOTING: 'voting',
+        JOINING: 'joining',
+        MEMBERS: { actions: 'recover' },
+      },
     },
+    joining: { meta: { accepts }, on: { RETURNING: 'returning' } },
     returning: {
       entry: 'comeBack',
       meta: { accepts },
-      on: { VOTING: 'voting' },
+      on: { VOTING: 'voting', MEMBERS: { actions: 'comeBack' } },
     },
     voting: { meta: { accepts } },
+    removed: { meta: { accepts } },
   },
 })

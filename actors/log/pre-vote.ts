@@ -29,8 +29,8 @@ export function preVote(
   free: () => void,
   cx: Context,
 ): void {
-  const { id, node: self, ensemble } = state.args
-  const { replicas, quorum } = ensemble
+  const { id, node: self } = state.args
+  const { replicas, quorum, version } = state.coordinator.ensemble
   const outcomes = new Map<string, Outcome<Answer>>()
   /** The last leader, and the end of its grace period on this node's clock. */
   let former = { holder: self, untilMs: 0 }
@@ -52,7 +52,8 @@ export function preVote(
     )
     const willing = votes.filter(({ remaining_ms }) => remaining_ms === 0).length
     if (willing >= quorum) {
-      const spareMs = former.holder === self ? 0 : former.untilMs - cx.monotonic()
+      const isRival = former.holder !== self && replicas.includes(former.holder)
+      const spareMs = isRival ? former.untilMs - cx.monotonic() : 0
       const liveness = livenessOf(former.holder, outcomes.get(former.holder))
       if (spareMs <= 0 || liveness === 'GONE') end(free)
       else if (liveness === 'ALIVE') wait(former.holder, spareMs)
@@ -61,20 +62,29 @@ export function preVote(
       const waits = votes.map(({ remaining_ms }) => remaining_ms).sort((a, b) => a - b)
       const whose = votes.find((vote) => vote.holder !== undefined)?.holder
       if (votes.length >= quorum) wait(whose, waits[quorum - 1])
+      // With an even number of members, or one down, a single lease decides before a quorum has answered.
+      else if (whose !== undefined && votes.length + replicas.length - outcomes.size >= quorum)
+        wait(whose, waits.at(-1))
       else end(() => stepDown(state, cx, whyLost(0)))
     }
   }
 
   for (const node of replicas) {
-    cx.ask(replicaOf(state.args, node), Canvass, { holder }, { timeoutMs: ms }, (outcome) => {
-      outcomes.set(node, outcome)
-      const told = outcome.ok ? outcome.value.former : undefined
-      if (told !== undefined) {
-        const untilMs = cx.monotonic() - told.ended_ms + timing.leaseGraceMs
-        if (untilMs > former.untilMs) former = { holder: told.holder, untilMs }
-      }
-      consider()
-    })
+    cx.ask(
+      replicaOf(state.args, node),
+      Canvass,
+      { holder, version },
+      { timeoutMs: ms },
+      (outcome) => {
+        outcomes.set(node, outcome)
+        const told = outcome.ok ? outcome.value.former : undefined
+        if (told !== undefined) {
+          const untilMs = cx.monotonic() - told.ended_ms + timing.leaseGraceMs
+          if (untilMs > former.untilMs) former = { holder: told.holder, untilMs }
+        }
+        consider()
+      },
+    )
   }
 }
 

@@ -11,17 +11,12 @@
  * vectors of Michael et al., "Recovering Shared Objects Without Stable Storage" (DISC 2017).
  */
 import { MesetaError } from '../../protocol/errors.ts'
-import type { Generations } from '../../protocol/log.ts'
+import type { Ensemble, Generations } from '../../protocol/log.ts'
 
-export interface Ensemble {
-  /** Nodes that hold a replica, the same list on each of them. Membership never changes online. */
-  readonly replicas: readonly string[]
-  /** Number of replicas that make a decision; more than half. */
-  readonly quorum: number
-}
+export type { Ensemble }
 
 /**
- * Without `quorum`, the smallest majority.
+ * The ensemble of a new log. Without `quorum`, the smallest majority decides.
  * @throws MesetaError USAGE if the list or the quorum is wrong
  */
 export function ensembleOf(replicas: readonly string[], quorum?: number): Ensemble {
@@ -34,7 +29,7 @@ export function ensembleOf(replicas: readonly string[], quorum?: number): Ensemb
       `quorum: ${needed} of ${size} replicas is not a majority; two quorums must share a replica`,
     )
   }
-  return { replicas: [...replicas], quorum: needed }
+  return { version: 0, replicas: [...replicas], quorum: needed }
 }
 
 function wrong(problem: string): MesetaError {

@@ -5,7 +5,7 @@ import type { Context, Handlers } from '../../src/runtime/index.ts'
 import { markCorrupt, storeOf, unreadable, whenDurable } from './journal.ts'
 import { decodeRecord, recordKey } from './records.ts'
 import { learnedTo } from './replica.ts'
-import type { ReplicaState } from './state.ts'
+import { membersOf, type ReplicaState } from './state.ts'
 
 /** Limits of one answer: number of positions and total size of bodies. */
 const ANSWER_POSITIONS_MAX = 1_024
@@ -23,8 +23,17 @@ interface Learned {
 export const reading: Handlers<ReplicaState, Messages> = {
   POSITIONS(state, _body, cx) {
     const { status, begin, end, promised } = state.replica
-    const { replicas } = state.args.ensemble
-    cx.reply({ status, begin, end, promised, learned: learnedTo(state.replica), replicas })
+    const ensemble = membersOf(state)
+    const { replicas } = ensemble
+    cx.reply({
+      status,
+      begin,
+      end,
+      promised,
+      learned: learnedTo(state.replica),
+      replicas,
+      ensemble,
+    })
   },
 
   READ(state, { from, to }, cx) {

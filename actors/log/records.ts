@@ -1,7 +1,7 @@
 /**
  * The records that a replica keeps on disk, and how they are read back.
  *
- *     metadata      {node, status, promised, generations, votes}
+ *     metadata      {node, status, promised, generations, votes, ensemble?, ballot?}
  *     progress      {begin, learned: [[from, to], ...]}
  *     a/<position>  {promised, performed?, body?, learned?}
  *
@@ -10,7 +10,7 @@
  * refilled it.
  */
 import { pack, unpack } from '../../protocol/codec.ts'
-import type { Body, Generations, Status, Votes } from '../../protocol/log.ts'
+import type { Ballot, Body, Ensemble, Generations, Status, Votes } from '../../protocol/log.ts'
 import { err, ok, type Result } from '../../protocol/result.ts'
 import type { ChecksummedStore } from '../../src/adapters/storage/checksummed-store.ts'
 import type { Store, StoreOperation } from '../../src/runtime/index.ts'
@@ -25,6 +25,8 @@ interface Metadata {
   readonly promised: number
   readonly generations: Generations
   readonly votes: Votes
+  readonly ensemble?: Ensemble
+  readonly ballot?: Ballot
 }
 
 interface Progress {
@@ -80,10 +82,11 @@ export function takeOperations(replica: Replica): StoreOperation[] {
   }
   replica.changes = []
   replica.unmarked = false
-  const { node, promised, generations, votes, begin, learned } = replica
+  const { node, promised, generations, votes, ensemble, ballot, begin, learned } = replica
   if (metadata) {
     const status = replica.status === 'RETURNING' ? 'VOTING' : replica.status
-    const stored: Metadata = { node, status, promised, generations, votes }
+    const members = { ...(ensemble && { ensemble }), ...(ballot && { ballot }) }
+    const stored: Metadata = { node, status, promised, generations, votes, ...members }
     operations.push(put(METADATA, stored))
   }
   if (progress)
@@ -92,9 +95,9 @@ export function takeOperations(replica: Replica): StoreOperation[] {
 }
 
 /** The operations that mark a store as corrupt. */
-export function corruptMarker(node: string): StoreOperation {
+export function corruptMarker(node: string, ensemble?: Ensemble): StoreOperation {
   const metadata: Metadata = { node, status: 'CORRUPT', promised: 0, generations: {}, votes: {} }
-  return put(METADATA, metadata)
+  return put(METADATA, { ...metadata, ...(ensemble && { ensemble }) })
 }
 
 /** Deletes the records of [from, to). */
@@ -129,10 +132,9 @@ export interface Loaded {
   readonly first: number
 }
 
-/** The node whose replica a store belongs to, if recorded. @throws DiskError */
-export async function ownerOf(store: Store): Promise<string | undefined> {
-  const metadata = await read<Metadata>(store, METADATA)
-  return metadata?.node
+/** The node whose replica a store belongs to, and its ensemble, if recorded. @throws DiskError */
+export function identityOf(store: Store): Promise<Pick<Metadata, 'node' | 'ensemble'> | undefined> {
+  return read<Metadata>(store, METADATA)
 }
 
 /**

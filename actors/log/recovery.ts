@@ -7,7 +7,9 @@
  * a new log starts in two phases. With a single phase, a first replica could vote and strand the
  * others.
  */
-import type { Generations, RecoverReply, Status, Votes } from '../../protocol/log.ts'
+
+import type { Ballot, Generations, RecoverReply, Status, Votes } from '../../protocol/log.ts'
+import { latestBallot } from './members.ts'
 import { type Ensemble, latestGenerations } from './quorum.ts'
 import { isVote, latestVotes } from './stale-disk.ts'
 
@@ -35,6 +37,7 @@ export type Decision =
       readonly promised: number
       readonly generations: Generations
       readonly votes: Votes
+      readonly ballot?: Ballot
     }
   | { readonly type: 'START' }
   | { readonly type: 'VOTE' }
@@ -54,6 +57,7 @@ export function decide(survey: Survey): Decision {
   // The whole quorum must have recorded the generation before it reported its knowledge.
   const told = voters.filter((voter) => voter.generations?.[node] === generation)
   if (told.length < ensemble.quorum) return { type: 'WAIT' }
+  const ballot = latestBallot(told.flatMap(({ ballot }) => ballot ?? []))
   return {
     type: 'CATCH_UP',
     // The start of the log at any voter is the result of a chosen truncation, so the highest one is
@@ -63,6 +67,7 @@ export function decide(survey: Survey): Decision {
     promised: Math.max(...told.map(({ promised = 0 }) => promised)),
     generations,
     votes: latestVotes(told.map(({ votes = {} }) => votes)),
+    ...(ballot.promised > 0 && { ballot }),
   }
 }
 

@@ -7,7 +7,9 @@
  * of open positions.
  */
 import type {
+  Ballot,
   Body,
+  Ensemble,
   Entry,
   Generations,
   PromiseReply,
@@ -45,6 +47,10 @@ export interface Replica {
   generations: Generations
   /** How far all replicas have voted, as far as known. */
   votes: Votes
+  /** Undefined while the configured ensemble applies. */
+  ensemble?: Ensemble | undefined
+  /** Undefined until it takes part in choosing the next ensemble. */
+  ballot?: Ballot | undefined
   /** First position that has not been truncated. */
   begin: number
   /** Highest position with any record; 0 in a new log, whose position 0 is a hole. */
@@ -233,9 +239,11 @@ export function rejoin(
   truncated(replica, known.begin)
 }
 
-/** Whether its disk may contain any data of the log. */
+/** Whether it stores the entries that it learns. */
 export function collects({ status }: Replica): boolean {
-  return status === 'VOTING' || status === 'RECOVERING' || status === 'RETURNING'
+  return (
+    status === 'VOTING' || status === 'RECOVERING' || status === 'RETURNING' || status === 'JOINING'
+  )
 }
 
 function keep(replica: Replica, position: number, record: OpenRecord): void {

@@ -4,11 +4,11 @@
  */
 import type { Heard, Voted } from '../../protocol/log.ts'
 import type { Context, Handlers } from '../../src/runtime/index.ts'
+import { askOthers } from './comparing.ts'
 import { markCorrupt, whenDurable } from './journal.ts'
-import { askOthers } from './recovery-handlers.ts'
 import { collects } from './replica.ts'
 import { hear, isBehind, ownVotes } from './stale-disk.ts'
-import { type ReplicaState, randomDuration, timing } from './state.ts'
+import { membersOf, otherMembers, type ReplicaState, randomDuration, timing } from './state.ts'
 
 export const returning: Handlers<ReplicaState, readonly [typeof Heard]> = {
   HEARD(state, { votes }, cx) {
@@ -29,16 +29,21 @@ export function verifyOwnVotes(
   agreeing = new Set<string>(),
 ): void {
   const { replica, args } = state
+  const ensemble = membersOf(state)
+  const vote = () => {
+    replica.status = 'VOTING'
+    cx.log('info', 'log replica is VOTING', { before: 'RETURNING', end: replica.end })
+    cx.raise({ type: 'VOTING' })
+  }
+  // All others were removed while it was away.
+  if (replica.status === 'RETURNING' && otherMembers(state).length === 0) vote()
   askOthers(state, cx, timing.returnAttemptMs, (other, answer, outstanding) => {
     const own = answer?.votes?.[args.node]
     if (own !== undefined) lookBack(state, own, other, cx)
-    if (replica.status !== 'RETURNING') return
+    if (replica.status !== 'RETURNING' || ensemble !== membersOf(state)) return
     if (answer?.status === 'VOTING' || answer?.status === 'RETURNING') agreeing.add(other)
-    if (agreeing.size + 1 >= args.ensemble.quorum) {
-      replica.status = 'VOTING'
-      cx.log('info', 'log replica is VOTING', { before: 'RETURNING', end: replica.end })
-      cx.raise({ type: 'VOTING' })
-    } else if (outstanding === 0) {
+    if (agreeing.size + 1 >= ensemble.quorum) vote()
+    else if (outstanding === 0) {
       const pauseMs = randomDuration(timing.recoverRetryMs, cx.random)
       cx.after('survey', pauseMs, () => verifyOwnVotes(state, cx, agreeing))
     }

@@ -5,9 +5,13 @@ import Type from 'typebox'
 export const logSettings = {
   replicas: Type.String({
     description:
-      'names of all nodes with a replica, separated by commas, the same list on each (default: this node alone)',
+      'names of the first members of a new log, separated by commas, the same list on each (default: this node alone)',
     default: '',
     placeholder: 'NAME,...',
+  }),
+  join: Type.Boolean({
+    description: 'never start a new log, but wait for "meseta log add"; --replicas is not needed',
+    default: false,
   }),
   quorum: Type.Integer({
     description: 'number of replicas that make a decision; 0 = the smallest majority',
@@ -22,17 +26,24 @@ export const logSettings = {
 
 interface LogSettings {
   readonly replicas: string
+  readonly join?: boolean
   readonly quorum: number
   readonly log_auto_initialize: boolean
 }
 
 /** The settings as options for the log on a node. */
 export function logOptions(
-  { replicas, quorum, log_auto_initialize: autoInitialize }: LogSettings,
+  { replicas, join, quorum, log_auto_initialize: autoInitialize }: LogSettings,
   node: string,
-): Pick<LogOptions, 'node' | 'replicas' | 'quorum' | 'autoInitialize'> {
+): Pick<LogOptions, 'node' | 'replicas' | 'join' | 'quorum' | 'autoInitialize'> {
   const names = replicas === '' ? [node] : replicas.split(',').map((name) => name.trim())
-  return { node, replicas: names, autoInitialize, ...(quorum > 0 && { quorum }) }
+  return {
+    node,
+    replicas: names,
+    autoInitialize,
+    ...(join && { join }),
+    ...(quorum > 0 && { quorum }),
+  }
 }
 
 export interface LogOptions {
@@ -40,8 +51,10 @@ export interface LogOptions {
   readonly path: string
   /** The node that this runs on; one of `replicas`. */
   readonly node: string
-  /** All nodes with a replica, the same list on each. Never changes while the log lives. */
+  /** The first members, the same list on each. Once they have changed, the stored ones apply. */
   readonly replicas: readonly string[]
+  /** Never starts a new log, and ignores `replicas`: an empty replica waits until it is added. */
+  readonly join?: boolean
   /** Default: the smallest majority. */
   readonly quorum?: number
   /** Default `log`. Logs with different ids are independent, even on the same nodes. */

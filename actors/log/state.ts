@@ -3,11 +3,11 @@
  * log.
  */
 
+import type { Ensemble, Generations } from '../../protocol/log.ts'
 import type { ChecksummedStore } from '../../src/adapters/storage/checksummed-store.ts'
 import type { Pid } from '../../src/runtime/index.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { type HeldLease, noLease } from './lease.ts'
-import type { Ensemble } from './quorum.ts'
 import { emptyReplica, type Replica } from './replica.ts'
 
 /** In milliseconds; most are those of Mesos. For a pair, a random value in between is used. */
@@ -39,6 +39,10 @@ export const timing = {
   /** Maximum time until learned positions are recorded on disk. */
   markMs: 50,
   reopenMs: 100,
+  /** How often members compare their ensembles, once the first one has changed. */
+  compareMs: 1_000,
+  /** How long a new replica may catch up before it reports its progress. */
+  inviteMs: 1_000,
 } as const
 
 export interface LogArgs {
@@ -47,7 +51,8 @@ export interface LogArgs {
   readonly node: string
   /** Directory of the store; absolute. */
   readonly path: string
-  readonly ensemble: Ensemble
+  /** The ensemble of the settings, which applies until the replica has stored another. */
+  readonly configured: Ensemble
   readonly autoInitialize: boolean
   /** The longest lease that is granted, ms; 0 = no leases. */
   readonly leaseMs: number
@@ -57,6 +62,15 @@ export interface LogArgs {
 interface Waiter {
   readonly to: number
   readonly done: () => void
+}
+
+/** What a quorum reported after it had taken up an ensemble. Earlier ensembles can add nothing to it. */
+export interface Inherited {
+  readonly promised: number
+  readonly end: number
+  readonly generations: Generations
+  /** When the last lease of an earlier ensemble ends, by the monotonic clock. */
+  readonly leasedUntilMs: number
 }
 
 export interface ReplicaState {
@@ -88,6 +102,15 @@ export interface ReplicaState {
   catchingUp: boolean
   /** A chosen entry is missing. Checked again after `timing.lagMs`. */
   lagWatched: boolean
+  /** A member has asked this replica to catch up, in order to add it. */
+  invited: boolean
+  /** A quorum was voting when the members last compared their ensembles. */
+  quorate: boolean
+  /** Both start afresh with each ensemble. See settling.ts. */
+  inherited: Inherited | undefined
+  settlement: 'OPEN' | 'LEARNING' | 'SETTLED'
+  /** The highest proposal for a next ensemble that it has made or met. */
+  membersProposal: number
 }
 
 /** Maximum number of waiting requests to catch up. */
@@ -110,7 +133,25 @@ export function newState(args: LogArgs): ReplicaState {
     catchUps: 0,
     catchingUp: false,
     lagWatched: false,
+    invited: false,
+    quorate: false,
+    inherited: undefined,
+    settlement: 'OPEN',
+    membersProposal: 0,
   }
+}
+
+/** The latest ensemble that the replica knows. */
+export function membersOf({ replica, args }: ReplicaState): Ensemble {
+  return replica.ensemble ?? args.configured
+}
+
+export function isMember(state: ReplicaState): boolean {
+  return membersOf(state).replicas.includes(state.args.node)
+}
+
+export function otherMembers(state: ReplicaState): string[] {
+  return membersOf(state).replicas.filter((node) => node !== state.args.node)
 }
 
 /** The replica of a node, in any incarnation. */

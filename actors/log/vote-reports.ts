@@ -26,7 +26,8 @@ export function heard(
   cx.after('tell votes', timing.tellMs, () => {
     state.telling = false
     const votes = { ...state.votes }
-    const { args } = state
-    for (const other of args.ensemble.replicas) cx.send(replicaOf(args, other), Heard, { votes })
+    const { args, coordinator } = state
+    for (const other of coordinator.ensemble.replicas)
+      cx.send(replicaOf(args, other), Heard, { votes })
   })
 }

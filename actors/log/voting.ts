@@ -5,6 +5,7 @@ import type { Context, Handlers } from '../../src/runtime/index.ts'
 import { markCorrupt, storeOf, unreadable, whenDurable } from './journal.ts'
 import { granted, leased, remainingFor } from './lease.ts'
 import { isTooLong } from './lease-handlers.ts'
+import { isCurrent } from './member-handlers.ts'
 import { readBody } from './records.ts'
 import * as replicas from './replica.ts'
 import type { ReplicaState } from './state.ts'
@@ -28,7 +29,7 @@ export const voting: Handlers<ReplicaState, Messages> = {
       cx.answer(held, leased(state.lease, remaining))
       return
     }
-    if (lease !== undefined && isTooLong(state, lease, cx)) {
+    if (!isCurrent(state, request, cx) || (lease !== undefined && isTooLong(state, lease, cx))) {
       cx.answer(held, { type: 'IGNORED' })
       return
     }
@@ -60,7 +61,9 @@ export const voting: Handlers<ReplicaState, Messages> = {
 
   WRITE(state, request, cx) {
     const held = cx.hold()
-    const reply = replicas.write(state.replica, request)
+    const reply = isCurrent(state, request, cx)
+      ? replicas.write(state.replica, request)
+      : ({ type: 'IGNORED' } as const)
     whenDurable(state, cx, () => cx.answer(held, reply))
   },
 

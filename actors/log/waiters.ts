@@ -8,10 +8,23 @@ import type { Context, Handlers } from '../../src/runtime/index.ts'
 import { catchUp } from './catch-up.ts'
 import { markSoon, whenDurable } from './journal.ts'
 import { collects, learnedTo, missing } from './replica.ts'
-import { type ReplicaState, replicaOf, timing, WAITERS_MAX } from './state.ts'
+import {
+  isMember,
+  membersOf,
+  otherMembers,
+  type ReplicaState,
+  replicaOf,
+  timing,
+  WAITERS_MAX,
+} from './state.ts'
 
 export const catchUpHandlers: Handlers<ReplicaState, readonly [typeof CatchUp, typeof CaughtUp]> = {
   CATCH_UP(state, { to, proposal = 1 }, cx) {
+    if (!isMember(state)) {
+      const { id, node } = state.args
+      cx.refuse(failure('CONFLICT', { problem: `${node} is not a member of the log ${id}` }))
+      return
+    }
     if (state.waiters.length >= WAITERS_MAX) {
       const details = { log: state.args.id, limit: WAITERS_MAX, what: 'requests to catch up' }
       cx.refuse(failure('LOG_BUSY', details))
@@ -52,7 +65,7 @@ function askHowFar(
   then: (learned: number, written: number) => void,
 ): void {
   const { args, replica } = state
-  const others = args.ensemble.replicas.filter((node) => node !== args.node)
+  const others = otherMembers(state)
   let learned = learnedTo(replica)
   let written = replica.end
   let outstanding = others.length
@@ -75,7 +88,7 @@ function askHowFar(
 }
 
 /** Calls `then` when everything up to `end` is learned, or after a period without progress. */
-function leaveToWriter(
+export function leaveToWriter(
   state: ReplicaState,
   cx: Context,
   end: number,
@@ -143,6 +156,7 @@ function start(state: ReplicaState, cx: Context, proposal: number): void {
   cx.spawn(
     catchUp({
       log: state.args,
+      ensemble: membersOf(state),
       serial: ++state.catchUps,
       replica: cx.self,
       ranges: missing(state.replica, to),

@@ -33,12 +33,14 @@ export interface WriterState {
   votes: Votes
   /** A notification to the replicas is scheduled. */
   telling: boolean
+  /** It was removed while it held a lease, which it has not returned yet. */
+  owesLease: boolean
 }
 
 export function newWriter(args: LogArgs): WriterState {
   return {
     args,
-    coordinator: coordinators.newCoordinator(args.ensemble),
+    coordinator: coordinators.newCoordinator(args.configured),
     term: 0,
     owner: undefined,
     monitor: undefined,
@@ -50,6 +52,7 @@ export function newWriter(args: LogArgs): WriterState {
     pendingBytes: 0,
     votes: {},
     telling: false,
+    owesLease: false,
   }
 }
 
@@ -99,5 +102,6 @@ export function stepDown(
 export function release({ lease, args, coordinator }: WriterState, cx: Context): void {
   if (lease === undefined) return
   const { proposal } = coordinator
-  for (const node of args.ensemble.replicas) cx.send(replicaOf(args, node), Release, { proposal })
+  for (const node of coordinator.ensemble.replicas)
+    cx.send(replicaOf(args, node), Release, { proposal })
 }

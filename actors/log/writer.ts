@@ -12,6 +12,7 @@ import { type ChildSpec, child, table } from '../../src/runtime/index.ts'
 import { enqueueAppend } from './appending.ts'
 import { confirm, elect, skipEpochs } from './electing.ts'
 import type { LogArgs } from './state.ts'
+import { followMembers } from './writer-members.ts'
 import {
   newWriter,
   notWriter,
@@ -64,13 +65,17 @@ const behaviour = table<WriterState, typeof writerMessages, LogArgs>({
     },
 
     CONFIRM(state, { epoch }, cx) {
-      if (writes(state, epoch)) confirm(state, cx)
+      if (writes(state, epoch)) confirm(state, cx.hold(), cx)
       else cx.refuse(notWriter(state, epoch, 'a newer epoch has begun'))
     },
 
     SKIP_EPOCHS(state, { epoch, to }, cx) {
       if (writes(state, epoch)) skipEpochs(state, to, cx)
       else cx.refuse(notWriter(state, epoch, 'a newer epoch has begun'))
+    },
+
+    MEMBERS(state, { ensemble, status }, cx) {
+      followMembers(state, ensemble, status, cx)
     },
 
     RESIGN(state, { epoch }, cx) {

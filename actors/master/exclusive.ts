@@ -53,6 +53,6 @@ function precedes(a: Leader, b: Leader): boolean {
 function refusal(cluster: string, { masters = [] }: Leader, node: string): string {
   return (
     `the cluster ${cluster} is led by ${masters.join(', ')}, which does not know a master called ${node}: ` +
-    'choose another --cluster, or start it under the --name of a master that it replaces'
+    'start it with --join to add it, choose another --cluster, or start it under the --name of a master that it replaces'
   )
 }

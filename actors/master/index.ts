@@ -11,6 +11,7 @@ import { join } from 'node:path'
 import { agentToMaster } from '../../protocol/agent.ts'
 import { allocatorToMaster } from '../../protocol/allocator.ts'
 import { Elected } from '../../protocol/election.ts'
+import { Members } from '../../protocol/log.ts'
 import {
   type ChildSpec,
   type Context,
@@ -68,7 +69,14 @@ export function master(args: MasterArgs): ChildSpec {
   return child({ id: 'master', behaviour, args, restart: 'permanent', mailboxMax: MAILBOX_MAX })
 }
 
-const messages = [...agentToMaster, ...allocatorToMaster, Calls, CallsDropped, Elected] as const
+const messages = [
+  ...agentToMaster,
+  ...allocatorToMaster,
+  Calls,
+  CallsDropped,
+  Elected,
+  Members,
+] as const
 
 /**
  * A handler for messages of registered agents. Drops messages of other senders.
@@ -109,6 +117,9 @@ const behaviour = statechart<MasterState, typeof messages, MasterArgs>({
       cx.reply({})
     },
     CALLS_DROPPED: callsDropped,
+    MEMBERS(state, { ensemble }) {
+      state.masters = ensemble.replicas
+    },
   },
   settled: settleDrains,
   exited(state, notice, cx) {
@@ -138,11 +149,11 @@ export default nodeModule({
   // operators.
   lanes: ['frameworks', CONTROL],
   vouched: 'hears',
-  // Likewise for the simultaneous return of all agents.
-  near: (options, node) => logOptions(options, node).replicas.filter((name) => name !== node),
+  // Likewise for the simultaneous return of all agents. Masters that are added later are not in the list.
+  near: (options, node) => [...logOptions(options, node).replicas, 'log@*'],
   // Without automatic initialization, the operator decides when a new log begins.
-  objection: async ({ log_auto_initialize }, view) =>
-    log_auto_initialize ? foreignLeader(view) : undefined,
+  objection: async ({ log_auto_initialize, join }, view) =>
+    log_auto_initialize && !join ? foreignLeader(view) : undefined,
   rival: strongerLeader,
   async children(options, { node, ports }) {
     configuredWeights(options)
@@ -179,7 +190,13 @@ export default nodeModule({
       supervisor(
         'leadership',
         [
-          election({ node, leaseMs, leader: pid('master', node), fence: FENCE }),
+          election({
+            node,
+            leaseMs,
+            leader: pid('master', node),
+            fence: FENCE,
+            tellsMembers: true,
+          }),
           ...behindFence.map((spec) => ({ ...spec, fence: FENCE })),
         ],
         { strategy: 'one_for_all', intensity: 10, periodMs: 60_000 },

@@ -39,8 +39,9 @@ export function lead(state: MasterState, cx: Context): void {
   const known = admitted.size
   // An empty registry may be waiting for a restore, and a backup lacks the agents that came after
   // it. A restore continues the epochs from its time.
-  const incompleteSinceMs = known === 0 ? cx.now() : Math.min(state.epoch, cx.now())
-  state.incompleteUntilMs = incompleteSinceMs + state.options.agent_reregister_timeout_ms
+  const incompleteForMs = known === 0 ? 0 : Math.max(0, cx.now() - state.epoch)
+  state.incompleteUntilMs =
+    cx.monotonic() - incompleteForMs + state.options.agent_reregister_timeout_ms
   cx.send(state.allocator, Recover, { agents: known, quota_configs: [...quotas.values()] })
   settleWeights(state, cx)
   watchWhitelist(state, cx)

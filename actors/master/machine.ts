@@ -12,6 +12,7 @@ import { assertEvent, setup } from 'xstate'
 import { agentToMaster } from '../../protocol/agent.ts'
 import { allocatorToMaster } from '../../protocol/allocator.ts'
 import type { Elected } from '../../protocol/election.ts'
+import { Members } from '../../protocol/log.ts'
 import type { Payload } from '../../protocol/message.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { type MasterArgs, newState } from './books/new-state.ts'
@@ -30,7 +31,7 @@ type Event =
   | { readonly type: 'ELECTED'; readonly body: Payload<typeof Elected> }
   | { readonly type: 'RECOVERED' }
 
-const whileLeading = [...agentToMaster, ...allocatorToMaster, Calls, CallsDropped]
+const whileLeading = [...agentToMaster, ...allocatorToMaster, Calls, CallsDropped, Members]
 
 export const lifecycle = setup({
   types: {} as {
@@ -58,6 +59,7 @@ export const lifecycle = setup({
     },
     recovering: {
       entry: 'recover',
+      meta: { accepts: ['MEMBERS'] },
       on: { RECOVERED: 'leading' },
     },
     leading: {

@@ -15,9 +15,10 @@ const REGISTRY_FETCH_TIMEOUT_MS = 60_000
 /** Raises RECOVERED. Without the registry the master cannot lead, and exits. */
 export function recover(
   state: MasterState,
-  { epoch, position }: Payload<typeof Elected>,
+  { epoch, position, replicas }: Payload<typeof Elected>,
   cx: Context,
 ): void {
+  state.masters = replicas ?? state.masters
   const options = { timeoutMs: REGISTRY_FETCH_TIMEOUT_MS }
   const body = { master_id: state.info.id, epoch, position }
   const begunMs = cx.monotonic()

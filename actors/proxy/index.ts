@@ -105,7 +105,7 @@ function onRouteEvent(server: ProxyServer, data: Uint8Array, cx: Context): void 
 
 interface Page {
   readonly next_page_token?: string
-  readonly get_routes?: { readonly routes: readonly Route[] }
+  readonly get_routes?: { readonly routes: readonly Route[]; readonly framework_id?: string }
 }
 
 /** Reads the whole table, and repeats this at intervals. */
@@ -127,7 +127,8 @@ function syncRoutes(server: ProxyServer, cx: Context): void {
         ask({ page_token: page.next_page_token })
         return
       }
-      server.table.replace(joinPages(pages).get_routes?.routes ?? [], known)
+      const { routes = [], framework_id } = joinPages(pages).get_routes ?? {}
+      server.table.replace(routes, known, framework_id)
       server.update()
       cx.after('read', READ_MS, () => syncRoutes(server, cx))
     })

@@ -1,8 +1,11 @@
 /** Evaluates the workloads that have changed, and carries out their plans. */
 
 import { checkFeasibility } from './placement/feasibility.ts'
-import { launchAll, pendingGroups } from './placement/launch.ts'
+import type { TaskGroup } from './placement/groups.ts'
+import { launchAll } from './placement/launch.ts'
+import { waitersOf } from './placement/order.ts'
 import { preempt } from './placement/preempt.ts'
+import { rolesOfName } from './roles.ts'
 import { publishRoute } from './services/routing.ts'
 import { type SchedulerState, VACATE_MS } from './state.ts'
 import type { TaskRecord } from './task-records.ts'
@@ -10,6 +13,8 @@ import type { Plan, Workload } from './workload.ts'
 
 /** Evaluate at least this often, because somebody may set the clock. */
 const EVALUATION_MS_MAX = 60_000
+/** A kill may get lost unnoticed, which would hold up an update until the next reconciliation. */
+const KILL_AGAIN_MS = 30_000
 /** For one service or job in one evaluation. */
 const STEPS_MAX = 10
 /** Offers arrive within this time after REVIVE. */
@@ -18,22 +23,21 @@ const GATHER_MS = 100
 export function evaluate(state: SchedulerState): void {
   const nowMs = state.cx.now()
   const isNew = decideAll(state, nowMs)
-  const pending = rolesNeedingOffers(state)
-  const needsOffers = pending.size > 0
-  reviveOrSuppress(state, pending, isNew)
-  checkFeasibility(state, pendingGroups(state), isNew)
-  const gatherMs = needsOffers ? state.gatherMs - state.cx.monotonic() : 0
-  const gangMs = gatherMs > 0 ? gatherMs : launchAll(state, nowMs)
-  const preemptMs = preemptForAll(state)
-  let waitMs = state.dirty.size > 0 ? 0 : Math.min(gangMs, preemptMs, EVALUATION_MS_MAX)
+  const waiters = waitersOf(state)
+  const groups = waiters.map(({ group }) => group)
+  const isRevived = reviveOrSuppress(state, rolesNeedingOffers(state, groups), isNew)
+  checkFeasibility(state, groups, isNew || isRevived)
+  const gatherMs = waiters.length > 0 ? state.gatherMs - state.cx.monotonic() : 0
+  const launchMs = gatherMs > 0 ? gatherMs : launchAll(state, waiters, nowMs)
+  const preemptMs = preemptForAll(state, groups)
+  let waitMs = state.dirty.size > 0 ? 0 : Math.min(launchMs, preemptMs, EVALUATION_MS_MAX)
   for (const { nextEvaluationMs } of state.plans.values())
     waitMs = Math.min(waitMs, nextEvaluationMs - nowMs)
   state.cx.after('evaluate', Math.max(0, waitMs), () => evaluate(state))
 }
 
 /** Returns how long until the next group may preempt tasks, ms. */
-function preemptForAll(state: SchedulerState): number {
-  const pending = pendingGroups(state)
+function preemptForAll(state: SchedulerState, pending: readonly TaskGroup[]): number {
   const names = new Set(pending.map(({ name }) => name))
   for (const name of state.waiting.keys()) if (!names.has(name)) state.waiting.delete(name)
   let waitMs = Number.POSITIVE_INFINITY
@@ -44,38 +48,42 @@ function preemptForAll(state: SchedulerState): number {
   return waitMs
 }
 
-/** The roles that need offers. */
-function rolesNeedingOffers({ plans, roles }: SchedulerState): Set<string> {
+function rolesNeedingOffers({ roles }: SchedulerState, groups: readonly TaskGroup[]): Set<string> {
   const needed = new Set<string>()
-  for (const { groups } of plans.values()) {
-    for (const { pending, template } of groups) {
-      for (const { version } of pending)
-        needed.add(template(version).storage === undefined ? roles.main : roles.storage)
-    }
+  for (const { name, pending, template } of groups) {
+    const { main, storage } = rolesOfName(roles, name)
+    for (const version of new Set(pending.map((each) => each.version)))
+      needed.add(template(version).storage === undefined ? main : storage)
   }
   return needed
 }
 
-/** @param isNew something else is wanted, so declined offers may be useful now */
+/**
+ * Returns whether it has revived a role.
+ * @param isNew something else is wanted, so declined offers may be useful now
+ */
 function reviveOrSuppress(
   state: SchedulerState,
-  pending: ReadonlySet<string>,
+  needed: ReadonlySet<string>,
   isNew: boolean,
-): void {
-  const { driver, roles, isRevived } = state
-  if (pending.has(roles.storage)) roles.add(roles.storage)
-  const revived = [...pending].filter((role) => isNew || isRevived.get(role) !== true)
+): boolean {
+  const { cx, driver, roles, isRevived } = state
+  for (const role of needed) roles.add(role)
+  const revived = roles.subscribed.filter(
+    (role) => needed.has(role) && (isNew || isRevived.get(role) !== true),
+  )
   if (revived.length > 0) {
     driver.revive(revived)
-    state.gatherMs = state.cx.monotonic() + GATHER_MS
+    // A stream of new work must not postpone all launches.
+    if (state.gatherMs + GATHER_MS <= cx.monotonic() || state.offers.size === 0)
+      state.gatherMs = cx.monotonic() + GATHER_MS
   }
-  const known = new Set([roles.main, ...isRevived.keys()])
-  const suppressed = [...known].filter(
-    (role) => !pending.has(role) && isRevived.get(role) !== false,
+  const suppressed = roles.subscribed.filter(
+    (role) => !needed.has(role) && isRevived.get(role) !== false,
   )
   if (suppressed.length > 0) driver.suppress(suppressed)
-  for (const role of known) isRevived.set(role, false)
-  for (const role of pending) isRevived.set(role, true)
+  for (const role of roles.subscribed) isRevived.set(role, needed.has(role))
+  return revived.length > 0
 }
 
 /** Returns whether anything is wanted that was not wanted before. */
@@ -88,11 +96,14 @@ function decideAll(state: SchedulerState, nowMs: number): boolean {
     const before = state.plans.get(record)
     if (!state.dirty.has(record) && before !== undefined && before.nextEvaluationMs > nowMs)
       continue
-    // One change can lead to the next: reverting a failed update may complete it at once.
-    let steps = 0
-    while (steps < STEPS_MAX && workload.settle(nowMs)) steps++
-    if (steps > 0) state.records.put(record, workload.document)
-    const plan = workload.decide({ nowMs, leaving })
+    const decide = () => {
+      // One change can lead to the next: reverting a failed update may complete it at once.
+      let steps = 0
+      while (steps < STEPS_MAX && workload.settle(nowMs)) steps++
+      if (steps > 0) state.records.put(record, workload.document)
+      return workload.decide({ nowMs, leaving })
+    }
+    const plan = state.adoption?.plan(workload, decide) ?? decide()
     state.plans.set(record, plan)
     state.dirty.delete(record)
     isNew ||= hasNewPlacements(plan, before)
@@ -104,24 +115,32 @@ function decideAll(state: SchedulerState, nowMs: number): boolean {
 
 /** Kills a task when it has had time to finish its requests. */
 function drainAndKill(
-  { cx, driver, tasks }: SchedulerState,
+  { cx, driver, tasks, records }: SchedulerState,
   workload: Workload,
   task: TaskRecord,
 ): void {
   const { task_id, agent_id } = task
   const drainMs = workload.drainMs?.(task) ?? 0
   task.ending = true
-  const kill = () => {
-    if (tasks.has(task_id)) driver.kill(task_id, { agentId: agent_id })
-  }
+  // The next leader must know the decision that led to it.
+  const kill = (): void =>
+    records.whenWritten(workload.record, () => {
+      if (!tasks.has(task_id)) return
+      driver.kill(task_id, { agentId: agent_id })
+      // If it is unreachable, the SDK repeats the kill when its agent returns.
+      if (task.state !== 'unreachable') cx.after(`end ${task_id}`, KILL_AGAIN_MS, kill)
+    })
   if (drainMs === 0) kill()
   else cx.after(`end ${task_id}`, drainMs, kill)
 }
 
 function hasNewPlacements(plan: Plan, before: Plan | undefined): boolean {
   const keys = ({ groups }: Plan) =>
-    groups.flatMap(({ name, pending }) =>
-      pending.map(({ index, version }) => `${name} ${index} ${version}`),
+    groups.flatMap(({ name, run, pending }) =>
+      // All tasks of a run need the same, so the next one is nothing new.
+      run !== undefined && pending.length > 0
+        ? [name]
+        : pending.map(({ index, version }) => `${name} ${index} ${version}`),
     )
   const known = new Set(before === undefined ? [] : keys(before))
   return keys(plan).some((key) => !known.has(key))

@@ -45,9 +45,11 @@ export class Exclusive {
   readonly #cx: Context
   readonly #inbox: string
   readonly #own: { -readonly [K in keyof SchedulerIdentity]: SchedulerIdentity[K] }
+  readonly #restoredMs: () => number | undefined
 
-  constructor(cx: Context) {
+  constructor(cx: Context, restoredMs: () => number | undefined) {
     this.#cx = cx
+    this.#restoredMs = restoredMs
     this.#inbox = `_INBOX.${cx.newId()}`
     this.#own = { node: cx.node, leading_since: cx.now() / 1000 }
     cx.subscribe(this.#inbox, ({ data, noResponders }) => {
@@ -68,6 +70,8 @@ export class Exclusive {
   /** Asks who serves the cluster, now and periodically. */
   check(): void {
     const cx = this.#cx
+    const restoredMs = this.#restoredMs()
+    if (restoredMs !== undefined) this.#own.restored = restoredMs / 1000
     const call = encode({ type: 'GET_SCHEDULER', get_scheduler: { asker: this.#own } })
     cx.publish(subjects(cx.cluster).workCall, call, { reply: this.#inbox })
     cx.after('other schedulers', CHECK_MS, () => this.check())
@@ -80,8 +84,9 @@ export class Exclusive {
   }
 }
 
-/** The first to have work, else the first to lead. */
+/** The last to be restored, which has replaced the other; else the first to have work, or to lead. */
 function precedes(a: SchedulerIdentity, b: SchedulerIdentity): boolean {
+  if (a.restored !== b.restored) return (a.restored ?? 0) > (b.restored ?? 0)
   const [first, second] = [a, b].map((each) => each.working_since ?? Number.MAX_VALUE)
   if (first !== second) return (first as number) < (second as number)
   return a.leading_since === b.leading_since ? a.node < b.node : a.leading_since < b.leading_since

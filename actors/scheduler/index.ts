@@ -7,15 +7,15 @@
  * over. Tasks keep running meanwhile. The new leader compares what should run with what does.
  */
 import Type from 'typebox'
+import { schedulerLeaderId, schedulerStateId } from '../../protocol/restore.ts'
 import { child, nodeModule, pid, supervisor } from '../../src/runtime/index.ts'
 import { election } from '../election/index.ts'
 import { log, logOptions, logSettings } from '../log/index.ts'
 import { state } from '../state/index.ts'
-import { LEADER_ID, leader } from './leader.ts'
+import { leader } from './leader.ts'
 
 const ELECTION_LOG = 'scheduler-election'
 const STATE_LOG = 'scheduler-log'
-const STATE_ID = 'scheduler-state'
 const FENCE = 'scheduling'
 
 export default nodeModule({
@@ -46,12 +46,12 @@ export default nodeModule({
     const { work_dir, lease_ms: leaseMs, role, framework_name: name } = options
     const replicas = logOptions(options, node)
     const user = options.user || (await ports.host.user())?.name || 'root'
-    const args = { state: pid(STATE_ID, node), name, role, user }
+    const args = { state: pid(schedulerStateId, node), name, role, user }
     const candidate = election({
       node,
       log: ELECTION_LOG,
       leaseMs,
-      leader: pid(LEADER_ID, node),
+      leader: pid(schedulerLeaderId, node),
       fence: FENCE,
     })
     const scheduling = supervisor(
@@ -62,7 +62,7 @@ export default nodeModule({
     return [
       log({ ...replicas, id: ELECTION_LOG, path: `${work_dir}/election`, leaseMs }),
       log({ ...replicas, id: STATE_LOG, path: `${work_dir}/log` }),
-      state({ node, log: STATE_LOG, id: STATE_ID }),
+      state({ node, log: STATE_LOG, id: schedulerStateId }),
       { ...scheduling, restart: 'transient', significant: true },
     ]
   },

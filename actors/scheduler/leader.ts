@@ -7,6 +7,9 @@
  * cluster has an unrelated scheduler, it may end, and its node with it (exclusive.ts).
  */
 import { Elected } from '../../protocol/election.ts'
+import { frameworkRecord, ReloadRecords, schedulerLeaderId } from '../../protocol/restore.ts'
+import { roleOfName } from '../../protocol/work-names.ts'
+import { schedulerFrameworkName, schedulerLabel } from '../../src/client/work-scheduler.ts'
 import { type Driver, type SchedulerCallbacks, scheduler } from '../../src/framework/index.ts'
 import {
   type ChildSpec,
@@ -14,21 +17,29 @@ import {
   child,
   describe,
   type Pid,
+  type ReplyTo,
   table,
 } from '../../src/runtime/index.ts'
 import { serveCalls } from './api/calls.ts'
 import { removalsIn } from './api/idempotency.ts'
 import { evaluate } from './evaluate.ts'
 import { Exclusive, whenAlone } from './exclusive.ts'
-import type { Job } from './jobs/reconciler.ts'
+import { serveFiles } from './jobs/files.ts'
+import { jobFrom } from './jobs/records.ts'
 import { JobWorkload, jobPrefix } from './jobs/workload.ts'
 import { onUnsatisfiable } from './placement/feasibility.ts'
+import { usageByAgent } from './placement/hold.ts'
+import { Surveyor } from './placement/survey.ts'
+import { Adoption } from './restore/adoption.ts'
+import { loadWhenComplete, restoreIn } from './restore/loading.ts'
+import { FrameworkRoles } from './roles.ts'
 import { startAutoscaler } from './services/autoscaler.ts'
+import { serviceContext } from './services/context.ts'
 import { followVolumes } from './services/moved-volumes.ts'
-import { hasStorage, type Service } from './services/reconciler.ts'
+import { hasStorage, type Service } from './services/service.ts'
 import type { VolumeBindings } from './services/storage.ts'
 import { storagePrefix } from './services/storage-calls.ts'
-import { isServed, ServiceWorkload, servicePrefix } from './services/workload.ts'
+import { ServiceWorkload, servicePrefix } from './services/workload.ts'
 import {
   addWorkload,
   createState,
@@ -38,6 +49,7 @@ import {
   scheduleEvaluation,
 } from './state.ts'
 import { loadRecords, RecordStore, type StoredRecord } from './store.ts'
+import { latestTimeIn } from './stored-time.ts'
 import type { TaskRecord } from './task-records.ts'
 
 export interface LeaderArgs {
@@ -50,57 +62,97 @@ export interface LeaderArgs {
   readonly user: string
 }
 
-/** The variable with the framework's id. */
-const frameworkRecord = 'framework'
+interface Leader extends LeaderArgs {
+  isElected: boolean
+  /** Counts the readings of the records. The results of an earlier one are ignored. */
+  reading: number
+  scheduler?: Pid | undefined
+  /** Requests that wait until the scheduler has stopped. */
+  readonly reloads: Array<ReplyTo | undefined>
+}
+
 interface FrameworkRecord {
   readonly id: string
   /** The framework has never subscribed, because there was no work for it. */
   readonly isUnused?: boolean
+  /** Ids from before it was torn down, the latest first. Their sandboxes may still exist. */
+  readonly former?: readonly string[]
 }
+const FORMER_MAX = 10
 /** Tasks survive a week without a scheduler. */
 const FAILOVER_SECONDS = 7 * 86_400
 
 const workloadPrefixes = [servicePrefix, jobPrefix, storagePrefix]
 
-export const LEADER_ID = 'scheduler-leader'
-
 export function leader(args: LeaderArgs): ChildSpec {
-  return child({ id: LEADER_ID, behaviour, args, restart: 'transient', significant: true })
+  return child({ id: schedulerLeaderId, behaviour, args, restart: 'transient', significant: true })
 }
 
-const behaviour = table<LeaderArgs, readonly [typeof Elected], LeaderArgs>({
+const messages = [Elected, ReloadRecords] as const
+
+const behaviour = table<Leader, typeof messages, LeaderArgs>({
   label: 'scheduler leader',
-  messages: [Elected],
-  init: (args) => args,
+  messages,
+  init: (args) => ({ ...args, isElected: false, reading: 0, reloads: [] }),
   handlers: {
-    ELECTED(args, _elected, cx) {
+    ELECTED(leader, _elected, cx) {
       cx.log('info', 'became the leading scheduler')
-      loadRecords(cx, args.state, (loaded) => {
-        const hasWork = loaded.some(({ name }) =>
-          workloadPrefixes.some((each) => name.startsWith(each)),
-        )
-        whenAlone({ hasWork, isNew: loaded.length === 0 }, cx, () =>
-          ensureFrameworkId(args, loaded, cx),
-        )
-      })
+      leader.isElected = true
+      load(leader, cx)
+    },
+
+    RELOAD_RECORDS(leader, _body, cx) {
+      if (leader.scheduler !== undefined) {
+        leader.reloads.push(cx.hold())
+        cx.stop(leader.scheduler)
+        return
+      }
+      if (leader.isElected) load(leader, cx)
+      cx.reply({ leading: leader.isElected })
     },
   },
-  exited(_args, { pid, reason }, cx) {
-    if (!reason.lasting) throw new Error(`${pid} ended: ${describe(reason)}`)
-    cx.stop(undefined, reason)
+  exited(leader, { pid, reason }, cx) {
+    if (leader.reloads.length > 0) {
+      leader.scheduler = undefined
+      for (const held of leader.reloads.splice(0)) cx.answer(held, { leading: true })
+      load(leader, cx)
+    } else if (reason.lasting) cx.stop(undefined, reason)
+    else throw new Error(`${pid} ended: ${describe(reason)}`)
   },
 })
 
+/** Reads the records, and starts the scheduler with them. */
+function load(leader: Leader, cx: Context): void {
+  const reading = ++leader.reading
+  const isCurrent = () => reading === leader.reading
+  loadWhenComplete(cx, leader.state, (loaded) => {
+    const hasWork = loaded.some(({ name }) =>
+      workloadPrefixes.some((each) => name.startsWith(each)),
+    )
+    whenAlone({ hasWork, isNew: loaded.length === 0 }, cx, () => {
+      if (!isCurrent()) return
+      withFrameworkId(leader.state, loaded, cx, (all, framework) => {
+        if (isCurrent()) subscribe(leader, all, framework, cx)
+      })
+    })
+  })
+}
+
 /** Writes the framework's id before it is used. */
-function ensureFrameworkId(args: LeaderArgs, loaded: readonly StoredRecord[], cx: Context): void {
+function withFrameworkId(
+  state: Pid,
+  loaded: readonly StoredRecord[],
+  cx: Context,
+  then: (all: readonly StoredRecord[], framework: FrameworkRecord) => void,
+): void {
   const known = loaded.find(({ name }) => name === frameworkRecord)
   if (known !== undefined) {
-    subscribe(args, loaded, known.document as FrameworkRecord, cx)
+    then(loaded, known.document as FrameworkRecord)
     return
   }
   const record: FrameworkRecord = { id: cx.newId(), isUnused: true }
-  new RecordStore(cx, args.state, loaded).put(frameworkRecord, record, () =>
-    loadRecords(cx, args.state, (all) => subscribe(args, all, record, cx)),
+  new RecordStore(cx, state, loaded).put(frameworkRecord, record, () =>
+    loadRecords(cx, state, (all) => then(all, record)),
   )
 }
 
@@ -109,17 +161,15 @@ function ensureFrameworkId(args: LeaderArgs, loaded: readonly StoredRecord[], cx
  * list it.
  */
 function subscribe(
-  args: LeaderArgs,
+  args: Leader,
   loaded: readonly StoredRecord[],
-  { id, isUnused = false }: FrameworkRecord,
+  { id, isUnused = false, former = [] }: FrameworkRecord,
   cx: Context,
 ): void {
   const services = loaded
     .filter(({ name }) => name.startsWith(servicePrefix))
     .map(({ document }) => document as Service)
-  const jobs = loaded
-    .filter(({ name }) => name.startsWith(jobPrefix))
-    .map(({ document }) => document as Job)
+  const jobs = loaded.filter(({ name }) => name.startsWith(jobPrefix)).map(jobFrom)
   const runs = jobs.flatMap(({ runs }) => runs)
   const members = [...services, ...runs].flatMap(({ members }) => members)
   // The last leader may have died before it sent the kill, so decide again.
@@ -129,12 +179,17 @@ function subscribe(
   const storageRole = args.role === '*' ? args.name.replaceAll(/[^\w-]/g, '-') : args.role
   const roles = [args.role]
   // Only if needed, because access rules of the master may not allow this role.
-  if (retainedVolumes.length > 0 || services.some(hasStorage)) roles.push(storageRole)
+  const withStorage = [
+    ...retainedVolumes.map(({ name }) => name.slice(storagePrefix.length)),
+    ...services.filter(hasStorage).map(({ name }) => name),
+  ]
+  if (withStorage.some((name) => roleOfName(name) === undefined)) roles.push(storageRole)
   const framework = {
     id: { value: id },
     name: args.name,
     user: args.user,
     roles: [...new Set(roles)],
+    ...(args.name !== schedulerFrameworkName && { labels: { labels: [{ key: schedulerLabel }] } }),
     failover_timeout: FAILOVER_SECONDS,
     checkpoint: true,
     capabilities: [
@@ -159,28 +214,38 @@ function subscribe(
   }
   const begin = (driver: Driver, own: Context) => {
     const records = new RecordStore(own, args.state, loaded)
-    const add = (role: string) => {
-      if (framework.roles.includes(role)) return
-      // For later subscriptions.
-      framework.roles.push(role)
-      driver.call({
-        type: 'UPDATE_FRAMEWORK',
-        framework_id: framework.id,
-        update_framework: { framework_info: framework },
-      })
-    }
-    const roles = { main: args.role, storage: storageRole, add }
+    const defaults = { main: args.role, storage: storageRole }
+    const roles = new FrameworkRoles(defaults, framework, driver, own, () => {
+      // The update has ended the suppression of all roles.
+      created.isRevived.clear()
+      scheduleEvaluation(created)
+    })
+    const surveyor = new Surveyor(
+      own,
+      () => usageByAgent(created),
+      () => scheduleEvaluation(created),
+    )
     let isDeferred = isUnused
-    const exclusive = new Exclusive(own)
+    const exclusive = new Exclusive(own, () => created.adoption?.restoredMs)
     if (retainedVolumes.length > 0) exclusive.working()
     const begin = () => {
       exclusive.working()
       if (!isDeferred) return
       isDeferred = false
-      records.put(frameworkRecord, { id }, () => driver.subscribe())
+      records.put(frameworkRecord, { id, former }, () => driver.subscribe())
     }
-    const created = createState({ cx: own, driver, records, exclusive, evaluate, roles, begin })
+    const created: SchedulerState = createState({
+      cx: own,
+      driver,
+      records,
+      exclusive,
+      evaluate,
+      roles,
+      surveyor,
+      begin,
+    })
     state = created
+    created.frameworkIds = [id, ...former]
     created.removals = removalsIn(loaded)
     for (const { name, document } of retainedVolumes) {
       created.retainedVolumes.set(
@@ -189,13 +254,17 @@ function subscribe(
       )
     }
     for (const service of services)
-      addWorkload(created, new ServiceWorkload(service, isServed(created)))
+      addWorkload(created, new ServiceWorkload(service, serviceContext(created)))
     for (const job of jobs) addWorkload(created, new JobWorkload(job, created))
+    serveFiles(created, loaded)
+    const restore = restoreIn(loaded)
+    if (restore !== undefined) created.adoption = new Adoption(created, restore)
     serveCalls(created, args.user)
     exclusive.check()
     startAutoscaler(created)
   }
-  cx.spawn({ ...scheduler(options, begin), restart: 'temporary' })
+  const steadyClock = { notBeforeMs: latestTimeIn(loaded) }
+  args.scheduler = cx.spawn({ ...scheduler(options, begin), restart: 'temporary', steadyClock })
 }
 
 function callbacks(state: () => SchedulerState): SchedulerCallbacks {
@@ -204,8 +273,10 @@ function callbacks(state: () => SchedulerState): SchedulerCallbacks {
       state().region = masterInfo?.domain?.fault_domain?.region.name
       // It may have been cut off while another scheduler started.
       state().exclusive.check()
+      state().adoption?.subscribed()
       state().offers.clear()
       state().isRevived.clear()
+      state().roles.subscribeToNext()
       scheduleEvaluation(state())
     },
     offers(offers) {
@@ -233,7 +304,9 @@ function callbacks(state: () => SchedulerState): SchedulerCallbacks {
     error(error) {
       if (error.code !== 'FRAMEWORK_REMOVED') throw error
       // Its tasks are gone, too. Start again as a new framework.
-      state().records.remove(frameworkRecord, () => {
+      const { cx, records, frameworkIds } = state()
+      const next = { id: cx.newId(), isUnused: true, former: frameworkIds.slice(0, FORMER_MAX) }
+      records.put(frameworkRecord, next, () => {
         throw error
       })
     },

@@ -10,6 +10,11 @@ import type { Driver } from '../../src/framework/index.ts'
 import { noLists, type OpenLists } from '../../src/paging/index.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import type { Exclusive } from './exclusive.ts'
+import type { SentFile } from './jobs/files.ts'
+import type { Surveyor } from './placement/survey.ts'
+import type { Hold, Wait } from './placement/waiting.ts'
+import type { Adoption } from './restore/adoption.ts'
+import { type FrameworkRoles, rolesOfName } from './roles.ts'
 import { addressOf } from './services/hosts.ts'
 import type { VolumeBindings } from './services/storage.ts'
 import type { RecordStore } from './store.ts'
@@ -25,6 +30,10 @@ export interface SchedulerState {
   readonly begin: () => void
   readonly records: RecordStore
   readonly exclusive: Exclusive
+  /** The ids that the framework has had, the current one first. */
+  frameworkIds: readonly string[]
+  /** Present if the records have ever been restored from a backup. */
+  adoption?: Adoption
   readonly lists: OpenLists
   readonly workloads: Map<string, Workload>
   /** Records of the workloads to evaluate. */
@@ -51,7 +60,7 @@ export interface SchedulerState {
   readonly waiting: Map<string, number>
   /** When maintenance or a drain begins, by agent id. */
   readonly maintenance: Map<string, number>
-  readonly roles: Roles
+  readonly roles: FrameworkRoles
   /** By role: whether the master was last asked for offers. */
   readonly isRevived: Map<string, boolean>
   /** As last published, by service. */
@@ -60,12 +69,18 @@ export interface SchedulerState {
   routeHolders: ReadonlyMap<string, string> | undefined
   /** Where removed services left their data, by service name. */
   readonly retainedVolumes: Map<string, VolumeBindings>
+  /** Files that were sent for jobs, by their SHA-256. */
+  readonly files: Map<string, SentFile>
   /** Oldest first. */
   removals: Removal[]
   /** Until this monotonic time, offers are only collected, so that there is a choice. */
   gatherMs: number
-  /** Gangs that are collecting offers, by group name. */
-  readonly gangs: Map<string, GangHold>
+  /** By the name of each group that wants tasks. */
+  waits: Map<string, Wait>
+  hold: Hold | undefined
+  /** When each role last got a task (monotonic). */
+  readonly servedMs: Map<string, number>
+  readonly surveyor: Surveyor
 }
 
 interface Feasibility {
@@ -73,14 +88,6 @@ interface Feasibility {
   readonly reasons: Map<string, string>
   /** Monotonic. */
   nextCheckMs: number
-}
-
-interface Roles {
-  readonly main: string
-  /** Storage must be reserved, which the role * does not allow. */
-  readonly storage: string
-  /** Adds a role to the framework. */
-  add(role: string): void
 }
 
 /** How long before maintenance an agent is vacated. */
@@ -95,11 +102,12 @@ export function maintenanceMs({ unavailability }: Pick<Offer, 'unavailability'>)
 export function createState(
   given: Pick<
     SchedulerState,
-    'cx' | 'driver' | 'records' | 'exclusive' | 'evaluate' | 'roles' | 'begin'
+    'cx' | 'driver' | 'records' | 'exclusive' | 'evaluate' | 'roles' | 'surveyor' | 'begin'
   >,
 ): SchedulerState {
   return {
     ...given,
+    frameworkIds: [],
     lists: noLists(),
     workloads: new Map(),
     dirty: new Set(),
@@ -116,15 +124,19 @@ export function createState(
     routes: new Map(),
     routeHolders: undefined,
     retainedVolumes: new Map(),
+    files: new Map(),
     removals: [],
     gatherMs: 0,
-    gangs: new Map(),
+    waits: new Map(),
+    hold: undefined,
+    servedMs: new Map(),
   }
 }
 
 /** Adds or replaces a service or job. */
 export function addWorkload(state: SchedulerState, workload: Workload): void {
   state.begin()
+  state.roles.add(rolesOfName(state.roles, workload.document.name).main)
   state.workloads.set(workload.record, workload)
   state.dirty.add(workload.record)
   for (const task of workload.members()) {
@@ -198,6 +210,7 @@ export function onStatusUpdate(
   state: SchedulerState,
   status: TaskStatus,
 ): Promise<void> | undefined {
+  if (state.adoption?.onStatus(status)) return undefined
   const taskId = status.task_id.value
   const known = state.tasks.get(taskId)
   const nowMs = state.cx.now()
@@ -243,13 +256,4 @@ export interface PendingRemoval {
   /** Continues once the answer is written. Before that, the record must not be removed. */
   whenRecorded(then: () => void): void
   done(): void
-}
-
-/** How a gang collects offers; times are monotonic. */
-interface GangHold {
-  tries: number
-  /** When it returns its offers. */
-  untilMs: number
-  /** When it may try again. */
-  againMs: number
 }

@@ -6,12 +6,15 @@ export interface TaskRecord {
   readonly task_id: string
   /** Within its service or run, from 0. */
   readonly index: number
-  /** Of the service; for a run, the number of the attempt. */
-  readonly version: number
+  /**
+   * Of the service; it follows a new version that restarts nothing. For a run, the number of the
+   * attempt.
+   */
+  version: number
   readonly agent_id: string
   readonly host: string
   /** The agent's attributes that matter for placement. */
-  readonly places: Readonly<Record<string, string>>
+  places: Readonly<Record<string, string>>
   readonly ports: Readonly<Record<string, number>>
   readonly launched_ms: number
   /** IP address for its ports, once it has started. */
@@ -24,6 +27,12 @@ export interface TaskRecord {
   running_ms?: number
   /** Result of its last health check. */
   healthy?: boolean
+  /** Since when its health checks have passed. */
+  healthy_ms?: number
+  /** An instance that has been available at some time. */
+  was_available?: boolean
+  /** An instance that is to move to a less crowded host, if that succeeds before this time. */
+  moves_until_ms?: number
   /** Its agent drains. */
   leaving?: boolean
   /** It is about to end. */
@@ -46,6 +55,7 @@ export function applyStatus(task: TaskRecord, status: TaskStatus, nowMs: number)
   // If it was unreachable, it has been running all along.
   if (state === 'running') task.running_ms ??= nowMs
   task.state = state
+  if (status.healthy === true && task.healthy !== true) task.healthy_ms = nowMs
   if (status.healthy !== undefined) task.healthy = status.healthy
   return true
 }

@@ -27,7 +27,11 @@ export interface EvaluationContext {
 export interface Workload {
   /** Name of its variable in the state. */
   readonly record: string
-  readonly document: HasIdempotencyRecords & { readonly created_ms: number }
+  readonly document: HasIdempotencyRecords & {
+    readonly name: string
+    readonly owner?: string | undefined
+    readonly created_ms: number
+  }
   /** Updates the document for the current time. Returns whether it changed. */
   settle(nowMs: number): boolean
   decide(context: EvaluationContext): Plan
@@ -40,6 +44,19 @@ export interface Workload {
   onBound?(task: TaskRecord, binding: VolumeBinding): void
   /** How long a task that gets no new requests may finish the current ones, ms. */
   drainMs?(task: TaskRecord): number
+  /** When a time limit ends the task at the latest. */
+  deadlineMs?(task: TaskRecord): number | undefined
+  /** Its work that waits for something other than resources, for the queue. */
+  held?(nowMs: number): readonly HeldWork[]
+}
+
+export interface HeldWork {
+  /** Number of the run. */
+  readonly run?: number
+  readonly tasks: number
+  readonly submittedMs: number
+  /** As in "waits for run 3 to end". */
+  readonly reason: string
 }
 
 /** The result of an evaluation: tasks to launch and to kill. It is never stored. */

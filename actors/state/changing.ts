@@ -1,9 +1,9 @@
 /** Changes of variables: checked against the version in memory, written to the log, then told. */
 import { failure } from '../../protocol/errors.ts'
 import { Append } from '../../protocol/log.ts'
+import { difference, encodeRecord, type Record } from '../../protocol/state-records.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { failureOf } from './opening.ts'
-import { difference, encodeRecord, type Record } from './records.ts'
 import {
   close,
   inTerm,

@@ -9,12 +9,13 @@
 import Type from 'typebox'
 import { failure } from '../../protocol/errors.ts'
 import { Demoted } from '../../protocol/log.ts'
-import { stateMessages, VALUE_BYTES_MAX } from '../../protocol/state.ts'
+import { LocateState, stateMessages, VALUE_BYTES_MAX } from '../../protocol/state.ts'
 import {
   type ChildSpec,
   type Context,
   child,
   nodeModule,
+  parsePid,
   pid,
   type ReplyTo,
   table,
@@ -48,9 +49,11 @@ export function state({ node, log = 'log', id = 'state' }: StateOptions): ChildS
   return child({ id, behaviour, args, restart: 'permanent' })
 }
 
-const behaviour = table<StateActor, readonly [...typeof stateMessages, typeof Demoted], StateArgs>({
+const messages = [...stateMessages, LocateState, Demoted] as const
+
+const behaviour = table<StateActor, typeof messages, StateArgs>({
   label: 'state',
-  messages: [...stateMessages, Demoted],
+  messages,
   init: newState,
   handlers: {
     FETCH_VARIABLE(state, { name }, cx) {
@@ -126,6 +129,10 @@ const behaviour = table<StateActor, readonly [...typeof stateMessages, typeof De
         )
       }
       whenOpen(state, operation(held, cx, list), cx)
+    },
+
+    LOCATE_STATE(state, _body, cx) {
+      cx.reply({ log: parsePid(state.replica).id })
     },
 
     DEMOTED(state, { epoch, reason }, cx) {

@@ -1,8 +1,8 @@
 /** How a state becomes the writer: it is elected, and reads the variables from the log. */
 import { type Failure, failure } from '../../protocol/errors.ts'
 import { Elect, Positions, Read } from '../../protocol/log.ts'
+import { applySplice, decodeRecord } from '../../protocol/state-records.ts'
 import type { AskError, Context } from '../../src/runtime/index.ts'
-import { applySplice, decodeRecord } from './records.ts'
 import {
   close,
   enqueue,

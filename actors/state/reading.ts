@@ -1,9 +1,9 @@
 /** Values: from memory, or read again from their positions in the log. */
 import { type Failure, failure } from '../../protocol/errors.ts'
 import { Read } from '../../protocol/log.ts'
+import { applySplice, decodeRecord } from '../../protocol/state-records.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { failureOf } from './opening.ts'
-import { applySplice, decodeRecord } from './records.ts'
 import type { StateActor } from './state.ts'
 
 const READ_TIMEOUT_MS = 10_000

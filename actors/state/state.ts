@@ -49,7 +49,7 @@ export interface StateActor extends StateArgs {
    */
   confirming: Operation[] | undefined
   nextToConfirm: Operation[]
-  /** Highest epoch of the entries read so far: see records.ts. */
+  /** Highest epoch of the entries read so far: see protocol/state-records.ts. */
   readEpoch: number
   /** First position of the log, and the last one known to be chosen. */
   begin: number

@@ -1,6 +1,6 @@
 /**
  * A simulated agent, which uses the agent's protocol but runs nothing. Its tasks are RUNNING at
- * once, and FINISHED after a time that is set for the whole run.
+ * once, and FINISHED after a time that is set for the whole run; FAILED if their item is `bad`.
  *
  * It has no checkpoints, no ping time-out (a broken link reveals a lost master) and no timed
  * repetition of statuses (they are repeated when the agent or the framework returns), because no
@@ -272,7 +272,13 @@ function launch(
   state.tasks.set(key, task)
   report(state, task, 'TASK_RUNNING', cx)
   const taskMs = durationOf(info) ?? state.script.taskMs
-  if (taskMs >= 0) cx.after(key, taskMs, () => end(state, task, 'TASK_FINISHED', cx))
+  const last = hasBadInput(info) ? 'TASK_FAILED' : 'TASK_FINISHED'
+  if (taskMs >= 0) cx.after(key, taskMs, () => end(state, task, last, cx))
+}
+
+function hasBadInput({ command }: TaskInfo): boolean {
+  const variables = command?.environment?.variables ?? []
+  return variables.some(({ name, value }) => name === 'MESETA_ITEM' && value === 'bad')
 }
 
 /** The duration of a command that only sleeps, ms. */

@@ -24,16 +24,16 @@ groups:
           action: Start the master that `meseta log status` does not list as voting.
       - alert: MesetaAgentsAway
         expr: >-
-          sum(meseta_agents{state=~"unreachable|disconnected"}) >= 2
-          and sum(meseta_agents{state=~"unreachable|disconnected"}) > 0.05 * sum(meseta_agents)
+          sum(meseta_agents{state=~"unreachable|disconnected|recovered"}) >= 2
+          and sum(meseta_agents{state=~"unreachable|disconnected|recovered"}) > 0.05 * sum(meseta_agents)
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: More than 5 % of the agents do not answer.
-          action: See `meseta agent ls`; check the hosts and their network.
+          summary: Two or more agents do not answer, and they are more than 5 % of all.
+          action: See `meseta agent ls`; check the hosts and their network. Mark retired ones with `meseta agent gone`.
       - alert: MesetaTasksVanish
         expr: sum(rate(meseta_tasks_ended_total{state=~"lost|gone|dropped"}[10m])) > 0.1
-        for: 10m
+        for: 5m
         labels: { severity: warning }
         annotations:
           summary: Tasks end that neither finished nor were killed.
@@ -86,6 +86,13 @@ groups:
         annotations:
           summary: A framework is disconnected. Its tasks end with its failover time-out.
           action: Start its scheduler again; `meseta framework ls` names it.
+      - alert: MesetaSchedulerSilent
+        expr: meseta_scheduler_up == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: The scheduler of services and jobs does not answer. No instance is replaced, and no job runs.
+          action: See `meseta doctor`, and the logs of the schedulers.
       - alert: MesetaServiceIncomplete
         expr: >-
           meseta_service_instances{state="available"}
@@ -96,8 +103,23 @@ groups:
           summary: The service {{ $labels.service }} has {{ $value }} available instances, fewer than it should.
           action: See why with `meseta service info {{ $labels.service }}`.
       - alert: MesetaJobFailed
-        expr: sum by (job_name) (increase(meseta_job_runs_ended_total{outcome=~"failed|missed"}[1h])) > 0
+        # `increase` misses a counter that is above 0 in its first sample. The second part finds
+        # those that are less than an hour old, unless they came with the first scrape.
+        expr: >-
+          sum by (job_name) (increase(meseta_job_runs_ended_total{outcome=~"failed|missed"}[1h])) > 0
+          or sum by (job_name) (
+            meseta_job_runs_ended_total{outcome=~"failed|missed"} > 0
+            unless last_over_time(meseta_job_runs_ended_total[1d] offset 1h)
+            unless count_over_time(meseta_job_runs_ended_total[1h])
+              >= on (job, instance) group_left () count_over_time(meseta_master_leading[1h])
+          )
         labels: { severity: warning }
         annotations:
           summary: A run of the job {{ $labels.job_name }} failed or was missed in the last hour.
           action: See why with `meseta job info {{ $labels.job_name }}`.
+      - alert: MesetaExpiresSoon
+        expr: (meseta_expiry_timestamp_seconds - time()) / 86400 < 30
+        labels: { severity: warning }
+        annotations:
+          summary: The {{ $labels.kind }} of {{ $labels.name }} ends in {{ printf "%.0f" $value }} days.
+          action: Renew it; `meseta doctor` says how.

@@ -112,6 +112,11 @@ const taskStatus = Type.Object({
   executor_id: Type.Optional(ExecutorId),
   /** Seconds since the Unix epoch. */
   timestamp: Type.Optional(Double),
+  /**
+   * Not in Mesos. In a task's list of statuses, one that repeats a state replaces its predecessor:
+   * this is the time of the first.
+   */
+  first_timestamp: Type.Optional(Double),
   /** 16 bytes. Present if and only if the status must be acknowledged. */
   uuid: Type.Optional(Bytes),
   healthy: Type.Optional(Type.Boolean()),
@@ -150,3 +155,17 @@ const operationStatus = Type.Object({
 })
 export interface OperationStatus extends Static<typeof operationStatus> {}
 export const OperationStatus = named<OperationStatus>('OperationStatus', operationStatus)
+
+/** A task's statuses after another one, which replaces the last if it has the same state. */
+export function withStatus(statuses: readonly TaskStatus[], status: TaskStatus): TaskStatus[] {
+  const last = statuses.at(-1)
+  if (last?.state !== status.state) return [...statuses, status]
+  const first_timestamp = enteredAt(last)
+  const isLater = first_timestamp !== undefined && first_timestamp !== status.timestamp
+  return statuses.with(-1, isLater ? { ...status, first_timestamp } : status)
+}
+
+/** When a task entered the state of one of its statuses, in seconds since the Unix epoch. */
+export function enteredAt(status: TaskStatus | undefined): number | undefined {
+  return status?.first_timestamp ?? status?.timestamp
+}

@@ -3,6 +3,7 @@ import { defaultCluster } from '../../protocol/subjects.ts'
 import { systemPorts } from '../adapters/index.ts'
 import { splitAddresses } from '../adapters/nats/address.ts'
 import { natsTransport } from '../adapters/nats/nats.ts'
+import { type TlsFiles, tlsOption } from '../adapters/nats/tls-files.ts'
 import { type Ports, startNode } from '../runtime/index.ts'
 import { CallError, type Driver } from './driver.ts'
 import {
@@ -21,6 +22,11 @@ export interface ClusterOptions {
    * given.
    */
   readonly credentialsFile?: string
+  /**
+   * Paths of PEM files: the brokers' authority, a client certificate and its key. Default:
+   * `MESETA_NATS_CA`, `MESETA_NATS_CERT` and `MESETA_NATS_KEY`; none if `servers` are given.
+   */
+  readonly tls?: TlsFiles
   /** Default: `MESETA_CLUSTER`, else `meseta`. */
   readonly cluster?: string
   /** Replaces the real ports, for tests and simulation. */
@@ -144,14 +150,19 @@ export function clusterOf({ cluster, ports: given, ...broker }: ClusterOptions):
   return { ports, cluster: cluster ?? ports.host.env().MESETA_CLUSTER ?? defaultCluster }
 }
 
-function realPorts({ servers, credentialsFile }: ClusterOptions): Ports {
+function realPorts({ servers, credentialsFile, tls }: ClusterOptions): Ports {
   const log = { level: 'warn' } as const
   const login = (path: string | undefined) => (path ? { credentialsFile: path } : {})
-  const transport = natsTransport({ servers: servers ?? [], ...login(credentialsFile) })
+  const transport = natsTransport({
+    servers: servers ?? [],
+    ...login(credentialsFile),
+    ...tlsOption(tls ?? {}),
+  })
   const ports = systemPorts({ transport, log })
   if (servers !== undefined) return ports
-  const { MESETA_NATS_URL = '', MESETA_NATS_CREDENTIALS } = ports.host.env()
-  const given = { servers: splitAddresses(MESETA_NATS_URL) }
-  const path = credentialsFile ?? MESETA_NATS_CREDENTIALS
+  const env = ports.host.env()
+  const files = { ca: env.MESETA_NATS_CA, cert: env.MESETA_NATS_CERT, key: env.MESETA_NATS_KEY }
+  const given = { servers: splitAddresses(env.MESETA_NATS_URL ?? ''), ...tlsOption(tls ?? files) }
+  const path = credentialsFile ?? env.MESETA_NATS_CREDENTIALS
   return { ...ports, transport: natsTransport({ ...given, ...login(path) }) }
 }

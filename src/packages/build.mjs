@@ -24,7 +24,7 @@ const root = resolve(import.meta.dirname, '..', '..')
 const files = join(import.meta.dirname, 'files')
 const target = resolve(process.argv[2] ?? '.')
 const { version, description } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
-const units = ['meseta-master.service', 'meseta-agent.service', 'meseta@.service']
+const units = ['meseta.service', 'meseta-master.service', 'meseta-agent.service', 'meseta@.service']
 const architectures = { x64: 'amd64', arm64: 'arm64' }
 
 execFileSync(process.execPath, [join(root, 'src', 'build.mjs')], { stdio: 'inherit' })
@@ -68,7 +68,8 @@ function program(directory) {
   chmodSync(join(lib, 'node'), 0o755)
   const systemd = join(directory, 'share', 'systemd')
   mkdirSync(systemd, { recursive: true })
-  for (const unit of units) copyFileSync(join(files, unit), join(systemd, unit))
+  for (const name of [...units, 'meseta.sysusers'])
+    copyFileSync(join(files, name), join(systemd, name))
 }
 
 /** Installs without starting anything: an upgrade must not restart the masters of several hosts at once. */
@@ -106,11 +107,11 @@ function debian(directory) {
   writeFileSync(join(tree, 'DEBIAN/control'), `${control.join('\n')}\n`)
   writeFileSync(join(tree, 'DEBIAN/conffiles'), '/etc/meseta/config.toml\n')
   const after =
-    '#!/bin/sh\nset -e\nif [ "$1" = configure ]; then\n  systemd-sysusers meseta.conf || adduser --system --group --home /var/lib/meseta --no-create-home meseta\n  if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi\nfi\n'
+    '#!/bin/sh\nset -e\nif [ "$1" = configure ]; then\n  systemd-sysusers meseta.conf || for user in meseta meseta-server; do\n    adduser --system --group --home /var/lib/meseta --no-create-home $user\n  done\n  if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi\nfi\n'
   writeFileSync(join(tree, 'DEBIAN/postinst'), after, { mode: 0o755 })
   // Not at an upgrade. Tasks run on, as when an agent is stopped.
   const before =
-    '#!/bin/sh\nset -e\nif [ "$1" = remove ] && [ -d /run/systemd/system ]; then\n  systemctl stop meseta-agent meseta-master "meseta@*"\nfi\n'
+    '#!/bin/sh\nset -e\nif [ "$1" = remove ] && [ -d /run/systemd/system ]; then\n  systemctl stop meseta meseta-agent meseta-master "meseta@*"\nfi\n'
   writeFileSync(join(tree, 'DEBIAN/prerm'), before, { mode: 0o755 })
   const file = join(target, `meseta_${version}_${architecture}.deb`)
   execFileSync('dpkg-deb', ['--root-owner-group', '-Zgzip', '--build', tree, file], {

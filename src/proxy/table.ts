@@ -5,6 +5,7 @@ import type { Route } from '../../protocol/routes.ts'
 /** The latest routes of all services. */
 export class RouteTable {
   readonly #routes = new Map<string, Route>()
+  #source: string | undefined
 
   get all(): IterableIterator<Route> {
     return this.#routes.values()
@@ -25,11 +26,19 @@ export class RouteTable {
     if ((this.#routes.get(service)?.revision ?? revision) < revision) this.#routes.delete(service)
   }
 
-  /** Replaces all routes. `known` has the revisions at the time of the request; later ones stay. */
-  replace(routes: readonly Route[], known: ReadonlyMap<string, number>): void {
-    const named = new Set(routes.map(({ service }) => service))
+  /**
+   * Replaces all routes. `known` has the revisions at the time of the request; later ones stay.
+   * @param source the framework id of the scheduler that gave them
+   */
+  replace(routes: readonly Route[], known: ReadonlyMap<string, number>, source?: string): void {
+    // A new scheduler has no routes until a backup is restored, but the instances still serve.
+    if (routes.length === 0 && this.#source !== undefined && source !== this.#source) return
+    this.#source = source
+    // Also a lower revision counts: they come from the clock, and that of a new leader may be behind.
+    const given = new Map(routes.map(({ service, revision }) => [service, revision]))
     for (const { service, revision } of [...this.#routes.values()])
-      if (!named.has(service) && known.get(service) === revision) this.#routes.delete(service)
+      if (given.get(service) !== revision && known.get(service) === revision)
+        this.#routes.delete(service)
     for (const route of routes) this.put(route)
   }
 

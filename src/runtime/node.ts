@@ -30,6 +30,8 @@ import { Peers } from './remote/peers.ts'
 import { denied } from './remote/refusals.ts'
 import { Requests } from './remote/requests.ts'
 import { Router } from './remote/router.ts'
+import { watchTwins } from './remote/twins.ts'
+import { SteadyClock } from './steady-clock.ts'
 
 export type { Interceptor }
 
@@ -65,6 +67,8 @@ export interface NodeOptions extends ConnectionOptions {
   readonly onFailure?: (reason: ExitReason) => void
   /** Called once if the root ends because a significant child has ended. The process may end. */
   readonly onEnd?: (reason: ExitReason) => void
+  /** Called once if a node that started later has the same name. The process should end. */
+  readonly onReplaced?: () => void
 }
 
 /**
@@ -103,6 +107,7 @@ export class Node {
   readonly requests: Requests
   readonly connectionEvents: ConnectionEvents
   readonly startedMs: number
+  readonly steadyClock: SteadyClock
   readonly turns: Turns
   readonly router: Router
 
@@ -130,6 +135,7 @@ export class Node {
     this.subjects = subjectsOf(this.cluster)
     this.incarnation = random.uuid().replaceAll('-', '').slice(0, 12)
     this.startedMs = clock.monotonic()
+    this.steadyClock = new SteadyClock(clock)
     this.deadLetters = new DeadLetters(this.ports.log)
     this.registry = new Registry(this)
     this.requests = new Requests(connections.lane(), clock, this.incarnation)
@@ -147,6 +153,7 @@ export class Node {
     this.peers = new Peers(this, { heartbeatMs, silenceMs: options.silenceMs ?? 5 * heartbeatMs })
     const beat = () => {
       this.#heartbeat = clock.setTimeout(beat, heartbeatMs)
+      this.steadyClock.now()
       if (this.peers.beat() || this.#crashed) return
       clock.clearTimeout(this.#heartbeat)
       this.#heartbeat = clock.setTimeout(beat, 0)
@@ -184,7 +191,9 @@ export class Node {
     const started = this.registry.start(spec, undefined)
     if (!started.ok) throw started.error
     this.#root = started.cell
-    this.#service = [...openService(this), ...openLogService(this)]
+    const { onReplaced } = this.#options
+    const twins = onReplaced === undefined ? [] : [watchTwins(this, onReplaced)]
+    this.#service = [...openService(this), ...openLogService(this), ...twins]
   }
 
   /** Stops all actors, children before parents, last started first, then closes the connection. */

@@ -109,8 +109,21 @@ export interface Connection {
    * wire).
    */
   pendingBytes(): number
+  /** When this side's login and certificates end. */
+  expiries?(): readonly Expiry[]
+  /** When the brokers' certificates end. Asks each broker, because it may have got a new one. */
+  brokerExpiries?(): Promise<readonly Expiry[]>
   /** Sends what it can within a second, and closes. Idempotent. */
   close(): Promise<void>
+}
+
+/** The end of something that a connection needs. */
+export interface Expiry {
+  readonly kind: 'login' | 'client_certificate' | 'authority' | 'broker_certificate'
+  /** Its file, or the broker's address. */
+  readonly name: string
+  /** Since the Unix epoch. */
+  readonly endMs: number
 }
 
 export interface ConnectOptions {

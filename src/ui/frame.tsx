@@ -22,6 +22,7 @@ const groups: ReadonlyArray<readonly [string, readonly Item[]]> = [
     [
       ['services', 'Services'],
       ['jobs', 'Jobs'],
+      ['queue', 'Queue'],
       ['frameworks', 'Frameworks', ({ frameworks }) => frameworks],
       ['tasks', 'Tasks', ({ tasks }) => sum(tasks)],
       ['offers', 'Offers'],

@@ -4,6 +4,7 @@
  */
 
 import type { Fact } from './fact.ts'
+import type { QueueView } from './queue-view-model.ts'
 import type { JobsView, JobView, ServicesView, ServiceView } from './workload-view-models.ts'
 
 /** The same as in the protocol, whose modules do not work in browsers. */
@@ -76,10 +77,12 @@ export type View =
   | FrameworkView
   | TasksView
   | TaskView
+  | SandboxView
   | ServicesView
   | ServiceView
   | JobsView
   | JobView
+  | QueueView
   | OffersView
   | RolesView
   | MaintenanceView
@@ -340,6 +343,15 @@ export interface TaskView extends TaskRow {
   readonly container?: Container
   readonly runs: readonly TaskRow[]
 }
+
+/** A task of which only the sandbox is left. */
+export interface SandboxView extends Pick<TaskView, 'id' | 'agent' | 'host' | 'sandbox'> {
+  readonly page: 'sandbox'
+}
+
+/** What a page needs to show the files of a task. */
+export type TaskFiles = Pick<TaskView, 'agent' | 'sandbox' | 'over'> &
+  Partial<Pick<TaskView, 'id' | 'name' | 'state'>>
 
 export interface OfferRow {
   readonly id: string

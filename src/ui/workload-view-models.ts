@@ -1,5 +1,6 @@
 /** The content of the pages for services and jobs; see view-models.ts. */
 import type { Fact } from './fact.ts'
+import type { ServiceHistory } from './service-view-models.ts'
 
 export interface ServiceRow {
   readonly name: string
@@ -45,7 +46,7 @@ export interface Traffic {
 
 export interface ServiceView extends ServiceRow {
   readonly page: 'service'
-  readonly versions: readonly number[]
+  readonly history: ServiceHistory
   /** Result of the last update. */
   readonly outcome?: { readonly version: number; readonly ended: number; readonly reason: string }
   readonly instances: readonly InstanceRow[]
@@ -62,7 +63,12 @@ export interface RunRow {
   readonly ended?: number
   readonly reason?: string
   readonly failures: number
-  readonly tasks: readonly { readonly id: string; readonly host: string; readonly link: string }[]
+  /** Number of its tasks, in all and by state. */
+  readonly progress?: Readonly<
+    Record<'count' | 'finished' | 'failed' | 'running' | 'waiting', number>
+  >
+  /** The first ones, with the addresses of their output. */
+  readonly tasks: readonly { readonly id: string; readonly index: number; readonly link: string }[]
 }
 
 export interface JobRow {
@@ -73,6 +79,12 @@ export interface JobRow {
   readonly paused: boolean
   readonly next?: number
   readonly last?: RunRow
+  readonly owner?: string
+  /** Numbers of its runs in these states. */
+  readonly running: number
+  readonly waiting: number
+  /** The parents that have no result yet for the latest round. */
+  readonly waitsFor?: readonly string[]
 }
 
 export interface JobsView {

@@ -30,6 +30,15 @@ export function budgetOf(
   return { surge: isStuck ? 1 : surge, minimum }
 }
 
+/** How many instances must stay available. Without a surge, one has to end before any can start. */
+export function minimumAvailable(
+  update: Parameters<typeof budgetOf>[0],
+  count: number,
+  surge = budgetOf(update, count).surge,
+): number {
+  return Math.max(0, Math.min(budgetOf(update, count).minimum, count + surge - 1))
+}
+
 function numberOf(limit: Limit, count: number, round: (value: number) => number): number {
   return typeof limit === 'number' ? limit : round((count * Number.parseFloat(limit)) / 100)
 }

@@ -1,12 +1,14 @@
 /** Reads files with documents in TOML, YAML or JSON, with the line of each value. */
 import { createRequire } from 'node:module'
 import { parse as parseToml, TomlError } from 'smol-toml'
-import type { Node } from 'yaml'
+import type { Node, Scalar } from 'yaml'
 import { err, ok, type Result } from '../../protocol/result.ts'
 import { decodeText } from '../input/file-text.ts'
 import { strictJson } from '../input/json-text.ts'
 import type { FieldError } from './fields.ts'
+import { DEPTH_MAX, isTooDeep, tooDeep } from './limits.ts'
 import { isTable, Literal } from './literal.ts'
+import { findNoBreakSpace, noBreakProblem } from './no-break-space.ts'
 
 /** Loaded on demand: most commands read no documents, and would take twice as long. */
 const yaml = () => createRequire(import.meta.url)('yaml') as typeof import('yaml')
@@ -16,7 +18,11 @@ export interface DocumentFile {
   readonly content: unknown
   /** The line of a place, or of the closest one around it, from 1. */
   lineOf(path: readonly string[]): number
+  /** The line of a no-break space without which the contents would have other errors. */
+  findNoBreakSpace(errorsOf: (content: unknown) => readonly FieldError[]): number | undefined
 }
+
+type Parsed = Omit<DocumentFile, 'findNoBreakSpace'>
 
 /**
  * Reads a file. Its extension determines the format, or else its contents.
@@ -25,9 +31,20 @@ export interface DocumentFile {
 export function readFile(name: string, bytes: Uint8Array): Result<DocumentFile> {
   const text = decodeText(bytes)
   if (!text.ok) return text
-  const isToml =
-    /\.toml$/i.test(name) || (!/\.(ya?ml|json)$/i.test(name) && looksLikeToml(text.value))
-  return isToml ? readToml(text.value) : readYaml(strictJson(text.value) ?? text.value)
+  const parse = (variant: string) => {
+    const isToml =
+      /\.toml$/i.test(name) || (!/\.(ya?ml|json)$/i.test(name) && looksLikeToml(variant))
+    return isToml ? readToml(variant) : readYaml(strictJson(variant) ?? variant)
+  }
+  const find: DocumentFile['findNoBreakSpace'] = (errorsOf) =>
+    findNoBreakSpace(text.value, (variant) => {
+      const parsed = parse(variant)
+      return parsed.ok ? JSON.stringify(errorsOf(parsed.value.content)) : parsed.error
+    })
+  const parsed = parse(text.value)
+  if (parsed.ok) return ok({ ...parsed.value, findNoBreakSpace: find })
+  const line = find(() => [])
+  return line === undefined ? parsed : err(`line ${line} ${noBreakProblem}`)
 }
 
 /** The first line with content is a table or an assignment. */
@@ -36,10 +53,8 @@ function looksLikeToml(text: string): boolean {
   return /^(?:\[[^\]{]+\]\s*(?:#.*)?$|[\w."-]+\s*=)/.test(first)
 }
 
-/** Text from a web page may contain spaces that look right and are not. */
-function syntaxError(text: string, line: number, problem: string): Result<never> {
-  const hint = text.split('\n')[line - 1]?.includes('\u00a0') ? ' (it has a no-break space)' : ''
-  return err(`line ${line}${hint}: ${problem}`)
+function syntaxError(line: number, problem: string): Result<never> {
+  return err(`line ${line}: ${problem}`)
 }
 
 /** In place of messages that speak of the parser's options. */
@@ -49,25 +64,40 @@ const yamlProblems: Readonly<Record<string, string>> = {
 }
 
 /** JSON without comments is YAML too. */
-function readYaml(text: string): Result<DocumentFile> {
-  const { LineCounter, parseDocument, visit } = yaml()
+function readYaml(text: string): Result<Parsed> {
+  const deepLine = findDeepNesting(text)
+  if (deepLine !== undefined) return syntaxError(deepLine, tooDeep)
+  const { isScalar, LineCounter, parseDocument, visit } = yaml()
   const lines = new LineCounter()
   const document = parseDocument(text, {
     lineCounter: lines,
     merge: true,
     prettyErrors: false,
     stringKeys: true,
+    // Its own check compares each key with all others.
+    uniqueKeys: false,
   })
   const [problem] = document.errors
   if (problem !== undefined) {
     const { line } = lines.linePos(problem.pos[0])
-    return syntaxError(text, line, yamlProblems[problem.code] ?? problem.message)
+    return syntaxError(line, yamlProblems[problem.code] ?? problem.message)
   }
+  const repeated: Scalar[] = []
   visit(document, {
+    Map(_, { items }) {
+      const seen = new Set<unknown>()
+      for (const key of items.map((pair) => pair.key).filter(isScalar)) {
+        if (seen.has(key.value)) repeated.push(key)
+        seen.add(key.value)
+      }
+    },
     Scalar(_, node) {
       if (typeof node.value !== 'string') node.value = new Literal(node.value, node.source ?? '')
     },
   })
+  const [key] = repeated
+  if (key !== undefined)
+    return syntaxError(lines.linePos(key.range?.[0] ?? 0).line, 'Map keys must be unique')
   let content: unknown
   try {
     content = document.toJS() ?? {}
@@ -75,6 +105,7 @@ function readYaml(text: string): Result<DocumentFile> {
     // Invalid or excessive aliases.
     return err(`line 1: ${(error as Error).message}`)
   }
+  if (isTooDeep(content)) return syntaxError(1, tooDeep)
   return ok({
     content,
     lineOf(path) {
@@ -89,6 +120,18 @@ function readYaml(text: string): Result<DocumentFile> {
       return lines.linePos(offset).line
     },
   })
+}
+
+/** The line at which the nesting gets too deep. Building the values would overflow the stack. */
+function findDeepNesting(text: string): number | undefined {
+  const { Lexer, Parser } = yaml()
+  const parser = new Parser()
+  for (const lexeme of new Lexer().lex(text)) {
+    Array.from(parser.next(lexeme))
+    // The stack also has the document, and the value being read.
+    if (parser.stack.length > DEPTH_MAX + 2) return text.slice(0, parser.offset).split('\n').length
+  }
+  return undefined
 }
 
 function below(
@@ -106,18 +149,20 @@ function below(
   return pair !== undefined && range ? { offset: range[0], node: pair.value } : undefined
 }
 
-function readToml(text: string): Result<DocumentFile> {
+function readToml(text: string): Result<Parsed> {
   try {
-    const values = parseToml(text, { integersAsBigInt: 'asNeeded' })
+    const values = parseToml(text, { integersAsBigInt: 'asNeeded', maxDepth: DEPTH_MAX })
+    if (isTooDeep(values)) return syntaxError(1, tooDeep)
     const content = withSources(values, parseToml(quoted(text)))
     return ok({ content, lineOf: (path) => lineInToml(text, path) })
   } catch (error) {
     if (!(error instanceof TomlError)) throw error
     const [problem = ''] = error.message.split('\n')
+    if (problem.includes('nested')) return syntaxError(error.line, tooDeep)
     const advice = /invalid (value|date)|numeric|leading zero|underscore|end-of-line/.test(problem)
       ? '; put text in quotes'
       : ''
-    return syntaxError(text, error.line, problem + advice)
+    return syntaxError(error.line, problem + advice)
   }
 }
 
@@ -177,13 +222,20 @@ function keysOf(dotted: string): string[] {
   )
 }
 
+/** More are of no help, and finding each line takes time. */
+const ERRORS_MAX = 100
+
 /** `web.toml:4: service.web.cpus must be ...`, one line for each error. */
 export function faultLines(
   name: string,
   file: DocumentFile,
   errors: readonly FieldError[],
 ): string[] {
-  return errors.map(({ path, problem }) =>
-    `${name}:${file.lineOf(path)}: ${path.join('.')} ${problem}`.replace(':  ', ': '),
-  )
+  const lines = errors
+    .slice(0, ERRORS_MAX)
+    .map(({ path, problem }) =>
+      `${name}:${file.lineOf(path)}: ${path.join('.')} ${problem}`.replace(':  ', ': '),
+    )
+  const more = errors.length - lines.length
+  return more > 0 ? [...lines, `${name}: and ${more} more`] : lines
 }

@@ -81,7 +81,7 @@ test('repeated attempts to register are one report', async () => {
   await lab.world.crash(lab.agent)
   lab.world.clock.setTimeout(() => {
     lab.master.admits = true
-  }, 5000)
+  }, 3000)
   await lab.startAgent()
   const versions = lab
     .of<Payload<typeof ReregisterAgent>>('REREGISTER_AGENT')

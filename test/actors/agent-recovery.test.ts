@@ -333,12 +333,12 @@ test('an executor that was idle when the host went down may be started again', a
   await lab.world.stop()
 })
 
-test('after a reboot with other resources the agent gets a new id and a new history', async () => {
+test('after a reboot with less of a resource the agent gets a new id and a new history', async () => {
   const lab = await AgentLab.start()
   await lab.run([forever('t1')])
   lab.master.heard.length = 0
   lab.master.updates.length = 0
-  await lab.reboot({ resources: 'cpus:8;mem:1024;disk:1000' })
+  await lab.reboot({ resources: 'cpus:8;mem:512;disk:1000' })
   assert.is(lab.master.heard[0]?.type, 'REGISTER_AGENT')
   await lab.world.advance(60_000)
   assert.equal(lab.master.updates, [])
@@ -349,17 +349,27 @@ test('after a reboot with other resources the agent gets a new id and a new hist
   await lab.world.stop()
 })
 
-test('without a reboot the agent refuses to start with other resources, and names the old ones', async () => {
-  const lab = await AgentLab.start()
+test('without a reboot the agent refuses to lose resources or attributes, and names the old ones', async () => {
+  const attributes = 'rack:r1;slots:[1-4]'
+  const lab = await AgentLab.start({ attributes })
   await lab.world.crash(lab.agent)
-  await lab.startAgent({ resources: 'cpus:8;mem:1024;disk:1000' }).then(
-    () => assert.unreachable('it must not start'),
-    ({ code, message }: { code: string; message: string }) => {
-      assert.is(code, 'INCOMPATIBLE_AGENT')
-      assert.match(message, /cpus:4.*cpus:8/)
-    },
-  )
-  await lab.startAgent()
+  const more = 'cpus:8;mem:1024;disk:1000'
+  for (const [options, difference] of [
+    [{ attributes, resources: 'cpus:2;mem:2048;disk:1000' }, /cpus:4.*cpus:2/],
+    [{ attributes, resources: more, reconfiguration_policy: 'equal' }, /cpus:4.*cpus:8/],
+    [{ attributes: 'rack:r2;slots:[1-4]' }, /rack:r1.*rack:r2/],
+    [{ attributes: 'rack:r1;slots:[2-9]' }, /attributes changed/],
+    [{ attributes: 'rack:r1' }, /attributes changed/],
+  ] as const) {
+    await lab.startAgent(options).then(
+      () => assert.unreachable('it must not start'),
+      ({ code, message }: { code: string; message: string }) => {
+        assert.is(code, 'INCOMPATIBLE_AGENT')
+        assert.match(message, difference)
+      },
+    )
+  }
+  await lab.startAgent({ attributes: 'rack:r1;slots:[1-8]', resources: more })
   assert.is(lab.report().agent_info.id?.value, 'A1')
   await lab.world.stop()
 })

@@ -213,7 +213,8 @@ test('resources may come from a file, and belong to the default role', async () 
     default_role: 'eng',
     work_dir: '/new',
   })
-  const { agent_info } = lab.master.heard.at(-1)!.body as { agent_info: AgentInfo }
+  const { body } = lab.master.heard.findLast(({ type }) => type === 'REGISTER_AGENT')!
+  const { agent_info } = body as { agent_info: AgentInfo }
   const roles = agent_info.resources?.map(({ name, reservations }) => [
     name,
     reservations?.[0]?.role,

@@ -518,6 +518,27 @@ test('several apps are sent at once, and an app goes back to one of its versions
   await w.stop()
 })
 
+test('a version of an app is all of its definition, and is listed once', async () => {
+  const w = await WorkWorld.start()
+  const ask = client(w)
+  await ask('POST apps', { id: '/db', cmd: 'sleep infinity', cpus: 0.1, mem: 32 })
+  await deployed(w, ask)
+  const unique = [['hostname', 'UNIQUE']]
+  await ask('PUT apps/db', { constraints: unique })
+  await deployed(w, ask)
+  await ask('PUT apps/db', { cmd: 'sleep infinity; true', constraints: [], user: 'root' })
+  await deployed(w, ask)
+  const { versions } = (await ask('GET apps/db/versions')).body
+  assert.is(versions.length, 2)
+  const first = (await ask(`GET apps/db/versions/${versions[1]}`)).body
+  assert.equal([first.constraints, first.user], [unique, undefined])
+  await ask('PUT apps/db', { version: versions[1] })
+  await deployed(w, ask)
+  const { app } = (await ask('GET apps/db')).body
+  assert.equal([app.cmd, app.constraints, app.version], ['sleep infinity', unique, versions[1]])
+  await w.stop()
+})
+
 test('the launch delay of a failing app can be reset', async () => {
   const w = await WorkWorld.start({ agents: 1 })
   const ask = client(w)

@@ -473,6 +473,19 @@ test('raw subjects have their own connections where lanes are requested', async 
   assert.ok(actors.includes('close') && clients.includes('close'))
 })
 
+test('a node becomes a near one with the first message to a certain actor on it', async () => {
+  const w = world()
+  const a = await w.start('a', { near: ['log@*'] })
+  await w.start('b', { children: [worker({ id: 'log-writer' })], near: ['log@*'] })
+  await w.start('c', { children: [worker({ id: 'logbook' })] })
+  const probe = await w.probe(a)
+  for (const to of [pid('log-writer', 'b'), pid('logbook', 'c')])
+    assert.ok((await probe.ask(to, Echo, { text: 'x' })).ok)
+  assert.ok(a.connections.nearTo('b'))
+  assert.is(a.connections.nearTo('c'), undefined)
+  await w.stop()
+})
+
 test('nearby nodes use a separate connection for their messages', async () => {
   const w = world()
   const uses = new Map<string, string[]>()

@@ -1,6 +1,5 @@
 /** Named variables in a replicated log, on in-memory nodes. */
 import { state } from '../../actors/state/index.ts'
-import { encodeRecord } from '../../actors/state/records.ts'
 import { Append } from '../../protocol/log.ts'
 import {
   ExpungeVariable,
@@ -9,6 +8,7 @@ import {
   StoreVariable,
   VALUE_BYTES_MAX,
 } from '../../protocol/state.ts'
+import { encodeRecord } from '../../protocol/state-records.ts'
 import { stream } from '../../src/adapters/index.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { isLinearizable } from '../support/linearizability.ts'

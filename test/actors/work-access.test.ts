@@ -115,9 +115,12 @@ test('a login cannot start tasks of a user that it may not use, but may end them
 })
 
 test('a revert needs the permissions of the version that it returns to', async () => {
-  const { w, apply, refusal } = await secured(asWeb)
-  for (const [index, user] of ['web', 'root', 'web'].entries())
-    await apply('ops', { service: { shop: idle({ user, cpus: index + 1 }) } })
+  const { w, apply, refusal } = await secured({ run_tasks: only('users', 'nobody') })
+  for (const [index, user] of ['nobody', 'root', 'nobody'].entries()) {
+    await apply('ops', { service: { shop: idle({ user, mem: 40 + index, count: 1 }) } })
+    // A revert returns only to a version that has worked.
+    await w.reaches('shop', 'running')
+  }
   for (const fields of [{}, { version: 2 }]) {
     const refused = await refusal('dev', 'REVERT_SERVICE', { name: 'shop', ...fields })
     assert.is(refused, 'service.shop.user: dev may not run_tasks root.')

@@ -81,7 +81,12 @@ test.before(async () => {
   const { credentials, config } = makeSecurity(cluster, port)
   const authority = dirname(credentials)
   devConfig = join(credentials, 'dev.toml')
-  for (const login of [...restricted, loginOfRole.executor, loginOfRole.framework]) {
+  for (const login of [
+    ...restricted,
+    loginOfRole.executor,
+    loginOfRole.member,
+    loginOfRole.framework,
+  ]) {
     const role = brokerLogins.get(login) as Role
     const { code, stderr } = await meseta(['security', 'issue', role, login, '--dir', authority])
     assert.is(code, 0, stderr)

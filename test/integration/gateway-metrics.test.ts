@@ -67,6 +67,9 @@ test('the dashboard and the alerts use series that exist', slow, async () => {
   names.add('meseta_quota_consumed').add('meseta_role_share_ratio')
   // Only with a scheduler of services and jobs.
   for (const { name } of workloadFamilies([], [])) names.add(name)
+  names.add('meseta_scheduler_up')
+  // Only with logins or TLS.
+  names.add('meseta_expiry_timestamp_seconds')
   // Proxies have their own page.
   const idle = { clock: systemClock, host: '', port: 0, connectionsMax: 1, answerMs: 1 }
   for (const { name, type } of proxyFamilies(new ProxyServer({ ...idle, log() {} })))

@@ -1,3 +1,7 @@
+import { once } from 'node:events'
+import { copyFileSync, readFileSync } from 'node:fs'
+import { type AddressInfo, createServer, connect as dial, type Server, type Socket } from 'node:net'
+import { createServer as createTlsServer } from 'node:tls'
 import { type NatsTransportOptions, natsTransport } from '../../src/adapters/nats/nats.ts'
 import { startNatsCluster } from '../../src/adapters/nats/nats-cluster.ts'
 import { startNatsServer } from '../../src/adapters/nats/nats-server.ts'
@@ -31,7 +35,8 @@ async function startServer(config: string): Promise<number> {
 
 async function connect(server: string, options: Partial<NatsTransportOptions> = {}) {
   const { caFile } = authority
-  const transport = natsTransport({ servers: [server], tls: { caFile }, ...options })
+  const given = { servers: [server], tls: { caFile }, attemptTimeoutMs: 30_000 }
+  const transport = natsTransport({ ...given, ...options })
   const connection = await transport.connect({ name: 'test' })
   cleanups.push(() => connection.close())
   return connection
@@ -103,6 +108,92 @@ test('a server that the cluster announces by IP address may show the name that t
   })
   await first!.kill()
   await until(() => returned, { what: 'the other server' })
+  await connection.flush()
+})
+
+/** A broker that accepts only clients with a certificate of the authority. */
+function startVerifyingServer(): Promise<number> {
+  const verify = `, ca_file: "${authority.caFile}", verify: true, timeout: 30 }`
+  return startServer(tlsFor('IP:127.0.0.1').replace(' }', verify))
+}
+
+test('a broker that requires a client certificate says so, and accepts one of its authority', async () => {
+  const url = `tls://127.0.0.1:${await startVerifyingServer()}`
+  const { caFile } = authority
+  const without = await refusal(connect(url))
+  assert.match(without.message, /refused .*requires a client certificate.*--nats-cert/)
+  const foreign = certificateAuthority(temporaryDirectory('foreign')).issue('DNS:client')
+  const untrusted = await refusal(connect(url, { tls: { caFile, ...foreign } }))
+  assert.match(untrusted.message, /^the NATS server at \S+ (?:refused|answers)/)
+  await (await connect(url, { tls: { caFile, ...authority.issue('DNS:client') } })).flush()
+})
+
+test('a connection tells when its certificates end, according to the present files', async () => {
+  const port = await startVerifyingServer()
+  const own = authority.issue('DNS:client')
+  const tls = { caFile: authority.caFile, ...own }
+  const connection = await connect(`tls://127.0.0.1:${port}`, { tls })
+  const daysLeft = async () =>
+    [...connection.expiries!(), ...(await connection.brokerExpiries!())].map(
+      ({ kind, endMs }) => `${kind} ${Math.round((endMs - Date.now()) / 86_400_000)}`,
+    )
+  assert.equal(await daysLeft(), ['client_certificate 2', 'authority 2', 'broker_certificate 2'])
+  const renewed = authority.issue('DNS:client', 90)
+  copyFileSync(renewed.certFile, own.certFile)
+  copyFileSync(renewed.keyFile, own.keyFile)
+  assert.is((await daysLeft())[0], 'client_certificate 90')
+})
+
+async function portOf(server: Server): Promise<number> {
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  cleanups.push(() => server.close())
+  return (server.address() as AddressInfo).port
+}
+
+function forward(client: Socket, port: number): void {
+  const broker = dial(port, '127.0.0.1').on('error', () => client.destroy())
+  client.on('error', () => {}).on('close', () => broker.destroy())
+  client.pipe(broker).pipe(client)
+}
+
+test('a broker that expects the TLS handshake before its greeting needs no setting', async () => {
+  const plain = await startServer('')
+  const { certFile, keyFile } = authority.issue('IP:127.0.0.1')
+  const files = { cert: readFileSync(certFile), key: readFileSync(keyFile) }
+  const port = await portOf(createTlsServer(files, (client) => forward(client, plain)))
+  await (await connect(`tls://127.0.0.1:${port}`)).flush()
+})
+
+test('a broker whose greeting is only late is dialled again', async () => {
+  const secure = await startServer(tlsFor('IP:127.0.0.1').replace(' }', ', timeout: 30 }'))
+  let connections = 0
+  const late = createServer((client) => {
+    if (++connections > 1) return forward(client, secure)
+    client.on('error', () => {}).once('data', () => client.end('INFO {"tls_required":true}\r\n'))
+  })
+  await (await connect(`tls://127.0.0.1:${await portOf(late)}`)).flush()
+  assert.is(connections, 2)
+})
+
+test('a client reconnects although the clock was set back', async () => {
+  const secure = await startServer(tlsFor('IP:127.0.0.1'))
+  const clients: Socket[] = []
+  const port = await portOf(
+    createServer((client) => {
+      clients.push(client)
+      forward(client, secure)
+    }),
+  )
+  const options = { reconnectWaitMs: 10, ignoreClusterUpdates: true }
+  const connection = await connect(`tls://127.0.0.1:${port}`, options)
+  const { now } = Date
+  Date.now = () => now() - 3_600_000
+  cleanups.push(() => Object.assign(Date, { now }))
+  const reconnected = new Promise<void>((resolve) =>
+    connection.onStatus(({ type }) => type === 'reconnected' && resolve()),
+  )
+  for (const client of clients) client.destroy()
+  await reconnected
   await connection.flush()
 })
 

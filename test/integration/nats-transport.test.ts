@@ -103,7 +103,7 @@ test('a peer that accepts the connection and says nothing is given up', async ()
   )
   const { port } = server.address() as { port: number }
   const error = await connectFailure([`127.0.0.1:${port}`], { attemptTimeoutMs: 50 })
-  assert.match(error.message, 'no NATS server answers')
+  assert.match(error.message, 'is open, but sends no NATS greeting')
 })
 
 test('refused credentials are distinguished from a missing broker, and not retried', async () => {

@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process'
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { promisify } from 'node:util'
+import { Hosts, hostsProblem } from '../support/hosts/index.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 
@@ -43,5 +44,33 @@ test(
     assert.match(unit, /^KillMode=process$/m)
   },
 )
+
+const onHosts = hostsProblem() === undefined ? test : test.skip
+
+onHosts('on an empty host, the Debian package and one command make a cluster', slow, async () => {
+  const hosts = new Hosts()
+  try {
+    const host = (await hosts.add(1, { empty: true }))[0]!
+    await host.copy(file('.deb'), '/root')
+    await host.run('dpkg -i /root/meseta_*.deb')
+    await host.run('meseta init')
+    assert.match(await host.run('meseta run -- hostname'), /^h1$/m)
+
+    // The sandbox of the other units allows what their options ask for.
+    const login = await host.run('meseta security issue node web --join')
+    await host.run('meseta join - --dir /srv/web', login)
+    await host.run(`chown -R meseta /srv/web
+      printf '%s\\n' MESETA_CONFIG=/srv/web/config.toml MESETA_GATEWAY_LISTEN=0.0.0.0:80 \\
+        MESETA_STATE_WORK_DIR=/srv/web/state >/etc/default/meseta@gateway
+      systemctl start meseta@gateway`)
+    await host.run(
+      'curl --fail --retry 30 --retry-all-errors --retry-delay 1 http://10.99.0.1/state',
+    )
+    await host.run(`systemctl stop meseta@gateway; cp /etc/default/meseta@gateway /etc/default/meseta@state
+      systemctl start meseta@state && test -d /srv/web/state`)
+  } finally {
+    await hosts.close()
+  }
+})
 
 test.run()

@@ -136,7 +136,8 @@ test('operators, frameworks and a new leader need no more than the permissions o
   endedMaster = name
   process.kill(former, 'SIGTERM')
   await until(() => !isRunning(former), { what: 'the leader to end' })
-  await until(async () => (await as('ops', 'status')).stdout.includes('2 active'), {
+  const status = new RegExp(`: the master ${name} does not answer\n.*\nagents +2 active`)
+  await until(async () => status.test((await as('ops', 'status')).stdout), {
     what: 'another leader',
     timeoutMs: 60_000,
   })

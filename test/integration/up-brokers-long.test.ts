@@ -13,7 +13,8 @@ const brokers = ['nats-server-1', 'nats-server-2', 'nats-server-3']
 let up: RunningUp
 
 test.before(async () => {
-  up = await new RunningUp(['--brokers', '3', '--agents', '2', '--resources', 'cpus:4']).ready()
+  const flags = ['--brokers', '3', '--agents', '2', '--resources', 'cpus:4', '--http-port', '0']
+  up = await new RunningUp(flags).ready()
 })
 test.after(async () => {
   up.child.kill('SIGTERM')
@@ -25,6 +26,19 @@ test('every node gets the addresses of all brokers', async () => {
   await until(() => 'scheduler' in up.file.pids, { what: 'the scheduler' })
   const nodes = ['agent-1', 'agent-2', 'gateway', 'master-1', ...brokers, 'scheduler']
   assert.equal(Object.keys(up.file.pids).sort(), nodes)
+})
+
+test('the web pages are not on their usual port, as was asked', async () => {
+  await up.says(/web pages +\S+ /)
+  const [, port] = /web pages +http:\/\/127.0.0.1:(\d+)/.exec(up.stdout) ?? []
+  assert.ok(Number(port) > 5060, up.stdout)
+})
+
+const asRoot = process.getuid?.() === 0 ? test : test.skip
+
+asRoot('tasks can resolve the host names of all agents', slow, async () => {
+  const { stdout } = await up.run('run', '--', 'getent', 'hosts', 'agent-1', 'agent-2')
+  assert.match(stdout, /^127.0.0.1 +agent-1\n127.0.0.1 +agent-2$/m)
 })
 
 test('services run on it without more ado', slow, async () => {

@@ -61,7 +61,8 @@ export function allocationWatchers(): Array<[string, Watcher]> {
     [
       'REQUEST_RESOURCES',
       (host, { body }) => {
-        const { framework_id, requests } = body as Payload<typeof RequestResources>
+        const { framework_id, requests, dry_run } = body as Payload<typeof RequestResources>
+        if (dry_run) return
         // A new kind of task makes its refusals void.
         of(host).revived(framework_id)
         wishes(host).requested(framework_id, requests, host.clock.monotonic())

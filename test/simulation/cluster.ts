@@ -18,9 +18,10 @@ import { mannersVariable } from './executors.ts'
 import { History, Violation } from './history.ts'
 import { SimulatedHost } from './host.ts'
 import { InstanceHistory } from './instance-rules.ts'
+import { changersHost, MemberChanges } from './member-changes.ts'
 import { Operators } from './operators.ts'
 import { settingsOf } from './pace.ts'
-import type { AgentPlan, FrameworkPlan, Plan } from './plan.ts'
+import { type AgentPlan, type FrameworkPlan, firstMembersOf, type Plan } from './plan.ts'
 import { type PostArgs, postman } from './post.ts'
 import { Registers } from './registers.ts'
 import { type Trace, trace } from './trace.ts'
@@ -39,6 +40,7 @@ export interface Cluster {
   readonly history: History
   readonly registers: Registers
   readonly operators: Operators
+  readonly members: MemberChanges
   readonly masters: readonly SimulatedHost[]
   readonly agents: readonly SimulatedHost[]
   readonly frameworks: ReadonlyArray<{
@@ -232,7 +234,8 @@ export function buildCluster(plan: Plan, print?: (line: string) => void): Cluste
     }
   }
   const registers = new Registers(plan, mark)
-  const replicas = plan.masters.join(',')
+  const members = new MemberChanges(() => self)
+  const first = firstMembersOf(plan)
   const connectionsOf = (master: string) => ({
     lanes: masterModule.lanes ?? [],
     near: plan.masters.filter((name) => name !== master),
@@ -242,20 +245,29 @@ export function buildCluster(plan: Plan, print?: (line: string) => void): Cluste
       supervision: masterModule.supervision,
       ...(plan.lanes && { connections: connectionsOf(name) }),
       program: async (ports) => {
+        // Nobody edits the settings when the members change.
+        const logs = {
+          replicas: first.join(','),
+          join: !first.includes(name) || members.renewed.has(name),
+        }
         const given = {
           ...settings.master,
           work_dir: masterDirectory,
-          replicas,
+          ...logs,
           lease_ms: plan.leaseMs,
           allocation_interval_ms: plan.allocationMs,
         }
-        return [...(await childrenOf(masterModule, given, name, ports)), ...registers.replica(name)]
+        return [
+          ...(await childrenOf(masterModule, given, name, ports)),
+          ...registers.replica(name, logs),
+        ]
       },
     }),
   )
   const agents = plan.agents.map(agentHost)
   for (const each of plan.frameworks) addFramework(each)
   for (const name of registers.clients) addHost(name, { program: () => registers.client(name) })
+  if (plan.first !== undefined) addHost(changersHost, { program: () => members.program() })
   const onHost = (name: string, act: (host: SimulatedHost) => void) => {
     const host = hosts.get(name)
     if (host !== undefined) act(host)
@@ -295,6 +307,7 @@ export function buildCluster(plan: Plan, print?: (line: string) => void): Cluste
     history,
     registers,
     operators,
+    members,
     masters,
     agents,
     frameworks,

@@ -4,6 +4,7 @@ import type { ReplicaState } from '../../actors/log/state.ts'
 import type { Cluster } from './cluster.ts'
 import { Violation } from './history.ts'
 import type { SimulatedHost } from './host.ts'
+import { ensembleOf } from './member-rules.ts'
 import { settingsOf } from './pace.ts'
 import type { Plan } from './plan.ts'
 import { areAgentsBack, isInCore, leaderOf, stateOf } from './views.ts'
@@ -53,8 +54,11 @@ export function healed(cluster: Cluster, beganMs: number): Deadlines {
   const { restartMs, pingsMs } = settingsOf(plan)
   const leaderBy = calmMs + restartMs + plan.leaseMs + leaderMs
   const machinesBy = Math.max(leaderBy, beganMs + lastMachineOf(plan) + operatorMs)
-  const logs = () =>
-    cluster.masters.filter((host) => isInCore(cluster, host)).flatMap((host) => [logOf(host)])
+  const logs = () => {
+    const { replicas } = ensembleOf(cluster, 'log')
+    const members = cluster.masters.filter(({ name }) => replicas.includes(name))
+    return members.filter((host) => isInCore(cluster, host)).map(logOf)
+  }
   const learned = Math.max(-1, ...logs().map((log) => (log ? learnedTo(log.replica) : -1)))
   return new Deadlines([
     { what: 'one leads', byMs: leaderBy, holds: () => leaderOf(cluster) !== undefined },

@@ -6,6 +6,7 @@ import { stream } from '../../src/adapters/index.ts'
 import type { Random } from '../../src/runtime/ports.ts'
 import { pick, someOf, spread } from './chance.ts'
 import { drawFaults, drawVictims } from './draw-faults.ts'
+import { drawMembership } from './draw-members.ts'
 import { type Pace, settingsOf } from './pace.ts'
 import {
   type AgentPlan,
@@ -26,6 +27,9 @@ export const calmSeed = 'calm:'
 const calmOf = 50
 /** Seeds with this prefix draw ten minutes with many more faults and much more work. */
 export const stormSeed = 'storm:'
+/** Seeds with this prefix draw a simulation in which members change. So does one in this many others. */
+export const membersSeed = 'members:'
+const membersOf = 5
 
 /** Parameters for one kind of simulation. */
 interface Kind {
@@ -33,6 +37,7 @@ interface Kind {
   /** Minimum and maximum length of the chaos, ms. */
   readonly chaosMs: readonly [least: number, most: number]
   readonly masters: readonly number[]
+  readonly changesMembers?: boolean
   /** Minimum, and the range above it. */
   readonly agents: readonly [least: number, more: readonly number[]]
   readonly frameworks: readonly [least: number, more: readonly number[]]
@@ -61,6 +66,13 @@ const storm: Kind = {
   leaseMs: [2000, 3000],
   allocationMs: [500, 1000],
 }
+const changing: Kind = {
+  ...brisk,
+  changesMembers: true,
+  masters: [5],
+  agents: [2, [2]],
+  frameworks: [1, [2]],
+}
 const calm: Kind = {
   ...brisk,
   pace: 'real',
@@ -76,10 +88,11 @@ const roles = ['*', 'web', 'db']
 export function drawPlan(seed: string): Plan {
   if (seed.startsWith(calmSeed)) return drawWorld(seed, calm)
   if (seed.startsWith(stormSeed)) return drawWorld(seed, storm)
+  if (seed.startsWith(membersSeed)) return drawWorld(seed, changing)
   // A long simulation is kept shorter when it runs among others.
   if (stream(seed, 'pace').int(calmOf) === 0)
     return drawWorld(seed, { ...calm, chaosMs: [hourMs, 2 * hourMs] })
-  return drawWorld(seed, brisk)
+  return drawWorld(seed, stream(seed, 'changes').int(membersOf) === 0 ? changing : brisk)
 }
 
 function drawWorld(seed: string, kind: Kind): Plan {
@@ -99,18 +112,21 @@ function drawWorld(seed: string, kind: Kind): Plan {
   const [least, most] = kind.chaosMs
   const chaosMs = Math.round(least + draw.next() * (most - least))
   const world = { masters, agents, frameworks }
-  const victims = drawVictims(stream(seed, 'atlas'), masters)
+  const members = kind.changesMembers ? drawMembership(seed, masters, chaosMs) : undefined
+  const victims = members?.victims ?? drawVictims(stream(seed, 'atlas'), masters)
+  const faults = drawFaults(stream(seed, 'faults'), world, victims, { chaosMs, pace })
   return {
     seed,
     pace,
     ...world,
+    ...(members && { first: members.first }),
     leaseMs: pick(draw, kind.leaseMs),
     allocationMs: pick(draw, kind.allocationMs),
     weather: drawWeather(stream(seed, 'weather'), pace),
     lanes: stream(seed, 'lanes').int(2) === 0,
     pendingBytesMax: pick(draw, [2 ** 26, 2 ** 26, 2 ** 20, 2 ** 18]),
     chaosMs,
-    faults: drawFaults(stream(seed, 'faults'), world, victims, { chaosMs, pace }),
+    faults: [...faults, ...(members?.faults ?? [])].sort((a, b) => a.at - b.at),
     orders: drawOrders(stream(seed, 'operators'), world, { chaosMs, pace }),
     lost: drawLost(stream(seed, 'core'), world, victims),
   }

@@ -46,6 +46,10 @@ export function begin(cluster: Cluster, fault: Fault): () => void {
       return () => {
         for (const name of fault.clients) broker.reconnect(name)
       }
+    case 'members': {
+      const host = targetOf(cluster, fault.node)
+      return host === undefined ? nothing : cluster.members.begin(host)
+    }
     default:
       return strike(cluster, fault)
   }
@@ -53,13 +57,17 @@ export function begin(cluster: Cluster, fault: Fault): () => void {
 
 const nothing = () => {}
 
+/** There may be no leader, and a reduced plan may lack the host. */
+function targetOf(cluster: Cluster, node: string): SimulatedHost | undefined {
+  return node === theLeader ? leaderOf(cluster)?.host : cluster.hosts.get(node)
+}
+
 function strike(
   cluster: Cluster,
   { type, node, at, forMs, way = 'both' }: Fault & { readonly type: HostFault },
 ): () => void {
   const { broker, air, clock, plan } = cluster
-  const host = node === theLeader ? leaderOf(cluster)?.host : cluster.hosts.get(node)
-  // There may be no leader, and a reduced plan may lack the host.
+  const host = targetOf(cluster, node)
   if (host === undefined) return nothing
   const { name } = host
   const revive = () => host.start()

@@ -119,16 +119,17 @@ export async function huntSeeds(
   { from, seeds, signal }: Range,
 ): Promise<SeedFinding | Miss> {
   const end = from + seeds
+  const { worlds = '' } = mutant
   const ill: number[] = []
   for (let next = from; next < end; ) {
     const label = ({ seed }: Sighting) => `seed ${seed} of ${end - 1}`
-    const task = ['seeds', String(next), String(end)]
+    const task = ['seeds', String(next), String(end), worlds]
     const last = await look(mutant, task, label, signal)
     if (typeof last === 'string') return last
     const { rule } = last
-    const seed = Number(last.seed)
+    const seed = Number(last.seed.slice(worlds.length))
     if (rule === undefined) break
-    if (!(await failsAnyway(seed))) return { from, seed, seeds: seed - from + 1, rule }
+    if (!(await failsAnyway(last.seed))) return { from, seed, seeds: seed - from + 1, rule }
     ill.push(seed)
     next = seed + 1
   }
@@ -170,17 +171,16 @@ function look(
   })
 }
 
-const anyway = new Map<number, Promise<boolean>>()
+const anyway = new Map<string, Promise<boolean>>()
 let newest: Promise<unknown> = Promise.resolve()
 
 /**
  * Whether a seed violates a rule in this process, which has no mutant. One at a time, because there
  * is only one clock.
  */
-function failsAnyway(seed: number): Promise<boolean> {
+function failsAnyway(seed: string): Promise<boolean> {
   const known =
-    anyway.get(seed) ??
-    newest.then(async () => (await run(drawPlan(String(seed)))).failure !== undefined)
+    anyway.get(seed) ?? newest.then(async () => (await run(drawPlan(seed))).failure !== undefined)
   anyway.set(seed, known)
   newest = known
   return known

@@ -1,5 +1,5 @@
 /**
- * One process of the hunt, with a mutant. With the arguments `seeds FROM END` it runs seeds
+ * One process of the hunt, with a mutant. With the arguments `seeds FROM END PREFIX` it runs seeds
  * (without END) up to the first that violates a rule. With `plan NAME` it runs a kept plan, and
  * repeats it with other seeds if no rule is violated. It reports each run to its parent, and ends
  * with it.
@@ -24,7 +24,7 @@ export interface Sighting {
  */
 const planSeeds = 20
 
-const [kind, from = '', end] = process.argv.slice(2)
+const [kind, from = '', end, prefix = ''] = process.argv.slice(2)
 ignoreInterruptions()
 process.on('disconnect', () => process.exit())
 if (kind === 'plan') {
@@ -33,7 +33,7 @@ if (kind === 'plan') {
     if (await look(other === 0 ? plan : { ...plan, seed: `${plan.seed}.${other}` })) break
 } else {
   for (let seed = Number(from); seed < Number(end); seed++)
-    if (await look(drawPlan(String(seed)))) break
+    if (await look(drawPlan(`${prefix}${seed}`))) break
 }
 process.exit()
 

@@ -1,7 +1,7 @@
 /** Reads what the disk of a replica holds (actors/log/records.ts), as far as it is intact. */
 import { recordKey, type StoredRecord } from '../../actors/log/records.ts'
 import { unpack } from '../../protocol/codec.ts'
-import type { Generations, Status, Votes } from '../../protocol/log.ts'
+import type { Ensemble, Generations, Status, Votes } from '../../protocol/log.ts'
 import { stripChecksum } from '../../src/adapters/storage/checksummed-store.ts'
 
 export type Contents = ReadonlyMap<string, Uint8Array>
@@ -11,6 +11,7 @@ export interface StoredMetadata {
   readonly promised: number
   readonly generations: Generations
   readonly votes: Votes
+  readonly ensemble?: Ensemble
 }
 interface StoredProgress {
   readonly begin: number

@@ -75,6 +75,11 @@ export class LogHistory {
     return this.#confirmed
   }
 
+  /** Highest epoch under which an append was acknowledged. */
+  get epoch(): number {
+    return Math.max(0, ...this.#writers.keys())
+  }
+
   /**
    * A writer is elected that asked for it when the log ended at `end`, and reports `position` as
    * its end. Its replica has learned everything before `learnedTo`.

@@ -17,8 +17,8 @@ import { run } from './run.ts'
 import { shrink } from './shrink.ts'
 
 const usage = `npm run simulate -- --seed S [--until SECONDS] [--trace full] [--no-shrink]
-npm run simulate -- [--seeds N | --minutes M | --hours H] [--calm | --storm] [--until SECONDS]
-                    [--from SEED] [--jobs N] [--json]
+npm run simulate -- [--seeds N | --minutes M | --hours H] [--calm | --storm | --members]
+                    [--until SECONDS] [--from SEED] [--jobs N] [--json]
 npm run simulate -- --plan NAME|FILE [--until SECONDS] [--trace full] [--no-shrink]
 npm run simulate -- --mutant NAME (--seed S | --plan NAME|FILE) ...
 npm run simulate -- --mutants [--seeds N] [--from SEED] [--jobs N] [--record] [NAME...]
@@ -80,6 +80,7 @@ function readSettings() {
         hours: text,
         calm: flag,
         storm: flag,
+        members: flag,
         from: text,
         until: text,
         trace: text,
@@ -96,6 +97,8 @@ function readSettings() {
     if (values.mutant !== undefined && (values.seed ?? values.plan) === undefined)
       return '--mutant is for one --seed or --plan'
     if (values.calm && values.storm) return '--calm and --storm ask for different worlds'
+    if (values.members && (values.calm || values.storm))
+      return '--members asks for worlds of its own'
     if (values.trace !== undefined && values.trace !== 'full') return '--trace can only be full'
     return {
       ...values,

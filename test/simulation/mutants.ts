@@ -22,6 +22,8 @@ export interface Mutant extends Change {
   readonly also?: readonly Change[]
   /** The kept plan that was reduced with this mutant planted. */
   readonly plan?: string
+  /** The prefix of its seeds, if only one kind of simulation can show it. */
+  readonly worlds?: string
 }
 
 /** How a mutant was found: with its kept plan, or by a seed. */

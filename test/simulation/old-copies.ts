@@ -10,6 +10,7 @@ import type { Cluster } from './cluster.ts'
 import type { SimulatedHost } from './host.ts'
 import { type Contents, readMetadata, readProgress } from './log-disk.ts'
 import { diskOf, type LogId, logPaths, logsOf } from './log-rules.ts'
+import { ensembleOf } from './member-rules.ts'
 import { agentIdIn, agentIdOf, agentStateOf, agentStore, leaderOf, stateOf } from './views.ts'
 
 /**
@@ -25,6 +26,10 @@ export function setBack(cluster: Cluster, host: SimulatedHost, backup: Backup): 
   const isKnown = copies.every(([id, copy]) =>
     others.every((other) => {
       const metadata = readMetadata(other.storage.contents(logPaths[id]))
+      // It has no vote now, and learns of the votes of others before it gets one.
+      const isOutside = !ensembleOf(cluster, id).replicas.includes(other.name)
+      if (copy && isOutside && (metadata === undefined || metadata.status === 'REMOVED'))
+        return true
       return copy && metadata && isBehind(copy, heardOf(metadata, name))
     }),
   )

@@ -131,6 +131,8 @@ export type Fault = { readonly at: number; readonly forMs: number } & (
       readonly to: readonly string[]
     }
   | { readonly type: 'server'; readonly clients: readonly string[] }
+  /** An operator removes this master, or adds it if it is not a member, and gives up after `forMs`. */
+  | { readonly type: 'members'; readonly node: string }
 )
 
 /**
@@ -169,6 +171,8 @@ export interface Plan {
   readonly pace: Pace
   /** Nodes of masters. */
   readonly masters: readonly string[]
+  /** If members change: the first ones. The other masters wait to be added. */
+  readonly first?: readonly string[]
   readonly leaseMs: number
   readonly allocationMs: number
   readonly agents: readonly AgentPlan[]
@@ -184,6 +188,12 @@ export interface Plan {
   readonly orders: readonly Order[]
   /** Masters and agents that are isolated for ever after the chaos. The others are the core. */
   readonly lost: readonly string[]
+}
+
+/** The masters that start the logs. A reduced plan may lack some or all of those that it names. */
+export function firstMembersOf({ first, masters }: Plan): readonly string[] {
+  const members = masters.filter((name) => first?.includes(name))
+  return members.length > 0 ? members : masters
 }
 
 /** Names of all hosts in a plan, masters first. */

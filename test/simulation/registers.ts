@@ -60,10 +60,9 @@ export class Registers {
   }
 
   /** The part of the state on a master's host. Its failures do not affect the master. */
-  replica(node: string): readonly ChildSpec[] {
+  replica(node: string, members: { replicas: string; join: boolean }): readonly ChildSpec[] {
     if (this.clients.length === 0) return []
-    const replicas = this.#plan.masters.join(',')
-    const settings = logOptions({ replicas, quorum: 0, log_auto_initialize: true }, node)
+    const settings = logOptions({ ...members, quorum: 0, log_auto_initialize: true }, node)
     const children = [
       log({ id: logId, path: '/m/state', ...settings }),
       state({ node, log: logId }),

@@ -7,6 +7,7 @@ import type { Cluster } from './cluster.ts'
 import { Violation } from './history.ts'
 import { checkOver } from './instance-rules.ts'
 import { checkLogs } from './log-rules.ts'
+import { checkMembers } from './member-rules.ts'
 import {
   checkHands,
   checkInService,
@@ -34,6 +35,7 @@ export function scan(cluster: Cluster): void {
   checkObedience(cluster)
   checkActors(cluster)
   checkLogs(cluster)
+  checkMembers(cluster)
   checkDecisions(cluster)
 }
 

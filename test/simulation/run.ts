@@ -230,6 +230,11 @@ async function phases(cluster: Cluster, progress: Progress, untilMs: number): Pr
   deadlines = healed(cluster, beganMs)
   await until('all agents and frameworks are back', () => isWhole(cluster), settledMs)
   await until('operators are done', () => isTidied(cluster), settledMs)
+  if (plan.first !== undefined) {
+    cluster.members.beginLast()
+    await until('the members change once more', () => cluster.members.isDone, settledMs)
+    await until('all are back with the new members', () => isWhole(cluster), settledMs)
+  }
 
   progress.phase = 'liveness'
   for (const { framework } of frameworks) framework.becomeQuiet()

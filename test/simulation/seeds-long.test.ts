@@ -1,7 +1,7 @@
 /** Runs whole clusters on a virtual clock. A failure prints how to repeat it. */
 import { testSeed } from '../support/seed.ts'
 import { assert, suite } from '../support/suite.ts'
-import { drawPlan, stormSeed } from './draw.ts'
+import { drawPlan, membersSeed, stormSeed } from './draw.ts'
 import { renderFailure } from './report.ts'
 import { type Result, run } from './run.ts'
 import { figuresOf, type StormFigure, stormGoals } from './storms.ts'
@@ -14,6 +14,11 @@ for (let index = 0; index < worlds; index++) {
   const seed = `${testSeed}.${index}`
   test(`the world of seed ${seed} breaks no rule`, slow, () => runSeed(seed))
 }
+
+test('a world whose masters are added and removed breaks no rule', slow, async () => {
+  const { situations } = await runSeed(`${membersSeed}${testSeed}`)
+  assert.ok(situations.has('the members of the log have changed'))
+})
 
 test('ten minutes of a storm keep every promise', slow, async () => {
   const seed = `${stormSeed}${testSeed}`

@@ -10,6 +10,13 @@ import { habits, hostFaults, networkFaults, orderTypes } from './plan.ts'
  */
 export const situations: readonly string[] = [
   ...[...hostFaults, ...networkFaults].map((type) => `fault ${type}`),
+  'fault members',
+  'a request to add a member is complete',
+  'a request to add a member is refused',
+  'a request to remove a member is complete',
+  'a request to remove a member is refused',
+  'a removed master returns with an empty disk',
+  'log replica is JOINING',
   ...orderTypes.map((type) => `order ${type}`),
   ...habits.map((habit) => `habit ${habit}`),
   ...[

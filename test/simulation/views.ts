@@ -1,7 +1,7 @@
 /** Reads the state of the nodes in a cluster, for rules only. */
 import type { AgentState } from '../../actors/agent/state.ts'
 import type { AllocatorState } from '../../actors/allocator/state.ts'
-import type { ReplicaState } from '../../actors/log/state.ts'
+import { isMember, type ReplicaState } from '../../actors/log/state.ts'
 import type { MasterState } from '../../actors/master/state.ts'
 import { unpack } from '../../protocol/codec.ts'
 import type { AgentInfo } from '../../protocol/v1/agent.ts'
@@ -128,14 +128,14 @@ export function openOperations(cluster: Cluster): string[] {
 }
 
 /**
- * Whether every replica has a vote. Until then a new log may have only a quorum of them, and could
+ * Whether every member has a vote. Until then a new log may have only a quorum of them, and could
  * not lose one.
  */
 export function allVote({ masters }: Cluster): boolean {
   return masters.every((host) =>
     ['log', 'state-log'].every((id) => {
       const log = stateOf<ReplicaState>(host, id)
-      return log === undefined || log.replica.status === 'VOTING'
+      return log === undefined || !isMember(log) || log.replica.status === 'VOTING'
     }),
   )
 }

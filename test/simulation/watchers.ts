@@ -18,6 +18,7 @@ import { CallHistory } from './call-rules.ts'
 import type { Cluster } from './cluster.ts'
 import type { SimulatedHost } from './host.ts'
 import { logWatchers } from './log-watchers.ts'
+import { memberWatchers } from './member-rules.ts'
 import { MessageLog, type Watcher } from './message-log.ts'
 import { RoleLimits } from './offer-rules.ts'
 import { type Settings, settingsOf } from './pace.ts'
@@ -57,6 +58,7 @@ export function watch(cluster: Cluster): Watched {
     ...agentWatchers(histories.updates, histories.reigns),
     ...callWatchers(new CallHistory(), settingsOf(cluster.plan)),
     ...logWatchers(cluster),
+    ...memberWatchers(cluster),
     ...allocationWatchers(),
   ])
   known.set(cluster, histories)

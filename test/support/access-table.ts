@@ -180,13 +180,19 @@ export const workCallRows: Calls = {
   GET_INSTANCES: ['reads', 'hide', named({ name: confidential })],
   GET_STORAGE: ['reads', 'hide or deny', named()],
   GET_JOB: ['reads', 'hide', named({ name: confidential })],
+  GET_RUN: ['reads', 'hide or deny', named({ run: 1 })],
+  GET_RUN_TASKS: ['reads', 'hide or deny', named({ run: 1 })],
+  GET_QUEUE: ['reads', 'nothing'],
   APPLY_WORK: ['changes', 'user', () => ({ work: { job: { fresh: unplaceable } } })],
   RETRY_SERVICE: ['changes', 'user', named()],
   SCALE_SERVICE: ['changes', 'user', named({ count: 2 })],
   PROMOTE_SERVICE: ['changes', 'user', named()],
   REVERT_SERVICE: ['changes', 'user', named({ version: 1 })],
   RESTART_SERVICE: ['changes', 'user', named()],
+  REBALANCE_SERVICE: ['changes', 'user', named()],
   START_JOB: ['changes', 'user', named()],
+  RETRY_RUN: ['changes', 'user', named({ run: 1 })],
+  SEND_FILE: ['changes', 'user', named({ sha256: '0'.repeat(64), size: 2, offset: 1, data: '' })],
   PAUSE_JOB: ['changes', 'user', named({ paused: false })],
   SHARE_TRAFFIC: ['changes', 'deny', named({ shares: {} })],
   FORGET_STORAGE: ['changes', 'deny', named()],
@@ -358,6 +364,8 @@ export const pageRouteRows: readonly RouteRow[] = [
   [`GET /live?at=/services/${name}`, 'reads', 'hide or deny'],
   ['GET /live?at=/jobs', 'reads', 'hide'],
   [`GET /live?at=/jobs/${name}`, 'reads', 'hide or deny'],
+  ['GET /live?at=/sandboxes/{agent}@host/unknown-task/output', 'reads', 'nothing'],
+  ['GET /live?at=/queue', 'reads', 'nothing'],
   ['GET /live?at=/offers', 'reads', 'nothing'],
   ['GET /live?at=/roles', 'reads', 'nothing'],
   ['GET /live?at=/maintenance', 'reads', 'deny'],
@@ -376,6 +384,7 @@ export const loginOfRole: Readonly<Record<Role, string>> = {
   executor: 'runner',
   admin: 'admin',
   operator: 'operator',
+  member: 'teammate',
   framework: 'shop',
 }
 
@@ -387,11 +396,12 @@ const executor = { agent: 'A', framework: 'F', executor: 'E', container: 'C' }
 
 /** By the name in protocol/subjects.ts. Several rows if the names in a subject matter. */
 export const subjectRows: Readonly<Record<string, readonly SubjectRow[]>> = {
-  masterCall: [[of.masterCall, ['master', 'node', 'operator'], ['master']]],
-  agentCall: [[of.agentCall('A'), ['node', 'operator'], ['agent']]],
-  workCall: [[of.workCall, ['node', 'operator'], ['node']]],
+  masterCall: [[of.masterCall, ['master', 'node', 'operator', 'member'], ['master']]],
+  agentCall: [[of.agentCall('A'), ['node', 'operator', 'member'], ['agent']]],
+  workCall: [[of.workCall, ['node', 'operator', 'member'], ['node']]],
   workEvent: [[of.workEvent, ['node'], ['node', 'operator']]],
-  leader: [[of.leader, ['agent', 'node', 'operator'], ['master']]],
+  workFile: [[of.workFile, ['agent'], ['node']]],
+  leader: [[of.leader, ['agent', 'node', 'operator', 'member'], ['master']]],
   frameworkCall: [
     [of.frameworkCall('shop'), ['node', 'operator', 'framework'], ['master']],
     [of.frameworkCall('other'), ['node', 'operator'], ['master']],
@@ -403,7 +413,7 @@ export const subjectRows: Readonly<Record<string, readonly SubjectRow[]>> = {
   offers: [[of.offers('other'), ['master'], ['node', 'operator']]],
   event: [
     [of.event('task', 'T'), ['master'], ['node', 'operator']],
-    [of.event('leader', 'L'), ['master'], ['agent', 'node', 'operator', 'framework']],
+    [of.event('leader', 'L'), ['master'], ['agent', 'node', 'operator', 'member', 'framework']],
   ],
   executorCall: [[of.executorCall(executor), ['node', 'executor'], ['agent']]],
   executorEvent: [[of.executorEvent(executor), ['agent'], ['node', 'executor']]],

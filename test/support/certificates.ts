@@ -7,7 +7,7 @@ export interface Authority {
   /** Path of the authority's own certificate. */
   readonly caFile: string
   /** Creates a certificate for alternative names such as `IP:127.0.0.1` or `DNS:localhost`. */
-  issue(names: string): { readonly certFile: string; readonly keyFile: string }
+  issue(names: string, days?: number): { readonly certFile: string; readonly keyFile: string }
 }
 
 const newKey = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes']
@@ -21,12 +21,12 @@ export function certificateAuthority(directory: string): Authority {
   let count = 0
   return {
     caFile,
-    issue(names) {
+    issue(names, days = 2) {
       const base = join(directory, `server-${count++}`)
       const [certFile, keyFile, request] = [`${base}.pem`, `${base}-key.pem`, `${base}.csr`]
       run(['req', '-subj', '/CN=server of a test', ...newKey, '-keyout', keyFile, '-out', request])
       writeFileSync(`${base}.ext`, `subjectAltName=${names}\n`)
-      const signed = ['-CA', caFile, '-CAkey', caKey, '-CAcreateserial', '-days', '2']
+      const signed = ['-CA', caFile, '-CAkey', caKey, '-CAcreateserial', '-days', String(days)]
       run(['x509', '-req', '-in', request, ...signed, '-extfile', `${base}.ext`, '-out', certFile])
       return { certFile, keyFile }
     },

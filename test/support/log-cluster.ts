@@ -2,9 +2,9 @@
  * A replicated log on nodes in memory, for tests: nodes crash, disks disappear or are modified, and
  * a client uses the log. Nodes are called a, b, c, ...
  */
-import { log } from '../../actors/log/index.ts'
+import { type LogOptions, log } from '../../actors/log/index.ts'
 import type { ReplicaState } from '../../actors/log/state.ts'
-import { Append, CatchUp, Elect, Positions, Read } from '../../protocol/log.ts'
+import { Append, CatchUp, ChangeMembers, Elect, Positions, Read } from '../../protocol/log.ts'
 import { type ChildSpec, type Node, pid, type StoreOperation } from '../../src/runtime/index.ts'
 import { type Probe, type World, world } from './nodes.ts'
 import { assert } from './suite.ts'
@@ -16,7 +16,8 @@ export interface Cluster {
   readonly names: readonly string[]
   readonly nodes: Map<string, Node>
   probe(name: string): Promise<Probe>
-  start(name: string): Promise<void>
+  /** A node that is not among the first ones starts with `join`, unless `settings` say otherwise. */
+  start(name: string, settings?: Partial<LogOptions>): Promise<void>
   crash(name: string): Promise<void>
   /** Crashes a node and removes its store. */
   wipe(name: string): Promise<void>
@@ -44,10 +45,20 @@ export async function cluster(
     w,
     names,
     nodes,
-    async start(name) {
+    async start(name, settings) {
       const { autoInitialize = true, leaseMs = 0 } = options
-      const path = paths.get(name) as string
-      const replica = log({ path, node: name, replicas: names, autoInitialize, leaseMs })
+      const path = paths.get(name) ?? PATH
+      paths.set(name, path)
+      const join = !names.includes(name)
+      const replica = log({
+        path,
+        node: name,
+        replicas: names,
+        join,
+        autoInitialize,
+        leaseMs,
+        ...settings,
+      })
       const children = [replica, ...(options.beside?.(name) ?? [])]
       nodes.set(name, await w.start(name, { children }))
     },
@@ -141,6 +152,30 @@ export async function contents(c: Cluster, name: string): Promise<string[]> {
     next = part.value.next
   }
   return entries
+}
+
+/** Asks a member until the change is complete. Resolves with the members, or with the refusal. */
+export async function changeMembers(
+  c: Cluster,
+  at: string,
+  change: 'add' | 'remove',
+  node: string,
+) {
+  const probe = await c.probe(at)
+  let waiting: string | undefined
+  for (let i = 0; i < 100; i++) {
+    const outcome = await probe.ask(
+      pid('log', at),
+      ChangeMembers,
+      { change, node },
+      { timeoutMs: 20_000 },
+    )
+    if (!outcome.ok) return outcome.error.message
+    waiting = outcome.value.waiting
+    if (waiting === undefined) return outcome.value.ensemble.replicas.join(',')
+    await c.w.advance(200)
+  }
+  throw new Error(`the change waits: ${waiting}`)
 }
 
 /** What an unsupervised replica knows of its own disk. */

@@ -29,6 +29,7 @@ export function nodeAnswers(name: string, nowMs: number) {
       ...{ actors: [actor], truncated: 0, backlog: 2 },
       dead_letters: { count: 1, last: [lost] },
     },
+    ...Object.fromEntries(['master-2', 'master-3'].map((other) => [nodeActors(other), {}])),
     [nodeLog(node)]: { node, level: 'info', lines: [line] },
   }
   const replica = {

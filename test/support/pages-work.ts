@@ -48,17 +48,42 @@ export function workAnswers(name: string, nowMs: number): Record<string, () => o
     targets: instances.map(({ version }) => ({ version, weight: 25 })),
   }
   const document = { command: `${name}./run`, cpus: 0.1, env: { [`${name}KEY`]: 'hunter2' } }
+  const failure = {
+    ...{ index: 1, version: 4, task_id: `${name}web-1-failed`, agent_id: 'gone' },
+    ...{ hostname: `${name}host`, ended: now - 60, reason: `${name}exited`, exit_code: 7 },
+  }
+  const outcome = { state: 'worked', ended: now - 500 }
+  const versions = [
+    { number: 3, created: now - 600, document: { ...document, cpus: 1 }, outcome },
+    { number: 4, created: now - 90, document, author: `${name}ci` },
+  ]
+  const waitingRun = {
+    ...{ position: 1, kind: 'job', name: job.name, run: 8, role: '*', owner: `${name}ci` },
+    ...{
+      share: 0.25,
+      weight: 1,
+      waiting: 4,
+      running: 0,
+      submitted: now - 30,
+      reason: `${name}why`,
+    },
+  }
   return {
     GET_SERVICES: () => ({
       get_services: { services: [service, { ...waiting, reason: `${name}fits nowhere` }] },
     }),
-    GET_SERVICE: () => ({ get_service: { service, document, versions: [3, 4] } }),
+    GET_SERVICE: () => ({
+      get_service: { service, document, versions: [3, 4], reverts_to: 3, failures: [failure] },
+    }),
+    GET_VERSIONS: () => ({ get_versions: { versions } }),
     PROMOTE_SERVICE() {
       service.state = 'updating'
       return {}
     },
     GET_INSTANCES: () => ({ get_instances: { instances } }),
     GET_ROUTES: () => ({ get_routes: { routes: [route] } }),
+    GET_SCHEDULER: () => ({ get_scheduler: { framework_ids: ['f-1'] } }),
+    GET_QUEUE: () => ({ get_queue: { queue: [waitingRun] } }),
     GET_JOBS: () => ({ get_jobs: { jobs: [job] } }),
     GET_JOB: () => ({ get_job: { job, document, next: [now + 30, now + 90], runs: [run] } }),
   }

@@ -24,6 +24,8 @@ export interface WorkWorldOptions {
   readonly seed?: number
   /** Options of the master, read at each of its starts. */
   readonly master?: object
+  /** More options of the agents. */
+  readonly agent?: object
 }
 
 export class WorkWorld {
@@ -67,6 +69,7 @@ export class WorkWorld {
         work_dir: '/a',
         resources,
         hostname: name,
+        ...this.#options.agent,
         attributes: attributes?.(Number(name.slice(1))) ?? '',
       })
     }
@@ -164,6 +167,13 @@ export class WorkWorld {
         .processes.running()
         .map(({ options: { args } }) => `${name}: ${args.at(-1) ?? ''}`),
     )
+  }
+
+  /** Removes all jobs and waits for the end of their tasks, which would leave timers behind. */
+  async removeJobs(): Promise<void> {
+    const { jobs } = (await this.call({ type: 'GET_JOBS' })).get_jobs
+    for (const { name } of jobs) await this.call({ type: 'REMOVE_JOB', remove_job: { name } })
+    await this.until(async () => this.running().length === 0)
   }
 
   stop(): Promise<void> {

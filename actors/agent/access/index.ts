@@ -18,7 +18,7 @@ import {
 } from '../../../src/security/acl/index.ts'
 import { containerOf } from '../operator/find-container.ts'
 import type { AgentState } from '../state.ts'
-import { askerOf, userAt, userOfContainer } from './users.ts'
+import { askerOf, roleAt, roleOfContainer, userAt, userOfContainer } from './users.ts'
 
 export { onlyVisible } from './lists.ts'
 
@@ -33,10 +33,12 @@ export function admit(
   cx: Context,
 ): Failure | undefined {
   const permissions = requiredPermissions(state, call, principal)
-  const denial = refusalOf(state, askerOf(principal), permissions, cx)
+  const isInTeam = state.access.acls.teams.has(principal ?? '')
+  const inRole = isInTeam ? permissionsForRole(state, call) : []
+  const denial = refusalOf(state, askerOf(principal), [...inRole, ...permissions], cx)
   // Rules for some users refuse an unknown one, but the real cause is that the object is missing.
   const ofUsers = permissions.filter(([action]) => actions.get(action) === 'users')
-  const isUnknown = ofUsers.some(([, user]) => user === undefined)
+  const isUnknown = [...ofUsers, ...inRole].some(([, object]) => object === undefined)
   const refusal = denial !== undefined && isUnknown ? notFound(call) : denial
   if (changing.test(call.type)) {
     const by = principal === undefined ? {} : { by: principal }
@@ -75,6 +77,15 @@ function notFound(call: AgentCall): Failure {
   const what =
     path === undefined ? { kind: 'container', id: containerIn(call) } : { kind: 'file', id: path }
   return failure('NOT_FOUND', what)
+}
+
+/** A container that an operator has started by itself has no role, so no team may use it. */
+function permissionsForRole(state: AgentState, call: AgentCall): Permission[] {
+  const { path, container_id } = fieldsOf(call)
+  if (path !== undefined) return [['use_role', roleAt(state, path)]]
+  if (call.type.startsWith('LAUNCH_') && container_id?.parent === undefined)
+    return [['use_role', '*', 'a standalone container has no role']]
+  return container_id === undefined ? [] : [['use_role', roleOfContainer(state, container_id)]]
 }
 
 function requiredPermissions(

@@ -2,13 +2,20 @@
 import type { ExecutorInfo } from '../../../protocol/v1/command.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/framework.ts'
 import type { ContainerId } from '../../../protocol/v1/ids.ts'
-import { type Action, mayOf } from '../../../src/security/acl/index.ts'
+import type { Resource } from '../../../protocol/v1/resources.ts'
+import {
+  type Action,
+  allocatedRole,
+  mayOf,
+  seesFramework,
+} from '../../../src/security/acl/index.ts'
 import type { AgentState } from '../state.ts'
-import { askerOf, userOfContainer, userOfFramework } from './users.ts'
+import { askerOf, roleOfContainer, userOfContainer, userOfFramework } from './users.ts'
 
 /** An entry of any of the lists. */
 interface Entry {
   readonly user?: string
+  readonly resources?: readonly Resource[]
   readonly framework_id?: { readonly value: string }
   readonly container_id?: ContainerId
   readonly executor_info?: ExecutorInfo
@@ -30,20 +37,27 @@ export function onlyVisible(
 ): object {
   const { acls } = state.access
   // Without such rules operators see everything.
-  if (acls.permissive !== false && !lists.some(([, action]) => acls.rules.has(action)))
-    return document
+  const hasRules = acls.permissive === false || lists.some(([, action]) => acls.rules.has(action))
+  if (!hasRules && !acls.teams.has(principal ?? '')) return document
   const may = mayOf(state, askerOf(principal))
-  const userOf = ({ user, container_id, framework_id, executor_info, framework_info }: Entry) =>
+  const userOf = ({ user, container_id, framework_id, executor_info }: Entry) =>
     container_id !== undefined
       ? userOfContainer(state, container_id)
       : user ||
-        framework_info?.user ||
         executor_info?.command?.user ||
         userOfFramework(state, (framework_id ?? executor_info?.framework_id)?.value)
+  const roleOf = (entry: Entry) =>
+    entry.container_id !== undefined
+      ? roleOfContainer(state, entry.container_id)
+      : allocatedRole(entry.executor_info ?? entry)
+  const sees = (action: Action, entry: Entry) =>
+    entry.framework_info !== undefined
+      ? seesFramework(may, entry.framework_info)
+      : may(action, userOf(entry)) && may('use_role', roleOf(entry))
   const shown = (value: unknown, name: string): unknown => {
     const [, action] = lists.find(([end]) => name.endsWith(end)) ?? []
     if (Array.isArray(value))
-      return action ? value.filter((entry: Entry) => may(action, userOf(entry))) : value
+      return action ? value.filter((entry: Entry) => sees(action, entry)) : value
     return name.startsWith('get_') ? within(value as object) : value
   }
   const within = (fields: object): object =>

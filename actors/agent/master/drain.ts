@@ -24,7 +24,8 @@ export const draining = {
     }
     // The master repeats it at each registration, which must not prolong the delays.
     const isRepeated = isDeepStrictEqual(state.drain?.config, config)
-    const drain = isRepeated && state.drain ? state.drain : { config, startMs: cx.now() }
+    const begun = { config, startMs: cx.now(), monotonicMs: cx.monotonic() }
+    const drain = isRepeated && state.drain ? state.drain : begun
     state.drain = drain
     cx.log('info', 'drains', { tasks: state.taskCount })
     for (const { terminating, tasks } of state.frameworks.values()) {
@@ -38,12 +39,12 @@ export const draining = {
 function endSoon(
   state: AgentState,
   task: AgentTask,
-  { config, startMs }: NonNullable<AgentState['drain']>,
+  { config, monotonicMs }: NonNullable<AgentState['drain']>,
   cx: Context,
 ): void {
   const delay = delayOf(config, task)
   const left = (config.max_grace_period?.nanoseconds ?? Number.POSITIVE_INFINITY) - delay
-  const waitMs = delay / 1e6 - (cx.now() - startMs)
+  const waitMs = delay / 1e6 - (cx.monotonic() - monotonicMs)
   if (waitMs <= 0) {
     killTask(state, task, policyFor(left, task), cx)
     return

@@ -127,7 +127,12 @@ export const registration = {
  */
 export function masterLost(state: AgentState, { pid, reason }: ExitNotice, cx: Context): boolean {
   if (pid !== state.leader?.pid) return false
-  cx.log('warn', 'lost the connection to the master', { reason })
+  // The master's node tells a restarted agent of the break with its predecessor, and drops the
+  // first request. The agent has waited for its turn already.
+  const isTold = reason.kind === 'noconnection' && reason.detail === 'told'
+  state.waitedFor = isTold && state.phase === 'DISCONNECTED' ? pid : undefined
+  const level = state.waitedFor === undefined ? 'warn' : 'debug'
+  cx.log(level, 'lost the connection to the master', { reason })
   redetectLeader(state, cx)
   return true
 }
@@ -157,7 +162,9 @@ function startRegistration(state: AgentState, cx: Context): void {
   state.attempt++
   if (leader === undefined) return
   const backoffMs = Math.max(options.registration_backoff_ms, leader.registration_spread_ms ?? 0)
-  cx.after('register', cx.random.next() * backoffMs, () => {
+  const waitMs = state.waitedFor === leader.pid ? 0 : cx.random.next() * backoffMs
+  state.waitedFor = undefined
+  cx.after('register', waitMs, () => {
     cx.link(leader.pid as Pid)
     // While a new report is on its way, the master's decisions based on an earlier one would be
     // lost. A repeated request is not a new report, because the master may already have used the

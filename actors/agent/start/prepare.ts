@@ -6,18 +6,14 @@ import { resolve } from 'node:path'
 import { IsIPv4, IsIPv6 } from 'typebox/format'
 import { MesetaError } from '../../../protocol/errors.ts'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
-import type { Attribute, Resource } from '../../../protocol/v1/resources.ts'
+import type { Resource } from '../../../protocol/v1/resources.ts'
 import { openChecksummed } from '../../../src/adapters/storage/checksummed-store.ts'
 import { makeDurableDirectory } from '../../../src/adapters/storage/durable-directory.ts'
 import { decodeText } from '../../../src/input/file-text.ts'
 import {
   agentResources,
   applyCheckpointed,
-  equalAttributes,
-  formatAttributes,
   formatFault,
-  formatFaultDomain,
-  formatResources,
   parseAttributes,
   parseFaultDomain,
   parseResources,
@@ -42,6 +38,7 @@ import { loadEstimator, type ResourceEstimator } from '../usage/estimators.ts'
 import { loadController, type QosController } from '../usage/qos.ts'
 import { usedBy, withHeld } from './detected.ts'
 import { reclaimDisk } from './reclaim-disk.ts'
+import { differenceOf } from './reconfiguration.ts'
 import { openWithRetry, type RetryingStore } from './retrying-store.ts'
 
 export interface AgentArgs {
@@ -89,7 +86,8 @@ export async function prepareAgent(
     const held = [...checkpointed, ...(isSameBoot ? usedBy(known) : [])]
     const info = { ...withHeld(described.info, measured, held), features }
     const former = known.leaving ? undefined : known.info
-    const difference = former && differenceOf(former, info, measured)
+    const difference =
+      former && differenceOf(former, info, measured, options.reconfiguration_policy)
     const incompatibility =
       checkpointedResourcesProblem(info, checkpointed) ?? (isSameBoot ? difference : undefined)
     if (incompatibility !== undefined) {
@@ -234,47 +232,4 @@ function checkpointedResourcesProblem(
   const flags = resources(info.resources ?? [])
   const total = applyCheckpointed(flags, resources(checkpointed))
   return total.ok ? undefined : total.error.message
-}
-
-/**
- * Why the agent cannot continue with its old id (reconfiguration policy `equal`); undefined if it
- * can.
- */
-function differenceOf(
-  before: AgentInfo,
-  now: AgentInfo,
-  measured: ReadonlySet<string>,
-): string | undefined {
-  if (before.hostname !== now.hostname) {
-    return `its hostname changed from ${before.hostname} to ${now.hostname}`
-  }
-  const set = ({ resources: list = [] }: AgentInfo) =>
-    list.filter((resource) => !measured.has(resource.name) && !isPortZero(resource))
-  const [had, has] = [textOf(set(before)), textOf(set(now))]
-  if (had.replaceAll(' ', '') !== has.replaceAll(' ', ''))
-    return `its resources changed from ${had} to ${has}`
-  const oldAttributes = before.attributes ?? []
-  const newAttributes = now.attributes ?? []
-  if (!equalAttributes(oldAttributes.map(withoutSpaces), newAttributes.map(withoutSpaces))) {
-    return `its attributes changed from '${formatAttributes(oldAttributes)}' to '${formatAttributes(newAttributes)}'`
-  }
-  const [was, is] = [formatFaultDomain(before.domain), formatFaultDomain(now.domain)]
-  if (was !== is) return `its fault domain changed from '${was}' to '${is}'`
-  return undefined
-}
-
-/**
- * Stores of release 0.1 contain texts without their spaces, so differences in spaces do not count.
- */
-function withoutSpaces({ text, ...rest }: Attribute): Attribute {
-  return text === undefined ? rest : { ...rest, text: { value: text.value.replaceAll(' ', '') } }
-}
-
-/** Stores of release 0.2 contain the port 0 for `ports:0`, which means no ports. */
-function isPortZero({ name, ranges }: Resource): boolean {
-  return name === 'ports' && ranges?.range?.every(({ end }) => end === 0) === true
-}
-
-function textOf(list: readonly Resource[] = []): string {
-  return formatResources(resources(list))
 }

@@ -8,7 +8,7 @@ import type {
 } from '../../../protocol/container.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import type { ExecutorId } from '../../../protocol/v1/ids.ts'
-import { isTerminal } from '../../../protocol/v1/status.ts'
+import { enteredAt, isTerminal } from '../../../protocol/v1/status.ts'
 import { withoutCredentials } from '../../../src/adapters/nats/address.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import {
@@ -144,7 +144,7 @@ export function startExecutor(
 
 /** The statuses that a command task reported before its agent restarted. */
 function recoveredStatuses({ statuses, state }: AgentTask) {
-  const running = statuses.find((status) => status.state === 'TASK_RUNNING')?.timestamp
+  const running = enteredAt(statuses.find((status) => status.state === 'TASK_RUNNING'))
   return {
     recovered: statuses.length === 0 ? 'NONE' : state,
     ...(running !== undefined && { runningSinceMs: running * 1000 }),

@@ -3,6 +3,7 @@ import { ok } from '../../../protocol/result.ts'
 import { fetcherCommand, sourceOf } from '../../../src/containers/fetcher/index.ts'
 import type { Isolator } from '../isolator.ts'
 import { destroyProgram, runProgram } from '../programs.ts'
+import { withSentFiles } from './sent-files.ts'
 
 /** Not in the plan, which others can read, because addresses may contain secrets. */
 type FetchConfig = { readonly files: number }
@@ -25,7 +26,9 @@ export const fetch: Isolator<FetchConfig> = {
       stallMs,
       ...(user.ids !== undefined && { user: user.ids }),
     }
-    await runProgram('fetch', fetcherCommand(job, context.ports.host.env()), context)
+    await withSentFiles(context, (received) =>
+      runProgram('fetch', fetcherCommand({ ...job, received }, context.ports.host.env()), context),
+    )
     return {}
   },
   destroy: (_config, run, ports) => destroyProgram('fetch', run, ports),

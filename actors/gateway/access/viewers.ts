@@ -7,7 +7,7 @@ import { failure } from '../../../protocol/errors.ts'
 import {
   type Access,
   type Acls,
-  type Action,
+  type Asked,
   mayOf,
   noAcls,
 } from '../../../src/security/acl/index.ts'
@@ -49,7 +49,7 @@ function createLoginContext(principal: string, context: GatewayContext): Gateway
     (call) => askMaster(call, own),
     () => cluster.clock.monotonic(),
   )
-  if (!hidesAnything(acls)) return { ...own, reads }
+  if (!hidesAnything(acls) && !acls.teams.has(principal)) return { ...own, reads }
   const filtered = new FilteredMirror(mirror, mayOf(...aclSubjectOf(own)))
   // A deployment would look finished to a login that does not see its services.
   return { ...own, reads, mirror: filtered, groupDeployments: new GroupDeployments() }
@@ -62,7 +62,7 @@ function hidesAnything({ permissive, rules }: Acls): boolean {
 /** Throws CallRefused unless the ACLs allow something that no master or agent decides. */
 export function authorize(
   context: Pick<GatewayContext, 'acls' | 'principal'>,
-  action: Action,
+  action: Asked,
   object?: string,
 ): void {
   const { principal } = context

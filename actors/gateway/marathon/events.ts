@@ -5,6 +5,7 @@
  */
 import type { ClusterEvent } from '../../../protocol/events.ts'
 import { isTerminal } from '../../../protocol/v1/status.ts'
+import { idPrefixOf, shortName } from '../../../protocol/work-names.ts'
 import { streamResponse } from '../http/responses.ts'
 import { idOf, type Service, versionOf } from './app-definition.ts'
 import { allServices, currentTime, type Dependencies, serviceNamed } from './dependencies.ts'
@@ -157,8 +158,8 @@ async function onClusterEvent(
   if (event.type === 'TASK_ADDED') {
     const { name, task_id } = event.task_added.task
     // Tasks of other frameworks have different ids.
-    if (tasks.has(task_id.value) || !task_id.value.startsWith(`${name}-`)) return
-    const service = await serviceNamed(name, deps)
+    if (tasks.has(task_id.value) || !task_id.value.startsWith(`${idPrefixOf(name)}-`)) return
+    const service = await serviceNamed(shortName(name), deps)
     if (service !== undefined) recordTasks(service, tasks)
   } else if (event.type === 'TASK_UPDATED') {
     const { status } = event.task_updated

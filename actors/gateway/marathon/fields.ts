@@ -21,7 +21,7 @@ const whole = where(
 const share = where(number, (value: number) => value >= 0 && value <= 1, 'is not between 0 and 1')
 const hostFolder = 'use a directory of the host with hostPath'
 const labels = refused('ports have no labels')
-const oneRole = refused('the scheduler has one role for all services')
+const oneRole = refused('a request has one role for all of its apps: choose it with ?role=')
 const available = refused('an instance is available when it runs and its health check succeeds')
 const readOnly = ignored('is read-only')
 const pauses = ignored('failed instances restart with a back-off of 1 s to 5 min')
@@ -208,7 +208,7 @@ export const appFields = object({
   acceptedResourceRoles: where(
     list(text),
     (value: readonly string[]) => value.includes('*'),
-    'the scheduler has one role for all services',
+    'a request has one role for all of its apps: choose it with ?role=',
   ),
   role: oneRole,
   executor: where(

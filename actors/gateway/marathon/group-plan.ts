@@ -28,7 +28,7 @@ const fields = object({
   enforceRole: where(
     flag,
     (value: boolean) => !value,
-    'the scheduler has one role for all services',
+    'a request has one role for all of its apps: choose it with ?role=',
   ),
 })
 

@@ -1,5 +1,6 @@
 /** `/v2/apps/ID/versions`: earlier versions of an app, and how to return to them. */
-import { GetVersions, RevertService, type WorkVersion } from '../../../protocol/work.ts'
+import { GetVersions, RevertService } from '../../../protocol/work.ts'
+import type { ServiceDocument } from '../../../src/workloads/spec.ts'
 import { appOf, type Service, versionOf } from './app-definition.ts'
 import { type Dependencies, requireService } from './dependencies.ts'
 import type { RequestContext } from './request-context.ts'
@@ -51,14 +52,22 @@ interface StoredVersion {
 
 /**
  * Oldest first. Versions that were not created through this API have the time of their creation.
+ * Those that replaced no instances share the time of the one before, and the last of them counts.
  */
 async function versionsOf(service: Service, { ask }: Dependencies): Promise<StoredVersion[]> {
-  const { name } = service.state
-  const { versions } = (await ask(GetVersions, { get_versions: { name } })).get_versions
-  return versions.map((version: WorkVersion) => {
-    const document = { ...service.document, ...version.document }
-    const then = { ...service, document }
-    const time = versionOf(then) ?? new Date(version.created * 1000).toISOString()
-    return { time, number: version.number, service: then }
-  })
+  const { state } = service
+  const answer = await ask(GetVersions, { get_versions: { name: state.name } })
+  const byTime = new Map<string, StoredVersion>()
+  for (const { number, created, document: stored } of answer.get_versions.versions) {
+    // A scheduler of release 0.2.0 gives only the fields of the tasks.
+    const document = {
+      ...('place' in stored ? {} : service.document),
+      ...stored,
+    } as ServiceDocument
+    const then = { ...service, document, state: { ...state, count: document.count ?? state.count } }
+    const time = versionOf(then) ?? new Date(created * 1000).toISOString()
+    if (byTime.get(time)?.number !== state.version)
+      byTime.set(time, { time, number, service: then })
+  }
+  return [...byTime.values()]
 }

@@ -2,34 +2,41 @@
 
 import type { Reply } from '../../../protocol/message.ts'
 import type { NodeInfo } from '../../../protocol/node.ts'
-import { GetMaster, GetMetrics, type MasterCall } from '../../../protocol/operator.ts'
+import {
+  GetFrameworks,
+  GetMaster,
+  GetMetrics,
+  type MasterCall,
+} from '../../../protocol/operator.ts'
 import { GetJobs, GetServices } from '../../../protocol/work.ts'
+import { expectsScheduler } from '../../../src/client/work-scheduler.ts'
 import { exposition, expositionType, type Family, single } from '../../../src/exposition.ts'
 import { parseDuration } from '../../../src/input/duration.ts'
 import { parsePid } from '../../../src/runtime/index.ts'
 import type { Clock } from '../../../src/runtime/ports.ts'
 import { version } from '../../../src/version.ts'
+import { askNodes } from '../cluster/ask-nodes.ts'
 import { askScheduler } from '../cluster/ask-scheduler.ts'
 import type { GatewayContext } from '../context.ts'
 import { Query } from '../http/query.ts'
 import { CallRefused, text, withBody } from '../http/responses.ts'
 import { documentResponse } from '../v0/responses.ts'
 import { clusterFamilies, type MetricValues } from './cluster-families.ts'
+import { expiryFamilies } from './expiry-families.ts'
 import { queueMetrics, withMesosNames } from './mesos-names.ts'
 import { nodeFamilies } from './node-families.ts'
 import { workloadFamilies } from './workload-families.ts'
 
 /** The gateway's own series are available even if no master answers. */
 const scrapeTimeoutMs = 2000
-/** One master that is down must not hide the series of the others. */
-const nodeTimeoutMs = 1000
 
 export async function handlePrometheus(context: GatewayContext): Promise<Response> {
   const { clock } = context.cluster
-  const [values, known, work] = await Promise.all([
+  const [values, known, work = [schedulerUp(false)], expiries = []] = await Promise.all([
     withTimeout(readValues(context).catch(refused), scrapeTimeoutMs, clock),
     withTimeout(readNodes(context).catch(refused), scrapeTimeoutMs, clock),
-    withTimeout(readWorkloads(context).catch(refused), scrapeTimeoutMs, clock),
+    withTimeout(readWorkloads(context), scrapeTimeoutMs, clock),
+    withTimeout(expiryFamilies(context).catch(refused), scrapeTimeoutMs, clock),
   ])
   const families: Family[] = [
     {
@@ -53,7 +60,8 @@ export async function handlePrometheus(context: GatewayContext): Promise<Respons
     single('gauge', 'meseta_masters', 'Configured number of masters.', known?.masters),
     ...(values === undefined ? [] : clusterFamilies(values)),
     ...nodeFamilies(known?.nodes ?? []),
-    ...(work ?? []),
+    ...work,
+    ...expiries,
     ...context.cluster.traffic.families(),
   ]
   return prometheusResponse(families)
@@ -120,26 +128,32 @@ interface Nodes {
   readonly masters: number
 }
 
-async function readNodes({ reads, cluster, subjects }: GatewayContext): Promise<Nodes> {
-  const { masters = [] } = (await reads.read(GetMaster)).get_master
-  const answers = masters.map((node) =>
-    withTimeout(
-      cluster.call(subjects.nodeActors(node), {}).catch(refused),
-      nodeTimeoutMs,
-      cluster.clock,
-    ),
-  )
-  const infos = (await Promise.all(answers)) as unknown as Array<NodeInfo | undefined>
+async function readNodes(context: GatewayContext): Promise<Nodes> {
+  const { masters = [] } = (await context.reads.read(GetMaster)).get_master
+  const infos = await askNodes(masters, {}, context)
   return { nodes: infos.filter((node) => node !== undefined), masters: masters.length }
 }
 
-/** Rejects with CallRefused without a scheduler of services and jobs. */
+/** Empty if the cluster runs without a scheduler of services and jobs, or the login may not ask it. */
 async function readWorkloads(context: GatewayContext): Promise<Family[]> {
-  const [{ get_services }, { get_jobs }] = await Promise.all([
-    askScheduler(GetServices, {}, context),
-    askScheduler(GetJobs, {}, context),
-  ])
-  return workloadFamilies(get_services.services, get_jobs.jobs)
+  try {
+    const [{ get_services }, { get_jobs }] = await Promise.all([
+      askScheduler(GetServices, {}, context),
+      askScheduler(GetJobs, {}, context),
+    ])
+    return [schedulerUp(true), ...workloadFamilies(get_services.services, get_jobs.jobs)]
+  } catch (error) {
+    if (!(error instanceof CallRefused)) throw error
+    if (error.code === 'DENIED') return []
+    if (error.code !== 'NO_RESPONDERS') return [schedulerUp(false)]
+    const known = await context.reads.read(GetFrameworks).catch(refused)
+    return expectsScheduler(known?.get_frameworks.frameworks ?? []) ? [schedulerUp(false)] : []
+  }
+}
+
+function schedulerUp(isUp: boolean): Family {
+  const help = 'Whether the scheduler of services and jobs answers.'
+  return single('gauge', 'meseta_scheduler_up', help, Number(isUp))
 }
 
 function refused(error: unknown): undefined {

@@ -2,8 +2,10 @@
  * Stores tasks compactly: the fields for lists and filters are directly available, and the rest is
  * packed.
  */
+
 import { pack, unpack } from '../../../protocol/codec.ts'
 import type { Task, TaskState, TaskStatus } from '../../../protocol/v1/index.ts'
+import { enteredAt, withStatus } from '../../../protocol/v1/status.ts'
 
 /**
  * The master's list that contains the task. An ended task is active until its end is acknowledged.
@@ -20,6 +22,8 @@ export class TaskRow {
   readonly executor: string
   /** The user that it runs as. */
   readonly user: string | undefined
+  /** The role that its resources are allocated to. */
+  readonly role: string | undefined
   readonly state: TaskState
   readonly list: TaskList
   /**
@@ -37,9 +41,10 @@ export class TaskRow {
     this.agent = task.agent_id.value
     this.executor = task.executor_id?.value ?? ''
     this.user = task.user
+    this.role = task.resources?.[0]?.allocation_info?.role
     this.state = task.state
     this.list = list
-    this.begun = statuses[0]?.timestamp ?? 0
+    this.begun = enteredAt(statuses[0]) ?? 0
     this.updated = statuses.at(-1)?.timestamp ?? 0
     this.#packed = pack(task)
   }
@@ -53,9 +58,8 @@ export class TaskRow {
   after(status: TaskStatus, state: TaskState): TaskRow {
     const task = this.document()
     const { statuses = [] } = task
-    const kept = statuses.at(-1)?.state === status.state ? statuses.slice(0, -1) : statuses
     const list = state === 'TASK_UNREACHABLE' ? 'unreachable' : this.list
-    return new TaskRow({ ...task, state, statuses: [...kept, status] }, list)
+    return new TaskRow({ ...task, state, statuses: withStatus(statuses, status) }, list)
   }
 
   in(list: TaskList): TaskRow {

@@ -34,7 +34,14 @@ export interface LostAgent {
   readonly at: number
 }
 
+/** The events of another history, as one login sees them. */
+interface EventFilter {
+  readonly whole: History
+  seen(event: ClusterEvent): ClusterEvent | undefined
+}
+
 export class History {
+  readonly #filter: EventFilter | undefined
   /** Stored encoded, because most of them are never shown. */
   #events: StoredEvent[] = []
   #nextId = 1
@@ -47,8 +54,12 @@ export class History {
   /** When the cluster lost its leader; undefined while it has one. */
   lostAt: number | undefined
 
+  constructor(filter?: EventFilter) {
+    this.#filter = filter
+  }
+
   get eventCount(): number {
-    return this.#events.length
+    return (this.#filter === undefined ? this.#events : this.events(eventsMax)).length
   }
 
   hear(data: Uint8Array, kind: string, nowMs: number): void {
@@ -63,9 +74,10 @@ export class History {
   /** The latest events of these kinds, newest first. */
   events(count: number, wanted: (event: ClusterEvent) => boolean = () => true): ReceivedEvent[] {
     const found: ReceivedEvent[] = []
-    for (let index = this.#events.length - 1; index >= 0 && found.length < count; index--) {
-      const { id, at, data } = this.#events[index]!
-      const event = eventOf(data)
+    const stored = (this.#filter?.whole ?? this).#events
+    for (let index = stored.length - 1; index >= 0 && found.length < count; index--) {
+      const { id, at, data } = stored[index]!
+      const event = this.#read(data)
       if (event === undefined || !wanted(event)) continue
       found.push({ id, at: event.timestamp === undefined ? at : event.timestamp * 1000, event })
     }
@@ -74,8 +86,13 @@ export class History {
 
   /** An event with all its fields; undefined if it has been dropped. */
   event(id: number): ClusterEvent | undefined {
-    const noted = this.#events.find((each) => each.id === id)
-    return noted && eventOf(noted.data)
+    const noted = (this.#filter?.whole ?? this).#events.find((each) => each.id === id)
+    return noted && this.#read(noted.data)
+  }
+
+  #read(data: Uint8Array): ClusterEvent | undefined {
+    const event = eventOf(data)
+    return event && this.#filter ? this.#filter.seen(event) : event
   }
 
   sample(values: ReadonlyMap<string, number>, nowMs: number): void {

@@ -11,11 +11,12 @@ const nodesMax = 500
 
 const answers = new WeakMap<Cluster, { readonly at: number; readonly names: Promise<string[]> }>()
 
-export function nodeNames(cluster: Cluster, name: string, now: () => number): Promise<string[]> {
+export function nodeNames(cluster: Cluster, name: string): Promise<string[]> {
+  const at = cluster.clock.monotonic()
   const known = answers.get(cluster)
-  if (known !== undefined && now() - known.at < keptMs) return known.names
+  if (known !== undefined && at - known.at < keptMs) return known.names
   const names = discover(cluster, name)
-  answers.set(cluster, { at: now(), names })
+  answers.set(cluster, { at, names })
   return names
 }
 

@@ -4,7 +4,12 @@
  */
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import type { AgentState, FrameworkState } from '../../../protocol/v1/state.ts'
-import { exitStatusLabel, isTerminal, type TaskState } from '../../../protocol/v1/status.ts'
+import {
+  enteredAt,
+  exitStatusLabel,
+  isTerminal,
+  type TaskState,
+} from '../../../protocol/v1/status.ts'
 import type { Task } from '../../../protocol/v1/task.ts'
 import type {
   AgentCondition,
@@ -187,7 +192,7 @@ const taskDetails = memoize((row: MirrorRow) => detailsOf(row.document()))
 
 function detailsOf({ resources, statuses = [], state }: Task) {
   const { cpus, mem } = sumsOf(resources)
-  const running = statuses.find((status) => status.state === 'TASK_RUNNING')?.timestamp
+  const running = enteredAt(statuses.find((status) => status.state === 'TASK_RUNNING'))
   const last = statuses.findLast((status) => status.state === state) ?? statuses.at(-1)
   const exit = last?.labels?.labels?.find(({ key }) => key === exitStatusLabel)?.value
   return {

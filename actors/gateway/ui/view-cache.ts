@@ -4,15 +4,18 @@
  */
 import type { Clock } from '../../../src/runtime/ports.ts'
 import type { MissingView, View } from '../../../src/ui/view-models.ts'
+import { authorize } from '../access/viewers.ts'
 import { CallRefused } from '../http/responses.ts'
 import type { Contents } from '../mirror/index.ts'
 import { type PageLocation, parseLocation } from './location.ts'
+import { sandboxView } from './task-output.ts'
 import { withTimeout } from './timeout.ts'
 import { agentsView, agentView, mapView } from './views/agents.ts'
 import { maintenanceView, offersView, rolesView } from './views/cluster.ts'
 import { frameworksView, frameworkView } from './views/frameworks.ts'
 import { actorsView, eventsView, linesView, logView, metricsView } from './views/internals.ts'
 import { frameOf, overviewView } from './views/overview.ts'
+import { queueView } from './views/queue.ts'
 import type { ViewBuilder, ViewSources } from './views/sources.ts'
 import { tasksView, taskView } from './views/tasks.ts'
 import { jobsView, jobView, servicesView, serviceView } from './views/workloads.ts'
@@ -37,16 +40,25 @@ export const views: Readonly<Record<string, ViewBuilder>> = {
       : frameworkView(location, contents),
   tasks: (location, contents) =>
     location.path[2] === undefined ? tasksView(location, contents) : taskView(location, contents),
+  sandboxes: sandboxView,
   services: (location, contents, sources) =>
     (location.path[1] === undefined ? servicesView : serviceView)(location, contents, sources),
   jobs: (location, contents, sources) =>
     (location.path[1] === undefined ? jobsView : jobView)(location, contents, sources),
+  queue: queueView,
   offers: offersView,
   roles: rolesView,
   maintenance: maintenanceView,
   log: logView,
-  actors: (location, contents, sources) =>
-    (location.query.get('tab') === 'log' ? linesView : actorsView)(location, contents, sources),
+  async actors(location, contents, sources) {
+    // The names of actors contain those of all teams' tasks.
+    authorize(sources.context, 'use_role', '*')
+    return (location.query.get('tab') === 'log' ? linesView : actorsView)(
+      location,
+      contents,
+      sources,
+    )
+  },
   events: eventsView,
   metrics: metricsView,
 }

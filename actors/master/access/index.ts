@@ -5,6 +5,7 @@ import type { Framework } from '../books/state.ts'
 export {
   type Access,
   type Asker,
+  allocatedRole,
   denied,
   type May,
   mayOf,
@@ -12,6 +13,7 @@ export {
   refusalOf,
   seenAgent,
   seenInfo,
+  seesFramework,
 } from '../../../src/security/acl/index.ts'
 
 /**

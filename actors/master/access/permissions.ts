@@ -3,16 +3,21 @@ import type { MasterCall } from '../../../protocol/operator.ts'
 import type { Call } from '../../../protocol/scheduler.ts'
 import type { OfferOperation, Resource, TaskInfo } from '../../../protocol/v1/index.ts'
 import { reservationRole, topReservation, upgrade } from '../../../src/resources/index.ts'
-import { permissionsForContainer } from '../../../src/security/acl/index.ts'
+import { allocatedRole, permissionsForContainer } from '../../../src/security/acl/index.ts'
 import type { Agent, Framework, MasterState } from '../books/state.ts'
 import { rolesOf } from '../frameworks/validation.ts'
-import { ownersOf } from '../operator/kill.ts'
+import type { Body } from '../operator/answer.ts'
+import { ownersOf, taskIn } from '../operator/kill.ts'
 import { selectOffers } from '../operator/offers.ts'
 import { operationOf } from '../operator/resource-calls.ts'
 import { weightRole } from '../operator/weights.ts'
 import type { Permission } from './index.ts'
 import { permissionsForReservation } from './reservations.ts'
-import { permissionsForServiceStorage, resourcesOfOperation } from './service-storage.ts'
+import {
+  permissionsForServiceStorage,
+  reservedRolesOf,
+  resourcesOfOperation,
+} from './service-storage.ts'
 
 export function permissionsForSubscription(info: Framework['info']): Permission[] {
   return rolesOf(info).map((role) => ['register_frameworks', role])
@@ -83,6 +88,7 @@ export function permissionsForOperationOn(
 ): Permission[] {
   return [
     ...permissionsForOperation(operation),
+    ...reservedRolesOf(operation).map((role): Permission => ['use_role', role]),
     ...permissionsForServiceStorage(resourcesOfOperation(operation), agent, principal),
   ]
 }
@@ -101,8 +107,16 @@ export function requiredPermissions(
       return caller === undefined ? [] : [['view_flags', undefined]]
     case 'TEARDOWN':
       return permissionsForFrameworks([state.frameworks.get(call.teardown.framework_id.value)])
-    case 'KILL_TASK':
-      return permissionsForFrameworks(ownersOf(state, call.kill_task), taskWithoutPrincipal)
+    case 'KILL_TASK': {
+      const owners = ownersOf(state, call.kill_task)
+      if (!state.access.acls.teams.has(caller ?? ''))
+        return permissionsForFrameworks(owners, taskWithoutPrincipal)
+      // The tasks in its role belong to the team, whichever framework has launched them.
+      const { value } = call.kill_task.task_id
+      return owners.map((owner) => ['use_role', allocatedRole(taskIn(owner, value))])
+    }
+    case 'EXPLAIN_OFFERS':
+      return permissionsForExplanation(state, call.explain_offers)
     case 'RESCIND_OFFERS': {
       const offers = selectOffers(state, call.rescind_offers)
       return permissionsForFrameworks(
@@ -164,9 +178,22 @@ function permissionsForFrameworks(
 ): Permission[] {
   const principals = new Set(frameworks.map((framework) => framework?.info.principal))
   if (principals.size === 0) principals.add(undefined)
-  return [...principals].map((principal) =>
-    principal === undefined
-      ? ['teardown_frameworks', principal, reason]
-      : ['teardown_frameworks', principal],
-  )
+  const roles = new Set(frameworks.flatMap((framework) => framework?.roles ?? []))
+  return [
+    ...[...principals].map(
+      (principal): Permission =>
+        principal === undefined
+          ? ['teardown_frameworks', principal, reason]
+          : ['teardown_frameworks', principal],
+    ),
+    ...[...roles].map((role): Permission => ['use_role', role]),
+  ]
+}
+
+function permissionsForExplanation(
+  { frameworks }: MasterState,
+  { framework_id, framework_info }: Body<'EXPLAIN_OFFERS'>,
+): Permission[] {
+  const info = frameworks.get(framework_id?.value ?? '')?.info ?? framework_info
+  return (info === undefined ? [] : rolesOf(info)).map((role) => ['use_role', role])
 }

@@ -46,3 +46,10 @@ export function resourcesOfOperation(operation: OfferOperation): Resource[] {
     ...[create?.volumes, destroy?.volumes, grow_volume?.volume, shrink_volume?.volume],
   ].flatMap((each) => each ?? [])
 }
+
+/** The roles of the reservations and volumes that an operation names. */
+export function reservedRolesOf(operation: OfferOperation): string[] {
+  return resourcesOfOperation(operation).flatMap(
+    (each) => upgrade(each).reservations?.at(-1)?.role ?? [],
+  )
+}

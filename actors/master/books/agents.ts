@@ -85,6 +85,7 @@ function addAgent(state: MasterState, arrival: AgentRegistration, cx: Context): 
     connected: true,
     registeredMs: cx.now(),
     reregisteredMs: undefined,
+    connectedMs: cx.monotonic(),
     total: state.interned.of(totalOf(report)),
     resourceVersion: report.resource_version ?? '',
     capabilities: capabilitiesOf(report),
@@ -192,6 +193,7 @@ export function connectAgent(state: MasterState, agent: Agent, pid: Pid, cx: Con
   entry.connected = true
   entry.missedPings = 0
   entry.reregisteredMs = cx.now()
+  entry.connectedMs = cx.monotonic()
   count(state, 'master/slave_reregistrations')
   setAddress(state, agent, pid)
   cx.link(pid)

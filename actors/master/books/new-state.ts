@@ -75,7 +75,7 @@ export function newState(
     offers: new OfferTable(id),
     inverseOffers: new Map(),
     counters: new Map(),
-    registryWrites: new Durations(),
+    registryWrites: new Durations(() => cx.monotonic()),
     interned: new Interned(),
     admissions: newAdmissions(),
     removals: { waiting: new Map(), nextMs: 0 },

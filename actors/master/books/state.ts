@@ -55,6 +55,8 @@ export interface Agent {
   readonly connected: boolean
   readonly registeredMs: number
   readonly reregisteredMs: number | undefined
+  /** The later of the two, on the monotonic clock. */
+  readonly connectedMs: number
   /** Frozen, without allocation. Assumes that pending operations will succeed. */
   readonly total: Resources
   /** Version of the agent's last resource report. Operations based on another version are void. */
@@ -175,7 +177,8 @@ export interface MasterState {
   readonly options: MasterOptions
   readonly rates: RateLimits
   readonly access: Access
-  readonly masters: readonly string[]
+  /** Nodes of the members of the log. */
+  masters: readonly string[]
   readonly subjects: Subjects
   readonly registrar: Pid
   readonly allocator: Pid
@@ -209,7 +212,7 @@ export interface MasterState {
 
   /** leadership.ts: start of the leadership, in ms since the Unix epoch. */
   electedMs: number
-  /** leadership.ts: until then, agents of earlier masters may return that the registry lacks. */
+  /** leadership.ts, monotonic: until then, agents that the registry lacks may return. */
   incompleteUntilMs: number
   /** books/events.ts: number of the last cluster event. */
   lastEvent: number

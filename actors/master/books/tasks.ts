@@ -4,6 +4,7 @@
  * A task is active until its terminal status is acknowledged. It holds its resources until it
  * becomes terminal or unreachable. A terminal state reported by its agent is never overwritten.
  */
+
 import { RecoverResources } from '../../../protocol/allocator.ts'
 import {
   isTerminal,
@@ -12,6 +13,7 @@ import {
   type TaskStatus,
   type TaskStatusReason,
 } from '../../../protocol/v1/index.ts'
+import { withStatus } from '../../../protocol/v1/status.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { count, counterNames } from './counters.ts'
 import { announce, sendStatus } from './events.ts'
@@ -59,12 +61,11 @@ function enterStatus(
   const wasOver = isTerminal(task.state)
   const held = holdsResources(task)
   const { statuses = [], framework_id } = task
-  const again = statuses.at(-1)?.state === status.state
   const isEnd = isTerminal(status.state) && !statuses.some((each) => isTerminal(each.state))
   if (isEnd) countReason(state, status)
   const entry = open(task)
   entry.state = next
-  entry.statuses = statuses.toSpliced(again ? -1 : statuses.length, 1, status)
+  entry.statuses = withStatus(statuses, status)
   if (!holdsResources(task)) {
     // If the agent has left the books, the allocator has already freed its resources.
     if (held && state.agents.has(task.agent_id.value)) {

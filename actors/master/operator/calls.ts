@@ -20,6 +20,7 @@ import {
   executorsDocument,
   frameworksDocument,
   operationsDocument,
+  seenOffers,
   tasksDocument,
 } from './documents.ts'
 import { deactivateAgent, drainAgent, reactivateAgent } from './drain.ts'
@@ -132,9 +133,11 @@ function carryOut(
         return { get_roles: { roles: roles.filter(({ name }) => may('view_roles', name)) } }
       })
     case 'GET_OFFERS':
-      return list({ get_offers: { offers: entries(state.offers.values(), offerDocument) } })
+      return list({
+        get_offers: { offers: entries(seenOffers(state.offers.values(), may), offerDocument) },
+      })
     case 'GET_OPERATIONS':
-      return list({ get_operations: { operations: operationsDocument(state) } })
+      return list({ get_operations: { operations: operationsDocument(state, may) } })
     case 'RESERVE_RESOURCES':
     case 'UNRESERVE_RESOURCES':
     case 'CREATE_VOLUMES':

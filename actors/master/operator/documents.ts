@@ -1,9 +1,15 @@
 /** Lists for operators. */
 import type { MasterTasks } from '../../../protocol/operator.ts'
-import type { ExecutorState, FrameworkInfo, FrameworkState } from '../../../protocol/v1/index.ts'
+import type {
+  ExecutorState,
+  FrameworkInfo,
+  FrameworkState,
+  Resource,
+} from '../../../protocol/v1/index.ts'
 import { entries } from '../../../src/paging/index.ts'
 import { none, type Resources } from '../../../src/resources/index.ts'
-import { type May, seenAgent, seenInfo } from '../access/index.ts'
+import { allocatedRole, type May, seenAgent, seenInfo, seesFramework } from '../access/index.ts'
+import { reservedRolesOf } from '../access/service-storage.ts'
 import { agentDocument, frameworkDocument } from '../books/documents.ts'
 import { offerDocument } from '../books/encoding.ts'
 import { addTimes, documents } from '../books/shares.ts'
@@ -13,6 +19,7 @@ import {
   type Framework,
   type InverseOffer,
   type MasterState,
+  type Offer,
   type Operation,
   type Task,
   toTimeInfo,
@@ -48,11 +55,13 @@ type Holdings = Pick<FrameworkState, 'allocated_resources' | 'offered_resources'
  * them; GET_OFFERS lists them. One step per list of resources.
  */
 export function* frameworksDocument(state: MasterState, usage: Usage, paged: boolean, may: May) {
-  const sees = ({ info }: { readonly info: FrameworkInfo }) => may('view_frameworks', info.user)
+  const sees = ({ info }: { readonly info: FrameworkInfo }) => seesFramework(may, info)
+  const seen = (all: Resource[]) =>
+    all.filter(({ allocation_info }) => may('use_role', allocation_info?.role))
   const holdings = new Map<string, Holdings>()
   for (const [id, { used, offered }] of usage.frameworks) {
-    const allocated_resources = documents(yield* mergeAll([used]))
-    const offered_resources = documents(yield* mergeAll(offered.values()))
+    const allocated_resources = seen(documents(yield* mergeAll([used])))
+    const offered_resources = seen(documents(yield* mergeAll(offered.values())))
     holdings.set(id, { allocated_resources, offered_resources })
   }
   const inverse = new Map<Framework, InverseOffer[]>()
@@ -66,7 +75,7 @@ export function* frameworksDocument(state: MasterState, usage: Usage, paged: boo
       ...frameworkDocument(framework),
       ...(holdings.get(framework.id) ?? NOTHING),
       ...(!paged && {
-        offers: [...framework.offers].map(offerDocument),
+        offers: seenOffers(framework.offers, may).map(offerDocument),
         inverse_offers: (inverse.get(framework) ?? []).map(inverseOfferDocument),
       }),
     })),
@@ -91,7 +100,8 @@ function* mergeAll(tallies: Iterable<Tally>): Generator<void, Resources> {
 }
 
 export function tasksDocument(state: MasterState, may: May): MasterTasks {
-  const seen = (tasks: readonly Task[]) => tasks.filter(({ user }) => may('view_tasks', user))
+  const seen = (tasks: readonly Task[]) =>
+    tasks.filter((task) => may('view_tasks', task.user) && may('use_role', allocatedRole(task)))
   const frameworks = [...state.frameworks.values()]
   const ended = [...state.completedFrameworks.values()]
   return {
@@ -113,12 +123,19 @@ export function executorsDocument(state: MasterState, may: May): ExecutorState[]
     [...executors].flatMap(([framework, ofFramework]) =>
       [...ofFramework.values()].flatMap((executor_info) => {
         const user = executor_info.command?.user || state.frameworks.get(framework)?.info.user
-        return may('view_executors', user) ? [{ executor_info, agent_id: { value: id } }] : []
+        const isSeen = may('view_executors', user) && may('use_role', allocatedRole(executor_info))
+        return isSeen ? [{ executor_info, agent_id: { value: id } }] : []
       }),
     ),
   )
 }
 
-export function operationsDocument(state: MasterState): Operation[] {
-  return [...state.agents.values()].flatMap(({ operations }) => [...operations.values()])
+export function seenOffers(offers: Iterable<Offer>, may: May): Offer[] {
+  return [...offers].filter(({ share }) => may('use_role', share.role))
+}
+
+export function operationsDocument(state: MasterState, may: May): Operation[] {
+  return [...state.agents.values()]
+    .flatMap(({ operations }) => [...operations.values()])
+    .filter(({ info }) => reservedRolesOf(info).every((role) => may('use_role', role)))
 }

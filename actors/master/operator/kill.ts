@@ -22,6 +22,11 @@ export function ownersOf(
   )
 }
 
+/** The task, even if it has ended. */
+export function taskIn(framework: Framework, id: string): Task | undefined {
+  return liveTask(framework, id) ?? framework.completed.find(({ task_id }) => task_id.value === id)
+}
+
 function liveTask({ tasks, unreachable }: Framework, id: string): Task | undefined {
   return tasks.get(id) ?? unreachable.get(id)
 }

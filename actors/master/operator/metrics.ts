@@ -20,11 +20,12 @@ import type { Context } from '../../../src/runtime/index.ts'
 import type { MasterState } from '../books/state.ts'
 import type { Usage } from '../books/surveys.ts'
 import { measureCalls } from '../intake/intake.ts'
+import { measureReplicas } from './replicas.ts'
 import { survey } from './usage.ts'
 
 /**
- * Answers with the metrics of the master and, if they respond in time, of its allocator and its
- * intake.
+ * Answers with the metrics of the master and, if they respond in time, of its allocator, its
+ * intake and the other masters.
  */
 export function answerMetrics(
   state: MasterState,
@@ -34,15 +35,18 @@ export function answerMetrics(
   cx.ask(state.allocator, Measure, {}, { timeoutMs: TIMEOUT_MS }, (outcome) => {
     const ofAllocator = outcome.ok ? outcome.value.metrics : []
     measureCalls(TIMEOUT_MS, cx, (ofCalls) => {
-      const tellAll = function* (usage: Usage) {
+      const tellAll = function* (usage: Usage, ofReplicas: Record<string, number>) {
         const gauges = {
+          ...ofReplicas,
           ...(yield* resourceGauges(usage)),
           'master/tasks_unreachable': yield* countUnreachable(state),
           'registrar/registry_size_bytes': yield* registryBytes(state),
         }
         tell([...ofAllocator, ...ofCalls, ...metrics(state, usage, gauges, cx.now())])
       }
-      survey(state, tellAll, cx)
+      measureReplicas(state, TIMEOUT_MS, cx, (ofReplicas) =>
+        survey(state, (usage) => tellAll(usage, ofReplicas), cx),
+      )
     })
   })
 }

@@ -129,8 +129,7 @@ export function onOperationUpdate(
 /** Whether an unknown framework may still subscribe and ask for its operations. */
 function mayReturn(state: MasterState, agent: Agent, id: string | undefined, cx: Context): boolean {
   if (id === undefined || state.completedFrameworks.has(id)) return false
-  const sinceMs = agent.reregisteredMs ?? agent.registeredMs
-  return cx.now() - sinceMs < state.options.agent_reregister_timeout_ms
+  return cx.monotonic() - agent.connectedMs < state.options.agent_reregister_timeout_ms
 }
 
 /** Acknowledges the last status of an operation, which ends it. */

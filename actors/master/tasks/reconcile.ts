@@ -155,6 +155,7 @@ function unknownTaskStatus(
   }
   if (state.registry.gone.has(agentId))
     return answer('TASK_GONE_BY_OPERATOR', 'an operator marked the agent as gone')
-  if (cx.now() < state.incompleteUntilMs && isOfEarlierMaster(state, agentId)) return undefined
+  if (cx.monotonic() < state.incompleteUntilMs && isOfEarlierMaster(state, agentId))
+    return undefined
   return answer('TASK_UNKNOWN', 'the task and the agent are unknown')
 }

@@ -1,7 +1,8 @@
 /**
  * What a login may do with services and jobs, by the ACLs of the masters. The masters know only the
  * scheduler, so it checks in the name of the caller what they would check for a framework of that
- * login. A service or job belongs to the login that created it, as a framework does.
+ * login. A service or job belongs to the login that created it, as a framework does. For the
+ * logins of a team, everything in their role is their own, and nothing else exists.
  */
 import { decode, encode } from '../../../protocol/codec.ts'
 import { type Failure, fail, failure } from '../../../protocol/errors.ts'
@@ -9,7 +10,8 @@ import type { Reply } from '../../../protocol/message.ts'
 import { GetAcls } from '../../../protocol/operator.ts'
 import { err, ok } from '../../../protocol/result.ts'
 import { subjects } from '../../../protocol/subjects.ts'
-import type { WorkCall } from '../../../protocol/work.ts'
+import { type WorkCall, workJobCalls } from '../../../protocol/work.ts'
+import { roleOfName } from '../../../protocol/work-names.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import {
   type Acls,
@@ -21,15 +23,16 @@ import {
   permissionForHostPath,
   refusalOf,
 } from '../../../src/security/acl/index.ts'
-import {
-  work as documents,
-  type JobDocument,
-  type ServiceDocument,
-} from '../../../src/workloads/spec.ts'
+import type { JobDocument, ServiceDocument } from '../../../src/workloads/spec.ts'
+import { otherDocumentOf } from '../jobs/changes.ts'
 import { jobOf } from '../jobs/workload.ts'
+import { rolesOfName, type WorkloadRoles } from '../roles.ts'
 import { newShadowedClaims } from '../services/routing.ts'
-import { documentOf, revertTarget, ServiceWorkload, servicePrefix } from '../services/workload.ts'
+import { documentOf, revertTarget } from '../services/versions.ts'
+import { ServiceWorkload, servicePrefix } from '../services/workload.ts'
 import type { SchedulerState } from '../state.ts'
+import { foreignHostIn } from './foreign-hosts.ts'
+import { documentsOf } from './names.ts'
 
 /** A login, and what its calls are checked with. */
 export interface Caller {
@@ -37,6 +40,8 @@ export interface Caller {
   readonly acls: Acls
   /** The user of tasks that do not name one. */
   readonly defaultUser: string
+  /** The role of names that do not have one. */
+  readonly defaultRole: string
 }
 
 /** The fields of a document that need permissions. */
@@ -44,6 +49,8 @@ type GuardedFields = Partial<Pick<ServiceDocument, 'user' | 'volumes' | 'storage
 
 /** A service or job that exists. */
 export interface ExistingWorkload {
+  /** Absent for a part of one, if the caller may see the whole. */
+  readonly name?: string
   readonly owner: string | undefined
   /** Its tasks: those that should run, and those of other versions that still do. */
   readonly tasks: readonly GuardedFields[]
@@ -78,6 +85,17 @@ export function refusalOfCall(
   call: WorkCall,
 ): Failure | undefined {
   const [guarded, asker] = asked(caller)
+  // First, so that the answer does not tell what exists in another role.
+  const inRoles = namesIn(call).map((name): Permission => ['use_role', roleOf(caller, name)])
+  const foreign = refusalOf(guarded, asker, inRoles, state.cx)
+  if (foreign !== undefined) return foreign
+  const taken = isInTeam(caller)
+    ? foreignHostIn(state, call, (name) => mayUse(caller, name))
+    : undefined
+  if (taken !== undefined) {
+    const action = `route ${taken}, which a service of another role uses`
+    return failure('DENIED', { principal: caller.principal, action })
+  }
   for (const [subject, needs, present] of needsOfCall(state, caller, call)) {
     for (const [permission, field] of needs) {
       const refusal = refusalOf(guarded, asker, [permission], state.cx)
@@ -92,9 +110,12 @@ export function refusalOfCall(
 }
 
 /** Names neither the user nor the owner of a service or job that lists hide from the caller. */
-function hiddenRefusal({ principal }: Caller, call: WorkCall, subject: string): Failure {
+function hiddenRefusal(caller: Caller, call: WorkCall, subject: string): Failure {
+  const { principal } = caller
   const [kind = '', ...name] = subject.split('.')
   const id = name.join('.')
+  if (!mayUse(caller, id))
+    return failure('DENIED', { principal, action: 'take the route of another role' })
   return call.type.startsWith('GET_')
     ? failure('NOT_FOUND', { kind, id })
     : failure('DENIED', { principal, action: `change the ${kind} ${id}` })
@@ -104,7 +125,27 @@ function hiddenRefusal({ principal }: Caller, call: WorkCall, subject: string): 
 export function maySee(caller: Caller | undefined, present: ExistingWorkload): boolean {
   if (caller === undefined) return true
   const [{ access }, asker] = asked(caller)
+  if (present.name !== undefined && !mayUse(caller, present.name)) return false
   return toRead(caller, present).every(([permission]) => mayDo(access, asker, permission))
+}
+
+/** Whether a full name is in a role that the caller may use. */
+export function mayUse(caller: Caller | undefined, name: string): boolean {
+  if (caller === undefined) return true
+  const [{ access }, asker] = asked(caller)
+  return mayDo(access, asker, ['use_role', roleOf(caller, name)])
+}
+
+function roleOf({ defaultRole }: Caller, name: string): string {
+  return roleOfName(name) ?? defaultRole
+}
+
+function isInTeam({ acls, principal }: Caller): boolean {
+  return acls.teams.has(principal)
+}
+
+function isOwner(caller: Caller, owner: string | undefined): boolean {
+  return owner === caller.principal || isInTeam(caller)
 }
 
 function asked({ acls, principal }: Caller) {
@@ -113,24 +154,33 @@ function asked({ acls, principal }: Caller) {
 }
 
 export function existingService({ document: service }: ServiceWorkload): ExistingWorkload {
-  const { owner, versions, members, target } = service
+  const { name, owner, versions, members, target } = service
   const document = documentOf(service)
   const running = new Set(members.map(({ version }) => version))
   const others = versions.filter(({ number }) => number !== target && running.has(number))
-  return { owner, tasks: [document, ...others.map(({ template }) => template)] }
+  return { name, owner, tasks: [document, ...others.map(({ template }) => template)] }
 }
 
-export function existingJob(job: { owner?: string; document: JobDocument }): ExistingWorkload {
-  return { owner: job.owner, tasks: [job.document] }
+export function existingJob(job: {
+  name: string
+  owner?: string
+  document: JobDocument
+}): ExistingWorkload {
+  return { name: job.name, owner: job.owner, tasks: [job.document] }
 }
 
 /** The permissions of a call, by service or job, as in `job.backup`. */
 function needsOfCall(state: SchedulerState, caller: Caller, call: WorkCall): SubjectNeeds[] {
-  const toRun = (...tasks: readonly GuardedFields[]) =>
-    tasks.flatMap((each) => toLaunch(state, caller, each))
+  const toRun = (name: string, ...tasks: readonly GuardedFields[]) =>
+    tasks.flatMap((each) => toLaunch(rolesOfName(state.roles, name), caller, each))
+  // A run may have another document than its job.
+  const other = otherDocumentOf(state, call)
   const toStart = (present: ExistingWorkload) => [
     ...toStop(caller, present),
-    ...toRun(...present.tasks),
+    ...toRun(present.name ?? '', ...present.tasks),
+    ...(other === undefined
+      ? []
+      : [...toRead(caller, present), ...toRun(present.name ?? '', other)]),
   ]
   const read = (present: ExistingWorkload) => toRead(caller, present)
   const stop = (present: ExistingWorkload) => toStop(caller, present)
@@ -162,44 +212,46 @@ function needsOfCall(state: SchedulerState, caller: Caller, call: WorkCall): Sub
   ): SubjectNeeds => [
     `service.${name}`,
     Object.values(bindings)
-      .filter(({ owner }) => owner !== caller.principal)
+      .filter(({ owner }) => !isOwner(caller, owner))
       .map(({ owner }) => [
         ['teardown_frameworks', owner, 'the data belongs to another login'],
         'storage',
       ]),
   ]
+  // The new tasks inherit the data, the routes and the pending runs of the old ones.
+  const replace = (present: ExistingWorkload): Need[] => {
+    const inRole: Need = [['use_role', roleOf(caller, present.name ?? '')]]
+    return isOwner(caller, present.owner) ? [inRole] : [...read(present), ...toStart(present)]
+  }
+  // A shadowed route gets the traffic of its holder as soon as that one lets go.
+  const holders = (name: string, route: ServiceDocument['route']) =>
+    newShadowedClaims(state, name, route).flatMap(({ by }) =>
+      service({ name: by }, (present) =>
+        replace(present).map(([permission]) => [permission, 'route']),
+      ),
+    )
   switch (call.type) {
     case 'APPLY_WORK': {
-      const given = documents.read(call.apply_work.work)
-      // The handler refuses it, and says why.
-      if (!given.ok) return []
-      // The new tasks inherit the data, the routes and the pending runs of the old ones.
-      const replace = (present: ExistingWorkload) =>
-        present.owner === caller.principal ? [] : [...read(present), ...toStart(present)]
-      // A shadowed route gets the traffic of its holder as soon as that one lets go.
-      const holders = Object.entries(given.value.service)
-        .flatMap(([name, { route }]) => newShadowedClaims(state, name, route))
-        .flatMap(({ by }) =>
-          service({ name: by }, (present) =>
-            replace(present).map(([permission]) => [permission, 'route']),
-          ),
-        )
+      const given = documentsOf(call)
       const own = Object.entries({ service, job }).flatMap(([kind, existing]) =>
-        Object.entries<GuardedFields>(given.value[kind as 'service' | 'job']).flatMap(
+        Object.entries<GuardedFields>(given[kind as 'service' | 'job']).flatMap(
           ([name, document]): SubjectNeeds[] => [
             ...existing({ name }, replace),
             // A new service takes over the data that a removed one with its name has left.
             ...(kind === 'service' ? [storage(name)] : []),
-            [`${kind}.${name}`, toRun(document)],
+            [`${kind}.${name}`, toRun(name, document)],
           ],
         ),
       )
-      return [...own, ...holders]
+      return [
+        ...own,
+        ...Object.entries(given.service).flatMap(([name, { route }]) => holders(name, route)),
+      ]
     }
     case 'GET_SCHEDULER':
     case 'GET_SERVICES':
     case 'GET_JOBS':
-    // The broker sends the same routes to every operator, as events.
+    case 'GET_QUEUE':
     case 'GET_ROUTES':
       return []
     case 'GET_SERVICE':
@@ -211,7 +263,10 @@ function needsOfCall(state: SchedulerState, caller: Caller, call: WorkCall): Sub
     case 'GET_STORAGE':
       return [
         ...service(call.get_storage, read),
-        [`service.${call.get_storage.name}`, [[['view_roles', state.roles.storage], 'storage']]],
+        [
+          `service.${call.get_storage.name}`,
+          [[['view_roles', rolesOfName(state.roles, call.get_storage.name).storage], 'storage']],
+        ],
       ]
     case 'RETRY_SERVICE':
       return service(call.retry_service, toStart)
@@ -223,12 +278,18 @@ function needsOfCall(state: SchedulerState, caller: Caller, call: WorkCall): Sub
       return service(call.scale_service, (present, { document }) =>
         call.scale_service.count > document.count ? toStart(present) : stop(present),
       )
-    case 'REVERT_SERVICE':
-      return service(call.revert_service, (present, { document }) => {
-        const wanted = revertTarget(document, call.revert_service.version)
-        const tasks = wanted && { class: document.document.class, ...wanted.template }
-        return [...stop(present), ...(tasks === undefined ? [] : toRun(tasks))]
-      })
+    case 'REVERT_SERVICE': {
+      const { name, version } = call.revert_service
+      const { document } = serviceOf(name) ?? {}
+      const wanted = document && revertTarget(document, version)
+      if (document === undefined || wanted === undefined) return service({ name }, stop)
+      const { settings = document.document } = wanted
+      const tasks = { class: settings.class, ...wanted.template }
+      return [
+        ...service({ name }, (present) => [...stop(present), ...toRun(name, tasks)]),
+        ...holders(name, settings.route),
+      ]
+    }
     case 'SHARE_TRAFFIC':
       return service(call.share_traffic, stop)
     case 'REMOVE_SERVICE':
@@ -252,15 +313,35 @@ function needsOfCall(state: SchedulerState, caller: Caller, call: WorkCall): Sub
       return job(call.stop_run, stop)
     case 'REMOVE_JOB':
       return job(call.remove_job, stop)
+    default: {
+      // Any other call reads its service or job, or may start tasks of it.
+      const { type } = call as WorkCall
+      const [name] = namesIn(call)
+      if (name === undefined) return []
+      const isOfJob = workJobCalls.some((each) => each.name === type)
+      return (isOfJob ? job : service)({ name }, type.startsWith('GET_') ? read : toStart)
+    }
   }
 }
 
-function toRead({ principal, defaultUser }: Caller, { owner, tasks }: ExistingWorkload): Need[] {
-  return owner === principal ? [] : tasks.map(({ user }) => [['view_tasks', user || defaultUser]])
+/** The services and jobs that a call is about. */
+export function namesIn(call: WorkCall): string[] {
+  if (call.type === 'APPLY_WORK') {
+    const tables = Object.values(call.apply_work.work).filter((each) => typeof each === 'object')
+    return tables.flatMap((table) => Object.keys(table ?? {}))
+  }
+  const fields = call as unknown as Record<string, { readonly name?: string } | undefined>
+  const name = fields[call.type.toLowerCase()]?.name
+  return name === undefined ? [] : [name]
 }
 
-function toStop({ principal }: Caller, { owner }: ExistingWorkload): Need[] {
-  if (owner === principal) return []
+function toRead(caller: Caller, { owner, tasks }: ExistingWorkload): Need[] {
+  if (owner === caller.principal) return []
+  return tasks.map(({ user }) => [['view_tasks', user || caller.defaultUser]])
+}
+
+function toStop(caller: Caller, { owner }: ExistingWorkload): Need[] {
+  if (isOwner(caller, owner)) return []
   return [
     [
       owner === undefined
@@ -270,7 +351,7 @@ function toStop({ principal }: Caller, { owner }: ExistingWorkload): Need[] {
   ]
 }
 
-function toLaunch({ roles }: SchedulerState, caller: Caller, wanted: GuardedFields): Need[] {
+function toLaunch(roles: WorkloadRoles, caller: Caller, wanted: GuardedFields): Need[] {
   const { user, volumes = [], storage } = wanted
   const needs: Need[] = [
     [['run_tasks', user || caller.defaultUser], 'user'],
@@ -282,8 +363,8 @@ function toLaunch({ roles }: SchedulerState, caller: Caller, wanted: GuardedFiel
     needs.push([['reserve_resources', roles.storage], 'storage'])
     needs.push([['create_volumes', roles.storage], 'storage'])
   }
-  // It preempts the tasks of any other service or job.
-  if (wanted.class === 'preferred')
+  // It preempts the tasks of any other service or job in its role.
+  if (wanted.class === 'preferred' && !isInTeam(caller))
     needs.push([['teardown_frameworks', undefined, 'it can end the tasks of others'], 'class'])
   return needs
 }
@@ -291,9 +372,9 @@ function toLaunch({ roles }: SchedulerState, caller: Caller, wanted: GuardedFiel
 /** The agent mounts any path with the rights of root. So without a rule for the path, it takes those. */
 function toMount({ acls, principal }: Caller, volume: string): Permission {
   const permission = permissionForHostPath(volume.slice(0, volume.indexOf(':')))
-  const [action, path] = permission
+  const [, path] = permission
   const isOpen = acls.permissive !== false || !acls.rules.has('mount_host_paths')
-  return isOpen && decide(acls, principal, action, path) === undefined
+  return isOpen && decide(acls, principal, 'mount_host_paths', path) === undefined
     ? ['run_tasks', 'root']
     : permission
 }

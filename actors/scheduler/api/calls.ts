@@ -8,36 +8,37 @@ import { subjects } from '../../../protocol/subjects.ts'
 import { validateWorkCall, type WorkCall } from '../../../protocol/work.ts'
 import { answerList, continueList, encodeAnswer } from '../../../src/paging/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
-import { work as documents } from '../../../src/workloads/spec.ts'
 import { jobCalls } from '../jobs/calls.ts'
+import { problemOfJobs } from '../jobs/changes.ts'
 import { serviceCalls } from '../services/calls.ts'
 import { storageCalls } from '../services/storage-calls.ts'
 import { trafficCalls } from '../services/traffic-calls.ts'
 import { type SchedulerState, saveWorkload, whenSaved } from '../state.ts'
-import { type Caller, masterAcls, refusalOfCall } from './access.ts'
+import { type Caller, masterAcls, namesIn, refusalOfCall } from './access.ts'
 import { changesOf, findDependencyCycle } from './diff.ts'
 import type { Answer, Handlers } from './handlers.ts'
 import { answerIn, answerTo, recordAnswer, recordRemoval, removalsRecord } from './idempotency.ts'
+import { documentsOf, namespacesFor, resolveNames } from './names.ts'
+import { queueCalls } from './queue.ts'
 
 const handlers: Handlers = {
-  APPLY_WORK(
-    state,
-    { apply_work: { work: given, plan = false }, request_id: id = '' },
-    answer,
-    caller,
-  ) {
-    const read = documents.read(given)
-    if (!read.ok) {
-      const problems = read.error.map(({ path, problem }) => `${path.join('.')} ${problem}`)
-      answer.refused(invalid(problems.join('; ')).error)
-      return
-    }
-    const cycle = findDependencyCycle(state, read.value)
+  APPLY_WORK(state, call, answer, caller) {
+    const {
+      apply_work: { plan = false, author },
+      request_id: id = '',
+    } = call
+    const documents = documentsOf(call)
+    const cycle = findDependencyCycle(state, documents)
     if (cycle !== undefined) {
       answer.refused(invalid(`each of these services waits for the next one: ${cycle}`).error)
       return
     }
-    const all = changesOf(state, read.value, caller?.principal)
+    const problem = problemOfJobs(state, documents.job)
+    if (problem !== undefined) {
+      answer.refused(invalid(problem).error)
+      return
+    }
+    const all = changesOf(state, documents, caller?.principal, author)
     const changes = all.map(({ summary, workload, document, apply }) => {
       const before = answerIn(workload.document, id)
       if (before !== undefined || plan) return before ?? summary
@@ -52,12 +53,14 @@ const handlers: Handlers = {
     )
   },
   GET_SCHEDULER(state, { get_scheduler }, answer) {
-    answer.done({ get_scheduler: { scheduler: state.exclusive.identify(get_scheduler?.asker) } })
+    const scheduler = state.exclusive.identify(get_scheduler?.asker)
+    answer.done({ get_scheduler: { scheduler, framework_ids: state.frameworkIds } })
   },
   ...serviceCalls,
   ...storageCalls,
   ...trafficCalls,
   ...jobCalls,
+  ...queueCalls,
 }
 
 type Respond = (outcome: Result<object, Failure>) => void
@@ -82,22 +85,31 @@ export function serveCalls(state: SchedulerState, defaultUser: string): void {
     const call = checked.value
     if ('page_token' in call) return respond(continueList(lists, call, format, cx))
     const principal = login ?? forPrincipalOf(decoded.value.value)
-    const send = withAuditLog(call, principal, respond, cx)
-    // Admins and nodes could launch anything without the scheduler.
-    if (principal === undefined) return dispatch(state, call, undefined, format, send)
-    rules.read((acls) => {
-      if (!acls.ok) return send(acls)
-      const caller = { principal, acls: acls.value, defaultUser }
-      const refusal = refusalOfCall(state, caller, call)
+    const serve = (caller?: Caller) => {
+      const resolved = resolveNames(call, namespacesFor(state, caller))
+      const send = withAuditLog(resolved.ok ? resolved.value : call, principal, respond, cx)
+      if (!resolved.ok) return send(resolved)
+      const refusal = caller && refusalOfCall(state, caller, resolved.value)
       if (refusal !== undefined) send(err(refusal))
-      else dispatch(state, call, caller, format, send)
+      else dispatch(state, resolved.value, caller, format, send)
+    }
+    // Admins and nodes could launch anything without the scheduler.
+    if (principal === undefined) return serve()
+    rules.read((acls) => {
+      if (acls.ok)
+        serve({ principal, acls: acls.value, defaultUser, defaultRole: state.roles.main })
+      else withAuditLog(call, principal, respond, cx)(acls)
     })
   })
 }
 
 /** Logs each change with its caller and its outcome, as the masters do. */
 function withAuditLog(call: WorkCall, by: string | undefined, send: Respond, cx: Context): Respond {
-  if (call.type.startsWith('GET_') || (call.type === 'APPLY_WORK' && call.apply_work.plan))
+  // A file is sent in many calls, and changes nothing until a run uses it.
+  if (
+    /^(?:GET_|SEND_FILE$)/.test(call.type) ||
+    (call.type === 'APPLY_WORK' && call.apply_work.plan)
+  )
     return send
   return (outcome) => {
     const refused = outcome.ok ? {} : { refused: outcome.error.code }
@@ -105,16 +117,6 @@ function withAuditLog(call: WorkCall, by: string | undefined, send: Respond, cx:
     cx.log('info', 'operator call', { call: call.type, ...(by && { by }), of, ...refused })
     send(outcome)
   }
-}
-
-/** The services and jobs that a change is about. */
-function namesIn(call: WorkCall): string[] {
-  if (call.type === 'APPLY_WORK') {
-    const tables = Object.values(call.apply_work.work).filter((each) => typeof each === 'object')
-    return tables.flatMap((table) => Object.keys(table ?? {}))
-  }
-  const fields = call as unknown as Record<string, { readonly name: string }>
-  return [fields[call.type.toLowerCase()]!.name]
 }
 
 function dispatch(
@@ -126,6 +128,7 @@ function dispatch(
 ): void {
   const { cx, lists } = state
   const { type } = call
+  const common = { repeatable: true, ...namespacesFor(state, caller) }
   const done = (answer: object) => send(ok({ repeatable: true, ...answer }))
   const id = 'request_id' in call ? call.request_id : undefined
   // APPLY_WORK looks up each service and job by itself.
@@ -140,8 +143,7 @@ function dispatch(
   const answer: Answer = {
     done: (body) => done(whole(body)),
     refused: (error) => send({ ok: false, error }),
-    listed: (body) =>
-      answerList(lists, call, { type, repeatable: true, ...body }, format, cx, send),
+    listed: (body) => answerList(lists, call, { type, ...common, ...body }, format, cx, send),
     save(workload, body) {
       const answer = () => whole(body?.())
       if (id !== undefined)

@@ -1,41 +1,93 @@
 /** Calls about jobs. */
 import { failure } from '../../../protocol/errors.ts'
-import type { JobState, RunState } from '../../../protocol/work.ts'
+import type { JobState, workJobCalls } from '../../../protocol/work.ts'
 import { entries } from '../../../src/paging/index.ts'
 import { existingJob, maySee } from '../api/access.ts'
 import type { Answer, Handlers } from '../api/handlers.ts'
-import { explainPlacementFailure } from '../placement/failures.ts'
 import { removeWorkload, type SchedulerState } from '../state.ts'
-import { countRuns, endRun, isActive, lastSuccessMs, type Run, requestRun } from './reconciler.ts'
-import { JobWorkload, jobOf, nextDueTimes } from './workload.ts'
-
-type Types = 'GET_JOBS' | 'GET_JOB' | 'START_JOB' | 'PAUSE_JOB' | 'STOP_RUN' | 'REMOVE_JOB'
+import { documentOfRun } from './changes.ts'
+import { fileCalls, linesOf, problemOfFiles } from './files.ts'
+import { missingParents, roundToRepair } from './graph.ts'
+import { isActive, type Job, type Run } from './job.ts'
+import { giveTurns } from './reconciler.ts'
+import { countRuns, endRun, lastSuccessMs, problemOfQueue, requestRun, retryRun } from './runs.ts'
+import { RunDescriber, tasksOf } from './status.ts'
+import { JobWorkload, jobOf, lookUpIn, nextDueTimes } from './workload.ts'
 
 const NEXT_SHOWN = 5
 
-export const jobCalls: Handlers<Types> = {
+export const jobCalls: Handlers<(typeof workJobCalls)[number]['name']> = {
+  ...fileCalls,
+
   GET_JOBS(state, _call, answer, caller) {
     const all = [...state.workloads.values()]
       .filter((workload) => workload instanceof JobWorkload)
       .filter((workload) => maySee(caller, existingJob(workload.document)))
       .sort((a, b) => (a.record < b.record ? -1 : 1))
-    answer.listed({ get_jobs: { jobs: entries(all, (workload) => jobState(state, workload)) } })
+    const describe = (workload: JobWorkload) => jobState(state, workload, new RunDescriber(state))
+    answer.listed({ get_jobs: { jobs: entries(all, describe) } })
   },
 
   GET_JOB(state, { get_job: { name } }, answer) {
     withJob(state, name, answer, (workload) => {
       const { document, runs, paused } = workload.document
       const next = paused ? [] : nextDueTimes(workload.schedule, state.cx.now(), NEXT_SHOWN)
-      const summary = runs.map((run) => runState(state, name, run)).reverse()
-      answer.done({ get_job: { job: jobState(state, workload), document, next, runs: summary } })
+      const describer = new RunDescriber(state)
+      const summary = runs.toReversed().map((run) => describer.describe(workload.document, run))
+      const job = jobState(state, workload, describer)
+      answer.done({ get_job: { job, document, next, runs: summary } })
     })
   },
 
-  START_JOB(state, { start_job: { name, env = {} } }, answer) {
+  GET_RUN(state, { get_run }, answer) {
+    withRun(state, get_run, answer, (workload, run) => {
+      workload.watch(run, state.cx.now())
+      answer.done({ get_run: briefly(state, workload.document, run) })
+    })
+  },
+
+  GET_RUN_TASKS(state, { get_run_tasks: wanted }, answer) {
+    withRun(state, wanted, answer, (_, run) => {
+      const { index } = wanted
+      const all =
+        index === undefined ? tasksOf(run, run.elements.count) : tasksOf(run, index + 1, index)
+      const found = [...all].filter((task) => task.state === (wanted.state ?? task.state))
+      const lines = linesOf(state, run.document)
+      const tasks = entries(found, (task) => ({ ...task, item: lines?.[task.index] }))
+      answer.listed({ get_run_tasks: { tasks } })
+    })
+  },
+
+  START_JOB(state, { start_job: { name, env = {}, document: given } }, answer) {
     withJob(state, name, answer, (workload) => {
+      const job = workload.document
+      const invalid = (problem: string) => answer.refused(failure('INVALID_MESSAGE', { problem }))
+      const read = documentOfRun(job, given)
+      if (!read.ok) return invalid(read.error)
+      const document = read.value
+      const problem = problemOfFiles(state, document)
+      if (problem !== undefined) return invalid(`job.${name} ${problem}`)
+      if (refusedAsFull(job, answer)) return
       const nowMs = state.cx.now()
-      const run = requestRun(workload.document, nowMs, 'by hand', env, nowMs)
-      answer.save(workload, () => ({ start_job: { run: runState(state, name, run) } }))
+      const round = roundToRepair(job)
+      const request = { cause: 'by hand', by_hand: true, env, document, ...(round && { round }) }
+      const run = requestRun(job, request, nowMs)
+      giveTurns(job, nowMs)
+      answer.save(workload, () => ({ start_job: briefly(state, job, run) }))
+    })
+  },
+
+  RETRY_RUN(state, { retry_run }, answer) {
+    withRun(state, retry_run, answer, (workload, run) => {
+      const job = workload.document
+      if (run.state === 'finished' || (isActive(run) && run.elements.failed === 0)) {
+        const problem = `Run ${run.number} of ${job.name} is ${run.state}, and has no failed tasks.`
+        return answer.refused(failure('CONFLICT', { problem }))
+      }
+      if (!isActive(run) && refusedAsFull(job, answer)) return
+      retryRun(run)
+      giveTurns(job, state.cx.now())
+      answer.save(workload, () => ({ retry_run: briefly(state, job, run) }))
     })
   },
 
@@ -76,15 +128,45 @@ function withJob(
   else answer.refused(failure('NOT_FOUND', { kind: 'job', id: name }))
 }
 
-function jobState(state: SchedulerState, workload: JobWorkload): JobState {
-  const { name, owner, document, paused, runs } = workload.document
+function withRun(
+  state: SchedulerState,
+  { name, run: number }: { readonly name: string; readonly run: number },
+  answer: Answer,
+  then: (workload: JobWorkload, run: Run) => void,
+): void {
+  withJob(state, name, answer, (workload) => {
+    const run = workload.document.runs.find((each) => each.number === number)
+    if (run !== undefined) then(workload, run)
+    else answer.refused(failure('NOT_FOUND', { kind: 'run', id: `${name} ${number}` }))
+  })
+}
+
+function refusedAsFull(job: Job, answer: Answer): boolean {
+  const problem = problemOfQueue(job)
+  if (problem !== undefined)
+    answer.refused(
+      failure('CONFLICT', { problem: `The queue of ${job.name} is full: ${problem}.` }),
+    )
+  return problem !== undefined
+}
+
+/** With only its first tasks, because answers to changes are stored. */
+function briefly(state: SchedulerState, job: Job, run: Run) {
+  return { run: new RunDescriber(state, 0).describe(job, run) }
+}
+
+function jobState(state: SchedulerState, workload: JobWorkload, describer: RunDescriber): JobState {
+  const job = workload.document
+  const { name, owner, document, paused, runs } = job
   const { description, schedule, after, zone } = document
   const trigger = schedule === undefined ? after.map(({ job }) => job).join(', ') : schedule
   const place = schedule === undefined ? 'after ' : ''
   const where = schedule === undefined || zone === 'UTC' ? '' : ` ${zone}`
   const [next] = paused ? [] : nextDueTimes(workload.schedule, state.cx.now(), 1)
   const last = runs.at(-1)
-  const succeededMs = lastSuccessMs(workload.document, runs)
+  const succeededMs = lastSuccessMs(job, runs)
+  const { running, waiting, ...ended } = countRuns(job, runs)
+  const parents = missingParents(job, lookUpIn(state))
   return {
     name,
     ...(owner !== undefined && { owner }),
@@ -92,34 +174,11 @@ function jobState(state: SchedulerState, workload: JobWorkload): JobState {
     ...(trigger !== '' && { trigger: `${place}${trigger}${where}` }),
     paused,
     ...(next !== undefined && { next }),
-    ...(last && { last: runState(state, name, last) }),
-    ended: countRuns(
-      workload.document,
-      runs.filter((run) => !isActive(run)),
-    ),
+    ...(last && { last: describer.describe(job, last) }),
+    ...(running !== undefined && { running }),
+    ...(waiting !== undefined && { waiting }),
+    ...(parents.length > 0 && { waits_for: parents }),
+    ended,
     ...(succeededMs !== undefined && { succeeded: succeededMs / 1000 }),
-  }
-}
-
-function runState(state: SchedulerState, job: string, run: Run): RunState {
-  const { number, due_ms, cause, begun_ms, ended_ms, failures, tasks, members } = run
-  const present = members.map(({ index, task_id, host }) => ({ index, task_id, host }))
-  const isLive = (index: number) => present.some((task) => task.index === index)
-  const all = [...tasks.filter(({ index }) => !isLive(index)), ...present]
-  const isWaiting = isActive(run) && members.length === 0
-  const reason =
-    (isWaiting ? explainPlacementFailure(state, `${job}-${number}`) : undefined) ?? run.reason
-  return {
-    number,
-    due: due_ms / 1000,
-    cause,
-    state: run.state,
-    ...(begun_ms !== undefined && { begun: begun_ms / 1000 }),
-    ...(ended_ms !== undefined && { ended: ended_ms / 1000 }),
-    ...(reason !== undefined && { reason }),
-    failures,
-    tasks: all
-      .sort((a, b) => a.index - b.index)
-      .map(({ index, task_id, host }) => ({ index, task_id, hostname: host })),
   }
 }

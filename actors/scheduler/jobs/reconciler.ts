@@ -2,117 +2,108 @@
  * Decides what to do for one job, from its schedule, its runs and the time. A run is recorded with
  * its due time before its first task is launched, so a new leader never starts it a second time.
  *
- * settle   starts runs that are due, and ends those that are overdue
+ * settle   starts runs that are due, gives waiting ones their turn, and ends those that are overdue
  * decide   returns the tasks to launch and to kill, and when to decide again
  */
 
 import type { Schedule } from '../../../src/workloads/schedule.ts'
-import type { JobDocument } from '../../../src/workloads/spec.ts'
+import { START_WITHIN_DEFAULT } from '../../../src/workloads/spec.ts'
 import type { PendingTask } from '../placement/groups.ts'
 import type { TaskRecord } from '../task-records.ts'
-import type { HasIdempotencyRecords } from '../workload.ts'
-
-export interface Run {
-  /** From 1. */
-  readonly number: number
-  /** The due time, or the time of the request. */
-  readonly due_ms: number
-  readonly cause: string
-  /** Additional variables for its tasks. */
-  readonly env: Readonly<Record<string, string>>
-  state: 'waiting' | 'running' | 'finished' | 'failed' | 'missed' | 'skipped' | 'stopped'
-  begun_ms?: number
-  ended_ms?: number
-  reason?: string
-  /** Number of failed tasks, including repeated ones. */
-  failures: number
-  /** No attempt starts before this time. */
-  retry_ms: number
-  /** Indices of successful tasks. */
-  done: number[]
-  members: TaskRecord[]
-  /** The other tasks of a gang are ending. Then all start again. */
-  clearing?: boolean
-  /** The last task of each index, to find its output. */
-  tasks: Array<{ readonly index: number; readonly task_id: string; readonly host: string }>
-}
-
-export interface Job extends HasIdempotencyRecords {
-  readonly name: string
-  readonly created_ms: number
-  /** The login that created it. Absent: an admin, a cluster without logins, or release 0.2.0. */
-  readonly owner?: string
-  document: JobDocument
-  /** Where a schedule begins that does not say so itself. */
-  anchor_ms: number
-  paused: boolean
-  /** Due times up to here have been handled. */
-  seen_ms: number
-  /** By job in `after`: the last run that this one has followed. */
-  followed: Record<string, number>
-  /** Of the last run. */
-  number: number
-  /** Oldest first. */
-  runs: Run[]
-  /** Number of runs that are no longer listed, by their last state. */
-  forgotten?: Partial<Record<Run['state'], number>>
-  /** The end of the last successful one of them. */
-  succeeded_ms?: number
-}
+import { followParents, type JobLookup } from './graph.ts'
+import { isActive, type Job, type Run } from './job.ts'
+import { addRun, concurrencyOf, endRun, pruneRuns, requestRun } from './runs.ts'
 
 /** After a long outage, missed due times are counted only up to here. */
 const COUNTED_MAX = 1000
-const RETRY_MS = 10_000
-const RETRY_MS_MAX = 600_000
-
-export function isActive({ state }: Run): boolean {
-  return state === 'waiting' || state === 'running'
-}
+/** Maximum number of a job's tasks that are offered for placement at once, except for gangs. */
+const PENDING_MAX = 1000
+/** How often to check whether a run that others wait for fits anywhere. */
+const FIT_CHECK_MS = 3000
+/** Runs that fit nowhere take turns at this interval. */
+const PASS_AGAIN_MS = 60_000
 
 export interface JobEvaluationContext {
   readonly nowMs: number
   readonly schedule: Schedule | undefined
   /** Looks up another job. */
-  readonly job: (name: string) => Job | undefined
+  readonly job: JobLookup
+  /** Whether no agent could run its tasks, however idle. */
+  readonly fitsNowhere?: (run: Run) => boolean
+  /** Whether somebody has yet to learn its result. */
+  readonly isNeeded?: (run: Run) => boolean
 }
 
 /** Starts and ends runs. Returns whether the job changed. */
 export function settle(job: Job, context: JobEvaluationContext): boolean {
-  const { nowMs } = context
+  const { nowMs, isNeeded = () => false } = context
   const before = job.number
-  // First, since a run that can no longer start must not keep the next one from waiting.
-  const isContinued = continueRuns(job, nowMs)
-  beginDue(job, context)
-  beginFollowing(job, context)
-  pruneRuns(job)
-  return isContinued || job.number > before
+  const changes = [
+    // First, since a run that can no longer start must not keep the next one from waiting.
+    continueRuns(job, nowMs),
+    beginDue(job, context),
+    followParents(job, context.job, nowMs),
+    passUnplaceable(job, context),
+    giveTurns(job, nowMs),
+    pruneRuns(job, isNeeded),
+  ]
+  return changes.includes(true) || job.number > before
 }
 
 /** Advances the active runs, and ends those that are overdue. Returns whether one changed. */
 function continueRuns(job: Job, nowMs: number): boolean {
   let isChanged = false
   for (const run of job.runs.filter(isActive)) {
-    if (run.state === 'waiting' && run.members.length > 0) {
+    if (run.state === 'waiting' && run.members.some(({ ending }) => ending !== true)) {
       run.state = 'running'
       run.begun_ms ??= nowMs
       isChanged = true
     }
     if (run.clearing && run.members.length === 0) {
       delete run.clearing
-      run.done = []
+      run.elements.reset(({ state }) => state !== 'waiting')
       isChanged = true
     }
-    const reason = overdue(job, run, nowMs)
-    if (reason === undefined) continue
-    endRun(run, run.state === 'waiting' ? 'missed' : 'failed', reason, nowMs)
+    if (run.restored && !canContinue(run, nowMs)) {
+      const reason = 'restored from a backup: it may have run, and its result is unknown'
+      endRun(run, 'stopped', reason, nowMs)
+      isChanged = true
+      continue
+    }
+    if (nowMs < limitMs(run)) continue
+    const { start_within, time_limit } = run.document
+    const since = run.by_hand ? 'its turn came' : 'its due time'
+    if (run.state === 'waiting')
+      endRun(run, 'missed', `it had not started ${start_within} s after ${since}`, nowMs)
+    else endRun(run, 'failed', `it ran for more than ${time_limit} s`, nowMs)
     isChanged = true
   }
   return isChanged
 }
 
-function beginDue(job: Job, { nowMs, schedule }: JobEvaluationContext): void {
+/** Whether a restored run has tasks, or will retry one that is known to have failed. */
+function canContinue({ members, elements }: Run, nowMs: number): boolean {
+  if (members.length > 0) return true
+  const { pending, nextMs } = elements.startable(members, 1, nowMs, true)
+  return pending.length > 0 || nextMs < Number.POSITIVE_INFINITY
+}
+
+/** When the time of a run is up; Infinity if never. */
+export function limitMs({ state, document, by_hand, due_ms, turn_ms, begun_ms = 0 }: Run): number {
+  const { schedule, start_within, time_limit = Number.POSITIVE_INFINITY } = document
+  if (state !== 'waiting') return begun_ms + time_limit * 1000
+  if (!by_hand) return due_ms + start_within * 1000
+  // In a job without a schedule, a chosen limit can only be meant for runs like this one.
+  const isChosen = schedule === undefined && start_within !== START_WITHIN_DEFAULT
+  return isChosen && turn_ms !== undefined
+    ? turn_ms + start_within * 1000
+    : Number.POSITIVE_INFINITY
+}
+
+/** Returns whether it has added a run. */
+function beginDue(job: Job, { nowMs, schedule }: JobEvaluationContext): boolean {
   const dueMs = schedule?.last(nowMs)
-  if (schedule === undefined || dueMs === undefined || dueMs <= job.seen_ms) return
+  if (schedule === undefined || dueMs === undefined || dueMs <= job.seen_ms) return false
   let passed = 0
   for (
     let at = schedule.next(job.seen_ms);
@@ -123,7 +114,7 @@ function beginDue(job: Job, { nowMs, schedule }: JobEvaluationContext): void {
   }
   const missedMs = passed > 0 ? schedule.next(job.seen_ms) : undefined
   job.seen_ms = dueMs
-  if (job.paused) return
+  if (job.paused) return false
   if (missedMs !== undefined) {
     const many =
       passed === COUNTED_MAX
@@ -131,129 +122,56 @@ function beginDue(job: Job, { nowMs, schedule }: JobEvaluationContext): void {
         : passed === 1
           ? 'one run'
           : `${passed} runs`
-    const run = addRun(job, missedMs, 'schedule', {}, nowMs)
+    const run = addRun(job, { cause: 'schedule', due_ms: missedMs }, nowMs)
     endRun(run, 'missed', `${many} had no scheduler`, nowMs)
   }
-  requestRun(job, dueMs, 'schedule', {}, nowMs)
+  requestRun(job, { cause: 'schedule', due_ms: dueMs }, nowMs)
+  return true
 }
 
-/** Starts a run when every job in `after` has a new result. */
-function beginFollowing(job: Job, { nowMs, job: other }: JobEvaluationContext): void {
-  const { after } = job.document
-  if (after.length === 0) return
-  const found = after.map(({ job: name, on }) => {
-    const runs = other(name)?.runs ?? []
-    return runs.findLast(
-      ({ state, number }) =>
-        number > (job.followed[name] ?? 0) &&
-        ((state === 'finished' && on !== 'failure') || (state === 'failed' && on !== 'success')),
-    )
-  })
-  if (found.includes(undefined)) return
-  const causes = after.map(({ job: name }, index) => {
-    const { number } = found[index] as Run
-    job.followed[name] = number
-    return `${name} ${number}`
-  })
-  if (!job.paused) requestRun(job, nowMs, `after ${causes.join(', ')}`, {}, nowMs)
+/** Whether it waits for other runs of its job. */
+export function isQueued(run: Run): boolean {
+  return isActive(run) && run.turn_ms === undefined
 }
 
-/** Adds a run. Whether it may start beside others depends on `overlap`. */
-export function requestRun(
-  job: Job,
-  dueMs: number,
-  cause: string,
-  env: Readonly<Record<string, string>>,
-  nowMs: number,
-): Run {
-  const { overlap } = job.document
-  const others = job.runs.filter(isActive)
-  const run = addRun(job, dueMs, cause, env, nowMs)
-  const [first] = others
-  if (first === undefined || overlap === 'allow') return run
-  if (overlap === 'skip') endRun(run, 'skipped', `run ${first.number} had not ended`, nowMs)
-  else if (overlap === 'replace') {
-    for (const other of others) endRun(other, 'stopped', `replaced by run ${run.number}`, nowMs)
-  } else {
-    const waiting = others.find(({ state }) => state === 'waiting')
-    if (waiting !== undefined)
-      endRun(run, 'skipped', `run ${waiting.number} is already waiting`, nowMs)
-  }
-  return run
+/** The runs that count against `concurrency`. A stopped one does until its tasks are gone. */
+export function runsWithTurn({ runs }: Job): Run[] {
+  return runs.filter((run) => run.members.length > 0 || (isActive(run) && !isQueued(run)))
 }
 
-function addRun(
-  job: Job,
-  due_ms: number,
-  cause: string,
-  env: Readonly<Record<string, string>>,
-  retry_ms: number,
-): Run {
-  const run: Run = {
-    number: ++job.number,
-    due_ms,
-    cause,
-    env,
-    state: 'waiting',
-    failures: 0,
-    retry_ms,
-    done: [],
-    members: [],
-    tasks: [],
-  }
-  job.runs.push(run)
-  return run
+/** Lets queued runs start while there is room. Returns whether any may. */
+export function giveTurns(job: Job, nowMs: number): boolean {
+  const queued = job.runs.filter(isQueued)
+  if (queued.length === 0) return false
+  queued.sort((a, b) => (a.passed_ms ?? 0) - (b.passed_ms ?? 0))
+  const free = Math.max(0, concurrencyOf(job.document) - runsWithTurn(job).length)
+  const next = [
+    ...queued.filter(({ members }) => members.length > 0),
+    ...queued.filter(({ members }) => members.length === 0).slice(0, free),
+  ]
+  for (const run of next) run.turn_ms = nowMs
+  return next.length > 0
 }
 
-export function endRun(
-  run: Run,
-  state: Run['state'],
-  reason: string | undefined,
-  nowMs: number,
-): void {
-  run.state = state
-  run.ended_ms = nowMs
-  if (reason !== undefined) run.reason = reason
+/** A request for too much would block its correction for ever, so it goes to the end of the queue. */
+function passUnplaceable(job: Job, { nowMs, fitsNowhere }: JobEvaluationContext): boolean {
+  const stuck = blockers(job, nowMs).find((run) => fitsNowhere?.(run))
+  if (stuck === undefined) return false
+  delete stuck.turn_ms
+  for (const run of job.runs.filter(isQueued))
+    if (run.document === stuck.document) run.passed_ms = nowMs
+  return true
 }
 
-/** Why the time of a run is up; undefined if it is not. */
-function overdue({ document }: Job, run: Run, nowMs: number): string | undefined {
-  const endMs = limitMs(document, run)
-  if (endMs === undefined || nowMs < endMs) return undefined
-  return run.state === 'waiting'
-    ? `it had not started ${document.start_within} s after its due time`
-    : `it ran for more than ${document.time_limit} s`
-}
-
-function limitMs({ start_within, time_limit }: JobDocument, run: Run): number | undefined {
-  if (run.state === 'waiting') return run.due_ms + start_within * 1000
-  return time_limit === undefined ? undefined : (run.begun_ms ?? 0) + time_limit * 1000
-}
-
-/** Drops old runs, except for those whose tasks are still ending. */
-function pruneRuns(job: Job): void {
-  const ended = job.runs.filter((run) => !isActive(run) && run.members.length === 0)
-  const old = new Set(ended.slice(0, Math.max(0, ended.length - job.document.keep)))
-  if (old.size === 0) return
-  job.forgotten = countRuns(job, old)
-  const succeededMs = lastSuccessMs(job, old)
-  if (succeededMs !== undefined) job.succeeded_ms = succeededMs
-  job.runs = job.runs.filter((run) => !old.has(run))
-}
-
-/** Number of runs by state since the job exists: the forgotten ones and these. */
-export function countRuns({ forgotten = {} }: Job, runs: Iterable<Run>) {
-  const counts = { ...forgotten }
-  for (const { state } of runs) counts[state] = (counts[state] ?? 0) + 1
-  return counts
-}
-
-/** When the last successful run ended, of the forgotten ones and these. */
-export function lastSuccessMs({ succeeded_ms }: Job, runs: Iterable<Run>): number | undefined {
-  const ends = [...runs].flatMap(({ state, ended_ms = 0 }) =>
-    state === 'finished' ? ended_ms : [],
+/** Runs that have their turn but have not started, while runs with another document wait. */
+function blockers({ runs }: Job, nowMs: number): Run[] {
+  const behind = runs.filter((run) => isQueued(run) && nowMs - (run.passed_ms ?? 0) > PASS_AGAIN_MS)
+  return runs.filter(
+    (run) =>
+      run.state === 'waiting' &&
+      !isQueued(run) &&
+      behind.some(({ document }) => document !== run.document),
   )
-  return ends.length === 0 ? succeeded_ms : Math.max(succeeded_ms ?? 0, ...ends)
 }
 
 export interface JobDecision {
@@ -265,68 +183,31 @@ export interface JobDecision {
 export function decide(job: Job, { nowMs, schedule }: JobEvaluationContext): JobDecision {
   const pending = new Map<Run, readonly PendingTask[]>()
   const kills: TaskRecord[] = []
-  const { document } = job
-  let nextEvaluationMs = schedule?.next(Math.max(nowMs, job.seen_ms)) ?? Number.POSITIVE_INFINITY
-  // The next run waits until the tasks of replaced and stopped ones are gone.
-  let isFree = true
+  const times = [schedule?.next(Math.max(nowMs, job.seen_ms)) ?? Number.POSITIVE_INFINITY]
+  if (blockers(job, nowMs + PASS_AGAIN_MS).length > 0) times.push(nowMs + FIT_CHECK_MS)
+  const share = Math.ceil(PENDING_MAX / runsWithTurn(job).length)
   for (const run of job.runs) {
-    const alive = run.members.filter(({ ending }) => ending !== true)
-    if (!isActive(run)) {
-      kills.push(...alive)
-      isFree &&= run.members.length === 0
+    const { members, elements, failures, resume_ms = 0 } = run
+    const { together, count, parallelism = count } = run.document
+    if (!isActive(run) || run.clearing)
+      kills.push(...members.filter(({ ending }) => ending !== true))
+    if (!isActive(run)) continue
+    times.push(limitMs(run))
+    if (isQueued(run) || run.clearing) continue
+    if (resume_ms > nowMs) {
+      times.push(resume_ms)
       continue
     }
-    nextEvaluationMs = Math.min(nextEvaluationMs, limitMs(document, run) ?? nextEvaluationMs)
-    if (run.clearing) kills.push(...alive)
-    else if (run.retry_ms > nowMs) nextEvaluationMs = Math.min(nextEvaluationMs, run.retry_ms)
-    else if (isFree || document.overlap === 'allow') pending.set(run, missing(document, run))
-    isFree = false
+    const limit = together ? count : Math.min(share, parallelism - members.length)
+    const startable = elements.startable(members, limit, nowMs, run.restored)
+    times.push(startable.nextMs)
+    const asGang = ({ index }: PendingTask) => ({ index, version: failures + 1 })
+    pending.set(
+      run,
+      together
+        ? startable.pending.map(asGang).sort((a, b) => a.index - b.index)
+        : startable.pending,
+    )
   }
-  return { pending, kills, nextEvaluationMs }
-}
-
-function missing({ count }: JobDocument, { members, done, failures }: Run): PendingTask[] {
-  const there = new Set([...done, ...members.map(({ index }) => index)])
-  return Array.from({ length: count }, (_, index) => index)
-    .filter((index) => !there.has(index))
-    .map((index) => ({ index, version: failures + 1 }))
-}
-
-/** What the end of a task means for its run. `lost`: nobody knows whether it did its work. */
-export type Outcome = 'finished' | 'never ran' | 'moved' | 'failed' | 'lost'
-
-export function taskEnded(
-  { document }: Job,
-  run: Run,
-  task: TaskRecord,
-  outcome: Outcome,
-  reason: string,
-  nowMs: number,
-): void {
-  run.members.splice(run.members.indexOf(task), 1)
-  const { index, task_id, host } = task
-  if (outcome !== 'never ran') {
-    run.tasks = [...run.tasks.filter((task) => task.index !== index), { index, task_id, host }]
-  }
-  if (!isActive(run)) return
-  if (outcome === 'finished') {
-    run.done.push(index)
-    if (run.done.length >= document.count) endRun(run, 'finished', undefined, nowMs)
-    return
-  }
-  if (outcome === 'never ran' || outcome === 'moved') {
-    if (document.together) run.clearing = true
-    return
-  }
-  // It was killed because another task of its gang had failed.
-  if (task.ending === true) return
-  run.failures++
-  run.reason = document.count > 1 ? `task ${index}: ${reason}` : reason
-  if (outcome === 'lost') run.reason += '; not retried, because it may have succeeded'
-  if (outcome === 'lost' || run.failures > document.retries) {
-    endRun(run, 'failed', undefined, nowMs)
-    return
-  }
-  run.retry_ms = nowMs + Math.min(RETRY_MS * 2 ** (run.failures - 1), RETRY_MS_MAX)
-  if (document.together) run.clearing = true
+  return { pending, kills, nextEvaluationMs: Math.min(...times) }
 }

@@ -1,16 +1,28 @@
-/** Wraps a job (reconciler.ts) as a workload, and applies documents to it. */
-import { type TaskStatus, unknownExitMessage } from '../../../protocol/v1/status.ts'
+/** Wraps a job (reconciler.ts) as a workload. */
+import {
+  exitStatusLabel,
+  type TaskStatus,
+  unknownExitMessage,
+} from '../../../protocol/v1/status.ts'
 import { readSchedule, type Schedule } from '../../../src/workloads/schedule.ts'
 import type { JobDocument, Template } from '../../../src/workloads/spec.ts'
 import type { PendingTask, TaskGroup } from '../placement/groups.ts'
 import { priorityOf } from '../placement/victims.ts'
-import { differences } from '../services/workload.ts'
 import type { SchedulerState } from '../state.ts'
 import type { TaskRecord } from '../task-records.ts'
-import type { EvaluationContext, Plan, Workload } from '../workload.ts'
-import { decide, type Job, type Outcome, type Run, settle, taskEnded } from './reconciler.ts'
+import type { EvaluationContext, HeldWork, Plan, Workload } from '../workload.ts'
+import { linesOf } from './files.ts'
+import { type JobLookup, unseenResults } from './graph.ts'
+import { isActive, type Job, type Run } from './job.ts'
+import { decide, type JobEvaluationContext, limitMs, settle } from './reconciler.ts'
+import { markRestored, type RestoreTimes } from './restore.ts'
+import { type TaskEnd, taskEnded } from './runs.ts'
+import { groupName, heldWork, progressOf } from './status.ts'
 
 export const jobPrefix = 'job/'
+
+/** How long a run stays listed after somebody has asked for it. */
+const WATCHED_MS = 60_000
 
 export class JobWorkload implements Workload {
   readonly record: string
@@ -18,6 +30,9 @@ export class JobWorkload implements Workload {
   readonly #state: SchedulerState
   /** Parsed once for each document. */
   #schedule: { readonly of: JobDocument; readonly schedule: Schedule | undefined } | undefined
+  readonly #watchedMs = new WeakMap<Run, number>()
+  /** The run of each live task, found once. */
+  readonly #runs = new WeakMap<TaskRecord, Run>()
 
   constructor(job: Job, state: SchedulerState) {
     this.record = jobPrefix + job.name
@@ -34,7 +49,10 @@ export class JobWorkload implements Workload {
   }
 
   settle(nowMs: number): boolean {
-    return settle(this.document, this.#context(nowMs))
+    const active = this.document.runs.filter(isActive)
+    const isChanged = settle(this.document, this.#context(nowMs))
+    if (!active.every(isActive)) this.wakeChildren()
+    return isChanged
   }
 
   decide({ nowMs }: EvaluationContext): Plan {
@@ -46,18 +64,48 @@ export class JobWorkload implements Workload {
     }
   }
 
-  #context(nowMs: number) {
-    const { schedule } = this
-    const job = (name: string) => jobOf(this.#state, name)?.document
-    return { nowMs, schedule, job }
+  #context(nowMs: number): JobEvaluationContext {
+    const job = this.document
+    let unseen: ReadonlySet<Run> | undefined
+    return {
+      nowMs,
+      schedule: this.schedule,
+      job: lookUpIn(this.#state),
+      fitsNowhere: (run) => this.#state.feasibility.reasons.has(groupName(job, run)),
+      isNeeded: (run) => {
+        unseen ??= new Set(this.#children().flatMap((each) => unseenResults(each.document, job)))
+        return unseen.has(run) || nowMs < (this.#watchedMs.get(run) ?? 0) + WATCHED_MS
+      },
+    }
+  }
+
+  /** The records are from a backup. The lost scheduler may have gone on with them. */
+  restored(times: RestoreTimes): void {
+    markRestored(this.document, times, this.schedule, lookUpIn(this.#state))
+  }
+
+  /** Keeps a run listed for somebody who waits for its end. */
+  watch(run: Run, nowMs: number): void {
+    this.#watchedMs.set(run, nowMs)
   }
 
   get rank(): number {
     return priorityOf(this.document.document)
   }
 
-  templateOf(): Template {
-    return { ...this.document.document, storage: undefined }
+  templateOf(task: TaskRecord): Template {
+    return { ...(this.#runOf(task) ?? this.document).document, storage: undefined }
+  }
+
+  deadlineMs(task: TaskRecord): number | undefined {
+    const run = this.#runOf(task)
+    const seconds = run?.document.time_limit
+    if (run === undefined || seconds === undefined) return undefined
+    return run.begun_ms === undefined ? task.launched_ms + seconds * 1000 : limitMs(run)
+  }
+
+  held(nowMs: number): readonly HeldWork[] {
+    return heldWork(this.document, lookUpIn(this.#state), nowMs)
   }
 
   *members(): Iterable<TaskRecord> {
@@ -65,31 +113,52 @@ export class JobWorkload implements Workload {
   }
 
   ended(task: TaskRecord, status: TaskStatus, nowMs: number): void {
-    const { name, runs } = this.document
-    const run = runs.find(({ members }) => members.includes(task))
-    if (run === undefined) return
-    const reason = status.message ?? status.state
-    taskEnded(this.document, run, task, outcomeOf(task, status), reason, nowMs)
-    // Jobs that run after this one may start now.
-    for (const workload of this.#state.workloads.values()) {
-      const follows =
-        workload instanceof JobWorkload &&
-        workload.document.document.after.some(({ job }) => job === name)
-      if (follows) this.#state.dirty.add(workload.record)
-    }
+    const run = this.#runOf(task)
+    if (run === undefined || !run.members.includes(task)) return
+    const wasActive = isActive(run)
+    taskEnded(run, task, endOf(task, status), nowMs)
+    if (wasActive && !isActive(run)) this.wakeChildren()
+  }
+
+  /** Marks the jobs that run after this one for evaluation. */
+  wakeChildren(): void {
+    for (const { record } of this.#children()) this.#state.dirty.add(record)
+  }
+
+  #children(): JobWorkload[] {
+    return [...this.#state.workloads.values()]
+      .filter((workload) => workload instanceof JobWorkload)
+      .filter(({ document }) =>
+        document.document.after.some(({ job }) => job === this.document.name),
+      )
+  }
+
+  #runOf(task: TaskRecord): Run | undefined {
+    const run =
+      this.#runs.get(task) ?? this.document.runs.find(({ members }) => members.includes(task))
+    if (run !== undefined) this.#runs.set(task, run)
+    return run
   }
 
   #group(run: Run, pending: readonly PendingTask[]): TaskGroup {
-    const { name, document } = this.document
+    const { name, owner } = this.document
+    const { document } = run
+    const template = { ...document, storage: undefined, env: { ...document.env, ...run.env } }
+    const lines = linesOf(this.#state, document)
     return {
       record: this.record,
-      name: `${name}-${run.number}`,
+      name: groupName(this.document, run),
+      run: run.number,
+      owner,
       pending,
+      waiting: progressOf(run).waiting,
       members: run.members,
       place: document.place,
       killGrace: document.kill_grace,
       together: document.together,
-      template: () => ({ ...document, storage: undefined, env: { ...document.env, ...run.env } }),
+      submittedMs: run.due_ms,
+      timeLimit: document.time_limit,
+      template: () => template,
       variables: ({ index, version }) => ({
         MESETA_JOB: name,
         MESETA_RUN: String(run.number),
@@ -98,12 +167,22 @@ export class JobWorkload implements Workload {
         MESETA_COUNT: String(document.count),
         MESETA_DUE: new Date(run.due_ms).toISOString(),
         MESETA_CAUSE: run.cause,
+        ...(lines !== undefined && { MESETA_ITEM: lines[index] ?? '' }),
       }),
     }
   }
 }
 
-function outcomeOf(task: TaskRecord, { state, reason, message }: TaskStatus): Outcome {
+function endOf(task: TaskRecord, status: TaskStatus): TaskEnd {
+  const code = status.labels?.labels?.find(({ key }) => key === exitStatusLabel)?.value ?? ''
+  return {
+    outcome: outcomeOf(task, status),
+    reason: status.message ?? status.state,
+    exitCode: /^\d{1,3}$/.test(code) ? Number(code) : undefined,
+  }
+}
+
+function outcomeOf(task: TaskRecord, { state, reason, message }: TaskStatus): TaskEnd['outcome'] {
   if (state === 'TASK_FINISHED') return 'finished'
   const isUnknown = state === 'TASK_GONE' && reason === 'REASON_RECONCILIATION'
   // Agents forget a task only after they have reported its end. One that was never heard of has not
@@ -118,6 +197,10 @@ function outcomeOf(task: TaskRecord, { state, reason, message }: TaskStatus): Ou
 export function jobOf(state: SchedulerState, name: string): JobWorkload | undefined {
   const workload = state.workloads.get(jobPrefix + name)
   return workload instanceof JobWorkload ? workload : undefined
+}
+
+export function lookUpIn(state: SchedulerState): JobLookup {
+  return (name) => jobOf(state, name)?.document
 }
 
 export function scheduleOf(
@@ -144,34 +227,4 @@ export function nextDueTimes(
     next.push(at / 1000)
   }
   return next
-}
-
-export interface AppliedJob {
-  readonly job: Job
-  readonly change: 'create' | 'change' | 'none'
-  readonly fields: readonly string[]
-}
-
-/** Applies a document to a job. Its current runs go on as they are. */
-export function applyJob(
-  name: string,
-  document: JobDocument,
-  present: Job | undefined,
-  others: (name: string) => Job | undefined,
-  nowMs: number,
-): AppliedJob {
-  const followed = Object.fromEntries(
-    document.after.map(({ job }) => [job, present?.followed[job] ?? others(job)?.number ?? 0]),
-  )
-  if (present === undefined) {
-    // So that a schedule without a start runs at once.
-    const begin = { created_ms: nowMs, anchor_ms: nowMs, seen_ms: nowMs - 1 }
-    const job: Job = { name, document, ...begin, paused: false, followed, number: 0, runs: [] }
-    return { job, change: 'create', fields: [] }
-  }
-  const fields = differences(present.document, document)
-  if (fields.length === 0) return { job: present, change: 'none', fields }
-  const isMoved = fields.includes('schedule') || fields.includes('zone')
-  const moved = isMoved ? { anchor_ms: nowMs, seen_ms: nowMs - 1 } : {}
-  return { job: { ...present, ...moved, document, followed }, change: 'change', fields }
 }

@@ -3,6 +3,7 @@
 import type { Pattern } from '../../../src/input/regex.ts'
 import { attributePattern } from '../../../src/workloads/attribute-pattern.ts'
 import type { Place } from '../../../src/workloads/spec.ts'
+import type { TaskRecord } from '../task-records.ts'
 
 /** A place for a task. */
 interface Candidate {
@@ -13,6 +14,16 @@ interface Candidate {
 /** Counts the tasks of a service or run by the attributes of their agents. */
 export class SpreadCounts {
   readonly #counts = new Map<string, number>()
+  #ending: SpreadCounts | undefined
+
+  /** A task that is about to end no longer spreads its group, but still counts for `max_per`. */
+  static ofTasks(tasks: readonly TaskRecord[]): SpreadCounts {
+    const counts = new SpreadCounts(tasks.filter(({ ending }) => ending !== true))
+    counts.#ending = new SpreadCounts(
+      tasks.filter(({ ending, state }) => ending && state !== 'unreachable'),
+    )
+    return counts
+  }
 
   constructor(all: Iterable<{ readonly places: Readonly<Record<string, string>> }>) {
     for (const { places } of all) this.add(places)
@@ -27,6 +38,10 @@ export class SpreadCounts {
 
   of(name: string, value: string): number {
     return this.#counts.get(`${name}=${value}`) ?? 0
+  }
+
+  withEnding(name: string, value: string): number {
+    return this.of(name, value) + (this.#ending?.of(name, value) ?? 0)
   }
 }
 
@@ -67,7 +82,7 @@ export class Constraints {
       if (value !== undefined && matches(value)) return `${name} is excluded`
     }
     for (const [name, most] of this.#maxPer)
-      if (counts.of(name, candidate.valueOf(name) ?? '') >= most)
+      if (counts.withEnding(name, candidate.valueOf(name) ?? '') >= most)
         return `already has ${most} of them, limited by ${name}`
     return undefined
   }

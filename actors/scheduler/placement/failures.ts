@@ -1,13 +1,16 @@
 /** Explains to operators why a group of tasks cannot be placed. */
+import { roleOfName } from '../../../protocol/work-names.ts'
+import { rolesOfName } from '../roles.ts'
 import type { SchedulerState } from '../state.ts'
+import type { Hold } from './waiting.ts'
 
 const LISTED_MAX = 5
 
 /** Undefined if no placement has failed. */
-export function explainPlacementFailure(
-  { placementFailures, feasibility }: SchedulerState,
-  group: string,
-): string | undefined {
+export function explainPlacementFailure(state: SchedulerState, group: string): string | undefined {
+  const { placementFailures, feasibility, roles, hold, waits } = state
+  const refusal = roles.refusals.get(rolesOfName(roles, group).main)
+  if (refusal !== undefined) return `the masters refuse its role: ${refusal}`
   const never = feasibility.reasons.get(group)
   if (never !== undefined) {
     // `never` already says which amounts are lacking.
@@ -16,10 +19,30 @@ export function explainPlacementFailure(
       .slice(0, LISTED_MAX)
     return `fits nowhere: ${never}${causes.length > 0 ? ` (${causes.join('; ')})` : ''}`
   }
+  if (hold?.waiter.group.name === group) return holdText(hold)
+  if (hold !== undefined && waits.get(group)?.isBehind) return behindText(hold, group)
   const all = [...(placementFailures.get(group) ?? [])]
     .map(([host, why]) => `${host}: ${why}`)
     .sort()
   if (all.length === 0) return undefined
   const more = all.length - LISTED_MAX
   return `no agent fits now; ${[...all.slice(0, LISTED_MAX), ...(more > 0 ? [`${more} more`] : [])].join('; ')}`
+}
+
+function holdText({ waiter: { group }, forecast }: Hold): string {
+  if (forecast.agents.size === 0) return 'is next, when its role is far enough below its quota'
+  const goal = group.together ? `all ${group.pending.length} tasks fit` : 'a task fits'
+  return `is next, and keeps what comes free until ${goal}`
+}
+
+function behindText({ waiter: { group, workload }, forecast }: Hold, name: string): string {
+  const run = group.run === undefined ? '' : `run ${group.run} of `
+  // The reader may be in another team.
+  const isNamed = roleOfName(group.name) === roleOfName(name)
+  const holder = isNamed ? `${run}${workload.document.name}` : 'work of another role'
+  const way =
+    forecast.startMs === undefined
+      ? ''
+      : '; only a time_limit that ends before its start lets a job pass'
+  return `waits behind ${holder}${way}`
 }

@@ -7,6 +7,7 @@
 import type { Need, Unsatisfiable } from '../../../src/framework/index.ts'
 import { hostPorts } from '../../../src/workloads/network.ts'
 import type { Place } from '../../../src/workloads/spec.ts'
+import { rolesOfName } from '../roles.ts'
 import type { SchedulerState } from '../state.ts'
 import type { TaskGroup } from './groups.ts'
 
@@ -44,6 +45,8 @@ export function onUnsatisfiable(
 
 /** One for each wanted version. Storage is left out, because it ties a task to one agent. */
 function needsOf({ roles, workloads }: SchedulerState, group: TaskGroup): GroupNeed[] {
+  const role = rolesOfName(roles, group.name).main
+  if (!roles.has(role)) return []
   const versions = [...new Set(group.pending.map(({ version }) => version))]
   return versions.flatMap((version) => {
     const { cpus, mem, disk, gpus = 0, ports, storage } = group.template(version)
@@ -51,7 +54,7 @@ function needsOf({ roles, workloads }: SchedulerState, group: TaskGroup): GroupN
     const numbers = Object.values(hostPorts(ports))
     const need: GroupNeed = {
       group: group.name,
-      ...{ cpus, mem, disk, gpus, role: roles.main, on: attributesIn(group.place.on) },
+      ...{ cpus, mem, disk, gpus, role, on: attributesIn(group.place.on) },
       ports: numbers.filter((number) => number === 0).length,
       publish: numbers.filter((number) => number > 0).map((host) => ({ host, container: host })),
       ...(workloads.get(group.record)?.rank === 0 && { revocable: true }),

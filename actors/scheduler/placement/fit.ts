@@ -14,6 +14,7 @@ import {
   canBind,
   type VolumeBinding,
 } from '../services/storage.ts'
+import type { SomeAmounts } from './amounts.ts'
 import type { Constraints, SpreadCounts } from './constraints.ts'
 
 export interface Placement {
@@ -30,8 +31,8 @@ export interface Placement {
 /** What is left of an offer. */
 export class RemainingOffer {
   readonly offer: Offer
-  /** A task was placed on it. */
-  used = false
+  /** Number of tasks that were placed on it. */
+  tasks = 0
   /** Of its agent's fault domain. */
   readonly region: string | undefined
   readonly hasGpus: boolean
@@ -63,8 +64,14 @@ export class RemainingOffer {
   copy(): RemainingOffer {
     const ports = this.#ports.map(({ resource, free }) => ({ resource, free: [...free] }))
     const copy = new RemainingOffer(this.offer, this.#room.copy(), ports)
-    copy.used = this.used
+    copy.tasks = this.tasks
     return copy
+  }
+
+  /** Leaves out what is in use, from an offer that stands for a whole agent. */
+  occupy({ cpus = 0, mem = 0, disk = 0, gpus = 0 }: SomeAmounts, ports: readonly number[]): void {
+    this.#room.take({ cpus, mem, disk, gpus })
+    for (const port of ports) this.#takePort(port, 0)
   }
 
   valueOf(attribute: string): string | undefined {
@@ -105,7 +112,7 @@ export class RemainingOffer {
     owner,
     isSpare,
   }: PlacementRequest): Placement {
-    this.used = true
+    this.tasks++
     const bound =
       template.storage === undefined
         ? undefined
@@ -266,7 +273,7 @@ function bestAmong(
   let least = Number.POSITIVE_INFINITY
   for (const used of [true, false]) {
     for (const candidate of candidates) {
-      if (candidate.used !== used || (withoutGpus && candidate.hasGpus)) continue
+      if (candidate.tasks > 0 !== used || (withoutGpus && candidate.hasGpus)) continue
       const siblings = counts.of(constraints.spread, candidate.valueOf(constraints.spread) ?? '')
       if (siblings >= least || candidate.placementFailure(request) !== undefined) continue
       // Nothing can be better.

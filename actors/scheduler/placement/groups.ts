@@ -9,6 +9,8 @@ export interface TaskGroup {
   readonly record: string
   /** Prefix of its task ids. */
   readonly name: string
+  /** Number of the run. */
+  readonly run?: number
   /** The login that created the service. */
   readonly owner?: string | undefined
   readonly pending: readonly PendingTask[]
@@ -20,6 +22,12 @@ export interface TaskGroup {
   readonly drainDelay?: number
   /** A gang: all wanted tasks are launched at once, or none. */
   readonly together: boolean
+  /** Its place among the waiting work of its role, as a time. Default: when it began to wait. */
+  readonly submittedMs?: number
+  /** Its tasks end at most this long after their launch, s. They may then pass a waiting gang. */
+  readonly timeLimit?: number | undefined
+  /** Number of all its tasks that wait, if `pending` has only the first ones. */
+  readonly waiting?: number
   template(version: number): Template
   /** Whether its image must not come from the agent's store. */
   isFresh?(version: number): boolean

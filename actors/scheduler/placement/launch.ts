@@ -1,195 +1,129 @@
-/**
- * Turns offers into tasks: finds a place for each wanted task, records it, and launches it.
- *
- * A gang needs places for all of its tasks at once, but offers arrive one by one. So the first gang
- * in line keeps useful offers for a while. If they are still not enough, it returns them all and
- * tries again after a random pause. Otherwise two gangs, or a gang and another framework, could
- * block each other for ever.
- */
+/** Turns offers into tasks: finds a place for each wanted task, records it, and launches it. */
 import type { Offer } from '../../../protocol/v1/index.ts'
+import { idPrefixOf } from '../../../protocol/work-names.ts'
+import { resources } from '../../../src/resources/index.ts'
 import { networkOf } from '../../../src/workloads/network.ts'
-import type { VolumeBinding } from '../services/storage.ts'
+import { labelsOf } from '../restore/labels.ts'
 import { maintenanceMs, type SchedulerState, saveWorkload, VACATE_MS } from '../state.ts'
 import type { TaskRecord } from '../task-records.ts'
 import type { Workload } from '../workload.ts'
-import { Constraints, SpreadCounts } from './constraints.ts'
-import { type Placement, place, RemainingOffer } from './fit.ts'
-import type { PendingTask, TaskGroup } from './groups.ts'
+import { Assignment, type Launch } from './assign.ts'
+import { RemainingOffer } from './fit.ts'
+import { FORECAST_MS, reviewHold, wantsHold } from './hold.ts'
 import { taskInfo } from './task-info.ts'
+import type { Waiter } from './waiting.ts'
 
 const REFUSE_SECONDS = 5
-const GATHER_MS = 30_000
-const PAUSE_MS = 2000
-const PAUSE_MS_MAX = 120_000
+/** Long enough for the allocator to offer it to another role. */
+const LEND_SECONDS = 1
+const QUICK_AGENTS_MAX = 100
+/** An older survey is of no use. */
+const OUTDATED_MS = 60_000
 
-interface Launch {
-  readonly group: TaskGroup
-  readonly pendingTask: PendingTask
-  readonly placed: Placement
-  /** For a task of a gang: variables with the addresses of all of its tasks. */
-  readonly peers?: Readonly<Record<string, string>>
-}
+/** Launches what fits, and declines the offers that nobody holds. Returns when to call it again, ms. */
+export function launchAll(
+  state: SchedulerState,
+  waiters: readonly Waiter[],
+  nowMs: number,
+): number {
+  const { cx, driver, offers, surveyor, preemptedAgents } = state
+  const needsSurvey = waiters.some(
+    (each) => each.role !== waiters[0]?.role || wantsHold(each, cx.monotonic()),
+  )
+  if (needsSurvey) surveyor.keepFresh()
+  // Meanwhile small tasks would pass a gang. The answer causes an evaluation.
+  if (needsSurvey && !surveyor.isFresh(OUTDATED_MS)) return Number.POSITIVE_INFINITY
+  for (const [agent, { untilMs }] of preemptedAgents)
+    if (untilMs <= cx.monotonic()) preemptedAgents.delete(agent)
+  reviewHold(state, waiters)
+  reviveAfterEnds(state, waiters)
+  if (offers.size === 0) return state.hold === undefined ? Number.POSITIVE_INFINITY : FORECAST_MS
 
-/**
- * Launches what fits, and declines the remaining offers. Returns how long a gang may keep some of
- * them, ms.
- */
-export function launchAll(state: SchedulerState, nowMs: number): number {
-  const pending = pendingGroups(state)
-  for (const name of state.gangs.keys()) {
-    if (!pending.some((group) => group.name === name)) state.gangs.delete(name)
-  }
-  if (state.offers.size === 0) return Number.POSITIVE_INFINITY
-  const candidates = [...state.offers.values()]
+  const parts = joinOffers(offers.values())
+  const candidates = [...parts.keys()]
     .filter((offer) => maintenanceMs(offer) - nowMs > VACATE_MS)
     .map((offer) => new RemainingOffer(offer))
-  const launches = pending
-    .filter(({ together }) => !together)
-    .flatMap((group) => fit(state, group, candidatesFor(state, group, candidates)))
-  let holdMs = Number.POSITIVE_INFINITY
-  const held = new Set<Offer>()
-  for (const gang of pending.filter(({ together }) => together)) {
-    const isFirst = holdMs === Number.POSITIVE_INFINITY
-    const free = candidates.filter(({ offer }) => !held.has(offer))
-    const tried = free.map((candidate) => candidate.copy())
-    const placed = fit(state, gang, tried)
-    if (placed.length === gang.pending.length) {
-      const peers = peersOf(placed)
-      launches.push(...placed.map((launch) => ({ ...launch, peers })))
-      for (const candidate of tried)
-        candidates[candidates.findIndex(({ offer }) => offer === candidate.offer)] = candidate
-    } else if (isFirst) {
-      holdMs = holdOffers(state, gang)
-      if (holdMs < Number.POSITIVE_INFINITY)
-        for (const {
-          placed: { offer },
-        } of placed)
-          held.add(offer)
-    }
+  const assignment = new Assignment(state, candidates)
+  assignment.assign(waiters)
+  const take = (offer: Offer) => {
+    const own = parts.get(offer) ?? []
+    parts.delete(offer)
+    for (const { id } of own) offers.delete(id.value)
+    return own
   }
   const byOffer = new Map<Offer, Launch[]>()
-  for (const launch of launches) {
-    const { offer } = launch.placed
-    const own = byOffer.get(offer)
-    if (own === undefined) byOffer.set(offer, [launch])
+  for (const launch of assignment.launches) {
+    const own = byOffer.get(launch.placed.offer)
+    if (own === undefined) byOffer.set(launch.placed.offer, [launch])
     else own.push(launch)
   }
   for (const [offer, own] of byOffer) {
-    state.offers.delete(offer.id.value)
-    held.delete(offer)
-    launchOn(state, offer, own, nowMs)
+    const role = offer.allocation_info?.role ?? ''
+    launchOn(state, take(offer), own, nowMs, () => {
+      if (assignment.yielded.has(role)) reviveSoon(state, role)
+    })
   }
-  const others = [...state.offers.values()].filter((offer) => !held.has(offer))
-  state.driver.decline(others, { refuse_seconds: REFUSE_SECONDS })
-  for (const { id } of others) state.offers.delete(id.value)
-  return holdMs
+  for (const [offer, role] of assignment.lent) {
+    driver.decline(take(offer), { refuse_seconds: LEND_SECONDS })
+    reviveSoon(state, role)
+  }
+  for (const offer of assignment.deferred) {
+    driver.decline(take(offer), { refuse_seconds: 0 })
+    reviveSoon(state, offer.allocation_info?.role ?? '')
+  }
+  if (assignment.isIncomplete) return 0
+  const held = new Set(assignment.held().map(({ offer }) => offer))
+  const others = [...parts.keys()].filter((offer) => !held.has(offer))
+  driver.decline(others.flatMap(take), { refuse_seconds: REFUSE_SECONDS })
+  return state.hold === undefined ? Number.POSITIVE_INFINITY : FORECAST_MS
 }
 
-/** Leaves out agents that were preempted for a higher class, which may not have launched yet. */
-function candidatesFor(
-  { preemptedAgents, workloads, cx }: SchedulerState,
-  { record }: TaskGroup,
-  candidates: readonly RemainingOffer[],
-): readonly RemainingOffer[] {
-  if (preemptedAgents.size === 0) return candidates
-  const nowMs = cx.monotonic()
-  for (const [agent, { untilMs }] of preemptedAgents)
-    if (untilMs <= nowMs) preemptedAgents.delete(agent)
-  const rank = workloads.get(record)?.rank ?? 0
-  return candidates.filter(
-    ({ offer }) => (preemptedAgents.get(offer.agent_id.value)?.rank ?? rank) <= rank,
-  )
+/** Otherwise a role with short tasks would lose a part of its share to the allocator's interval. */
+function reviveAfterEnds(state: SchedulerState, waiters: readonly Waiter[]): void {
+  const isContended = waiters.some(({ role }) => role !== waiters[0]?.role)
+  for (const { group, role, wait } of waiters) {
+    // Each revival offers what is left on all agents again.
+    if (isContended && group.members.length < wait.running && state.agents.size <= QUICK_AGENTS_MAX)
+      reviveSoon(state, role)
+    wait.running = group.members.length
+  }
 }
 
-/** Groups that want tasks, the highest class first. */
-export function pendingGroups({ plans, workloads }: SchedulerState): TaskGroup[] {
-  const rank = ({ record }: TaskGroup) => workloads.get(record)?.rank ?? 0
-  return [...plans.values()]
-    .flatMap(({ groups }) => groups)
-    .filter(({ pending }) => pending.length > 0)
-    .sort((a, b) => rank(b) - rank(a))
+/** Makes the allocator decide now, and not at the end of its interval. */
+function reviveSoon({ cx, driver, isRevived }: SchedulerState, role: string): void {
+  cx.after(`revive ${role}`, 0, () => {
+    if (isRevived.get(role) === true) driver.revive([role])
+  })
 }
 
-/** Hosts and addresses in the order of the tasks: `a,b` and `a:31000,b:31000`. */
-function peersOf(gang: readonly Launch[]): Record<string, string> {
-  const all = [...gang]
-    .sort((a, b) => a.pendingTask.index - b.pendingTask.index)
-    .map(({ placed }) => placed)
-  const addresses = all.map(
-    ({ offer, ports }) => `${offer.hostname}:${Object.values(ports)[0] ?? ''}`,
-  )
-  return {
-    MESETA_HOSTS: all.map(({ offer }) => offer.hostname).join(','),
-    ...(Object.keys(all[0]?.ports ?? {}).length > 0 && {
-      MESETA_ADDRESSES: addresses.join(','),
-      MESETA_MASTER: addresses[0] as string,
+/** One offer for each agent and role, and the offers that it consists of. */
+function joinOffers(offers: Iterable<Offer>): Map<Offer, readonly Offer[]> {
+  const byPlace = new Map<string, Offer[]>()
+  for (const offer of offers) {
+    const key = `${offer.allocation_info?.role} ${offer.agent_id.value}`
+    byPlace.set(key, [...(byPlace.get(key) ?? []), offer])
+  }
+  return new Map(
+    [...byPlace.values()].map((parts) => {
+      const last = parts.at(-1) as Offer
+      if (parts.length === 1) return [last, parts]
+      const all = resources(parts.flatMap((part) => part.resources ?? []))
+      return [{ ...last, resources: [...all] }, parts]
     }),
-  }
-}
-
-/** How long the gang may keep its offers, ms; Infinity: it has to return them. */
-function holdOffers({ cx, gangs }: SchedulerState, { name }: TaskGroup): number {
-  const nowMs = cx.monotonic()
-  const hold = gangs.get(name) ?? { tries: 0, untilMs: 0, againMs: 0 }
-  gangs.set(name, hold)
-  if (nowMs < hold.againMs) return Number.POSITIVE_INFINITY
-  if (hold.untilMs <= hold.againMs) hold.untilMs = nowMs + GATHER_MS
-  if (nowMs < hold.untilMs) return hold.untilMs - nowMs
-  const pauseMs = Math.min(PAUSE_MS * 2 ** hold.tries++, PAUSE_MS_MAX)
-  hold.againMs = nowMs + pauseMs * (0.5 + cx.random.next())
-  return Number.POSITIVE_INFINITY
-}
-
-function fit(
-  state: SchedulerState,
-  group: TaskGroup,
-  candidates: readonly RemainingOffer[],
-): Launch[] {
-  const constraints = new Constraints(group.place, state.region)
-  const counts = new SpreadCounts(group.members.filter(({ ending }) => ending !== true))
-  const launches: Launch[] = []
-  state.placementFailures.delete(group.name)
-  for (const pendingTask of group.pending) {
-    const template = group.template(pendingTask.version)
-    const request = {
-      ...{ template, constraints, counts, binding: bindingFor(group, pendingTask) },
-      random: state.cx.random.next(),
-      isSpare: state.workloads.get(group.record)?.rank === 0,
-      owner: group.owner,
-      newBindingId: `${group.name}-${pendingTask.index}-${state.cx.newId().slice(0, 8)}`,
-    }
-    // The role of its resources decides which secrets a task gets.
-    const needsMainRole = template.secrets !== undefined && template.storage === undefined
-    const isOfMain = ({ offer }: RemainingOffer) =>
-      (offer.allocation_info?.role ?? state.roles.main) === state.roles.main
-    const placed = place(request, needsMainRole ? candidates.filter(isOfMain) : candidates)
-    if (placed instanceof Map) {
-      state.placementFailures.set(group.name, placed)
-      break
-    }
-    launches.push({ group, pendingTask, placed: placed as Placement })
-  }
-  return launches
-}
-
-/** An unreachable task may have written data, even if nobody has heard that it runs. */
-function bindingFor(
-  { members }: TaskGroup,
-  { binding, index }: PendingTask,
-): VolumeBinding | undefined {
-  if (binding === undefined || binding.used) return binding
-  return { ...binding, used: members.some((task) => task.index === index) }
+  )
 }
 
 function launchOn(
   state: SchedulerState,
-  offer: Offer,
+  offers: readonly Offer[],
   launches: readonly Launch[],
   nowMs: number,
+  then: () => void,
 ): void {
+  const offer = offers[0] as Offer
   const all = launches.map(
     ({ group, pendingTask: { binding: _, ...pendingTask }, placed, peers = {} }) => {
-      const id = `${group.name}-${pendingTask.index}-${state.cx.newId().slice(0, 8)}`
+      const id = `${idPrefixOf(group.name)}-${pendingTask.index}-${state.cx.newId().slice(0, 8)}`
       const task: TaskRecord = {
         ...pendingTask,
         task_id: id,
@@ -208,7 +142,9 @@ function launchOn(
       group.members.push(task)
       if (placed.binding !== undefined) workload.onBound?.(task, placed.binding)
       state.tasks.set(id, { workload, task })
-      return { workload, task, placed, info: taskInfo(group, pendingTask, id, placed, peers) }
+      const labels = labelsOf(group, pendingTask, state.adoption?.restoredMs)
+      const info = { ...taskInfo(group, pendingTask, id, placed, peers), labels }
+      return { workload, task, placed, info }
     },
   )
   const workloads = new Set(all.map(({ workload }) => workload))
@@ -222,9 +158,10 @@ function launchOn(
     const task_infos = wanted.map(({ info }) => info)
     const before = wanted.flatMap(({ placed }) => placed.operations)
     const launch = { type: 'LAUNCH' as const, launch: { task_infos } }
-    if (wanted.length === 0) state.driver.decline([offer], { refuse_seconds: 0 })
-    else state.driver.accept([offer], [...before, launch], { refuse_seconds: 0 })
+    if (wanted.length === 0) state.driver.decline(offers, { refuse_seconds: 0 })
+    else state.driver.accept(offers, [...before, launch], { refuse_seconds: 0 })
     for (const { workload, task } of all.filter(isOver)) dropUnlaunched(state, workload, task)
+    then()
   }
   for (const workload of workloads) saveWorkload(state, workload, launch)
 }

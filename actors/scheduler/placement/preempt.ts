@@ -1,5 +1,6 @@
 /** Preempts tasks of lower classes when one of a higher class has waited too long. */
 import type { Offer } from '../../../protocol/v1/index.ts'
+import { roleOfName } from '../../../protocol/work-names.ts'
 import type { SchedulerState } from '../state.ts'
 import { Constraints, SpreadCounts } from './constraints.ts'
 import type { TaskGroup } from './groups.ts'
@@ -30,6 +31,8 @@ export function preempt(state: SchedulerState, group: TaskGroup, rank: number): 
   if (pendingTask === undefined) return AGAIN_MS
   const lower = [...state.tasks.values()].flatMap(({ workload, task }) => {
     const template = workload.templateOf(task)
+    // Another role's resources would go back to the allocator, and not to this group.
+    if (roleOfName(workload.document.name) !== roleOfName(group.name)) return []
     const isLower = workload.rank < rank && task.ending !== true && task.state !== 'unreachable'
     // Others cannot use revocable resources, and data cannot move.
     return isLower && task.borrowed !== true && template.storage === undefined

@@ -1,6 +1,6 @@
 /** How many instances a service needs for its load. Pure. */
 import type { ScaleDocument } from '../../../src/workloads/traffic.ts'
-import type { Service } from './reconciler.ts'
+import type { Service } from './service.ts'
 
 /** Usage of one instance, in percent of its request. */
 export interface Usage {

@@ -4,18 +4,17 @@ import { entries } from '../../../src/paging/index.ts'
 import { existingService, maySee } from '../api/access.ts'
 import type { Answer, Handlers } from '../api/handlers.ts'
 import { removeWorkload, type SchedulerState } from '../state.ts'
-import { revert, type Service } from './reconciler.ts'
+import { onRestored } from './context.ts'
+import { findDependencyCycle } from './dependencies.ts'
+import { askAgents } from './hosts.ts'
+import { rebalance } from './rebalance.ts'
 import { forgetRoute, reassignRoutes } from './routing.ts'
-import { instances, serviceState } from './status.ts'
+import { hasStorage, type Service } from './service.ts'
+import { instances, movingCount, recentFailures, serviceState, versionState } from './status.ts'
 import { retainVolumes } from './storage-calls.ts'
-import {
-  beginUpdate,
-  documentOf,
-  restart,
-  revertTarget,
-  ServiceWorkload,
-  servicePrefix,
-} from './workload.ts'
+import { cancelUpdate, restart, revertTo } from './updates.ts'
+import { documentOf, documentOfVersion, revertTarget } from './versions.ts'
+import { ServiceWorkload, servicePrefix } from './workload.ts'
 
 type Types =
   | 'GET_SERVICES'
@@ -27,6 +26,7 @@ type Types =
   | 'PROMOTE_SERVICE'
   | 'REVERT_SERVICE'
   | 'RESTART_SERVICE'
+  | 'REBALANCE_SERVICE'
   | 'REMOVE_SERVICE'
 
 export const serviceCalls: Handlers<Types> = {
@@ -42,21 +42,26 @@ export const serviceCalls: Handlers<Types> = {
 
   GET_SERVICE(state, { get_service: { name } }, answer) {
     withService(state, name, answer, (workload) => {
-      const versions = workload.document.versions.map(({ number }) => number)
-      const document = documentOf(workload.document)
-      answer.done({ get_service: { service: serviceState(state, workload), document, versions } })
+      const { document: service } = workload
+      const previous = revertTarget(service)?.number
+      answer.done({
+        get_service: {
+          service: serviceState(state, workload),
+          document: documentOf(service),
+          versions: service.versions.map(({ number }) => number),
+          ...(previous !== undefined && previous !== service.target && { reverts_to: previous }),
+          failures: recentFailures(service),
+        },
+      })
     })
   },
 
   GET_VERSIONS(state, { get_versions: { name } }, answer, caller) {
-    withService(state, name, answer, ({ document: { owner, versions } }) => {
-      const seen = versions.filter(({ template }) => maySee(caller, { owner, tasks: [template] }))
-      const summary = seen.map(({ number, created_ms, template }) => ({
-        number,
-        created: created_ms / 1000,
-        document: template as unknown as Record<string, unknown>,
-      }))
-      answer.done({ get_versions: { versions: summary } })
+    withService(state, name, answer, ({ document: service }) => {
+      const versions = service.versions
+        .filter(({ template }) => maySee(caller, { owner: service.owner, tasks: [template] }))
+        .map((version) => versionState(service, version))
+      answer.done({ get_versions: { versions } })
     })
   },
 
@@ -97,30 +102,52 @@ export const serviceCalls: Handlers<Types> = {
     })
   },
 
-  REVERT_SERVICE(state, { revert_service: { name, version } }, answer) {
+  REVERT_SERVICE(state, { revert_service: { name, version, author } }, answer, caller) {
     const nowMs = state.cx.now()
+    const by = caller?.principal ?? author
     changeService(state, name, answer, (service) => {
-      const { update, versions, target } = service
-      if (version === undefined && update?.from !== undefined) {
-        service.outcome = { version: target, ended_ms: nowMs, reason: 'reverted by an operator' }
-        revert(service, nowMs)
-        return undefined
-      }
+      const { update, versions, target, document: before } = service
       const wanted = revertTarget(service, version)
       if (wanted === undefined) {
-        const numbers = versions.map(({ number }) => number)
-        return refusal(`${name} has the versions ${numbers.join(', ')}, and runs ${target}`)
+        const numbers = versions.map(({ number }) => number).join(', ')
+        const lack =
+          version === undefined ? 'no other version that worked' : `no version ${version}`
+        return refusal(`${name} has ${lack}: it has the versions ${numbers}, and runs ${target}`)
       }
-      beginUpdate(service, wanted.number, nowMs)
+      if (version === undefined && update?.from !== undefined) cancelUpdate(service, nowMs, by)
+      else {
+        const restored = { [name]: documentOfVersion(service, wanted) }
+        const cycle = findDependencyCycle(state, { service: restored })
+        if (cycle !== undefined)
+          return refusal(`each of these services would wait for the next one: ${cycle}`)
+        revertTo(service, wanted, nowMs, by)
+      }
+      onRestored(state, service, before)
       return undefined
     })
   },
 
-  RESTART_SERVICE(state, { restart_service: { name } }, answer) {
+  RESTART_SERVICE(state, { restart_service: { name, author } }, answer, caller) {
     changeService(state, name, answer, (service) => {
-      restart(service, state.cx.now())
+      restart(service, state.cx.now(), caller?.principal ?? author)
       return undefined
     })
+  },
+
+  REBALANCE_SERVICE(state, { rebalance_service: { name } }, answer) {
+    askAgents(state.cx, (agents) =>
+      withService(state, name, answer, (workload) => {
+        const { document: service } = workload
+        if (hasStorage(service))
+          return answer.refused(refusal(`${name} has storage, so its instances cannot move`))
+        if (service.update !== undefined)
+          return answer.refused(refusal(`${name} is being updated: try again afterwards`))
+        if (!agents.ok) return answer.refused(agents.error)
+        if (movingCount(service) === 0) rebalance(state, service, agents.value)
+        const moving = movingCount(service)
+        answer.save(workload, () => ({ rebalance_service: { moving } }))
+      }),
+    )
   },
 
   REMOVE_SERVICE(state, { remove_service: { name } }, answer) {

@@ -1,15 +1,18 @@
-/**
- * Addresses of hosts. The status of a task in its own network names an address that other hosts
- * cannot reach. Its ports are on its host, whose address the agent knows.
- */
+/** Asks for what offers and statuses do not tell about hosts. */
 import { decode, encode } from '../../../protocol/codec.ts'
+import { type Failure, fail } from '../../../protocol/errors.ts'
+import { err, ok, type Result } from '../../../protocol/result.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
+import type { AgentState } from '../../../protocol/v1/state.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 
 const TIMEOUT_MS = 5000
 
-/** Does not call `then` if the agent does not answer. */
+/**
+ * The status of a task in its own network names an address that other hosts cannot reach. Its ports
+ * are on its host, whose address the agent knows. Does not call `then` if the agent does not answer.
+ */
 export function addressOf(cx: Context, agent: string, then: (address: string) => void): void {
   askAgent(cx, agent, (info) => {
     if (info?.ip) then(info.ip)
@@ -30,5 +33,22 @@ export function askAgent(
       readonly get_agent?: { readonly agent_info: AgentInfo }
     }
     then(answer.get_agent?.agent_info)
+  })
+}
+
+/** All agents, from the master. The scheduler gets offers only while it has something to launch. */
+export function askAgents(
+  cx: Context,
+  then: (agents: Result<readonly AgentState[], Failure>) => void,
+): void {
+  const { cluster } = cx
+  const call = encode({ type: 'GET_AGENTS' })
+  cx.request(subjects(cluster).masterCall, call, { timeoutMs: TIMEOUT_MS }, (outcome) => {
+    const decoded = outcome.ok ? decode(outcome.value) : undefined
+    if (!decoded?.ok) return then(fail('NO_LEADER', { cluster }))
+    const answer = decoded.value.value as
+      | { readonly get_agents: { readonly agents: readonly AgentState[] } }
+      | { readonly error: Failure }
+    then('error' in answer ? err(answer.error) : ok(answer.get_agents.agents))
   })
 }

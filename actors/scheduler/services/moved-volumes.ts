@@ -3,6 +3,7 @@
  * anew after maintenance, after it was marked gone, and after a reboot with other settings.
  */
 import type { Offer } from '../../../protocol/v1/index.ts'
+import { rolesOfName } from '../roles.ts'
 import { onStatusUpdate, type SchedulerState, saveWorkload } from '../state.ts'
 import { askAgent } from './hosts.ts'
 import { holdsVolumes, isVolume, type VolumeBinding } from './storage.ts'
@@ -71,5 +72,7 @@ function move(
     void onStatusUpdate(state, { task_id: { value: task_id }, state: 'TASK_GONE' })
   }
   // The offer may have been declined in the meantime.
-  saveWorkload(state, workload, () => state.driver.revive([state.roles.storage]))
+  saveWorkload(state, workload, () =>
+    state.driver.revive([rolesOfName(state.roles, workload.document.name).storage]),
+  )
 }

@@ -5,7 +5,7 @@
 import type { ShadowedRoute } from '../../../protocol/routes.ts'
 import { normalizedPath } from '../../../src/proxy/table.ts'
 import type { RouteDocument } from '../../../src/workloads/traffic.ts'
-import type { Service } from './reconciler.ts'
+import type { Service } from './service.ts'
 
 type Claimant = Pick<Service, 'name' | 'created_ms' | 'claimed_ms' | 'document'>
 

@@ -1,10 +1,12 @@
 /** Describes services to operators. */
-import type { ServiceState, WorkTask } from '../../../protocol/work.ts'
+import type { ServiceFailure, ServiceState, WorkTask, WorkVersion } from '../../../protocol/work.ts'
 import { explainPlacementFailure } from '../placement/failures.ts'
 import type { SchedulerState } from '../state.ts'
 import type { TaskRecord } from '../task-records.ts'
-import { awaitsPromotion, isAvailable, isReady, type Service } from './reconciler.ts'
-import { availableCount, checkText, type ServiceWorkload, servicePrefix } from './workload.ts'
+import { availableCount, isAvailable, isReady, type Service, type Version } from './service.ts'
+import { awaitsPromotion } from './updates.ts'
+import { documentOfVersion } from './versions.ts'
+import { checkText, type ServiceWorkload, servicePrefix } from './workload.ts'
 
 export function serviceState(state: SchedulerState, workload: ServiceWorkload): ServiceState {
   const nowMs = state.cx.now()
@@ -12,6 +14,7 @@ export function serviceState(state: SchedulerState, workload: ServiceWorkload): 
   const { name, owner, document, count, members, target, outcome } = service
   const reason = reasonOf(state, workload)
   const [failing] = failureOf(service.failures, target, nowMs) ?? []
+  const moving = movingCount(service)
   return {
     name,
     ...(owner !== undefined && { owner }),
@@ -23,6 +26,7 @@ export function serviceState(state: SchedulerState, workload: ServiceWorkload): 
     state: stateOf(service, nowMs),
     ...(reason !== undefined && { reason }),
     ...(failing !== undefined && { failing: Number(failing) }),
+    ...(moving > 0 && { moving }),
     ...(outcome !== undefined && {
       outcome: { version: outcome.version, ended: outcome.ended_ms / 1000, reason: outcome.reason },
     }),
@@ -54,8 +58,24 @@ function reasonOf(state: SchedulerState, workload: ServiceWorkload): string | un
     const [index, { count, reason }] = failure
     return `instance ${index} failed ${count === 1 ? 'once' : `${count} times`}: ${reason}`
   }
-  if (!wanted) return uncheckedOf(workload)
-  return explainPlacementFailure(state, name) ?? 'waits for an offer'
+  if (!wanted) return uncheckedOf(workload) ?? movesOf(workload.document)
+  const placement = explainPlacementFailure(state, name)
+  const [crowded] = workload.crowded(state.cx.now())
+  if (crowded === undefined) return placement ?? 'waits for an offer'
+  const stuck = `the new instance ${crowded} does not fit beside the old one, which update.min_available keeps running`
+  return placement === undefined ? stuck : `${stuck}; ${placement}`
+}
+
+export function movingCount({ members }: Service): number {
+  return members.filter(({ moves_until_ms }) => moves_until_ms !== undefined).length
+}
+
+function movesOf(service: Service): string | undefined {
+  const moving = movingCount(service)
+  if (moving === 0) return undefined
+  return moving === 1
+    ? '1 instance moves to another host'
+    : `${moving} instances move to other hosts`
 }
 
 /** A failed instance that waits to be started again. */
@@ -95,4 +115,29 @@ export function instances(service: Service, nowMs: number): WorkTask[] {
   return [...service.members]
     .sort((a, b) => a.index - b.index || a.launched_ms - b.launched_ms)
     .map((task) => taskState(task, isAvailable(service, task, nowMs)))
+}
+
+export function recentFailures({ failed_tasks = [] }: Service): ServiceFailure[] {
+  return failed_tasks.map(({ host, ended_ms, ...rest }) => ({
+    ...rest,
+    hostname: host,
+    ended: ended_ms / 1000,
+  }))
+}
+
+export function versionState(service: Service, version: Version): WorkVersion {
+  const { number, created_ms, author, outcome } = version
+  return {
+    number,
+    created: created_ms / 1000,
+    document: { ...documentOfVersion(service, version) },
+    ...(author !== undefined && { author }),
+    ...(outcome !== undefined && {
+      outcome: {
+        state: outcome.state,
+        ended: outcome.ended_ms / 1000,
+        ...(outcome.reason !== undefined && { reason: outcome.reason }),
+      },
+    }),
+  }
 }

@@ -2,6 +2,7 @@
 import { failure } from '../../../protocol/errors.ts'
 import type { WorkHome } from '../../../protocol/work.ts'
 import type { Handlers } from '../api/handlers.ts'
+import { rolesOfName } from '../roles.ts'
 import type { SchedulerState } from '../state.ts'
 import { type VolumeBinding, volumeId } from './storage.ts'
 import { ServiceWorkload, servicePrefix } from './workload.ts'
@@ -38,7 +39,7 @@ export const storageCalls: Handlers<'GET_STORAGE' | 'FORGET_STORAGE'> = {
   GET_STORAGE(state, { get_storage: { name } }, answer) {
     const homes = bindingsOf(state, name)
     if (homes === undefined) answer.refused(failure('NOT_FOUND', { kind: 'service', id: name }))
-    else answer.done({ get_storage: { role: state.roles.storage, homes } })
+    else answer.done({ get_storage: { role: rolesOfName(state.roles, name).storage, homes } })
   },
 
   FORGET_STORAGE(state, { forget_storage: { name, index } }, answer) {
@@ -55,7 +56,7 @@ export const storageCalls: Handlers<'GET_STORAGE' | 'FORGET_STORAGE'> = {
       answer.refused(failure('INVALID_MESSAGE', { problem }))
       return
     }
-    const body = { forget_storage: { role: state.roles.storage, homes } }
+    const body = { forget_storage: { role: rolesOfName(state.roles, name).storage, homes } }
     const isKept = ([each]: readonly [string, VolumeBinding]) =>
       !homes.some((binding) => String(binding.index) === each)
     const workload = state.workloads.get(servicePrefix + name)

@@ -1,22 +1,30 @@
 /** Calls about traffic. */
 import { entries } from '../../../src/paging/index.ts'
+import { mayUse } from '../api/access.ts'
 import type { Handlers } from '../api/handlers.ts'
 import { changeService, refusal } from './calls.ts'
 import { shadowedClaims } from './route-claims.ts'
 import { publishRoute, routeHolders, servicesOf } from './routing.ts'
 
 export const trafficCalls: Handlers<'GET_ROUTES' | 'SHARE_TRAFFIC'> = {
-  GET_ROUTES(state, _call, answer) {
+  GET_ROUTES(state, _call, answer, caller) {
     // Right after an election, some services have not been evaluated yet.
     for (const [record, workload] of state.workloads)
       if (!state.plans.has(record)) publishRoute(state, workload)
-    const all = [...state.routes.values()].sort((a, b) => (a.service < b.service ? -1 : 1))
-    const services = [...servicesOf(state).values()].sort((a, b) => (a.name < b.name ? -1 : 1))
+    const all = [...state.routes.values()]
+      .filter(({ service }) => mayUse(caller, service))
+      .sort((a, b) => (a.service < b.service ? -1 : 1))
+    const services = [...servicesOf(state).values()]
+      .filter(({ name }) => mayUse(caller, name))
+      .sort((a, b) => (a.name < b.name ? -1 : 1))
     const shadowed = services.flatMap(({ name, document }) =>
       shadowedClaims(name, document.route, routeHolders(state)),
     )
     const routes = entries(all, (route) => route)
-    answer.listed({ get_routes: { routes, ...(shadowed.length > 0 && { shadowed }) } })
+    const framework_id = state.driver.frameworkId
+    answer.listed({
+      get_routes: { routes, framework_id, ...(shadowed.length > 0 && { shadowed }) },
+    })
   },
 
   SHARE_TRAFFIC(state, { share_traffic: { name, shares } }, answer) {

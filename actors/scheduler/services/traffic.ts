@@ -5,8 +5,8 @@
  */
 import type { Route, RouteTarget } from '../../../protocol/routes.ts'
 import type { TaskRecord } from '../task-records.ts'
-import { isReady, type Service } from './reconciler.ts'
 import { heldRoute, type RouteHolders } from './route-claims.ts'
+import { isReady, type Service } from './service.ts'
 
 /** Undefined: the service has no route, or others hold all of it. */
 export function routeOf(

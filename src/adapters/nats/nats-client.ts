@@ -3,17 +3,17 @@
  * successor has a different interface.
  *
  * On its own, the library gives up after two refused logins, forgets refused subscriptions, waits for a
- * frozen broker to accept unsent data, and checks certificates against `localhost` unless it has resolved
- * the host name itself. It also does not tell how many bytes wait to be sent. No option changes this, so
- * the client extends the class behind the library's `connect`, whose version is therefore pinned. The library
- * writes and parses all messages.
+ * frozen broker to accept unsent data, and stops reconnecting for an hour if the clock is set back by one.
+ * It also does not tell how many bytes wait to be sent. No option changes this, so the client extends the
+ * class behind the library's `connect`, whose version is therefore pinned. nats-socket.ts opens the socket;
+ * the library logs in, pings, reconnects, and writes and parses all messages.
  */
 import { isIP } from 'node:net'
-import { checkServerIdentity, type PeerCertificate } from 'node:tls'
 import {
   type Authenticator,
   buildAuthenticator,
   type ConnectionOptions,
+  type Deferred,
   Events,
   type Msg,
   type MsgImpl,
@@ -22,12 +22,13 @@ import {
   type Status,
   SubscriptionImpl,
   setTransportFactory,
-  type TlsOptions,
 } from 'nats/lib/nats-base-client/internal_mod.js'
 import { NodeTransport, nodeResolveHost } from 'nats/lib/src/node_transport.js'
-import type { Delivery } from '../../runtime/ports.ts'
+import type { Delivery, Expiry } from '../../runtime/ports.ts'
+import { brokerExpiry } from './expiries.ts'
 import { Inboxes, isInbox } from './inboxes.ts'
 import { NatsDelivery } from './nats-delivery.ts'
+import { BrokerSocket, hungUp, type SocketOptions, type TlsSettings } from './nats-socket.ts'
 import { issuedTag, readUserToken } from './user-token.ts'
 
 export {
@@ -55,14 +56,7 @@ export interface NatsClientOptions {
   readonly pass: string | undefined
   readonly token: string | undefined
   /** If present, a server without TLS is refused. */
-  readonly tls:
-    | {
-        readonly ca?: string
-        readonly caFile?: string
-        readonly certFile?: string
-        readonly keyFile?: string
-      }
-    | undefined
+  readonly tls: TlsSettings | undefined
   /** Host names that are also valid for servers that the cluster announced by IP address. */
   readonly hostNames: readonly string[]
   readonly attemptTimeoutMs: number
@@ -101,12 +95,23 @@ export class NatsClient extends ProtocolHandler {
   /** Subjects as the subscribers gave them. */
   readonly #patterns = new WeakMap<object, string>()
   readonly #inboxes: Inboxes
+  /** The last attempt to connect. */
+  #attempt: BrokerSocket | undefined
 
   constructor(options: NatsClientOptions) {
     const inboxes = new Inboxes()
     super(libraryOptions(options, inboxes), { publish: () => {} })
     this.#options = options
     this.#inboxes = inboxes
+    const library = this as unknown as { prepare(): Deferred<void> }
+    const prepare = library.prepare.bind(this)
+    library.prepare = () => this.#adaptTransport(prepare())
+    // Called before each attempt. The library then waits until the wall clock has passed the last.
+    this.options.reconnectDelayHandler = () => {
+      for (const server of this.servers.getServers())
+        server.lastConnect = Math.min(server.lastConnect, Date.now())
+      return options.reconnectWaitMs * (1 + Math.random())
+    }
   }
 
   /**
@@ -169,6 +174,12 @@ export class NatsClient extends ProtocolHandler {
     return this.outbound.size() + (this.#socket?.writableLength ?? 0)
   }
 
+  /** Of the certificates of all known brokers. */
+  async brokerExpiries(): Promise<Expiry[]> {
+    const servers = this.servers.getServers().map((server) => this.#socketOptions(server))
+    return (await Promise.all(servers.map(brokerExpiry))).flat()
+  }
+
   get #socket(): NodeTransport['socket'] | undefined {
     return (this.transport as NodeTransport | undefined)?.socket
   }
@@ -191,19 +202,33 @@ export class NatsClient extends ProtocolHandler {
       if (this.#tried.has(server.listen)) throw this.failures.at(-1)
       this.#tried.add(server.listen)
     }
-    const dialled = super.dial(server)
-    // The new transport of this attempt, before it begins TLS.
-    const transport = this.transport as NodeTransport
-    transport.options = { ...this.options, tls: this.#tlsFor(server as DialledServer) }
-    this.#disconnectOnParseError(transport)
+    const attempt = new BrokerSocket(this.#socketOptions(server as DialledServer))
+    this.#attempt = attempt
     try {
-      await dialled
-    } catch (error) {
-      giveUp(transport)
-      if (this.connectedOnce) this.listener?.attemptFailed(error as Error)
-      else this.failures.push(error as Error)
+      await super.dial(server)
+    } catch (thrown) {
+      // The library would leave the socket of a slow attempt open.
+      attempt.close()
+      const error = attempt.explain(thrown as Error)
+      if (this.connectedOnce) this.listener?.attemptFailed(error)
+      else this.failures.push(error)
       throw error
     }
+  }
+
+  /** Adapts the transport that the library has created for an attempt. */
+  #adaptTransport(loggedIn: Deferred<void>): Deferred<void> {
+    const transport = this.transport as NodeTransport
+    const attempt = this.#attempt as BrokerSocket
+    this.#disconnectOnParseError(transport)
+    transport.connect = async (_, options) => {
+      const { socket, greeting } = await attempt.open()
+      // In TLS 1.3, a broker rejects a client's certificate only after the handshake.
+      socket.on('error', loggedIn.reject).on('close', () => loggedIn.reject(hungUp(socket)))
+      Object.assign(transport, { options, socket, yields: [greeting], connected: true })
+      transport.setupHandlers()
+    }
+    return loggedIn
   }
 
   /** The library would print the error, stop reading and keep the connection. */
@@ -226,16 +251,10 @@ export class NatsClient extends ProtocolHandler {
    * address may also use one for a host name given by the user, because servers of a cluster often
    * share a certificate.
    */
-  #tlsFor({ hostname, gossiped }: DialledServer): TlsOptions {
-    const { tls, hostNames } = this.#options
+  #socketOptions({ hostname, port, gossiped }: DialledServer): SocketOptions {
+    const { tls, hostNames, attemptTimeoutMs } = this.#options
     const names = gossiped && isIP(hostname) !== 0 ? [hostname, ...hostNames] : [hostname]
-    const servername = names.find((name) => isIP(name) === 0) ?? ''
-    const checkIdentity = (_: string, certificate: PeerCertificate) => {
-      const problems = names.map((name) => checkServerIdentity(name, certificate))
-      return problems.includes(undefined) ? undefined : problems[0]
-    }
-    // The library passes on all options of `tls.connect`.
-    return { ...tls, servername, checkServerIdentity: checkIdentity } as TlsOptions
+    return { host: hostname, port, names, tls, timeoutMs: attemptTimeoutMs }
   }
 
   override processError(bytes: Uint8Array): void {
@@ -286,7 +305,7 @@ function rawHeaders(message: Msg): Buffer | undefined {
 }
 
 function libraryOptions(options: NatsClientOptions, inboxes: Inboxes): ConnectionOptions {
-  const { name, servers, tls, authenticators, user, pass, token, reconnectWaitMs } = options
+  const { name, servers, authenticators, user, pass, token } = options
   const authenticate = buildAuthenticator({
     authenticator: [...authenticators],
     ...(user === undefined ? {} : { user }),
@@ -312,21 +331,13 @@ function libraryOptions(options: NatsClientOptions, inboxes: Inboxes): Connectio
     timeout: options.attemptTimeoutMs,
     reconnect: true,
     maxReconnectAttempts: -1,
-    reconnectDelayHandler: () => reconnectWaitMs * (1 + Math.random()),
     pingInterval: options.pingIntervalMs,
     maxPingOut: options.pingsOutstandingMax,
     noAsyncTraces: true,
     // Servers default to true for both, and then confirm each message with a line of its own.
     verbose: false,
     pedantic: false,
-    ...(tls === undefined ? {} : { tls }),
   }
-}
-
-/** Ends an attempt that took too long. The library would leave its socket open. */
-function giveUp(transport: NodeTransport): void {
-  transport.peekInfo = () => Promise.reject(new Error('the attempt was given up'))
-  transport.socket?.destroy()
 }
 
 /**

@@ -19,11 +19,14 @@ import {
   type ConnectionStatus,
   type ConnectOptions,
   type Delivery,
+  type Expiry,
   type Subscription,
   type Transport,
   TransportError,
 } from '../../runtime/ports.ts'
 import { addressProblem, demandsTls, hostOf, parseAddress } from './address.ts'
+import { certificatesIn, fileExpiries } from './expiries.ts'
+import { connectFailed, isTemporary, isUnreachable, reasonOf, worstOf } from './failures.ts'
 import type {
   Authenticator,
   Denial,
@@ -33,6 +36,8 @@ import type {
 } from './nats-client.ts'
 import { RefusedSubscriptions } from './refused-subscriptions.ts'
 import { checkPattern, checkQueue, checkSubject } from './subject.ts'
+
+export { isUnreachable }
 
 export interface NatsTransportOptions {
   /**
@@ -57,7 +62,10 @@ export interface NatsTransportOptions {
   readonly credentialsFile?: string
   /** Seed of an nkey user (`SU...`). */
   readonly nkeySeed?: Uint8Array
-  /** Paths of PEM files. An empty object means TLS with the system's authorities. */
+  /**
+   * Requires TLS. Paths of PEM files, which are read at each login. Without `caFile`, the
+   * authorities are those in the credentials file, or else the system's.
+   */
   readonly tls?: { readonly caFile?: string; readonly certFile?: string; readonly keyFile?: string }
   /** How long `connect` retries while no server answers, ms. Default 0: each server once. */
   readonly connectTimeoutMs?: number
@@ -111,7 +119,7 @@ export function natsTransport(options: NatsTransportOptions): Transport {
         } catch (error) {
           const cause = worstOf(error)
           const patient = performance.now() + reconnectWaitMs < deadline
-          if (!patient || !isUnreachable(cause)) throw connectFailed(options, cause)
+          if (!patient || !isTemporary(cause)) throw connectFailed(options.servers, cause)
         }
         await new Promise((resolve) => setTimeout(resolve, reconnectWaitMs))
       }
@@ -142,8 +150,7 @@ function clientOptions(
     user,
     pass,
     token,
-    tls:
-      options.tls ?? authoritiesIn(credentialsFile) ?? (servers.some(demandsTls) ? {} : undefined),
+    tls: tlsOf(options),
     hostNames: servers.map(hostOf).filter((host) => isIP(host) === 0),
     attemptTimeoutMs: options.attemptTimeoutMs ?? 2_000,
     reconnectWaitMs: options.reconnectWaitMs ?? defaultReconnectWaitMs,
@@ -170,7 +177,7 @@ function renewedCredentials(
   try {
     last = read()
   } catch (cause) {
-    const message = `the credentials file ${path} cannot be used (${text(cause)}): give one as "nsc generate creds" writes it`
+    const message = `the credentials file ${path} cannot be used (${reasonOf(cause)}): give one as "nsc generate creds" writes it`
     throw new TransportError('CONNECT_FAILED', message, { cause })
   }
   return (nonce) => {
@@ -181,16 +188,17 @@ function renewedCredentials(
   }
 }
 
-/** Certificates in a credentials file, as written by `meseta security`. */
-function authoritiesIn(path: string | undefined): { readonly ca: string } | undefined {
-  if (path === undefined) return undefined
-  const certificate = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g
-  const found = readFileSync(path, 'utf8').match(certificate)
-  return found === null ? undefined : { ca: found.join('\n') }
+/** Undefined if TLS is not required. `meseta security` puts its authority into credentials files. */
+function tlsOf({ tls, credentialsFile, servers }: NatsTransportOptions): NatsClientOptions['tls'] {
+  const text = credentialsFile === undefined ? '' : readFileSync(credentialsFile, 'utf8')
+  const ca = certificatesIn(text).join('\n')
+  if (ca !== '') return { ca, ...tls }
+  return tls ?? (servers.some(demandsTls) ? {} : undefined)
 }
 
 class NatsTransportConnection implements Connection, NatsClientListener {
   readonly #client: NatsClient
+  readonly #options: NatsTransportOptions
   readonly #pendingBytesMax: number
   readonly #listeners: Array<(status: ConnectionStatus) => void> = []
   /** Reject the pending flushes. The client never settles them after it has closed. */
@@ -206,6 +214,7 @@ class NatsTransportConnection implements Connection, NatsClientListener {
 
   constructor(client: NatsClient, options: NatsTransportOptions) {
     this.#client = client
+    this.#options = options
     this.#pendingBytesMax = options.pendingBytesMax ?? 64 * 1_048_576
     this.#refused = new RefusedSubscriptions(client, options.resubscribeMs ?? 5_000)
     client.listener = this
@@ -248,7 +257,7 @@ class NatsTransportConnection implements Connection, NatsClientListener {
         handler(delivery)
       } catch (thrown) {
         // An exception would end the client's reader, and so the connection.
-        this.#emit({ type: 'lost', reason: `handler of ${subject} failed: ${text(thrown)}` })
+        this.#emit({ type: 'lost', reason: `handler of ${subject} failed: ${reasonOf(thrown)}` })
       }
     })
     return {
@@ -273,6 +282,14 @@ class NatsTransportConnection implements Connection, NatsClientListener {
 
   pendingBytes(): number {
     return this.#client.pendingBytes()
+  }
+
+  expiries(): Expiry[] {
+    return fileExpiries(this.#options.credentialsFile, this.#options.tls)
+  }
+
+  brokerExpiries(): Promise<Expiry[]> {
+    return this.#client.brokerExpiries()
   }
 
   close(): Promise<void> {
@@ -350,10 +367,11 @@ class NatsTransportConnection implements Connection, NatsClientListener {
   attemptFailed(error: Error): void {
     // `disconnected` has reported it.
     if (isUnreachable(error) || this.#closing) return
-    const reason = text(error)
+    const reason = reasonOf(error)
     if (this.#reasonsTold.has(reason) || this.#reasonsTold.size >= reasonsToldMax) return
     this.#reasonsTold.add(reason)
-    const what = `the broker refuses the connection (${reason}): trying until it takes it`
+    const does = isTemporary(error) ? 'does not complete the login' : 'refuses the connection'
+    const what = `the broker ${does} (${reason}): trying until it takes it`
     this.#emitLater({ type: 'lost', reason: what })
   }
 
@@ -387,46 +405,4 @@ class NatsTransportConnection implements Connection, NatsClientListener {
   #emit(status: ConnectionStatus): void {
     for (const listener of this.#listeners) listener(status)
   }
-}
-
-/** The first error among all attempts for which a retry cannot help, if any. */
-function worstOf(error: unknown): unknown {
-  if (!(error instanceof AggregateError)) return error
-  return error.errors.find((each) => !isUnreachable(each)) ?? error.errors.at(-1)
-}
-
-/** Whether the broker is only temporarily away. */
-export function isUnreachable(error: unknown): boolean {
-  const { code } = (error ?? {}) as { readonly code?: string }
-  return unreachableCodes.has(code ?? '')
-}
-
-const unreachableCodes = new Set([
-  // Codes of the client library.
-  'CONNECTION_REFUSED',
-  'TIMEOUT',
-  'CONNECTION_TIMEOUT',
-  'DISCONNECT',
-  // Codes of the operating system.
-  'ECONNREFUSED',
-  'ECONNRESET',
-  'EHOSTUNREACH',
-  'ENETUNREACH',
-  'ENOTFOUND',
-  'EAI_AGAIN',
-  'ETIMEDOUT',
-  'EPIPE',
-])
-
-function connectFailed(options: NatsTransportOptions, cause: unknown): TransportError {
-  const shown = options.servers.map((text) => parseAddress(text).address)
-  const addresses = shown.join(', ') || 'the default address'
-  const message = isUnreachable(cause)
-    ? `no NATS server answers at ${addresses} (${text(cause)}): start one with "nats-server", or give the address of one that runs`
-    : `the NATS server at ${addresses} refused the connection (${text(cause)}): check the credentials and the TLS settings`
-  return new TransportError('CONNECT_FAILED', message, { cause })
-}
-
-function text(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }

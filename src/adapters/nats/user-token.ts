@@ -8,12 +8,16 @@ export const privateInboxTag = 'private-inbox'
 export interface UserToken {
   readonly name: string
   readonly tags: readonly unknown[]
+  /** Its end, in seconds since the Unix epoch. */
+  readonly exp?: number
 }
 
 export function readUserToken(jwt: string): UserToken {
   try {
-    const { name, nats } = JSON.parse(Buffer.from(jwt.split('.')[1] ?? '', 'base64url').toString())
-    return { name, tags: Array.isArray(nats.tags) ? nats.tags : [] }
+    const { name, nats, exp } = JSON.parse(
+      Buffer.from(jwt.split('.')[1] ?? '', 'base64url').toString(),
+    )
+    return { name, exp, tags: Array.isArray(nats.tags) ? nats.tags : [] }
   } catch {
     // The broker will refuse it.
     return { name: '', tags: [] }

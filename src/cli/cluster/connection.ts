@@ -11,6 +11,7 @@ import { clusterNameProblem, type Subjects, subjects } from '../../../protocol/s
 import { systemClock } from '../../adapters/index.ts'
 import { addressProblem, splitAddresses } from '../../adapters/nats/address.ts'
 import { isUnreachable, natsTransport } from '../../adapters/nats/nats.ts'
+import { tlsOption } from '../../adapters/nats/tls-files.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
 import { askList, askOnce, type Carrier } from '../../client/operator-calls.ts'
 import { SchedulerCalls } from '../../client/scheduler-calls.ts'
@@ -24,14 +25,23 @@ import { timestamp } from '../output/times.ts'
 export interface ConnectionOptions {
   readonly nats_url: string
   readonly nats_credentials: string
+  readonly nats_ca?: string
+  readonly nats_cert?: string
+  readonly nats_key?: string
+  /** False: only the brokers in `nats_url`, not those that they announce. */
+  readonly nats_discovery?: boolean
   readonly cluster: string
   readonly request_timeout_ms: number
+  /** Of `roleSetting`, for commands about services and jobs. */
+  readonly role?: string
 }
 
 /** A connection to a cluster. */
 export interface ClusterClient {
   readonly connection: Connection
   readonly subjects: Subjects
+  /** The role in which it names services and jobs; empty: none. */
+  readonly role?: string
   /**
    * Calls the leading master. Lists are read page by page.
    * @throws CommandError NO_LEADER, TIMEOUT, or the master's refusal
@@ -72,21 +82,31 @@ const person = 'admin'
 /**
  * The transport to the configured broker. `connectTimeoutMs` limits the attempts of `connect`.
  * `name` is the name of the node.
- * @throws CommandError USAGE if the address or the credentials file cannot be used
+ * @throws CommandError USAGE if the address or a file cannot be used
  */
 export function transportOf(
-  { nats_url, nats_credentials }: Pick<ConnectionOptions, 'nats_url' | 'nats_credentials'>,
+  options: Omit<ConnectionOptions, 'cluster' | 'request_timeout_ms'>,
   connectTimeoutMs = 0,
   name = person,
 ): Transport {
-  const file = credentialsFileOf(nats_credentials, name)
+  const file = credentialsFileOf(options.nats_credentials, name)
   if (file !== '') checkReadable(file)
   const transport = natsTransport({
-    servers: serversOf(nats_url),
+    servers: serversOf(options.nats_url),
     connectTimeoutMs,
+    ignoreClusterUpdates: options.nats_discovery === false,
+    ...tlsOf(options),
     ...(file !== '' && { credentialsFile: file }),
   })
   return file === '' ? transport : withExpiry(transport, file)
+}
+
+function tlsOf({ nats_ca, nats_cert, nats_key }: Partial<ConnectionOptions>) {
+  try {
+    return tlsOption({ ca: nats_ca, cert: nats_cert, key: nats_key })
+  } catch (error) {
+    throw usage((error as Error).message, 'Check --nats-ca, --nats-cert and --nats-key.')
+  }
 }
 
 /** Brokers do not say why they refuse a login. */
@@ -137,7 +157,8 @@ export async function connectCluster(
 ): Promise<ClusterClient> {
   checkCluster(options.cluster)
   const connection = await connect(transport)
-  return client(connection, options.cluster, options.request_timeout_ms)
+  const { cluster, request_timeout_ms, role = '' } = options
+  return { ...client(connection, cluster, request_timeout_ms), role }
 }
 
 async function connect(transport: Transport): Promise<Connection> {

@@ -10,16 +10,24 @@ import { type ClusterClient, type ConnectionOptions, transportOf } from './conne
 /**
  * How long to wait for the first node, for each further one after the previous, and for all, ms.
  */
-const discovery = { first: 2000, next: 250, all: 5000 }
-/** Maximum number of nodes that one command asks. */
-const nodesMax = 1000
+const quick = { first: 2000, next: 250, all: 5000, nodesMax: 1000 }
+const patient = { first: 5000, next: 1000, all: 60_000, nodesMax: Number.POSITIVE_INFINITY }
+/** Number of nodes that are asked at the same time. */
+const askedMax = 1000
 
-/** All nodes of the cluster that answer, by name. */
-export async function nodesOf(client: ClusterClient): Promise<NodeInfo[]> {
-  const names = await discover(client)
-  const answers = await Promise.allSettled(
-    names.map((name) => client.request(client.subjects.nodeActors(name), {})),
-  )
+/**
+ * All nodes of the cluster that answer, by name.
+ * @param thorough waits longer, and does not limit their number
+ */
+export async function nodesOf(
+  client: ClusterClient,
+  { thorough = false } = {},
+): Promise<NodeInfo[]> {
+  const names = await discover(client, thorough ? patient : quick)
+  const ask = (name: string) => client.request(client.subjects.nodeActors(name), {})
+  const answers: PromiseSettledResult<unknown>[] = []
+  while (names.length > 0)
+    answers.push(...(await Promise.allSettled(names.splice(0, askedMax).map(ask))))
   // A node may end between its two answers.
   return answers.flatMap((answer) =>
     answer.status === 'fulfilled' ? [answer.value as NodeInfo] : [],
@@ -27,7 +35,10 @@ export async function nodesOf(client: ClusterClient): Promise<NodeInfo[]> {
 }
 
 /** Names of the nodes of this cluster that answer before a quiet period. */
-async function discover({ connection, subjects }: ClusterClient): Promise<string[]> {
+async function discover(
+  { connection, subjects }: ClusterClient,
+  discovery: typeof quick,
+): Promise<string[]> {
   const inbox = `_INBOX.actor.${crypto.randomUUID()}`
   const names = new Set<string>()
   await new Promise<void>((resolve) => {
@@ -40,7 +51,7 @@ async function discover({ connection, subjects }: ClusterClient): Promise<string
     let quiet = setTimeout(end, discovery.first)
     const last = setTimeout(end, discovery.all)
     const subscription = connection.subscribe(inbox, ({ data, noResponders }) => {
-      if (noResponders || names.size >= nodesMax) return end()
+      if (noResponders || names.size >= discovery.nodesMax) return end()
       clearTimeout(quiet)
       quiet = setTimeout(end, discovery.next)
       const { metadata } = JSON.parse(new TextDecoder().decode(data)) as {

@@ -4,7 +4,9 @@ import { withCluster } from '../cluster/connection.ts'
 import { usage } from '../errors.ts'
 import { command } from '../options/command.ts'
 import { connectionSettings, outputSettings } from '../options/shared-settings.ts'
-import { applyWork, readWork, renderChanges } from '../workloads/applying.ts'
+import { applyWork, planWork, renderChanges, renderPlan } from '../workloads/applying.ts'
+import { roleSetting } from '../workloads/client.ts'
+import { readWork } from '../workloads/reading.ts'
 
 const own = {
   file: Type.Array(Type.String(), {
@@ -14,7 +16,7 @@ const own = {
     placeholder: 'FILE',
   }),
 }
-const shared = { ...connectionSettings, ...outputSettings }
+const shared = { ...connectionSettings, ...roleSetting, ...outputSettings }
 
 function filesOf(file: readonly string[], operands: readonly string[]): readonly string[] {
   const files = [...file, ...operands]
@@ -46,15 +48,14 @@ export const planCommand = command({
   operands: '[files...]',
   summary: 'Show what "apply" would change, without changing anything.',
   examples: [
-    ['meseta plan -f shop.toml', 'the affected services and jobs, with the changed fields'],
+    ['meseta plan -f shop.toml', 'old and new values, and which of them restart instances'],
   ],
   shared,
   own,
   run: ({ options, operands, terminal }) => {
     const documents = readWork(filesOf(options.file, operands))
-    return withCluster(options, async (client) => {
-      const changes = await applyWork(client, documents, { plan: true })
-      terminal.out(renderChanges(changes, options.output, terminal))
-    })
+    return withCluster(options, async (client) =>
+      terminal.out(renderPlan(await planWork(client, documents), options.output, terminal)),
+    )
   },
 })

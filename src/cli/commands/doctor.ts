@@ -1,10 +1,12 @@
 /** `meseta doctor`: checks the host and the cluster, with advice for each problem. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { GetAgents, GetMaster, GetVersion } from '../../../protocol/operator.ts'
+import { GetAgents, GetFrameworks, GetMaster, GetVersion } from '../../../protocol/operator.ts'
 import type { AgentState } from '../../../protocol/v1/index.ts'
+import { systemClock } from '../../adapters/index.ts'
 import { hostOf, parseAddress } from '../../adapters/nats/address.ts'
 import { findNatsServer } from '../../adapters/nats/nats-server.ts'
+import { clusterExpiries } from '../../client/node-expiries.ts'
 import { claimsOf } from '../../security/broker/tokens.ts'
 import {
   type ClusterClient,
@@ -13,13 +15,15 @@ import {
   credentialsFileOf,
   serversOf,
 } from '../cluster/connection.ts'
+import { readWork, silentParts } from '../cluster/health.ts'
 import { asNode } from '../cluster/nodes.ts'
 import { replicasOf } from '../cluster/replicas.ts'
 import { authorityOf, checkAuthority, renewDays } from '../doctor/authority.ts'
 import { checkBrokers } from '../doctor/brokers.ts'
+import { checkExpiries } from '../doctor/expiries.ts'
 import type { Finding } from '../doctor/finding.ts'
 import { checkDisk, checkSecrecy, checkService, stateDirectories } from '../doctor/host.ts'
-import { checkMasters, checkVersions } from '../doctor/masters.ts'
+import { checkMasters, checkSilentMasters, checkVersions } from '../doctor/masters.ts'
 import { CommandError, commandError, exitCodes } from '../errors.ts'
 import { command } from '../options/command.ts'
 import { readConfigFile, systemConfigDirectory } from '../options/config-file.ts'
@@ -64,13 +68,14 @@ export async function* examine(
     const client = await connectCluster(options)
     try {
       const path = credentialsFileOf(options.nats_credentials)
-      const login =
-        path === '' ? checkLogin(options) : checkExpiry(readFileSync(path, 'utf8'), Date.now())
+      const open = options.nats_cert ? undefined : checkLogin(options)
+      const login = path === '' ? open : checkExpiry(readFileSync(path, 'utf8'), Date.now())
       yield* checkBroker(client, options.nats_url, login)
       // Only some may ask masters for their replicas.
-      const masters = asNode(options, (ask) => replicasOf(client, ask, 'log'))
-      yield* checkMasters(await masters.catch(() => []))
-      yield* checkCluster(client)
+      const masters = await asNode(options, (ask) => replicasOf(client, ask, 'log')).catch(() => [])
+      yield* checkMasters(masters)
+      yield* checkExpiries(await expiriesOf(client, masters.length > 0), Date.now())
+      yield* checkCluster(client, masters.length > 0)
     } finally {
       await client.close()
     }
@@ -78,6 +83,15 @@ export async function* examine(
     if (!(error instanceof CommandError)) throw error
     yield { check: 'cluster', level: 'bad', what: error.message, next: error.advice }
   }
+}
+
+/** Those of this command's files, except its login, which has a finding of its own, and the cluster's. */
+async function expiriesOf({ connection, subjects }: ClusterClient, mayAskNodes: boolean) {
+  const own = (connection.expiries?.() ?? []).filter(({ kind }) => kind !== 'login')
+  const others = mayAskNodes
+    ? clusterExpiries(connection, subjects.cluster, systemClock, crypto.randomUUID())
+    : connection.brokerExpiries?.()
+  return [...own, ...((await others) ?? [])]
 }
 
 function* checkHost({ nats_credentials, nats_url }: ConnectionOptions, env: Terminal['env']) {
@@ -167,7 +181,10 @@ async function* checkBroker(
   if (login !== undefined) yield login
 }
 
-async function* checkCluster(client: ClusterClient): AsyncGenerator<Finding> {
+async function* checkCluster(
+  client: ClusterClient,
+  areMastersChecked: boolean,
+): AsyncGenerator<Finding> {
   const answer = await client.master(GetMaster).catch((error) => {
     if (!(error instanceof CommandError) || error.code !== 'DENIED') throw error
   })
@@ -178,13 +195,17 @@ async function* checkCluster(client: ClusterClient): AsyncGenerator<Finding> {
     level: 'ok',
     what: `the leader of ${client.subjects.cluster} is the master ${id} on ${hostname}`,
   }
-  const { agents } = (await client.master(GetAgents)).get_agents
+  const { agents, recovered_agents } = (await client.master(GetAgents)).get_agents
   const { version_info } = (await client.master(GetVersion)).get_version
   yield* checkVersions(
     version_info.version,
     agents.map(({ version }) => version),
   )
+  const silent = await silentParts(client)
+  if (silent !== undefined && silent.masters.length > 0 && !areMastersChecked)
+    yield checkSilentMasters(silent.masters, answer.get_master.masters?.length ?? 0)
   const active = agents.filter((agent) => agent.active).length
+  const total = agents.length + recovered_agents.length + (silent?.agents ?? 0)
   if (active === 0) {
     yield {
       check: 'agents',
@@ -192,15 +213,31 @@ async function* checkCluster(client: ClusterClient): AsyncGenerator<Finding> {
       what: 'there are no active agents',
       next: 'Start one: meseta start agent',
     }
-  } else if (active < agents.length) {
+  } else if (active < total) {
     yield {
       check: 'agents',
       level: 'warn',
-      what: `${active} of ${agents.length} agents are active`,
+      what: `${active} of ${total} agents are active`,
       next: 'List them: meseta agent ls',
     }
   } else yield { check: 'agents', level: 'ok', what: `${active} agents, all active` }
   yield* checkFeatures(agents)
+  yield* checkScheduler(client)
+}
+
+async function* checkScheduler(client: ClusterClient): AsyncGenerator<Finding> {
+  const { frameworks } = (await client.master(GetFrameworks)).get_frameworks
+  const { scheduler } = await readWork(client, frameworks)
+  const check = 'scheduler'
+  const who = 'the scheduler of services and jobs'
+  if (scheduler === 'up') yield { check, level: 'ok', what: `${who} answers` }
+  if (scheduler === 'silent')
+    yield {
+      check,
+      level: 'bad',
+      what: `${who} does not answer: tasks run on, but none is started or replaced`,
+      next: 'If it runs, its log says what is wrong. Otherwise start it: meseta start scheduler',
+    }
 }
 
 /** The login of an agent may only look for the leader. With a wrong cluster name, that fails too. */

@@ -1,123 +1,166 @@
-/** `meseta join`: sets up a host for a secured cluster. */
-import { spawnSync } from 'node:child_process'
-import { chownSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
+/** `meseta join`: adds this host to a cluster. */
+import { readFileSync } from 'node:fs'
 import Type from 'typebox'
 import {
-  configurationOf,
-  readConfiguration,
-  settingIn,
-} from '../../security/broker/configuration.ts'
-import { rewrite } from '../../security/broker/store.ts'
-import { usage } from '../errors.ts'
+  type Admission,
+  hostAddressPattern,
+  type JoinRequest,
+  serverPaths,
+  serverPortMax,
+} from '../../../protocol/servers.ts'
+import { decodeText } from '../../input/file-text.ts'
+import { joinTokenPrefix, parseJoinToken } from '../../security/servers/join-tokens.ts'
+import { type Address, defaultPort } from '../../security/servers/server.ts'
+import { Host } from '../daemon/host.ts'
+import { launch, launchSettings } from '../daemon/launch.ts'
+import { noteEvenCount } from '../daemon/membership.ts'
+import { callServer, listOf, meetServer } from '../daemon/requests.ts'
+import {
+  checkAddress,
+  checkHost,
+  checkReachable,
+  checkServerNeeds,
+  nameOf,
+  refuseChanges,
+  saveHost,
+  setupSettings,
+} from '../daemon/setup.ts'
+import { CommandError, codeOf, usage } from '../errors.ts'
 import { command } from '../options/command.ts'
-import { systemConfigDirectory, userConfigDirectory } from '../options/config-file.ts'
-import type { Terminal } from '../output/terminal.ts'
-import { decodeJoinToken, type JoinToken } from './security/join-token.ts'
+import { yesSetting } from '../options/shared-settings.ts'
+import { joinWithCredentials } from './security/join-credentials.ts'
+
+const wholeLine = 'Copy the whole line that "meseta init" or "meseta join-token create" printed.'
 
 export const joinCommand = command({
   name: 'join',
-  operands: '<text>',
-  summary: 'Set up this host with the token from "meseta security issue --join".',
+  operands: '<token> [servers]',
+  summary: 'Add this host to a cluster, as a server or as an agent.',
   about:
-    'Writes the credentials and a configuration file that refers to them: as root for the whole host, in ' +
-    '/etc/meseta, otherwise for the current user, in ~/.config/meseta. Other settings in that file stay. ' +
-    '"-" reads the token from standard input.',
+    '"meseta init" and "meseta join-token create" print the whole command. The token decides what the host becomes. Any one ' +
+    'of the servers, which are separated by commas, is enough. The host then runs as the service meseta, or without systemd as ' +
+    '"meseta daemon" in the background. "-" reads the token from standard input.\n\n' +
+    'With a token from "meseta security issue --join", it starts nothing, and only writes the credentials and a ' +
+    'configuration file: as root in /etc/meseta, otherwise in ~/.config/meseta. Other settings in that file stay.',
   examples: [
-    ['meseta join meseta1.eyJuYW1lI...', 'then: meseta start agent'],
-    ['meseta security issue agent host7 --join | ssh host7 meseta join -', 'from another host'],
+    ['meseta join meseta2.agent.Wv3k... 10.0.0.1', 'as an agent'],
+    ['meseta join meseta2.server.Wv3k... 10.0.0.1 --replace host2', 'in place of a lost server'],
+    ['meseta security issue operator ann --join | ssh laptop meseta join -', 'only a login'],
   ],
+  shared: yesSetting,
   own: {
+    ...setupSettings,
+    replace: Type.String({
+      description: 'a lost server to remove first',
+      default: '',
+      placeholder: 'NAME',
+    }),
     dir: Type.String({
-      description: 'directory for the files (default: /etc/meseta or ~/.config/meseta)',
+      description:
+        'directory for the files (default: /var/lib/meseta or ~/.local/state/meseta; for a login, /etc/meseta or ~/.config/meseta)',
       default: '',
       placeholder: 'DIR',
     }),
+    ...launchSettings,
   },
-  async run({ options, operands, terminal }) {
-    const [given = ''] = operands
-    const joinToken = decodeJoinToken(given === '-' ? readFileSync(0, 'utf8') : given)
-    if (!joinToken.ok)
-      throw usage(joinToken.error, 'Copy the complete output of "meseta security issue --join".')
-    const { name, cluster, credentials, role } = joinToken.value
-    const usual =
-      process.getuid?.() === 0 ? systemConfigDirectory : userConfigDirectory(terminal.env)
-    const directory = resolve(options.dir || usual)
-    mkdirSync(directory, { recursive: true })
-    const nats_credentials = join(directory, `${name}.creds`)
-    const { config, present, mode } = configTargetFor(joinToken.value, nats_credentials, terminal)
-    writeFileSync(nats_credentials, credentials, { mode: 0o600 })
-    if (role === 'master' || role === 'node') giveToService(nats_credentials)
-    rewrite(config, configurationOf(joinToken.value, nats_credentials, present), mode)
-    const isFound = options.dir === '' && config.endsWith('config.toml')
-    const unit = unitOf(joinToken.value)
-    const next =
-      unit !== undefined && directory === systemConfigDirectory
-        ? `${isFound ? '' : `echo MESETA_CONFIG=${config} >/etc/default/${unit} && `}systemctl enable --now ${unit}`
-        : `${isFound ? '' : `MESETA_CONFIG=${config} `}meseta ${useOf(joinToken.value)}`
-    terminal.out(`${name} can use ${cluster}: ${next}\n`)
+  async run({ options, operands: [given = '', servers = ''], terminal }) {
+    const text = (given === '-' ? readInput() : given).trim()
+    if (!text.startsWith(joinTokenPrefix)) return joinWithCredentials(text, options.dir, terminal)
+    const host = new Host(options.dir, terminal.env)
+    await enrol(host, text, servers, options)
+    await launch(host, options, terminal, async () => {
+      const { file, server } = host
+      const role = server === undefined ? 'an agent' : 'a server'
+      terminal.out(`${file?.name} has joined the cluster ${file?.cluster} as ${role}.\n`)
+      if (server !== undefined) noteEvenCount(host.shared.servers.length, terminal)
+    })
   },
 })
 
-/** The unit of the Debian package for it, if that is installed. */
-function unitOf({ role }: JoinToken): string | undefined {
-  const units: Readonly<Record<string, string>> = {
-    master: 'meseta-master',
-    agent: 'meseta-agent',
-    node: 'meseta@gateway',
+function readInput(): string {
+  const text = decodeText(readFileSync(0))
+  if (!text.ok) throw usage(`standard input: ${text.error}`)
+  return text.value
+}
+
+interface Joining {
+  readonly name: string
+  readonly address: string
+  readonly port: number
+  readonly agent: boolean
+  readonly replace: string
+  readonly yes: boolean
+}
+
+/** A change of members may come first. */
+const admissionTimeoutMs = 180_000
+
+/** Gets the host's logins from a server, and saves them. */
+async function enrol(host: Host, text: string, servers: string, options: Joining): Promise<void> {
+  const token = parseJoinToken(text)
+  if (!token.ok) throw usage(token.error, wholeLine)
+  const { role, pin } = token.value
+  const addresses = addressesOf(servers)
+  const name = nameOf(host, options.name)
+  if (role === 'agent' && (!options.agent || options.replace !== '' || options.address !== ''))
+    throw usage('--address, --no-agent and --replace need the token of a server')
+  checkHost(host, pin, options)
+  const { file, server: present } = host
+  if (present !== undefined) refuseChanges(present, options)
+  // The command is repeated. With an agent's token, a server gets a new login for its agent.
+  if (present !== undefined && role === 'server') return refuseRemoved(host, addresses, pin)
+  if (role === 'server') await checkServerNeeds(options.port)
+
+  const { server, ca, localAddress } = await meetAny(addresses, pin)
+  const address = role === 'server' ? checkAddress(options.address || localAddress) : undefined
+  if (address !== undefined) checkReachable(address, server.address)
+  const { port, replace } = options
+  const body: JoinRequest = {
+    ...{ token: text, name },
+    ...(options.agent && { agent: file?.agent && file.name === name ? 'again' : 'new' }),
+    ...(address !== undefined && { server: { address, port, ...(replace !== '' && { replace }) } }),
   }
-  return existsSync('/lib/systemd/system/meseta-agent.service') ? units[role] : undefined
+  const call = { method: 'POST', path: serverPaths.join, body } as const
+  const timed = { ...call, timeoutMs: admissionTimeoutMs }
+  const admission = await callServer<Admission>(server, { ca }, timed)
+  saveHost(host, { name, certificate: ca }, admission, 'joining')
 }
 
-/** The package's units run all but agents as the user `meseta`, who must be able to read them. */
-function giveToService(path: string): void {
-  const { status, stdout } = spawnSync('id', ['-u', 'meseta'], { encoding: 'utf8' })
-  if (process.getuid?.() === 0 && status === 0) chownSync(path, Number(stdout), 0)
+/** A server does not learn of its removal if it is off until all others that it knows are gone. */
+async function refuseRemoved(host: Host, servers: readonly Address[], pin: string): Promise<void> {
+  const { id, name } = host.requireServer()
+  const met = await meetAny(servers, pin).catch(() => undefined)
+  const list = met && (await listOf(met.server, { ca: met.ca }))
+  if (!list || list.version < host.shared.version || list.servers.some((each) => each.id === id))
+    return
+  throw new CommandError(
+    'CONFLICT',
+    `the server ${name} was removed from the cluster, and this host still has its files`,
+    `Stop it with "systemctl stop meseta", delete ${host.path('server')}, and repeat the command.`,
+  )
 }
 
-interface ConfigTarget {
-  readonly config: string
-  /** The settings to keep. */
-  readonly present: string
-  /** Of the file that they come from, which may hold secrets. */
-  readonly mode?: number
+/** @throws CommandError USAGE */
+function addressesOf(text: string): Address[] {
+  const all = text.split(',').flatMap((each) => each.trim() || [])
+  if (all.length === 0) throw usage('the address of a server is missing', wholeLine)
+  return all.map((each) => {
+    const [, address = '', given] = /^(.*?)(?::(\d+))?$/.exec(each) ?? []
+    const port = Number(given ?? defaultPort)
+    if (new RegExp(hostAddressPattern).test(address) && port > 0 && port <= serverPortMax)
+      return { address, port }
+    throw usage(`${JSON.stringify(each)} is not a server's HOST or HOST:PORT`, wholeLine)
+  })
 }
 
-/**
- * The place for the configuration: the default file if it has no settings, like the one in the
- * package, or those of this login. Otherwise a file of its own, which starts with the settings of
- * the host, unless they are for another node or cluster.
- */
-function configTargetFor(
-  { name, cluster }: JoinToken,
-  credentials: string,
-  { note }: Terminal,
-): ConfigTarget {
-  const usual = join(dirname(credentials), 'config.toml')
-  const own = join(dirname(credentials), `${name}.toml`)
-  const ownTarget = () => ({ config: own, present: readConfiguration(own) })
-  let present: string
+/** The first server that answers and belongs to the token's cluster. */
+async function meetAny(servers: readonly Address[], pin: string) {
   try {
-    present = readConfiguration(usual)
+    return await Promise.any(
+      servers.map(async (server) => ({ server, ...(await meetServer(server, pin)) })),
+    )
   } catch (error) {
-    note(`Not using ${usual}: ${(error as Error).message}`)
-    return ownTarget()
+    const { errors } = error as AggregateError
+    throw errors.find((each) => codeOf(each) === 'DENIED') ?? errors[0]
   }
-  const node = settingIn(present, 'start', 'name')
-  const login = settingIn(present, undefined, 'nats_credentials')
-  const isEmpty = !/^\s*[^#\s]/m.test(present)
-  if (node === name || login === credentials || (isEmpty && !existsSync(own)))
-    return { config: usual, present }
-  const isOfAnother =
-    (node ?? login) !== undefined ||
-    (settingIn(present, undefined, 'cluster') ?? cluster) !== cluster
-  if (isOfAnother || existsSync(own)) return ownTarget()
-  note(`${own} starts with a copy of the settings in ${usual}.`)
-  return { config: own, present, mode: statSync(usual).mode }
-}
-
-/** What the user does next. */
-function useOf({ role }: JoinToken): string {
-  if (role === 'master' || role === 'agent') return `start ${role}`
-  return role === 'node' ? 'start gateway' : 'status'
 }

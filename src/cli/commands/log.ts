@@ -20,6 +20,7 @@ import { CommandError } from '../errors.ts'
 import { noun } from '../options/command.ts'
 import { outputSettings, watchSettings } from '../options/shared-settings.ts'
 import { type Listing, printOrWatch, renderJson, renderListing } from '../output/listing.ts'
+import { memberCommands } from './log-members.ts'
 
 const logSetting = {
   log: Type.String({
@@ -55,7 +56,7 @@ const status = clusterCommand({
   run: ({ client, options, terminal }) =>
     asNode(options, (ask) =>
       printOrWatch(options, terminal, async () => {
-        const replicas = await replicasOf(client, ask, options.log)
+        const replicas = await replicasOf(client, ask, options.log, { others: true })
         return renderListing(listing, replicas, options.output, terminal)
       }),
     ),
@@ -247,6 +248,6 @@ const init = clusterCommand({
 
 export const logCommand = noun(
   'log',
-  'Inspect the replicated logs of the cluster and of frameworks.',
-  [status, read, append, init],
+  'Inspect the replicated logs of the cluster and of frameworks, and change their members.',
+  [status, ...memberCommands, read, append, init],
 )

@@ -1,8 +1,6 @@
 /** `meseta registry`: backups of the masters' registry. */
 import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import Type from 'typebox'
-import type { Leader } from '../../../protocol/leader.ts'
-import { RestoreRegistry } from '../../../protocol/registrar.ts'
 import { decodeText } from '../../input/file-text.ts'
 import {
   backupText,
@@ -10,18 +8,18 @@ import {
   type RegistryBackup,
   readRegistry,
 } from '../../registry/backup.ts'
-import { parsePid, pid } from '../../runtime/index.ts'
+import { isBackup } from '../backup/file.ts'
+import { leadingNode, restoreRegistry } from '../backup/registry.ts'
 import { clusterCommand } from '../cluster/cluster-command.ts'
-import type { ClusterClient } from '../cluster/connection.ts'
 import { asNode } from '../cluster/nodes.ts'
-import { CommandError, codeOf, commandError, usage } from '../errors.ts'
+import { CommandError, codeOf, usage } from '../errors.ts'
 import { command, noun } from '../options/command.ts'
 import { outputSettings } from '../options/shared-settings.ts'
 import { renderFacts, renderJson } from '../output/listing.ts'
 import { timestamp } from '../output/times.ts'
 
-/** A large registry is written in one go. */
-const restoreMs = 60_000
+const withoutLeader =
+  'One master has it, too: add --node NAME. To see who is left: meseta log status'
 
 const save = clusterCommand({
   name: 'save',
@@ -46,7 +44,7 @@ const save = clusterCommand({
   },
   async run({ client, options, operands, terminal }) {
     const [file = ''] = operands
-    const node = options.node || (await leadingNode(client))
+    const node = options.node || (await leadingNode(client, withoutLeader))
     const source = { cluster: options.cluster, node, alone: options.node !== '' }
     const backup = await asNode(options, (ask) => readRegistry(ask, source, new Date()))
     if (file === '-') return terminal.out(backupText(backup))
@@ -108,10 +106,8 @@ const restore = clusterCommand({
   },
   async run({ client, options, operands, terminal }) {
     const backup = readBackup(operands[0]!)
-    const registrar = pid('registrar', await leadingNode(client))
-    const body = { registry: backup.registry, force: options.force }
     try {
-      await asNode(options, (ask) => ask(registrar, RestoreRegistry, body, restoreMs))
+      await asNode(options, (ask) => restoreRegistry(client, ask, backup.registry, options.force))
     } catch (error) {
       if (codeOf(error) !== 'CONFLICT') throw error
       const next = 'Use --force to replace it with the contents of the file.'
@@ -121,27 +117,15 @@ const restore = clusterCommand({
   },
 })
 
-/** @throws CommandError NO_LEADER */
-async function leadingNode(client: ClusterClient): Promise<string> {
-  try {
-    const { pid: leader } = (await client.request(client.subjects.leader, {})) as Leader
-    return parsePid(leader as Parameters<typeof parsePid>[0]).node
-  } catch (error) {
-    if (codeOf(error) !== 'NO_RESPONDERS') throw error
-    const { message } = commandError('NO_LEADER', { cluster: client.subjects.cluster })
-    const next = 'One master has it, too: add --node NAME. To see who is left: meseta log status'
-    throw new CommandError('NO_LEADER', message, next)
-  }
-}
-
 /** @throws CommandError USAGE that says where the file is wrong */
 function readBackup(file: string): RegistryBackup {
-  let bytes: Uint8Array
+  let bytes: Buffer
   try {
     bytes = readFileSync(file)
   } catch (error) {
     throw usage(`could not read the file: ${(error as Error).message}`)
   }
+  if (isBackup(bytes)) throw usage(`${file} is a backup of a whole cluster`, 'Use "meseta backup".')
   const text = decodeText(bytes)
   const backup = text.ok ? parseBackup(text.value) : text
   if (backup.ok) return backup.value

@@ -2,31 +2,42 @@
 import { GetMaster, GetState, type MasterState } from '../../../protocol/operator.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { isTerminal } from '../../../protocol/v1/status.ts'
-import { viewCommand } from '../cluster/cluster-command.ts'
-import type { ClusterClient } from '../cluster/connection.ts'
+import { type ClusterClient, connectCluster } from '../cluster/connection.ts'
+import { readWork, silentParts, type Work } from '../cluster/health.ts'
+import { command } from '../options/command.ts'
+import { connectionSettings, outputSettings, watchSettings } from '../options/shared-settings.ts'
 import { amountsOf, number, sumAmounts } from '../output/amounts.ts'
-import { renderFacts, renderJson, renderTable } from '../output/listing.ts'
+import { printOrWatch, renderFacts, renderJson, renderTable } from '../output/listing.ts'
 import type { Terminal } from '../output/terminal.ts'
 import { age } from '../output/times.ts'
 
 /** Shown first, in this order; other names follow. */
 const usualNames = ['cpus', 'mem', 'disk', 'ports', 'gpus']
 
-export const statusCommand = viewCommand({
+export const statusCommand = command({
   name: 'status',
   summary: 'Show an overview of the cluster.',
   about:
-    'Shows the leader, agents, frameworks, tasks and resource usage. Exits with 4 if there is no leader.',
+    'Shows the leader, agents, frameworks, tasks, services, jobs and resource usage, and names the parts that do not answer. Exits with 4 if there is no leader.',
   examples: [
     ['meseta status', 'on one screen'],
     ['meseta status --watch', 'refreshed every two seconds'],
     ['meseta status -o json', 'as JSON'],
   ],
-  async render({ client, options, terminal }) {
-    const summary = await summarise(client, options.cluster)
-    if (options.output === 'json') return renderJson(summary)
-    if (options.output === 'name') return `${summary.leader.id}\n`
-    return render(summary, terminal)
+  shared: { ...connectionSettings, ...outputSettings, ...watchSettings },
+  async run({ options, terminal }) {
+    // Not `withCluster`, which would end if the broker does not let this login ask the scheduler.
+    const client = await connectCluster(options)
+    try {
+      return await printOrWatch(options, terminal, async () => {
+        if (options.output === 'name')
+          return `${(await client.master(GetMaster)).get_master.master_info?.id ?? ''}\n`
+        const summary = await summarise(client, options.cluster)
+        return options.output === 'json' ? renderJson(summary) : render(summary, terminal)
+      })
+    } finally {
+      await client.close()
+    }
   },
 })
 
@@ -38,16 +49,47 @@ async function summarise(client: ClusterClient, cluster: string) {
     client.master(GetMaster),
     client.master(GetState),
   ])
+  const [silent, work] = await Promise.all([
+    silentParts(client),
+    readWork(client, get_state.get_frameworks.frameworks),
+  ])
   const { master_info, elected_time } = get_master
+  const counts = countsOf(get_state)
+  const { active, inactive, recovered } = counts.agents
+  const { masters = [], agents: unreachable = 0 } = silent ?? {}
   return {
     cluster,
+    problems: [
+      ...masters.map((name) => `the master ${name} does not answer`),
+      ...(work.scheduler === 'silent' ? ['the scheduler does not answer'] : []),
+      ...(active === 0 ? ['no active agent'] : []),
+      ...(active > 0 && inactive + recovered + unreachable > 0
+        ? ['some agents are not active']
+        : []),
+    ],
     leader: {
       id: master_info?.id ?? '',
       hostname: master_info?.hostname ?? '',
       ...(elected_time !== undefined && { elected_time }),
     },
-    ...countsOf(get_state),
+    ...counts,
+    ...(unreachable > 0 && { unreachable_agents: unreachable }),
+    scheduler: work.scheduler,
+    ...(work.scheduler === 'up' && workOf(work)),
     resources: resourcesOf(get_state),
+  }
+}
+
+/** How many there are, and the names of those that need attention. */
+function workOf({ services, jobs }: Extract<Work, { scheduler: 'up' }>) {
+  const names = (list: ReadonlyArray<{ readonly name: string }>) => list.map(({ name }) => name)
+  const hasFailed = (state: string | undefined) => state === 'failed' || state === 'missed'
+  return {
+    services: {
+      total: services.length,
+      incomplete: names(services.filter(({ available, count }) => available < count)),
+    },
+    jobs: { total: jobs.length, failed: names(jobs.filter(({ last }) => hasFailed(last?.state))) },
   }
 }
 
@@ -100,10 +142,8 @@ function render(summary: Summary, terminal: Terminal): string {
   const { color } = terminal
   const elected = leader.elected_time
   const since = elected === undefined ? '' : `, for ${age(elected * 1000)}`
-  const healthy = agents.active > 0 && agents.inactive === 0
-  const health = healthy
-    ? color.green('healthy')
-    : color.yellow(agents.active === 0 ? 'no active agent' : 'some agents are not active')
+  const { problems } = summary
+  const health = problems.length === 0 ? color.green('healthy') : color.yellow(problems.join('; '))
   const counted = Object.entries(tasks)
     .map(([state, count]) => `${count} ${state.replace('TASK_', '').toLowerCase()}`)
     .join(', ')
@@ -117,6 +157,7 @@ function render(summary: Summary, terminal: Terminal): string {
           [agents.active, 'active'],
           [agents.inactive, 'inactive'],
           [agents.recovered, 'awaited'],
+          [summary.unreachable_agents ?? 0, 'unreachable'],
         ),
       ],
       [
@@ -128,6 +169,7 @@ function render(summary: Summary, terminal: Terminal): string {
         ),
       ],
       ['tasks', counted],
+      ...workFacts(summary, terminal),
     ],
     terminal,
   )
@@ -142,6 +184,27 @@ function render(summary: Summary, terminal: Terminal): string {
     [false, true, true, true],
   )
   return `${facts}\n${table}`
+}
+
+const namesShown = 5
+
+function workFacts(
+  { scheduler, services, jobs }: Summary,
+  { color }: Terminal,
+): Array<[string, string]> {
+  const line = (total: number, names: readonly string[], what: string, command: string) => {
+    if (names.length === 0) return String(total)
+    const shown = [...names.slice(0, namesShown), ...(names.length > namesShown ? ['...'] : [])]
+    const trouble = color.yellow(`${names.length} ${what}: ${shown.join(', ')}`)
+    return `${total}, ${trouble} ${color.dim(`(see: meseta ${command} info ${names[0]})`)}`
+  }
+  if (services !== undefined && jobs !== undefined)
+    return [
+      ['services', line(services.total, services.incomplete, 'incomplete', 'service')],
+      ['jobs', line(jobs.total, jobs.failed, 'failed', 'job')],
+    ]
+  if (scheduler !== 'silent') return []
+  return ['services', 'jobs'].map((name) => [name, 'unknown without the scheduler'])
 }
 
 /** Always shows the first count, and the others where they are not 0. */

@@ -57,9 +57,11 @@ function withState<T>(
 ): Promise<T> {
   return withCluster(options, async (client) => {
     const nodes = options.node === '' ? await nodesWith(client, options.state) : []
-    const node = options.node || (nodes[0]?.node ?? '')
     return asNode(options, async (ask) => {
-      await requireOneLog(ask, logsOf(nodes, options.state), `states called ${options.state}`)
+      const what = `states called ${options.state}`
+      const members = await requireOneLog(ask, logsOf(nodes, options.state), what)
+      const [any] = [...nodes.filter(({ node }) => members?.includes(node)), ...nodes]
+      const node = options.node || (any?.node ?? '')
       return use(retrying(ask), pid(options.state, node))
     })
   })

@@ -6,7 +6,7 @@ import { claimsOf, sharesInbox } from '../../security/broker/tokens.ts'
 import type { Finding } from './finding.ts'
 
 /** How long before their end credentials are to be renewed. */
-export const renewDays = 14
+export const renewDays = 30
 const dayMs = 86_400_000
 /** How many logins a finding names. */
 const namesMax = 10

@@ -42,7 +42,7 @@ export function checkMasters(masters: readonly Master[]): Finding[] {
   return findings
 }
 
-function checkSilentMasters(silent: readonly string[], count: number): Finding {
+export function checkSilentMasters(silent: readonly string[], count: number): Finding {
   const names = silent.join(', ')
   const majority = Math.floor(count / 2) + 1
   const look = 'If it runs, its log says what is wrong: journalctl -u meseta-master'

@@ -22,6 +22,27 @@ export const connectionSettings = {
     default: '',
     placeholder: 'FILE',
   }),
+  nats_ca: Type.Optional(
+    Type.String({
+      description: "certificate of the authority that signed the brokers' certificates",
+      default: '',
+      placeholder: 'FILE',
+    }),
+  ),
+  nats_cert: Type.Optional(
+    Type.String({
+      description: 'client certificate, for brokers that require one',
+      default: '',
+      placeholder: 'FILE',
+    }),
+  ),
+  nats_key: Type.Optional(
+    Type.String({
+      description: 'key of the client certificate; default: in the same file',
+      default: '',
+      placeholder: 'FILE',
+    }),
+  ),
   cluster: Type.String({
     description: 'name of the cluster',
     default: defaultCluster,

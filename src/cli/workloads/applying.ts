@@ -1,113 +1,76 @@
-/**
- * Documents for the scheduler: reads them, reports each error with its line, and shows what they
- * change.
- */
-import { readFileSync } from 'node:fs'
-import { basename } from 'node:path'
-import { GetAgents } from '../../../protocol/operator.ts'
+/** Sends documents to the scheduler, and shows what they change. */
+import { hostname, userInfo } from 'node:os'
 import { ApplyWork, type WorkChange } from '../../../protocol/work.ts'
-import { adviceForForeign } from '../../workloads/counterparts.ts'
-import { type Field, readAs } from '../../workloads/fields.ts'
-import { faultLines, readFile } from '../../workloads/files.ts'
-import { type WorkloadDocuments, work } from '../../workloads/spec.ts'
+import type { WorkloadDocuments } from '../../workloads/spec.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
-import { usage } from '../errors.ts'
 import { type Listing, type OutputFormat, renderListing } from '../output/listing.ts'
 import type { Terminal } from '../output/terminal.ts'
 import { timestampWithZone } from '../output/times.ts'
 import { callScheduler } from './client.ts'
-import { findUnplaceable } from './fitting.ts'
+import { explainChanges, type PlannedChange, renderFieldChanges } from './planning.ts'
 
-/**
- * The combined contents of the files; `-` is standard input.
- * @throws CommandError USAGE with a line for each error
- */
-export function readWork(paths: readonly string[]): WorkloadDocuments {
-  const files = paths.map((path) =>
-    readDocument(path, work, {
-      advice: documentsAdvice,
-      refuse(content, name) {
-        const foreign = adviceForForeign(content, path)
-        if (foreign !== undefined) throw usage(`${name} describes no service and no job`, foreign)
-      },
-    }),
-  )
-  const all = { service: {}, job: {} } as {
-    [K in keyof WorkloadDocuments]: Record<string, WorkloadDocuments[K][string]>
-  }
-  for (const file of files) {
-    for (const kind of ['service', 'job'] as const) {
-      for (const [name, document] of Object.entries(file[kind])) {
-        if (Object.hasOwn(all[kind], name)) throw usage(`duplicate ${kind} ${name}`)
-        Object.assign(all[kind], { [name]: document })
-      }
-    }
-  }
-  if (Object.keys({ ...all.service, ...all.job }).length === 0) {
-    throw usage(`${paths.join(', ')}: no services or jobs found`, documentsAdvice)
-  }
-  return all
-}
-
-/**
- * The contents of a file of one kind; `-` is standard input.
- * @param refuse throws for a document of another system
- * @throws CommandError USAGE with a line for each error
- */
-export function readDocument<T>(
-  path: string,
-  kind: Field<T>,
-  {
-    advice,
-    refuse,
-  }: { readonly advice: string; readonly refuse: (content: unknown, name: string) => void },
-): T {
-  const name = path === '-' ? 'standard input' : path
-  const file = readFile(basename(path), bytesOf(path))
-  if (!file.ok) throw usage(`${name}: ${file.error}`, advice)
-  const { content } = file.value
-  refuse(content, name)
-  const read = readAs(kind, content)
-  if (read.ok) return read.value
-  throw usage(faultLines(name, file.value, read.error).join('\n'), advice)
-}
-
-const documentsAdvice = 'docs/services.md and docs/jobs.md describe all fields.'
-
-/**
- * The contents of a file of any kind.
- * @throws CommandError USAGE
- */
-export function contentOf(path: string): unknown {
-  const file = readFile(basename(path), bytesOf(path))
-  if (file.ok) return file.value.content
-  throw usage(`${path}: ${file.error}`)
-}
-
-function bytesOf(path: string): Uint8Array {
-  try {
-    return readFileSync(path === '-' ? 0 : path)
-  } catch (error) {
-    throw usage(`could not read the file: ${(error as Error).message}`)
-  }
-}
-
-/** Sends the documents to the scheduler, or only shows what they would change. */
+/** Returns the changes, with warnings of updates that cannot proceed. */
 export async function applyWork(
   client: ClusterClient,
   documents: Partial<WorkloadDocuments>,
-  { plan = false } = {},
 ): Promise<readonly WorkChange[]> {
-  const fields = { apply_work: { work: documents as Record<string, unknown>, plan } }
-  const { changes } = (await callScheduler(client, ApplyWork, fields)).apply_work
-  if (!plan) return changes
-  const excess = findUnplaceable(documents, (await client.master(GetAgents)).get_agents.agents)
+  // Afterwards, the first new instance may already have taken the room that it needed.
+  const planned = await planRollingUpdates(client, documents)
+  const changes = await send(client, documents, false)
   return changes.map((change) => {
-    const found = excess.get(`${change.kind}/${change.name}`)
-    return found === undefined
-      ? change
-      : { ...change, warnings: [found, ...(change.warnings ?? [])] }
+    const { warnings } =
+      planned.find(({ kind, name }) => kind === change.kind && name === change.name) ?? change
+    return warnings === undefined ? change : { ...change, warnings }
   })
+}
+
+async function planRollingUpdates(
+  client: ClusterClient,
+  documents: Partial<WorkloadDocuments>,
+): Promise<readonly WorkChange[]> {
+  if (Object.keys(documents.service ?? {}).length === 0) return []
+  const changes = await send(client, documents, true)
+  const rolling = changes.filter(({ kind, change }) => kind === 'service' && change === 'replace')
+  return rolling.length === 0 ? [] : explainChanges(client, documents, rolling)
+}
+
+/** What `applyWork` would change. */
+export async function planWork(
+  client: ClusterClient,
+  documents: WorkloadDocuments,
+): Promise<readonly PlannedChange[]> {
+  return explainChanges(client, documents, await send(client, documents, true))
+}
+
+async function send(client: ClusterClient, documents: Partial<WorkloadDocuments>, plan: boolean) {
+  const apply_work = { work: documents as Record<string, unknown>, plan, author: localAuthor() }
+  return (await callScheduler(client, ApplyWork, { apply_work })).apply_work.changes
+}
+
+/** Stands in the history of a service if the connection has no login with a name. */
+export function localAuthor(): string {
+  try {
+    return `${userInfo().username}@${hostname()}`.slice(0, 128)
+  } catch {
+    // A container may run with a user id that has no name.
+    return `${process.getuid?.()}@${hostname()}`
+  }
+}
+
+/** The table of changes, and below it their old and new values. */
+export function renderPlan(
+  changes: readonly PlannedChange[],
+  output: OutputFormat,
+  terminal: Terminal,
+): string {
+  const table = renderChanges(changes, output, terminal)
+  if (output === 'json' || output === 'name') return table
+  const details = changes.flatMap(({ kind, name, change, differences }) => {
+    if (differences === undefined) return []
+    const effect = kind === 'service' && change === 'change' ? ': no instance restarts' : ''
+    return `\n${kind} ${name}${effect}\n${renderFieldChanges(differences)}`
+  })
+  return table + details.join('')
 }
 
 export function renderChanges(

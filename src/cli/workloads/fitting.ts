@@ -1,18 +1,15 @@
-/** Finds services and jobs of a document that no agent has room for, however idle it is. Pure. */
-import type { AgentState } from '../../../protocol/v1/state.ts'
-import { formatValue } from '../../resources/index.ts'
+/** Finds services and jobs that the agents have no room for. Pure. */
+import type { WorkTask } from '../../../protocol/work.ts'
 import { attributePattern } from '../../workloads/attribute-pattern.ts'
+import { minimumAvailable } from '../../workloads/budget.ts'
 import { hostPorts } from '../../workloads/network.ts'
 import type { JobDocument, ServiceDocument, WorkloadDocuments } from '../../workloads/spec.ts'
+import { type AgentDescription, Vacancy } from '../../workloads/vacancy.ts'
 import { amountsOf, amountText } from '../output/amounts.ts'
 
-type Agents = ReadonlyArray<
-  Pick<AgentState, 'active' | 'total_resources'> & {
-    readonly agent_info: Pick<AgentState['agent_info'], 'hostname' | 'attributes' | 'domain'>
-  }
->
+type Agents = readonly AgentDescription[]
 
-/** By `service/NAME` or `job/NAME`: what is too much. */
+/** By `service/NAME` or `job/NAME`: what is too much for any agent, however idle it is. */
 export function findUnplaceable(
   work: Partial<WorkloadDocuments>,
   agents: Agents,
@@ -42,9 +39,7 @@ function excessOf(document: ServiceDocument | JobDocument, agents: Agents): stri
     }
   }
   for (const [name, wanted] of Object.entries(document.place.on)) {
-    const compiled = attributePattern(wanted)
-    const isThere = (agent: Agents[number]) =>
-      valuesOf(agent, name).some((value) => !compiled.ok || compiled.value(value))
+    const isThere = (agent: AgentDescription) => matches(wanted, new Vacancy(agent).valueOf(name))
     if (!agents.some(isThere)) return `fits on no agent: none has the ${name} ${wanted}`
   }
   const port = Object.values(hostPorts(document.ports)).find(
@@ -55,17 +50,54 @@ function excessOf(document: ServiceDocument | JobDocument, agents: Agents): stri
     : `fits on no agent: wants port ${port}, which none of them offers; see --resources in "meseta start agent --help"`
 }
 
-function valuesOf({ agent_info }: Agents[number], name: string): string[] {
-  const { hostname, attributes = [], domain } = agent_info
-  const own = attributes.filter((attribute) => attribute.name === name).map(formatValue)
-  if (name === 'host') return [...own, hostname]
-  const place = name === 'region' || name === 'zone' ? domain?.fault_domain?.[name] : undefined
-  return own.length > 0 || place === undefined ? own : [place.name]
-}
-
-function offersPort({ total_resources = [] }: Agents[number], port: number): boolean {
+function offersPort({ total_resources = [] }: AgentDescription, port: number): boolean {
   return total_resources.some(
     ({ name, ranges }) =>
       name === 'ports' && ranges?.range?.some(({ begin, end }) => begin <= port && port <= end),
   )
+}
+
+function matches(pattern: string, value: string | undefined): boolean {
+  const compiled = attributePattern(pattern)
+  return value !== undefined && (!compiled.ok || compiled.value(value))
+}
+
+/**
+ * Why an update to this document cannot proceed: no new instance fits beside the old ones, and the
+ * budget lets none of them end first.
+ */
+export function findNoRoom(
+  document: ServiceDocument,
+  instances: ReadonlyArray<Pick<WorkTask, 'agent_id' | 'state'>>,
+  agents: Agents,
+): string | undefined {
+  const { count = 1, storage, update, place } = document
+  const running = instances.filter(({ state }) => state !== 'ending')
+  const minimum = minimumAvailable(update, count)
+  const isServing = running.some(({ state }) => state === 'available')
+  const mayEndFirst = running.length > minimum && update.canary === 0
+  if (storage !== undefined || count === 0 || !isServing || mayEndFirst) return undefined
+  const all = new Map(agents.map((agent) => [agent.agent_info.id?.value, new Vacancy(agent)]))
+  const allowed = [...all.values()].filter(
+    (each) =>
+      each.isActive &&
+      Object.entries(place.on).every(([name, wanted]) =>
+        matches(wanted, each.valueOf(name) ?? ''),
+      ) &&
+      !Object.entries(place.not_on).some(([name, wanted]) => matches(wanted, each.valueOf(name))),
+  )
+  const obstacles = allowed.map((vacancy) => {
+    const [full] = Object.entries(place.max_per).filter(([name, most]) => {
+      const value = vacancy.valueOf(name)
+      return (
+        running.filter(({ agent_id }) => all.get(agent_id)?.valueOf(name) === value).length >= most
+      )
+    })
+    return full === undefined ? vacancy.lacks(document) : `place.max_per.${full[0]} is ${full[1]}`
+  })
+  if (obstacles.length === 0 || obstacles.includes(undefined)) return undefined
+  const causes = [...new Set(obstacles)].join('; ')
+  return update.canary > 0
+    ? `cannot be updated: no canary fits beside the old instances (${causes}). Set update.canary = 0, or add an agent`
+    : `cannot be updated: no new instance fits beside the old ones (${causes}), and all of them must stay available. Set update.min_available = ${count - 1}, or add an agent`
 }

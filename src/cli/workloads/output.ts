@@ -1,5 +1,4 @@
-/** The output of a task of a service or a job. */
-import Type from 'typebox'
+/** The output of a task that has just been launched, for which the master is asked. */
 import { GetTasks } from '../../../protocol/operator.ts'
 import { isTerminal } from '../../../protocol/v1/status.ts'
 import type { Task } from '../../../protocol/v1/task.ts'
@@ -7,14 +6,6 @@ import type { ClusterClient } from '../cluster/connection.ts'
 import { followFile, readAt, sandboxPath } from '../cluster/sandbox.ts'
 import { commandError } from '../errors.ts'
 import type { Terminal } from '../output/terminal.ts'
-
-export const followSettings = {
-  follow: Type.Boolean({ description: 'follow the output', default: false, short: 'F' }),
-  stderr: Type.Boolean({
-    description: 'print standard error instead of standard output',
-    default: false,
-  }),
-}
 
 /** How often to look up a followed task, to notice its end. */
 const lookMs = 500
@@ -57,18 +48,6 @@ export async function followTask(
   } finally {
     clearInterval(look)
   }
-}
-
-/** The last ended task of an instance, if the master still knows one. */
-export async function lastEnded(
-  client: ClusterClient,
-  service: string,
-  index: string,
-): Promise<string | undefined> {
-  const { completed_tasks } = (await client.master(GetTasks)).get_tasks
-  const isIts = ({ name, task_id }: Task) =>
-    name === service && task_id.value.startsWith(`${service}-${index}-`)
-  return completed_tasks.findLast(isIts)?.task_id.value
 }
 
 async function taskOf(client: ClusterClient, taskId: string): Promise<Task | undefined> {

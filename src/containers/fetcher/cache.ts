@@ -3,10 +3,10 @@
  * recently used files are removed first. Agents of one host, and fetchers of one agent, may use it
  * at the same time.
  */
-import { createHash } from 'node:crypto'
 import { type FileHandle, mkdir, open, readdir, rename, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { cacheEntry } from './job.ts'
 
 export interface CacheOptions {
   readonly directory: string
@@ -24,12 +24,14 @@ export async function cached(
   options: CacheOptions,
   load: (path: string) => Promise<void>,
 ): Promise<FileHandle> {
-  const entry = join(options.directory, createHash('sha256').update(address).digest('hex'))
+  const entry = cacheEntry(options.directory, address)
   await mkdir(options.directory, { recursive: true, mode: 0o700 })
+  const hasStalled = stallWatch(`${entry}${partial}`, options.stallMs)
   for (;;) {
     const found = await openUsed(entry)
     if (found !== undefined) return found
-    if (!(await claim(`${entry}${partial}`, options.stallMs))) {
+    if (!(await claim(`${entry}${partial}`))) {
+      if (await hasStalled()) await rm(`${entry}${partial}`, { force: true })
       await pause(pollMs)
       continue
     }
@@ -65,16 +67,31 @@ async function openUsed(entry: string): Promise<FileHandle | undefined> {
 }
 
 /** Whether this fetcher must download it. */
-async function claim(part: string, stallMs: number): Promise<boolean> {
+async function claim(part: string): Promise<boolean> {
   try {
     await (await open(part, 'wx')).close()
     return true
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
   }
-  const { mtimeMs } = (await stat(part).catch(() => undefined)) ?? { mtimeMs: Date.now() }
-  if (Date.now() - mtimeMs > stallMs) await rm(part, { force: true })
   return false
+}
+
+/**
+ * Tells whether another fetcher's download has stopped. The time of the file is compared with the
+ * clock only once, because the clock may be set meanwhile.
+ */
+function stallWatch(part: string, stallMs: number): () => Promise<boolean> {
+  let last: { readonly mtimeMs: number; readonly sinceMs: number } | undefined
+  return async () => {
+    const { mtimeMs } = (await stat(part).catch(() => undefined)) ?? {}
+    if (mtimeMs === undefined) return false
+    if (mtimeMs !== last?.mtimeMs) {
+      const ageMs = last === undefined ? Math.max(0, Date.now() - mtimeMs) : 0
+      last = { mtimeMs, sinceMs: performance.now() - ageMs }
+    }
+    return performance.now() - last.sinceMs > stallMs
+  }
 }
 
 async function evict({ directory, bytesMax }: CacheOptions): Promise<void> {

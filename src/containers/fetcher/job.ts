@@ -1,4 +1,5 @@
 /** The input of a fetcher, and how it is started. */
+import { createHash } from 'node:crypto'
 import type { CommandUri } from '../../../protocol/v1/command.ts'
 import { installedFile } from '../../installed.ts'
 
@@ -9,8 +10,15 @@ export interface FetchJob {
   readonly user?: { readonly uid: number; readonly gid: number; readonly groups: readonly number[] }
   readonly uris: readonly CommandUri[]
   readonly cache: { readonly directory: string; readonly bytesMax: number }
+  /** Where the agent has put files from the scheduler that are not in the cache, by their SHA-256. */
+  readonly received?: string
   /** Maximum time without any data, ms. */
   readonly stallMs: number
+}
+
+/** The path that a file has in the cache. */
+export function cacheEntry(directory: string, address: string): string {
+  return `${directory}/${createHash('sha256').update(address).digest('hex')}`
 }
 
 /**

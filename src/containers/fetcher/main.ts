@@ -9,12 +9,13 @@ import { createReadStream, createWriteStream } from 'node:fs'
 import { chmod, type FileHandle, mkdir, open, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
+import { sentFileOf } from '../../../protocol/work-files.ts'
 import { cached } from './cache.ts'
 import { download, FetchError } from './download.ts'
 import { type FetchJob, variable } from './job.ts'
 import { type Source, sourceOf, withoutQuery } from './source.ts'
 
-const { directory, user, uris, cache, stallMs } = JSON.parse(
+const { directory, user, uris, cache, stallMs, received } = JSON.parse(
   process.env[variable] ?? '',
 ) as FetchJob
 
@@ -27,7 +28,11 @@ try {
   const opened = new Map<Source, FileHandle>()
   for (const source of sources) {
     if (!source.cache) continue
-    const load = (path: string) => download(source.from, path, stallMs)
+    const sent = sentFileOf(source.from)
+    const load = async (path: string) =>
+      sent === undefined
+        ? download(source.from, path, stallMs)
+        : copy(await openLocal(`${received}/${sent}`), path)
     opened.set(source, await cached(source.from, { ...cache, stallMs }, load))
   }
   if (user !== undefined) switchUser(user)
@@ -56,6 +61,8 @@ async function fetchSource(source: Source, file: FileHandle | undefined): Promis
   else if (unpack === 'zip') await run('unzip', ['-oq', target], dirname(target))
   else if (unpack === 'gz')
     await run('sh', ['-c', 'gzip -dc "$1" > "$2"', 'sh', target, target.slice(0, -3)], directory)
+  // Only its contents are the user's.
+  if (unpack !== undefined && sentFileOf(from) !== undefined) await rm(target)
 }
 
 async function openLocal(path: string): Promise<FileHandle> {

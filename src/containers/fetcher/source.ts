@@ -2,10 +2,11 @@
 import { posix } from 'node:path'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { CommandUri } from '../../../protocol/v1/command.ts'
+import { sentFileOf } from '../../../protocol/work-files.ts'
 
 /** A file to fetch. */
 export interface Source {
-  /** `http://` or `https://`, without a fragment, or an absolute path. */
+  /** `http://` or `https://`, without a fragment, an absolute path, or the address of a sent file. */
   readonly from: string
   readonly isLocal: boolean
   /** Path below the sandbox. */
@@ -30,7 +31,8 @@ export function sourceOf(uri: CommandUri): Result<Source> {
   const { value, executable = false, extract = true, cache = false, output_file } = uri
   const wrong = (problem: string) => err(`cannot fetch ${withoutQuery(value)}: ${problem}`)
   const [address = '', fragment] = splitFragment(value)
-  const sha256 = /^sha256=([0-9a-f]{64})$/i.exec(fragment ?? '')?.[1]
+  const sent = sentFileOf(value)
+  const sha256 = sent ?? /^sha256=([0-9a-f]{64})$/i.exec(fragment ?? '')?.[1]
   if (fragment !== undefined && sha256 === undefined)
     return wrong('after # only sha256= with 64 hexadecimal digits is allowed')
   const parsed = parseAddress(address)
@@ -48,7 +50,7 @@ export function sourceOf(uri: CommandUri): Result<Source> {
   return ok({
     ...{ from, isLocal, path: normal, executable, unpack },
     // A local file is as fast as the cache.
-    cache: cache && !isLocal,
+    cache: (cache || sent !== undefined) && !isLocal,
     ...(sha256 !== undefined && { sha256: sha256.toLowerCase() }),
   })
 }
@@ -68,6 +70,7 @@ function splitFragment(value: string): [string, string?] {
 
 function parseAddress(address: string) {
   if (address.startsWith('/')) return { from: address, isLocal: true, pathname: address }
+  if (sentFileOf(address) !== undefined) return { from: address, isLocal: false, pathname: address }
   if (!URL.canParse(address)) return undefined
   const { protocol, pathname, host, href } = new URL(address)
   if (protocol === 'http:' || protocol === 'https:') return { from: href, isLocal: false, pathname }

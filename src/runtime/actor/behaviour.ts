@@ -93,6 +93,11 @@ export interface ChildSpec<A = unknown> {
   readonly mailboxMax?: number
   /** The actor does nothing after the time that `cx.fence` sets for this name; see there. */
   readonly fence?: string
+  /**
+   * Its `cx.now()` does not jump when the host's clock is set, and begins no earlier than
+   * `notBeforeMs`. For actors that store deadlines.
+   */
+  readonly steadyClock?: { readonly notBeforeMs: number }
 }
 
 /** Hides a child's argument type, for lists of children. */

@@ -92,6 +92,7 @@ export class Cell extends EffectRecorder {
     this.restarts = restarts
     this.mailboxMax = spec.mailboxMax ?? MAILBOX_MAX
     this.fencedBy = spec.fence ?? parent?.fencedBy
+    if (spec.steadyClock !== undefined) node.steadyClock.advanceTo(spec.steadyClock.notBeforeMs)
     this.startedMs = this.monotonic()
     this.meter = new Meter(this.startedMs)
   }

@@ -60,7 +60,7 @@ export interface Context {
   /** Ports for jobs. Handlers themselves must not call them. */
   readonly ports: Ports
 
-  /** Wall clock, ms. For documents and people only. */
+  /** Wall clock, ms. For documents and people only, unless the actor has a `steadyClock`. */
   now(): number
   /** Monotonic clock, ms. For deadlines. */
   monotonic(): number

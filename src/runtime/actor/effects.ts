@@ -143,7 +143,8 @@ export abstract class EffectRecorder implements RuntimeContext {
   }
 
   now(): number {
-    return this.owner.ports.clock.now()
+    const { steadyClock, ports } = this.owner
+    return this.cell.spec.steadyClock === undefined ? ports.clock.now() : steadyClock.now()
   }
 
   monotonic(): number {

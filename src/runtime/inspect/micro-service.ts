@@ -7,6 +7,7 @@
 import { decode, encode } from '../../../protocol/codec.ts'
 import {
   type ActorInfo,
+  expiryPrefix,
   type NodeInfo,
   nodeServiceName,
   nodeServiceVersion,
@@ -35,7 +36,11 @@ export function openService(node: Node): Subscription[] {
   }
   const endpoint = { name: ENDPOINT, subject: node.subjects.nodeActors(node.name), queue_group: '' }
   const answers: Record<string, () => object> = {
-    PING: () => ({ type: 'io.nats.micro.v1.ping_response', ...identity }),
+    PING: () => ({
+      type: 'io.nats.micro.v1.ping_response',
+      ...identity,
+      metadata: { ...identity.metadata, ...expiriesOf(node) },
+    }),
     INFO: () => ({
       type: 'io.nats.micro.v1.info_response',
       ...identity,
@@ -76,13 +81,22 @@ export function openService(node: Node): Subscription[] {
     node.connections.lane().subscribe(endpoint.subject, (delivery) => {
       const before = node.ports.clock.monotonic()
       const decoded = decode(delivery.data)
-      // Any payload is the same request; an empty one, as tools send it, is answered in JSON.
-      respondListing(node, delivery, decoded.ok ? decoded.value.format : 'json')
+      // Any payload is a request; an empty one, as tools send it, is answered in JSON.
+      const { format, value } = decoded.ok ? decoded.value : { format: 'json' as const, value: {} }
+      const isBrief = (value as { readonly actors_max?: unknown } | null)?.actors_max === 0
+      respondListing(node, delivery, format, isBrief ? 0 : ACTORS_MAX)
       stats.requests++
       stats.processingMs += node.ports.clock.monotonic() - before
     }),
   )
   return subscriptions
+}
+
+function expiriesOf({ connections }: Node): Record<string, string> {
+  const all = connections.actors.expiries?.() ?? []
+  return Object.fromEntries(
+    all.map(({ kind, endMs }) => [`${expiryPrefix}${kind}`, new Date(endMs).toISOString()]),
+  )
 }
 
 function respond(
@@ -95,10 +109,15 @@ function respond(
 }
 
 /** Lists as many actors as one message of the broker holds. */
-function respondListing(node: Node, { reply }: Delivery, format: 'json' | 'msgpack'): void {
+function respondListing(
+  node: Node,
+  { reply }: Delivery,
+  format: 'json' | 'msgpack',
+  wanted: number,
+): void {
   if (reply === undefined) return
   const clients = node.connections.lane()
-  let actorsMax = ACTORS_MAX
+  let actorsMax = wanted
   let bytes = encode(describeNode(node, actorsMax), format)
   while (bytes.length > clients.maxPayload && actorsMax > 1) {
     actorsMax = Math.floor(Math.min(actorsMax, node.registry.size) / 2)

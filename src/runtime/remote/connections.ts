@@ -3,6 +3,7 @@
  * So a flood of calls from outside does not delay messages between actors, and many nodes do not
  * delay the few that a lease depends on.
  */
+import type { ParsedPid } from '../pid.ts'
 import type { Connection, ConnectionStatus, Transport } from '../ports.ts'
 
 export interface ConnectionOptions {
@@ -14,7 +15,8 @@ export interface ConnectionOptions {
   readonly lanes?: readonly string[]
   /**
    * Names of nodes that get a separate broker connection, so that urgent messages, such as lease extensions,
-   * never wait behind others. Each of these nodes must name this one too.
+   * never wait behind others. Each of these nodes must name this one too. `log@*` names every node
+   * from the first message to its actor `log`, or to one called `log-...`.
    */
   readonly near?: readonly string[]
 }
@@ -25,7 +27,9 @@ export class Connections {
   /** For messages between this node and its near ones, if they have their own. */
   readonly near: Connection | undefined
   readonly #lanes: ReadonlyMap<string, Connection>
-  readonly #nearNodes: ReadonlySet<string>
+  readonly #nearNodes: Set<string>
+  /** Ids of the actors that make their nodes near. */
+  readonly #nearActors: readonly string[]
   /** For raw subjects without a lane. */
   readonly #firstLane: Connection
 
@@ -41,6 +45,7 @@ export class Connections {
     this.#lanes = lanes
     this.#firstLane = firstLane
     this.#nearNodes = new Set(nearNodes)
+    this.#nearActors = nearNodes.flatMap((name) => /^(.+)@\*$/.exec(name)?.[1] ?? [])
   }
 
   /** Rejects if the broker cannot be reached, and then leaves no connection open. */
@@ -69,6 +74,14 @@ export class Connections {
   /** For raw subjects of that lane. */
   lane(name?: string): Connection {
     return (name !== undefined && this.#lanes.get(name)) || this.#firstLane
+  }
+
+  /** Called for each message to another node, before it is sent. */
+  addressed({ id, node }: ParsedPid): void {
+    for (const actor of this.#nearActors) {
+      if (id.startsWith(actor) && (id === actor || id[actor.length] === '-'))
+        this.#nearNodes.add(node)
+    }
   }
 
   /** For messages to that node if it is a near one. */

@@ -8,14 +8,15 @@
  * Each frame carries its stream and, as `seen`, the last stream that its sender received from the peer.
  * A higher stream tells the receiver that the other side has broken the pair, so it does the same. A frame
  * with an old `seen` was sent before its sender knew of the break. Its links and monitors are ignored: only
- * one side would know them, and the sender is about to end them.
+ * one side would know them, and the sender is about to end them. So are the requests that follow from the
+ * same actor: they are about to fail there, and must not take effect here as if the link held.
  *
  * Duplicates and frames that arrive late are dropped, so delivery is in order and at most once.
  */
 
 import type { PendingAsk } from '../actor/asks.ts'
 import type { Cell } from '../actor/cell.ts'
-import { type AskError, DOWN, Envelope } from '../actor/envelope.ts'
+import { type AskError, DOWN, Envelope, REPLY } from '../actor/envelope.ts'
 import * as links from '../actor/links.ts'
 import type { Node } from '../node.ts'
 import { type Pid, parsePid, pid } from '../pid.ts'
@@ -30,6 +31,7 @@ import {
   type Header,
   KIND_PIECE,
   readPiece,
+  type WireEnvelope,
 } from './wire.ts'
 
 /** Beyond this number, peers without links are forgotten, oldest first. */
@@ -80,6 +82,8 @@ export interface Peer extends Address {
   readonly watchers: Map<string, { readonly cell: Cell; readonly key: string }>
   /** Local requests that wait for an answer from there. */
   readonly asks: Set<PendingAsk>
+  /** The last actor there whose link was ignored, as long as its node does not know of the break. */
+  unlinked?: Pid | undefined
 }
 
 export interface PeerOptions {
@@ -320,7 +324,11 @@ export class Peers {
         repeat ||= stale || envelope.ask !== 0
         if (envelope.body === LOST && peer.asks.size > 0) this.#end(peer, 'told')
       } else {
-        repeat ||= stale && links.isControl(envelope.type)
+        const isIgnored = stale && links.isControl(envelope.type)
+        repeat ||= isIgnored
+        if (!stale) peer.unlinked = undefined
+        else if (isIgnored) peer.unlinked = envelope.from
+        else if (envelope.from === peer.unlinked && isRequest(envelope)) continue
         this.#node.router.deliverRemote(id, envelope, stale)
       }
     }
@@ -398,6 +406,10 @@ export class Peers {
     peer.asks.clear()
     peer.heardMs = node.ports.clock.monotonic()
   }
+}
+
+function isRequest({ type, ask }: WireEnvelope): boolean {
+  return ask !== 0 && type !== REPLY
 }
 
 function isWatched(peer: Peer): boolean {

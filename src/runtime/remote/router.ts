@@ -54,6 +54,7 @@ export class Router {
     const target = parsePid(to)
     if (target.node === this.#node.name)
       return new Envelope(type, copy(body), from, to, ask, undefined, false, urgent)
+    this.#node.connections.addressed(target)
     const { incarnation } = this.#node.peers.addressed(to)
     const wire = encodeEnvelope(type, from, to, ask, body, incarnation)
     if (wire.length > FRAME_BYTES_MAX) {

@@ -2,19 +2,29 @@
  * Access control. The ACL document comes first. Where it has no rule, everything is allowed unless
  * logins are required (`--authenticate`). With logins, operators may do everything, because the
  * broker admits only operators to their subjects. Frameworks may use their own roles and principal,
- * and run tasks as any user except root.
+ * and run tasks as any user except root and the user of servers, who can read their logins. The
+ * logins of teams have about the same rights, within their roles (teams.ts).
  */
 import { type Failure, failure, MesetaError } from '../../../protocol/errors.ts'
+import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
 import { readJsonSetting } from '../../input/json-setting.ts'
 import type { Context, Disk } from '../../runtime/index.ts'
+import { serverUser } from '../servers/server.ts'
 import { type Action, actions } from './actions.ts'
 import { type Acls, decide, isNumber, noAcls, parseAcls } from './rules.ts'
+import { isWithin, rolesOfFramework } from './teams.ts'
+
+/**
+ * `use_role` has no rules. Anything that belongs to a role needs it, and only the logins of other
+ * teams lack it.
+ */
+export type Asked = Action | 'use_role'
 
 /**
  * One action of a call. Objects without a name are undefined. The reason tells a refused caller why
  * the call needs the action, where that is not obvious.
  */
-export type Permission = readonly [action: Action, object: string | undefined, reason?: string]
+export type Permission = readonly [action: Asked, object: string | undefined, reason?: string]
 
 export interface Access {
   readonly acls: Acls
@@ -43,8 +53,12 @@ export function mayDo(
   const object = objectOf(action, given)
   // Nodes and admins could do it without the master anyway.
   if (authenticate && principal === undefined) return true
+  const team = principal === undefined ? undefined : acls.teams.get(principal)
+  if (action === 'use_role') return team === undefined || isWithin(team, object)
+  if (team !== undefined && actions.get(action) === 'roles' && !isWithin(team, object)) return false
   const decision = decide(acls, principal, action, object)
   if (decision !== undefined) return decision.allowed
+  if (team !== undefined) return acls.permissive !== false && isOfTeam(acls, team, action, object)
   // Documents that were written for Mesos cannot allow this action, so they do not deny it.
   if (action === 'mount_host_paths') return acls.permissive !== false || !acls.rules.has(action)
   if (acls.permissive !== undefined) return acls.permissive
@@ -52,7 +66,7 @@ export function mayDo(
 }
 
 /** Without a user, a program runs as the agent's, which is root wherever agents switch users. */
-function objectOf(action: Action, given: string | undefined): string | undefined {
+function objectOf(action: Asked, given: string | undefined): string | undefined {
   return given === '' && actions.get(action) === 'users' ? 'root' : given
 }
 
@@ -62,7 +76,7 @@ function isOwn(principal: string, action: Action, object = ''): boolean {
     case 'roles':
       return object === '*' || object === principal || object.startsWith(`${principal}/`)
     case 'users':
-      return object !== 'root' && !isNumber(object)
+      return object !== 'root' && object !== serverUser && !isNumber(object)
     case 'reserver_principals':
     case 'creator_principals':
     case 'framework_principals':
@@ -72,8 +86,32 @@ function isOwn(principal: string, action: Action, object = ''): boolean {
   }
 }
 
+/** The default permissions of a login in a team. The role of the object is checked separately. */
+function isOfTeam(
+  { teams }: Acls,
+  team: readonly string[],
+  action: Action,
+  object?: string,
+): boolean {
+  switch (actions.get(action)) {
+    case 'roles':
+      return action !== 'update_quotas' && action !== 'update_weights'
+    case 'users':
+      // Root could read the sandboxes and secrets of all teams.
+      return /^(view|access|wait)_/.test(action) || isOwn('', action, object ?? 'root')
+    case 'reserver_principals':
+    case 'creator_principals':
+    case 'framework_principals':
+      return teams.get(object ?? '')?.some((role) => isWithin(team, role)) === true
+    case 'machines':
+      return action.startsWith('get_')
+    default:
+      return false
+  }
+}
+
 /** Whether the caller may see an entry of a list. */
-export type May = (action: Action, object: string | undefined) => boolean
+export type May = (action: Asked, object: string | undefined) => boolean
 
 /** Cached, because lists repeat the same few users and roles. */
 export function mayOf({ access }: Guarded, asker: Asker): May {
@@ -84,6 +122,12 @@ export function mayOf({ access }: Guarded, asker: Asker): May {
     known.set(key, answer)
     return answer
   }
+}
+
+/** A team sees the frameworks that use one of its roles, such as the scheduler of services. */
+export function seesFramework(may: May, info: FrameworkInfo | undefined): boolean {
+  const roles = info === undefined ? [undefined] : rolesOfFramework(info)
+  return may('view_frameworks', info?.user) && roles.some((role) => may('use_role', role))
 }
 
 /** The first refused action. */

@@ -1,6 +1,7 @@
 /** Access control by Mesos' ACL documents. See rules.ts and access.ts. */
 export {
   type Access,
+  type Asked,
   type Asker,
   denied,
   type May,
@@ -9,9 +10,11 @@ export {
   type Permission,
   readAccess,
   refusalOf,
+  seesFramework,
 } from './access.ts'
 export { type Action, actions } from './actions.ts'
 export { seenAgent, seenInfo } from './agents.ts'
 export { permissionForHostPath, permissionsForContainer } from './host-paths.ts'
 export { aclsTimeoutMs, MasterAcls } from './master.ts'
 export { type Acls, decide, noAcls, parseAcls } from './rules.ts'
+export { allocatedRole, rolesOfFramework } from './teams.ts'

@@ -61,7 +61,7 @@ export class MasterAcls {
     // A newer master may have actions that nobody asks for here.
     const document = Object.fromEntries(
       Object.entries(answer.value.get_acls.acls).filter(
-        ([key]) => key === 'permissive' || actions.has(key),
+        ([key]) => key === 'permissive' || key === 'teams' || actions.has(key),
       ),
     )
     const text = JSON.stringify(document)

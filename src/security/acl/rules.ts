@@ -6,6 +6,7 @@
  */
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import { type Action, actions, type ObjectField } from './actions.ts'
+import { parseTeams, type Teams } from './teams.ts'
 
 type Names = ReadonlySet<string> | 'ANY' | 'NONE'
 
@@ -18,9 +19,10 @@ export interface Acls {
   /** The result if no rule matches and the document does not set one. */
   readonly permissive: boolean | undefined
   readonly rules: ReadonlyMap<string, readonly Rule[]>
+  readonly teams: Teams
 }
 
-export const noAcls: Acls = { permissive: undefined, rules: new Map() }
+export const noAcls: Acls = { permissive: undefined, rules: new Map(), teams: new Map() }
 
 /**
  * The error names the place in the document. Unknown keys are errors, because a misspelt rule must
@@ -28,9 +30,11 @@ export const noAcls: Acls = { permissive: undefined, rules: new Map() }
  */
 export function parseAcls(document: unknown): Result<Acls> {
   if (!isObject(document)) return err('must be an object')
-  const { permissive, ...rest } = document
+  const { permissive, teams: members = {}, ...rest } = document
   if (permissive !== undefined && typeof permissive !== 'boolean')
     return err('permissive: must be true or false')
+  const teams = parseTeams(members)
+  if (!teams.ok) return teams
   const all = new Map<string, Rule[]>()
   for (const [action, given] of Object.entries(rest)) {
     const field = actions.get(action)
@@ -44,7 +48,7 @@ export function parseAcls(document: unknown): Result<Acls> {
     }
     all.set(action, rules)
   }
-  return ok({ permissive, rules: all })
+  return ok({ permissive, rules: all, teams: teams.value })
 }
 
 function ruleOf(given: unknown, field: ObjectField): Result<Rule> {

@@ -35,9 +35,12 @@ export interface Keys {
   /** Part of the operator's token. A running broker accepts no other system account. */
   readonly created: string
   readonly masters: readonly string[]
+  /** The nodes that store these keys, if servers share them. */
+  readonly replicas?: readonly string[]
   readonly operator: string
   readonly accounts: Readonly<Record<'nodes' | 'users', string>>
-  readonly roles: Readonly<Record<Role, string>>
+  /** A role that is newer than the authority gets its key with its first login. */
+  readonly roles: Readonly<Partial<Record<Role, string>>>
   /**
    * Roles whose logins have private inboxes or accounts of their own. A role from version 0.2 gets
    * them with its next key, because its credentials in use and the running brokers have neither.
@@ -74,6 +77,16 @@ const newAccount = () => keyOf(newSeed()).getPublicKey()
 
 export function isIsolated({ isolated = [] }: Keys, role: Role): boolean {
   return isolated.includes(role)
+}
+
+export function rolesOf(keys: Keys): Role[] {
+  return roleNames.filter((role) => keys.roles[role] !== undefined)
+}
+
+/** Gives a role a new signing key. Brokers must load it. */
+export function withNewKey<K extends Keys>(keys: K, role: Role): K {
+  const isolated = [...new Set([...(keys.isolated ?? []), role])]
+  return { ...keys, roles: { ...keys.roles, [role]: newSeed() }, isolated }
 }
 
 /** Where the logins of a role are. */
@@ -123,7 +136,7 @@ export function loginOf(
     isolation: isIsolated(keys, role) ? isolation : undefined,
   } as const
   const sections = [
-    section('NATS USER JWT', userToken(keyOf(keys.roles[role]), user, now.getTime())),
+    section('NATS USER JWT', userToken(keyOf(keys.roles[role]!), user, now.getTime())),
     section('USER NKEY SEED', seedOf(key)),
     ...(role === 'agent' ? [section(runSignerSection, keys.runs ?? '')] : []),
   ]
@@ -154,21 +167,22 @@ export function tokensOf(keys: Keys): Tokens {
 }
 
 function accountsOf(keys: Keys): Account[] {
-  const { cluster, masters, issued, runs, revision, spare = [] } = keys
+  const { cluster, masters, replicas = [], issued, runs, revision, spare = [] } = keys
   const signersIn = (accountName: ReturnType<typeof accountOfRole>) =>
-    roleNames
+    rolesOf(keys)
       .filter((role) => accountOfRole(keys, role) === accountName)
       .map((role) => {
         const inbox = isIsolated(keys, role) ? 'private' : 'shared'
-        const permissions = permissionsOf(cluster, masters, inbox)[role]
-        return { role, key: keyOf(keys.roles[role]), permissions }
+        const permissions = permissionsOf(cluster, [...masters, ...replicas], inbox)[role]
+        return { role, key: keyOf(keys.roles[role]!), permissions }
       })
   const revokedIn = (own: string | undefined) =>
     Object.fromEntries(
-      issued.flatMap(({ key, account, revoked }) =>
+      issued.flatMap(({ key, account, issued: since, revoked }) =>
         revoked === undefined || account !== own
           ? []
-          : [[key, Math.ceil(Date.parse(revoked) / 1000)]],
+          : // Brokers keep a login that is younger than its revocation, and clocks can go back.
+            [[key, Math.ceil(Math.max(Date.parse(revoked), Date.parse(since)) / 1000)]],
       ),
     )
   const signer = (role: string, seed: string) => ({

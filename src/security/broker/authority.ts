@@ -22,7 +22,9 @@ import {
   newSeed,
   revised,
   revisionLogin,
+  rolesOf,
   tokensOf,
+  withNewKey,
 } from './accounts.ts'
 import { accountsConf, type Broker, hasRoutes, natsConf } from './brokers.ts'
 import {
@@ -92,7 +94,7 @@ export class Authority {
       created: now.toISOString(),
       operator: seedOf(nkeys().createOperator()),
       accounts: { nodes: newSeed(), users: newSeed() },
-      roles: Object.fromEntries(roleNames.map((role) => [role, newSeed()])) as Record<Role, string>,
+      roles: Object.fromEntries(roleNames.map((role) => [role, newSeed()])),
       isolated: roleNames,
       issued: [],
     }
@@ -131,7 +133,7 @@ export class Authority {
 
   /** Roles with a signing key from version 0.2, whose logins can receive the answers to others. */
   get outdated(): readonly Role[] {
-    return roleNames.filter((role) => !isIsolated(this.#keys, role))
+    return rolesOf(this.#keys).filter((role) => !isIsolated(this.#keys, role))
   }
 
   /**
@@ -183,12 +185,14 @@ export class Authority {
   /**
    * Writes new credentials over earlier ones with the same name. A copy of the earlier ones works
    * until they are revoked.
-   * @returns whether brokers must reload first, because they knew no spare account
+   * @returns whether brokers must reload first, because they knew no spare account or not its role
    */
   issue(user: NewUser, now: Date): boolean {
     let before: Keys['revision']
     this.#change(() => {
       before = this.#keys.revision
+      if (this.#keys.roles[user.role] === undefined)
+        this.#keys = revised(withNewKey(this.#keys, user.role), `the new role ${user.role}`)
       return [user]
     }, now)
     return this.#keys.revision !== before
@@ -264,16 +268,21 @@ export class Authority {
     return single.filter((each) => hasRoutes(confOf(each)))
   }
 
+  /** For servers, which make the files of their own brokers. */
+  setServers(servers: Pick<State, 'masters' | 'replicas' | 'brokers'>, now: Date): void {
+    this.#change(() => {
+      this.#keys = revised({ ...this.#keys, ...servers }, 'the last change of the servers')
+      return []
+    }, now)
+  }
+
   /** Replaces a role's signing key and the credentials of all its users. Returns their names. */
   rotate(role: Role, now: Date): string[] {
     const names: string[] = []
     this.#change(() => {
       const holders = this.#holders.filter((each) => each.role === role)
-      const { roles, isolated = [], ...keys } = this.#keys
       const rotated = {
-        ...keys,
-        roles: { ...roles, [role]: newSeed() },
-        isolated: [...new Set([...isolated, role])],
+        ...withNewKey(this.#keys, role),
         // Part of the agents' credentials, so it leaks with them.
         ...(role === 'agent' && { runs: newSeed() }),
         issued: this.issued.filter((each) => each.role !== role || each.revoked !== undefined),

@@ -13,11 +13,12 @@ import { rewrite } from './store.ts'
 
 const newKey = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes']
 /** The authority's certificate is part of all credentials, so it has to last. */
-const days = { broker: ['-days', '3650'], authority: ['-days', '10950'] }
+const days = { broker: 3650, authority: 10_950 }
+const dayMs = 86_400_000
 /** RFC 5280 allows no longer name. */
 const commonNameMax = 64
 /** How long before it expires a certificate is renewed. */
-const renewMs = 60 * 86_400_000
+const renewMs = 60 * dayMs
 
 const ofAuthority = [
   'basicConstraints = critical, CA:TRUE',
@@ -33,7 +34,7 @@ const ofBroker = [
   'authorityKeyIdentifier = keyid',
 ]
 
-/** Files of an authority or a broker: its certificate, which is public, and its key. */
+/** Absolute paths for an authority or a broker: its certificate, which is public, and its key. */
 export interface CertificateFiles {
   readonly certificate: string
   readonly key: string
@@ -41,13 +42,12 @@ export interface CertificateFiles {
 
 export function makeAuthority({ certificate, key }: CertificateFiles, name: string): void {
   const request = openssl(['req', '-new', ...subject(name), ...newKey, '-keyout', key])
-  const signing = ['x509', '-req', '-signkey', key, ...serial(), ...days.authority]
-  rewrite(certificate, openssl(signing, request, ofAuthority))
+  rewrite(certificate, sign(request, ['-selfsign', '-keyfile', key], days.authority, ofAuthority))
 }
 
 export function renewAuthority({ certificate, key }: CertificateFiles): void {
-  const signing = ['x509', '-clrext', '-signkey', key, ...serial(), ...days.authority]
-  rewrite(certificate, openssl(signing, readFileSync(certificate, 'utf8'), ofAuthority))
+  const request = openssl(['x509', '-x509toreq', '-in', certificate, '-signkey', key])
+  rewrite(certificate, sign(request, ['-selfsign', '-keyfile', key], days.authority, ofAuthority))
 }
 
 /**
@@ -67,12 +67,9 @@ export function makeCertificate(
   ])
   const key = former === undefined ? [...newKey, '-keyout', files.key] : ['-key', files.key]
   const request = openssl(['req', '-new', ...subject(hosts[0] ?? ''), ...key])
-  const signer = ['-CA', authority.certificate, '-CAkey', authority.key, ...serial()]
+  const signer = ['-cert', authority.certificate, '-keyfile', authority.key]
   const extensions = [...ofBroker, `subjectAltName = ${[...names].join(', ')}`]
-  rewrite(
-    files.certificate,
-    openssl(['x509', '-req', ...signer, ...days.broker], request, extensions),
-  )
+  rewrite(files.certificate, sign(request, signer, days.broker, extensions))
 }
 
 /** Whether there is a certificate for this host that needs no renewal. */
@@ -122,27 +119,53 @@ function subject(name: string): string[] {
   return ['-subj', `/CN=${name.slice(0, commonNameMax)}`]
 }
 
-function serial(): string[] {
-  return ['-set_serial', `0x${crypto.randomUUID().replaceAll('-', '')}`]
+/**
+ * A certificate that is valid since yesterday, because the clocks of other hosts may be behind.
+ * Before OpenSSL 3.4, only `ca` can set that date.
+ */
+function sign(
+  request: string,
+  signer: readonly string[],
+  validDays: number,
+  extensions: readonly string[],
+): string {
+  const start = new Date(Date.now() - dayMs).toISOString().replaceAll(/^20|[-:T]|\.\d+/g, '')
+  const terms = ['-startdate', start, '-days', String(validDays), '-extensions', 'extensions']
+  const plain = ['-batch', '-notext', '-preserveDN', '-md', 'sha256', '-outdir', '.']
+  return openssl(['ca', '-in', 'request', ...signer, ...terms, ...plain], {
+    request,
+    serial: `${crypto.randomUUID().replaceAll('-', '')}\n`,
+    database: '',
+    settings: `${settings}[extensions]\n${extensions.join('\n')}\n`,
+  })
 }
 
+/** Used in place of the host's configuration, which may add or lack extensions. */
+const settings = `[req]
+distinguished_name = name
+[name]
+[ca]
+default_ca = authority
+[authority]
+database = database
+serial = serial
+policy = policy
+[policy]
+commonName = supplied
+`
+
 /**
- * Returns the program's output. It reads a configuration of ours, because the host's may add or
- * lack extensions.
+ * Runs the program in a temporary directory with these files, and returns its output.
  * @throws Error with the program's message; its `code` is ENOENT if the program is missing
  */
-function openssl(args: readonly string[], input = '', extensions: readonly string[] = []): string {
-  const directory = mkdtempSync(join(tmpdir(), 'meseta-certificate-'))
-  const file = join(directory, 'settings')
+function openssl(args: readonly string[], files: Readonly<Record<string, string>> = {}): string {
+  const cwd = mkdtempSync(join(tmpdir(), 'meseta-certificate-'))
   try {
-    writeFileSync(file, `${extensions.join('\n')}\n[req]\ndistinguished_name = name\n[name]\n`)
-    const settings = [args[0] === 'req' ? '-config' : '-extfile', file]
-    return execFileSync('openssl', [...args, ...settings], {
-      input,
-      stdio: 'pipe',
-      encoding: 'utf8',
-    })
+    for (const [name, text] of Object.entries({ settings, ...files }))
+      writeFileSync(join(cwd, name), text)
+    const env = { ...process.env, OPENSSL_CONF: join(cwd, 'settings') }
+    return execFileSync('openssl', args, { cwd, env, stdio: 'pipe', encoding: 'utf8' })
   } finally {
-    rmSync(directory, { recursive: true, force: true })
+    rmSync(cwd, { recursive: true, force: true })
   }
 }

@@ -61,6 +61,14 @@ export function configurationOf(member: Member, credentials: string, present = '
   return settings.reduce(withSetting, present)
 }
 
+/** Sets settings at the top level, and keeps all others and the comments. */
+export function withSettings(text: string, settings: Readonly<Record<string, string>>): string {
+  return Object.entries(settings).reduce(
+    (edited, [key, value]) => withSetting(edited, [undefined, key, value]),
+    text,
+  )
+}
+
 /** Changes one line. Where that is not enough, as in an inline table, the comments are lost. */
 function withSetting(text: string, [section, name, value]: Setting): string {
   const content = contentOf(text)

@@ -20,6 +20,7 @@ export const roles = {
   executor: { account: 'own', about: 'custom executors' },
   admin: { account: 'nodes', about: 'an operator who may do everything, also read and write logs' },
   operator: { account: 'own', about: 'an operator, and "meseta run"' },
+  member: { account: 'own', about: 'a member of a team: an operator who hears no events' },
   framework: { account: 'own', about: 'one framework, whose id is the name' },
 } as const
 export type Role = keyof typeof roles
@@ -43,15 +44,16 @@ const ownServices = (c: string) => ['$SRV.>', `${c}.node.*.*`]
 const inboxes = ['_INBOX.*', '_INBOX.*.*']
 
 /**
- * @param masters names of all masters: agents send only to these nodes
+ * Brokers disconnect the logins of a role whose permissions change. So those of masters and agents
+ * do not name the masters: only masters may subscribe to what they publish there.
+ * @param guarded names of the nodes that other nodes must not reach, such as masters
  * @param inbox `shared` for signing keys of version 0.2, whose nodes have no private inbox
  */
 export function permissionsOf(
   c: string,
-  masters: readonly string[],
+  guarded: readonly string[],
   inbox: 'private' | 'shared' = 'private',
 ): Record<Role, Permissions> {
-  const ofMasters = (rest: string) => masters.map((name) => `${c}.pid.${name}.${rest}`)
   const calls = sharedSubjects(c).services
   const silence = `_INBOX.${c}.*.*.*.*`
   const inboxOr = (...shared: string[]) =>
@@ -60,7 +62,7 @@ export function permissionsOf(
     master: {
       publish: [
         ...['_node', 'agent', 'asker'].map((actor) => `${c}.pid.*.${actor}`),
-        ...ofMasters('near.*'),
+        `${c}.pid.*.near.*`,
         ...[`${c}.framework.*.event`, `${c}.offers.*`, `${c}.events.>`, ...inboxOr(silence)],
         ...[`${c}.node.${self}.actors`, `${c}.master.call`],
       ],
@@ -79,10 +81,9 @@ export function permissionsOf(
     },
     agent: {
       publish: [
-        ...masters.flatMap((name) =>
-          ['_node', 'master'].map((actor) => `${c}.from.${self}.${name}.${actor}`),
-        ),
+        ...['_node', 'master'].map((actor) => `${c}.from.${self}.*.${actor}`),
         ...[`${c}.leader`, `${c}.executor.*.*.*.*.event`, `${c}.node.${self}.actors`],
+        `${c}.work.file`,
         ...inboxOr('_INBOX.*'),
       ],
       subscribe: [
@@ -104,7 +105,7 @@ export function permissionsOf(
         ...inboxes,
         ...inboxOr(),
       ],
-      deny: ofMasters('*'),
+      deny: guarded.map((name) => `${c}.pid.${name}.*`),
       subscribe: [
         ...nodeSubjects(c),
         ...[`${c}.events.>`, `${c}.offers.*`, `${c}.framework.*.event`, `${c}.work.*`],
@@ -126,6 +127,11 @@ export function permissionsOf(
         ...[`${c}.events.>`, `${c}.work.event`, `${c}.offers.*`, `${c}.framework.*.event`],
         ...[...ownServices(c), ...inboxes],
       ],
+    },
+    // Events, offers and routes would show the tasks of other teams.
+    member: {
+      publish: calls.filter((subject) => subject !== `${c}.framework.*.call`),
+      subscribe: [`${c}.events.leader.*`, ...ownServices(c), ...inboxes],
     },
     framework: {
       publish: [`${c}.framework.${self}.call`],

@@ -92,7 +92,12 @@ export function rewrite(path: string, text: string, mode = 0o644): void {
  * Others can never read a secret file, and a power failure leaves the old file or the new one.
  * @param like a file whose owner and mode it gets in the end
  */
-export function writeWhole(path: string, text: string, mode: number, like?: Stats): void {
+export function writeWhole(
+  path: string,
+  text: string | Uint8Array,
+  mode: number,
+  like?: Stats,
+): void {
   const unfinished = `${path}.new`
   rmSync(unfinished, { force: true })
   const file = openSync(unfinished, 'wx', mode)

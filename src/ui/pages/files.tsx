@@ -6,7 +6,7 @@ import { bytes, plural } from '../format.ts'
 import { href, hrefWith, type PageLocation } from '../location.ts'
 import { type Column, Table } from '../table.tsx'
 import { Time } from '../times.tsx'
-import type { TaskView } from '../view-models.ts'
+import type { TaskFiles } from '../view-models.ts'
 
 /** In the order of the gateway's files.ts. */
 interface FileRow {
@@ -18,7 +18,7 @@ interface FileRow {
   readonly owner?: string
 }
 
-export function Files({ task, location }: { task: TaskView; location: PageLocation }) {
+export function Files({ task, location }: { task: TaskFiles; location: PageLocation }) {
   const path = location.query.get('path') ?? task.sandbox
   const [files, setFiles] = useState<readonly FileRow[]>()
   const [problem, setProblem] = useState('')
@@ -41,7 +41,7 @@ export function Files({ task, location }: { task: TaskView; location: PageLocati
           <a href={hrefWith(location, { path: file.path })}>{file.name}/</a>
         ) : (
           <a
-            href={`${href('tasks', task.framework, task.id, 'output')}?file=${encodeURIComponent(file.path)}`}
+            href={`${href(...location.path.slice(0, 3), 'output')}?file=${encodeURIComponent(file.path)}`}
           >
             {file.name}
           </a>

@@ -16,8 +16,10 @@ import { MetricsPage } from './metrics.tsx'
 import { LinesPage } from './node-log.tsx'
 import { OffersPage } from './offers.tsx'
 import { OverviewPage } from './overview.tsx'
+import { QueuePage } from './queue.tsx'
 import { LogPage } from './replicated-log.tsx'
 import { RolesPage } from './roles.tsx'
+import { SandboxPage } from './sandbox.tsx'
 import { ServicePage } from './service.tsx'
 import { ServicesPage } from './service-list.tsx'
 import { TaskPage } from './task.tsx'
@@ -47,6 +49,8 @@ export function Page({ view, location, frame }: PageProps) {
       return <TasksPage view={view} location={location} />
     case 'task':
       return <TaskPage view={view} location={location} />
+    case 'sandbox':
+      return <SandboxPage view={view} location={location} />
     case 'services':
       return <ServicesPage view={view} location={location} />
     case 'service':
@@ -55,6 +59,8 @@ export function Page({ view, location, frame }: PageProps) {
       return <JobsPage view={view} location={location} />
     case 'job':
       return <JobPage key={view.name} view={view} />
+    case 'queue':
+      return <QueuePage view={view} location={location} />
     case 'offers':
       return <OffersPage view={view} location={location} />
     case 'roles':

@@ -23,7 +23,10 @@ const columns: readonly Column<JobRow>[] = [
   {
     title: 'Last run',
     look: 'cell right end',
-    cell: ({ last }) => (last ? <State state={last.state} /> : <span class="muted">never</span>),
+    cell: ({ last, running, waiting }) => {
+      if (running + waiting > 1) return `${count(running)} running, ${count(waiting)} waiting`
+      return last ? <State state={last.state} /> : <span class="muted">never</span>
+    },
   },
   {
     title: 'Ended',
@@ -53,7 +56,7 @@ const columns: readonly Column<JobRow>[] = [
 
 export function JobsPage({ view, location }: { view: JobsView; location: PageLocation }) {
   const { rows, total, hasScheduler } = view
-  const running = rows.filter(({ last }) => last?.state === 'running').length
+  const running = rows.filter((job) => job.running > 0).length
   return (
     <>
       <PageHeader title="Jobs">

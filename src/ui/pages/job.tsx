@@ -7,7 +7,13 @@ import { Time, Until } from '../times.tsx'
 import type { JobView, RunRow } from '../workload-view-models.ts'
 import { Took } from './job-list.tsx'
 
-const tasksShown = 3
+function Tasks({ run: { progress } }: { run: RunRow }) {
+  if (progress === undefined || progress.count === 1) return <span class="muted">–</span>
+  const others = (['failed', 'running', 'waiting'] as const)
+    .filter((state) => progress[state] > 0)
+    .map((state) => `, ${count(progress[state])} ${state}`)
+  return <>{`${count(progress.finished)} of ${count(progress.count)} finished${others.join('')}`}</>
+}
 
 const columnsOf = (name: string): readonly Column<RunRow>[] => [
   { title: 'Run', look: 'cell', cell: ({ number }) => <b>{count(number)}</b> },
@@ -15,16 +21,18 @@ const columnsOf = (name: string): readonly Column<RunRow>[] => [
   { title: 'Due', look: 'number cell below', cell: ({ due }) => <Time at={due} /> },
   { title: 'Took', look: 'number cell below-right end', cell: (run) => <Took run={run} /> },
   { title: 'Cause', look: 'minor', cell: ({ cause }) => cause },
+  { title: 'Tasks', cell: (run) => <Tasks run={run} /> },
   {
     title: 'Output',
-    cell: ({ tasks }) => (
+    cell: ({ tasks, progress }) => (
       <>
-        {tasks.slice(0, tasksShown).map(({ id, link }) => (
-          <span key={id}>{link === '' ? id : <a href={`#${link}/output`}>{id}</a>} </span>
+        {tasks.map(({ id, index, link }) => (
+          <span key={id}>
+            <a href={`#${link}`} title={id}>
+              {progress?.count === 1 ? id : `task ${index}`}
+            </a>{' '}
+          </span>
         ))}
-        {tasks.length > tasksShown && (
-          <span class="muted">and {count(tasks.length - tasksShown)} more</span>
-        )}
         {tasks.length === 0 && <span class="muted">–</span>}
       </>
     ),
@@ -38,7 +46,7 @@ const columnsOf = (name: string): readonly Column<RunRow>[] => [
     title: <span class="unseen">Change</span>,
     look: 'number',
     cell: ({ number, state }) =>
-      (state === 'running' || state === 'waiting') && (
+      state === 'running' || state === 'waiting' ? (
         <Confirm
           small
           dangerous
@@ -47,13 +55,25 @@ const columnsOf = (name: string): readonly Column<RunRow>[] => [
         >
           Stop …
         </Confirm>
+      ) : (
+        state !== 'finished' && (
+          <Confirm
+            small
+            sure="Yes, repeat what did not finish"
+            run={() => callScheduler('RETRY_RUN', { name, run: number })}
+          >
+            Retry
+          </Confirm>
+        )
       ),
   },
 ]
 
 export function JobPage({ view }: { view: JobView }) {
-  const { name, paused, trigger, next, last, upcoming, runs } = view
-  const state = paused ? 'paused' : (last?.state ?? 'waiting')
+  const { name, paused, trigger, next, last, upcoming, runs, owner, running, waiting, waitsFor } =
+    view
+  const state = paused ? 'paused' : running > 0 ? 'running' : (last?.state ?? 'waiting')
+  const failed = runs.find(({ progress }) => progress && progress.count > 1 && progress.failed > 0)
   return (
     <>
       <PageHeader
@@ -92,6 +112,9 @@ export function JobPage({ view }: { view: JobView }) {
             , next <Until at={next} />
           </>
         )}
+        {running + waiting > 1 && `; ${count(running)} running, ${count(waiting)} waiting`}
+        {waitsFor && `; waits for ${waitsFor.join(', ')}`}
+        {owner !== undefined && `; owned by ${owner}`}
       </PageHeader>
       <div class="columns">
         <div>
@@ -124,6 +147,9 @@ export function JobPage({ view }: { view: JobView }) {
           <section>
             <h2>In a terminal</h2>
             <Command>{`meseta job logs ${name}`}</Command>
+            {failed && (
+              <Command>{`meseta job tasks ${name} ${failed.number} --state failed`}</Command>
+            )}
           </section>
         </aside>
       </div>

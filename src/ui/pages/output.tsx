@@ -7,7 +7,7 @@ import { bytes, count } from '../format.ts'
 import { hrefWith, type PageLocation } from '../location.ts'
 import { Icon } from '../marks.tsx'
 import { LineReader, spansOf } from '../output-text.ts'
-import type { TaskView } from '../view-models.ts'
+import type { TaskFiles } from '../view-models.ts'
 
 const pieceBytes = 256 * 1024
 /** Number of lines kept in the page. The whole file can be downloaded. */
@@ -83,7 +83,7 @@ function useTail(agent: string, path: string, over: boolean, lastBytes: number):
   return text
 }
 
-export function Output({ task, location }: { task: TaskView; location: PageLocation }) {
+export function Output({ task, location }: { task: TaskFiles; location: PageLocation }) {
   const file = location.query.get('file') ?? 'stdout'
   const path = file.startsWith('/') ? file : `${task.sandbox}/${file}`
   const [tailBytes, setTailBytes] = useState(pieceBytes)
@@ -292,7 +292,7 @@ const summaryBytes = 4096
 const summaryLines = 8
 
 /** The end of its output: of stderr if the task failed. */
-export function LastLines({ task, whole }: { task: TaskView; whole: string }) {
+export function LastLines({ task, whole }: { task: TaskFiles; whole: string }) {
   const failed = task.over && task.state !== 'TASK_FINISHED'
   const file = failed ? 'stderr' : 'stdout'
   const text = useTail(task.agent, `${task.sandbox}/${file}`, task.over, summaryBytes)

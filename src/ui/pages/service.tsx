@@ -8,6 +8,7 @@ import { MarkOf, State } from '../marks.tsx'
 import { type Column, Table } from '../table.tsx'
 import { Age, Time } from '../times.tsx'
 import type { InstanceRow, ServiceView } from '../workload-view-models.ts'
+import { Failures, Versions } from './service-history.tsx'
 import { TrafficShares } from './traffic.tsx'
 
 /** States of a service during an update. */
@@ -57,9 +58,8 @@ const columns: readonly Column<InstanceRow>[] = [
 ]
 
 export function ServicePage({ view }: { view: ServiceView }) {
-  const { name, state, available, version, versions, reason, outcome, instances } = view
+  const { name, state, available, version, history, reason, outcome, instances } = view
   const wanted = view.count
-  const earlier = versions.filter((each) => each !== version).at(-1)
   return (
     <>
       <PageHeader
@@ -81,9 +81,9 @@ export function ServicePage({ view }: { view: ServiceView }) {
                 Promote
               </Confirm>
             )}
-            {earlier !== undefined && (
+            {history.revertsTo !== undefined && (
               <Confirm
-                sure="Yes, go back to the last good version"
+                sure={`Yes, go back to version ${history.revertsTo}`}
                 run={() => callScheduler('REVERT_SERVICE', { name })}
               >
                 Revert
@@ -125,49 +125,21 @@ export function ServicePage({ view }: { view: ServiceView }) {
               </span>
             </p>
           )}
+          <Failures history={history} />
         </div>
         <aside class="side">
           <Facts facts={[['Version', String(version)], ...factsOf(view.document)]} />
           {view.traffic && <TrafficShares name={name} traffic={view.traffic} />}
-          {versions.length > 1 && <Versions view={view} />}
+          {history.versions.length > 1 && (
+            <Versions name={name} current={version} rows={history.versions} />
+          )}
           <section>
             <h2>In a terminal</h2>
-            <Command>{`meseta service logs ${name}`}</Command>
+            <Command>{`meseta service logs ${name} --all --follow`}</Command>
           </section>
         </aside>
       </div>
     </>
-  )
-}
-
-const versionsShown = 8
-
-/** The stored versions, newest first, each with a button to revert to it. */
-function Versions({ view: { name, version, versions } }: { view: ServiceView }) {
-  return (
-    <section class="list">
-      <h2>Versions</h2>
-      <ul>
-        {versions
-          .toSorted((left, right) => right - left)
-          .slice(0, versionsShown)
-          .map((each) => (
-            <li key={each}>
-              <b>{each}</b>
-              <span class="muted">{each === version && 'current'}</span>
-              {each !== version && (
-                <Confirm
-                  small
-                  sure={`Yes, go back to version ${each}`}
-                  run={() => callScheduler('REVERT_SERVICE', { name, version: each })}
-                >
-                  Revert
-                </Confirm>
-              )}
-            </li>
-          ))}
-      </ul>
-    </section>
   )
 }
 

@@ -1,7 +1,7 @@
 /** What becomes of the fields of Marathon's apps. */
 import type { FieldMappings } from './unconverted.ts'
 
-const oneRole = 'the scheduler has one role for all services'
+const oneRole = 'give the service a role, or apply it with --role'
 const available = 'an instance is available after running for update.healthy_after'
 const registries = 'agents have the credentials of registries'
 const backOff = 'failed instances restart with a back-off of 1 s to 5 min'

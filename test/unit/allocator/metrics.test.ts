@@ -9,7 +9,7 @@ const test = suite('allocator metrics')
 const parts = ['count', 'min', 'max', 'p50', 'p90', 'p95', 'p99', 'p999', 'p9999'].map(
   (part) => `/${part}`,
 )
-const timings = () => ({ run: new Durations(), latency: new Durations() })
+const timings = () => ({ run: new Durations(() => 0), latency: new Durations(() => 0) })
 
 function gauges(b: Books, taken = timings()): Record<string, number | undefined> {
   const prefix = 'allocator/mesos/'

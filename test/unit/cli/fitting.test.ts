@@ -1,5 +1,5 @@
 /** What a plan says of services and jobs that can run nowhere. */
-import { findUnplaceable } from '../../../src/cli/workloads/fitting.ts'
+import { findNoRoom, findUnplaceable } from '../../../src/cli/workloads/fitting.ts'
 import { parseResources } from '../../../src/resources/index.ts'
 import { work } from '../../../src/workloads/spec.ts'
 import { assert, suite } from '../../support/suite.ts'
@@ -35,6 +35,25 @@ test('a host or an attribute that no agent has is named', () => {
 test('a cluster without agents says nothing about what will fit', () => {
   const read = work.read({ job: { a: { command: 'x', cpus: 500 } } })
   assert.is(read.ok && findUnplaceable(read.value, []).size, 0)
+})
+
+test('an update that has no room beside the old instance, and may not end it, is named', () => {
+  const noRoom = (given: object, used = 'cpus:3;ports:[31000-31000]') => {
+    const read = work.read({ service: { web: { command: 'x', count: 1, ...given } } })
+    const host = {
+      ...agent('cpus:4;mem:1024;ports:[31000-31009]'),
+      agent_info: { id: { value: 'S0' }, hostname: 'a' },
+      allocated_resources: agent(used).total_resources,
+    }
+    return findNoRoom(read.value.service.web, [{ agent_id: 'S0', state: 'available' }], [host])
+  }
+  assert.is(noRoom({ cpus: 1, ports: ['http'] }), undefined)
+  assert.match(noRoom({ cpus: 3 }), /not enough free cpus.* update.min_available = 0/)
+  assert.match(noRoom({ ports: { http: 31_000 } }), 'port 31000 is not free')
+  assert.match(noRoom({ place: { max_per: { host: 1 } } }), 'place.max_per.host is 1')
+  assert.match(noRoom({ cpus: 3, update: { min_available: 0, canary: 1 } }), 'no canary fits')
+  for (const way of [{ update: { min_available: 0 } }, { update: { surge: 0 } }, { storage: 10 }])
+    assert.is(noRoom({ cpus: 3, ...way }), undefined)
 })
 
 test.run()

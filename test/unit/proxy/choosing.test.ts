@@ -94,4 +94,20 @@ test('of two versions of a route the later one holds, in whatever order they com
   assert.is([...table.all].length, 0)
 })
 
+test('the routes stay while a new scheduler has none', () => {
+  const table = new RouteTable()
+  table.replace([route({ revision: 5 })], table.revisions(), 'old')
+  table.replace([], table.revisions(), 'new')
+  assert.is(table.revisions().size, 1)
+  table.replace([], table.revisions(), 'old')
+  assert.is(table.revisions().size, 0)
+})
+
+test('the table of a leader whose clock is behind replaces later revisions', () => {
+  const table = new RouteTable()
+  table.put(route({ revision: 5 }))
+  table.replace([route({ revision: 2 })], table.revisions())
+  assert.equal([...table.revisions().values()], [2])
+})
+
 test.run()

@@ -5,8 +5,8 @@ import {
   scaledCount,
 } from '../../../actors/scheduler/services/autoscale-policy.ts'
 import { measure } from '../../../actors/scheduler/services/autoscaler.ts'
-import type { Service } from '../../../actors/scheduler/services/reconciler.ts'
-import { applyDocument } from '../../../actors/scheduler/services/workload.ts'
+import type { Service } from '../../../actors/scheduler/services/service.ts'
+import { applyDocument } from '../../../actors/scheduler/services/updates.ts'
 import { service as field } from '../../../src/workloads/spec.ts'
 import { assert, suite } from '../../support/suite.ts'
 

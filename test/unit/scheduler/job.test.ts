@@ -1,14 +1,13 @@
 /** A year of schedules. What the clocks of the zones show comes from the runtime's own tables. */
 
 import { terminalStatus } from '../../../actors/executor/command-state.ts'
-import {
-  decide,
-  type Job,
-  requestRun,
-  settle,
-  taskEnded,
-} from '../../../actors/scheduler/jobs/reconciler.ts'
-import { applyJob, JobWorkload, scheduleOf } from '../../../actors/scheduler/jobs/workload.ts'
+import { applyJob } from '../../../actors/scheduler/jobs/changes.ts'
+import type { Job } from '../../../actors/scheduler/jobs/job.ts'
+import { decide, settle } from '../../../actors/scheduler/jobs/reconciler.ts'
+import { jobFrom } from '../../../actors/scheduler/jobs/records.ts'
+import { requestRun, taskEnded } from '../../../actors/scheduler/jobs/runs.ts'
+import { JobWorkload, scheduleOf } from '../../../actors/scheduler/jobs/workload.ts'
+import { split } from '../../../actors/scheduler/store-parts.ts'
 import { pack, unpack } from '../../../protocol/codec.ts'
 import { stream } from '../../../src/adapters/index.ts'
 import { readSchedule } from '../../../src/workloads/schedule.ts'
@@ -33,14 +32,18 @@ function apply(given: object): Job {
   return applyJob('j', read.value, undefined, () => undefined, beginMs).job
 }
 
+const save = (job) => pack(job[split]().head)
+const load = (written) => jobFrom({ document: unpack(written) })
+const finished = { outcome: 'finished', reason: '' }
+
 /**
  * Lives through the year, from one look to the next. At each of them the scheduler may die before or after what
  * it noted is written; the next one begins, some minutes later, with what was written.
  */
 function yearOf(given: object, { dies = 0, seed = 'year' } = {}) {
   const random = stream(seed, 'deaths')
-  let written = pack(apply(given))
-  let job = unpack(written) as Job
+  let written = save(apply(given))
+  let job = load(written)
   const launched: number[] = []
   const schedule = scheduleOf(job.document, job.anchor_ms)
   for (let nowMs = beginMs; nowMs < endMs; ) {
@@ -54,20 +57,20 @@ function yearOf(given: object, { dies = 0, seed = 'year' } = {}) {
       }
     }
     if (random.next() < dies) {
-      job = unpack(written) as Job
+      job = load(written)
       nowMs += random.next() * 600_000
       continue
     }
-    written = pack(job)
+    written = save(job)
     // Launched only now, and ended at once.
     for (const run of job.runs) {
       for (const task of [...run.members]) {
         launched.push(run.due_ms)
-        taskEnded(job, run, task, 'finished', '', nowMs)
+        taskEnded(run, task, finished, nowMs)
       }
     }
-    written = pack(job)
-    if (random.next() < dies) job = unpack(written) as Job
+    written = save(job)
+    if (random.next() < dies) job = load(written)
     nowMs = Math.max(nowMs + 1, nextEvaluationMs)
   }
   return { launched, runs: job.runs }
@@ -148,7 +151,7 @@ test('a run that takes longer than its interval is followed by the last one that
     for (const run of job.runs) {
       const [task] = run.members
       if (task !== undefined && nowMs - task.launched_ms >= 2.5 * HOUR_MS)
-        taskEnded(job, run, task, 'finished', '', nowMs)
+        taskEnded(run, task, finished, nowMs)
     }
     while (settle(job, context));
     for (const [run, [pendingTask]] of decide(job, context).pending) {
@@ -186,7 +189,7 @@ test('a schedule with a number of runs ends', () => {
 /** The state and reason of a run with retries left, after its running task ends with this status. */
 function runAfter(status) {
   const job = apply({})
-  const run = requestRun(job, beginMs, 'by hand', {}, beginMs)
+  const run = requestRun(job, { cause: 'by hand' }, beginMs)
   const member = { task_id: 't', index: 0, version: 1, state: 'running', running_ms: beginMs }
   Object.assign(run, { state: 'running', members: [member] })
   new JobWorkload(job, { workloads: new Map() }).ended(member, status, beginMs)

@@ -1,10 +1,6 @@
-import {
-  decide,
-  isAvailable,
-  type Service,
-  settle,
-} from '../../../actors/scheduler/services/reconciler.ts'
-import { applyDocument, restart } from '../../../actors/scheduler/services/workload.ts'
+import { decide, settle } from '../../../actors/scheduler/services/reconciler.ts'
+import { isAvailable, type Service } from '../../../actors/scheduler/services/service.ts'
+import { applyDocument, restart } from '../../../actors/scheduler/services/updates.ts'
 import type { TaskRecord } from '../../../actors/scheduler/task-records.ts'
 import { service as field, type ServiceDocument } from '../../../src/workloads/spec.ts'
 import { fc } from '../../support/property.ts'
@@ -91,9 +87,10 @@ test('no change ends more instances than the service can spare, whatever changes
         m.service.members.splice(0, loses)
         for (let i = 0; i < steps; i++) {
           const before = m.available
-          const { count } = m.service
           m.step()
-          const least = Math.min(before, count, count + surge - 1)
+          // A revert restores the count and the budget too.
+          const { count, document } = m.service
+          const least = Math.min(before, count, count + Number(document.update.surge) - 1)
           // The clock moves after a step, which may only make more of them available.
           assert.ok(m.available >= least, `${before} became ${m.available} of ${count}`)
         }

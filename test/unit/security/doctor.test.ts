@@ -26,10 +26,10 @@ function credentials(expiresMs: number | undefined): string {
   return `-----BEGIN NATS USER JWT-----\n${userToken(account, user, nowMs)}\n------END NATS USER JWT------\n`
 }
 
-test('credentials that expire within two weeks are reported', () => {
+test('credentials that expire within 30 days are reported', () => {
   assert.is(checkExpiry(credentials(undefined), nowMs), undefined)
-  assert.is(checkExpiry(credentials(nowMs + 30 * day), nowMs)?.level, 'ok')
-  assert.is(checkExpiry(credentials(nowMs + 13 * day), nowMs)?.level, 'warn')
+  assert.is(checkExpiry(credentials(nowMs + 31 * day), nowMs)?.level, 'ok')
+  assert.is(checkExpiry(credentials(nowMs + 29 * day), nowMs)?.level, 'warn')
 })
 
 test('an operator with the keys hears which credentials of others to replace', () => {

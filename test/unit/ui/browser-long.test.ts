@@ -16,7 +16,7 @@ const hostile = `<img src=x onerror=alert(1)>"'&lt;\u202e\u0007 `
 
 const addresses = [
   ...['/', '/tasks', '/agents', '/agents/map', '/frameworks', '/offers', '/roles'],
-  ...['/services', '/services/web', '/jobs', '/jobs/backup'],
+  ...['/services', '/services/web', '/jobs', '/jobs/backup', '/queue'],
   ...['/maintenance', '/events', '/metrics', '/agents/a-1', '/frameworks/f-1'],
   ...['/log', '/actors', '/actors?tab=log', '/services/gone', '/nowhere'],
 ]
@@ -190,6 +190,9 @@ if (chromium === undefined) {
   test('promoting and scaling a service, and starting a job, take two steps', slow, async () => {
     const { page, faults } = await open(at('/services/web'))
     await page.getByText('Update to version 4: 1 of 3 done').waitFor()
+    const failures = page.getByRole('table', { name: 'Recent failures' })
+    await failures.getByRole('cell', { name: '7', exact: true }).waitFor()
+    assert.match(await failures.getByRole('link').first().getAttribute('href'), /\/output$/)
     await page.getByRole('button', { name: 'Promote' }).click()
     await page.getByRole('button', { name: 'Yes, update all' }).click({ delay: 600 })
     await page.getByText(/^Updating/).waitFor()

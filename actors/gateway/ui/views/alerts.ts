@@ -1,6 +1,9 @@
 /** Problems that need attention, for the overview. */
 import type { AgentState } from '../../../../protocol/v1/state.ts'
+import { expectsScheduler } from '../../../../src/client/work-scheduler.ts'
 import type { AgentCondition, Alert } from '../../../../src/ui/view-models.ts'
+import { askNodes } from '../../cluster/ask-nodes.ts'
+import { CallRefused } from '../../http/responses.ts'
 import type { Contents } from '../../mirror/index.ts'
 import { link } from '../location.ts'
 import { entryOf } from '../pagination.ts'
@@ -11,13 +14,19 @@ import { listWorkloads, type Workloads } from './workloads.ts'
 
 const alertsMax = 8
 /** Maximum time that the page waits for the scheduler of services and jobs. */
-const schedulerMs = 500
+const schedulerMs = 1000
 
 /** The worst first. */
 export async function listAlerts(contents: Contents, sources: ViewSources): Promise<Alert[]> {
-  const { history, now, context } = sources
-  const workloads = await withTimeout(listWorkloads(sources), context.cluster.clock, schedulerMs)
-  const alerts: Alert[] = []
+  const { history, now } = sources
+  const [alerts, workloads] = await Promise.all([
+    masterAlerts(sources),
+    readWorkloads(contents, sources),
+  ])
+  if (workloads === undefined) {
+    const text = 'of services and jobs does not answer'
+    alerts.push({ state: 'unreachable', name: 'The scheduler', text, link: '/services' })
+  }
   for (const { id, host, at } of history.lostAgents.values()) {
     if (contents.agents.has(id)) continue
     const lost = contents.tasks.countsOfAgent(id).TASK_UNREACHABLE ?? 0
@@ -33,6 +42,28 @@ export async function listAlerts(contents: Contents, sources: ViewSources): Prom
   alerts.push(...(workloads === undefined ? [] : workloadAlerts(workloads)))
   alerts.push(...taskFailureAlerts(contents, now()), ...inactiveAgentAlerts(contents))
   return alerts.slice(0, alertsMax)
+}
+
+async function masterAlerts({ context, history: { masters } }: ViewSources): Promise<Alert[]> {
+  const answers = await askNodes(masters, { actors_max: 0 }, context)
+  return masters
+    .filter((_, index) => answers[index] === undefined)
+    .map((name) => masterAlert(`The master ${name}`, 'does not answer'))
+}
+
+export function masterAlert(name: string, text: string): Alert {
+  return { state: 'unreachable', name, text, link: '/log' }
+}
+
+/** Undefined if the scheduler should answer, and does not. */
+function readWorkloads({ frameworks }: Contents, sources: ViewSources) {
+  const listed = listWorkloads(sources).catch((error: unknown): Workloads => {
+    const code = error instanceof CallRefused ? error.code : undefined
+    const isAbsent = code === 'NO_RESPONDERS' && !expectsScheduler(frameworks.values())
+    if (isAbsent || code === 'DENIED') return { services: [], jobs: [] }
+    throw error
+  })
+  return withTimeout(listed, sources.context.cluster.clock, schedulerMs)
 }
 
 /** Services that lack instances for a known reason, and jobs whose last run failed. */

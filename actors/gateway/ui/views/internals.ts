@@ -81,11 +81,8 @@ function ask<M extends Message>(
 const actorsMax = 300
 
 /** All nodes, including the one in the address. */
-async function nodesOf(
-  { query }: PageLocation,
-  { context: { cluster, subjects }, now }: ViewSources,
-) {
-  const nodes = await nodeNames(cluster, subjects.cluster, now)
+async function nodesOf({ query }: PageLocation, { context: { cluster, subjects } }: ViewSources) {
+  const nodes = await nodeNames(cluster, subjects.cluster)
   return { nodes, node: query.get('node') ?? nodes[0] ?? '' }
 }
 

@@ -17,8 +17,9 @@ import {
   shareOf,
   withoutUndefined,
 } from '../rows.ts'
+import { withTimeout } from '../timeout.ts'
 import { agentConditions } from './agents.ts'
-import { listAlerts } from './alerts.ts'
+import { listAlerts, masterAlert } from './alerts.ts'
 import type { ViewSources } from './sources.ts'
 
 const endStates = ['FINISHED', 'FAILED', 'KILLED', 'LOST', 'ERROR', 'GONE', 'DROPPED'] as const
@@ -49,6 +50,7 @@ function endedLately(history: History): Counts<TaskState> {
   )
 }
 
+const leaderMs = 1500
 const eventsShown = 9
 const frameworksShown = 5
 
@@ -58,18 +60,25 @@ export async function overviewView(
   sources: ViewSources,
 ): Promise<OverviewView> {
   const { context, history } = sources
-  // Without a leader nobody would answer.
-  const hasLeader = context.leader() !== undefined
-  const master = hasLeader ? await context.reads.read(GetMaster) : undefined
-  const version = hasLeader ? await context.reads.read(GetVersion) : undefined
+  const { reads, cluster } = context
+  const ask = async () => {
+    const answers = await Promise.all([reads.read(GetMaster), reads.read(GetVersion)])
+    history.masters = [...(answers[0].get_master.masters ?? [])].sort(byText)
+    return answers
+  }
+  // A leader that hangs must not keep the last page, which may say that all is well.
+  const asked = context.leader() && withTimeout(ask(), cluster.clock, leaderMs)
+  // The alerts need the names of the masters.
+  if (history.masters.length === 0) await asked
+  const [[master, version] = [], alerts] = await Promise.all([asked, listAlerts(contents, sources)])
+  if (master === undefined) alerts.unshift(masterAlert('No leading master', 'answers'))
   const { total, allocated, offered } = clusterSums(contents)
   const { elected_time, masters } = master?.get_master ?? {}
-  if (masters !== undefined) history.masters = [...masters].sort(byText)
   return {
     page: 'overview',
     resources: amountsOf(total, allocated, offered),
     series: seriesOf(history),
-    matters: await listAlerts(contents, sources),
+    matters: alerts,
     frameworks: [...contents.frameworks.values()]
       .map((framework) => ({
         id: framework.framework_info.id?.value ?? '',

@@ -14,7 +14,14 @@ import {
   pageSize,
   textFilter,
 } from '../pagination.ts'
-import { frameworkName, hostName, rounded, taskRow, withoutUndefined } from '../rows.ts'
+import {
+  conditionOf,
+  frameworkName,
+  hostName,
+  rounded,
+  taskRow,
+  withoutUndefined,
+} from '../rows.ts'
 
 type Tab = 'all' | 'active' | 'waiting' | 'unreachable' | 'failed' | 'finished' | 'killed'
 
@@ -136,6 +143,8 @@ export function taskView(
       runs.push(each)
   }
   const task = row.document()
+  const agent = contents.agents.get(row.agent)
+  const isWatched = agent !== undefined && conditionOf(agent) !== 'disconnected'
   return {
     page: 'task',
     ...taskRow(row, contents),
@@ -148,7 +157,7 @@ export function taskView(
         ...withoutUndefined({ at: timestamp && Math.round(timestamp * 1000), healthy }),
       }),
     ),
-    facts: factsOf(task),
+    facts: factsOf(task, isWatched),
     labels: (task.labels?.labels ?? []).map(({ key, value = '' }) => ({ name: key, value })),
     resources: (task.resources ?? []).flatMap(({ name, scalar, ranges, set }): Fact[] => {
       const value = scalar
@@ -177,7 +186,8 @@ function containerOf({ statuses = [] }: Task) {
   return statuses.findLast(({ container_status }) => container_status)?.container_status
 }
 
-function factsOf(task: Task): Fact[] {
+/** @param isWatched whether its agent is connected, so that its last status still holds */
+function factsOf(task: Task, isWatched: boolean): Fact[] {
   const { statuses = [], health_check, discovery, limits, executor_id } = task
   const last = statuses.at(-1)
   const container = containerOf(task)
@@ -185,6 +195,7 @@ function factsOf(task: Task): Fact[] {
   const addresses = container?.network_infos?.flatMap(({ ip_addresses = [] }) =>
     ip_addresses.flatMap(({ ip_address }) => ip_address ?? []),
   )
+  const healthy = isWatched ? 'yes' : 'unknown: its agent does not answer'
   const facts: Array<[string, string | undefined]> = [
     ['Exit', exit],
     ['Reason', last?.reason?.replace('REASON_', '').replaceAll('_', ' ').toLowerCase()],
@@ -192,7 +203,7 @@ function factsOf(task: Task): Fact[] {
     ['Container', container?.container_id?.value],
     ['Address', addresses?.join(', ')],
     ['Health check', health_check?.type],
-    ['Healthy', last?.healthy === undefined ? undefined : last.healthy ? 'yes' : 'no'],
+    ['Healthy', last?.healthy === undefined ? undefined : last.healthy ? healthy : 'no'],
     ['Discovery', discovery?.name],
     [
       'Limits',

@@ -29,6 +29,8 @@ import type { Contents } from '../../mirror/index.ts'
 import { link, type PageLocation } from '../location.ts'
 import { textFilter } from '../pagination.ts'
 import { rounded, withoutUndefined } from '../rows.ts'
+import { outputLink } from '../task-output.ts'
+import { serviceHistory } from './service-history.ts'
 import type { ViewSources } from './sources.ts'
 import { factsOf } from './workload-facts.ts'
 
@@ -110,7 +112,7 @@ export async function serviceView(
     askUnless(gone, GetRoutes, {}, sources),
   ])
   if (answer === undefined || listed === undefined) return missing('service', name)
-  const { service, document, versions } = answer.get_service
+  const { service, document } = answer.get_service
   const { instances } = listed.get_instances
   const linkTo = taskLinks(
     instances.map(({ task_id }) => task_id),
@@ -121,7 +123,7 @@ export async function serviceView(
   return {
     page: 'service',
     ...serviceRow(service),
-    versions,
+    history: await serviceHistory(answer.get_service, contents, sources),
     document: factsOf(document),
     instances: instances.map((each) => ({
       index: each.index,
@@ -161,7 +163,7 @@ function trafficOf({ kind, listen, hosts, path, targets }: Route): Traffic {
 
 export async function jobsView(
   location: PageLocation,
-  contents: Contents,
+  _: Contents,
   sources: ViewSources,
 ): Promise<JobsView> {
   const answer = await askUnless(['NO_RESPONDERS'], GetJobs, {}, sources)
@@ -170,55 +172,63 @@ export async function jobsView(
   const shown = jobs
     .filter(({ name, description = '' }) => matches === undefined || matches(name, description))
     .slice(0, rowsMax)
-  const linkTo = taskLinks(
-    shown.flatMap(({ last }) => last?.tasks.map(({ task_id }) => task_id) ?? []),
-    contents,
-  )
   return {
     page: 'jobs',
     hasScheduler: answer !== undefined,
     total: jobs.length,
-    rows: shown.map((job) => jobRow(job, linkTo)),
+    rows: shown.map(jobRow),
   }
 }
 
 type LinkTo = (taskId: string) => string
 
-function jobRow(job: JobState, linkTo: LinkTo): JobRow {
-  const { name, paused, description, trigger, next, last } = job
+function jobRow(job: JobState): JobRow {
+  const { name, paused, description, trigger, next, last, owner, waits_for: waitsFor } = job
+  // Schedulers of release 0.2.0 do not count them.
+  const { running = last?.state === 'running' ? 1 : 0, waiting = 0 } = job
   return {
     name,
     paused,
+    running,
+    waiting,
     ...withoutUndefined({
       description,
       trigger,
+      owner,
+      waitsFor,
       next: next && next * 1000,
-      last: last && runRow(last, linkTo),
+      last: last && runRow(last),
     }),
   }
 }
 
-function runRow(run: RunState, linkTo: LinkTo): RunRow {
-  const { number, due, cause, state, begun, ended, reason, failures, tasks } = run
+/** Maximum number of links to the output of one run. */
+const tasksShown = 3
+
+function runRow(run: RunState): RunRow {
+  const { number, due, cause, state, begun, ended, reason, failures, tasks, progress } = run
   return {
     number,
     due: due * 1000,
     cause,
     state,
     failures,
-    tasks: tasks.map(({ task_id, hostname }) => ({
-      id: task_id,
-      host: hostname,
-      link: linkTo(task_id),
-    })),
-    ...withoutUndefined({ begun: begun && begun * 1000, ended: ended && ended * 1000, reason }),
+    tasks: tasks
+      .slice(0, tasksShown)
+      .map((task) => ({ id: task.task_id, index: task.index, link: outputLink(task) })),
+    ...withoutUndefined({
+      begun: begun && begun * 1000,
+      ended: ended && ended * 1000,
+      reason,
+      progress,
+    }),
   }
 }
 
 /** `/jobs/NAME` */
 export async function jobView(
   { path }: PageLocation,
-  contents: Contents,
+  _: Contents,
   sources: ViewSources,
 ): Promise<JobView | MissingView> {
   const name = path[1] ?? ''
@@ -226,15 +236,11 @@ export async function jobView(
   const answer = await askUnless(gone, GetJob, { get_job: { name } }, sources)
   if (answer === undefined) return missing('job', name)
   const { job, document, next, runs } = answer.get_job
-  const linkTo = taskLinks(
-    runs.flatMap(({ tasks }) => tasks.map(({ task_id }) => task_id)),
-    contents,
-  )
   return {
     page: 'job',
-    ...jobRow(job, linkTo),
+    ...jobRow(job),
     upcoming: next.map((at) => at * 1000),
-    runs: runs.map((run) => runRow(run, linkTo)),
+    runs: runs.map(runRow),
     document: factsOf(document),
   }
 }

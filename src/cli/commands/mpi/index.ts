@@ -1,6 +1,7 @@
 /** `meseta mpi`: runs a parallel program on the agents, without ssh. */
 import { randomUUID } from 'node:crypto'
 import { basename } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import Type from 'typebox'
 import { GetTasks } from '../../../../protocol/operator.ts'
 import { GetJob, RemoveJob, type RunState, StartJob } from '../../../../protocol/work.ts'
@@ -20,6 +21,8 @@ import { shareOfRank } from './share.ts'
 
 /** How often to check whether the run has started. */
 const lookMs = 250
+/** How often to check whether its hosts are reachable. */
+const hostsLookMs = 2000
 
 export const mpiCommand = command({
   name: 'mpi',
@@ -99,7 +102,8 @@ export const mpiCommand = command({
       })
       try {
         await callScheduler(client, StartJob, { start_job: { name } })
-        return await Promise.race([follow(client, name, terminal), interrupted])
+        const endings = [follow(client, name, terminal), lossOfHost(client, name, terminal)]
+        return await Promise.race([...endings, interrupted])
       } finally {
         await callScheduler(client, RemoveJob, { remove_job: { name } })
       }
@@ -133,6 +137,36 @@ async function follow(client: ClusterClient, name: string, terminal: Terminal): 
   return exitStatusOf(task?.statuses?.at(-1)) || exitCodes.failure
 }
 
+/**
+ * Resolves once a task has failed and the host of another is unreachable. The run would wait for
+ * that host, perhaps for ever, although the program cannot go on.
+ */
+async function lossOfHost(
+  client: ClusterClient,
+  name: string,
+  terminal: Terminal,
+): Promise<number> {
+  let said: string | undefined
+  for (;;) {
+    await sleep(hostsLookMs, undefined, { ref: false })
+    // Whether the cluster answers is the concern of `follow`.
+    const [job, listed] = await Promise.all([
+      callScheduler(client, GetJob, { get_job: { name } }),
+      client.master(GetTasks),
+    ]).catch(() => [])
+    const [run] = job?.get_job.runs ?? []
+    const unreachable = new Set(listed?.get_tasks.unreachable_tasks.map((t) => t.task_id.value))
+    const lost = run?.tasks.find(({ task_id }) => unreachable.has(task_id))?.hostname
+    if (run === undefined || lost === undefined) continue
+    if (run.failures > 0) {
+      terminal.note(`${name} failed: the host ${lost} is unreachable`)
+      return exitCodes.failure
+    }
+    if (lost !== said) terminal.note(`${name}: waiting for the host ${lost}, which is unreachable`)
+    said = lost
+  }
+}
+
 async function runWith(
   client: ClusterClient,
   name: string,
@@ -141,6 +175,6 @@ async function runWith(
   for (;;) {
     const [run] = (await callScheduler(client, GetJob, { get_job: { name } })).get_job.runs
     if (run !== undefined && condition(run)) return run
-    await new Promise((resolve) => setTimeout(resolve, lookMs))
+    await sleep(lookMs)
   }
 }

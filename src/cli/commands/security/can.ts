@@ -4,7 +4,7 @@ import Type from 'typebox'
 import { decodeText } from '../../../input/file-text.ts'
 import { parseJsonText } from '../../../input/json-text.ts'
 import { nearest } from '../../../input/suggestions.ts'
-import { type Action, actions, decide, parseAcls } from '../../../security/acl/index.ts'
+import { type Action, actions, decide, mayDo, parseAcls } from '../../../security/acl/index.ts'
 import { exitCodes, usage } from '../../errors.ts'
 import { command } from '../../options/command.ts'
 
@@ -34,6 +34,13 @@ export const canCommand = command({
       throw usage(`${JSON.stringify(action)} is not an action`, advice)
     }
     const acls = readAcls(options.acls)
+    const team = acls.teams.get(principal ?? '')
+    if (team !== undefined) {
+      const caller = { principal, kind: 'operator' } as const
+      const allowed = mayDo({ acls, authenticate: true }, caller, [action as Action, object])
+      terminal.out(`${allowed ? 'yes' : 'no'}: ${principal} is limited to ${team.join(', ')}\n`)
+      return allowed ? exitCodes.ok : exitCodes.denied
+    }
     const decision = decide(acls, principal, action as Action, object)
     if (decision !== undefined) {
       const { allowed, rule, of = action } = decision

@@ -1,14 +1,18 @@
 /** `meseta security token`: logins for the HTTP APIs and the web pages of gateways. */
 import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync } from 'node:fs'
-import { dirname, resolve } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import Type from 'typebox'
 import { parseJsonText } from '../../../input/json-text.ts'
 import { nameProblem } from '../../../security/broker/roles.ts'
 import { writeWhole } from '../../../security/broker/store.ts'
 import { type Credential, digestOf, parseCredentials } from '../../../security/http/credentials.ts'
+import { httpCredentialsFile } from '../../../security/servers/shared-authority.ts'
 import { commandError, usage } from '../../errors.ts'
 import { command } from '../../options/command.ts'
+import { directorySetting, placeOf } from './place.ts'
+
+const defaultFile = 'meseta-security/http.json'
 
 export const tokenCommand = command({
   name: 'token',
@@ -16,16 +20,17 @@ export const tokenCommand = command({
   summary: 'Create a token for the HTTP APIs and the web pages.',
   about:
     'Prints the token, and writes its digest to a file for "meseta start gateway --http-credentials". This replaces any token ' +
-    'with the same name. Gateways detect changes of the file.',
+    'with the same name. Gateways detect changes of the file. On a server, the token works at the gateways of all servers.',
   examples: [
     ['meseta security token ops', 'for an operator'],
     ['meseta security token screen --read-only', 'with read-only access'],
     ['meseta security token ops --revoke', 'remove the token of ops'],
   ],
   own: {
+    ...directorySetting,
     file: Type.String({
       description: 'the file that gateways use as --http-credentials',
-      default: 'meseta-security/http.json',
+      default: defaultFile,
       placeholder: 'FILE',
     }),
     read_only: Type.Boolean({ description: 'allow only reading', default: false }),
@@ -33,23 +38,26 @@ export const tokenCommand = command({
   },
   async run({ options, operands, terminal }) {
     const [name = ''] = operands
-    const path = resolve(options.file)
-    const present = readCredentials(path)
-    const others = present.filter(({ principal }) => principal !== name)
-    if (options.revoke) {
-      if (others.length === present.length)
-        throw commandError('NOT_FOUND', { kind: 'login', id: name })
-      write(path, others)
-      terminal.out(`${name} is revoked\n`)
-      return
-    }
-    const problem = nameProblem(name)
+    const problem = options.revoke ? undefined : nameProblem(name)
     if (problem !== undefined) throw usage(`${JSON.stringify(name)}: ${problem}`)
     const token = randomBytes(32).toString('base64url')
     const readOnly = options.read_only ? { read_only: true } : {}
-    write(path, [...others, { principal: name, secret_sha256: digestOf(token), ...readOnly }])
-    terminal.out(`${token}\n`)
-    terminal.note(`Gateways use it with: meseta start gateway --http-credentials ${path}`)
+    const edit = (path: string) => {
+      const present = readCredentials(path)
+      const others = present.filter(({ principal }) => principal !== name)
+      if (options.revoke && others.length === present.length)
+        throw commandError('NOT_FOUND', { kind: 'login', id: name })
+      const login = { principal: name, secret_sha256: digestOf(token), ...readOnly }
+      write(path, options.revoke ? others : [...others, login])
+    }
+    const place = options.file === defaultFile ? placeOf(options.dir, terminal) : undefined
+    const path = place ? join(place.directory, httpCredentialsFile) : resolve(options.file)
+    if (place?.isShared)
+      await place.change(({ directory }) => edit(join(directory, httpCredentialsFile)))
+    else edit(path)
+    terminal.out(options.revoke ? `${name} is revoked\n` : `${token}\n`)
+    if (!options.revoke && !place?.isShared)
+      terminal.note(`Gateways use it with: meseta start gateway --http-credentials ${path}`)
   },
 })
 

@@ -11,14 +11,14 @@ import { connectionSettings, outputSettings, yesSetting } from '../../options/sh
 import { sizeText } from '../../output/amounts.ts'
 import { type Listing, renderListing } from '../../output/listing.ts'
 import type { Terminal } from '../../output/terminal.ts'
-import { callScheduler } from '../../workloads/client.ts'
+import { callScheduler, roleSetting } from '../../workloads/client.ts'
 
 export const storage = clusterCommand({
   name: 'storage',
   operands: '<name>',
   summary: "Show the location of a service's data, even if the service was removed.",
   examples: [['meseta service storage db', 'hosts and volumes of each instance']],
-  shared: outputSettings,
+  shared: { ...roleSetting, ...outputSettings },
   async run({ client, options, operands: [name = ''], terminal }) {
     const { get_storage } = await callScheduler(client, GetStorage, { get_storage: { name } })
     terminal.out(renderListing(listing, get_storage.homes, options.output, terminal))
@@ -35,7 +35,7 @@ export const wipe = command({
     ['meseta service wipe db --yes', 'all data of a removed service'],
     ['meseta service wipe db 2 --yes', 'the data of instance 2, whose host is lost'],
   ],
-  shared: connectionSettings,
+  shared: { ...connectionSettings, ...roleSetting },
   own: yesSetting,
   run: ({ options, operands: [name = '', text], terminal }) => {
     if (text !== undefined && !/^\d{1,5}$/.test(text))

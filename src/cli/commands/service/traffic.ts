@@ -8,7 +8,7 @@ import { usage } from '../../errors.ts'
 import { command } from '../../options/command.ts'
 import { connectionSettings } from '../../options/shared-settings.ts'
 import { type Listing, renderListing } from '../../output/listing.ts'
-import { callScheduler } from '../../workloads/client.ts'
+import { callScheduler, roleSetting } from '../../workloads/client.ts'
 
 export const routes = viewCommand({
   name: 'routes',
@@ -45,7 +45,7 @@ export const traffic = command({
     ['meseta service traffic web 3=50% 4=50%', '50 % for each'],
     ['meseta service traffic web', 'evenly over all instances again'],
   ],
-  shared: connectionSettings,
+  shared: { ...connectionSettings, ...roleSetting },
   run: ({ options, operands: [name = '', ...texts], terminal }) => {
     const shares = Object.fromEntries(texts.map(shareIn))
     return withCluster(options, async (client) => {

@@ -1,4 +1,5 @@
 /** Hosts a module on a node in this process, as `start` does, and `up` without a broker. */
+import { createHash } from 'node:crypto'
 import { accessSync, constants, mkdirSync, statSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { dirname, resolve } from 'node:path'
@@ -141,6 +142,11 @@ export async function hostModule(
       ...(module.near && { near: module.near(options, name) }),
       onFailure: end('gave up'),
       onEnd: end('has nothing left to do'),
+      onReplaced: () =>
+        fail({
+          problem: `another node took the name ${name} while this one did not answer`,
+          isLasting: true,
+        }),
     })
     return { node, failed }
   } catch (error) {
@@ -192,7 +198,16 @@ export function retryingTransport(
   }
 }
 
-/** `agent-host7`: the default name of a node. Only letters, digits, `-` and `_`. */
-export function defaultNodeName(module: string, host = hostname()): string {
-  return `${module}-${host}`.replaceAll(/[^A-Za-z0-9_-]/g, '-').slice(0, 64)
+const nameMax = 64
+
+/**
+ * `agent-host7`: the default name of a node. Only letters, digits, `-` and `_`. Hosts in clouds have
+ * long names that differ only at the end, so a hash stands for the part that does not fit.
+ * @param isStored a log or a login may belong to the name that was simply cut off
+ */
+export function defaultNodeName(module: string, host = hostname(), isStored = true): string {
+  const name = `${module}-${host}`.replaceAll(/[^A-Za-z0-9_-]/g, '-')
+  if (name.length <= nameMax || isStored) return name.slice(0, nameMax)
+  const hash = createHash('sha256').update(host).digest('hex').slice(0, 8)
+  return `${name.slice(0, nameMax - hash.length - 1)}-${hash}`
 }

@@ -1,5 +1,6 @@
 /** `meseta start`: runs a node in the foreground. */
 import { readFileSync } from 'node:fs'
+import { hostname } from 'node:os'
 import { resolve } from 'node:path'
 import { Command, CommanderError } from 'commander'
 import Type, { type Static, type TObject } from 'typebox'
@@ -10,6 +11,7 @@ import { canIssueRuns } from '../../../security/broker/runs.ts'
 import { isIssued } from '../../../security/broker/tokens.ts'
 import {
   type ClusterClient,
+  type ConnectionOptions,
   checkCluster,
   connectCluster,
   credentialsFileOf,
@@ -46,6 +48,8 @@ import { serviceManager } from './systemd.ts'
 /** How long `connect` waits for the broker: practically for ever. */
 const retryTimeoutMs = 2 ** 40
 
+const modulesWithoutLog = ['agent', 'gateway', 'proxy']
+
 /** `meseta start MODULE [options of the module]` */
 export const startCommand: CliCommand = command({
   name: 'start',
@@ -72,6 +76,10 @@ export const startCommand: CliCommand = command({
       default: '',
       placeholder: 'NAME',
     }),
+    nats_discovery: Type.Boolean({
+      description: 'also use the brokers that those in --nats announce',
+      default: true,
+    }),
   },
   async run(invocation) {
     const [moduleName, ...rest] = invocation.operands
@@ -93,10 +101,7 @@ export const startCommand: CliCommand = command({
   },
 })
 
-interface NodeSettings {
-  readonly nats_url: string
-  readonly nats_credentials: string
-  readonly cluster: string
+interface NodeSettings extends ConnectionOptions {
   readonly log_level: LogLevel
   readonly log_format: 'auto' | 'json' | 'pretty'
   readonly name: string
@@ -138,7 +143,8 @@ async function serve(
   settings: NodeSettings,
 ): Promise<number> {
   const { cluster, log_level: level, log_format: format } = settings
-  const name = settings.name || defaultNodeName(module.name)
+  const isStored = settings.nats_credentials !== '' || !modulesWithoutLog.includes(module.name)
+  const name = settings.name || defaultNodeName(module.name, hostname(), isStored)
   boundHeap()
   if (!isToken(name))
     throw usage(`--name: may contain only letters, digits, "-" and "_", not ${name}`)
@@ -215,6 +221,8 @@ function endOfProcess(): Promise<string> {
 
 /** How long to wait for another node with the same name to answer, ms. */
 const duplicateTimeoutMs = 500
+/** After this much more silence, that node counts as dead, ms. */
+const silenceMs = 4000
 
 /** @throws CommandError DUPLICATE_NODE, or START_FAILED with the module's objection */
 async function requirePlace(hosting: HostOptions, transport: Transport): Promise<void> {
@@ -224,7 +232,7 @@ async function requirePlace(hosting: HostOptions, transport: Transport): Promise
     transport,
   )
   try {
-    await refuseDuplicate(client, cluster, node)
+    await refuseDuplicate(client, hosting)
     const ask = (subject: string, request: object) =>
       client.request(subject, request).catch(() => undefined)
     const objection = await module.objection?.(options, { cluster, node, ask })
@@ -234,20 +242,27 @@ async function requirePlace(hosting: HostOptions, transport: Transport): Promise
   }
 }
 
-/** Two nodes with one name would receive each other's messages. */
-async function refuseDuplicate(
-  client: ClusterClient,
-  cluster: string,
-  name: string,
-): Promise<void> {
-  try {
-    await client.request(client.subjects.nodeActors(name), {})
-  } catch (error) {
-    const code = codeOf(error)
-    if (code === 'NO_RESPONDERS') return
-    // A node that is too busy to answer in time still exists.
-    if (code === 'DENIED' || code === 'CONNECTION_CLOSED') throw error
+/**
+ * Two nodes with one name would receive each other's messages. But a host that loses power leaves
+ * its subscriptions on the broker for minutes, so only an answer proves that the name is taken. If
+ * a silent node returns, it finds itself replaced, and ends.
+ */
+async function refuseDuplicate(client: ClusterClient, { cluster, name, ports }: HostOptions) {
+  const subject = client.subjects.nodeActors(name)
+  const ask = (timeoutMs: number) =>
+    client.request(subject, { actors_max: 0 }, timeoutMs).then(
+      () => 'ANSWERED',
+      (error: unknown) => {
+        if (['DENIED', 'CONNECTION_CLOSED'].includes(codeOf(error))) throw error
+        return codeOf(error)
+      },
+    )
+  let outcome = await ask(duplicateTimeoutMs)
+  if (outcome === 'TIMEOUT') {
+    ports.log.write('info', `an earlier node called ${name} does not answer: waiting for it`)
+    outcome = await ask(silenceMs)
   }
+  if (outcome !== 'ANSWERED') return
   throw new CommandError(
     'DUPLICATE_NODE',
     `the cluster ${cluster} already has a node called ${name}`,

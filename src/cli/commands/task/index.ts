@@ -1,7 +1,7 @@
 /** `meseta task`: current and past tasks. */
 import Type from 'typebox'
 import { KillTask } from '../../../../protocol/operator.ts'
-import { isTerminal } from '../../../../protocol/v1/status.ts'
+import { enteredAt, isTerminal } from '../../../../protocol/v1/status.ts'
 import type { Task } from '../../../../protocol/v1/task.ts'
 import { agentsOf } from '../../cluster/agents.ts'
 import { clusterCommand } from '../../cluster/cluster-command.ts'
@@ -110,7 +110,7 @@ const compare = new Intl.Collator('en', { numeric: true }).compare
 
 /** When a task got its first or its last status. */
 function timeOf({ statuses }: Task, which: 0 | -1): number {
-  return statuses?.at(which)?.timestamp ?? 0
+  return (which === 0 ? enteredAt(statuses?.[0]) : statuses?.at(-1)?.timestamp) ?? 0
 }
 
 const info = clusterCommand({
@@ -286,7 +286,7 @@ function listing(terminal: Terminal, hosts: ReadonlyMap<string, string>): Listin
       {
         title: 'AGE',
         value: ({ statuses }) => {
-          const since = statuses?.[0]?.timestamp
+          const since = enteredAt(statuses?.[0])
           return age(since === undefined ? undefined : since * 1000)
         },
         right: true,

@@ -10,6 +10,7 @@ import { allTasks, candidatesOf, currentTask } from '../../cluster/tasks.ts'
 import { CommandError, commandError } from '../../errors.ts'
 import { command } from '../../options/command.ts'
 import { connectionSettings } from '../../options/shared-settings.ts'
+import { PrefixedLines } from '../../output/prefixed-lines.ts'
 import { parseDuration } from '../../output/times.ts'
 
 /**
@@ -70,7 +71,9 @@ export const logsCommand = command({
       const width = Math.max(...tasks.map(({ task_id }) => task_id.value.length))
       await Promise.all(
         tasks.map(async (task) => {
-          const lines = new Lines(terminal.color.dim(`${task.task_id.value.padEnd(width)} | `))
+          const lines = new PrefixedLines(
+            terminal.color.dim(`${task.task_id.value.padEnd(width)} | `),
+          )
           await print(client, task, part, (data) => terminal.out(lines.add(data)))
           terminal.out(lines.rest())
         }),
@@ -110,29 +113,6 @@ async function print(
     await followFile({ ...file, offset, write, ended: () => ended, ...(warn && { warn }) })
   } finally {
     clearInterval(look)
-  }
-}
-
-/** Prints whole lines of several tasks, never mixed. */
-class Lines {
-  readonly #prefix: string
-  readonly #decoder = new TextDecoder()
-  #begun = ''
-
-  constructor(prefix: string) {
-    this.#prefix = prefix
-  }
-
-  /** The lines that are complete. */
-  add(data: Uint8Array): string {
-    const lines = (this.#begun + this.#decoder.decode(data, { stream: true })).split('\n')
-    this.#begun = lines.pop() ?? ''
-    return lines.map((line) => `${this.#prefix}${line}\n`).join('')
-  }
-
-  /** The remainder without a line break. */
-  rest(): string {
-    return this.#begun === '' ? '' : `${this.#prefix}${this.#begun}\n`
   }
 }
 

@@ -11,14 +11,19 @@ import { mkdirSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { MasterAgents } from '../../../../protocol/operator.ts'
 import { systemHost } from '../../../adapters/index.ts'
-import { type ClusterClient, connectCluster } from '../../cluster/connection.ts'
+import {
+  type ClusterClient,
+  type ConnectionOptions,
+  connectCluster,
+} from '../../cluster/connection.ts'
+import { ownCommand, SupervisedChild } from '../../daemon/child.ts'
 import { CommandError } from '../../errors.ts'
 import { Brokers } from './brokers.ts'
-import { SupervisedChild } from './child.ts'
+import { resolving } from './host-names.ts'
 import { killProcessesIn } from './leftovers.ts'
 import { freePort } from './occupied.ts'
 import { awaitAgents } from './ready.ts'
-import { agentFlags, agentListenerAddress, masterFlags, masterNames } from './shares.ts'
+import { agentFlags, agentListenerAddress, agentNames, masterFlags, masterNames } from './shares.ts'
 import type { UpFile } from './up-file.ts'
 
 export interface ClusterOptions {
@@ -26,6 +31,7 @@ export interface ClusterOptions {
   /** Addresses, separated by commas. Empty: start brokers. */
   readonly natsUrl: string
   readonly natsCredentials: string
+  readonly tls?: Pick<ConnectionOptions, 'nats_ca' | 'nats_cert' | 'nats_key'>
   /** Number of brokers to start. */
   readonly brokers: number
   /** Port for the first broker, or another if that is in use. 0: any. */
@@ -55,6 +61,8 @@ export class LocalCluster {
   #brokers: Brokers | undefined
   #natsUrl: string
   #webAddress: string | undefined
+  /** Stands before the command of each agent. */
+  #resolving: readonly string[] | undefined
   #stopped: Promise<void> | undefined
   #file: NodeJS.Timeout | undefined
   /** The content of `up.json`. */
@@ -72,6 +80,11 @@ export class LocalCluster {
   /** Address of its web pages; undefined if they could not be served. */
   get webAddress(): string | undefined {
     return this.#webAddress
+  }
+
+  /** Whether tasks can resolve the host names of the agents. */
+  get resolvesAgents(): boolean {
+    return this.#resolving !== undefined
   }
 
   logPath(name: string): string {
@@ -94,6 +107,7 @@ export class LocalCluster {
     )
     const names = masterNames(masters)
     await Promise.all(names.map((name) => this.#startChild(name, 'master', masterFlags(names))))
+    this.#resolving = await resolving(agentNames(agents), workDirectory)
     const machine = { cpus: systemHost.cpus(), memoryMb: systemHost.memory() / 2 ** 20 }
     await Promise.all(
       range(agents).map((index) => {
@@ -172,13 +186,18 @@ export class LocalCluster {
     // Switches take no value on a command line.
     const assigned = flags.map(([flag, value]) => (value === 'true' ? flag : `${flag}=${value}`))
     if (module !== 'gateway') assigned.push(`--work-dir=${join(workDirectory, name)}`)
+    for (const [key, path] of Object.entries(this.#options.tls ?? {}))
+      if (path !== '') assigned.push(`--${key.replace('_', '-')}=${path}`)
     const child = new SupervisedChild({
       name,
-      args: [
-        ...['start', '--name', name, '--nats', this.#natsUrl, '--cluster', cluster],
-        ...(natsCredentials === '' ? [] : ['--nats-credentials', natsCredentials]),
-        ...['--log-level', logLevel, '--log-format', 'json'],
-        ...[module, ...assigned],
+      command: () => [
+        ...(module === 'agent' ? (this.#resolving ?? []) : []),
+        ...ownCommand([
+          ...['start', '--name', name, '--nats', this.#natsUrl, '--cluster', cluster],
+          ...(natsCredentials === '' ? [] : ['--nats-credentials', natsCredentials]),
+          ...['--log-level', logLevel, '--log-format', 'json'],
+          ...[module, ...assigned],
+        ]),
       ],
       logPath: this.logPath(name),
       stopMs,
@@ -207,6 +226,7 @@ export class LocalCluster {
       nats_credentials: natsCredentials,
       cluster,
       request_timeout_ms: 2000,
+      ...this.#options.tls,
     })
   }
 

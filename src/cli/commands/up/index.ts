@@ -17,10 +17,13 @@ import { withOpenssl } from '../security/openssl.ts'
 import { makeWritable } from '../start/host.ts'
 import { type ClusterOptions, LocalCluster } from './cluster.ts'
 import { runDemo } from './demo.ts'
+import { hostsLine } from './host-names.ts'
 import { InProcessCluster } from './in-process.ts'
 import { portTaken, refuseOccupied } from './occupied.ts'
 import { type SecuredBrokers, startSecured } from './secure.ts'
-import { masterNames, resourcesOf } from './shares.ts'
+import { agentNames, masterNames, resourcesOf } from './shares.ts'
+
+const defaultHttpPort = 5050
 
 const own = {
   nats_url: Type.String({
@@ -38,6 +41,14 @@ const own = {
   port: Type.Integer({
     description: 'port of the first broker; if it is in use, another one is chosen; 0: any',
     default: 4222,
+    minimum: 0,
+    maximum: 65_535,
+    placeholder: 'PORT',
+  }),
+  http_port: Type.Integer({
+    description:
+      'port of the web UI and the HTTP APIs; if it is in use, another one is chosen; 0: any',
+    default: defaultHttpPort,
     minimum: 0,
     maximum: 65_535,
     placeholder: 'PORT',
@@ -76,11 +87,12 @@ const own = {
 }
 const shared = {
   nats_credentials: connectionSettings.nats_credentials,
+  nats_ca: connectionSettings.nats_ca,
+  nats_cert: connectionSettings.nats_cert,
+  nats_key: connectionSettings.nats_key,
   cluster: connectionSettings.cluster,
   log_level: logSettings.log_level,
 }
-/** Port for the web pages, unless it is in use. */
-const httpPort = 5050
 
 const schema = Type.Object({ ...own, ...shared })
 type UpOptions = Static<typeof schema>
@@ -114,6 +126,7 @@ async function up(options: UpOptions, terminal: Terminal): Promise<number> {
   const directory = workDirectory(options.work_dir)
   refuseOccupied(directory.path)
   await notePort(options, terminal)
+  await noteHttpPort(options, terminal)
   const secured = options.secure ? await secure(options, directory.path, terminal) : undefined
   const cluster = makeCluster(optionsWith(options, secured), directory.path, terminal)
   const stopSignal = interruption(terminal, () => {
@@ -169,7 +182,7 @@ async function secure(
     startSecured({
       ...{ cluster, directory, count, port },
       masters: masterNames(masters),
-      agents: Array.from({ length: agents }, (_, index) => `agent-${index + 1}`),
+      agents: agentNames(agents),
       onChange: (line) => terminal.out(`${line}\n`),
     }),
   )
@@ -200,15 +213,22 @@ async function notePort({ nats_url, port }: UpOptions, terminal: Terminal): Prom
   )
 }
 
+/** Only for a port that was asked for: programs may expect the APIs there. */
+async function noteHttpPort({ http_port: port }: UpOptions, terminal: Terminal): Promise<void> {
+  const taken = port === 0 || port === defaultHttpPort ? undefined : await portTaken(port)
+  if (taken !== undefined) terminal.note(`warning: ${taken}; the web pages use another port.`)
+}
+
 function makeCluster(options: UpOptions, path: string, terminal: Terminal): Cluster {
   const { color } = terminal
   const settings: ClusterOptions = {
     cluster: options.cluster,
     natsUrl: options.nats_url,
     natsCredentials: options.nats_credentials,
+    tls: tlsOf(options),
     brokers: options.brokers,
     port: options.port,
-    httpPort,
+    httpPort: options.http_port,
     masters: options.masters,
     agents: options.agents,
     resources: options.resources,
@@ -253,18 +273,24 @@ function workDirectory(given: string): WorkDirectory {
   }
 }
 
+/** They are for the broker in `--nats`, not for one that this command starts. */
+function tlsOf({ nats_url, secure, nats_ca = '', nats_cert = '', nats_key = '' }: UpOptions) {
+  return nats_url === '' || secure ? {} : { nats_ca, nats_cert, nats_key }
+}
+
 function portsFor(cluster: Cluster, options: UpOptions): ReturnType<typeof systemPorts> {
   if (cluster instanceof InProcessCluster) return cluster.ports('demo')
   const transport = transportOf({
     nats_url: cluster.natsUrl,
     nats_credentials: options.nats_credentials,
+    ...tlsOf(options),
   })
   return systemPorts({ transport, log: pinoLog({ level: 'error' }) })
 }
 
 function announce(
   cluster: Cluster,
-  { cluster: name }: UpOptions,
+  { cluster: name, agents }: UpOptions,
   { path, temporary }: WorkDirectory,
   configuration: string | undefined,
   { out, color, env }: Terminal,
@@ -275,7 +301,12 @@ function announce(
   if (cluster instanceof LocalCluster)
     lines.push(`  NATS       ${cluster.natsUrl.replaceAll(',', ', ')}`)
   lines.push(`  work dir   ${path}${temporary ? ' (removed at the end)' : ''}`)
-  lines.push(`  logs       ${join(path, 'logs')}`, '')
+  lines.push(`  logs       ${join(path, 'logs')}`)
+  if (cluster instanceof LocalCluster && !cluster.resolvesAgents)
+    lines.push(
+      `  For tasks to resolve their hosts, add to /etc/hosts: ${hostsLine(agentNames(agents))}`,
+    )
+  lines.push('')
   if (cluster instanceof LocalCluster) {
     const nats = cluster.natsUrl === defaultNatsUrl ? '' : ` --nats ${cluster.natsUrl}`
     const place = `${nats}${name === defaultCluster ? '' : ` --cluster ${name}`}`

@@ -63,6 +63,11 @@ export function masterNames(count: number): string[] {
   return Array.from({ length: count }, (_, index) => `master-${index + 1}`)
 }
 
+/** Names of the agents of `meseta up`, which are also their host names. */
+export function agentNames(count: number): string[] {
+  return Array.from({ length: count }, (_, index) => `agent-${index + 1}`)
+}
+
 /** Flags of each master of `meseta up`. */
 export function masterFlags(names: readonly string[]): ReadonlyArray<readonly [string, string]> {
   return [

@@ -1,5 +1,5 @@
 /**
- * One node of `meseta up`: a child process that is restarted with back-off when it dies. A channel
+ * One part of `meseta up` or `meseta daemon`: a child process that is restarted with back-off when it dies. A channel
  * connects the two processes: when this one ends for any reason, the node notices and stops.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
@@ -7,15 +7,25 @@ import { appendFileSync, closeSync, openSync, readFileSync } from 'node:fs'
 
 export interface ChildOptions {
   readonly name: string
-  /** Arguments of the command: `['start', 'master']`. */
-  readonly args: readonly string[]
-  readonly logPath: string
-  /** Called at each start, at each unexpected end, and before each restart. */
+  /** The program and its arguments, anew for each start. */
+  readonly command: () => readonly string[]
+  /** Without one, it writes to the output of this process. */
+  readonly logPath?: string
+  /** Called at each unexpected end. */
   readonly onChange: (line: string) => void
-  /** Receives the lines of the log as they are written. */
+  /** Receives its output as it is written. */
   readonly onOutput?: (text: string) => void
+  /** For a program other than a node: the output that says that it is ready. Needs `onOutput`. */
+  readonly readyOutput?: RegExp
+  /** Whether to restart it even if its first start fails. */
+  readonly isPersistent?: boolean
   /** How long an orderly stop may take before SIGKILL, ms. */
   readonly stopMs: number
+}
+
+/** The command line of this program with other arguments. */
+export function ownCommand(args: readonly string[]): string[] {
+  return [process.execPath, ...process.execArgv, process.argv[1]!, ...args]
 }
 
 const backoffMinMs = 200
@@ -30,6 +40,8 @@ export class SupervisedChild {
   readonly #options: ChildOptions
   #process: ChildProcess | undefined
   #stopping = false
+  #isReady = false
+  #lastEnd: string | undefined
   #backoffMs = backoffMinMs
   #restart: NodeJS.Timeout | undefined
   #firstReady: (() => void) | undefined
@@ -45,32 +57,48 @@ export class SupervisedChild {
     return this.#process?.pid
   }
 
+  get isReady(): boolean {
+    return this.#isReady
+  }
+
+  /** How it last ended, as in `exit 2`, unless it has been ready since. */
+  get lastEnd(): string | undefined {
+    return this.#lastEnd
+  }
+
+  signal(name: NodeJS.Signals): void {
+    this.#process?.kill(name)
+  }
+
   /**
-   * Resolves when the node reports that it is ready; rejects if it dies before that the first time.
+   * Resolves when it reports that it is ready. Unless it is persistent, rejects if it dies before
+   * that the first time.
    */
   start(): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#firstReady = resolve
-      this.#firstFailed = reject
+      this.#firstFailed = this.#options.isPersistent ? undefined : reject
       this.#spawn()
     })
   }
 
   #spawn(): void {
-    const { args, logPath, onOutput } = this.#options
-    const log = openSync(logPath, 'a')
+    const { command, logPath, onOutput, readyOutput } = this.#options
+    const [program = '', ...args] = command()
+    const log = logPath === undefined ? 'inherit' : openSync(logPath, 'a')
     // In a session of its own, because Ctrl-C at the terminal is for this process, which stops all
     // nodes in order.
-    const child = spawn(process.execPath, [...process.execArgv, process.argv[1]!, ...args], {
+    const child = spawn(program, args, {
       stdio: ['ignore', onOutput ? 'pipe' : log, onOutput ? 'pipe' : log, 'ipc'],
       detached: true,
     })
-    closeSync(log)
+    if (log !== 'inherit') closeSync(log)
     this.#process = child
     const startedMs = performance.now()
     if (onOutput) {
       const tee = (chunk: Buffer) => {
-        appendFileSync(logPath, chunk)
+        if (logPath !== undefined) appendFileSync(logPath, chunk)
+        if (readyOutput?.test(chunk.toString()) && this.#process === child) this.#settle()
         onOutput(chunk.toString())
       }
       child.stdout?.on('data', tee)
@@ -85,6 +113,8 @@ export class SupervisedChild {
   }
 
   #settle(): void {
+    this.#isReady = true
+    this.#lastEnd = undefined
     this.#firstReady?.()
     this.#firstReady = this.#firstFailed = undefined
   }
@@ -92,6 +122,8 @@ export class SupervisedChild {
   #ended(startedMs: number, how: string): void {
     if (this.#process === undefined) return
     this.#process = undefined
+    this.#isReady = false
+    this.#lastEnd = how
     if (this.#stopping) return
     if (this.#firstFailed !== undefined) {
       this.#firstFailed(new Error(`${this.name} ended at once (${how}):\n${this.tail()}`))
@@ -108,7 +140,9 @@ export class SupervisedChild {
   /** The end of its log. */
   tail(): string {
     try {
-      return readFileSync(this.#options.logPath, 'utf8').slice(-tailKept).trim()
+      return readFileSync(this.#options.logPath ?? '', 'utf8')
+        .slice(-tailKept)
+        .trim()
     } catch {
       return ''
     }

@@ -4,10 +4,10 @@
  * log.
  */
 import Type, { type Static } from 'typebox'
-import { pack, unpack } from '../../protocol/codec.ts'
-import { checker } from '../../protocol/message.ts'
-import { err, ok, type Result } from '../../protocol/result.ts'
-import { Bytes } from '../../protocol/schema.ts'
+import { pack, unpack } from './codec.ts'
+import { checker } from './message.ts'
+import { err, ok, type Result } from './result.ts'
+import { Bytes } from './schema.ts'
 
 const size = Type.Integer({ minimum: 0 })
 

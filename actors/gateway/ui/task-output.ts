@@ -1,0 +1,70 @@
+/** The output and the files of a task that only the scheduler of services and jobs remembers. */
+
+import { GetScheduler } from '../../../protocol/scheduler-identity.ts'
+import { onBehalfOf } from '../../../protocol/speaker.ts'
+import { type RecordedTask, type Sandbox, searchSandbox } from '../../../src/client/task-files.ts'
+import type { MissingView, SandboxView, TaskView } from '../../../src/ui/view-models.ts'
+import { askScheduler } from '../cluster/ask-scheduler.ts'
+import { CallRefused } from '../http/responses.ts'
+import type { Contents } from '../mirror/index.ts'
+import { link, type PageLocation } from './location.ts'
+import type { ViewSources } from './views/sources.ts'
+import { taskView } from './views/tasks.ts'
+
+/** In an address, for a record without the id of its agent. */
+const anyAgent = '-'
+
+/** The address of a task's output, which works for as long as its sandbox exists. */
+export function outputLink({ task_id, agent_id, hostname }: RecordedTask): string {
+  return link('sandboxes', `${agent_id ?? anyAgent}@${hostname}`, task_id, 'output')
+}
+
+/** Undefined if the sandbox does not exist, or cannot be reached. */
+export function sandboxOf(
+  task: RecordedTask,
+  { agents, frameworks }: Contents,
+  { context }: Pick<ViewSources, 'context'>,
+): Promise<Sandbox | undefined> {
+  const { cluster, subjects, principal } = context
+  return searchSandbox(task, {
+    async frameworks() {
+      const answer = await askScheduler(GetScheduler, {}, context).catch(ignoreRefusal)
+      // Schedulers of earlier releases do not name their framework.
+      return answer?.get_scheduler.framework_ids ?? [...frameworks.keys()]
+    },
+    agents: async () => [...agents.values()].map(({ agent_info }) => agent_info),
+    list: ({ agentId, path }) =>
+      cluster.call(
+        subjects.agentCall(agentId),
+        onBehalfOf({ type: 'LIST_FILES', list_files: { path } }, principal),
+      ),
+  }).catch(ignoreRefusal)
+}
+
+function ignoreRefusal(error: unknown): undefined {
+  if (!(error instanceof CallRefused)) throw error
+}
+
+/** `/sandboxes/AGENT@HOST/TASK`: the page of the task if the master knows it, else only its files. */
+export async function sandboxView(
+  { path, query }: PageLocation,
+  contents: Contents,
+  sources: ViewSources,
+): Promise<SandboxView | TaskView | MissingView> {
+  const [, place = '', id = ''] = path
+  const [, agent = anyAgent, hostname = ''] = /^([\w.-]+)@(.*)$/s.exec(place) ?? []
+  for (const row of contents.tasks) {
+    if (row.id === id && row.agent === agent)
+      return taskView({ path: ['tasks', row.framework, id], query }, contents)
+  }
+  const task = { task_id: id, agent_id: agent === anyAgent ? undefined : agent, hostname }
+  const sandbox = await sandboxOf(task, contents, sources)
+  if (sandbox === undefined) {
+    return {
+      page: 'missing',
+      title: 'The files of this task are not available',
+      text: `The sandbox of ${id} has been removed, or the agent on ${hostname} does not answer.`,
+    }
+  }
+  return { page: 'sandbox', id, agent: sandbox.agentId, host: hostname, sandbox: sandbox.path }
+}

@@ -1,0 +1,44 @@
+/** The services and jobs that wait. */
+import { GetQueue, type QueueEntry } from '../../../../protocol/work.ts'
+import type { QueueRow, QueueView } from '../../../../src/ui/queue-view-model.ts'
+import { askScheduler } from '../../cluster/ask-scheduler.ts'
+import { CallRefused } from '../../http/responses.ts'
+import type { Contents } from '../../mirror/index.ts'
+import type { PageLocation } from '../location.ts'
+import { textFilter } from '../pagination.ts'
+import type { ViewSources } from './sources.ts'
+
+/** Maximum number shown; the filter finds the others. */
+const rowsMax = 500
+
+export async function queueView(
+  location: PageLocation,
+  _: Contents,
+  { context }: ViewSources,
+): Promise<QueueView> {
+  const answer = await askScheduler(GetQueue, {}, context).catch((error: unknown) => {
+    if (error instanceof CallRefused && error.code === 'NO_RESPONDERS') return undefined
+    throw error
+  })
+  const queue = answer?.get_queue.queue ?? []
+  const matches = textFilter(location)
+  return {
+    page: 'queue',
+    hasScheduler: answer !== undefined,
+    total: queue.length,
+    tasks: queue.reduce((sum, { waiting }) => sum + waiting, 0),
+    rows: queue
+      .filter(({ name, role, owner = '' }) => matches === undefined || matches(name, role, owner))
+      .slice(0, rowsMax)
+      .map(queueRow),
+  }
+}
+
+function queueRow({ share, submitted, starts_by, ...rest }: QueueEntry): QueueRow {
+  return {
+    ...rest,
+    share: Math.round(share * 100),
+    submitted: submitted * 1000,
+    ...(starts_by !== undefined && { startsBy: starts_by * 1000 }),
+  }
+}

@@ -1,0 +1,86 @@
+/** Tells who waits, in what order, and why. */
+import type { QueueEntry } from '../../../protocol/work.ts'
+import { JobWorkload } from '../jobs/workload.ts'
+import { addAmounts, excessOf } from '../placement/amounts.ts'
+import { inOrder } from '../placement/assign.ts'
+import { explainPlacementFailure } from '../placement/failures.ts'
+import { Shares, topRoleOf, waitersOf } from '../placement/order.ts'
+import type { Waiter } from '../placement/waiting.ts'
+import { rolesOfName } from '../roles.ts'
+import type { ServiceWorkload } from '../services/workload.ts'
+import type { SchedulerState } from '../state.ts'
+import type { Workload } from '../workload.ts'
+import { type Caller, existingJob, existingService, maySee } from './access.ts'
+import type { Handlers } from './handlers.ts'
+
+/** Somebody who has just changed a weight or a quota expects to see it. */
+const SURVEY_MS = 2000
+
+export const queueCalls: Handlers<'GET_QUEUE'> = {
+  GET_QUEUE(state, _call, answer, caller) {
+    const list = () => answer.listed({ get_queue: { queue: queueOf(state, caller) } })
+    if (state.surveyor.isFresh(SURVEY_MS)) list()
+    else state.surveyor.refresh(list)
+  },
+}
+
+function queueOf(state: SchedulerState, caller: Caller | undefined): QueueEntry[] {
+  const shares = new Shares(state)
+  const isSeen = (workload: Workload) =>
+    maySee(
+      caller,
+      workload instanceof JobWorkload
+        ? existingJob(workload.document)
+        : existingService(workload as ServiceWorkload),
+    )
+  const about = (workload: Workload, run: number | undefined, submittedMs: number) => {
+    const { name, owner } = workload.document
+    const role = rolesOfName(state.roles, name).main
+    return {
+      kind: workload instanceof JobWorkload ? ('job' as const) : ('service' as const),
+      name,
+      ...(run !== undefined && { run }),
+      role,
+      ...(owner !== undefined && { owner }),
+      share: shares.ofRole(role),
+      weight: state.surveyor.last?.weights.get(role) ?? 1,
+      submitted: submittedMs / 1000,
+    }
+  }
+  const inLine = inOrder(state, shares, waitersOf(state)).flatMap((waiter, index): QueueEntry[] => {
+    const { group, workload, wait } = waiter
+    if (!isSeen(workload)) return []
+    const startMs = state.hold?.waiter.wait === wait ? state.hold.forecast.startMs : undefined
+    const entry = {
+      position: index + 1,
+      ...about(workload, group.run, wait.submittedMs),
+      waiting: group.waiting ?? group.pending.length,
+      running: group.members.length,
+      ...(group.together && { together: true }),
+      ...(startMs !== undefined && { starts_by: startMs / 1000 }),
+      reason: reasonOf(state, waiter, shares),
+    }
+    return [entry]
+  })
+  const held = [...state.workloads.values()].filter(isSeen).flatMap((workload) =>
+    (workload.held?.(state.cx.now()) ?? []).map(({ run, submittedMs, tasks, reason }) => {
+      return { ...about(workload, run, submittedMs), waiting: tasks, running: 0, reason }
+    }),
+  )
+  return [...inLine, ...held.sort((a, b) => a.submitted - b.submitted)]
+}
+
+function reasonOf(state: SchedulerState, { group, role }: Waiter, shares: Shares): string {
+  const top = topRoleOf(role)
+  const limits = state.surveyor.last?.limits.get(top) ?? {}
+  const template = group.template(group.pending[0]?.version ?? 0)
+  const wanted = addAmounts(
+    { ...shares.usedBy(top) },
+    template,
+    group.together ? group.pending.length : 1,
+  )
+  const excess = state.feasibility.reasons.has(group.name) ? undefined : excessOf(wanted, limits)
+  if (excess !== undefined)
+    return `the quota of ${top} limits it to ${limits[excess]} ${excess === 'mem' || excess === 'disk' ? `MB of ${excess}` : excess}`
+  return explainPlacementFailure(state, group.name) ?? 'waits for free resources'
+}

@@ -1,0 +1,136 @@
+/** What documents change about jobs, and which documents are refused. */
+import { err, ok, type Result } from '../../../protocol/result.ts'
+import type { WorkCall } from '../../../protocol/work.ts'
+import {
+  type JobDocument,
+  job as jobField,
+  type WorkloadDocuments,
+} from '../../../src/workloads/spec.ts'
+import { type Change, warned } from '../api/change.ts'
+import { differences } from '../services/updates.ts'
+import { addWorkload, type SchedulerState, saveWorkload } from '../state.ts'
+import { problemOfFiles } from './files.ts'
+import { findCycle, type JobLookup, parentsOf } from './graph.ts'
+import type { Job } from './job.ts'
+import { storable } from './records.ts'
+import { JobWorkload, jobOf, nextDueTimes, scheduleOf } from './workload.ts'
+
+type JobDocuments = WorkloadDocuments['job']
+
+/** Why these documents cannot be applied; undefined if they can. */
+export function problemOfJobs(state: SchedulerState, jobs: JobDocuments): string | undefined {
+  const cycle = findCycle(Object.keys(jobs), (name) =>
+    Object.hasOwn(jobs, name) ? jobs[name] : jobOf(state, name)?.document.document,
+  )
+  if (cycle !== undefined) return `each of these jobs runs after the next one: ${cycle}`
+  for (const [name, document] of Object.entries(jobs)) {
+    const problem = problemOfFiles(state, document)
+    if (problem !== undefined) return `job.${name} ${problem}`
+  }
+  return undefined
+}
+
+/** Enough due times to spot most mistakes in a schedule. */
+const NEXT_SHOWN = 5
+
+export function jobChanges(
+  state: SchedulerState,
+  jobs: JobDocuments,
+  owned: Pick<Job, 'owner'>,
+): Change[] {
+  return Object.entries(jobs).map(([name, document]) => {
+    const present = jobOf(state, name)
+    const others = (other: string) => jobOf(state, other)?.document
+    const nowMs = state.cx.now()
+    const { job, change, fields } = applyJob(name, document, present?.document, others, nowMs)
+    const workload = present ?? new JobWorkload(Object.assign(job, owned), state)
+    const next = nextDueTimes(scheduleOf(document, job.anchor_ms), nowMs, NEXT_SHOWN)
+    const warnings = document.after
+      .filter((other) => !Object.hasOwn(jobs, other.job) && others(other.job) === undefined)
+      .map((other) => `runs after the job ${other.job}, which does not exist`)
+    if (document.schedule !== undefined && next.length === 0)
+      warnings.push('never runs by itself: all times of its schedule are over')
+    const fixed = { kind: 'job' as const, name, change, fields: [...fields] }
+    return {
+      summary: { ...fixed, ...(next.length > 0 && { next }), ...warned(warnings) },
+      workload,
+      document: job,
+      apply() {
+        if (change === 'none') return
+        workload.document = job
+        addWorkload(state, workload)
+        saveWorkload(state, workload)
+        if (present === undefined) workload.wakeChildren()
+      },
+    }
+  })
+}
+
+export interface AppliedJob {
+  readonly job: Job
+  readonly change: 'create' | 'change' | 'none'
+  readonly fields: readonly string[]
+}
+
+/** Applies a document to a job. Its runs, even those that wait, keep the one that they have. */
+export function applyJob(
+  name: string,
+  document: JobDocument,
+  present: Job | undefined,
+  others: JobLookup,
+  nowMs: number,
+): AppliedJob {
+  const parents = parentsOf(document)
+  const before = new Map(Object.entries(present?.followed ?? {}))
+  const followed = Object.fromEntries(
+    parents.map((job) => [job, before.get(job) ?? others(job)?.number ?? 0]),
+  )
+  // So that a schedule without a start runs at once.
+  const begin = { anchor_ms: nowMs, seen_ms: nowMs - 1 }
+  if (present === undefined) {
+    const empty = { paused: false, links: {}, ready: [], number: 0, runs: [] }
+    const job = storable({ name, document, created_ms: nowMs, ...begin, followed, ...empty })
+    return { job, change: 'create', fields: [] }
+  }
+  const fields = differences(present.document, document)
+  if (fields.length === 0) return { job: present, change: 'none', fields }
+  const isMoved = fields.includes('schedule') || fields.includes('zone')
+  const job: Job = {
+    ...{ ...present, ...(isMoved && begin), document, followed },
+    links: Object.fromEntries(
+      Object.entries(present.links).filter(([parent]) => parents.includes(parent)),
+    ),
+    ready: present.ready.filter((result) => parents.includes(result.job)),
+  }
+  return { job, change: 'change', fields }
+}
+
+/** Reads the document that a request gives for one run. The error is a sentence. */
+export function documentOfRun(job: Job, given: object | undefined): Result<JobDocument> {
+  if (given === undefined) return ok(job.document)
+  const read = jobField.read({ ...given, after: [] })
+  if (!read.ok) {
+    const problems = read.error.map(
+      ({ path, problem }) => `${['document', ...path].join('.')} ${problem}`,
+    )
+    return err(problems.join('; '))
+  }
+  const document = { ...read.value, after: job.document.after }
+  // Runs that share a document store it once.
+  const known = [job.document, job.runs.at(-1)?.document ?? job.document]
+  return ok(known.find((each) => differences(each, document).length === 0) ?? document)
+}
+
+/** The document whose tasks a call would launch, unless it is that of the job. */
+export function otherDocumentOf(state: SchedulerState, call: WorkCall): JobDocument | undefined {
+  if (call.type !== 'START_JOB' && call.type !== 'RETRY_RUN') return undefined
+  const { name } = call.type === 'START_JOB' ? call.start_job : call.retry_run
+  const job = jobOf(state, name)?.document
+  if (job === undefined) return undefined
+  const other = (document?: JobDocument) => (document === job.document ? undefined : document)
+  if (call.type === 'RETRY_RUN')
+    return other(job.runs.find(({ number }) => number === call.retry_run.run)?.document)
+  const read = documentOfRun(job, call.start_job.document)
+  // The handler refuses one that it cannot read.
+  return read.ok ? other(read.value) : undefined
+}

@@ -1,0 +1,133 @@
+/**
+ * The elements of a run: one for each index, with its own attempts and pauses. No operation that
+ * happens for each task takes longer in a larger array.
+ */
+import type { PendingTask } from '../placement/groups.ts'
+import type { TaskRecord } from '../task-records.ts'
+
+/** An element with its last task that has ended. */
+export interface Element {
+  readonly index: number
+  readonly task_id: string
+  readonly host: string
+  /** Absent in records of release 0.2.0. */
+  readonly agent_id?: string
+  /** `waiting`: it is to run again, or does so now. */
+  readonly state: 'waiting' | 'finished' | 'failed'
+  readonly failures: number
+  /** The failures before an operator's last retry. */
+  readonly forgiven?: number
+  /** Of its last failure. */
+  readonly reason?: string
+  readonly exit_code?: number
+  /** No attempt starts before this time. */
+  readonly retry_ms?: number
+}
+
+interface Retry {
+  readonly index: number
+  readonly atMs: number
+}
+
+export class Elements {
+  readonly count: number
+  finished = 0
+  failed = 0
+  readonly #elements = new Map<number, Element>()
+  /** Every element below this one has had a task. */
+  #fresh = 0
+  /** Earliest first. An entry is void unless `#due` has it. */
+  readonly #retries: Retry[] = []
+  readonly #due = new Map<number, Retry>()
+  #changed = new Set<number>()
+
+  constructor(count: number, stored: Iterable<Element> = []) {
+    this.count = count
+    for (const element of stored) this.set(element)
+    this.#changed.clear()
+  }
+
+  get(index: number): Element | undefined {
+    return this.#elements.get(index)
+  }
+
+  values(): Iterable<Element> {
+    return this.#elements.values()
+  }
+
+  set(element: Element): void {
+    const { index, state, retry_ms = 0 } = element
+    const before = this.#elements.get(index)?.state
+    if (before !== undefined && before !== 'waiting') this[before]--
+    this.#elements.set(index, element)
+    this.#changed.add(index)
+    if (state === 'waiting') this.requeue(index, retry_ms)
+    else {
+      this[state]++
+      this.#due.delete(index)
+    }
+  }
+
+  /** Lets an element start again. */
+  requeue(index: number, atMs = 0): void {
+    const retry = { index, atMs }
+    this.#due.set(index, retry)
+    let [low, high] = [0, this.#retries.length]
+    while (low < high) {
+      const middle = (low + high) >> 1
+      if ((this.#retries[middle] as Retry).atMs <= atMs) low = middle + 1
+      else high = middle
+    }
+    this.#retries.splice(low, 0, retry)
+  }
+
+  /** Gives these elements new attempts, without a pause. */
+  reset(isWanted: (element: Element) => boolean): void {
+    const wanted = [...this.values()].filter(isWanted).sort((a, b) => a.index - b.index)
+    for (const { retry_ms: _, ...element } of wanted)
+      this.set({ ...element, state: 'waiting', forgiven: element.failures })
+  }
+
+  /**
+   * Up to `limit` elements that may start now, and the end of the next pause.
+   * @param onlyPaused leave out those that do not follow a pause
+   */
+  startable(
+    members: readonly TaskRecord[],
+    limit: number,
+    nowMs: number,
+    onlyPaused = false,
+  ): { readonly pending: PendingTask[]; readonly nextMs: number } {
+    const live = new Set(members.map(({ index }) => index))
+    const pending: PendingTask[] = []
+    let nextMs = Number.POSITIVE_INFINITY
+    let [read, kept] = [0, 0]
+    for (; read < this.#retries.length && pending.length < limit; read++) {
+      const retry = this.#retries[read] as Retry
+      const { index, atMs } = retry
+      if (this.#due.get(index) !== retry) continue
+      if (atMs > nowMs) {
+        nextMs = atMs
+        break
+      }
+      this.#retries[kept++] = retry
+      if (live.has(index) || (onlyPaused && atMs === 0)) continue
+      pending.push({ index, version: (this.get(index)?.failures ?? 0) + 1 })
+    }
+    this.#retries.splice(kept, read - kept)
+    if (onlyPaused) return { pending, nextMs }
+    const isFresh = (index: number) =>
+      !live.has(index) && !this.#elements.has(index) && !this.#due.has(index)
+    while (this.#fresh < this.count && !isFresh(this.#fresh)) this.#fresh++
+    for (let index = this.#fresh; index < this.count && pending.length < limit; index++)
+      if (isFresh(index)) pending.push({ index, version: 1 })
+    return { pending, nextMs }
+  }
+
+  /** The indices that have changed since the last call. */
+  takeChanged(): ReadonlySet<number> {
+    const changed = this.#changed
+    this.#changed = new Set()
+    return changed
+  }
+}

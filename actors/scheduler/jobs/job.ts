@@ -1,0 +1,98 @@
+/** A job and its runs in memory. records.ts has their stored form. */
+import type { JobDocument } from '../../../src/workloads/spec.ts'
+import type { TaskRecord } from '../task-records.ts'
+import type { HasIdempotencyRecords } from '../workload.ts'
+import type { Elements } from './elements.ts'
+
+/** The runs that began a round of a graph, by their job. */
+export type Round = Readonly<Record<string, string>>
+
+export interface Run {
+  /** From 1. */
+  readonly number: number
+  /** The due time, or the time of the request. */
+  readonly due_ms: number
+  readonly cause: string
+  /** Its job's document at the time of the request. */
+  readonly document: JobDocument
+  /** Additional variables for its tasks. */
+  readonly env: Readonly<Record<string, string>>
+  /** Absent in runs of release 0.2.0 and in those that follow them, which match any round. */
+  readonly round?: Round
+  /** Somebody requested it, or the run that began its round. */
+  by_hand: boolean
+  state: 'waiting' | 'running' | 'finished' | 'failed' | 'missed' | 'skipped' | 'stopped'
+  /** Since when it may start, as far as the other runs of its job are concerned. */
+  turn_ms?: number
+  /** When it gave up its turn, because no agent could run it. */
+  passed_ms?: number
+  begun_ms?: number
+  ended_ms?: number
+  reason?: string
+  /** Number of failed tasks, including repeated ones. */
+  failures: number
+  /** Number of times that an operator had it retried. */
+  retried: number
+  /** Its tasks that have not ended. */
+  readonly members: TaskRecord[]
+  readonly elements: Elements
+  /** Its elements are stored in pages, not in the head of the job's record. */
+  readonly paged: boolean
+  /** It was active in a backup, so any element without a task may have run since. */
+  restored?: boolean
+  /** Of a gang: the other tasks are ending. Then all start again. */
+  clearing?: boolean
+  /** Of a gang: no attempt starts before this time. */
+  resume_ms?: number
+  /** Of a gang: the failures before an operator's last retry. */
+  forgiven?: number
+}
+
+/** The end of a parent's run that this job has not followed yet. */
+export interface ParentResult {
+  readonly job: string
+  readonly number: number
+  readonly round?: Round
+  readonly by_hand: boolean
+}
+
+/** What a job has seen of a parent. */
+export interface Link {
+  /** Of the parent. If it was removed and created again, its runs count from 1 again. */
+  readonly created_ms: number
+  /** The results among the parent's listed runs that were handled. */
+  seen: string[]
+}
+
+export interface Job extends HasIdempotencyRecords {
+  readonly name: string
+  readonly created_ms: number
+  /** The login that created it. Absent: an admin, a cluster without logins, or release 0.2.0. */
+  readonly owner?: string
+  document: JobDocument
+  /** Where a schedule begins that does not say so itself. */
+  anchor_ms: number
+  paused: boolean
+  /** Due times up to here have been handled. */
+  seen_ms: number
+  /** By job in `after`: its last run when the link was made, or the last one that was followed. */
+  followed: Record<string, number>
+  /** By job in `after`, once that exists. */
+  links: Record<string, Link>
+  /** Results that wait for those of the other parents, oldest first. */
+  ready: ParentResult[]
+  /** Of the last run. */
+  number: number
+  /** Oldest first. */
+  runs: Run[]
+  /** Number of runs that are no longer listed, by their last state. */
+  forgotten?: Partial<Record<Run['state'], number>>
+  /** The end of the last successful one of them. */
+  succeeded_ms?: number
+  /** When it was last restored from a backup. */
+  restored_ms?: number
+}
+
+export function isActive({ state }: Run): boolean {
+  return state === 'waiting' || state === 'running'
+}

@@ -1,0 +1,224 @@
+/**
+ * Jobs as they are stored. The head of the record has the job and its runs. What could make it large
+ * is in parts (store-parts.ts): the elements of arrays, in pages; the documents of runs, if the job
+ * has another one; and long variables. So a task causes writes of the same size in any array.
+ *
+ * A head without parts also has the fields that release 0.2.0 reads, and its records open as such heads.
+ */
+import { pack } from '../../../protocol/codec.ts'
+import type { JobDocument } from '../../../src/workloads/spec.ts'
+import type { StoredRecord } from '../store.ts'
+import { Parts, type SplitDocument, type Splittable, split } from '../store-parts.ts'
+import type { TaskRecord } from '../task-records.ts'
+import { type Element, Elements } from './elements.ts'
+import type { Job, Run } from './job.ts'
+
+const PAGE_SIZE = 64
+/** Maximum size of a run's variables in the head, characters. */
+const ENV_SIZE_MAX = 256
+/** The key of a run's variables among its pages. */
+const ENV_KEY = -1
+
+interface Page {
+  /** Indices of the finished elements. */
+  readonly done: readonly number[]
+  readonly tasks: ReadonlyArray<Pick<Element, 'index' | 'task_id' | 'host'> & Partial<Element>>
+  readonly members: readonly TaskRecord[]
+}
+
+type Added = 'by_hand' | 'retried' | 'paged'
+
+interface StoredRun
+  extends Page,
+    Omit<Run, 'document' | 'elements' | 'members' | Added>,
+    Partial<Pick<Run, Added>> {
+  /** The set with its document. Absent: that of the job. */
+  readonly document?: string
+  /** Number of its elements. */
+  readonly size?: number
+  /** For release 0.2.0: no task of the run starts before this time. */
+  readonly retry_ms: number
+}
+
+interface StoredJob
+  extends Omit<Job, 'runs' | 'links' | 'ready'>,
+    Partial<Pick<Job, 'links' | 'ready'>> {
+  readonly runs: readonly StoredRun[]
+}
+
+/** Gives a new job its stored form. */
+export function storable(job: Job): Job & Splittable {
+  return new Layout().attach(job)
+}
+
+export function jobFrom({ document: head, parts = new Parts() }: StoredRecord): Job {
+  const { commits: _, ...stored } = head as StoredJob & { readonly commits?: unknown }
+  const layout = new Layout()
+  const runs = stored.runs.map((run) => layout.load(stored, run, parts))
+  return layout.attach({ links: {}, ready: [], ...stored, runs })
+}
+
+/** Remembers what the parts of one job hold, so that only changes are written. */
+class Layout {
+  /** The set of each stored document. */
+  #documents = new Map<JobDocument, string>()
+  /** For each run that has been written: its live tasks by page, encoded. */
+  readonly #written = new WeakMap<Run, ReadonlyMap<number, Uint8Array>>()
+
+  attach(job: Job): Job & Splittable {
+    const layout = this
+    // By `this`, because applying a document copies the job.
+    return Object.assign(job, {
+      [split](this: Job) {
+        return layout.#split(this)
+      },
+    })
+  }
+
+  load(job: StoredJob, stored: StoredRun, parts: Parts): Run {
+    const { done: _, tasks: __, retry_ms, size, document: set, ...fields } = stored
+    const document = set === undefined ? job.document : this.#loadDocument(set, parts)
+    const own = new Map(parts.take(setOf(job, stored)))
+    const env = (own.get(ENV_KEY) as Run['env'] | undefined) ?? stored.env
+    own.delete(ENV_KEY)
+    const pages = [stored, ...(own.values() as Iterable<Page>)]
+    const run: Run = {
+      ...(stored.retried === undefined && earlierFields(stored, document)),
+      ...{ by_hand: stored.cause === 'by hand', retried: 0, paged: false },
+      ...{ ...fields, document, env },
+      members: pages.flatMap(({ members }) => members),
+      elements: new Elements(
+        size ?? countOf(stored, document),
+        pages.flatMap((page) => elementsOf(page, stored, document)),
+      ),
+    }
+    this.#written.set(run, encodedMembers(run.paged ? run.members : []))
+    return run
+  }
+
+  #loadDocument(set: string, parts: Parts): JobDocument {
+    const known = [...this.#documents].find(([, name]) => name === set)?.[0]
+    const document = known ?? (parts.take(set).get(0) as JobDocument)
+    this.#documents.set(document, set)
+    return document
+  }
+
+  #split(job: Job): SplitDocument {
+    const sets = new Map<string, ReadonlyMap<number, object>>()
+    const documents = new Map<JobDocument, string>()
+    const runs = job.runs.map((run): StoredRun => {
+      const { document, elements, ...fields } = run
+      if (document !== job.document && !documents.has(document)) {
+        const known = this.#documents.get(document)
+        const set = known ?? `${setOf(job, run)} document`
+        documents.set(document, set)
+        sets.set(set, new Map(known === undefined ? [[0, document]] : []))
+      }
+      const hasLongEnv = JSON.stringify(run.env).length > ENV_SIZE_MAX
+      const isNew = !this.#written.has(run)
+      const changed = this.#changedPages(run)
+      if (hasLongEnv && isNew) changed.set(ENV_KEY, run.env)
+      if (hasLongEnv || run.paged) sets.set(setOf(job, run), changed)
+      const set = documents.get(document)
+      const hasParts = set !== undefined || hasLongEnv || run.paged
+      return {
+        ...fields,
+        size: elements.count,
+        ...(set !== undefined && { document: set }),
+        ...(hasLongEnv && { env: {} }),
+        ...(run.paged ? pageOf([], []) : pageOf([...elements.values()], run.members)),
+        // A scheduler that cannot read the parts must not launch anything for the run.
+        retry_ms: hasParts
+          ? Number.MAX_SAFE_INTEGER
+          : (run.resume_ms ?? elements.get(0)?.retry_ms ?? 0),
+      }
+    })
+    this.#documents = documents
+    const { [split]: _, ...head } = job as Job & Splittable
+    return { head: { ...head, runs }, sets }
+  }
+
+  #changedPages(run: Run): Map<number, object> {
+    const before = this.#written.get(run) ?? new Map<number, Uint8Array>()
+    const indices = run.elements.takeChanged()
+    // Launches and statuses change the live tasks without telling the job.
+    const now = encodedMembers(run.paged ? run.members : [])
+    this.#written.set(run, now)
+    if (!run.paged) return new Map()
+    const keys = new Set([...indices].map(pageNumber))
+    for (const key of [...before.keys(), ...now.keys()]) {
+      const [a, b] = [before.get(key), now.get(key)]
+      if (a === undefined || b === undefined || Buffer.compare(a, b) !== 0) keys.add(key)
+    }
+    const members = keys.size > 0 ? membersByPage(run.members) : new Map()
+    const pageAt = (key: number) => {
+      const all = Array.from({ length: PAGE_SIZE }, (_, at) => key * PAGE_SIZE + at)
+      return pageOf(
+        all.flatMap((index) => run.elements.get(index) ?? []),
+        members.get(key) ?? [],
+      )
+    }
+    return new Map([...keys].map((key) => [key, pageAt(key)]))
+  }
+}
+
+/** With the job's creation, because a job of the same name may overwrite its record. */
+function setOf({ created_ms }: Pick<Job, 'created_ms'>, { number }: Pick<Run, 'number'>): string {
+  return `${created_ms} ${number}`
+}
+
+function pageNumber(index: number): number {
+  return Math.floor(index / PAGE_SIZE)
+}
+
+function membersByPage(members: readonly TaskRecord[]): Map<number, TaskRecord[]> {
+  const pages = new Map<number, TaskRecord[]>()
+  for (const task of members) {
+    const page = pages.get(pageNumber(task.index))
+    if (page === undefined) pages.set(pageNumber(task.index), [task])
+    else page.push(task)
+  }
+  return pages
+}
+
+function encodedMembers(members: readonly TaskRecord[]): Map<number, Uint8Array> {
+  return new Map([...membersByPage(members)].map(([key, tasks]) => [key, pack(tasks)]))
+}
+
+function pageOf(elements: readonly Element[], members: readonly TaskRecord[]): Page {
+  const done = elements.filter(({ state }) => state === 'finished').map(({ index }) => index)
+  return { tasks: elements, done, members }
+}
+
+/** Release 0.2.0 counted failures and paused for the whole run. */
+function elementsOf({ done, tasks }: Page, run: StoredRun, document: JobDocument): Element[] {
+  const finished = new Set(done)
+  const { count, together } = document
+  return tasks.map((task): Element => {
+    if (task.state !== undefined) return task as Element
+    const isDone = finished.has(task.index)
+    const failures = count === 1 ? run.failures : isDone ? 0 : Math.min(run.failures, 1)
+    if (isDone) return { ...task, state: 'finished', failures }
+    const isCause = count === 1 || run.reason?.startsWith(`task ${task.index}:`) === true
+    if (run.state === 'failed' && isCause) return { ...task, state: 'failed', failures }
+    const isPaused = !together && run.retried === undefined
+    return { ...task, state: 'waiting', failures, ...(isPaused && { retry_ms: run.retry_ms }) }
+  })
+}
+
+/** A run of release 0.2.0 may have had more elements than its job has now. */
+function countOf(run: StoredRun, { count }: JobDocument): number {
+  const had = [...run.tasks, ...run.members].reduce(
+    (most, task) => Math.max(most, task.index + 1),
+    0,
+  )
+  return run.state === 'finished' ? had : Math.max(count, had)
+}
+
+/** What a run of release 0.2.0 has under other names. */
+function earlierFields(run: StoredRun, { together }: JobDocument): Partial<Run> {
+  return {
+    ...(run.state === 'running' && { turn_ms: run.begun_ms ?? run.due_ms }),
+    ...(together && { resume_ms: run.retry_ms }),
+  }
+}

@@ -1,0 +1,196 @@
+/** The life of a run: its request, the ends of its tasks, a retry, and its removal from the list. */
+import type { JobDocument } from '../../../src/workloads/spec.ts'
+import type { TaskRecord } from '../task-records.ts'
+import { type Element, Elements } from './elements.ts'
+import { isActive, type Job, type Round, type Run } from './job.ts'
+
+/** Maximum number of runs of one job that wait or run. */
+export const ACTIVE_RUNS_MAX = 1000
+/** Maximum number of array elements in the head of a job's record. */
+const UNPAGED_MAX = 256
+const REASON_LENGTH_MAX = 500
+const RETRY_MS = 10_000
+const RETRY_MS_MAX = 600_000
+
+export interface RunRequest {
+  readonly cause: string
+  /** Default: now. */
+  readonly due_ms?: number
+  readonly by_hand?: boolean
+  readonly env?: Readonly<Record<string, string>>
+  /** Default: that of the job. */
+  readonly document?: JobDocument
+  /** Default: it begins a round. Null: it matches any round. */
+  readonly round?: Round | null
+}
+
+/** Number of runs that may run at the same time. */
+export function concurrencyOf({ concurrency, overlap }: JobDocument): number {
+  return concurrency ?? (overlap === 'allow' ? Number.POSITIVE_INFINITY : 1)
+}
+
+/** Why the job can take no more runs; undefined if it can. */
+export function problemOfQueue({ runs, document }: Job): string | undefined {
+  const isFull = document.overlap !== 'replace' && runs.filter(isActive).length >= ACTIVE_RUNS_MAX
+  return isFull ? `${ACTIVE_RUNS_MAX} runs have not ended, which is the limit` : undefined
+}
+
+/** Adds a run. If there is no room for it, `overlap` decides. */
+export function requestRun(job: Job, request: RunRequest, nowMs: number): Run {
+  const { overlap } = job.document
+  const others = job.runs.filter(isActive)
+  const excess = others.length + 1 - concurrencyOf(job.document)
+  const problem = problemOfQueue(job)
+  const run = addRun(job, request, nowMs)
+  if (problem !== undefined) endRun(run, 'skipped', problem, nowMs)
+  else if (excess <= 0) return run
+  else if (overlap === 'skip')
+    endRun(run, 'skipped', `run ${others[0]?.number} had not ended`, nowMs)
+  else if (overlap === 'replace') {
+    for (const other of others.slice(0, excess))
+      endRun(other, 'stopped', `replaced by run ${run.number}`, nowMs)
+  } else if (!run.by_hand) {
+    // A schedule that is faster than its runs must not build up a queue.
+    const waiting = others.find(({ state, by_hand }) => state === 'waiting' && !by_hand)
+    if (waiting !== undefined)
+      endRun(run, 'skipped', `run ${waiting.number} is already waiting`, nowMs)
+  }
+  return run
+}
+
+export function addRun(job: Job, request: RunRequest, nowMs: number): Run {
+  const { cause, due_ms = nowMs, by_hand = false, env = {}, document = job.document } = request
+  const number = ++job.number
+  const { round = { [job.name]: `${job.created_ms} ${number}` } } = request
+  const unpaged = job.runs
+    .filter(({ paged, elements }) => !paged && elements.count > 1)
+    .reduce((sum, { elements }) => sum + elements.count, document.count)
+  const run: Run = {
+    ...{ number, due_ms, cause, document, env, by_hand },
+    ...(round !== null && { round }),
+    state: 'waiting',
+    failures: 0,
+    retried: 0,
+    members: [],
+    elements: new Elements(document.count),
+    paged: document.count > 1 && unpaged > UNPAGED_MAX,
+  }
+  job.runs.push(run)
+  return run
+}
+
+export function endRun(
+  run: Run,
+  state: Run['state'],
+  reason: string | undefined,
+  nowMs: number,
+): void {
+  run.state = state
+  run.ended_ms = nowMs
+  if (reason !== undefined) run.reason = reason
+}
+
+/** Runs the elements again that have not finished; all of them in a gang. */
+export function retryRun(run: Run): void {
+  delete run.restored
+  if (isActive(run)) {
+    run.elements.reset(({ state }) => state === 'failed')
+    return
+  }
+  run.elements.reset(({ state }) => state !== 'finished')
+  if (run.document.together) Object.assign(run, { clearing: true, forgiven: run.failures })
+  Object.assign(run, { state: 'waiting', by_hand: true, retried: run.retried + 1 })
+  const past = ['turn_ms', 'passed_ms', 'begun_ms', 'ended_ms', 'resume_ms', 'reason'] as const
+  for (const field of past) delete run[field]
+}
+
+export interface TaskEnd {
+  /** `lost`: nobody knows whether it did its work. */
+  readonly outcome: 'finished' | 'never ran' | 'moved' | 'failed' | 'lost'
+  readonly reason: string
+  readonly exitCode?: number | undefined
+}
+
+export function taskEnded(run: Run, task: TaskRecord, end: TaskEnd, nowMs: number): void {
+  const { elements, document } = run
+  const { index, task_id, agent_id, host } = task
+  // The agent may have reported its end to the lost scheduler. The task then counts as stopped.
+  const outcome = run.restored && end.outcome === 'lost' ? 'moved' : end.outcome
+  run.members.splice(run.members.indexOf(task), 1)
+  const { failures = 0, forgiven } = elements.get(index) ?? {}
+  const element = { index, task_id, agent_id, host, failures, ...(forgiven && { forgiven }) }
+  // The scheduler killed it, or it followed another task of its gang.
+  const isInnocent = task.ending === true || (run.clearing === true && outcome !== 'lost')
+  if (outcome === 'never ran') elements.requeue(index)
+  else if (outcome === 'finished') elements.set({ ...element, state: 'finished' })
+  else if (outcome === 'moved' || isInnocent || !isActive(run))
+    elements.set({ ...element, state: 'waiting' })
+  else elementFailed(run, { ...element, state: 'failed', failures: failures + 1 }, end, nowMs)
+  if (!isActive(run)) return
+  if (elements.finished === elements.count) endRun(run, 'finished', undefined, nowMs)
+  else if (document.together) {
+    if (elements.failed > 0) endRun(run, 'failed', undefined, nowMs)
+    else if (outcome !== 'finished') run.clearing = true
+  } else if (elements.finished + elements.failed >= elements.count)
+    endRun(run, 'failed', summaryOfFailures(elements), nowMs)
+}
+
+function elementFailed(run: Run, element: Element, end: TaskEnd, nowMs: number): void {
+  const { count, together, retries } = run.document
+  const isLost = end.outcome === 'lost'
+  const reason =
+    end.reason.slice(0, REASON_LENGTH_MAX) +
+    (isLost ? '; not retried, because it may have succeeded' : '')
+  run.failures++
+  run.reason = count > 1 ? `task ${element.index}: ${reason}` : reason
+  const { failures, forgiven = 0 } = together ? run : element
+  const attempts = failures - forgiven
+  const retry_ms = nowMs + Math.min(RETRY_MS * 2 ** (attempts - 1), RETRY_MS_MAX)
+  const failed = {
+    ...element,
+    reason,
+    ...(end.exitCode !== undefined && { exit_code: end.exitCode }),
+  }
+  if (isLost || attempts > retries) run.elements.set(failed)
+  else if (together) {
+    run.elements.set({ ...failed, state: 'waiting' })
+    run.resume_ms = retry_ms
+  } else run.elements.set({ ...failed, state: 'waiting', retry_ms })
+}
+
+function summaryOfFailures(elements: Elements): string | undefined {
+  const first = [...elements.values()]
+    .filter(({ state }) => state === 'failed')
+    .reduce((a, b) => (a.index < b.index ? a : b))
+  if (elements.count === 1) return first.reason
+  return `${elements.failed} of ${elements.count} tasks failed; task ${first.index}: ${first.reason}`
+}
+
+/** Drops the runs that ended first, except for those whose tasks are still ending. */
+export function pruneRuns(job: Job, isNeeded: (run: Run) => boolean): boolean {
+  const ended = job.runs.filter((run) => !isActive(run) && run.members.length === 0)
+  if (ended.length <= job.document.keep) return false
+  ended.sort((a, b) => (a.ended_ms ?? 0) - (b.ended_ms ?? 0))
+  const old = new Set(ended.slice(0, -job.document.keep).filter((run) => !isNeeded(run)))
+  if (old.size === 0) return false
+  job.forgotten = countRuns(job, old)
+  const succeededMs = lastSuccessMs(job, old)
+  if (succeededMs !== undefined) job.succeeded_ms = succeededMs
+  job.runs = job.runs.filter((run) => !old.has(run))
+  return true
+}
+
+/** Number of runs by state since the job exists: the forgotten ones and these. */
+export function countRuns({ forgotten = {} }: Job, runs: Iterable<Run>) {
+  const counts = { ...forgotten }
+  for (const { state } of runs) counts[state] = (counts[state] ?? 0) + 1
+  return counts
+}
+
+/** When the last successful run ended, of the forgotten ones and these. */
+export function lastSuccessMs({ succeeded_ms }: Job, runs: Iterable<Run>): number | undefined {
+  const ends = [...runs].flatMap(({ state, ended_ms = 0 }) =>
+    state === 'finished' ? ended_ms : [],
+  )
+  return ends.length === 0 ? succeeded_ms : Math.max(succeeded_ms ?? 0, ...ends)
+}

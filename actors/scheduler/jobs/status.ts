@@ -1,0 +1,125 @@
+/** Describes runs and their tasks to operators. */
+import type { RunState, RunTask } from '../../../protocol/work.ts'
+import { explainPlacementFailure } from '../placement/failures.ts'
+import type { SchedulerState } from '../state.ts'
+import type { TaskRecord } from '../task-records.ts'
+import type { HeldWork } from '../workload.ts'
+import { type JobLookup, missingParents } from './graph.ts'
+import { isActive, type Job, type Run } from './job.ts'
+import { isQueued, runsWithTurn } from './reconciler.ts'
+
+/** Maximum number of tasks in one answer, which must fit into a message. */
+const TASKS_MAX = 10_000
+/** Of a run whose tasks do not fit. */
+const FIRST_TASKS = 3
+
+export function groupName({ name }: Job, { number }: Run): string {
+  return `${name}-${number}`
+}
+
+export function progressOf(run: Run): NonNullable<RunState['progress']> {
+  const { count, finished, failed } = run.elements
+  const running = run.members.length
+  const waiting = isActive(run) ? Math.max(0, count - finished - failed - running) : 0
+  return { count, finished, failed, running, waiting }
+}
+
+/** Describes the runs of one answer. Those that come first get their tasks listed. */
+export class RunDescriber {
+  readonly #state: SchedulerState
+  #room: number
+  readonly #queueReasons = new Map<Job, string>()
+
+  constructor(state: SchedulerState, room = TASKS_MAX) {
+    this.#state = state
+    this.#room = room
+  }
+
+  describe(job: Job, run: Run): RunState {
+    const { number, due_ms, cause, begun_ms, ended_ms, failures, elements } = run
+    const reason = this.#waitReason(job, run) ?? run.reason
+    const fits = elements.count <= Math.max(this.#room, FIRST_TASKS)
+    const tasks = [...tasksOf(run, fits ? elements.count : FIRST_TASKS)]
+    this.#room -= tasks.length
+    return {
+      number,
+      due: due_ms / 1000,
+      cause,
+      state: run.state,
+      ...(begun_ms !== undefined && { begun: begun_ms / 1000 }),
+      ...(ended_ms !== undefined && { ended: ended_ms / 1000 }),
+      ...(reason !== undefined && { reason }),
+      failures,
+      progress: progressOf(run),
+      tasks: tasks.map(({ index, task_id, agent_id, hostname }) => ({
+        ...{ index, task_id, hostname },
+        ...(agent_id !== undefined && { agent_id }),
+      })),
+      ...(!fits && { tasks_omitted: true }),
+    }
+  }
+
+  #waitReason(job: Job, run: Run): string | undefined {
+    if (!isActive(run) || run.members.length > 0) return undefined
+    if (!isQueued(run)) return explainPlacementFailure(this.#state, groupName(job, run))
+    if (!this.#queueReasons.has(job)) this.#queueReasons.set(job, queueReason(job))
+    return this.#queueReasons.get(job)
+  }
+}
+
+function queueReason(job: Job): string {
+  const [first, ...more] = runsWithTurn(job)
+  if (first === undefined) return 'waits for its turn'
+  return more.length === 0
+    ? `waits for run ${first.number} to end`
+    : `waits for one of ${more.length + 1} runs to end`
+}
+
+/** The last task of each index from `from` to below `to`. */
+export function* tasksOf(run: Run, to: number, from = 0): Iterable<RunTask> {
+  const live = new Map<number, TaskRecord>(run.members.map((task) => [task.index, task]))
+  for (let index = from; index < to; index++) {
+    const [task, element] = [live.get(index), run.elements.get(index)]
+    const failures = element?.failures ?? 0
+    if (task !== undefined) {
+      const { task_id, agent_id, host } = task
+      yield { index, task_id, agent_id, hostname: host, state: 'running', failures }
+    } else if (element !== undefined) {
+      const { task_id, agent_id, host, state, reason, exit_code } = element
+      yield {
+        ...{ index, task_id, hostname: host, failures },
+        state: state === 'waiting' && !isActive(run) ? 'stopped' : state,
+        ...(agent_id !== undefined && { agent_id }),
+        ...(reason !== undefined && { reason }),
+        ...(exit_code !== undefined && { exit_code }),
+      }
+    }
+  }
+}
+
+/** The work of a job that waits for something other than resources. */
+export function heldWork(job: Job, lookUp: JobLookup, nowMs: number): HeldWork[] {
+  const queued = queueReason(job)
+  const held = job.runs.filter(isActive).flatMap((run): HeldWork[] => {
+    const reason = isQueued(run) ? queued : pauseReason(run, nowMs)
+    const tasks = progressOf(run).waiting
+    if (reason === undefined || tasks === 0) return []
+    return [{ run: run.number, tasks, submittedMs: run.due_ms, reason }]
+  })
+  const [parent] = missingParents(job, lookUp).flatMap((name) => {
+    const run = lookUp(name)?.runs.find(isActive)
+    return run === undefined ? [] : { reason: `waits for the job ${name}`, submittedMs: run.due_ms }
+  })
+  return parent === undefined ? held : [...held, { ...parent, tasks: job.document.count }]
+}
+
+function pauseReason(run: Run, nowMs: number): string | undefined {
+  const { members, document, elements, clearing, resume_ms = 0 } = run
+  const { parallelism = Number.POSITIVE_INFINITY } = document
+  if (clearing) return 'waits for its other tasks to end'
+  if (members.length >= parallelism) return `may run ${parallelism} of its tasks at a time`
+  const { pending, nextMs } = elements.startable(members, 1, nowMs)
+  const untilMs = resume_ms > nowMs ? resume_ms : pending.length === 0 ? nextMs : nowMs
+  if (untilMs <= nowMs || untilMs === Number.POSITIVE_INFINITY) return undefined
+  return `tries again in ${Math.ceil((untilMs - nowMs) / 1000)} s, after a failure`
+}

@@ -1,0 +1,31 @@
+/** Sums of the resources that tasks request. */
+import type { Resource } from '../../../protocol/v1/index.ts'
+
+export const AMOUNT_NAMES = ['cpus', 'mem', 'disk', 'gpus'] as const
+export type Amounts = Record<(typeof AMOUNT_NAMES)[number], number>
+export type SomeAmounts = { readonly [Name in keyof Amounts]?: number | undefined }
+
+export function noAmounts(): Amounts {
+  return { cpus: 0, mem: 0, disk: 0, gpus: 0 }
+}
+
+/** Changes `sum`, and returns it. */
+export function addAmounts(sum: Amounts, more: SomeAmounts, times = 1): Amounts {
+  for (const name of AMOUNT_NAMES) sum[name] += times * (more[name] ?? 0)
+  return sum
+}
+
+/** Without revocable resources. */
+export function amountsIn(resources: readonly Resource[]): Amounts {
+  const sum = noAmounts()
+  for (const { name, scalar, revocable } of resources)
+    if (revocable === undefined) addAmounts(sum, { [name]: scalar?.value })
+  return sum
+}
+
+/** The first resource of which there is more than the limit. Sums of fractions are not exact. */
+export function excessOf(amounts: SomeAmounts, limits: SomeAmounts): keyof Amounts | undefined {
+  return AMOUNT_NAMES.find(
+    (name) => (amounts[name] ?? 0) > (limits[name] ?? Number.POSITIVE_INFINITY) + 0.0005,
+  )
+}

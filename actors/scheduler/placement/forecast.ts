@@ -1,0 +1,137 @@
+/**
+ * Predicts when a waiting group can start, by placing it on the agents as they will be. Tasks of
+ * jobs end, at the latest by their time limits. Instances of services stay. Pure.
+ */
+import type { AgentState, Offer, Resource } from '../../../protocol/v1/index.ts'
+import { isAllocatableTo, upgrade } from '../../../src/resources/index.ts'
+import type { Template } from '../../../src/workloads/spec.ts'
+import { bindingIdOf, isVolume } from '../services/storage.ts'
+import type { TaskRecord } from '../task-records.ts'
+import { AMOUNT_NAMES, addAmounts, amountsIn, noAmounts } from './amounts.ts'
+import { Constraints, SpreadCounts } from './constraints.ts'
+import { type PlacementRequest, place, RemainingOffer } from './fit.ts'
+import type { TaskGroup } from './groups.ts'
+import type { Survey } from './survey.ts'
+import type { Forecast } from './waiting.ts'
+
+/** A task that has resources which the group could use. */
+export interface Occupant {
+  readonly task: TaskRecord
+  readonly template: Template
+  /** Infinity for a job without a time limit; undefined for a service. */
+  readonly endMs: number | undefined
+}
+
+export interface Outlook {
+  readonly survey: Survey
+  readonly occupants: readonly Occupant[]
+  readonly role: string
+  /** The master's region. */
+  readonly region: string | undefined
+}
+
+/** Undefined: it would not even fit if only the services were left. */
+export function forecast(group: TaskGroup, outlook: Outlook): Forecast | undefined {
+  const { survey, occupants, role, region } = outlook
+  const constraints = new Constraints(group.place, region)
+  const requests = (): PlacementRequest[] => {
+    const counts = new SpreadCounts(group.members)
+    return group.pending.slice(0, group.together ? undefined : 1).map(({ version }) => {
+      return { template: group.template(version), constraints, counts, random: 0, newBindingId: '' }
+    })
+  }
+  const fits = (agents: Agents) => {
+    const candidates = [...agents.values()]
+    return requests().every((request) => !(place(request, candidates) instanceof Map))
+  }
+  const empty = new Map(
+    survey.agents.map((agent) => [idOf(agent), new RemainingOffer(wholeOffer(agent, role))]),
+  )
+  const lasting = occupied(
+    empty,
+    occupants.filter(({ endMs }) => endMs === undefined),
+  )
+  const [first] = requests()
+  if (first === undefined || !fits(occupied(lasting, []))) return undefined
+  const agents = new Set(
+    [...lasting]
+      .filter(([, agent]) => agent.placementFailure(first) === undefined)
+      .map(([id]) => id),
+  )
+
+  for (const agent of survey.agents)
+    lasting.get(idOf(agent))?.occupy(foreignUse(agent, outlook), [])
+  const jobs = occupants.filter(
+    ({ task, endMs }) => endMs !== undefined && agents.has(task.agent_id),
+  )
+  const fitsAt = (atMs: number) =>
+    fits(
+      occupied(
+        lasting,
+        jobs.filter(({ endMs = 0 }) => endMs > atMs),
+      ),
+    )
+  if (!fitsAt(Number.POSITIVE_INFINITY) || fitsAt(Number.NEGATIVE_INFINITY))
+    return { agents, awaitsJobs: false }
+  const ends = [...new Set(jobs.map(({ endMs = 0 }) => endMs))]
+    .filter(Number.isFinite)
+    .sort((a, b) => a - b)
+  let [low, high] = [0, ends.length]
+  while (low < high) {
+    const middle = (low + high) >> 1
+    if (fitsAt(ends[middle] as number)) high = middle
+    else low = middle + 1
+  }
+  const startMs = ends[low]
+  return { agents, awaitsJobs: true, ...(startMs !== undefined && { startMs }) }
+}
+
+type Agents = ReadonlyMap<string, RemainingOffer>
+
+/** Copies of the agents, with these tasks on them. */
+function occupied(agents: Agents, occupants: readonly Occupant[]): Agents {
+  const copies = new Map([...agents].map(([id, agent]) => [id, agent.copy()]))
+  for (const { task, template } of occupants)
+    copies
+      .get(task.agent_id)
+      ?.occupy(takesSharedRoom(task, template) ? template : {}, Object.values(task.ports))
+  return copies
+}
+
+/** Revocable resources, and those that are reserved with storage, serve nobody else. */
+export function takesSharedRoom({ borrowed }: TaskRecord, { storage }: Template): boolean {
+  return borrowed !== true && storage === undefined
+}
+
+function idOf({ agent_info }: AgentState): string {
+  return agent_info.id?.value ?? ''
+}
+
+function usableBy(role: string, resources: readonly Resource[] = []): Resource[] {
+  return resources
+    .map((each) => upgrade(each))
+    .filter(
+      (each) => isAllocatableTo(each, role) && !isVolume(each) && bindingIdOf(each) === undefined,
+    )
+}
+
+function wholeOffer(agent: AgentState, role: string): Offer {
+  const { hostname, attributes, domain } = agent.agent_info
+  return {
+    id: { value: '' },
+    framework_id: { value: '' },
+    agent_id: { value: idOf(agent) },
+    hostname,
+    resources: usableBy(role, agent.total_resources),
+    ...(attributes && { attributes }),
+    ...(domain && { domain }),
+  }
+}
+
+/** What other frameworks used at the time of the survey. */
+function foreignUse(agent: AgentState, { survey, role }: Outlook) {
+  const all = amountsIn(usableBy(role, agent.allocated_resources))
+  addAmounts(all, survey.own.get(idOf(agent)) ?? noAmounts(), -1)
+  for (const name of AMOUNT_NAMES) all[name] = Math.max(0, all[name])
+  return all
+}

@@ -1,0 +1,204 @@
+/**
+ * Keeps large work from starving. A gang needs room for all of its tasks at once, but resources come
+ * free one task at a time. So the first gang in the queue holds what comes free, and other jobs
+ * pass it only if their time limit ends before it can start (backfill). A single task does the
+ * same once smaller ones keep passing it.
+ *
+ * A group that also depends on other frameworks gives up after a while, and tries again after a
+ * random pause. Otherwise two frameworks with gangs could block each other for ever.
+ */
+
+import { rolesOfName } from '../roles.ts'
+import { servicePrefix } from '../services/workload.ts'
+import { type SchedulerState, scheduleEvaluation } from '../state.ts'
+import { AMOUNT_NAMES, type Amounts, addAmounts, excessOf, noAmounts } from './amounts.ts'
+import { forecast, type Occupant, takesSharedRoom } from './forecast.ts'
+import { topRoleOf } from './order.ts'
+import type { Survey } from './survey.ts'
+import type { Forecast, Hold, Waiter } from './waiting.ts'
+
+/** How long a gang, and a single task, hold resources while they depend on others. */
+const GATHER_MS = 30_000
+const GATHER_ONE_MS = 5000
+const PAUSE_MS = 2000
+const PAUSE_MS_MAX = 120_000
+/** How long smaller tasks of its own role may pass a single task. */
+const PATIENCE_MS = 60_000
+/** How long a forecast is used. */
+export const FORECAST_MS = 2000
+
+/** What the tasks of the scheduler use, by agent id. */
+export function usageByAgent({ tasks }: SchedulerState): Survey['own'] {
+  const usage = new Map<string, Amounts>()
+  for (const { workload, task } of tasks.values()) {
+    const template = workload.templateOf(task)
+    if (takesSharedRoom(task, template))
+      usage.set(task.agent_id, addAmounts(usage.get(task.agent_id) ?? noAmounts(), template))
+  }
+  return usage
+}
+
+/** Updates the present hold, or ends it. */
+export function reviewHold(state: SchedulerState, waiters: readonly Waiter[]): void {
+  const { hold, cx } = state
+  if (hold === undefined) return
+  state.hold = undefined
+  const waiter = waiters.find(({ wait }) => wait === hold.waiter.wait)
+  const predicted = waiter && forecastOf(state, waiter)
+  if (waiter === undefined || predicted === undefined) return
+  const nowMs = cx.monotonic()
+  const gatherMs = waiter.group.together ? GATHER_MS : GATHER_ONE_MS
+  const untilMs = predicted.awaitsJobs ? undefined : (hold.untilMs ?? nowMs + gatherMs)
+  if (untilMs === undefined || nowMs < untilMs) {
+    state.hold = { ...hold, waiter, forecast: predicted, untilMs }
+    return
+  }
+  const pauseMs = Math.min(PAUSE_MS * 2 ** waiter.wait.tries++, PAUSE_MS_MAX)
+  waiter.wait.againMs = nowMs + pauseMs * (0.5 + cx.random.next())
+  // Its holding has made others decline offers that they can use now.
+  state.isRevived.clear()
+  scheduleEvaluation(state)
+}
+
+/**
+ * Whether a single task must end its hold, because another role has fallen below its share. A gang
+ * goes on, or one that needs more than its role's share would never start.
+ * @param waiters in the order of their shares
+ */
+export function isHoldUnfair(state: SchedulerState, waiters: readonly Waiter[]): boolean {
+  const holder = state.hold?.waiter
+  if (holder === undefined || holder.group.together) return false
+  const ahead = waiters.slice(
+    0,
+    waiters.findIndex(({ role }) => role === holder.role),
+  )
+  return ahead.some((waiter) => forecastOf(state, waiter) !== undefined)
+}
+
+export function wantsHold({ group, wait }: Waiter, nowMs: number): boolean {
+  return (
+    nowMs >= wait.againMs &&
+    (group.together || nowMs >= (wait.impatientMs ?? Number.POSITIVE_INFINITY))
+  )
+}
+
+/**
+ * Call this for each group that found no place, in the order of the queue.
+ * @param ahead those before it that found none either
+ */
+export function considerHold(
+  state: SchedulerState,
+  waiter: Waiter,
+  ahead: readonly Waiter[],
+): void {
+  const nowMs = state.cx.monotonic()
+  const { hold } = state
+  if (hold !== undefined && (hold.waiter.wait === waiter.wait || !outranks(waiter, hold.waiter)))
+    return
+  const canHold = (each: Waiter) => {
+    const predicted = nowMs < each.wait.againMs ? undefined : forecastOf(state, each)
+    return predicted !== undefined && (predicted.awaitsJobs || each.group.together)
+  }
+  if (!wantsHold(waiter, nowMs) || !canHold(waiter)) return
+  // A gang must not take what comes free from work that is before it.
+  const first = ahead.find(canHold) ?? waiter
+  if (first.role !== waiter.role || (hold !== undefined && first.wait === hold.waiter.wait)) return
+  const predicted = forecastOf(state, first) as Forecast
+  const untilMs = predicted.awaitsJobs ? undefined : nowMs + GATHER_MS
+  state.hold = { waiter: first, forecast: predicted, untilMs, lendMs: 0 }
+  // It may have declined a part of what it needs.
+  if (state.roles.has(first.role)) state.driver.revive([first.role])
+}
+
+/** Notes which of the groups that found no place have larger tasks than those that did. */
+export function notePassing(
+  state: SchedulerState,
+  placed: Iterable<Waiter>,
+  unplaced: readonly Waiter[],
+): void {
+  const sizeOf = ({ group }: Waiter) =>
+    addAmounts(noAmounts(), group.template(group.pending[0]?.version ?? 0))
+  const smallest = new Map<string, Amounts>()
+  for (const waiter of placed) {
+    const size = sizeOf(waiter)
+    const least = smallest.get(waiter.role) ?? size
+    for (const name of AMOUNT_NAMES) least[name] = Math.min(least[name], size[name])
+    smallest.set(waiter.role, least)
+  }
+  const nowMs = state.cx.monotonic()
+  for (const [role, least] of smallest) {
+    for (const waiter of unplaced) {
+      if (excessOf(sizeOf(waiter), least) === undefined) continue
+      const fromMs = role === waiter.role ? nowMs + PATIENCE_MS : nowMs
+      waiter.wait.impatientMs = Math.min(waiter.wait.impatientMs ?? fromMs, fromMs)
+    }
+  }
+}
+
+/** Whether it goes before the holder, even if it came later. Services must not stay down. */
+export function outranks(waiter: Waiter, holder: Waiter): boolean {
+  const lead = waiter.workload.rank - holder.workload.rank
+  if (waiter.role === holder.role && lead > 0) return true
+  return waiter.isService && !holder.isService && (lead >= 0 || waiter.role !== holder.role)
+}
+
+/** Whether the hold keeps the group away from an agent. */
+export function barrierFor(
+  state: SchedulerState,
+  waiter: Waiter,
+): ((agentId: string) => boolean) | undefined {
+  const { hold, cx, surveyor } = state
+  if (hold === undefined || mayPass(waiter, hold, cx.now())) return undefined
+  const top = topRoleOf(hold.waiter.role)
+  // Wherever it ran, it would use up the quota that the holder needs.
+  if (surveyor.last?.limits.has(top) && top === topRoleOf(waiter.role)) return () => true
+  return (agentId) => hold.forecast.agents.has(agentId)
+}
+
+function mayPass(waiter: Waiter, { waiter: holder, forecast }: Hold, nowMs: number): boolean {
+  if (waiter.wait === holder.wait || outranks(waiter, holder)) return true
+  const { timeLimit } = waiter.group
+  return (
+    timeLimit !== undefined &&
+    nowMs + timeLimit * 1000 <= (forecast.startMs ?? Number.NEGATIVE_INFINITY)
+  )
+}
+
+/** Undefined: holding resources would not help it. */
+function forecastOf(state: SchedulerState, waiter: Waiter): Forecast | undefined {
+  const { group, wait } = waiter
+  if (state.feasibility.reasons.has(group.name) || !state.roles.has(waiter.role)) return undefined
+  state.surveyor.keepFresh()
+  const nowMs = state.cx.monotonic()
+  if (wait.forecast === undefined || nowMs - wait.forecast.atMs >= FORECAST_MS)
+    wait.forecast = { value: predict(state, waiter), atMs: nowMs }
+  return wait.forecast.value
+}
+
+function predict(state: SchedulerState, { group, role }: Waiter): Forecast | undefined {
+  const { surveyor, tasks, region, roles, maintenance } = state
+  const template = group.template(group.pending[0]?.version ?? 0)
+  // An instance with storage waits for its own reservation.
+  if (surveyor.last === undefined || template.storage !== undefined) return undefined
+  const agents = surveyor.last.agents.filter(
+    ({ agent_info }) => !maintenance.has(agent_info.id?.value ?? ''),
+  )
+  const survey = { ...surveyor.last, agents }
+  const top = topRoleOf(role)
+  const lasting = addAmounts(noAmounts(), template, group.together ? group.pending.length : 1)
+  const present = { ...lasting }
+  const occupants = [...tasks.values()].map(({ workload, task }): Occupant => {
+    const own = workload.templateOf(task)
+    const stays = workload.record.startsWith(servicePrefix) && task.ending !== true
+    if (!task.borrowed && topRoleOf(rolesOfName(roles, workload.document.name).main) === top)
+      for (const sum of stays ? [lasting, present] : [present]) addAmounts(sum, own)
+    const endMs = task.ending ? 0 : (workload.deadlineMs?.(task) ?? Number.POSITIVE_INFINITY)
+    return { task, template: own, endMs: stays ? undefined : endMs }
+  })
+  const limits = survey.limits.get(top) ?? {}
+  if (excessOf(lasting, limits) !== undefined) return undefined
+  const predicted = forecast(group, { survey, occupants, role, region })
+  // Until its role is below its limit, free resources are of no use to it.
+  const awaitsQuota = predicted !== undefined && excessOf(present, limits) !== undefined
+  return awaitsQuota ? { agents: new Set(), awaitsJobs: true } : predicted
+}

@@ -1,0 +1,105 @@
+/**
+ * What offers do not tell: the size of the agents, and the weights and limits of roles. The
+ * scheduler asks the master only while the order of waiting work depends on it.
+ */
+import { decode, encode } from '../../../protocol/codec.ts'
+import type { Message, Reply } from '../../../protocol/message.ts'
+import { GetAgents, GetQuota, GetWeights } from '../../../protocol/operator.ts'
+import { joinPages } from '../../../protocol/paging.ts'
+import { subjects } from '../../../protocol/subjects.ts'
+import type { AgentState } from '../../../protocol/v1/index.ts'
+import type { Context } from '../../../src/runtime/index.ts'
+import { type Amounts, addAmounts, amountsIn, noAmounts, type SomeAmounts } from './amounts.ts'
+
+export interface Survey {
+  /** Those that get tasks. */
+  readonly agents: readonly AgentState[]
+  readonly total: Amounts
+  /** What the tasks of this scheduler had at that time, by agent id. */
+  readonly own: ReadonlyMap<string, Amounts>
+  readonly weights: ReadonlyMap<string, number>
+  /** By top-level role. */
+  readonly limits: ReadonlyMap<string, SomeAmounts>
+}
+
+const FRESH_MS = 10_000
+const TIMEOUT_MS = 2000
+const PAGE_SIZE = 1000
+
+export class Surveyor {
+  /** Undefined until a master has answered. */
+  last: Survey | undefined
+  readonly #cx: Context
+  readonly #own: () => Survey['own']
+  readonly #onEnded: () => void
+  readonly #readers: Array<() => void> = []
+  #endedMs = Number.NEGATIVE_INFINITY
+
+  constructor(cx: Context, own: () => Survey['own'], onEnded: () => void) {
+    this.#cx = cx
+    this.#own = own
+    this.#onEnded = onEnded
+  }
+
+  /** Starts a survey unless there is a recent one. */
+  keepFresh(): void {
+    if (!this.isFresh(FRESH_MS) && this.#readers.length === 0) this.refresh(() => {})
+  }
+
+  isFresh(freshMs: number): boolean {
+    return this.#cx.monotonic() - this.#endedMs < freshMs
+  }
+
+  /** Asks the master. Calls `then` even if it does not answer. */
+  refresh(then: () => void): void {
+    if (this.#readers.push(then) > 1) return
+    const end = () => {
+      this.#endedMs = this.#cx.monotonic()
+      for (const reader of this.#readers.splice(0)) reader()
+      this.#onEnded()
+    }
+    this.#read(GetWeights, end, ({ get_weights }) =>
+      this.#read(GetQuota, end, ({ get_quota }) =>
+        this.#read(GetAgents, end, ({ get_agents }) => {
+          const agents = get_agents.agents.filter(({ active }) => active)
+          const limits = get_quota.status.configs.flatMap(({ role, limits = {} }) => {
+            const values = Object.entries(limits).map(([name, { value }]) => [name, value])
+            return values.length > 0 ? [[role, Object.fromEntries(values)] as const] : []
+          })
+          this.last = {
+            agents,
+            total: agents.reduce(
+              (sum, { total_resources = [] }) => addAmounts(sum, amountsIn(total_resources)),
+              noAmounts(),
+            ),
+            own: this.#own(),
+            weights: new Map(
+              get_weights.weight_infos.map(({ role = '', weight }) => [role, weight]),
+            ),
+            limits: new Map(limits),
+          }
+          end()
+        }),
+      ),
+    )
+  }
+
+  #read<M extends Message>(list: M, failed: () => void, then: (whole: Reply<M>) => void): void {
+    const cx = this.#cx
+    const pages: object[] = []
+    const ask = (paging: object) => {
+      const call = encode({ type: list.name, page_size: PAGE_SIZE, ...paging })
+      cx.request(subjects(cx.cluster).masterCall, call, { timeoutMs: TIMEOUT_MS }, (outcome) => {
+        const decoded = outcome.ok ? decode(outcome.value) : undefined
+        const page = decoded?.ok
+          ? (decoded.value.value as { readonly next_page_token?: string })
+          : undefined
+        if (page === undefined || 'error' in page) return failed()
+        pages.push(page)
+        if (page.next_page_token === undefined) then(joinPages(pages) as Reply<M>)
+        else ask({ page_token: page.next_page_token })
+      })
+    }
+    ask({})
+  }
+}

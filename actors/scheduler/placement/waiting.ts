@@ -1,0 +1,51 @@
+/** What the scheduler remembers about waiting work. None of it is stored. */
+import type { Workload } from '../workload.ts'
+import type { TaskGroup } from './groups.ts'
+
+/** A group that wants tasks. */
+export interface Waiter {
+  readonly group: TaskGroup
+  readonly workload: Workload
+  /** Its namespace, or the default role. */
+  readonly role: string
+  readonly isService: boolean
+  readonly wait: Wait
+}
+
+/** Lasts as long as the group wants tasks. Times are monotonic, except the first. */
+export interface Wait {
+  readonly submittedMs: number
+  /** From when on it may hold resources, since smaller tasks have passed it. */
+  impatientMs?: number
+  /** Number of its holds that have run out. */
+  tries: number
+  /** When it may hold resources again. */
+  againMs: number
+  /** It found no place that another group does not hold. */
+  isBehind: boolean
+  /** How often in a row it has left offers to a role with a smaller share, and nobody launched. */
+  deferrals: number
+  /** Number of its tasks at the last evaluation. */
+  running: number
+  forecast?: { readonly value: Forecast | undefined; readonly atMs: number }
+}
+
+/** When and where a group can start. */
+export interface Forecast {
+  /** Ids of the agents that could run one of its tasks. */
+  readonly agents: ReadonlySet<string>
+  /** The end of this scheduler's jobs is enough, and is needed. Otherwise it depends on others. */
+  readonly awaitsJobs: boolean
+  /** By when time limits have made room for it; undefined if they do not. */
+  readonly startMs?: number
+}
+
+/** The first group in the queue keeps what comes free. */
+export interface Hold {
+  waiter: Waiter
+  forecast: Forecast
+  /** When it gives up, if it depends on others (monotonic). */
+  untilMs: number | undefined
+  /** When it may next return offers, so that work of another role can pass (monotonic). */
+  lendMs: number
+}

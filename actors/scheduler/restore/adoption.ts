@@ -1,0 +1,275 @@
+/**
+ * Brings records from a backup together with what runs. The lost scheduler went on after the backup,
+ * so a task without a record is not a leftover, as it usually is, but newer work.
+ *
+ * The scheduler neither launches nor kills until the agents have returned. Then it adopts the tasks
+ * of its services. It never kills the other tasks from before the restore, and lists them in the
+ * record of the restore instead. That goes on for as long as the records exist, because an agent may
+ * return at any time.
+ */
+import { isDeepStrictEqual } from 'node:util'
+import { type NewerTask, type RestoreRecord, restoreRecord } from '../../../protocol/restore.ts'
+import { isTerminal, type TaskStatus } from '../../../protocol/v1/status.ts'
+import { JobWorkload, jobPrefix } from '../jobs/workload.ts'
+import { ServiceWorkload, servicePrefix } from '../services/workload.ts'
+import {
+  onStatusUpdate,
+  type SchedulerState,
+  saveWorkload,
+  scheduleEvaluation,
+  whenSaved,
+} from '../state.ts'
+import type { Plan, Workload } from '../workload.ts'
+import { bindingOf, recordOf, versionRunBy } from './instances.ts'
+import { digestOf } from './labels.ts'
+import { type RunningTask, type Survey, survey } from './survey.ts'
+
+/** Nobody awaits the agents that joined after the backup, so they get this time in any case. */
+const WAIT_MS_MIN = 10_000
+/** For the agents that the registry has. */
+const WAIT_MS_MAX = 60_000
+const LOOK_SOON_MS = 1000
+/** While agents are awaited. They return without a word to the scheduler. */
+const LOOK_MS = 10_000
+/** Limit for each list in the record. */
+const LISTED_MAX = 1000
+
+const idle: Plan = { groups: [], kills: [], nextEvaluationMs: Number.POSITIVE_INFINITY }
+
+export class Adoption {
+  /** When a scheduler first read the restored records. */
+  readonly restoredMs: number
+  readonly #state: SchedulerState
+  #record: RestoreRecord
+  /** Tasks from before the restore that have no record, by id. */
+  readonly #orphans = new Map<string, RunningTask>()
+  /** Adopted instances whose version the service does not have, by id. */
+  readonly #otherVersions = new Map<string, RunningTask>()
+  /** Tasks that have ended during the current survey, which may still list them. */
+  readonly #ended = new Set<string>()
+  #last: Survey = { tasks: new Map(), awaited: new Map() }
+  /** Monotonic time of the first survey. */
+  #sinceMs: number | undefined
+  /** There may be tasks that the last survey lacks, and nothing may start in their place. */
+  #isHeld = true
+  #next: 'none' | 'soon' | 'now' | 'again' = 'none'
+
+  constructor(state: SchedulerState, record: RestoreRecord) {
+    this.#state = state
+    this.restoredMs = record.restored_ms ?? Math.floor(state.cx.now())
+    this.#record = record
+    if (record.phase === 'written') this.#begin()
+    else this.#look()
+  }
+
+  /** Tells the workloads that they have missed some time. */
+  #begin(): void {
+    const state = this.#state
+    const { restoredMs } = this
+    const savedMs = Math.min(this.#record.saved_ms, restoredMs)
+    const workloads = [...state.workloads.values()]
+    for (const workload of workloads) {
+      if (workload instanceof JobWorkload) workload.restored({ savedMs, restoredMs })
+      saveWorkload(state, workload)
+    }
+    whenSaved(state, workloads, () => {
+      this.#write({ phase: 'adopting', restored_ms: restoredMs })
+      this.#look()
+    })
+  }
+
+  /** Call this after each subscription: a new master does not report the tasks that it learns. */
+  subscribed(): void {
+    this.#lookSoon()
+  }
+
+  /** Call this with every status. Returns whether it is about a task without a record. */
+  onStatus({ task_id, agent_id, state }: TaskStatus): boolean {
+    const id = task_id.value
+    const isOver = isTerminal(state) || state === 'TASK_UNKNOWN'
+    const isBack = this.#last.awaited.has(agent_id?.value ?? '') && state !== 'TASK_UNREACHABLE'
+    if (isBack) this.#hold()
+    if (isOver && (this.#next === 'now' || this.#next === 'again')) this.#ended.add(id)
+    const isRecorded = this.#state.tasks.has(id)
+    const isListed = this.#orphans.has(id) || this.#otherVersions.has(id)
+    if (isOver ? isListed : !isRecorded && !isListed) this.#lookSoon()
+    return !isRecorded
+  }
+
+  /** The plan for a workload, given the function that makes its usual one. */
+  plan(workload: Workload, decide: () => Plan): Plan {
+    if (this.#isHeld) return idle
+    if (workload instanceof ServiceWorkload && this.#adopt(workload)) this.#report()
+    const plan = decide()
+    if (!(workload instanceof JobWorkload) || workload.document.document.overlap === 'allow')
+      return plan
+    return this.#orphansOf(workload).length > 0 ? { ...plan, groups: [] } : plan
+  }
+
+  #hold(): void {
+    this.#lookSoon()
+    if (this.#isHeld) return
+    this.#isHeld = true
+    this.#evaluateAll()
+  }
+
+  #evaluateAll(): void {
+    for (const record of this.#state.workloads.keys()) this.#state.dirty.add(record)
+    scheduleEvaluation(this.#state)
+  }
+
+  #lookSoon(): void {
+    if (this.#record.phase === 'written') return
+    if (this.#next === 'now') this.#next = 'again'
+    if (this.#next !== 'none') return
+    this.#next = 'soon'
+    this.#state.cx.after('adoption', LOOK_SOON_MS, () => this.#look())
+  }
+
+  #look(): void {
+    const { cx, driver } = this.#state
+    this.#next = 'now'
+    this.#ended.clear()
+    survey(cx, driver.frameworkId, (found) => {
+      const isOutdated = this.#next === 'again'
+      this.#next = 'none'
+      if (found === undefined || this.#waits(found)) return this.#lookSoon()
+      this.#take(found)
+      if (isOutdated) this.#lookSoon()
+      else if (found.awaited.size > 0) cx.after('adoption', LOOK_MS, () => this.#look())
+    })
+  }
+
+  #waits({ awaited }: Survey): boolean {
+    const nowMs = this.#state.cx.monotonic()
+    this.#sinceMs ??= nowMs
+    const limitMs = awaited.size > 0 ? WAIT_MS_MAX : WAIT_MS_MIN
+    return this.#record.phase !== 'done' && nowMs - this.#sinceMs < limitMs
+  }
+
+  #take(found: Survey): void {
+    const state = this.#state
+    this.#last = found
+    this.#orphans.clear()
+    this.#otherVersions.clear()
+    for (const [id, running] of found.tasks) {
+      if (this.#ended.has(id)) continue
+      const { restoredMs, template } = running.origin
+      const known = state.tasks.get(id)
+      if (restoredMs === this.restoredMs) {
+        // This scheduler has launched it, and has since removed its service or job.
+        if (known === undefined) state.driver.kill(id)
+      } else if (known === undefined) this.#orphans.set(id, running)
+      else if (
+        template !== undefined &&
+        template !== digestOf(known.workload.templateOf(known.task))
+      )
+        this.#otherVersions.set(id, running)
+    }
+    const isFirst = this.#record.phase !== 'done'
+    const workloads = [...state.workloads.values()]
+    for (const workload of workloads) {
+      if (!(workload instanceof ServiceWorkload)) continue
+      if (isFirst) this.#resume(workload)
+      this.#adopt(workload)
+    }
+    this.#isHeld = false
+    this.#evaluateAll()
+    const adopted = [...found.tasks.keys()].filter((id) => state.tasks.has(id)).length
+    if (isFirst) whenSaved(state, workloads, () => this.#report({ phase: 'done', adopted }))
+    else this.#report()
+  }
+
+  #resume(workload: ServiceWorkload): void {
+    const { document: service } = workload
+    // The time without a scheduler does not count against the deadline of an update.
+    if (service.update !== undefined) service.update.progress_ms = this.#state.cx.now()
+    // It was scaled up after the backup.
+    for (const { origin } of this.#orphansOf(workload))
+      service.count = Math.max(service.count, origin.index + 1 || 0)
+    saveWorkload(this.#state, workload)
+  }
+
+  #orphansOf({ record }: Workload): RunningTask[] {
+    return [...this.#orphans.values()].filter((running) => this.#recordOf(running) === record)
+  }
+
+  #recordOf({ task, origin }: RunningTask): string | undefined {
+    // Without labels, only the name is left: that of a service, or JOB-RUN.
+    const guesses = [servicePrefix + task.name, jobPrefix + task.name.replace(/-\d+$/, '')]
+    return origin.record ?? guesses.find((record) => this.#state.workloads.has(record))
+  }
+
+  /** Returns whether the service has taken over any task. */
+  #adopt(workload: ServiceWorkload): boolean {
+    const state = this.#state
+    const { document: service } = workload
+    const orphans = this.#orphansOf(workload).filter(({ origin }) => origin.index < service.count)
+    for (const running of orphans) this.#addInstance(workload, running)
+    let hasChanged = orphans.length > 0
+    // An operator may have applied the document that they were launched with.
+    for (const member of this.#otherVersions.size > 0 ? service.members : []) {
+      const running = this.#otherVersions.get(member.task_id)
+      const version = running && versionRunBy(service, running)
+      if (version === undefined) continue
+      member.version = version
+      this.#otherVersions.delete(member.task_id)
+      hasChanged = true
+    }
+    if (hasChanged) saveWorkload(state, workload)
+    return hasChanged
+  }
+
+  #addInstance(workload: ServiceWorkload, running: RunningTask): void {
+    const state = this.#state
+    const { document: service } = workload
+    const { task_id, agent_id, statuses = [] } = running.task
+    const task = recordOf(service, running, state.cx.now())
+    // Otherwise the task that it has replaced would count as the better one until its agent answers.
+    for (const other of service.members) {
+      const isAway = this.#last.awaited.has(other.agent_id)
+      if (other.index === task.index && isAway) other.state = 'unreachable'
+    }
+    service.members.push(task)
+    state.tasks.set(task.task_id, { workload, task })
+    const binding = bindingOf(running)
+    if (binding !== undefined) workload.onBound(task, binding)
+    this.#orphans.delete(task.task_id)
+    if (versionRunBy(service, running) === undefined) this.#otherVersions.set(task.task_id, running)
+    state.cx.log('info', 'adopted a task that started after the backup', { task: task.task_id })
+    const last = statuses.at(-1)
+    if (last !== undefined && !isTerminal(last.state)) void onStatusUpdate(state, last)
+    // It may have ended since the survey.
+    const framework_id = { value: state.driver.frameworkId }
+    const reconcile = { tasks: [{ task_id, agent_id }] }
+    state.driver.call({ type: 'RECONCILE', framework_id, reconcile })
+  }
+
+  #report(fields: Partial<RestoreRecord> = {}): void {
+    const newer = [...this.#otherVersions, ...this.#orphans].map(
+      ([task_id, running]): NewerTask => {
+        const workload = this.#recordOf(running)
+        const adopted = this.#otherVersions.has(task_id)
+        return { task_id, hostname: running.agent.hostname, adopted, ...(workload && { workload }) }
+      },
+    )
+    if (newer.length > (this.#record.newer_count ?? 0)) {
+      const message =
+        'tasks that the backup does not describe keep running: see meseta backup status'
+      this.#state.cx.log('warn', message, { tasks: newer.length })
+    }
+    this.#write({
+      absent: [...this.#last.awaited.values()].slice(0, LISTED_MAX),
+      newer: newer.slice(0, LISTED_MAX),
+      newer_count: newer.length,
+      ...fields,
+    })
+  }
+
+  #write(fields: Partial<RestoreRecord>): void {
+    const record = { ...this.#record, ...fields }
+    if (isDeepStrictEqual(record, this.#record)) return
+    this.#record = record
+    this.#state.records.put(restoreRecord, record)
+  }
+}

@@ -1,0 +1,76 @@
+/** Makes tasks that started after a backup instances of the restored services. */
+import { formatValue } from '../../../src/resources/index.ts'
+import type { Service } from '../services/service.ts'
+import { bindingIdOf, isVolume, type VolumeBinding } from '../services/storage.ts'
+import type { TaskRecord } from '../task-records.ts'
+import { digestOf } from './labels.ts'
+import type { RunningTask } from './survey.ts'
+
+/**
+ * The version of a service that a task runs, among those that the service wants now. Undefined if
+ * the service was changed after the backup.
+ */
+export function versionRunBy(
+  { versions, target, update }: Service,
+  { origin }: RunningTask,
+): number | undefined {
+  const runs = (wanted: number | undefined) =>
+    versions.some(
+      ({ number, template }) => number === wanted && digestOf(template) === origin.template,
+    )
+  return [target, update?.from].find(runs)
+}
+
+/**
+ * The record of a task that the scheduler has not launched itself. An unknown version counts as the
+ * wanted one: the instance then gets traffic, and nothing replaces it until an operator changes the
+ * service.
+ */
+export function recordOf(service: Service, running: RunningTask, nowMs: number): TaskRecord {
+  const { task, agent, origin } = running
+  const { statuses = [], resources = [], discovery, container, health_check } = task
+  const { spread, max_per } = service.document.place
+  const { region, zone } = agent.domain?.fault_domain ?? {}
+  const attributes = new Map([
+    ['region', region?.name],
+    ['zone', zone?.name],
+    ...(agent.attributes ?? []).map((each) => [each.name, formatValue(each)] as const),
+    ['host', agent.hostname],
+  ])
+  const places = [spread, ...Object.keys(max_per)].map((name) => [name, attributes.get(name) ?? ''])
+  const ports = (discovery?.ports?.ports ?? []).map(({ name, number }) => [name, number])
+  const version = versionRunBy(service, running)
+  return {
+    task_id: task.task_id.value,
+    index: origin.index,
+    version: version ?? service.target,
+    agent_id: task.agent_id.value,
+    host: agent.hostname,
+    places: Object.fromEntries(places),
+    ports: Object.fromEntries(ports),
+    launched_ms: Math.min(nowMs, (statuses[0]?.timestamp ?? Number.POSITIVE_INFINITY) * 1000),
+    ...(resources.some(({ revocable }) => revocable !== undefined) && { borrowed: true }),
+    ...(container?.network_infos !== undefined && { mapped: true }),
+    // The version that it counts as may have a health check, which would never pass.
+    ...(version === undefined && health_check === undefined && { healthy: true }),
+    state: 'starting',
+  }
+}
+
+/** Where a task keeps its data; undefined if it has none. */
+export function bindingOf({ task, agent }: RunningTask): VolumeBinding | undefined {
+  const volumes = (task.resources ?? []).filter(isVolume)
+  const [first] = volumes
+  if (first === undefined) return undefined
+  const { persistence, volume } = first.disk ?? {}
+  const id = bindingIdOf(first) ?? persistence?.id.slice(0, -`-${volume?.container_path}`.length)
+  const sizes = volumes.map(({ disk, scalar }) => [disk?.volume?.container_path, scalar?.value])
+  return {
+    id: id ?? '',
+    ...(persistence?.principal !== undefined && { owner: persistence.principal }),
+    agent_id: task.agent_id.value,
+    host: agent.hostname,
+    volumes: Object.fromEntries(sizes),
+    used: true,
+  }
+}

@@ -1,0 +1,35 @@
+/** Connects a service with the rest of the scheduler. */
+import type { ServiceDocument } from '../../../src/workloads/spec.ts'
+import type { SchedulerState } from '../state.ts'
+import { findDependencyCycle } from './dependencies.ts'
+import { recordClaims } from './route-claims.ts'
+import { reassignRoutes, servicesOf } from './routing.ts'
+import { availableCount, type Service } from './service.ts'
+import { renumberInstances } from './versions.ts'
+import { type ServiceContext, ServiceWorkload, servicePrefix } from './workload.ts'
+
+export function serviceContext(state: SchedulerState): ServiceContext {
+  return {
+    isServed(name) {
+      const workload = state.workloads.get(servicePrefix + name)
+      return (
+        workload instanceof ServiceWorkload && availableCount(workload.document, state.cx.now()) > 0
+      )
+    },
+    fitsNowhere: (name) => state.feasibility.reasons.has(name),
+    save: ({ record, document }) => state.records.put(record, document),
+    onRestored: (service, before) => onRestored(state, service, before),
+  }
+}
+
+/** Other services may have changed since the restored version was in effect. */
+export function onRestored(state: SchedulerState, service: Service, before: ServiceDocument): void {
+  const { name, document } = service
+  renumberInstances(service)
+  // An automatic revert cannot be refused, so it keeps what it would otherwise wait for in vain.
+  if (findDependencyCycle(state, { service: { [name]: document } }) !== undefined)
+    service.document = { ...document, after: before.after }
+  const present = servicesOf(state).set(name, { ...service, document: before })
+  recordClaims([service], present, state.cx.now())
+  reassignRoutes(state)
+}

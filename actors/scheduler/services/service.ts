@@ -1,0 +1,139 @@
+/** The stored record of a service, and what can be read from it. */
+import type { ServiceDocument, Template } from '../../../src/workloads/spec.ts'
+import type { TaskRecord } from '../task-records.ts'
+import type { HasIdempotencyRecords } from '../workload.ts'
+import type { VolumeBinding } from './storage.ts'
+
+/** The fields of a document that change without a restart. */
+export type Settings = Omit<ServiceDocument, keyof Template>
+
+/** A whole document: its template and its settings. */
+export interface Version {
+  readonly number: number
+  readonly created_ms: number
+  readonly author?: string
+  readonly template: Template
+  /** Release 0.2.0 did not store them. Such a version runs with the present ones. */
+  readonly settings?: Settings
+  /** Versions of one generation share their instances. Default: its own number. */
+  readonly generation?: number
+  /** Agents ask the registry for the image, which may have changed under the same name. */
+  readonly fresh?: boolean
+  /** Absent until its update has ended, and if a newer one came first. */
+  readonly outcome?: VersionOutcome
+}
+
+export interface VersionOutcome {
+  /** `reverted`: an operator went back from it. */
+  readonly state: 'worked' | 'failed' | 'reverted'
+  readonly ended_ms: number
+  readonly reason?: string
+}
+
+export interface Update {
+  /** The version to fall back to; absent if none has worked yet. */
+  readonly from?: number
+  readonly started_ms: number
+  /** False while only canaries have the new version. */
+  promoted: boolean
+  /** When `available` last grew. */
+  progress_ms: number
+  available: number
+  /** It reverts to `from`, and has no deadline. */
+  readonly reverts?: boolean
+  /** Why it waits for somebody to revert or update. */
+  paused?: string
+}
+
+export interface Service extends HasIdempotencyRecords {
+  readonly name: string
+  readonly created_ms: number
+  /** The login that created it. Absent: an admin, a cluster without logins, or release 0.2.0. */
+  readonly owner?: string
+  /** Has the settings in effect. The count and the template may have changed since. */
+  document: ServiceDocument
+  count: number
+  /** Oldest first. */
+  versions: Version[]
+  /** The version that all instances should have. */
+  target: number
+  /** The last version that worked for all instances. */
+  stable?: number
+  update?: Update
+  /** The instance with storage that the update has ended last (turns.ts). */
+  turn?: { readonly index: number; readonly task_id: string; readonly started_ms: number }
+  /** Of the last update. */
+  outcome?: { readonly version: number; readonly ended_ms: number; readonly reason: string }
+  /** By instance. */
+  failures: Record<string, Failures>
+  /** The last ones of all instances and versions, oldest first. */
+  failed_tasks?: readonly FailedTask[]
+  members: TaskRecord[]
+  /** Ids of those that are to end. They may have their SIGTERM, so a new leader keeps the decision. */
+  ending?: readonly string[]
+  /** Where its instances keep their data. */
+  homes?: Record<string, VolumeBinding>
+  /** Percentages of the traffic by version, set by an operator. The next update resets them. */
+  shares?: Readonly<Record<string, number>>
+  /** When it claimed each part of its route (route-claims.ts). Default: `created_ms`. */
+  claimed_ms?: Readonly<Record<string, number>>
+}
+
+/** Failures in a row. */
+interface Failures {
+  readonly version: number
+  readonly count: number
+  readonly until_ms: number
+  readonly reason: string
+}
+
+export interface FailedTask
+  extends Readonly<Pick<TaskRecord, 'task_id' | 'index' | 'version' | 'agent_id' | 'host'>> {
+  readonly ended_ms: number
+  readonly reason: string
+  readonly exit_code?: number
+}
+
+/** By default, the wanted one. */
+export function versionOf(service: Service, wanted = service.target): Version | undefined {
+  return service.versions.find(({ number }) => number === wanted)
+}
+
+export function hasStorage(service: Service): boolean {
+  return versionOf(service)?.template.storage !== undefined
+}
+
+/** Whether it can serve requests. */
+export function isReady(service: Service, task: TaskRecord): boolean {
+  if (task.state !== 'running' || task.ending === true) return false
+  return task.healthy ?? versionOf(service, task.version)?.template.health === undefined
+}
+
+/** Whether it is ready, and has proved that it works. */
+export function isAvailable(service: Service, task: TaskRecord, nowMs: number): boolean {
+  return (
+    isReady(service, task) && (task.was_available === true || nowMs >= availableMs(service, task))
+  )
+}
+
+/** When an instance that stays ready becomes available. */
+export function availableMs({ document }: Service, { healthy_ms, running_ms }: TaskRecord): number {
+  const readyMs = healthy_ms ?? running_ms ?? Number.POSITIVE_INFINITY
+  return readyMs + document.update.healthy_after * 1000
+}
+
+export function availableCount(service: Service, nowMs: number): number {
+  return service.members.filter((task) => isAvailable(service, task, nowMs)).length
+}
+
+/** While canaries are on trial, or an update is paused, missing instances get the old version. */
+export function versionToLaunch({ update, target }: Service): number {
+  const isHeld = update !== undefined && (update.paused !== undefined || !update.promoted)
+  return (isHeld ? update.from : undefined) ?? target
+}
+
+/** Whether an instance may keep its version. A paused update replaces nothing. */
+export function hasWantedVersion(service: Service, { version }: TaskRecord): boolean {
+  const isPaused = service.update?.paused !== undefined
+  return version === versionToLaunch(service) || (isPaused && version === service.target)
+}

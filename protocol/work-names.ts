@@ -1,0 +1,69 @@
+/**
+ * A role is the namespace of its services and jobs. The full name of one is `ROLE/NAME`, or only
+ * `NAME` in the scheduler's default role. A role may contain slashes, and a name may not.
+ * In a call, the role `*` also stands for the default role.
+ */
+
+/** Undefined: the default role. */
+export function roleOfName(fullName: string): string | undefined {
+  const slash = fullName.lastIndexOf('/')
+  return slash < 0 ? undefined : fullName.slice(0, slash)
+}
+
+export function shortName(fullName: string): string {
+  return fullName.slice(fullName.lastIndexOf('/') + 1)
+}
+
+/** A name that has a role keeps it. */
+export function qualifyName(name: string, role: string | undefined): string {
+  return role === undefined || name.includes('/') ? name : `${role}/${name}`
+}
+
+/** Fields of the scheduler's lists that tell a client what names mean. */
+export interface Namespaces {
+  /** The role whose names have no prefix. */
+  readonly default_role?: string
+  /** For the login of a team: the role in which it uses names without a prefix. */
+  readonly login_role?: string
+}
+
+/** The prefix of the names in a role, or in that of the login; undefined if they have none. */
+export function namespaceOf(
+  role: string | undefined,
+  { default_role, login_role }: Namespaces,
+): string | undefined {
+  const chosen = role ?? login_role
+  return chosen === '*' || chosen === default_role ? undefined : chosen
+}
+
+/** Ids of tasks and volumes begin with a full name, but may not contain slashes. */
+export function idPrefixOf(fullName: string): string {
+  return fullName.replaceAll('/', '~')
+}
+
+/** The role in the id of a task of a service or job, unless that is the default role. */
+export function roleOfTaskId(id: string): string | undefined {
+  return /^(.+)~[\w-]+-\d+-[0-9a-f]{8}$/.exec(id)?.[1]?.replaceAll('~', '/')
+}
+
+/** The call with another name for its service or job, if it names one. */
+export function withName<Call extends { readonly type: string }>(
+  call: Call,
+  rename: (name: string) => string,
+): Call {
+  const field = call.type.toLowerCase()
+  const payload = (call as Record<string, unknown>)[field] as { readonly name?: string } | undefined
+  if (payload?.name === undefined) return call
+  return { ...call, [field]: { ...payload, name: rename(payload.name) } }
+}
+
+/** The call for a role: its names, and its documents, belong to that role unless they have one. */
+export function inRole<Call extends { readonly type: string }>(
+  call: Call,
+  role: string | undefined,
+): Call {
+  if (role === undefined) return call
+  const { apply_work } = call as { readonly apply_work?: { readonly work: object } }
+  if (apply_work === undefined) return withName(call, (name) => qualifyName(name, role))
+  return { ...call, apply_work: { ...apply_work, work: { role, ...apply_work.work } } }
+}

@@ -1,0 +1,84 @@
+/** Why an attempt to connect failed: whether to try again, and what to tell the user. */
+import { TransportError } from '../../runtime/ports.ts'
+import { parseAddress } from './address.ts'
+
+const unreachableCodes = new Set([
+  // Codes of the client library.
+  'CONNECTION_REFUSED',
+  'TIMEOUT',
+  'CONNECTION_TIMEOUT',
+  'DISCONNECT',
+  // Codes of the operating system.
+  'ECONNREFUSED',
+  'ECONNRESET',
+  'EHOSTUNREACH',
+  'EHOSTDOWN',
+  'ENETUNREACH',
+  'ENETDOWN',
+  'EADDRNOTAVAIL',
+  'ENOTFOUND',
+  'EAI_AGAIN',
+  'ETIMEDOUT',
+  'EPIPE',
+])
+
+/** A broker that is busy or stopping, and a host that has not set its clock yet. */
+const passingCodes = new Set(['NO_GREETING', 'NO_LOGIN', 'CERT_NOT_YET_VALID'])
+
+/** Whether nothing answers at the address. */
+export function isUnreachable(error: unknown): boolean {
+  return unreachableCodes.has(codeOf(error))
+}
+
+/** Whether a later attempt may succeed without anybody's help. */
+export function isTemporary(error: unknown): boolean {
+  return isUnreachable(error) || passingCodes.has(codeOf(error))
+}
+
+/** Among the errors of all attempts, the one that says most. */
+export function worstOf(error: unknown): unknown {
+  if (!(error instanceof AggregateError)) return error
+  const { errors } = error
+  return (
+    errors.find((each) => !isTemporary(each)) ??
+    errors.find((each) => !isUnreachable(each)) ??
+    errors.at(-1)
+  )
+}
+
+export function connectFailed(servers: readonly string[], cause: unknown): TransportError {
+  const at = servers.map((each) => parseAddress(each).address).join(', ') || 'the default address'
+  const why = reasonOf(cause)
+  let message = `the NATS server at ${at} refused the connection (${why}): ${adviceFor(cause)}`
+  if (isUnreachable(cause))
+    message = `no NATS server answers at ${at} (${why}): start one with "nats-server", or give the address of one that runs`
+  else if (codeOf(cause) === 'NO_GREETING')
+    message = `the port at ${at} is open, but sends no NATS greeting (${why}): check the port, and whether the server is overloaded`
+  else if (codeOf(cause) === 'NO_LOGIN')
+    message = `the NATS server at ${at} answers, but did not complete the login (${why}): see its log`
+  return new TransportError('CONNECT_FAILED', message, { cause })
+}
+
+function adviceFor(cause: unknown): string {
+  const why = reasonOf(cause)
+  if (/client certificate|alert (?:bad cert|cert|unknown ca|handshake failure)/.test(why))
+    return 'give a client certificate that it trusts, with --nats-cert and --nats-key'
+  if (codeOf(cause) === 'CERT_NOT_YET_VALID') return 'check the clock of this host'
+  if (codeOf(cause) === 'CERT_HAS_EXPIRED')
+    return "renew the server's certificate, or check the clock of this host"
+  if (/^UNABLE_TO_|SELF_SIGNED/.test(codeOf(cause)))
+    return "give the authority that signed the server's certificate, with --nats-ca"
+  if (/maximum.*connections/i.test(why)) return 'raise the limit in its configuration'
+  return 'check the credentials and the TLS settings'
+}
+
+/** OpenSSL's messages have its source lines in them; `reason` is the readable part. */
+export function reasonOf(error: unknown): string {
+  if (!(error instanceof Error)) return String(error)
+  const { reason, library } = error as { readonly reason?: string; readonly library?: string }
+  return (library && reason) || error.message
+}
+
+function codeOf(error: unknown): string {
+  return String((error as { readonly code?: unknown } | undefined)?.code)
+}

@@ -1,0 +1,17 @@
+/** `meseta daemon`: the one service of a host. */
+import { pinoLog } from '../../adapters/system/pino-log.ts'
+import { runDaemon } from '../daemon/daemon.ts'
+import { Host, hostDirectorySetting } from '../daemon/host.ts'
+import { command } from '../options/command.ts'
+
+export const daemonCommand = command({
+  name: 'daemon',
+  summary: 'Run this host in the foreground, as "meseta init" or "meseta join" has set it up.',
+  about:
+    'A server runs a broker, a master, a scheduler, a gateway and a replica of the authority; any host may run an agent. ' +
+    'Each is a process that is restarted if it dies. SIGTERM and SIGINT stop them in order, and leave tasks running. ' +
+    'The unit meseta.service runs this command. It exits with 78 if the host has nothing to run.',
+  examples: [['meseta daemon', 'on a host without systemd']],
+  own: hostDirectorySetting,
+  run: ({ options, terminal }) => runDaemon(new Host(options.dir, terminal.env), pinoLog()),
+})

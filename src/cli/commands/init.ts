@@ -1,0 +1,154 @@
+/** `meseta init`: makes this host the first server of a secure cluster. */
+import Type from 'typebox'
+import { authorityVariable } from '../../../protocol/servers.ts'
+import { defaultCluster } from '../../../protocol/subjects.ts'
+import { reservedClusterNames } from '../../security/broker/roles.ts'
+import { hostRoles, pinOf } from '../../security/servers/join-tokens.ts'
+import { agentName } from '../../security/servers/server.ts'
+import {
+  addServer,
+  certificateOf,
+  createShared,
+  parseShared,
+  restoreShared,
+  revise,
+  type SharedAuthority,
+} from '../../security/servers/shared-authority.ts'
+import { authorityIn, openBackup, restoreBackup } from '../backup/index.ts'
+import { checkCluster } from '../cluster/connection.ts'
+import { issueAgent, serverListOf } from '../daemon/admission.ts'
+import { Host, hostDirectorySetting } from '../daemon/host.ts'
+import { dirFlag, launch, launchSettings } from '../daemon/launch.ts'
+import {
+  checkAddress,
+  checkHost,
+  checkServerNeeds,
+  nameOf,
+  ownAddress,
+  refuseChanges,
+  saveHost,
+  setupSettings,
+} from '../daemon/setup.ts'
+import { CommandError, usage } from '../errors.ts'
+import { command } from '../options/command.ts'
+import { connectionSettings, yesSetting } from '../options/shared-settings.ts'
+import type { Terminal } from '../output/terminal.ts'
+import { createJoinLines, defaultLifeMs } from './join-token.ts'
+
+export const initCommand = command({
+  name: 'init',
+  summary: 'Make this host the first server of a new, secure cluster.',
+  about:
+    'Creates the authority, and starts a broker, a master, a scheduler, a gateway and an agent as the service meseta. ' +
+    'Prints the commands with which further hosts join. Without systemd, it starts "meseta daemon" in the background. ' +
+    'On a host that already is a server, it makes sure that it runs, and prints new commands.',
+  examples: [
+    ['meseta init', 'a server that also runs tasks'],
+    ['meseta init --no-agent --address 10.0.0.1', 'only a server, at this address'],
+    ['meseta init --from-backup FILE --passphrase-file P', 'after the loss of most servers'],
+  ],
+  shared: { cluster: connectionSettings.cluster, ...yesSetting },
+  own: {
+    ...setupSettings,
+    from_backup: Type.String({
+      description: 'restore a lost cluster, with its keys, from this file of "meseta backup save"',
+      default: '',
+      placeholder: 'FILE',
+    }),
+    passphrase_file: Type.String({
+      description: 'file with the passphrase of that backup',
+      default: '',
+      placeholder: 'FILE',
+    }),
+    ...hostDirectorySetting,
+    ...launchSettings,
+  },
+  async run({ options, terminal }) {
+    const host = new Host(options.dir, terminal.env)
+    const { server } = host
+    const { from_backup: file, passphrase_file } = options
+    if (file !== '' && !options.start) throw usage('--from-backup: needs a running server')
+    const backup = file === '' ? undefined : openBackup(file, passphrase_file)
+    const keys = backup && authorityIn(backup)?.get(authorityVariable)
+    const saved = keys && parseShared(new TextDecoder().decode(keys))
+    if (server === undefined)
+      await found(host, { ...options, cluster: backup?.cluster ?? options.cluster }, saved)
+    else {
+      if (saved !== undefined) refuseOldServer(host, saved)
+      refuseChanges(server, options)
+      terminal.note(`This host already is the server ${server.name}. Its settings stay.`)
+    }
+    await launch(host, options, terminal, async () => {
+      if (backup !== undefined)
+        await restoreBackup(host.connection, backup, terminal, { skipAbsent: true })
+      await announce(host, terminal)
+    })
+  },
+})
+
+interface Founding {
+  readonly cluster: string
+  readonly name: string
+  readonly address: string
+  readonly port: number
+  readonly agent: boolean
+  readonly yes: boolean
+}
+
+/** @param saved the authority of a lost cluster */
+async function found(host: Host, options: Founding, saved?: SharedAuthority): Promise<void> {
+  const { cluster, port, agent } = options
+  checkCluster(cluster)
+  if (reservedClusterNames.includes(cluster))
+    throw usage(`--cluster: ${cluster} is reserved for the subjects of answers`)
+  const name = nameOf(host, options.name)
+  const address = checkAddress(options.address || ownAddress())
+  checkHost(host, saved && pinOf(certificateOf(saved)), options)
+  await checkServerNeeds(port)
+  const now = new Date()
+  const first = saved
+    ? restoreShared(saved, host.directory, now)
+    : createShared(cluster, host.directory, now)
+  const { shared, result, credentials } = revise(first, host.directory, (draft) => {
+    if (agent) issueAgent(draft, name, now)
+    return addServer(draft, { name, address, port }, now)
+  })
+  const admission = {
+    cluster: shared.cluster,
+    list: serverListOf(shared),
+    ...(agent && { agent_credentials: credentials[agentName(name)] ?? '' }),
+    server: { id: result.id, authority: JSON.stringify(shared) },
+  }
+  saveHost(host, { name, certificate: certificateOf(shared) }, admission, 'founding')
+}
+
+/** Only the server that an interrupted restore has made may go on with it. */
+function refuseOldServer(host: Host, saved: SharedAuthority): void {
+  if (saved.servers.every(({ id }) => host.shared.removed.includes(id))) return
+  throw new CommandError(
+    'CONFLICT',
+    '--from-backup: this host already is a server, and a restore needs a new one',
+    `Stop it with "systemctl stop meseta", and move ${host.path('server')} away.`,
+  )
+}
+
+async function announce(host: Host, terminal: Terminal): Promise<void> {
+  const [servers, agents] = await createJoinLines(host, hostRoles, defaultLifeMs, terminal)
+  const { name, address } = host.requireServer()
+  const { cluster } = host.shared
+  const title = cluster === defaultCluster ? 'The cluster' : `The cluster ${cluster}`
+  terminal.out(`${title} is up, with the server ${name} at ${address}.
+
+To add a server, run this on its host. Three servers survive the loss of one:
+
+  ${servers}
+
+To add an agent:
+
+  ${agents}
+
+Keep these lines secret. They work for 24 hours; "meseta join-token create" prints new ones.
+Next, on this host: ${host.isDefault ? '' : `MESETA_CONFIG=${host.config} `}meseta status
+To sign in to the web UI: meseta security token NAME${dirFlag(host)}
+`)
+}

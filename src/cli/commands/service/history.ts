@@ -1,0 +1,68 @@
+/** `meseta service history`: the versions of a service, and their differences. */
+import { GetVersions, type WorkVersion } from '../../../../protocol/work.ts'
+import { clusterCommand } from '../../cluster/cluster-command.ts'
+import { outputSettings } from '../../options/shared-settings.ts'
+import { type Listing, renderListing } from '../../output/listing.ts'
+import { timestamp } from '../../output/times.ts'
+import { callScheduler, roleSetting } from '../../workloads/client.ts'
+import { resolveWorkload } from '../../workloads/names.ts'
+import { type FieldChange, fieldChanges, renderFieldChanges } from '../../workloads/planning.ts'
+import { describeService } from './info.ts'
+
+interface Entry extends WorkVersion {
+  readonly current: boolean
+  /** The stored version before it, with which it is compared. */
+  readonly previous?: number
+  readonly differences: readonly FieldChange[]
+}
+
+export const history = clusterCommand({
+  name: 'history',
+  operands: '<name>',
+  summary: 'List the versions of a service, how they ended, and their differences.',
+  examples: [['meseta service history web', 'then: meseta service revert web 3']],
+  shared: { ...roleSetting, ...outputSettings },
+  async run({ options: { output }, operands, client, terminal }) {
+    const name = await resolveWorkload(client, 'service', operands[0]!)
+    const { service } = await describeService(client, name)
+    const { versions } = (await callScheduler(client, GetVersions, { get_versions: { name } }))
+      .get_versions
+    const entries = versions.map((version, at): Entry => {
+      const previous = versions[at - 1]
+      return {
+        ...version,
+        current: version.number === service.version,
+        ...(previous !== undefined && { previous: previous.number }),
+        differences:
+          previous === undefined ? [] : fieldChanges(previous.document, version.document),
+      }
+    })
+    terminal.out(renderListing(listing, entries, output, terminal))
+    if (output === 'json' || output === 'name') return
+    for (const { number, previous, differences } of entries) {
+      if (previous === undefined) continue
+      const lines = renderFieldChanges(differences) || '  the same document\n'
+      terminal.out(`\nversion ${previous} -> ${number}\n${lines}`)
+    }
+  },
+})
+
+function outcomeText({ outcome, current }: Entry): string {
+  if (outcome === undefined) return current ? 'in progress' : '-'
+  const { state, reason } = outcome
+  if (reason === undefined) return state
+  return state === 'failed' ? `${state}: ${reason}` : `${state} ${reason}`
+}
+
+const listing: Listing<Entry> = {
+  empty: 'There are no versions.',
+  name: ({ number }) => String(number),
+  document: (entry) => entry,
+  columns: [
+    { title: 'VERSION', value: ({ number }) => String(number), right: true },
+    { title: 'CURRENT', value: ({ current }) => (current ? 'yes' : '-') },
+    { title: 'CREATED', value: ({ created }) => timestamp(created * 1000) },
+    { title: 'AUTHOR', value: ({ author }) => author ?? '-' },
+    { title: 'OUTCOME', value: outcomeText },
+  ],
+}

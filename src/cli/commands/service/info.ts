@@ -1,0 +1,165 @@
+/** `meseta service info`: the state of a service, its instances, and why they failed. */
+import { stripVTControlCharacters } from 'node:util'
+import {
+  GetInstances,
+  GetService,
+  type ServiceFailure,
+  type WorkTask,
+} from '../../../../protocol/work.ts'
+import { roleOfName } from '../../../../protocol/work-names.ts'
+import { clusterCommand } from '../../cluster/cluster-command.ts'
+import type { ClusterClient } from '../../cluster/connection.ts'
+import { outputSettings, watchSettings } from '../../options/shared-settings.ts'
+import {
+  type Listing,
+  type OutputFormat,
+  printOrWatch,
+  renderFacts,
+  renderJson,
+  renderListing,
+} from '../../output/listing.ts'
+import type { Terminal } from '../../output/terminal.ts'
+import { age, timestamp } from '../../output/times.ts'
+import { callScheduler, roleSetting } from '../../workloads/client.ts'
+import { resolveWorkload } from '../../workloads/names.ts'
+import { lastOutput } from '../../workloads/sandboxes.ts'
+
+export const info = clusterCommand({
+  name: 'info',
+  operands: '<name>',
+  summary: 'Show one service, its instances and its recent failures.',
+  examples: [['meseta service info web', 'including the reasons why instances do not start']],
+  shared: { ...roleSetting, ...outputSettings, ...watchSettings },
+  async run({ options, operands, client, terminal }) {
+    const name = await resolveWorkload(client, 'service', operands[0]!)
+    await printOrWatch(options, terminal, () => renderInfo(client, name, options.output, terminal))
+  },
+})
+
+export async function describeService(client: ClusterClient, name: string) {
+  return (await callScheduler(client, GetService, { get_service: { name } })).get_service
+}
+
+async function renderInfo(
+  client: ClusterClient,
+  name: string,
+  output: OutputFormat,
+  terminal: Terminal,
+): Promise<string> {
+  const described = await describeService(client, name)
+  const { instances } = (await callScheduler(client, GetInstances, { get_instances: { name } }))
+    .get_instances
+  if (output === 'name') return instances.map(({ task_id }) => `${task_id}\n`).join('')
+  const failures = await withLastOutput(client, described.failures ?? [])
+  if (output === 'json') return renderJson({ ...described, failures, instances })
+  const { service, reverts_to } = described
+  const { state, reason, count, running, available, version, outcome, owner } = service
+  const ended =
+    outcome && `version ${outcome.version}, ${timestamp(outcome.ended * 1000)}: ${outcome.reason}`
+  const facts = [
+    ['service', service.name],
+    ['role', roleOfName(service.name) ?? '-'],
+    ['owner', owner ?? '-'],
+    ['state', reason === undefined ? state : `${state}: ${reason}`],
+    ['instances', `${count} wanted, ${running} running, ${available} available`],
+    [
+      'version',
+      `${version}${reverts_to === undefined ? '' : `; a revert returns to ${reverts_to}`}`,
+    ],
+    ['last update', ended ?? '-'],
+  ] as const
+  return [
+    renderFacts(facts, terminal),
+    renderListing(instanceListing, instances, output, terminal),
+    ...renderFailures(name, failures, output, terminal),
+  ].join('\n')
+}
+
+interface FailureWithOutput extends ServiceFailure {
+  readonly output?: { readonly stdout: readonly string[]; readonly stderr: readonly string[] }
+}
+
+const linesShown = 8
+const charactersShown = 300
+const failuresWithOutput = 3
+
+/** Reads the output of the last failures that differ: a crash loop repeats the same lines. */
+function withLastOutput(
+  client: ClusterClient,
+  failures: readonly ServiceFailure[],
+): Promise<FailureWithOutput[]> {
+  const kindOf = ({ version, reason }: ServiceFailure) => `${version} ${reason}`
+  const chosen = failures
+    .filter((each, at) => !failures.slice(at + 1).some((later) => kindOf(later) === kindOf(each)))
+    .slice(-failuresWithOutput)
+  return Promise.all(
+    failures.map(async (failure) => {
+      const output = chosen.includes(failure) && (await lastOutput(client, failure, linesShown))
+      return output ? { ...failure, output } : failure
+    }),
+  )
+}
+
+function renderFailures(
+  name: string,
+  failures: readonly FailureWithOutput[],
+  format: OutputFormat,
+  terminal: Terminal,
+): string[] {
+  const last = failures.at(-1)
+  if (last === undefined) return []
+  const newestFirst = failures.toReversed()
+  const outputs = newestFirst.flatMap(({ task_id, output }) =>
+    (['stdout', 'stderr'] as const).flatMap((stream) => {
+      const lines = (output?.[stream] ?? []).map((line) => `  ${printable(line)}\n`)
+      return lines.length === 0 ? [] : `Last lines of ${stream} of ${task_id}:\n${lines.join('')}`
+    }),
+  )
+  return [
+    `Recent failures:\n${renderListing(failureListing, newestFirst, format, terminal)}`,
+    ...outputs,
+    `For the whole output: meseta service logs ${name} --task ${last.task_id} --stderr\n`,
+  ]
+}
+
+/** A task's output must not control the reader's terminal. */
+function printable(line: string): string {
+  const text = stripVTControlCharacters(line).replaceAll(/[^\P{Cc}\t]/gu, '')
+  return text.length > charactersShown ? `${text.slice(0, charactersShown)}...` : text
+}
+
+const instanceListing: Listing<WorkTask> = {
+  empty: 'No instances are running.',
+  name: ({ task_id }) => task_id,
+  document: (instance) => instance,
+  columns: [
+    { title: 'INDEX', value: ({ index }) => String(index), right: true },
+    { title: 'STATE', value: ({ state }) => state },
+    { title: 'HOST', value: ({ hostname }) => hostname },
+    {
+      title: 'PORTS',
+      value: ({ ports }) =>
+        Object.entries(ports)
+          .map(([name, port]) => `${name}:${port}`)
+          .join(' ') || '-',
+    },
+    { title: 'VERSION', value: ({ version }) => String(version), right: true },
+    { title: 'AGE', value: ({ launched }) => age(launched * 1000) },
+    { title: 'TASK', value: ({ task_id }) => task_id },
+  ],
+}
+
+const failureListing: Listing<ServiceFailure> = {
+  empty: 'No instance has failed.',
+  name: ({ task_id }) => task_id,
+  document: (failure) => failure,
+  columns: [
+    { title: 'INDEX', value: ({ index }) => String(index), right: true },
+    { title: 'EXIT CODE', value: ({ exit_code }) => String(exit_code ?? '-'), right: true },
+    { title: 'HOST', value: ({ hostname }) => hostname },
+    { title: 'VERSION', value: ({ version }) => String(version), right: true },
+    { title: 'ENDED', value: ({ ended }) => `${age(ended * 1000)} ago` },
+    { title: 'TASK', value: ({ task_id }) => task_id },
+    { title: 'REASON', value: ({ reason }) => printable(reason) },
+  ],
+}

@@ -1,0 +1,246 @@
+/** The commands that replace the instances of a service. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import Type from 'typebox'
+import {
+  GetInstances,
+  GetVersions,
+  PromoteService,
+  RebalanceService,
+  RestartService,
+  RevertService,
+  type ServiceState,
+} from '../../../../protocol/work.ts'
+import { percent } from '../../../workloads/fields.ts'
+import type { ServiceDocument, WorkloadDocuments } from '../../../workloads/spec.ts'
+import { clusterCommand } from '../../cluster/cluster-command.ts'
+import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
+import { usage } from '../../errors.ts'
+import { command } from '../../options/command.ts'
+import { connectionSettings, outputSettings } from '../../options/shared-settings.ts'
+import type { Terminal } from '../../output/terminal.ts'
+import { applyWork, localAuthor, renderChanges } from '../../workloads/applying.ts'
+import { callScheduler, roleSetting } from '../../workloads/client.ts'
+import { resolveWorkload } from '../../workloads/names.ts'
+import {
+  exactName,
+  fieldChanges,
+  noRoomFor,
+  renderFieldChanges,
+  visibleAgents,
+} from '../../workloads/planning.ts'
+import { readWork } from '../../workloads/reading.ts'
+import { describeService } from './info.ts'
+
+export const update = command({
+  name: 'update',
+  operands: '<file>',
+  summary: 'Update services from a document and wait for the result.',
+  about: 'Like "apply", but waits until the update is complete, and exits with 1 if it fails.',
+  examples: [
+    ['meseta service update shop.toml', 'returns when all instances are updated'],
+    [
+      'meseta service update --canary 5% shop.toml',
+      'one new instance gets 5 % of the traffic; then use "promote" or "revert"',
+    ],
+  ],
+  shared: { ...connectionSettings, ...roleSetting, ...outputSettings },
+  own: {
+    canary: Type.String({
+      description: 'start with one canary instance that gets this share of the traffic',
+      default: '',
+      placeholder: 'PERCENT',
+    }),
+  },
+  run: ({ options, operands, terminal }) => {
+    const service = withCanaries(readWork(operands).service, options.canary)
+    return withCluster(options, async (client) => {
+      const changes = await applyWork(client, { service })
+      terminal.out(renderChanges(changes, options.output, terminal))
+      // A service whose instances stay may still show the failure of an earlier update.
+      const earlier = new Map<string, number | undefined>()
+      for (const { name, change } of changes) {
+        const exact = exactName(client, name)
+        const described = change === 'replace' ? undefined : await describeService(client, exact)
+        earlier.set(exact, described?.service.outcome?.ended)
+      }
+      return follow(client, earlier, terminal)
+    })
+  },
+})
+
+/** The same services, with updates that first try a canary on a share of the traffic. */
+function withCanaries(
+  services: WorkloadDocuments['service'],
+  share: string,
+): WorkloadDocuments['service'] {
+  if (share === '') return services
+  const traffic = percent().read(share)
+  if (!traffic.ok) throw usage(`--canary ${traffic.error[0]?.problem}`)
+  return Object.fromEntries(
+    Object.entries(services).map(([name, { update, ...rest }]) => {
+      if (rest.route === undefined)
+        throw usage(`--canary: ${name} has no route, so its traffic cannot be shared`)
+      const canary = Math.max(1, update.canary)
+      return [name, { ...rest, update: { ...update, canary, traffic: traffic.value } }]
+    }),
+  )
+}
+
+/** Pause between two checks. */
+const lookMs = 500
+
+/**
+ * Prints each change until all instances are replaced, or the update waits for the user.
+ * @param services by name, the end of an earlier update whose outcome does not count
+ */
+async function follow(
+  client: ClusterClient,
+  services: ReadonlyMap<string, number | undefined>,
+  terminal: Terminal,
+): Promise<number> {
+  const said = new Map<string, string>()
+  for (; ; await sleep(lookMs)) {
+    const all: ServiceState[] = []
+    for (const [name, earlier] of services) {
+      const { outcome, ...service } = (await describeService(client, name)).service
+      const isOver = outcome?.ended === earlier && service.state !== 'paused'
+      all.push(outcome === undefined || isOver ? service : { ...service, outcome })
+      const line = progressLine(service)
+      if (said.get(name) !== line) terminal.out(line)
+      said.set(name, line)
+    }
+    if (all.some(({ outcome }) => outcome !== undefined && outcome.reason !== 'done')) {
+      for (const service of all) printOutcome(service, terminal)
+      return 1
+    }
+    const isSettled = ({ state, moving }: ServiceState) =>
+      ['running', 'canary', 'stopped'].includes(state) && moving === undefined
+    if (!all.every(isSettled)) continue
+    for (const { name } of all.filter(({ state }) => state === 'canary')) {
+      terminal.note(`To finish the update: meseta service promote ${name}`)
+      terminal.note(`To undo it: meseta service revert ${name}`)
+    }
+    return 0
+  }
+}
+
+function progressLine({ name, state, available, count, reason, version }: ServiceState): string {
+  const ready =
+    available > count
+      ? `${available} available, ${count} wanted`
+      : `${available} of ${count} available`
+  return `${name}: ${state}, version ${version}, ${ready}${reason === undefined ? '' : `: ${reason}`}\n`
+}
+
+function printOutcome({ name, outcome, state, version }: ServiceState, terminal: Terminal): void {
+  if (outcome === undefined) return
+  terminal.out(`${name}: ${outcome.reason}\n`)
+  if (outcome.reason === 'done') return
+  const next = state === 'paused' ? 'is paused' : `was reverted to version ${version}`
+  terminal.out(`${name}: the update to version ${outcome.version} failed and ${next}\n`)
+  terminal.note(`For the output of the failed instances: meseta service info ${name}`)
+}
+
+/** Call this before the instances are replaced. Returns a function that prints the warning. */
+async function checkRoom(client: ClusterClient, name: string, document: object) {
+  const agents = await visibleAgents(client)
+  const warning = await noRoomFor(client, name, document as ServiceDocument, agents)
+  return (terminal: Terminal) => warning && terminal.note(`warning: service ${name} ${warning}`)
+}
+
+export const promote = clusterCommand({
+  name: 'promote',
+  operands: '<name>',
+  summary: 'Approve the canaries and continue the update.',
+  examples: [['meseta service promote web', 'all instances are updated']],
+  shared: roleSetting,
+  async run({ operands, client, terminal }) {
+    const name = await resolveWorkload(client, 'service', operands[0]!)
+    const { version } = (await describeService(client, name)).service
+    await callScheduler(client, PromoteService, { promote_service: { name } })
+    terminal.out(`updating all instances of ${name} to version ${version}\n`)
+  },
+})
+
+export const revert = clusterCommand({
+  name: 'revert',
+  operands: '<name> [version]',
+  summary: 'Return to an earlier version: the last one that worked, or the given one.',
+  about: 'Restores the whole document of that version. "service history" lists the versions.',
+  examples: [['meseta service revert web', 'also during an update']],
+  shared: roleSetting,
+  async run({ operands: [given = '', text], client, terminal }) {
+    const version = text === undefined ? undefined : Number(text)
+    if (version !== undefined && !Number.isInteger(version))
+      throw usage(`the version must be a number, not ${text}`)
+    const name = await resolveWorkload(client, 'service', given)
+    const before = await describeService(client, name)
+    const { versions } = (await callScheduler(client, GetVersions, { get_versions: { name } }))
+      .get_versions
+    const wanted = versions.find(({ number }) => number === (version ?? before.reverts_to))
+    // During an update, the old instances are still there.
+    const restarts =
+      before.service.state === 'running' &&
+      wanted?.document.place !== undefined &&
+      fieldChanges(before.document, wanted.document).some((each) => each.restarts)
+    const warn = restarts ? await checkRoom(client, name, wanted.document) : undefined
+    const revert_service = {
+      name,
+      author: localAuthor(),
+      ...(version !== undefined && { version }),
+    }
+    await callScheduler(client, RevertService, { revert_service })
+    const after = await describeService(client, name)
+    terminal.out(`${name} returns to version ${after.service.version}\n`)
+    terminal.out(renderFieldChanges(fieldChanges(before.document, after.document)))
+    if (wanted?.outcome?.state === 'failed')
+      terminal.note(`warning: version ${wanted.number} has failed before: ${wanted.outcome.reason}`)
+    warn?.(terminal)
+  },
+})
+
+export const restart = clusterCommand({
+  name: 'restart',
+  operands: '<name>',
+  summary: 'Replace all instances step by step, and wait for the result.',
+  about:
+    'The new instances use the current image and secrets. If they do not work, the update is reverted, and the command exits with 1.',
+  examples: [['meseta service restart web', 'after a push of the same image tag']],
+  shared: roleSetting,
+  async run({ operands, client, terminal }) {
+    const name = await resolveWorkload(client, 'service', operands[0]!)
+    const warn = await checkRoom(client, name, (await describeService(client, name)).document)
+    await callScheduler(client, RestartService, {
+      restart_service: { name, author: localAuthor() },
+    })
+    warn(terminal)
+    return follow(client, new Map([[name, undefined]]), terminal)
+  },
+})
+
+export const rebalance = clusterCommand({
+  name: 'rebalance',
+  operands: '<name>',
+  summary: 'Spread the instances evenly over the hosts, and wait for the result.',
+  about:
+    'Moves instances step by step, within the limits of an update, to the hosts that have the fewest. Instances with storage cannot move.',
+  examples: [['meseta service rebalance web', 'after hosts have joined']],
+  shared: roleSetting,
+  async run({ operands, client, terminal }) {
+    const name = await resolveWorkload(client, 'service', operands[0]!)
+    const earlier = (await describeService(client, name)).service.outcome?.ended
+    const answer = await callScheduler(client, RebalanceService, { rebalance_service: { name } })
+    if (answer.rebalance_service.moving === 0) {
+      terminal.out(`${name} stays as it is: no host with fewer instances has room for one\n`)
+      return 0
+    }
+    const code = await follow(client, new Map([[name, earlier]]), terminal)
+    const { instances } = (await callScheduler(client, GetInstances, { get_instances: { name } }))
+      .get_instances
+    const counts = new Map<string, number>()
+    for (const { hostname } of instances) counts.set(hostname, (counts.get(hostname) ?? 0) + 1)
+    const hosts = [...counts].sort().map(([host, count]) => `${count} on ${host}`)
+    terminal.out(`${name} runs ${hosts.join(', ')}\n`)
+    return code
+  },
+})

@@ -1,0 +1,194 @@
+/** `meseta service logs` and `meseta job logs`. */
+import Type from 'typebox'
+import { GetTasks } from '../../../protocol/operator.ts'
+import { GetInstances, GetJob, GetService, type RunState } from '../../../protocol/work.ts'
+import { idPrefixOf } from '../../../protocol/work-names.ts'
+import { type ClusterClient, withCluster } from '../cluster/connection.ts'
+import { notFound, resolveId } from '../cluster/ids.ts'
+import { CommandError, commandError, usage } from '../errors.ts'
+import { command } from '../options/command.ts'
+import { connectionSettings } from '../options/shared-settings.ts'
+import { callScheduler, roleSetting } from './client.ts'
+import { resolveWorkload } from './names.ts'
+import { tasksOfRun } from './sandboxes.ts'
+import { type ListedTask, printTask, printTasks } from './task-output.ts'
+
+const outputSettings = {
+  follow: Type.Boolean({ description: 'follow the output', default: false, short: 'F' }),
+  stderr: Type.Boolean({
+    description: 'print standard error instead of standard output',
+    default: false,
+  }),
+  tail: Type.Integer({
+    description: 'number of last lines to print; -1: all',
+    default: -1,
+    minimum: -1,
+    placeholder: 'LINES',
+  }),
+}
+
+interface IndexedTask extends ListedTask {
+  readonly index: number
+}
+
+export const serviceLogs = command({
+  name: 'logs',
+  operands: '<name> [index]',
+  summary: 'Print the output of one instance, or of all.',
+  about:
+    'With --all, each line begins with its task and its stream, and --follow continues across restarts and updates.',
+  examples: [
+    ['meseta service logs web', 'the first instance'],
+    ['meseta service logs web --all --follow', 'follow all instances, both streams'],
+    ['meseta service logs web 2 --follow', 'follow instance 2 until it ends'],
+    ['meseta service logs web 2 --previous --stderr', 'why instance 2 failed last time'],
+  ],
+  shared: { ...connectionSettings, ...roleSetting },
+  own: {
+    ...outputSettings,
+    all: Type.Boolean({
+      description: 'both streams of all instances; with an index, of that instance',
+      default: false,
+      short: 'a',
+    }),
+    previous: Type.Boolean({
+      description: 'the task of the instance that failed last',
+      default: false,
+    }),
+    task: Type.String({
+      description: 'a task that "meseta service info" lists',
+      default: '',
+      placeholder: 'ID',
+    }),
+  },
+  run: ({ options, operands: [given = '', index], terminal }) => {
+    const { all, previous, task: taskId } = options
+    if ([all, previous, taskId !== ''].filter(Boolean).length > 1)
+      throw usage('give only one of --all, --previous and --task')
+    return withCluster(options, async (client) => {
+      const name = await resolveWorkload(client, 'service', given)
+      const list = async () => {
+        const tasks = await tasksOfService(client, name)
+        return { tasks: tasks.filter(hasIndex(index)), isOver: false }
+      }
+      const source = { client, terminal, list }
+      const first = await list()
+      if (all) {
+        const shown = currentOf(first.tasks)
+        if (shown.length > 0 || options.follow) return printTasks(source, first, shown, options)
+      }
+      const task =
+        taskId !== ''
+          ? resolveId('task', taskId, first.tasks.map(withId))
+          : previous
+            ? lastFailed(name, first.tasks)
+            : (firstInstance(first.tasks) ?? (await lastEnded(client, name, index ?? '0')))
+      return printTask(source, task, options)
+    })
+  },
+})
+
+/** The recent failures, oldest first, and then the instances. */
+async function tasksOfService(client: ClusterClient, name: string): Promise<IndexedTask[]> {
+  // In this order, so that a task that fails in between is not missed.
+  const { get_instances } = await callScheduler(client, GetInstances, { get_instances: { name } })
+  const { get_service } = await callScheduler(client, GetService, { get_service: { name } })
+  const { failures = [] } = get_service
+  const failed = new Set(failures.map(({ task_id }) => task_id))
+  return [
+    ...failures.map((task) => ({ ...task, isLive: false })),
+    ...get_instances.instances
+      .filter(({ task_id }) => !failed.has(task_id))
+      .map((task) => ({ ...task, isLive: true })),
+  ]
+}
+
+/** The live tasks, and the last failure of each instance that has none: it contains the reason. */
+function currentOf(tasks: readonly IndexedTask[]): IndexedTask[] {
+  const last = new Map(tasks.map((task) => [task.index, task]))
+  return tasks
+    .filter((task) => task.isLive || last.get(task.index) === task)
+    .sort((a, b) => a.index - b.index)
+}
+
+function firstInstance(tasks: readonly IndexedTask[]): IndexedTask | undefined {
+  const current = currentOf(tasks)
+  const { index } = current.find(({ isLive }) => isLive) ?? current[0] ?? {}
+  return current.findLast((task) => task.index === index)
+}
+
+function lastFailed(name: string, tasks: readonly IndexedTask[]): IndexedTask {
+  const task = tasks.findLast(({ isLive }) => !isLive)
+  if (task !== undefined) return task
+  const next = `To see its recent failures: meseta service info ${name}`
+  throw new CommandError('NOT_FOUND', `no such instance of ${name} has failed recently`, next)
+}
+
+/** The scheduler does not list instances that were stopped, but the master may remember them. */
+async function lastEnded(client: ClusterClient, name: string, index: string): Promise<ListedTask> {
+  const { completed_tasks } = (await client.master(GetTasks)).get_tasks
+  const task = completed_tasks.findLast(
+    (each) => each.name === name && each.task_id.value.startsWith(`${idPrefixOf(name)}-${index}-`),
+  )
+  if (task === undefined) throw commandError('NOT_FOUND', { kind: 'instance', id: index })
+  const agent_id = task.agent_id.value
+  return { task_id: task.task_id.value, agent_id, hostname: agent_id, isLive: false }
+}
+
+export const jobLogs = command({
+  name: 'logs',
+  operands: '<name> [run] [index]',
+  summary: 'Print the output of a run.',
+  about: 'The output is readable for as long as the agent keeps the sandbox.',
+  examples: [
+    ['meseta job logs backup', 'the last run'],
+    ['meseta job logs backup 17 --stderr', 'standard error of run 17'],
+    ['meseta job logs render 3 --all', 'both streams of all tasks of run 3'],
+  ],
+  shared: { ...connectionSettings, ...roleSetting },
+  own: {
+    ...outputSettings,
+    all: Type.Boolean({
+      description: 'both streams of all tasks of the run, each line with a prefix',
+      default: false,
+      short: 'a',
+    }),
+  },
+  run: ({ options, operands: [given = '', number, index], terminal }) =>
+    withCluster(options, async (client) => {
+      const name = await resolveWorkload(client, 'job', given)
+      const runs = (await runsOf(client, name)).filter(({ tasks }) => tasks.length > 0)
+      const run = runs.find((each) => number === undefined || String(each.number) === number)
+      const known = runs.map((each) => ({ id: String(each.number) }))
+      if (run === undefined) throw notFound('run with output', number ?? name, known)
+      const wanted = index ?? (options.all ? '' : '0')
+      const filter = /^\d{1,9}$/.test(wanted) ? { index: Number(wanted) } : {}
+      const list = async () => {
+        const now = (await runsOf(client, name)).find((each) => each.number === run.number)
+        const isLive = now?.state === 'waiting' || now?.state === 'running'
+        const listed = now === undefined ? [] : await tasksOfRun(client, name, now, filter)
+        const tasks = listed.map((task) => ({ ...task, isLive }))
+        return { tasks: tasks.filter(hasIndex(index)), isOver: !isLive }
+      }
+      const source = { client, terminal, list }
+      const first = await list()
+      const task = first.tasks.find(hasIndex(index ?? '0'))
+      if (options.all && first.tasks.length > 0)
+        return printTasks(source, first, first.tasks, options)
+      if (task === undefined) throw commandError('NOT_FOUND', { kind: 'task', id: index ?? '0' })
+      return printTask(source, task, options)
+    }),
+})
+
+/** The latest first. */
+async function runsOf(client: ClusterClient, name: string): Promise<RunState[]> {
+  return (await callScheduler(client, GetJob, { get_job: { name } })).get_job.runs
+}
+
+function hasIndex(index: string | undefined): (task: IndexedTask) => boolean {
+  return (task) => index === undefined || String(task.index) === index
+}
+
+function withId(task: IndexedTask) {
+  return { ...task, id: task.task_id }
+}

@@ -1,0 +1,52 @@
+/** Finds a service or job by what the user typed. */
+import { GetJobs, GetServices } from '../../../protocol/work.ts'
+import {
+  type Namespaces,
+  namespaceOf,
+  qualifyName,
+  roleOfName,
+  shortName,
+} from '../../../protocol/work-names.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
+import { type Caution, notFound, resolveId, resolveToEnd } from '../cluster/ids.ts'
+import { CommandError } from '../errors.ts'
+import { callScheduler, roleOf } from './client.ts'
+
+/**
+ * The full name for a name or a unique prefix. It looks in one role only: that in the name, else
+ * that of `--role`, else that of the login's team, else the default role.
+ * @param caution for irreversible commands
+ * @throws CommandError NOT_FOUND, AMBIGUOUS_ID or USAGE
+ */
+export async function resolveWorkload(
+  client: ClusterClient,
+  kind: 'service' | 'job',
+  given: string,
+  caution?: Caution<{ readonly id: string }>,
+): Promise<string> {
+  const { names, namespaces } = await listNames({ ...client, role: '' } as ClusterClient, kind)
+  const namespace = namespaceOf(roleOfName(given) ?? roleOf(client), namespaces)
+  const candidates = names.filter((name) => roleOfName(name) === namespace).map((id) => ({ id }))
+  const wanted = qualifyName(shortName(given), namespace)
+  if (shortName(given) === '' || !candidates.some(({ id }) => id.startsWith(wanted))) {
+    const error = notFound(kind, wanted, candidates)
+    const elsewhere = names.find((name) => shortName(name) === shortName(given))
+    if (elsewhere === undefined) throw error
+    const full = qualifyName(elsewhere, '*')
+    throw new CommandError(error.code, error.message, `Did you mean ${full}, in another role?`)
+  }
+  const { id } =
+    caution === undefined
+      ? resolveId(kind, wanted, candidates)
+      : await resolveToEnd(kind, wanted, candidates, caution)
+  // Later calls must not move a name of the default role into that of --role.
+  return namespaceOf(roleOf(client), namespaces) === undefined ? id : qualifyName(id, '*')
+}
+
+async function listNames(client: ClusterClient, kind: 'service' | 'job') {
+  const answer = await (kind === 'job'
+    ? callScheduler(client, GetJobs, {})
+    : callScheduler(client, GetServices, {}))
+  const all = 'get_jobs' in answer ? answer.get_jobs.jobs : answer.get_services.services
+  return { names: all.map(({ name }) => name), namespaces: answer as Namespaces }
+}

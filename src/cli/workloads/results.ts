@@ -1,0 +1,79 @@
+/** `--results`: copies the files that the tasks of a run have written from their sandboxes. */
+import { constants } from 'node:fs'
+import { mkdir, open } from 'node:fs/promises'
+import { join, posix } from 'node:path'
+import { ListFiles } from '../../../protocol/operator.ts'
+import type { RunTask } from '../../../protocol/work.ts'
+import { readParts } from '../../client/sandbox-file.ts'
+import type { Sandbox } from '../../client/task-files.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
+import { followCall } from '../cluster/sandbox.ts'
+import type { Terminal } from '../output/terminal.ts'
+import { findSandbox } from './sandboxes.ts'
+import { SENT_TIME } from './sending.ts'
+
+const TASKS_AT_ONCE = 16
+/** An agent lists no more entries of a directory. */
+const LISTED_MAX = 10_000
+const PROBLEMS_SHOWN = 10
+
+/** Fills `directory/INDEX` for each task. Resolves with whether nothing is missing. */
+export async function fetchResults(
+  client: ClusterClient,
+  tasks: readonly RunTask[],
+  directory: string,
+  terminal: Terminal,
+): Promise<boolean> {
+  let incomplete = 0
+  const queue = tasks.values()
+  const work = async () => {
+    for (const task of queue) {
+      try {
+        await copyTree(client, await findSandbox(client, task), join(directory, `${task.index}`))
+      } catch (error) {
+        if (++incomplete <= PROBLEMS_SHOWN)
+          terminal.note(
+            `the results of task ${task.index} are incomplete: ${(error as Error).message}`,
+          )
+      }
+    }
+  }
+  await Promise.all(Array.from({ length: TASKS_AT_ONCE }, work))
+  const complete = tasks.length - incomplete
+  const share = incomplete === 0 ? `${complete}` : `only ${complete} of ${tasks.length}`
+  terminal.note(
+    `the results of ${share} ${tasks.length === 1 ? 'task' : 'tasks'} are in ${directory}`,
+  )
+  return incomplete === 0
+}
+
+/** Leaves out links, which stand for volumes and secrets, and sent files that are unchanged. */
+async function copyTree(client: ClusterClient, from: Sandbox, to: string): Promise<void> {
+  const { agentId, path } = from
+  const { list_files } = await client.agent(agentId, ListFiles, { list_files: { path } })
+  const { file_infos: entries = [] } = list_files
+  for (const { path: given, mode = 0, mtime } of entries) {
+    const name = posix.basename(given)
+    if (['', '.', '..'].includes(name)) continue
+    const source = { agentId, path: `${path}/${name}` }
+    const kind = mode & constants.S_IFMT
+    const wasSent = Math.round((mtime?.nanoseconds ?? 0) / 1e9) === SENT_TIME
+    if (kind === constants.S_IFDIR) await copyTree(client, source, join(to, name))
+    else if (kind === constants.S_IFREG && !wasSent) {
+      await mkdir(to, { recursive: true })
+      await copyFile(client, source, join(to, name), mode & 0o100 ? 0o777 : 0o666)
+    }
+  }
+  if (entries.length >= LISTED_MAX)
+    throw new Error(`agents list only ${LISTED_MAX} files of a directory; let the task pack them`)
+}
+
+async function copyFile(client: ClusterClient, from: Sandbox, to: string, mode: number) {
+  const file = await open(to, 'w', mode)
+  try {
+    const call = followCall({ client, agentId: from.agentId })
+    for await (const part of readParts(call, { path: from.path })) await file.appendFile(part)
+  } finally {
+    await file.close()
+  }
+}

@@ -1,0 +1,21 @@
+/** The scheduler of services and jobs, as the master sees it. */
+import type { FrameworkInfo } from '../../protocol/v1/index.ts'
+
+/** The default of the scheduler's `--framework-name`. */
+export const schedulerFrameworkName = 'services'
+
+/**
+ * Whether the cluster has services or jobs. If so, a scheduler that does not listen has failed;
+ * otherwise the cluster may simply run without one.
+ */
+export function expectsScheduler(
+  frameworks: Iterable<{ readonly framework_info: FrameworkInfo }>,
+): boolean {
+  return [...frameworks].some(
+    ({ framework_info: { name, labels } }) =>
+      name === schedulerFrameworkName || labels?.labels?.some(({ key }) => key === schedulerLabel),
+  )
+}
+
+/** Marks the scheduler's framework if it has another name. */
+export const schedulerLabel = 'meseta.scheduler'

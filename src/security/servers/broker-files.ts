@@ -1,0 +1,79 @@
+/** The files of a server's broker. Each server makes its own from the shared authority. */
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { tokensOf } from '../broker/accounts.ts'
+import { accountsConf } from '../broker/brokers.ts'
+import { isCertified, makeCertificate } from '../broker/certificates.ts'
+import { rewrite } from '../broker/store.ts'
+import { clientPort, isLoopback, routePort, type Server } from './server.ts'
+import { certificateOf, type SharedAuthority } from './shared-authority.ts'
+
+const ownSettings = `# Add your own settings for this broker here. They apply when the server next starts.
+include ./server.conf
+`
+
+/**
+ * Also renews the broker's certificate when that is due.
+ * @param keys the directory with the server's copy of the authority
+ * @returns whether a running broker must reload
+ */
+export function writeBrokerFiles(
+  directory: string,
+  server: Server,
+  shared: SharedAuthority,
+  keys: string,
+  now: Date,
+): boolean {
+  const path = (name: string) => join(directory, name)
+  const read = (name: string) => (existsSync(path(name)) ? readFileSync(path(name), 'utf8') : '')
+  const own = { certificate: path('cert.pem'), key: path('key.pem') }
+  const isDue = read('ca.pem') !== certificateOf(shared) || !isCertified(own, server.address, now)
+  if (isDue) {
+    const authority = { certificate: join(keys, 'ca.pem'), key: join(keys, 'ca-key.pem') }
+    makeCertificate(authority, own, [server.address, 'localhost', '127.0.0.1'])
+  }
+  const files = {
+    'ca.pem': certificateOf(shared),
+    'accounts.conf': accountsConf(tokensOf(JSON.parse(shared.files['authority.json'] ?? '')), ''),
+    'server.conf': serverConf(server, shared.servers, path),
+    'nats.conf': read('nats.conf') || ownSettings,
+  }
+  const changed = Object.entries(files).filter(([name, text]) => read(name) !== text)
+  for (const [name, text] of changed) rewrite(path(name), text)
+  return isDue || changed.length > 0
+}
+
+/** Even the only broker listens for routes, because a reload cannot open that port. */
+function serverConf(
+  server: Server,
+  servers: readonly Server[],
+  path: (name: string) => string,
+): string {
+  const { id, address } = server
+  const listen = isLoopback(address) ? address : '0.0.0.0'
+  const file = (name: string) => JSON.stringify(path(name))
+  const certificate = `cert_file: ${file('cert.pem')}, key_file: ${file('key.pem')}, timeout: 10`
+  const routes = servers
+    .filter((each) => each.id !== id)
+    .map((each) => `"nats://${each.address}:${routePort(each)}"`)
+  return `# Written by "meseta daemon", which overwrites changes.
+server_name: "${id}"
+listen: "${listen}:${clientPort(server)}"
+client_advertise: "${address}:${clientPort(server)}"
+max_payload: 8MB
+# By default, a host that has lost power keeps its subscriptions for several minutes.
+ping_interval: "5s"
+ping_max: 3
+tls { ${certificate} }
+include ./accounts.conf
+
+cluster {
+  name: meseta
+  listen: "${listen}:${routePort(server)}"
+  advertise: "${address}:${routePort(server)}"
+  routes: [ ${routes.join(', ')} ]
+  # Only servers have such a certificate.
+  tls { ${certificate}, ca_file: ${file('ca.pem')}, verify: true }
+}
+`
+}

@@ -1,0 +1,53 @@
+/** A server: a host with a broker, a master, a scheduler, a gateway and a copy of the authority. */
+import type { Role } from '../broker/roles.ts'
+
+export interface Address {
+  /** Host name or IPv4 address by which the other hosts reach it. */
+  readonly address: string
+  /** For hosts that join. The next two ports are those of its broker. */
+  readonly port: number
+}
+
+export interface Server extends Address {
+  readonly name: string
+  /** Part of the names of its nodes. Never used twice, because a removed replica cannot return. */
+  readonly id: string
+}
+
+/** Not 4222, where Debian starts a broker of its own when it installs the program. */
+export const defaultPort = 4322
+
+/** The system user of a server's processes. It can read their logins, so tasks must not run as it. */
+export const serverUser = 'meseta-server'
+
+export const clientPort = ({ port }: Address): number => port + 1
+export const routePort = ({ port }: Address): number => port + 2
+
+export const brokerUrl = (server: Address): string =>
+  `tls://${server.address}:${clientPort(server)}`
+
+/** As `meseta join` takes it. */
+export const addressText = ({ address, port }: Address): string =>
+  port === defaultPort ? address : `${address}:${port}`
+
+/** A server with such an address serves only its own machine. */
+export const isLoopback = (address: string): boolean =>
+  address === 'localhost' || address.startsWith('127.')
+
+export type Part = 'authority' | 'master' | 'scheduler' | 'gateway'
+
+export const nodeName = (part: Part, { id }: Pick<Server, 'id'>): string => `${part}-${id}`
+
+export const agentName = (host: string): string => `agent-${host}`
+
+/** For the commands on a server, and for its replica of the authority. */
+export const adminName = ({ id }: Pick<Server, 'id'>): string => `admin-${id}`
+
+export function loginsOf(server: Server): Array<{ readonly role: Role; readonly name: string }> {
+  return [
+    { role: 'admin', name: adminName(server) },
+    { role: 'master', name: nodeName('master', server) },
+    { role: 'node', name: nodeName('scheduler', server) },
+    { role: 'node', name: nodeName('gateway', server) },
+  ]
+}

@@ -1,0 +1,175 @@
+/**
+ * The authority as the servers of a cluster share it: one document with the keys, the servers and
+ * the join tokens. A change turns one version into the next. docs/internals/servers.md says how
+ * versions reach the servers.
+ */
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { MesetaError } from '../../../protocol/errors.ts'
+import { Authority } from '../broker/authority.ts'
+import { type Files, rewrite } from '../broker/store.ts'
+import type { JoinTokenRecord } from './join-tokens.ts'
+import { clientPort, loginsOf, nodeName, type Server } from './server.ts'
+
+export interface SharedAuthority {
+  readonly format: 1
+  readonly version: number
+  /** Random, so that a writer recognizes its version after a time-out. */
+  readonly change: string
+  readonly cluster: string
+  readonly servers: readonly Server[]
+  /** Ids of former servers. */
+  readonly removed: readonly string[]
+  readonly join_tokens: readonly JoinTokenRecord[]
+  /** Of the authority's directory: the keys, the logins for HTTP, and those of the servers. */
+  readonly files: Files
+}
+
+/** The next version, while it is made. */
+export interface Draft {
+  /** In a temporary directory. */
+  readonly authority: Authority
+  servers: readonly Server[]
+  removed: readonly string[]
+  join_tokens: readonly JoinTokenRecord[]
+}
+
+export interface Revised<T> {
+  readonly shared: SharedAuthority
+  readonly result: T
+  /** New credentials by name, other than those of servers. They are not shared. */
+  readonly credentials: Readonly<Record<string, string>>
+}
+
+export const httpCredentialsFile = 'http.json'
+const keyFiles = ['authority.json', 'ca.pem', 'ca-key.pem', httpCredentialsFile]
+
+export const certificateOf = ({ files }: SharedAuthority): string => files['ca.pem'] ?? ''
+
+/** @throws MesetaError CONFLICT for a document of a later release */
+export function parseShared(text: string): SharedAuthority {
+  const shared = JSON.parse(text) as SharedAuthority
+  if (shared.format === 1) return shared
+  const problem = `the authority has the format ${shared.format}, which needs a later release`
+  throw new MesetaError('CONFLICT', { problem })
+}
+
+/**
+ * A new authority without servers.
+ * @param scratch a directory that only this user can read
+ */
+export function createShared(cluster: string, scratch: string, now: Date): SharedAuthority {
+  return inTemporary(scratch, (directory) => {
+    Authority.create(directory, { cluster, masters: [], brokers: [] }, [], now)
+    writeFiles(directory, { [httpCredentialsFile]: '{ "credentials": [] }\n' })
+    const lists = { servers: [], removed: [], join_tokens: [] }
+    const files = readFiles(directory, keyFiles)
+    return { format: 1, version: 0, change: '', cluster, ...lists, files }
+  })
+}
+
+/** The authority of a backup for new servers: without the lost ones and their join tokens. */
+export function restoreShared(saved: SharedAuthority, scratch: string, now: Date): SharedAuthority {
+  const { shared } = revise(saved, scratch, (draft) => {
+    for (const { id } of saved.servers) removeServer(draft, id, now)
+    draft.join_tokens = []
+  })
+  // Hosts may know versions that came after the backup, or after an earlier restore.
+  return { ...shared, version: Math.max(shared.version, now.getTime()) }
+}
+
+/** Makes the next version. If `edit` throws, nothing has changed. */
+export function revise<T>(
+  present: SharedAuthority,
+  scratch: string,
+  edit: (draft: Draft) => T,
+): Revised<T> {
+  return inTemporary(scratch, (directory) => {
+    writeFiles(directory, present.files)
+    const { servers, removed, join_tokens } = present
+    const draft: Draft = { authority: Authority.open(directory)!, servers, removed, join_tokens }
+    const result = edit(draft)
+    const { authority, ...lists } = draft
+    const logins = draft.servers.flatMap(loginsOf).map(({ name }) => `credentials/${name}.creds`)
+    const files = readFiles(directory, [...keyFiles, ...logins])
+    const folder = join(directory, 'credentials')
+    const credentials = (existsSync(folder) ? readdirSync(folder) : [])
+      .filter((file) => file.endsWith('.creds'))
+      .filter((file) => !(`credentials/${file}` in { ...present.files, ...files }))
+      .map((file) => [file.slice(0, -'.creds'.length), readFileSync(join(folder, file), 'utf8')])
+    const next = { version: present.version + 1, change: crypto.randomUUID() }
+    return {
+      shared: { ...present, ...next, ...lists, files },
+      result,
+      credentials: Object.fromEntries(credentials),
+    }
+  })
+}
+
+/** @throws MesetaError CONFLICT if another server has its name or address */
+export function addServer(draft: Draft, wanted: Omit<Server, 'id'>, now: Date): Server {
+  const { name, address, port } = wanted
+  const other = draft.servers.find(
+    (each) => each.name === name || (each.address === address && each.port === port),
+  )
+  if (other !== undefined) {
+    const problem = `the cluster already has the server ${other.name} at ${other.address}: if that one is lost, join with --replace ${other.name}, or else choose another ${other.name === name ? '--name' : '--address'}`
+    throw new MesetaError('CONFLICT', { problem })
+  }
+  const isTaken = (id: string) =>
+    [...draft.removed, ...draft.servers.map((each) => each.id)].includes(id) ||
+    loginsOf({ ...wanted, id }).some((login) => draft.authority.find(login.name) !== undefined)
+  let id = name
+  for (let count = 2; isTaken(id); count++) id = `${name}-${count}`
+  const server = { name, id, address, port }
+  setServers(draft, [...draft.servers, server], now)
+  for (const login of loginsOf(server)) draft.authority.issue(login, now)
+  return server
+}
+
+/** Also revokes its logins. */
+export function removeServer(draft: Draft, id: string, now: Date): void {
+  const server = draft.servers.find((each) => each.id === id)
+  if (server === undefined) return
+  for (const { name } of loginsOf(server)) draft.authority.revoke(name, now)
+  draft.removed = [...draft.removed, id]
+  setServers(
+    draft,
+    draft.servers.filter((each) => each !== server),
+    now,
+  )
+}
+
+function setServers(draft: Draft, servers: readonly Server[], now: Date): void {
+  draft.servers = servers
+  const members = {
+    masters: servers.map((each) => nodeName('master', each)),
+    replicas: servers.map((each) => nodeName('authority', each)),
+    brokers: servers.map((each) => ({ name: each.id, host: each.address, port: clientPort(each) })),
+  }
+  draft.authority.setServers(members, now)
+}
+
+/** All of them are secret. */
+export function writeFiles(directory: string, files: Files): void {
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(directory, path)), { recursive: true, mode: 0o700 })
+    rewrite(join(directory, path), text, 0o600)
+  }
+}
+
+function readFiles(directory: string, paths: readonly string[]): Files {
+  return Object.fromEntries(
+    paths.map((path) => [path, readFileSync(join(directory, path), 'utf8')]),
+  )
+}
+
+function inTemporary<T>(parent: string, use: (directory: string) => T): T {
+  mkdirSync(parent, { recursive: true, mode: 0o700 })
+  const directory = mkdtempSync(join(parent, 'draft-'))
+  try {
+    return use(directory)
+  } finally {
+    rmSync(directory, { recursive: true, force: true })
+  }
+}

@@ -1,0 +1,98 @@
+/** The parts of a service's page that show its past. */
+import { callScheduler } from '../calls.ts'
+import { Confirm } from '../components.tsx'
+import { count } from '../format.ts'
+import { href } from '../location.ts'
+import type { FailureRow, ServiceHistory, VersionRow } from '../service-view-models.ts'
+import { type Column, Table } from '../table.tsx'
+import { Time } from '../times.tsx'
+import { LastLines } from './output.tsx'
+
+const failureColumns: readonly Column<FailureRow>[] = [
+  {
+    title: 'Task',
+    look: 'cell',
+    cell: ({ index, task, link }) => (
+      <>
+        <a href={`#${link}`}>{task}</a>
+        <span class="unseen">, output of instance {index}</span>
+      </>
+    ),
+  },
+  {
+    title: 'Exit code',
+    look: 'number cell right end',
+    cell: ({ exitCode }) => String(exitCode ?? '–'),
+  },
+  {
+    title: 'Agent',
+    look: 'cell below plain',
+    cell: ({ agent, host }) => <a href={href('agents', agent)}>{host}</a>,
+  },
+  { title: 'Reason', look: 'minor', cell: ({ reason }) => reason },
+  { title: 'Version', look: 'number', cell: ({ version }) => count(version) },
+  { title: 'Ended', look: 'number cell below-right end', cell: ({ ended }) => <Time at={ended} /> },
+]
+
+export function Failures({ history: { failures, sandbox } }: { history: ServiceHistory }) {
+  const [last] = failures
+  if (last === undefined) return null
+  // A program that ends with 0 has not written an error.
+  const state = last.exitCode === 0 ? 'TASK_FINISHED' : 'TASK_FAILED'
+  return (
+    <>
+      <section class="section">
+        <h2>Recent failures</h2>
+        <Table
+          label="Recent failures"
+          columns={failureColumns}
+          rows={failures}
+          keyOf={({ task }) => task}
+        />
+      </section>
+      {sandbox && (
+        <LastLines
+          key={last.task}
+          task={{ agent: sandbox.agent, sandbox: sandbox.path, over: true, state }}
+          whole={`#${last.link}`}
+        />
+      )}
+    </>
+  )
+}
+
+const versionsShown = 8
+
+/** The stored versions, each with a button to revert to it. */
+export function Versions(props: { name: string; current: number; rows: readonly VersionRow[] }) {
+  const { name, current, rows } = props
+  return (
+    <section class="list">
+      <h2>Versions</h2>
+      <ul>
+        {rows.slice(0, versionsShown).map(({ number, created, author, outcome, fields }) => (
+          <li key={number}>
+            <b>{number}</b>
+            <span class="muted">
+              {[number === current && 'current', outcome].filter(Boolean).join(', ')}
+              <div>
+                <Time at={created} />
+                {author && ` by ${author}`}
+              </div>
+              {fields.length > 0 && <div>changed {fields.join(', ')}</div>}
+            </span>
+            {number !== current && (
+              <Confirm
+                small
+                sure={`Yes, go back to version ${number}${outcome === 'failed' ? ', which failed' : ''}`}
+                run={() => callScheduler('REVERT_SERVICE', { name, version: number })}
+              >
+                Revert
+              </Confirm>
+            )}
+          </li>
+        ))}
+      </ul>
+    </section>
+  )
+}

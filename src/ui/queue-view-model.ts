@@ -1,0 +1,29 @@
+/** The content of the queue's page. Times are in milliseconds since the Unix epoch. */
+
+export interface QueueRow {
+  /** Absent: it waits for something other than resources. */
+  readonly position?: number
+  readonly kind: 'service' | 'job'
+  readonly name: string
+  readonly run?: number
+  readonly role: string
+  readonly owner?: string
+  /** Of its role, in percent. */
+  readonly share: number
+  readonly weight: number
+  readonly waiting: number
+  readonly running: number
+  readonly together?: boolean
+  readonly submitted: number
+  readonly startsBy?: number
+  readonly reason: string
+}
+
+export interface QueueView {
+  readonly page: 'queue'
+  readonly hasScheduler: boolean
+  /** Number of entries, and of their waiting tasks, without the filter. */
+  readonly total: number
+  readonly tasks: number
+  readonly rows: readonly QueueRow[]
+}

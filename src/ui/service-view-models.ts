@@ -1,0 +1,34 @@
+/** The past of a service, on its page; see view-models.ts. */
+
+export interface VersionRow {
+  readonly number: number
+  readonly created: number
+  readonly author?: string
+  /** `worked`, `failed` or `reverted`. */
+  readonly outcome?: string
+  /** Names of the fields that differ from the version before. Values may contain secrets. */
+  readonly fields: readonly string[]
+}
+
+export interface FailureRow {
+  readonly index: number
+  readonly version: number
+  readonly task: string
+  /** Address of the task's output. */
+  readonly link: string
+  readonly agent: string
+  readonly host: string
+  readonly ended: number
+  readonly reason: string
+  readonly exitCode?: number
+}
+
+export interface ServiceHistory {
+  /** Both newest first. */
+  readonly versions: readonly VersionRow[]
+  readonly failures: readonly FailureRow[]
+  /** Where a revert leads by default. */
+  readonly revertsTo?: number
+  /** The sandbox of the last failure, if it can be read. */
+  readonly sandbox?: { readonly agent: string; readonly path: string }
+}

@@ -1,0 +1,78 @@
+/** The document of a job (spec.ts). */
+import { sentFileOf } from '../../protocol/work-files.ts'
+import {
+  duration,
+  flag,
+  integer,
+  list,
+  oneOf,
+  optional,
+  type Read,
+  table,
+  text,
+  withDefault,
+  withRule,
+} from './fields.ts'
+import { validateSize } from './limits.ts'
+import { schedule, zone } from './schedule-syntax.ts'
+import { handling, name, template, validateTemplate } from './task-spec.ts'
+import { withShortForm } from './traffic.ts'
+
+const after = list({
+  ...withShortForm(
+    table({ job: name, on: withDefault(oneOf('success', 'failure', 'end'), 'success') }),
+    (value) => (typeof value === 'string' ? { job: value } : value),
+  ),
+  isText: true,
+})
+
+/** Maximum numbers of tasks in a run. */
+export const COUNT_MAX = 100_000
+const GANG_COUNT_MAX = 10_000
+/** In seconds. */
+export const START_WITHIN_DEFAULT = 3600
+
+const each = withRule(text('the address of a list that was sent with --each'), (value) =>
+  sentFileOf(value) === undefined
+    ? 'must be the address of a list that was sent: use "meseta job run --each LIST"'
+    : undefined,
+)
+
+export const job = withRule(
+  table({
+    ...template,
+    ...handling,
+    /** When it runs: one of these, or only on request. */
+    schedule: optional(schedule),
+    after: withDefault(after, []),
+    zone: withDefault(zone, 'UTC'),
+    /** Number of tasks in a run; all must succeed. */
+    count: withDefault(integer(1, COUNT_MAX), 1),
+    /** A list with one line for each task. */
+    each: optional(each),
+    /** Maximum number of tasks of one run at a time; default: all. */
+    parallelism: optional(integer(1)),
+    /** All tasks start together or not at all, and end when one fails. */
+    together: withDefault(flag(), false),
+    /** Maximum number of runs at a time; default: 1, or any number if they may overlap. */
+    concurrency: optional(integer(1, 1000)),
+    overlap: withDefault(oneOf('wait', 'skip', 'replace', 'allow'), 'wait'),
+    /** A run that has not started this long after its due time is missed. */
+    start_within: withDefault(duration(), START_WITHIN_DEFAULT),
+    time_limit: optional(duration()),
+    retries: withDefault(integer(0, 100), 2),
+    /** Number of runs that are kept. */
+    keep: withDefault(integer(1, 1000), 10),
+  }),
+  (document) => {
+    const { schedule, after, together, count, parallelism = count } = document
+    if (schedule !== undefined && after.length > 0)
+      return 'has a schedule and runs after other jobs: leave out one of them'
+    if (together && parallelism < count)
+      return 'starts all its tasks together: leave out parallelism'
+    if (together && count > GANG_COUNT_MAX)
+      return `starts ${count} tasks together; the limit is ${GANG_COUNT_MAX}`
+    return validateTemplate(document) ?? validateSize(document)
+  },
+)
+export type JobDocument = Read<typeof job>

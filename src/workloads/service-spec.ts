@@ -1,0 +1,100 @@
+/** The document of a service (spec.ts). */
+import type { Result } from '../../protocol/result.ts'
+import { limit } from './budget.ts'
+import {
+  amount,
+  duration,
+  type FieldError,
+  integer,
+  list,
+  mapOf,
+  oneOf,
+  optional,
+  percent,
+  type Read,
+  table,
+  type Values,
+  withDefault,
+  withRule,
+} from './fields.ts'
+import { validateSize } from './limits.ts'
+import { handling, name, template, validateTemplate } from './task-spec.ts'
+import { route, scale, withShortForm } from './traffic.ts'
+
+/**
+ * Data that outlives its instance: size in MB by directory in the instance's sandbox. A size alone
+ * belongs to `data`.
+ */
+const storage = withRule(
+  withShortForm(
+    mapOf(amount('disk', 1), { takes: 'the name of a directory', key: /^[A-Za-z0-9][\w.-]*$/ }),
+    (value) => (typeof value === 'object' ? value : { data: value }),
+  ),
+  (folders) => (Object.keys(folders).length === 0 ? 'does not name a directory' : undefined),
+)
+
+const serviceTemplate = { ...template, storage: optional(storage) }
+
+const update = table({
+  /** Number of new instances that run beside all old ones until they are promoted. */
+  canary: withDefault(integer(0), 0),
+  /** Their share of the traffic; default: like any other instance. */
+  traffic: optional(percent()),
+  /** Maximum number of instances beyond `count`, or a percentage of it. */
+  surge: withDefault(limit, 1),
+  /** Instances that stay available during any change: a number or percentage; default: all. */
+  min_available: optional(limit),
+  /** How long an instance must run to count as available. */
+  healthy_after: withDefault(duration(), 10),
+  /** An update without progress for this long has failed. */
+  deadline: withDefault(duration(), 600),
+  /** Number of consecutive failures of one new instance after which the update has failed. */
+  failures: withDefault(integer(1), 3),
+  on_failure: withDefault(oneOf('revert', 'pause'), 'revert'),
+})
+const updateDefaults = valueFrom(update.read({}))
+
+interface ServiceParts extends Values<typeof serviceTemplate> {
+  readonly count: number | undefined
+  readonly scale: Read<typeof scale> | undefined
+  readonly route: Read<typeof route> | undefined
+  readonly update: Read<typeof update>
+}
+
+function validateService(given: ServiceParts): string | undefined {
+  const { storage, route, ports, update } = given
+  if (storage !== undefined && update.canary > 0)
+    return 'has storage, which canaries cannot share: leave out update.canary'
+  if (route === undefined) return undefined
+  const names = Object.keys(ports)
+  if (names.length === 0) return 'has a route, but no ports'
+  if (route.port === undefined || names.includes(route.port)) return undefined
+  return `has a route to the port ${route.port}; its ports are ${names.join(', ')}`
+}
+
+export const service = withRule(
+  table({
+    ...serviceTemplate,
+    ...handling,
+    /** Default: the current count, or 1. */
+    count: optional(integer(0, 10_000)),
+    /** Adjusts the count to the load. */
+    scale: optional(scale),
+    /** How clients reach it through proxies. */
+    route: optional(route),
+    /** Its instances wait until these services have an available one. */
+    after: withDefault(list(name), []),
+    update: withDefault(update, updateDefaults),
+  }),
+  (document) => validateTemplate(document) ?? validateService(document) ?? validateSize(document),
+)
+export type ServiceDocument = Read<typeof service>
+export type Template = Pick<ServiceDocument, keyof typeof serviceTemplate>
+
+/** The names of the fields of a template. */
+export const templateFields = Object.keys(serviceTemplate) as ReadonlyArray<keyof Template>
+
+function valueFrom<T>(read: Result<T, readonly FieldError[]>): T {
+  if (!read.ok) throw new Error('a field without a value has no default')
+  return read.value
+}

@@ -1,0 +1,186 @@
+/** The fields that the documents of services and jobs share (spec.ts). */
+import { sourceOf } from '../containers/fetcher/index.ts'
+import { imageAdvice, imageSource } from '../containers/images/index.ts'
+import { referenceProblem } from '../security/secrets/index.ts'
+import {
+  amount,
+  anyText,
+  duration,
+  type Field,
+  integer,
+  list,
+  mapOf,
+  oneOf,
+  optional,
+  type Read,
+  table,
+  text,
+  type Values,
+  withDefault,
+  withRule,
+} from './fields.ts'
+import { net, ports, validateNetwork } from './network.ts'
+import { pattern, withShortForm } from './traffic.ts'
+
+const NAME_SOURCE = '[A-Za-z0-9](?:[A-Za-z0-9_-]{0,62}[A-Za-z0-9])?'
+export const NAME = new RegExp(`^${NAME_SOURCE}$`)
+export const NAME_TAKES =
+  'up to 64 letters, digits, "-" and "_", with a letter or digit at both ends'
+
+/** Stricter than the masters, because the role becomes a part of the ids of tasks. */
+const ROLE_SOURCE = String.raw`(?:\*|\w[\w.-]{0,31}(?:/\w[\w.-]{0,31}){0,3})`
+export const ROLE = new RegExp(`^${ROLE_SOURCE}$`)
+export const ROLE_TAKES =
+  'a role, as in shop or eng/web: up to 4 parts of up to 32 letters, digits, "-", "_" and "."'
+
+/** A name that may begin with its role (protocol/work-names.ts). */
+export const FULL_NAME = new RegExp(`^(?:${ROLE_SOURCE}/)?${NAME_SOURCE}$`)
+
+export const name = text(`a name: ${NAME_TAKES}`, FULL_NAME)
+
+/** A shell command, or a program and its arguments. */
+const command: Field<string | readonly string[]> = {
+  isText: true,
+  read(value) {
+    return Array.isArray(value) && value.length > 0
+      ? words.read(value)
+      : text('a shell command, or a list with a program and its arguments').read(value)
+  },
+}
+
+const words = withRule(list(anyText), ([program]) =>
+  program === '' ? 'must begin with a program' : undefined,
+)
+
+const place = table({
+  /** Attribute over whose values the tasks are spread. Every agent has `host`. */
+  spread: withDefault(text('the name of an attribute'), 'host'),
+  on: withDefault(mapOf(pattern), {}),
+  not_on: withDefault(mapOf(pattern), {}),
+  max_per: withDefault(mapOf(integer(1)), {}),
+})
+
+/** The health check: a path, or a table with `http`, `tcp` or `command`. */
+const health = withRule(
+  withShortForm(
+    table({
+      /** Must return a status from 200 to 399. */
+      http: optional(text('a path, as in /health', /^\//)),
+      /** Name of a port that must accept connections. */
+      tcp: optional(text('the name of a port')),
+      /** Must exit with 0. */
+      command: optional(command),
+      /** Name of the port for `http`; default: the first one. */
+      port: optional(text('the name of a port')),
+      interval: withDefault(duration(), 10),
+      timeout: withDefault(duration(), 10),
+      /**
+       * Number of consecutive failures after which the task is killed. 0: never; it gets no
+       * requests while it is unhealthy.
+       */
+      failures: withDefault(integer(0, 2 ** 32 - 1), 3),
+      /** Failures are ignored until the task was healthy once, or this time has passed. */
+      grace: withDefault(duration(), 60),
+    }),
+    (value) => (typeof value === 'string' ? { http: value } : value),
+  ),
+  ({ http, tcp, command }) =>
+    [http, tcp, command].filter((each) => each !== undefined).length === 1
+      ? undefined
+      : 'needs one of http, tcp and command',
+)
+export type HealthDocument = Read<typeof health>
+
+const image = withRule(text('an image, as in docker://nginx:1.27'), (name) => {
+  const source = imageSource(name)
+  return source.ok ? undefined : `is not an image: ${name}; ${imageAdvice}`
+})
+
+/** A directory of the agent's host, and its path for the task. */
+const volume = text('HOST:TASK or HOST:TASK:ro, as in /srv/data:/data', /^\/[^:]*:[^:]+(:ro|:rw)?$/)
+
+const uri = withRule(text('an address or a path'), (value) => {
+  const source = sourceOf({ value })
+  return source.ok ? undefined : source.error
+})
+
+/** By variable, or by path of a file: the name of a secret, whose value only the agents have. */
+const secrets = mapOf(
+  withRule(text('the name of a secret on the agents'), (name) =>
+    referenceProblem({ name }) === undefined
+      ? undefined
+      : 'is not the name of a secret: put the value on the agents, and give its name here',
+  ),
+  { takes: 'free of "="', key: /^[^=\0]+$/ },
+)
+
+/** The definition of a task. Changing one of these fields replaces the tasks. */
+export const template = {
+  /** Without it, the image's own command runs. */
+  command: optional(command),
+  image: optional(image),
+  volumes: optional(list(volume)),
+  fetch: optional(list(uri)),
+  /** Limits beyond the requested resources. A limit without a request is ignored. */
+  limits: optional(
+    table({
+      cpus: optional(amount('cpus')),
+      mem: optional(amount('mem')),
+      disk: optional(amount('disk')),
+    }),
+  ),
+  cpus: withDefault(amount('cpus', 0.01), 0.1),
+  mem: withDefault(amount('mem', 1), 32),
+  disk: withDefault(amount('disk'), 0),
+  gpus: optional(integer(0, 1000)),
+  ports: withDefault(ports, {}),
+  /** Default: that of the host, or `bridge` if a port leads to another one. */
+  net: optional(net),
+  env: withDefault(
+    mapOf(anyText, {
+      takes: 'free of "="',
+      key: /^[^=\0]+$/,
+      whole: 'a table, as in { LANG = "C" }',
+    }),
+    {},
+  ),
+  secrets: optional(secrets),
+  user: optional(text()),
+  health: optional(health),
+}
+
+/** An error in the combination of a template's fields: the end of a sentence. */
+export function validateTemplate(given: Values<typeof template>): string | undefined {
+  const { command, image, limits, env, secrets = {} } = given
+  if (command === undefined && image === undefined) return 'needs a command or an image'
+  const twice = Object.keys(secrets).find((name) => Object.hasOwn(env, name))
+  if (twice !== undefined) return `has ${twice} in both env and secrets`
+  for (const name of ['cpus', 'mem', 'disk'] as const) {
+    const limit = limits?.[name]
+    if (limit !== undefined && limit < given[name])
+      return `has a limit of ${limit} for ${name}, less than the requested ${given[name]}`
+  }
+  return validateNetwork(given) ?? validateHealth(given)
+}
+
+/** The port of a health check must belong to the task. */
+function validateHealth({ health, ports }: Values<typeof template>): string | undefined {
+  if (health === undefined || health.command !== undefined) return undefined
+  const wanted = health.tcp ?? health.port
+  const names = Object.keys(ports)
+  if (names.length === 0) return 'has a health check for a port, but no ports'
+  if (wanted === undefined || names.includes(wanted)) return undefined
+  return `has a health check for the port ${wanted}; its ports are ${names.join(', ')}`
+}
+
+/** Settings for tasks that are launched from now on. */
+export const handling = {
+  description: optional(anyText),
+  /** Priority when resources are scarce; default `normal`. */
+  class: optional(oneOf('preferred', 'normal', 'spare')),
+  place: withDefault(place, { spread: 'host', on: {}, not_on: {}, max_per: {} }),
+  /** Time between SIGTERM and SIGKILL; default: that of the agent. */
+  kill_grace: optional(duration()),
+}
+
+export type Place = Read<typeof place>

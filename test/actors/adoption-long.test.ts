@@ -1,0 +1,262 @@
+/** New servers take over from a backup, on a whole cluster in memory. */
+import Value from 'typebox/value'
+import schedulerModule from '../../actors/scheduler/index.ts'
+import { unpack } from '../../protocol/codec.ts'
+import { RestoreRegistry } from '../../protocol/registrar.ts'
+import { FetchVariable } from '../../protocol/state.ts'
+import { withAgentsOf } from '../../src/cli/backup/registry.ts'
+import { scheduler } from '../../src/cli/backup/scheduler.ts'
+import { connectAsker } from '../../src/framework/asking.ts'
+import { readRegistry } from '../../src/registry/backup.ts'
+import { pid } from '../../src/runtime/index.ts'
+import { assert, suite } from '../support/suite.ts'
+import { WorkWorld } from '../support/work-world.ts'
+
+const test = suite('adoption after a restore')
+const slow = { timeoutMs: 240_000 }
+
+const service = (name: string, more: object = {}) => ({
+  service: { [name]: { command: 'sleep infinity', count: 2, cpus: 0.1, ...more } },
+})
+const job = (name: string, command: string, more: object = {}) => ({
+  job: { [name]: { command, cpus: 0.1, ...more } },
+})
+
+/** The cluster, and an operator who saves and restores it. */
+async function start() {
+  const w = await WorkWorld.start()
+  const { world } = w
+  // A new node each time, like the command: the servers restart in between.
+  const ask = async (...request) => {
+    const asker = await connectAsker(world.ports('admin'), 'meseta')
+    return asker.ask(...request).finally(asker.close)
+  }
+  const access = async (node: string) => {
+    const nodes = [await w.request(`meseta.node.${node}.actors`, {})]
+    return { ask, nodes, terminal: {} }
+  }
+  const tasks = async () =>
+    (await w.request('meseta.master.call', { type: 'GET_TASKS' })).get_tasks.tasks ?? []
+  const report = async () => {
+    const state = pid('scheduler-state', 's2')
+    return unpack((await world.run(ask(state, FetchVariable, { name: 'restore' }))).value)
+  }
+
+  async function save() {
+    const saved = new Date(world.clock.now())
+    const options = { stale: false, wants: () => true }
+    const [part] = await world.run(scheduler.save(await access('s1'), options))
+    const source = { cluster: 'meseta', node: 'm', alone: false }
+    const { registry } = await world.run(readRegistry(ask, source, saved))
+    return { part, registry, backup: { saved: saved.toISOString(), checksum: 'a' } }
+  }
+
+  async function bootScheduler() {
+    const options = Value.Default(schedulerModule.options, { work_dir: '/s' })
+    const context = { ports: world.ports('s2'), cluster: 'meseta', node: 's2' }
+    const children = await world.run(schedulerModule.children(options, context))
+    w.nodes.set('s2', await world.start('s2', { children }))
+  }
+
+  async function restoreMaster(registry) {
+    await w.crash('m')
+    await w.boot('m2')
+    await world.advance(10_000)
+    await world.run(ask(pid('registrar', 'm2'), RestoreRegistry, { registry }))
+  }
+
+  async function prepare({ part, backup }) {
+    return world.run(scheduler.prepare(await access('s2'), part, { backup, force: false }))
+  }
+
+  /** Loses both servers, and restores the backup into new ones. */
+  async function restore(saved) {
+    await w.crash('s1')
+    await bootScheduler()
+    await restoreMaster(saved.registry)
+    const step = await prepare(saved)
+    await world.run(step.begin())
+    await world.run(step.write())
+    await w.until(async () => (await report()).phase === 'done')
+  }
+
+  return {
+    ...{ w, save, restore, restoreMaster, prepare, bootScheduler, report, tasks },
+    ids: async () => (await tasks()).map(({ task_id }) => task_id.value).sort(),
+    runs: async (name) => (await w.call({ type: 'GET_JOB', get_job: { name } })).get_job.runs,
+    startJob: (name) => w.call({ type: 'START_JOB', start_job: { name } }),
+    async restart(name) {
+      await w.call({ type: 'RESTART_SERVICE', restart_service: { name } })
+      await w.reaches(name, 'running')
+    },
+  }
+}
+
+test(
+  'instances and their volumes are adopted, also those that started after the backup',
+  slow,
+  async () => {
+    const { w, save, restore, report, ids, restart } = await start()
+    const storage = async () =>
+      (await w.call({ type: 'GET_STORAGE', get_storage: { name: 'db' } })).get_storage.homes
+    await w.apply(service('web', { ports: ['http'] }))
+    await w.apply(service('db', { storage: '100MB' }))
+    await w.reaches('db', 'running')
+    const saved = await save()
+    await restart('web')
+    await w.apply(service('db', { storage: '100MB', count: 3 }))
+    await w.reaches('db', 'running')
+    const places = async () => (await w.instances('web')).map((each) => [each.task_id, each.ports])
+    const before = [await ids(), await storage(), await places()]
+
+    await restore(saved)
+    await w.world.advance(60_000)
+    assert.equal([await ids(), await storage(), await places()], before)
+    const { adopted, newer } = await report()
+    assert.equal([adopted, newer], [5, []])
+    await restart('db')
+    assert.equal(await storage(), before[1])
+    await w.stop()
+  },
+)
+
+test(
+  'newer versions and services keep running, and their documents take them over',
+  slow,
+  async () => {
+    const { w, save, restore, report, ids, bootScheduler } = await start()
+    await w.apply(service('web'))
+    await w.reaches('web', 'running')
+    const saved = await save()
+    const later = [service('web', { env: { V: '2' } }), service('db', { storage: '100MB' })]
+    for (const work of later) await w.apply(work)
+    await w.reaches('web', 'running')
+    await w.reaches('db', 'running')
+    const before = await ids()
+
+    await restore(saved)
+    await w.crash('s2')
+    await bootScheduler()
+    await w.world.advance(60_000)
+    assert.equal(await ids(), before)
+    assert.is((await w.service('web')).available, 2)
+    const listed = (await report()).newer.map(({ workload, adopted }) => `${workload} ${adopted}`)
+    assert.equal([...new Set(listed)], ['service/web true', 'service/db false'])
+
+    for (const work of later) await w.apply(work)
+    await w.reaches('web', 'running')
+    await w.reaches('db', 'running')
+    assert.equal([await ids(), (await report()).newer], [before, []])
+    await w.stop()
+  },
+)
+
+test('no due time, run or number of a run is used twice', slow, async () => {
+  const { w, save, restore, runs, startJob, ids, report } = await start()
+  await w.apply(job('tick', 'sleep 1', { schedule: 'every 10s' }))
+  await w.apply(job('queued', 'sleep 20', { retries: 3 }))
+  await w.apply(job('long', 'sleep 100'))
+  await w.apply(job('later', 'sleep 100'))
+  for (const name of ['queued', 'queued', 'long']) await startJob(name)
+  await w.world.advance(5000)
+  const saved = await save()
+  await w.world.advance(40_000)
+  await startJob('later')
+  await w.world.advance(2000)
+  const [last] = await runs('tick')
+  const newer = (await ids()).filter((id) => id.startsWith('later-'))
+
+  await restore(saved)
+  assert.equal(
+    (await report()).newer.map(({ task_id }) => task_id).filter((id) => !id.startsWith('tick-')),
+    newer,
+  )
+  await startJob('later')
+  await w.world.advance(20_000)
+  const launched = (await ids()).filter((id) => /^(later|queued)-/.test(id))
+  assert.equal(launched, newer, 'the next run waits for the one that the backup lacks')
+  await w.world.advance(200_000)
+  const states = async (name) => (await runs(name)).map(({ state }) => state)
+  assert.equal(await states('queued'), ['stopped', 'stopped'])
+  assert.equal([await states('long'), await states('later')], [['finished'], ['finished']])
+  const since = (await runs('tick')).filter(
+    ({ begun }) => begun > Date.parse(saved.backup.saved) / 1000,
+  )
+  assert.ok(since.length > 0)
+  assert.ok(since.every(({ number, due }) => number > last.number && due > last.due))
+  await w.stop()
+})
+
+test(
+  'an agent that is cut off keeps its run, and its newer instance is not killed on its return',
+  slow,
+  async () => {
+    const { w, save, restore, runs, startJob, ids, report } = await start()
+    const onSecond = { place: { on: { host: 'a2' } } }
+    await w.apply(job('long', 'sleep 1000', onSecond))
+    await startJob('long')
+    await w.world.advance(5000)
+    const saved = await save()
+    await w.apply(service('web', { count: 1, ...onSecond }))
+    await w.reaches('web', 'running')
+    const before = await ids()
+    await w.crash('a2')
+
+    await restore(saved)
+    assert.equal((await report()).absent, ['a2'])
+    await w.world.advance(700_000)
+    assert.is((await runs('long'))[0].state, 'running')
+    await w.boot('a2')
+    await w.world.advance(30_000)
+    assert.equal([await ids(), (await report()).newer_count], [before, 1])
+    await w.until(async () => (await runs('long'))[0].state === 'finished', 400_000)
+    await w.stop()
+  },
+)
+
+test(
+  'a run survives a restored registry that lacks its agent, which is cut off',
+  slow,
+  async () => {
+    const { w, save, restoreMaster, runs, startJob } = await start()
+    await w.apply(job('long', 'sleep 1000', { place: { on: { host: 'a2' } } }))
+    await startJob('long')
+    await w.world.advance(5000)
+    const { registry } = await save()
+    const admitted = registry.admitted.filter(({ hostname }) => hostname !== 'a2')
+    await w.crash('a2')
+    await restoreMaster(withAgentsOf({ ...registry, admitted }, (await runs('long'))[0].tasks))
+    await w.world.advance(800_000)
+    assert.is((await runs('long'))[0].state, 'running')
+    await w.boot('a2')
+    await w.until(async () => (await runs('long'))[0].state === 'finished', 400_000)
+    await w.stop()
+  },
+)
+
+test('an interrupted restore holds the scheduler until it is repeated', slow, async () => {
+  const { w, save, prepare, bootScheduler, report, ids } = await start()
+  await w.apply(service('web'))
+  await w.reaches('web', 'running')
+  const [saved, before] = [await save(), await ids()]
+  await w.crash('s1')
+  await bootScheduler()
+  await w.world.advance(20_000)
+  await w.world.run((await prepare(saved)).begin())
+  await w.crash('s2')
+  await bootScheduler()
+  await w.world.advance(30_000)
+  assert.is(await w.call({ type: 'GET_SERVICES' }), undefined)
+
+  const step = await prepare(saved)
+  await w.world.run(step.begin())
+  await w.world.run(step.write())
+  await w.until(async () => (await report()).phase === 'done')
+  assert.equal(await ids(), before)
+  assert.is(await prepare(saved), undefined, 'a complete restore is not made again')
+  const other = { ...saved, backup: { ...saved.backup, checksum: 'b' } }
+  assert.match(await prepare(other).catch(({ message }) => message), 'service/web')
+  await w.stop()
+})
+
+test.run()

@@ -1,0 +1,118 @@
+/** PostgreSQL, a web service and a job, and the clients that use them through a proxy. */
+import { createInterface } from 'node:readline'
+import type { Host } from '../support/hosts/index.ts'
+import type { Kind, Records } from './audit.ts'
+import type { Cluster } from './cluster.ts'
+
+const password = 'open-sesame'
+const psql = `env PGPASSWORD=${password} $(ls /usr/lib/postgresql/*/bin/psql | tail -1) -h 127.0.0.1 -U postgres -Atq -v ON_ERROR_STOP=1`
+
+/** The database is that of docs/databases.md. The job has no retries, so any second start is a fault. */
+const document = (client: Host) => `
+[service.database]
+user = "postgres"
+command = '''
+bin=$(ls -d /usr/lib/postgresql/*/bin | tail -1)
+if [ ! -s data/PG_VERSION ]; then
+  "$bin/initdb" -D data -U postgres -A scram-sha-256 --pwfile=keys/postgres -E UTF8 --no-locale || exit 1
+  echo 'host all all all scram-sha-256' >>data/pg_hba.conf && sync data/pg_hba.conf
+fi
+"$bin/postgres" -D data -p "$PORT" -c listen_addresses='*' -c unix_socket_directories= & server=$!
+trap 'kill -INT $server' TERM INT
+while kill -0 $server 2>/dev/null; do wait $server && status=0 || status=$?; done
+exit $status
+'''
+secrets = { "keys/postgres" = "postgres-password" }
+mem = "256MB"
+ports = ["postgresql"]
+storage = "500MB"
+route = { kind = "tcp", listen = 5432 }
+update = { healthy_after = "1s" }
+
+[service.web]
+user = "nobody"
+command = ["/opt/node", "-e", "require('http').createServer((_, to) => to.end('hello')).listen(process.env.PORT)"]
+count = 2
+mem = "64MB"
+ports = ["http"]
+route = 8080
+update = { healthy_after = "1s" }
+
+[job.tick]
+user = "nobody"
+command = '''
+echo "$MESETA_RUN $MESETA_DUE" >>/var/tmp/starts && sync /var/tmp/starts /var/tmp
+curl -s -m 5 http://${client.address}:9000/
+'''
+schedule = "every 3s"
+overlap = "allow"
+retries = 0
+`
+
+interface Instance {
+  readonly task_id: string
+  readonly hostname: string
+}
+
+export class Workloads {
+  /** When the clients saw each success, by `performance.now()`. */
+  readonly successes: Record<Kind, number[]> = { database: [], web: [], job: [] }
+  readonly #acknowledged: number[] = []
+  readonly #cluster: Cluster
+  readonly #client: Host
+
+  constructor(cluster: Cluster, client: Host) {
+    this.#cluster = cluster
+    this.#client = client
+  }
+
+  async start(): Promise<void> {
+    for (const agent of this.#cluster.agents) {
+      await agent.write('/etc/meseta/secrets/postgres-password', password, 0o600)
+    }
+    await this.#cluster.servers[0]!.write('/root/work.toml', document(this.#client))
+    await this.#cluster.meseta('apply -f work.toml')
+    const token = await this.#cluster.meseta('security issue node proxy --join')
+    await this.#client.run('meseta join - && systemctl enable --now meseta@proxy', token)
+    const clients = this.#client.start(['/opt/node', '/opt/meseta/test/bad-year/clients.mjs', psql])
+    createInterface(clients.child.stdout).on('line', (line) => {
+      const [kind, number] = line.split(' ')
+      this.successes[kind as Kind].push(performance.now())
+      if (number !== undefined) this.#acknowledged.push(Number(number))
+    })
+  }
+
+  async instancesOf(service: 'database' | 'web'): Promise<Instance[]> {
+    const info = await this.#cluster.json<{ instances: Instance[] }>(`service info ${service}`)
+    return info.instances
+  }
+
+  /** Rejects with what is missing, unless each service has exactly its instances. */
+  async checkServices(): Promise<void> {
+    type Service = Record<'name' | 'count' | 'running' | 'available', unknown>
+    for (const service of await this.#cluster.json<Service[]>('service ls')) {
+      if (service.available === service.count && service.running === service.count) continue
+      throw new Error(JSON.stringify(service))
+    }
+  }
+
+  /** The servers of both services, as their hosts see them. */
+  async processes(): Promise<string> {
+    const list = 'hostname; pgrep -f "^(/opt/node -e|/usr/lib/postgresql)" || true'
+    const lists = await Promise.all(this.#cluster.agents.map((agent) => agent.run(list)))
+    return lists.join('').trim().replaceAll('\n', ' ')
+  }
+
+  async records(): Promise<Records> {
+    // First, because the writes go on.
+    const acknowledged = [...this.#acknowledged]
+    const stored = await this.#client.run(`${psql} -c 'select n from writes'`)
+    const files = this.#cluster.agents.map((agent) => agent.try('cat /var/tmp/starts'))
+    const text = (await Promise.all(files)).map(({ stdout }) => stdout).join('\n')
+    const starts = [...text.matchAll(/(\d+) (\S+Z)$/gm)].map(([, run = '', due = '']) => ({
+      run,
+      due,
+    }))
+    return { acknowledged, stored: stored.trim().split('\n').map(Number), starts }
+  }
+}

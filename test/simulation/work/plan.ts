@@ -1,0 +1,96 @@
+/** Turns a seed into a cluster with schedulers, its faults, and what its users do. */
+import { stream } from '../../../src/adapters/index.ts'
+import type { Random } from '../../../src/runtime/ports.ts'
+import { pick } from '../chance.ts'
+import { drawPlan } from '../draw.ts'
+import { drawFaults } from '../draw-faults.ts'
+import type { Plan, Weather } from '../plan.ts'
+import { type Quality, qualities } from './programs.ts'
+
+export const serviceNames = ['store', 'api', 'web'] as const
+export type ServiceName = (typeof serviceNames)[number]
+
+export interface Budget {
+  readonly count: number
+  readonly surge: number
+  readonly min_available: number
+}
+
+export type Action = { readonly at: number } & (
+  | { readonly type: 'deploy'; readonly service: ServiceName; readonly quality: Quality }
+  | { readonly type: 'restart' | 'revert' | 'rebalance'; readonly service: ServiceName }
+  | { readonly type: 'submit'; readonly job: 'array' | 'gang' }
+)
+
+export interface WorkPlan {
+  readonly cluster: Plan
+  readonly schedulers: readonly string[]
+  /** Without faults, the scheduler hears of everything at once, so stricter rules hold. */
+  readonly isCalm: boolean
+  readonly budgets: Readonly<Record<ServiceName, Budget>>
+  readonly actions: readonly Action[]
+}
+
+export const healthyAfterMs = 6000
+const chaosMs = 150_000
+
+/** Faults that lose no data, so that all work must get done. */
+const faultTypes: ReadonlySet<string> = new Set([
+  ...['kill', 'crash', 'loop', 'pause', 'slow', 'isolate', 'clog', 'disconnect', 'stall', 'signal'],
+  ...['cut', 'jam', 'broker', 'freeze', 'route', 'server'],
+])
+
+const calmWeather: Weather = {
+  ...{ latencyMs: 1, commitMs: 5, diskMs: 5 },
+  ...{ tail: 0, drop: 0, duplicate: 0, reorder: 0, flip: 0 },
+}
+
+export function drawWorkPlan(seed: string): WorkPlan {
+  const draw = stream(seed, 'work')
+  const isCalm = seed.startsWith('calm:') || draw.int(4) === 0
+  const names = (kind: string, count: number) =>
+    Array.from({ length: count }, (_, index) => `${kind}-${index + 1}`)
+  const masters = names('master', pick(draw, [1, 1, 3]))
+  const schedulers = names('scheduler', pick(draw, [1, 3]))
+  const agents = names('agent', 3).map((name) => ({
+    name,
+    cpus: 4,
+    mem: 4096,
+    offsetMs: 0,
+    speed: 1,
+  }))
+  // Faults strike the schedulers as they do other frameworks.
+  const frameworks = schedulers.map((name) => ({ name })) as unknown as Plan['frameworks']
+  const faults = drawFaults(draw, { masters, agents, frameworks }, [], { chaosMs, pace: 'brisk' })
+  const cluster: Plan = {
+    ...{ seed, pace: 'brisk', masters, agents, frameworks: [], orders: [], lost: [], chaosMs },
+    ...{ leaseMs: 3000, allocationMs: 500, pendingBytesMax: 2 ** 26 },
+    // A late copy of a status would bring back an old result of a check. NATS makes no copies.
+    weather: isCalm ? calmWeather : { ...drawPlan(`${seed} weather`).weather, duplicate: 0 },
+    faults: isCalm ? [] : faults.filter(({ type }) => faultTypes.has(type)),
+  }
+  const count = 2 + draw.int(3)
+  const budgets = {
+    store: { count: 3, surge: 0, min_available: 2 },
+    // One on each host, so a new instance never fits beside the old ones.
+    api: { count: 3, surge: draw.int(2), min_available: 1 + draw.int(2) },
+    web: { count, surge: 1 + draw.int(2), min_available: count - draw.int(2) },
+  }
+  return { cluster, schedulers, isCalm, budgets, actions: drawActions(draw) }
+}
+
+function drawActions(draw: Random): Action[] {
+  const actions: Action[] = []
+  const meanMs = pick(draw, [3000, 6000, 12_000])
+  for (let at = 0; at < chaosMs; at += 1 + draw.int(2 * meanMs)) {
+    const service = pick(draw, serviceNames)
+    const type = pick(draw, [
+      ...(['deploy', 'deploy', 'deploy', 'submit', 'submit'] as const),
+      ...(['restart', 'revert', 'rebalance'] as const),
+    ])
+    if (type === 'submit') actions.push({ at, type, job: pick(draw, ['array', 'gang'] as const) })
+    else if (type !== 'deploy') actions.push({ at, type, service })
+    else actions.push({ at, type, service, quality: draw.int(2) ? 'good' : pick(draw, qualities) })
+  }
+  return actions
+}

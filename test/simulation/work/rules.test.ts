@@ -1,0 +1,47 @@
+/** Each rule of the scheduler's simulation is shown a bad history. */
+import { assert, suite } from '../../support/suite.ts'
+import { checkBudget, checkRevertTarget, checkStart } from './rules.ts'
+
+const test = suite('rules for the scheduler')
+
+test('W1: an instance counts once it has lasted, and until it is stopped', () => {
+  const old = { taskId: 'old', service: 'web', index: 0, readyMs: 0, stoppedMs: 60_000 }
+  const check = (next: object, isCalm = true) =>
+    checkBudget(
+      old,
+      [old, { service: 'web', index: 0, ...next }],
+      { min_available: 1 },
+      { nowMs: 60_000, isCalm },
+    )
+  check({ readyMs: 50_000 })
+  check({ readyMs: 50_000, endedMs: 52_000 }, false)
+  for (const next of [
+    { readyMs: 58_000 },
+    { readyMs: 50_000, endedMs: 52_000 },
+    { readyMs: 0, stoppedMs: 1 },
+  ])
+    assert.throws(() => check(next), /old was stopped/)
+})
+
+test('W2: a revert leads neither to a failure, nor to a program that cannot have worked', () => {
+  const check = (QUALITY: string, state?: string) =>
+    checkRevertTarget(
+      'web',
+      { number: 1, document: { env: { QUALITY } }, outcome: state && { state } },
+      true,
+    )
+  check('good', 'worked')
+  for (const [quality, state] of [['good', 'failed'], ['good'], ['crashes late', 'worked']])
+    assert.throws(() => check(quality, state), /would lead to version 1/)
+})
+
+test('W3: an element starts again only after a failure, and in the same run', () => {
+  const failed = { taskId: 'a', run: '1', isOver: true, hasFinished: false, isForgotten: false }
+  const check = (earlier: object) =>
+    checkStart('array-1 0', { taskId: 'b', run: '1' }, [{ ...failed, ...earlier }])
+  check({})
+  for (const earlier of [{ isOver: false }, { hasFinished: true }, { run: '2' }, { taskId: 'b' }])
+    assert.throws(() => check(earlier), /runs as b/)
+})
+
+test.run()

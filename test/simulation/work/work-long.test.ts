@@ -1,0 +1,17 @@
+/** Runs the scheduler of services and jobs in simulated clusters. */
+import { testSeed } from '../../support/seed.ts'
+import { assert, suite } from '../../support/suite.ts'
+import { drawWorkPlan } from './plan.ts'
+import { runWork } from './run.ts'
+
+const test = suite('the scheduler in simulation')
+const slow = { timeoutMs: 400_000 }
+
+for (const seed of [`calm:${testSeed}`, `${testSeed}.1`]) {
+  test(`the services and jobs of seed ${seed} break no rule`, slow, async () => {
+    const { failure } = await runWork(drawWorkPlan(seed))
+    assert.is(failure, undefined, `${failure}\nnpm run simulate:work -- --seed ${seed} --trace`)
+  })
+}
+
+test.run()

@@ -1,0 +1,106 @@
+/** Jobs that run after others. */
+import { findCycle, missingParents, roundToRepair } from '../../../actors/scheduler/jobs/graph.ts'
+import { retryRun } from '../../../actors/scheduler/jobs/runs.ts'
+import { JobLab } from '../../support/jobs.ts'
+import { assert, suite } from '../../support/suite.ts'
+
+const test = suite('graphs of jobs')
+
+/** In round 1, `slow` has finished and `quick` has failed. */
+function diamondAfterFailure() {
+  const after = ['first']
+  const lab = new JobLab().apply({
+    ...{ first: {}, slow: { after }, quick: { after } },
+    last: { after: ['slow', 'quick'] },
+  })
+  return lab.start('first').end('first', 1).end('slow', 1).end('quick', 1, 'failed')
+}
+
+test('a child waits for all its parents of the same round', () => {
+  const lab = diamondAfterFailure().start('first').end('first', 2).end('quick', 2)
+  assert.equal(lab.causes('last'), [])
+  assert.equal(missingParents(lab.job('last'), lab.lookUp), ['slow'])
+  assert.equal(lab.end('slow', 2).causes('last'), ['after slow 2, quick 2'])
+})
+
+test('a retry completes its round, even after a later one', () => {
+  const lab = diamondAfterFailure().start('first').end('first', 2).end('quick', 2).end('slow', 2)
+  retryRun(lab.run('quick', 1))
+  lab.evaluate().end('quick', 1)
+  assert.equal(lab.causes('last'), ['after slow 2, quick 2', 'after slow 1, quick 1'])
+})
+
+test('starting a failed parent by hand completes its round', () => {
+  const lab = diamondAfterFailure()
+  lab.start('quick', { round: roundToRepair(lab.job('quick')) }).end('quick', 2)
+  assert.equal(lab.causes('last'), ['after slow 1, quick 2'])
+})
+
+test('a parent that is started by hand otherwise belongs to no round', () => {
+  const lab = diamondAfterFailure().start('slow').end('slow', 2)
+  lab.start('first').end('first', 2).end('quick', 2)
+  assert.equal(lab.causes('last'), [])
+})
+
+test('rounds that overtake each other stay apart, and each reaches the end', () => {
+  const beside = { concurrency: 3 }
+  const lab = new JobLab().apply({
+    ...{ first: beside, middle: { ...beside, after: ['first'] } },
+    last: { after: ['first', 'middle'] },
+  })
+  for (const number of [1, 2, 3]) lab.start('first').end('first', number)
+  for (const number of [3, 1, 2]) lab.end('middle', number)
+  const causes = [3, 1, 2].map((number) => `after first ${number}, middle ${number}`)
+  assert.equal(lab.causes('last'), causes)
+  assert.equal(lab.states('last'), ['running', 'waiting', 'waiting'])
+})
+
+test('a round with two roots keeps them together', () => {
+  const after = ['a', 'b']
+  const lab = new JobLab().apply({
+    a: {},
+    b: {},
+    x: { after },
+    y: { after },
+    z: { after: ['x', 'y'] },
+  })
+  const roots = (number) => lab.start('a').start('b').end('a', number).end('b', number)
+  roots(1).end('x', 1).end('y', 1, 'failed')
+  assert.equal(roots(2).end('y', 2).causes('z'), [])
+  assert.equal(lab.end('x', 2).causes('z'), ['after x 2, y 2'])
+})
+
+test('of unrelated parents, only the latest result counts', () => {
+  const lab = new JobLab().apply({ a: {}, b: {}, sum: { after: ['a', 'b'] } })
+  lab.start('a').end('a', 1).start('a').end('a', 2).start('b').end('b', 1).start('b').end('b', 2)
+  assert.equal(lab.causes('sum'), ['after a 2, b 1'])
+})
+
+test('a link survives when its parent is changed, or removed and applied anew', () => {
+  const lab = new JobLab().apply({ parent: {}, child: { after: ['parent'] } })
+  lab.start('parent').end('parent', 1)
+  lab.apply({ parent: { cpus: 1 }, child: { cpus: 1, after: ['parent'] } })
+  lab.start('parent').end('parent', 2)
+  lab.jobs.delete('parent')
+  lab.apply({ parent: {} }).start('parent').end('parent', 1)
+  assert.equal(lab.causes('child'), ['after parent 1', 'after parent 2', 'after parent 1'])
+})
+
+test('a new child does not follow earlier runs', () => {
+  const lab = new JobLab().apply({ parent: {} }).start('parent').end('parent', 1)
+  assert.equal(lab.apply({ child: { after: ['parent'] } }).causes('child'), [])
+})
+
+test('cycles of any length are found, and diamonds are none', () => {
+  const cycleIn = (graph) =>
+    findCycle(Object.keys(graph), (name) => ({
+      after: (graph[name] ?? []).map((job) => ({ job })),
+    }))
+  assert.is(cycleIn({ a: ['a'] }), 'a, a')
+  assert.is(cycleIn({ z: ['a'], a: ['b'], b: ['c'], c: ['a'] }), 'a, b, c, a')
+  assert.is(cycleIn({ d: ['b', 'c'], b: ['a'], c: ['a'], e: ['absent'] }), undefined)
+  const chain = Array.from({ length: 20_000 }, (_, at) => [`j${at}`, [`j${at + 1}`]])
+  assert.is(cycleIn(Object.fromEntries(chain)), undefined)
+})
+
+test.run()

@@ -1,0 +1,146 @@
+/** Jobs as they are stored. */
+import { readFileSync } from 'node:fs'
+import { jobFrom } from '../../../actors/scheduler/jobs/records.ts'
+import { tasksOf } from '../../../actors/scheduler/jobs/status.ts'
+import { Parts, split } from '../../../actors/scheduler/store-parts.ts'
+import { pack, unpack } from '../../../protocol/codec.ts'
+import { JobLab } from '../../support/jobs.ts'
+import { assert, suite } from '../../support/suite.ts'
+
+const test = suite('records of jobs')
+
+/** The variables of one record. */
+class Disk {
+  variables = new Map()
+  head
+  bytes = 0
+  #parts = new Parts()
+  #leader = 1
+  #names = 0
+
+  write(job, { dies = false } = {}) {
+    const commit = this.#parts.commit(
+      'j',
+      job[split](),
+      `${this.#leader}`,
+      () => `${++this.#names}`,
+    )
+    for (const [{ name }, value] of commit.parts) {
+      this.variables.set(name, value)
+      this.bytes += value.length
+    }
+    if (dies) return
+    this.head = pack(commit.head)
+    this.bytes += this.head.length
+    for (const { name } of commit.garbage) this.variables.delete(name)
+  }
+
+  /** As the next leader does. */
+  load() {
+    this.#leader++
+    const document = unpack(this.head)
+    const all = [...this.variables].map(([name, value]) => ({ ...unpack(value), name }))
+    this.#parts = new Parts(document.commits, all)
+    return jobFrom({ document, parts: this.#parts })
+  }
+}
+
+const contents = ({ runs }) =>
+  runs.map((run) => [run.state, run.document, run.env, [...tasksOf(run, run.elements.count)]])
+
+test('large runs, their documents and their variables come back as they were', () => {
+  const lab = new JobLab().apply({ j: { count: 300, parallelism: 100, command: 'old' } })
+  const disk = new Disk()
+  disk.write(lab.start('j', { env: { LONG: 'x'.repeat(5000) } }).job('j'))
+  lab
+    .start('j')
+    .apply({ j: { command: 'new' } })
+    .start('j')
+  disk.write(lab.end('j', 1, 'failed', 70).end('j', 1, 'finished', 3).job('j'))
+  lab.run('j', 1).members[5].state = 'running'
+  disk.write(lab.job('j'))
+  const loaded = disk.load()
+  assert.equal(contents(loaded), contents(lab.job('j')))
+  assert.is(loaded.runs[0].members.filter(({ state }) => state === 'running').length, 1)
+  assert.ok(disk.head.length < 2000)
+})
+
+test('parts count only with their head, even after later writes', () => {
+  const lab = new JobLab().apply({ j: { count: 300 } }).start('j')
+  const disk = new Disk()
+  disk.write(lab.job('j'))
+  disk.write(lab.end('j', 1, 'finished', 0).job('j'))
+  disk.write(lab.end('j', 1, 'finished', 1).job('j'), { dies: true })
+  lab.jobs.set('j', disk.load())
+  disk.write(lab.end('j', 1, 'finished', 200).job('j'), { dies: true })
+  lab.jobs.set('j', disk.load())
+  disk.write(lab.end('j', 1, 'finished', 299).job('j'))
+  const finished = [...disk.load().runs[0].elements.values()].map(({ index }) => index)
+  assert.equal(finished.sort(), [0, 299])
+})
+
+test('the parts of a run go with it', () => {
+  const lab = new JobLab().apply({ j: { count: 300, keep: 1, time_limit: 1 } }).start('j')
+  const disk = new Disk()
+  disk.write(lab.job('j'))
+  lab.evaluate(2000).run('j', 1).members.length = 0
+  disk.write(
+    lab
+      .apply({ j: { keep: 1 } })
+      .start('j')
+      .end('j', 2)
+      .job('j'),
+  )
+  assert.is(disk.variables.size, 0)
+})
+
+test('a task causes no more bytes in a large array than in a small one', () => {
+  const bytesOf = (count, room) => {
+    const lab = Object.assign(new JobLab(), { room }).apply({ j: { count } }).start('j')
+    const disk = new Disk()
+    disk.write(lab.job('j'))
+    disk.bytes = 0
+    for (let index = 0; index < 64; index++) disk.write(lab.end('j', 1, 'finished', index).job('j'))
+    return disk.bytes
+  }
+  assert.ok(bytesOf(100_000, 640) < 1.1 * bytesOf(300, 64))
+})
+
+/**
+ * Written by release 0.2.0. In run 1 of `array`, task 0 has finished, 1 has failed once, 2 runs, and
+ * the others wait for the end of the pause. Run 2 waits. `copy` has followed `first`, and `then` still
+ * waits for `array`.
+ */
+function released() {
+  const path = new URL('../../data/release-0.2.0-jobs.json', import.meta.url)
+  const lab = new JobLab()
+  for (const document of Object.values(JSON.parse(readFileSync(path, 'utf8'))))
+    lab.jobs.set(document.name, jobFrom({ document }))
+  lab.nowMs = lab.run('array', 1).begun_ms + 10_000
+  return lab
+}
+
+test('jobs of release 0.2.0 go on in the middle of a run', () => {
+  const lab = released().evaluate().evaluate(10_000)
+  assert.equal(lab.launched, ['array 1 3 1', 'array 1 4 1', 'array 1 1 2'])
+  for (const index of [1, 2, 3, 4]) lab.end('array', 1, 'finished', index)
+  assert.equal(lab.states('array'), ['finished', 'running'])
+  assert.equal(lab.run('array', 2).env, { SIZE: 'large' })
+  assert.equal(lab.causes('then'), ['after first 1, array 1'])
+  assert.equal(lab.causes('copy'), ['after first 1'])
+})
+
+test('a small job is stored with every field that release 0.2.0 wrote', () => {
+  const path = new URL('../../data/release-0.2.0-jobs.json', import.meta.url)
+  const before = JSON.parse(readFileSync(path, 'utf8'))['job/array']
+  const { head, sets } = released().job('array')[split]()
+  const [{ tasks, retry_ms: _, ...run }] = before.runs
+  assert.is(sets.size, 0)
+  assert.equal(head.runs[0], { ...head.runs[0], ...run })
+  assert.equal(
+    head.runs[0].tasks.map(({ index, task_id, host }) => ({ index, task_id, host })),
+    tasks,
+  )
+})
+
+test.run()

@@ -1,0 +1,101 @@
+/** The authority that servers share, and the tokens with which hosts join. */
+import { X509Certificate } from 'node:crypto'
+import { claimsOf } from '../../../src/security/broker/tokens.ts'
+import {
+  newJoinToken,
+  parseJoinToken,
+  pinOf,
+  refusalOf,
+} from '../../../src/security/servers/join-tokens.ts'
+import {
+  addServer,
+  certificateOf,
+  createShared,
+  type Draft,
+  removeServer,
+  restoreShared,
+  revise,
+  type SharedAuthority,
+} from '../../../src/security/servers/shared-authority.ts'
+import { assert, suite } from '../../support/suite.ts'
+import { temporaryDirectory } from '../../support/temp.ts'
+
+const test = suite('shared authority')
+const scratch = temporaryDirectory('shared')
+const now = new Date()
+const later = (ms: number) => new Date(now.getTime() + ms)
+const place = (name: string, address: string) => ({ name, address, port: 4322 })
+const after = (shared: SharedAuthority, edit: (draft: Draft) => unknown) =>
+  revise(shared, scratch, edit).shared
+const revokedIn = ({ files }: SharedAuthority) =>
+  JSON.parse(files['authority.json']!).issued.flatMap(
+    ({ name, revoked }: Record<string, string>) => (revoked ? [name] : []),
+  )
+
+const first = after(createShared('c', scratch, now), (draft) =>
+  addServer(draft, place('a', '10.0.0.1'), now),
+)
+
+function tokenOf(text: string) {
+  const parsed = parseJoinToken(text)
+  if (!parsed.ok) throw new Error(parsed.error)
+  return parsed.value
+}
+
+test('a token works until it expires or is revoked, and only with its secret and role', () => {
+  const { text, record } = newJoinToken('agent', certificateOf(first), 1000, now)
+  const token = tokenOf(`${text.slice(0, 50)}\r\n  ${text.slice(50)}`)
+  assert.is(refusalOf(token, [record], later(999)), undefined)
+  assert.match(refusalOf(token, [record], later(1000))!, /expired/)
+  assert.match(refusalOf(token, [{ ...record, revoked: record.created }], now)!, /revoked/)
+  for (const changed of [{ secret: '0'.repeat(32) }, { role: 'server' as const }])
+    assert.match(refusalOf({ ...token, ...changed }, [record], now)!, /does not know/)
+  assert.not.ok(JSON.stringify(record).includes(token.secret))
+  assert.not.ok(parseJoinToken(text.slice(0, -1)).ok)
+})
+
+test('the pin of a token survives the renewal of the certificate', () => {
+  const renewed = after(first, ({ authority }) => authority.renew(now))
+  assert.is.not(certificateOf(renewed), certificateOf(first))
+  assert.is(pinOf(certificateOf(renewed)), pinOf(certificateOf(first)))
+})
+
+test('certificates are valid on a host whose clock is hours behind', () => {
+  const { validFrom } = new X509Certificate(certificateOf(first))
+  assert.ok(new Date(validFrom) < later(-12 * 3_600_000))
+})
+
+test('two servers have neither the same name nor the same address', () => {
+  for (const wanted of [place('a', '10.0.0.2'), place('b', '10.0.0.1')])
+    assert.throws(() => after(first, (draft) => addServer(draft, wanted, now)), /--replace a/)
+})
+
+test('the successor of a server gets another id, and the old logins are revoked', () => {
+  const next = after(first, (draft) => {
+    removeServer(draft, 'a', now)
+    addServer(draft, place('a', '10.0.0.1'), now)
+  })
+  assert.equal(next.servers, [{ ...place('a', '10.0.0.1'), id: 'a-2' }])
+  assert.equal(revokedIn(next), ['admin-a', 'master-a', 'scheduler-a', 'gateway-a'])
+  assert.not.ok('credentials/master-a.creds' in next.files)
+  assert.is(next.version, first.version + 1)
+})
+
+test('the logins of agents and people are handed out, but not shared', () => {
+  const { shared, credentials } = revise(first, scratch, ({ authority }) =>
+    authority.issue({ role: 'agent', name: 'agent-x' }, now),
+  )
+  assert.equal(Object.keys(credentials), ['agent-x'])
+  assert.is(claimsOf(credentials['agent-x']!).name, 'agent-x')
+  assert.equal(Object.keys(shared.files), Object.keys(first.files))
+})
+
+test('a restored authority has the same keys, but neither the lost servers nor their tokens', () => {
+  const { record } = newJoinToken('server', certificateOf(first), undefined, now)
+  const restored = restoreShared({ ...first, join_tokens: [record] }, scratch, now)
+  assert.equal([restored.servers, restored.join_tokens, restored.removed], [[], [], ['a']])
+  assert.is(certificateOf(restored), certificateOf(first))
+  assert.ok(restored.version > first.version + 1_000_000)
+})
+
+test.run()
