@@ -106,6 +106,53 @@ test('a peer that accepts the connection and says nothing is given up', async ()
   assert.match(error.message, 'is open, but sends no NATS greeting')
 })
 
+/** Takes the place of a broker. `onLogin` decides when to call `admit`. */
+async function fakeBroker(
+  onConnect: (greet: (urls?: string[]) => void) => void,
+  onLogin = (admit: () => void) => admit(),
+): Promise<{ readonly address: string; stop(): void }> {
+  const sockets: Socket[] = []
+  const server = createServer((socket) => {
+    sockets.push(socket.on('error', () => {}))
+    socket.on('data', (data) => data.includes('PING') && onLogin(() => socket.write('PONG\r\n')))
+    onConnect((connect_urls = []) => {
+      const info = { max_payload: 1_048_576, version: '2.9.10', connect_urls }
+      socket.write(`INFO ${JSON.stringify(info)}\r\n`)
+    })
+  })
+  const { port } = (await listen(server)).address() as { port: number }
+  const stop = () => {
+    server.close()
+    for (const socket of sockets) socket.destroy()
+  }
+  cleanups.push(stop)
+  return { address: `127.0.0.1:${port}`, stop }
+}
+
+test('a busy broker gets more time to greet and to log in than an absent one', async () => {
+  const late = (act: () => void) => void setTimeout(act, 2200)
+  const brokers = await Promise.all([
+    fakeBroker((greet) => late(greet)),
+    fakeBroker((greet) => greet(), late),
+  ])
+  for (const { connection } of await Promise.all(brokers.map(({ address }) => connect(address))))
+    assert.is(connection.connected, true)
+})
+
+test('a client remembers an announced broker that its own broker has lost', async () => {
+  const other = await startServer()
+  let announce = (_urls: string[]) => {}
+  const first = await fakeBroker((greet) => {
+    greet([`127.0.0.1:${other.port}`])
+    announce = greet
+  })
+  const { connection, statuses } = await connect(first.address, { reconnectWaitMs: 10 })
+  announce([])
+  await connection.flush()
+  first.stop()
+  await until(() => statuses.at(-1)?.type === 'reconnected', { what: 'the other broker' })
+})
+
 test('refused credentials are distinguished from a missing broker, and not retried', async () => {
   const config = 'authorization { user: agent, password: right }'
   const server = await startServer({ config })

@@ -44,7 +44,8 @@ export function fileExpiries(
 /** Asks a broker for the certificate that it serves now. Empty if it has none, or does not answer. */
 export async function brokerExpiry(options: SocketOptions): Promise<Expiry[]> {
   const attempt = new BrokerSocket(options)
-  const timer = setTimeout(() => attempt.close(), options.timeoutMs)
+  // Short, because a report of all expiries waits for it.
+  const timer = setTimeout(() => attempt.close(), options.timeouts.acceptMs)
   try {
     const { socket } = await attempt.open()
     if (!(socket instanceof TLSSocket)) return []

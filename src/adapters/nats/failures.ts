@@ -22,8 +22,7 @@ const unreachableCodes = new Set([
   'EPIPE',
 ])
 
-/** A broker that is busy or stopping, and a host that has not set its clock yet. */
-const passingCodes = new Set(['NO_GREETING', 'NO_LOGIN', 'CERT_NOT_YET_VALID'])
+const busyCodes = new Set(['NO_GREETING', 'NO_LOGIN', 'AUTHENTICATION_TIMEOUT'])
 
 /** Whether nothing answers at the address. */
 export function isUnreachable(error: unknown): boolean {
@@ -32,7 +31,13 @@ export function isUnreachable(error: unknown): boolean {
 
 /** Whether a later attempt may succeed without anybody's help. */
 export function isTemporary(error: unknown): boolean {
-  return isUnreachable(error) || passingCodes.has(codeOf(error))
+  // A host may not have set its clock yet.
+  return isUnreachable(error) || mayBeBusy(error) || codeOf(error) === 'CERT_NOT_YET_VALID'
+}
+
+/** Whether a broker accepted the connection, and then it or this process may just have been slow. */
+export function mayBeBusy(error: unknown): boolean {
+  return busyCodes.has(codeOf(error))
 }
 
 /** Among the errors of all attempts, the one that says most. */
@@ -54,7 +59,7 @@ export function connectFailed(servers: readonly string[], cause: unknown): Trans
     message = `no NATS server answers at ${at} (${why}): start one with "nats-server", or give the address of one that runs`
   else if (codeOf(cause) === 'NO_GREETING')
     message = `the port at ${at} is open, but sends no NATS greeting (${why}): check the port, and whether the server is overloaded`
-  else if (codeOf(cause) === 'NO_LOGIN')
+  else if (mayBeBusy(cause))
     message = `the NATS server at ${at} answers, but did not complete the login (${why}): see its log`
   return new TransportError('CONNECT_FAILED', message, { cause })
 }

@@ -2,11 +2,11 @@
  * Adapts the NATS client library to unreliable brokers. No other file uses the library, because its
  * successor has a different interface.
  *
- * On its own, the library gives up after two refused logins, forgets refused subscriptions, waits for a
- * frozen broker to accept unsent data, and stops reconnecting for an hour if the clock is set back by one.
- * It also does not tell how many bytes wait to be sent. No option changes this, so the client extends the
- * class behind the library's `connect`, whose version is therefore pinned. nats-socket.ts opens the socket;
- * the library logs in, pings, reconnects, and writes and parses all messages.
+ * On its own, the library gives up after two refused logins, forgets refused subscriptions and announced
+ * brokers, waits for a frozen broker to accept unsent data, and stops reconnecting for an hour if the clock
+ * is set back by one. It also does not tell how many bytes wait to be sent. No option changes this, so the
+ * client extends the class behind the library's `connect`, whose version is therefore pinned. nats-socket.ts
+ * opens the socket; the library logs in, pings, reconnects, and writes and parses all messages.
  */
 import { isIP } from 'node:net'
 import {
@@ -28,7 +28,13 @@ import type { Delivery, Expiry } from '../../runtime/ports.ts'
 import { brokerExpiry } from './expiries.ts'
 import { Inboxes, isInbox } from './inboxes.ts'
 import { NatsDelivery } from './nats-delivery.ts'
-import { BrokerSocket, hungUp, type SocketOptions, type TlsSettings } from './nats-socket.ts'
+import {
+  BrokerSocket,
+  hungUp,
+  type SocketOptions,
+  type Timeouts,
+  type TlsSettings,
+} from './nats-socket.ts'
 import { issuedTag, readUserToken } from './user-token.ts'
 
 export {
@@ -59,7 +65,7 @@ export interface NatsClientOptions {
   readonly tls: TlsSettings | undefined
   /** Host names that are also valid for servers that the cluster announced by IP address. */
   readonly hostNames: readonly string[]
-  readonly attemptTimeoutMs: number
+  readonly timeouts: Timeouts
   /** Pause between attempts to reconnect, plus a random time of up to the same length. */
   readonly reconnectWaitMs: number
   readonly pingIntervalMs: number
@@ -85,6 +91,9 @@ export interface NatsClientListener {
   silent(): void
 }
 
+/** Each may cost the time-out of an attempt while no other broker answers. */
+const formerServersMax = 8
+
 export class NatsClient extends ProtocolHandler {
   readonly #options: NatsClientOptions
   listener: NatsClientListener | undefined
@@ -97,12 +106,14 @@ export class NatsClient extends ProtocolHandler {
   readonly #inboxes: Inboxes
   /** The last attempt to connect. */
   #attempt: BrokerSocket | undefined
+  #timeouts: Timeouts
 
   constructor(options: NatsClientOptions) {
     const inboxes = new Inboxes()
     super(libraryOptions(options, inboxes), { publish: () => {} })
     this.#options = options
     this.#inboxes = inboxes
+    this.#timeouts = options.timeouts
     const library = this as unknown as { prepare(): Deferred<void> }
     const prepare = library.prepare.bind(this)
     library.prepare = () => this.#adaptTransport(prepare())
@@ -116,14 +127,17 @@ export class NatsClient extends ProtocolHandler {
 
   /**
    * Connects, trying each server once.
+   * @param greetingMs replaces the usual time-out until the first success
    * @throws the errors of all attempts
    */
-  static async open(options: NatsClientOptions): Promise<NatsClient> {
+  static async open(options: NatsClientOptions, greetingMs?: number): Promise<NatsClient> {
     // Global, and the same as in the library's own `connect`, which other code may use.
     setTransportFactory({ factory: () => new NodeTransport(), dnsResolveFn: nodeResolveHost })
     const client = new NatsClient(options)
+    if (greetingMs !== undefined) client.#timeouts = { ...options.timeouts, greetingMs }
     try {
       await client.dialLoop()
+      client.#timeouts = options.timeouts
     } catch (error) {
       const failures = client.failures.length > 0 ? client.failures : [error]
       throw new AggregateError(failures, 'no server took the connection')
@@ -195,6 +209,18 @@ export class NatsClient extends ProtocolHandler {
     super.sendSubscriptions()
   }
 
+  /**
+   * A broker that leaves its cluster or is cut off announces that the others are gone, and the library
+   * forgets them just when it needs them. They stay in its list, behind the rest.
+   */
+  override processInfo(bytes: Uint8Array): void {
+    const servers = this.servers.getServers()
+    const before = [...servers]
+    super.processInfo(bytes)
+    const former = before.filter((server) => !servers.includes(server))
+    servers.push(...former.slice(0, formerServersMax))
+  }
+
   override async dial(server: Server): Promise<void> {
     // Servers of a cluster announce each other, so without this check the library would try those
     // that refuse the login again and again. After the exception it forgets the server.
@@ -252,9 +278,9 @@ export class NatsClient extends ProtocolHandler {
    * share a certificate.
    */
   #socketOptions({ hostname, port, gossiped }: DialledServer): SocketOptions {
-    const { tls, hostNames, attemptTimeoutMs } = this.#options
+    const { tls, hostNames } = this.#options
     const names = gossiped && isIP(hostname) !== 0 ? [hostname, ...hostNames] : [hostname]
-    return { host: hostname, port, names, tls, timeoutMs: attemptTimeoutMs }
+    return { host: hostname, port, names, tls, timeouts: this.#timeouts }
   }
 
   override processError(bytes: Uint8Array): void {
@@ -328,7 +354,7 @@ function libraryOptions(options: NatsClientOptions, inboxes: Inboxes): Connectio
     },
     // The library's own resolver uses only name servers, and ignores /etc/hosts.
     resolve: false,
-    timeout: options.attemptTimeoutMs,
+    timeout: options.timeouts.attemptMs,
     reconnect: true,
     maxReconnectAttempts: -1,
     pingInterval: options.pingIntervalMs,

@@ -9,6 +9,7 @@ import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { connect, isIP, type Socket } from 'node:net'
 import { checkServerIdentity, connect as connectTls, type TLSSocket } from 'node:tls'
+import { afterInput } from '../system/timers.ts'
 
 /** `ca` is the text of certificates; the others are paths, which are read at each attempt. */
 export interface TlsSettings {
@@ -25,8 +26,17 @@ export interface SocketOptions {
   readonly names: readonly string[]
   /** If present, a broker without TLS is refused. */
   readonly tls: TlsSettings | undefined
-  /** Of the whole attempt. */
-  readonly timeoutMs: number
+  readonly timeouts: Timeouts
+}
+
+/** All count from the start of an attempt. */
+export interface Timeouts {
+  /** Until the port accepts the connection. */
+  readonly acceptMs: number
+  /** Until the broker answers. The kernel also accepts connections for one that is frozen. */
+  readonly greetingMs: number
+  /** Until the login is complete. The caller enforces this one. */
+  readonly attemptMs: number
 }
 
 /** A failure after the port has accepted the connection. */
@@ -48,6 +58,11 @@ const handshakeFirst = new Set<string>()
 /** A socket's own `errored` lacks the alerts of TLS. */
 const firstErrors = new WeakMap<Socket, Error>()
 
+interface Opened {
+  readonly socket: Socket
+  readonly greeting: Buffer
+}
+
 /** One attempt to connect. */
 export class BrokerSocket {
   readonly #options: SocketOptions
@@ -60,11 +75,34 @@ export class BrokerSocket {
   }
 
   /** Resolves with the socket and what has been read from it. */
-  async open(): Promise<{ readonly socket: Socket; readonly greeting: Buffer }> {
-    const { host, port, tls, timeoutMs } = this.#options
+  open(): Promise<Opened> {
+    const { acceptMs, greetingMs } = this.#options.timeouts
+    return new Promise((resolve, reject) => {
+      const giveUp = (error: Error) => {
+        reject(error)
+        this.close()
+      }
+      const timers = [
+        afterInput(acceptMs, () => {
+          if (this.#stage === 'dialling')
+            giveUp(Object.assign(new Error('TIMEOUT'), { code: 'TIMEOUT' }))
+        }),
+        afterInput(greetingMs, () => {
+          if (this.#stage === 'connected')
+            giveUp(new HandshakeError('NO_GREETING', silence(greetingMs)))
+        }),
+      ]
+      this.#open()
+        .then(resolve, reject)
+        .finally(() => timers.forEach(clearTimeout))
+    })
+  }
+
+  async #open(): Promise<Opened> {
+    const { host, port, tls, timeouts } = this.#options
     const address = `${host}:${port}`
     // Without a sign of TLS, a handshake is the last resort: it spoils the attempt at a slow broker.
-    const patienceMs = tls === undefined ? 0.75 * timeoutMs : GREETING_MS
+    const patienceMs = tls === undefined ? 0.75 * timeouts.greetingMs : GREETING_MS
     let socket = await this.#dial()
     if (handshakeFirst.delete(address) || (await isSilent(socket, patienceMs))) {
       const secure = await this.#secure(socket).catch((error: NodeJS.ErrnoException) => {
@@ -95,7 +133,7 @@ export class BrokerSocket {
     const isTimeout = code === 'TIMEOUT'
     if (this.#stage === 'dialling' || !(isTimeout || /^(?:ECONNRESET|EPIPE)$/.test(code)))
       return error
-    const what = isTimeout ? `it was silent for ${this.#options.timeoutMs} ms` : 'it hung up'
+    const what = isTimeout ? silence(this.#options.timeouts.attemptMs) : 'it hung up'
     return new HandshakeError(this.#stage === 'connected' ? 'NO_GREETING' : 'NO_LOGIN', what)
   }
 
@@ -157,6 +195,8 @@ export function hungUp(socket: Socket): Error {
   return firstErrors.get(socket) ?? Object.assign(new Error('it hung up'), { code: 'ECONNRESET' })
 }
 
+const silence = (ms: number) => `it was silent for ${ms} ms`
+
 /** Whether nothing arrives for so long. Reads nothing. */
 function isSilent(socket: Socket, ms: number): Promise<boolean> {
   return new Promise((resolve) => {
@@ -166,8 +206,7 @@ function isSilent(socket: Socket, ms: number): Promise<boolean> {
       resolve(silent)
     }
     const heard = () => end(false)
-    // Timers run before input is read, and this process may have been the slow one.
-    const timer = setTimeout(() => setImmediate(end, true), ms)
+    const timer = afterInput(ms, () => end(true))
     socket.on('readable', heard).on('close', heard)
   })
 }

@@ -9,6 +9,7 @@
  *   of users may be wrong for a moment. The reason is reported once as status `lost`.
  * - It gives up a silent broker after `pingIntervalMs` * (`pingsOutstandingMax` + 1), by default 6 s, even
  *   if data waits to be sent.
+ * - It remembers the brokers that were announced, also when its own broker has lost touch with them.
  * - It repeats refused subscriptions at each reconnect and every `resubscribeMs`.
  * - If the login has a private inbox, subjects below `_INBOX` stand for that one (inboxes.ts).
  */
@@ -26,7 +27,14 @@ import {
 } from '../../runtime/ports.ts'
 import { addressProblem, demandsTls, hostOf, parseAddress } from './address.ts'
 import { certificatesIn, fileExpiries } from './expiries.ts'
-import { connectFailed, isTemporary, isUnreachable, reasonOf, worstOf } from './failures.ts'
+import {
+  connectFailed,
+  isTemporary,
+  isUnreachable,
+  mayBeBusy,
+  reasonOf,
+  worstOf,
+} from './failures.ts'
 import type {
   Authenticator,
   Denial,
@@ -67,9 +75,15 @@ export interface NatsTransportOptions {
    * authorities are those in the credentials file, or else the system's.
    */
   readonly tls?: { readonly caFile?: string; readonly certFile?: string; readonly keyFile?: string }
-  /** How long `connect` retries while no server answers, ms. Default 0: each server once. */
+  /**
+   * How long `connect` retries while no server answers, ms. Default 0: each server once, or twice if
+   * one seems busy.
+   */
   readonly connectTimeoutMs?: number
-  /** Maximum duration of one attempt to connect, ms. Default 2,000. */
+  /**
+   * Maximum duration of one attempt to connect, ms. By default, a server has 2 s to answer and 20 s for
+   * the login. If none answers in time, `connect` waits 10 s for those that accept the connection.
+   */
   readonly attemptTimeoutMs?: number
   /**
    * Pause between attempts to reconnect, ms, plus a random time of up to the same length. Default
@@ -89,6 +103,8 @@ export interface NatsTransportOptions {
 /** How long `close` waits for the broker to accept the rest. */
 const closeFlushMs = 1_000
 const defaultReconnectWaitMs = 250
+const defaultTimeouts = { acceptMs: 2_000, greetingMs: 2_000, attemptMs: 20_000 }
+const busyGreetingMs = 10_000
 /** The default limit of a nats-server. */
 const defaultMaxPayload = 1_048_576
 /** Number of different reasons reported during one absence of the broker. */
@@ -112,13 +128,15 @@ export function natsTransport(options: NatsTransportOptions): Transport {
       const library = await import('./nats-client.ts')
       const ofClient = clientOptions(options, name, library)
       const deadline = performance.now() + connectTimeoutMs
-      for (;;) {
+      for (let isFirst = true; ; isFirst = false) {
+        const greetingMs = options.attemptTimeoutMs ?? (isFirst ? undefined : busyGreetingMs)
         try {
-          const client = await library.NatsClient.open(ofClient)
+          const client = await library.NatsClient.open(ofClient, greetingMs)
           return new NatsTransportConnection(client, options)
         } catch (error) {
           const cause = worstOf(error)
-          const patient = performance.now() + reconnectWaitMs < deadline
+          const patient =
+            (isFirst && mayBeBusy(cause)) || performance.now() + reconnectWaitMs < deadline
           if (!patient || !isTemporary(cause)) throw connectFailed(options.servers, cause)
         }
         await new Promise((resolve) => setTimeout(resolve, reconnectWaitMs))
@@ -132,7 +150,7 @@ function clientOptions(
   name: string,
   { credsAuthenticator, nkeyAuthenticator }: typeof import('./nats-client.ts'),
 ): NatsClientOptions {
-  const { servers, credentials, credentialsFile, nkeySeed } = options
+  const { servers, credentials, credentialsFile, nkeySeed, attemptTimeoutMs: ms } = options
   const addresses = servers.map(parseAddress)
   const given = addresses.find((each) => each.user !== undefined || each.token !== undefined)
   const { user = given?.user, pass = given?.pass, token = given?.token } = options
@@ -152,7 +170,7 @@ function clientOptions(
     token,
     tls: tlsOf(options),
     hostNames: servers.map(hostOf).filter((host) => isIP(host) === 0),
-    attemptTimeoutMs: options.attemptTimeoutMs ?? 2_000,
+    timeouts: ms === undefined ? defaultTimeouts : { acceptMs: ms, greetingMs: ms, attemptMs: ms },
     reconnectWaitMs: options.reconnectWaitMs ?? defaultReconnectWaitMs,
     pingIntervalMs: options.pingIntervalMs ?? 2_000,
     pingsOutstandingMax: options.pingsOutstandingMax ?? 2,
