@@ -36,9 +36,13 @@ const STEP_MS = 20_000
 const PAUSE_MS = 250
 
 /** The answers of all replicas that are up, by the id of their log. */
-export async function surveyLogs(client: ClusterClient, ask: Ask): Promise<Map<string, Answer[]>> {
+export async function surveyLogs(
+  client: ClusterClient,
+  ask: Ask,
+  { thorough = false } = {},
+): Promise<Map<string, Answer[]>> {
   const logs = new Map<string, Promise<Answer>[]>()
-  for (const { node, actors } of await nodesOf(client)) {
+  for (const { node, actors } of await nodesOf(client, { thorough })) {
     for (const { id, label } of actors) {
       if (label === 'log replica') logs.set(id, [...(logs.get(id) ?? []), look(ask, id, node)])
     }
@@ -76,7 +80,7 @@ export async function addMember(
   const waitMs = request.timeoutMs ?? CHANGE_TIMEOUT_MS
   const untilMs = performance.now() + Math.min(waitMs, logs === undefined ? START_MS : waitMs)
   for (let attempt = 1; ; attempt++) {
-    const survey = await surveyLogs(client, ask)
+    const survey = await surveyLogs(client, ask, { thorough: attempt > 1 })
     const hosts = (log: string) => survey.get(log)?.some(({ replica }) => replica.node === node)
     const ids = logs ?? [...survey.keys()].filter(hosts)
     if (ids.length > 0 && ids.every(hosts)) {
@@ -107,7 +111,9 @@ export async function removeMember(
   request: MemberChange,
 ): Promise<LogMembers[]> {
   const { node, logs } = request
-  const survey = await surveyLogs(client, ask)
+  let survey = await surveyLogs(client, ask)
+  if (logs?.some((id) => !membersIn(survey).some(({ log }) => log === id)))
+    survey = await surveyLogs(client, ask, { thorough: true })
   refuseOldest(survey, logs ?? [...survey.keys()], node)
   const all = membersIn(survey).filter(({ log }) => logs?.includes(log) ?? true)
   const silent = logs?.find((id) => !all.some(({ log }) => log === id))

@@ -2,6 +2,7 @@
 import { encode } from '../../../protocol/codec.ts'
 import { type NodeInfo, nodeServiceName } from '../../../protocol/node.ts'
 import { systemPorts } from '../../adapters/index.ts'
+import { afterInput } from '../../adapters/system/timers.ts'
 import { type Ask, connectAsker } from '../../framework/asking.ts'
 import { CallError } from '../../framework/driver.ts'
 import { CommandError } from '../errors.ts'
@@ -10,8 +11,8 @@ import { type ClusterClient, type ConnectionOptions, transportOf } from './conne
 /**
  * How long to wait for the first node, for each further one after the previous, and for all, ms.
  */
-const quick = { first: 2000, next: 250, all: 5000, nodesMax: 1000 }
-const patient = { first: 5000, next: 1000, all: 60_000, nodesMax: Number.POSITIVE_INFINITY }
+const quick = { first: 4000, next: 250, all: 5000, nodesMax: 1000 }
+const patient = { first: 15_000, next: 1000, all: 60_000, nodesMax: Number.POSITIVE_INFINITY }
 /** Number of nodes that are asked at the same time. */
 const askedMax = 1000
 
@@ -48,12 +49,19 @@ async function discover(
       subscription.close()
       resolve()
     }
-    let quiet = setTimeout(end, discovery.first)
+    let quiet: NodeJS.Timeout | undefined
+    const awaitQuiet = (ms: number) => {
+      clearTimeout(quiet)
+      const timer = afterInput(ms, () => quiet === timer && end())
+      quiet = timer
+    }
+    const startMs = performance.now()
+    awaitQuiet(discovery.first)
     const last = setTimeout(end, discovery.all)
     const subscription = connection.subscribe(inbox, ({ data, noResponders }) => {
       if (noResponders || names.size >= discovery.nodesMax) return end()
-      clearTimeout(quiet)
-      quiet = setTimeout(end, discovery.next)
+      // On a busy host, the answers come late and far apart.
+      awaitQuiet(Math.max(discovery.next, 2 * (performance.now() - startMs)))
       const { metadata } = JSON.parse(new TextDecoder().decode(data)) as {
         metadata?: { cluster?: string; node?: string }
       }

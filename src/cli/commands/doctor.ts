@@ -32,6 +32,7 @@ import { renderJson } from '../output/listing.ts'
 import type { Terminal } from '../output/terminal.ts'
 import { timestamp } from '../output/times.ts'
 import { missingFeatures } from './agent/index.ts'
+import { serverWith } from './security/place.ts'
 
 /** Major version from which this package runs (package.json, "engines"). */
 const nodeMajorMin = 20
@@ -63,6 +64,7 @@ export async function* examine(
 ): AsyncGenerator<Finding> {
   yield* checkHost(options, env)
   const authority = authorityOf(credentialsFileOf(options.nats_credentials))
+  const servers = (authority && serverWith(authority.directory)?.shared.servers) ?? []
   if (authority !== undefined) yield* await checkBrokers(authority, new Date())
   try {
     const client = await connectCluster(options)
@@ -73,7 +75,7 @@ export async function* examine(
       yield* checkBroker(client, options.nats_url, login)
       // Only some may ask masters for their replicas.
       const masters = await asNode(options, (ask) => replicasOf(client, ask, 'log')).catch(() => [])
-      yield* checkMasters(masters)
+      yield* checkMasters(masters, servers)
       yield* checkExpiries(await expiriesOf(client, masters.length > 0), Date.now())
       yield* checkCluster(client, masters.length > 0)
     } finally {

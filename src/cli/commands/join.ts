@@ -1,5 +1,6 @@
 /** `meseta join`: adds this host to a cluster. */
 import { readFileSync } from 'node:fs'
+import { isIPv6 } from 'node:net'
 import Type from 'typebox'
 import {
   type Admission,
@@ -149,6 +150,8 @@ function addressesOf(text: string): Address[] {
     const port = Number(given ?? defaultPort)
     if (new RegExp(hostAddressPattern).test(address) && port > 0 && port <= serverPortMax)
       return { address, port }
+    if (isIPv6(each.replace(/^\[(.*)\](?::\d+)?$/, '$1')))
+      throw usage(`${each} is an IPv6 address`, 'Give a host name with that address instead.')
     throw usage(`${JSON.stringify(each)} is not a server's HOST or HOST:PORT`, wholeLine)
   })
 }

@@ -17,7 +17,7 @@ interface Row extends Server, Health {
 }
 
 /** A host without power does not refuse requests, so this is how long the command then takes. */
-const answerTimeoutMs = 3000
+const answerTimeoutMs = 5000
 
 const ls = command({
   name: 'ls',

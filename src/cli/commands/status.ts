@@ -173,7 +173,9 @@ function render(summary: Summary, terminal: Terminal): string {
     ],
     terminal,
   )
-  if (resources.length === 0) return facts
+  const omitted =
+    agents.recovered === 0 ? '' : '\nThe tasks and resources of awaited agents are not counted.\n'
+  if (resources.length === 0) return `${facts}${omitted}`
   const table = renderTable(
     ['RESOURCE', 'USED', 'OFFERED', 'TOTAL', ''].map((title) => color.dim(title)),
     resources.map(({ name, used, offered, total }) => [
@@ -183,7 +185,7 @@ function render(summary: Summary, terminal: Terminal): string {
     ]),
     [false, true, true, true],
   )
-  return `${facts}\n${table}`
+  return `${facts}\n${table}${omitted}`
 }
 
 const namesShown = 5

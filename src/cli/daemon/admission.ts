@@ -92,7 +92,7 @@ const otherName = 'Choose another name with --name.'
 /** Copies of one machine often have the same host name. */
 async function refuseRunningAgent(host: Host, name: string): Promise<void> {
   const answer = await withCluster(host.connection, (client) =>
-    client.request(client.subjects.nodeActors(name), {}, 1000).catch(() => undefined),
+    client.request(client.subjects.nodeActors(name), {}, 5000).catch(() => undefined),
   )
   if (answer !== undefined)
     throw new CommandError('CONFLICT', `another host already runs ${name}`, otherName)

@@ -1,6 +1,7 @@
-/** The agent of a host. It keeps the list of servers on disk current, for its next start. */
+/** The agent of a host, and the list of servers for its next start, its executors and commands. */
+import type { ServerList } from '../../../protocol/servers.ts'
 import type { Log } from '../../runtime/ports.ts'
-import { agentName, brokerUrl } from '../../security/servers/server.ts'
+import { type Address, agentName, brokerUrl } from '../../security/servers/server.ts'
 import { SupervisedChild } from './child.ts'
 import type { Host, HostFile } from './host.ts'
 import { nodeCommand } from './programs.ts'
@@ -9,20 +10,26 @@ import { pauseUnless, type Service, waitingFor } from './service.ts'
 
 const stopMs = 60_000
 const retryMs = 2000
+/** An agent that is not ready after this time probably waits for a broker. */
+const startMs = 15_000
 
 export function runAgent(host: Host, file: HostFile, log: Log): Service {
   const name = agentName(file.name)
+  const brokers = () => (host.list?.servers ?? []).map(brokerUrl)
+  let start = { brokers: brokers(), atMs: 0 }
   const child = new SupervisedChild({
     name,
-    command: () =>
-      nodeCommand(host, {
+    command() {
+      start = { brokers: brokers(), atMs: performance.now() }
+      return nodeCommand(host, {
         module: 'agent',
         name,
-        natsUrl: (host.list?.servers ?? []).map(brokerUrl).join(','),
+        natsUrl: start.brokers.join(','),
         credentials: host.agentCredentials,
         flags: ['--authenticate'],
         defaults: { work_dir: host.path('agent') },
-      }),
+      })
+    },
     isPersistent: true,
     stopMs,
     onChange: (line) => log.write('warn', line),
@@ -31,7 +38,23 @@ export function runAgent(host: Host, file: HostFile, log: Log): Service {
   const stopping = new AbortController()
   const { signal } = stopping
 
-  /** The running agent needs no help: its broker announces the others. */
+  function adopt(list: ServerList, known: ServerList): void {
+    const ids = (each: ServerList) => each.servers.map(({ id }) => id).join()
+    if (list.version <= known.version || ids(list) === ids(known)) return
+    host.saveList(list)
+    log.write('info', `the servers are now ${ids(list)}`)
+    child.send({ nats_url: brokers().join(',') })
+    host.writeConfig()
+  }
+
+  /** Once the agent is connected, its broker announces the others. Until then it knows only the first. */
+  function restartIfLost(answering: Address): void {
+    if (child.isReady || child.pid === undefined || performance.now() - start.atMs < startMs) return
+    if (start.brokers.includes(brokerUrl(answering))) return
+    log.write('info', `${name} has not started yet; it starts again with the new servers`)
+    child.signal('SIGTERM')
+  }
+
   async function follow(): Promise<void> {
     // Agents begin with different servers.
     let turn = Math.floor(Math.random() * 100)
@@ -43,13 +66,8 @@ export function runAgent(host: Host, file: HostFile, log: Log): Service {
         const list = await listOf(server, { ca: file.certificate }, { isRepeated: true })
         if (list === undefined || signal.aborted) continue
         waitMs = list.again_ms
-        const ids = (each: typeof list) => each.servers.map(({ id }) => id).join()
-        if (list.version <= known.version || ids(list) === ids(known)) continue
-        host.saveList(list)
-        log.write('info', `the servers are now ${ids(list)}`)
-        // It may still wait for brokers that are gone.
-        if (!child.isReady) child.signal('SIGTERM')
-        host.writeConfig()
+        adopt(list, known)
+        restartIfLost(server)
       } catch (error) {
         log.write('warn', `cannot save the list of servers: ${(error as Error).message}`)
       }

@@ -7,7 +7,7 @@ import { SupervisedChild } from './child.ts'
 import { asUser, type User } from './programs.ts'
 
 const stopMs = 5000
-const reloadTimeoutMs = 8000
+const reloadTimeoutMs = 20_000
 
 export class Broker {
   readonly child: SupervisedChild

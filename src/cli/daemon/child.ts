@@ -70,6 +70,11 @@ export class SupervisedChild {
     this.#process?.kill(name)
   }
 
+  /** Lost if it is down. */
+  send(message: object): void {
+    this.#process?.send(message, () => undefined)
+  }
+
   /**
    * Resolves when it reports that it is ready. Unless it is persistent, rejects if it dies before
    * that the first time.

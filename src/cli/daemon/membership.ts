@@ -64,7 +64,15 @@ export async function dismiss(
       `${server.name} is the only server`,
       'Add another one first: meseta join-token create server',
     )
-  await changeLogs(host, server, removeMember, progress)
+  await changeLogs(host, server, removeMember, progress).catch((error: Error) => {
+    const [, reason] = /the log would lose its quorum: (.*)/.exec(error.message) ?? []
+    if (reason === undefined) throw error
+    throw new CommandError(
+      'CONFLICT',
+      `without ${server.name}, the servers would lose their quorum: ${reason}`,
+      'See "meseta server ls". First start the servers that are down, or remove those that are lost.',
+    )
+  })
   const { shared } = await storeChange(
     host,
     (draft) => removeServer(draft, server.id, new Date()),

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs'
 import type { IncomingMessage } from 'node:http'
 import { Agent, request } from 'node:https'
 import { type ServerList, serverPaths } from '../../../protocol/servers.ts'
+import { afterInput } from '../../adapters/system/timers.ts'
 import { pinOf } from '../../security/servers/join-tokens.ts'
 import type { Address } from '../../security/servers/server.ts'
 import { CommandError } from '../errors.ts'
@@ -28,7 +29,9 @@ export interface Call {
 }
 
 const connectTimeoutMs = 3000
-const answerTimeoutMs = 10_000
+const answerTimeoutMs = 30_000
+/** The caller has other servers to ask, or asks again. */
+const listTimeoutMs = 10_000
 /** The shared authority is the largest body. */
 const bodyBytesMax = 8 * 1024 * 1024
 
@@ -51,7 +54,7 @@ export function listOf(
   trust: Trust,
   { isRepeated = false } = {},
 ): Promise<ServerList | undefined> {
-  const call = { path: serverPaths.servers, isRepeated }
+  const call = { path: serverPaths.servers, isRepeated, timeoutMs: listTimeoutMs }
   return callServer<ServerList>(server, trust, call).catch(() => undefined)
 }
 
@@ -100,16 +103,16 @@ async function exchange(
     // The authority certifies only servers, so any name or balancer may lead to one.
     checkServerIdentity: () => undefined,
   })
-  const giveUpAfter = (ms: number) =>
-    setTimeout(() => sent.destroy(new Error(`no answer within ${ms / 1000} s`)), ms)
-  let timer = giveUpAfter(connectTimeoutMs)
+  const giveUp = (ms: number) => sent.destroy(new Error(`no answer within ${ms / 1000} s`))
+  const timers = [
+    afterInput(connectTimeoutMs, () => sent.socket?.connecting && giveUp(connectTimeoutMs)),
+    setTimeout(giveUp, timeoutMs, timeoutMs),
+  ]
   let localAddress = ''
   sent.once('socket', (socket) => {
     if (!socket.connecting) return
     socket.once('connect', () => {
       localAddress = socket.localAddress ?? ''
-      clearTimeout(timer)
-      timer = giveUpAfter(timeoutMs)
     })
   })
   let response: IncomingMessage
@@ -129,7 +132,7 @@ async function exchange(
       `Check that it runs, and that no firewall blocks its ports ${port} to ${port + 2}.`,
     )
   } finally {
-    clearTimeout(timer)
+    timers.forEach(clearTimeout)
   }
   if (response.statusCode === 200) return { body: answer, localAddress }
   const { code, message, advice } = (answer ?? {}) as Partial<CommandError>

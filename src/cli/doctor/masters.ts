@@ -1,4 +1,5 @@
 /** Whether the masters can lead, and would survive the loss of one. */
+import { nodeName, type Server } from '../../security/servers/server.ts'
 import type { Finding } from './finding.ts'
 
 /** A master, with the state of its replica of the registry. */
@@ -8,14 +9,18 @@ interface Master {
   readonly status: string
 }
 
-export function checkMasters(masters: readonly Master[]): Finding[] {
+/** @param servers empty unless this host is one of them */
+export function checkMasters(
+  masters: readonly Master[],
+  servers: readonly Server[] = [],
+): Finding[] {
   if (masters.length === 0) return []
   const namesOf = (isSuch: (status: string) => boolean) =>
     masters.filter(({ status }) => isSuch(status)).map(({ node }) => node)
   const silent = namesOf((status) => status === 'no answer')
   const late = masters.filter(({ status }) => status !== 'VOTING' && status !== 'no answer')
   const findings: Finding[] = []
-  if (silent.length > 0) findings.push(checkSilentMasters(silent, masters.length))
+  if (silent.length > 0) findings.push(checkSilentMasters(silent, masters.length, servers))
   if (late.length > 0)
     findings.push({
       check: 'replicas',
@@ -30,7 +35,7 @@ export function checkMasters(masters: readonly Master[]): Finding[] {
       check: 'redundancy',
       level: 'warn',
       what: 'there is only one master: while it is down, nothing new is started',
-      next: 'Run three for availability; until then, save its registry: meseta registry save FILE',
+      next: `Run three ${servers.length > 0 ? 'servers' : 'masters'} for availability; until then, save backups: meseta backup save FILE`,
     })
   else if (masters.length % 2 === 0)
     findings.push({
@@ -42,22 +47,32 @@ export function checkMasters(masters: readonly Master[]): Finding[] {
   return findings
 }
 
-export function checkSilentMasters(silent: readonly string[], count: number): Finding {
+export function checkSilentMasters(
+  silent: readonly string[],
+  count: number,
+  servers: readonly Server[] = [],
+): Finding {
   const names = silent.join(', ')
   const majority = Math.floor(count / 2) + 1
-  const look = 'If it runs, its log says what is wrong: journalctl -u meseta-master'
+  const start = silent
+    .map((node) => {
+      const server = servers.find((each) => nodeName('master', each) === node)
+      return server === undefined ? node : `the server ${server.name}`
+    })
+    .join(', ')
+  const unit = servers.length > 0 ? 'meseta' : "'meseta*'"
   if (count - silent.length >= majority)
     return {
       check: 'replicas',
       level: 'warn',
       what: `of ${count} masters, these do not answer: ${names}`,
-      next: `Start ${names}. ${look}`,
+      next: `Start ${start}. If it runs, its log says what is wrong: journalctl -u ${unit}`,
     }
   return {
     check: 'replicas',
     level: 'bad',
     what: `there is no leader: it takes ${majority} of the ${count} masters, and these do not answer: ${names}`,
-    next: `Start ${names}. If the disks are lost, see "A majority of the masters is lost for good" in docs/backup.md`,
+    next: `Start ${start}. If the disks are lost, see "Restoring" in docs/backup.md`,
   }
 }
 

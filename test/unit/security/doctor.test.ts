@@ -100,6 +100,15 @@ test('masters that do not vote, or would not survive the loss of one, are report
   assert.equal(levels('VOTING', none, none), ['replicas: bad'])
 })
 
+test('on a server, the advice for a silent master names its server and unit', () => {
+  const masters = ['no answer', 'VOTING', 'VOTING'].map((status, at) => ({
+    node: `master-a-${at}`,
+    status,
+  }))
+  const [finding] = checkMasters(masters, [{ id: 'a-0', name: 'a', address: 'a', port: 4322 }])
+  assert.match(finding?.next, /^Start the server a\. .* journalctl -u meseta$/)
+})
+
 test('agents of other versions than the master are reported', () => {
   assert.equal(checkVersions('0.2.0', ['0.2.0', undefined]), [])
   assert.match(checkVersions('0.2.0', ['0.1.0', '0.1.0', '0.2.0'])[0]?.what, '2 with 0.1.0')

@@ -210,9 +210,10 @@ const rotate = command({
     const what = `${chosen.length === 1 ? 'role' : 'roles'} ${chosen.join(', ')}`
     if (authority.outdated.some((role) => chosen.includes(role) && /master|agent/.test(role)))
       terminal.note('Masters and agents of release 0.2.0 cannot use the new credentials.')
+    const lockout = chosen.includes('agent') ? ', and every host with an agent must join again' : ''
     confirmed(
       options,
-      `all credentials of the ${what} become invalid${place.isShared ? ' at once' : ''}`,
+      `all credentials of the ${what} become invalid${place.isShared ? ` at once${lockout}` : ''}`,
     )
     const names = await place.change((each) =>
       chosen.flatMap((role) => each.rotate(role, new Date())),

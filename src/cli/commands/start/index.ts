@@ -151,6 +151,10 @@ async function serve(
   checkCluster(cluster)
   // Executors started by the module use the same broker as this node.
   process.env.MESETA_NATS_URL = settings.nats_url
+  // `meseta daemon` sends the new list when the servers change.
+  process.on('message', ({ nats_url }: { readonly nats_url?: string }) => {
+    if (nats_url !== undefined) process.env.MESETA_NATS_URL = nats_url
+  })
   const log = pinoLog({ level, ...(format === 'auto' ? {} : { pretty: format === 'pretty' }) })
   const systemd = serviceManager(process.env, (problem) => log.write('warn', problem))
   const [once, forEver] = [0, retryTimeoutMs].map((ms) => transportOf(settings, ms, name))
