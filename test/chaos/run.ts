@@ -98,7 +98,7 @@ async function perform(options: RunOptions, undo: Array<() => unknown>): Promise
     logLevel: 'debug',
     launcher: (name) => hosts.get(name)?.launcher ?? [],
     ...(options.network && { brokerHost: hubAddress }),
-    masterFlags: { 'lease-ms': leaseMs, 'agent-ping-timeout-ms': 15_000 },
+    masterFlags: { 'lease-ms': leaseMs },
   })
   options.onLogs(cluster.directory)
   const keeper = new Keeper(cluster)

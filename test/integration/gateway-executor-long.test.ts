@@ -22,8 +22,7 @@ test.after(async () => {
   await gateway.stop()
 })
 const cluster = clusterFor(test, {
-  // On a busy machine, the agent is away for longer than the usual pings of tests last.
-  masterFlags: { 'lease-ms': 5000, 'agent-ping-timeout-ms': 30_000 },
+  masterFlags: { 'lease-ms': 5000 },
   agentFlags: {
     'advertise-ip': '127.0.0.1',
     'advertise-port': port,

@@ -22,6 +22,7 @@ const requestOf: Record<Role, string> = {
   executor: 'meseta.executor.a.f.e.c.call',
   admin: 'meseta.master.call',
   operator: 'meseta.master.call',
+  member: 'meseta.master.call',
   framework: 'meseta.framework.framework-1.call',
 }
 const patterns = ['_INBOX', '_REPLY', '_R_', '*']
@@ -137,7 +138,7 @@ test('a name keeps its account, and the command says when the spare accounts are
   const authority = Authority.open(secured.directory)!
   const accounts = () => new Set(authority.issued.flatMap(({ account }) => account ?? []))
   authority.issue({ role: 'operator', name: 'operator-1' }, new Date())
-  assert.is(accounts().size, 6)
+  assert.is(accounts().size, 8)
   while (accounts().size < 100)
     assert.not(authority.issue({ role: 'framework', name: `f${accounts().size}` }, new Date()))
   await plain('f99')

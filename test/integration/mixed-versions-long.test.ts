@@ -17,7 +17,7 @@ const cluster = clusterFor(test, {
   masters: 3,
   agents: 2,
   program: former.command,
-  masterFlags: { 'lease-ms': 3000 },
+  masterFlags: { 'lease-ms': 6000 },
   agentFlags: { 'kill-tasks-on-stop': false },
 })
 

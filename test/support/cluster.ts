@@ -59,7 +59,6 @@ export interface ClusterOptions {
 const testMasterFlags: Flags = {
   'lease-ms': 10_000,
   'allocation-interval-ms': 50,
-  'agent-ping-timeout-ms': 2000,
   'agent-reregister-timeout-ms': 60_000,
   // A scheduler that misses three heartbeats subscribes again, and its offers are void.
   'heartbeat-interval-ms': 3000,
