@@ -24,7 +24,7 @@ const probes = {
   turns: ['--import', installedFile('benchmarks/support/turn-probe')],
 }
 
-const startTimeoutMs = 30_000
+const startTimeoutMs = 120_000
 const stopTimeoutMs = 5000
 /** How much of the end of a process' log is shown after a failure, in characters. */
 const logKept = 4000
