@@ -282,7 +282,7 @@ function needsOfCall(state: SchedulerState, caller: Caller, call: WorkCall): Sub
       const { name, version } = call.revert_service
       const { document } = serviceOf(name) ?? {}
       const wanted = document && revertTarget(document, version)
-      if (document === undefined || wanted === undefined) return service({ name }, stop)
+      if (document === undefined || wanted === undefined) return service({ name }, toStart)
       const { settings = document.document } = wanted
       const tasks = { class: settings.class, ...wanted.template }
       return [
