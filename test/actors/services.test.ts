@@ -22,6 +22,42 @@ test('the wanted number of instances run, spread over the hosts, each with its o
   await w.stop()
 })
 
+test('instances are spread although other roles have the offers of some hosts', async () => {
+  const w = await WorkWorld.start()
+  const web = { command: 'sleep infinity', count: 2 }
+  const service = { web, db: { ...web, storage: 10 }, 'shop/web': web, 'lab/web': web }
+  await w.apply({ service })
+  await w.until(async () => w.running().length === 8, 10_000)
+  for (const name of Object.keys(service)) {
+    const hosts = (await w.instances(name)).map(({ hostname }) => hostname)
+    assert.equal(hosts.sort(), ['a1', 'a2'], name)
+  }
+  await w.stop()
+})
+
+test('an instance waits for no host that is full, and only seconds for one that is never offered', async () => {
+  const w = await WorkWorld.start()
+  const web = { command: 'sleep infinity', count: 3 }
+  await w.apply({
+    service: { big: { ...web, count: 1, cpus: 4, place: { on: { host: 'a2' } } } },
+  })
+  await w.reaches('big', 'running')
+  await w.apply({ service: { web } })
+  await w.until(async () => w.running().length === 4, 600)
+
+  // The scheduler still believes that the host has room.
+  const [{ agent_id }] = await w.instances('big')
+  const deactivate_agent = { agent_id: { value: agent_id } }
+  await w.request('meseta.master.call', { type: 'DEACTIVATE_AGENT', deactivate_agent })
+  await w.call({ type: 'REMOVE_SERVICE', remove_service: { name: 'big' } })
+  await w.apply({ service: { late: { ...web, count: 2 } } })
+  await w.world.advance(2000)
+  assert.is((await w.instances('late')).length, 1)
+  await w.world.advance(1500)
+  assert.is((await w.instances('late')).length, 2)
+  await w.stop()
+})
+
 test('an ended instance is restarted, with growing pauses', async () => {
   const w = await WorkWorld.start({ agents: 1 })
   await w.apply({ service: { bad: { command: 'sleep 1; exit 3' } } })

@@ -1,11 +1,9 @@
 /** Tells who waits, in what order, and why. */
 import type { QueueEntry } from '../../../protocol/work.ts'
 import { JobWorkload } from '../jobs/workload.ts'
-import { addAmounts, excessOf } from '../placement/amounts.ts'
 import { inOrder } from '../placement/assign.ts'
-import { explainPlacementFailure } from '../placement/failures.ts'
-import { Shares, topRoleOf, waitersOf } from '../placement/order.ts'
-import type { Waiter } from '../placement/waiting.ts'
+import { explainPlacementFailure, explainQuota } from '../placement/failures.ts'
+import { Shares, waitersOf } from '../placement/order.ts'
 import { rolesOfName } from '../roles.ts'
 import type { ServiceWorkload } from '../services/workload.ts'
 import type { SchedulerState } from '../state.ts'
@@ -58,7 +56,10 @@ function queueOf(state: SchedulerState, caller: Caller | undefined): QueueEntry[
       running: group.members.length,
       ...(group.together && { together: true }),
       ...(startMs !== undefined && { starts_by: startMs / 1000 }),
-      reason: reasonOf(state, waiter, shares),
+      reason:
+        explainQuota(state, group, shares) ??
+        explainPlacementFailure(state, group.name) ??
+        'waits for free resources',
     }
     return [entry]
   })
@@ -68,19 +69,4 @@ function queueOf(state: SchedulerState, caller: Caller | undefined): QueueEntry[
     }),
   )
   return [...inLine, ...held.sort((a, b) => a.submitted - b.submitted)]
-}
-
-function reasonOf(state: SchedulerState, { group, role }: Waiter, shares: Shares): string {
-  const top = topRoleOf(role)
-  const limits = state.surveyor.last?.limits.get(top) ?? {}
-  const template = group.template(group.pending[0]?.version ?? 0)
-  const wanted = addAmounts(
-    { ...shares.usedBy(top) },
-    template,
-    group.together ? group.pending.length : 1,
-  )
-  const excess = state.feasibility.reasons.has(group.name) ? undefined : excessOf(wanted, limits)
-  if (excess !== undefined)
-    return `the quota of ${top} limits it to ${limits[excess]} ${excess === 'mem' || excess === 'disk' ? `MB of ${excess}` : excess}`
-  return explainPlacementFailure(state, group.name) ?? 'waits for free resources'
 }

@@ -17,6 +17,7 @@ import { type Placement, place, type RemainingOffer } from './fit.ts'
 import type { PendingTask, TaskGroup } from './groups.ts'
 import { barrierFor, considerHold, isHoldUnfair, notePassing, outranks } from './hold.ts'
 import { levelsOf, Shares } from './order.ts'
+import { patienceOf, UnofferedAgents } from './spread.ts'
 import type { Waiter } from './waiting.ts'
 
 export interface Launch {
@@ -49,9 +50,12 @@ export class Assignment {
   readonly deferred = new Set<RemainingOffer['offer']>()
   /** Held offers that go back to the allocator, and the role that should get them. */
   readonly lent = new Map<RemainingOffer['offer'], string>()
+  /** Services that wait for the offer of a better agent, and for how long at most, ms. */
+  readonly spreading = new Map<Waiter, number>()
   /** A group has more tasks than it has shown so far, and they may fit. */
   isIncomplete = false
   readonly #state: SchedulerState
+  readonly #unoffered: UnofferedAgents
   #candidates: readonly RemainingOffer[]
   readonly #turns = new Map<Waiter, Turn>()
   /** Groups that found no place, in the order of the queue. */
@@ -62,6 +66,7 @@ export class Assignment {
 
   constructor(state: SchedulerState, candidates: readonly RemainingOffer[]) {
     this.#state = state
+    this.#unoffered = new UnofferedAgents(state)
     this.#candidates = candidates
   }
 
@@ -129,6 +134,9 @@ export class Assignment {
     const perOffer = this.#isContended
       ? Math.max(1, Math.floor((group.members.length * GROWTH) / usable.length))
       : Number.POSITIVE_INFINITY
+    const nowMs = this.#state.cx.monotonic()
+    if (usable.length > 0) waiter.wait.offeredMs ??= nowMs
+    const patienceMs = patienceOf(waiter, nowMs)
     for (const pendingTask of group.pending.slice(turn.placed, turn.placed + most)) {
       // The versions of a service may need different roles.
       if (waiter.isService) usable = this.#usableFor(waiter, pendingTask)
@@ -136,6 +144,13 @@ export class Assignment {
         ? usable.filter((each) => each.tasks < perOffer && !isWanted(each))
         : usable
       const request = this.#request(waiter, pendingTask, turn)
+      if (patienceMs > 0 && this.#unoffered.haveBetter(request, open)) {
+        this.spreading.set(waiter, patienceMs)
+        // What it has declined earlier may be the best place now.
+        for (const { placed } of launches)
+          this.yielded.add(placed.offer.allocation_info?.role ?? '')
+        return { launches, mayGoOn: false }
+      }
       const placed = place(request, open)
       if (placed instanceof Map) {
         const left = this.#isContended
@@ -200,7 +215,7 @@ export class Assignment {
     const state = this.#state
     if (reasons.size > 0) state.placementFailures.set(waiter.group.name, reasons)
     if (!gotNothing) return
-    considerHold(state, waiter, this.#unplaced)
+    considerHold(state, waiter, this.#unplaced, this.#wanting)
     this.#unplaced.push(waiter)
     const { hold } = state
     if (hold === undefined || hold.waiter.role === waiter.role || waiter.wait.isBehind) return

@@ -2,6 +2,10 @@
 import { roleOfName } from '../../../protocol/work-names.ts'
 import { rolesOfName } from '../roles.ts'
 import type { SchedulerState } from '../state.ts'
+import { addAmounts, excessOf } from './amounts.ts'
+import type { TaskGroup } from './groups.ts'
+import { Shares, topRoleOf } from './order.ts'
+import { OUTDATED_MS } from './survey.ts'
 import type { Hold } from './waiting.ts'
 
 const LISTED_MAX = 5
@@ -29,6 +33,27 @@ export function explainPlacementFailure(state: SchedulerState, group: string): s
   return `no agent fits now; ${[...all.slice(0, LISTED_MAX), ...(more > 0 ? [`${more} more`] : [])].join('; ')}`
 }
 
+/** Undefined unless its next task would exceed the limit of its role. */
+export function explainQuota(
+  state: SchedulerState,
+  group: TaskGroup,
+  shares?: Shares,
+): string | undefined {
+  const { surveyor, feasibility, roles } = state
+  const top = topRoleOf(rolesOfName(roles, group.name).main)
+  const limits = surveyor.isFresh(OUTDATED_MS) ? surveyor.last?.limits.get(top) : undefined
+  if (limits === undefined || feasibility.reasons.has(group.name)) return undefined
+  const wanted = addAmounts(
+    { ...(shares ?? new Shares(state)).usedBy(top) },
+    group.template(group.pending[0]?.version ?? 0),
+    group.together ? group.pending.length : 1,
+  )
+  const excess = excessOf(wanted, limits)
+  if (excess === undefined) return undefined
+  const unit = excess === 'mem' || excess === 'disk' ? `MB of ${excess}` : excess
+  return `the quota of ${top} limits it to ${limits[excess]} ${unit}`
+}
+
 function holdText({ waiter: { group }, forecast }: Hold): string {
   if (forecast.agents.size === 0) return 'is next, when its role is far enough below its quota'
   const goal = group.together ? `all ${group.pending.length} tasks fit` : 'a task fits'
@@ -43,6 +68,6 @@ function behindText({ waiter: { group, workload }, forecast }: Hold, name: strin
   const way =
     forecast.startMs === undefined
       ? ''
-      : '; only a time_limit that ends before its start lets a job pass'
+      : '; a job passes only if its time_limit ends before that work can start'
   return `waits behind ${holder}${way}`
 }

@@ -234,14 +234,10 @@ export function place(
   request: PlacementRequest,
   candidates: readonly RemainingOffer[],
 ): Placement | ReadonlyMap<string, string> {
-  const fitting =
-    request.template.storage === undefined
-      ? candidates
-      : candidates.filter(({ offer }) => canBind(offer))
-  const best = bestOf(request, fitting)
+  const best = chooseOffer(request, candidates)
   if (best === undefined) {
     return new Map(
-      fitting.map(
+      eligible(request, candidates).map(
         (candidate) =>
           [candidate.offer.hostname, candidate.placementFailure(request) ?? ''] as const,
       ),
@@ -252,11 +248,16 @@ export function place(
   return placed
 }
 
-/** Other tasks use hosts with GPUs only if they fit nowhere else. */
-function bestOf(
+function eligible({ template }: PlacementRequest, all: readonly RemainingOffer[]) {
+  return template.storage === undefined ? all : all.filter(({ offer }) => canBind(offer))
+}
+
+/** Where `place` would put a task. One without GPUs uses hosts with GPUs only if no other fits. */
+export function chooseOffer(
   request: PlacementRequest,
-  candidates: readonly RemainingOffer[],
+  all: readonly RemainingOffer[],
 ): RemainingOffer | undefined {
+  const candidates = eligible(request, all)
   const isPlain = !request.template.gpus && candidates.some(({ hasGpus }) => hasGpus)
   return (
     (isPlain ? bestAmong(request, candidates, true) : undefined) ?? bestAmong(request, candidates)

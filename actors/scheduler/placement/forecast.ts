@@ -60,7 +60,7 @@ export function forecast(group: TaskGroup, outlook: Outlook): Forecast | undefin
   )
 
   for (const agent of survey.agents)
-    lasting.get(idOf(agent))?.occupy(foreignUse(agent, outlook), [])
+    lasting.get(idOf(agent))?.occupy(foreignUse(agent, survey, role), [])
   const jobs = occupants.filter(
     ({ task, endMs }) => endMs !== undefined && agents.has(task.agent_id),
   )
@@ -71,8 +71,8 @@ export function forecast(group: TaskGroup, outlook: Outlook): Forecast | undefin
         jobs.filter(({ endMs = 0 }) => endMs > atMs),
       ),
     )
-  if (!fitsAt(Number.POSITIVE_INFINITY) || fitsAt(Number.NEGATIVE_INFINITY))
-    return { agents, awaitsJobs: false }
+  if (!fitsAt(Number.POSITIVE_INFINITY)) return { agents, awaitsJobs: false }
+  if (fitsAt(Number.NEGATIVE_INFINITY)) return { agents, awaitsJobs: false, fitsNow: true }
   const ends = [...new Set(jobs.map(({ endMs = 0 }) => endMs))]
     .filter(Number.isFinite)
     .sort((a, b) => a - b)
@@ -87,9 +87,20 @@ export function forecast(group: TaskGroup, outlook: Outlook): Forecast | undefin
 }
 
 type Agents = ReadonlyMap<string, RemainingOffer>
+type Placed = Pick<Occupant, 'task' | 'template'>
+
+/** What a role could get on each agent now. */
+export function freeAgents(survey: Survey, own: readonly Placed[], role: string): RemainingOffer[] {
+  const agents = survey.agents.map((agent) => {
+    const whole = new RemainingOffer(wholeOffer(agent, role))
+    whole.occupy(foreignUse(agent, survey, role), [])
+    return [idOf(agent), whole] as const
+  })
+  return [...occupied(new Map(agents), own).values()]
+}
 
 /** Copies of the agents, with these tasks on them. */
-function occupied(agents: Agents, occupants: readonly Occupant[]): Agents {
+function occupied(agents: Agents, occupants: readonly Placed[]): Agents {
   const copies = new Map([...agents].map(([id, agent]) => [id, agent.copy()]))
   for (const { task, template } of occupants)
     copies
@@ -129,7 +140,7 @@ function wholeOffer(agent: AgentState, role: string): Offer {
 }
 
 /** What other frameworks used at the time of the survey. */
-function foreignUse(agent: AgentState, { survey, role }: Outlook) {
+function foreignUse(agent: AgentState, survey: Survey, role: string) {
   const all = amountsIn(usableBy(role, agent.allocated_resources))
   addAmounts(all, survey.own.get(idOf(agent)) ?? noAmounts(), -1)
   for (const name of AMOUNT_NAMES) all[name] = Math.max(0, all[name])

@@ -85,11 +85,13 @@ export function wantsHold({ group, wait }: Waiter, nowMs: number): boolean {
 /**
  * Call this for each group that found no place, in the order of the queue.
  * @param ahead those before it that found none either
+ * @param wanting all before it that want more than they got
  */
 export function considerHold(
   state: SchedulerState,
   waiter: Waiter,
   ahead: readonly Waiter[],
+  wanting: readonly Waiter[],
 ): void {
   const nowMs = state.cx.monotonic()
   const { hold } = state
@@ -101,6 +103,11 @@ export function considerHold(
   }
   if (!wantsHold(waiter, nowMs) || !canHold(waiter)) return
   // A gang must not take what comes free from work that is before it.
+  const isOwed = (each: Waiter) => {
+    const { agents, awaitsJobs, fitsNow } = forecastOf(state, each) ?? {}
+    return agents?.size !== 0 && (awaitsJobs === true || fitsNow === true)
+  }
+  if (wanting.some((each) => each.role !== waiter.role && isOwed(each))) return
   const first = ahead.find(canHold) ?? waiter
   if (first.role !== waiter.role || (hold !== undefined && first.wait === hold.waiter.wait)) return
   const predicted = forecastOf(state, first) as Forecast

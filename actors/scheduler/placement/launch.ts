@@ -4,12 +4,15 @@ import { idPrefixOf } from '../../../protocol/work-names.ts'
 import { resources } from '../../../src/resources/index.ts'
 import { networkOf } from '../../../src/workloads/network.ts'
 import { labelsOf } from '../restore/labels.ts'
+import { rolesOfName } from '../roles.ts'
 import { maintenanceMs, type SchedulerState, saveWorkload, VACATE_MS } from '../state.ts'
 import type { TaskRecord } from '../task-records.ts'
 import type { Workload } from '../workload.ts'
 import { Assignment, type Launch } from './assign.ts'
 import { RemainingOffer } from './fit.ts'
 import { FORECAST_MS, reviewHold, wantsHold } from './hold.ts'
+import { patienceOf } from './spread.ts'
+import { FRESH_MS, OUTDATED_MS } from './survey.ts'
 import { taskInfo } from './task-info.ts'
 import type { Waiter } from './waiting.ts'
 
@@ -17,8 +20,8 @@ const REFUSE_SECONDS = 5
 /** Long enough for the allocator to offer it to another role. */
 const LEND_SECONDS = 1
 const QUICK_AGENTS_MAX = 100
-/** An older survey is of no use. */
-const OUTDATED_MS = 60_000
+/** With this many offers, services have enough choice, and a survey would take long. */
+const AMPLE_OFFERS = 100
 
 /** Launches what fits, and declines the offers that nobody holds. Returns when to call it again, ms. */
 export function launchAll(
@@ -30,9 +33,15 @@ export function launchAll(
   const needsSurvey = waiters.some(
     (each) => each.role !== waiters[0]?.role || wantsHold(each, cx.monotonic()),
   )
-  if (needsSurvey) surveyor.keepFresh()
-  // Meanwhile small tasks would pass a gang. The answer causes an evaluation.
-  if (needsSurvey && !surveyor.isFresh(OUTDATED_MS)) return Number.POSITIVE_INFINITY
+  const spreads =
+    offers.size > 0 &&
+    offers.size < AMPLE_OFFERS &&
+    waiters.some((each) => patienceOf(each, cx.monotonic()) > 0)
+  if (needsSurvey || spreads) {
+    surveyor.keepFresh()
+    // Meanwhile small tasks would pass a gang. The answer causes an evaluation.
+    if (!surveyor.isFresh(spreads ? FRESH_MS : OUTDATED_MS)) return Number.POSITIVE_INFINITY
+  }
   for (const [agent, { untilMs }] of preemptedAgents)
     if (untilMs <= cx.monotonic()) preemptedAgents.delete(agent)
   reviewHold(state, waiters)
@@ -70,6 +79,13 @@ export function launchAll(
   for (const offer of assignment.deferred) {
     driver.decline(take(offer), { refuse_seconds: 0 })
     reviveSoon(state, offer.allocation_info?.role ?? '')
+  }
+  for (const [{ group }, patienceMs] of assignment.spreading) {
+    // It declines the worse offers below, and needs them back if no better one comes.
+    cx.after(`spread ${group.name}`, patienceMs, () => {
+      const { main, storage } = rolesOfName(state.roles, group.name)
+      if (state.waits.has(group.name)) for (const role of [main, storage]) reviveSoon(state, role)
+    })
   }
   if (assignment.isIncomplete) return 0
   const held = new Set(assignment.held().map(({ offer }) => offer))

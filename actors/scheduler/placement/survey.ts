@@ -1,6 +1,6 @@
 /**
  * What offers do not tell: the size of the agents, and the weights and limits of roles. The
- * scheduler asks the master only while the order of waiting work depends on it.
+ * scheduler asks the master only while the order or the place of waiting work depends on it.
  */
 import { decode, encode } from '../../../protocol/codec.ts'
 import type { Message, Reply } from '../../../protocol/message.ts'
@@ -22,7 +22,9 @@ export interface Survey {
   readonly limits: ReadonlyMap<string, SomeAmounts>
 }
 
-const FRESH_MS = 10_000
+export const FRESH_MS = 10_000
+/** An older survey is of no use. */
+export const OUTDATED_MS = 60_000
 const TIMEOUT_MS = 2000
 const PAGE_SIZE = 1000
 

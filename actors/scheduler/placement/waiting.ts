@@ -17,6 +17,8 @@ export interface Wait {
   readonly submittedMs: number
   /** From when on it may hold resources, since smaller tasks have passed it. */
   impatientMs?: number
+  /** When it first had offers to choose from. */
+  offeredMs?: number
   /** Number of its holds that have run out. */
   tries: number
   /** When it may hold resources again. */
@@ -36,6 +38,8 @@ export interface Forecast {
   readonly agents: ReadonlySet<string>
   /** The end of this scheduler's jobs is enough, and is needed. Otherwise it depends on others. */
   readonly awaitsJobs: boolean
+  /** There is room for it, and only the offer is missing. */
+  readonly fitsNow?: boolean
   /** By when time limits have made room for it; undefined if they do not. */
   readonly startMs?: number
 }

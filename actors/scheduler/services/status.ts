@@ -1,6 +1,6 @@
 /** Describes services to operators. */
 import type { ServiceFailure, ServiceState, WorkTask, WorkVersion } from '../../../protocol/work.ts'
-import { explainPlacementFailure } from '../placement/failures.ts'
+import { explainPlacementFailure, explainQuota } from '../placement/failures.ts'
 import type { SchedulerState } from '../state.ts'
 import type { TaskRecord } from '../task-records.ts'
 import { availableCount, isAvailable, isReady, type Service, type Version } from './service.ts'
@@ -46,7 +46,7 @@ function stateOf(service: Service, nowMs: number): ServiceState['state'] {
 function reasonOf(state: SchedulerState, workload: ServiceWorkload): string | undefined {
   const { name, failures, target, update } = workload.document
   if (update?.paused !== undefined) return update.paused
-  const wanted = state.plans.get(workload.record)?.groups.some(({ pending }) => pending.length > 0)
+  const wanted = state.plans.get(workload.record)?.groups.find(({ pending }) => pending.length > 0)
   const awaited = workload
     .awaited()
     .map((each) =>
@@ -59,7 +59,7 @@ function reasonOf(state: SchedulerState, workload: ServiceWorkload): string | un
     return `instance ${index} failed ${count === 1 ? 'once' : `${count} times`}: ${reason}`
   }
   if (!wanted) return uncheckedOf(workload) ?? movesOf(workload.document)
-  const placement = explainPlacementFailure(state, name)
+  const placement = explainQuota(state, wanted) ?? explainPlacementFailure(state, name)
   const [crowded] = workload.crowded(state.cx.now())
   if (crowded === undefined) return placement ?? 'waits for an offer'
   const stuck = `the new instance ${crowded} does not fit beside the old one, which update.min_available keeps running`

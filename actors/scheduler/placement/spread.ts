@@ -1,0 +1,70 @@
+/**
+ * The offers of one moment show only some of the agents: the others are offered to another role, or
+ * a launch is being written. Instances do not move, so a service does not put one beside its
+ * siblings while a better agent has room. It waits a few seconds for the offer of that agent.
+ */
+import type { SchedulerState } from '../state.ts'
+import { chooseOffer, type PlacementRequest, type RemainingOffer } from './fit.ts'
+import { freeAgents } from './forecast.ts'
+import type { Waiter } from './waiting.ts'
+
+/** A few intervals of the allocator, and less than an update waits for room (`ROOM_MS`). */
+const PATIENCE_MS = 3000
+/** Storage ties an instance to its agent for good. */
+const STORAGE_PATIENCE_MS = 10_000
+
+/** How much longer a group may wait for better offers, ms. */
+export function patienceOf({ group, isService, wait }: Waiter, nowMs: number): number {
+  const { members, pending } = group
+  if (!isService || members.length + pending.length < 2) return 0
+  const getsStorage = pending.some(
+    ({ version, binding }) =>
+      binding === undefined && group.template(version).storage !== undefined,
+  )
+  const patienceMs = getsStorage ? STORAGE_PATIENCE_MS : PATIENCE_MS
+  return Math.max(0, (wait.offeredMs ?? nowMs) + patienceMs - nowMs)
+}
+
+/** Looks beyond the offers of one assignment. */
+export class UnofferedAgents {
+  readonly #state: SchedulerState
+  /** By role. */
+  readonly #free = new Map<string, readonly RemainingOffer[]>()
+
+  constructor(state: SchedulerState) {
+    this.#state = state
+  }
+
+  /** Whether a task would have fewer siblings on an agent that is not among the offers. */
+  haveBetter(request: PlacementRequest, offers: readonly RemainingOffer[]): boolean {
+    const { constraints, counts } = request
+    const siblings = (each: RemainingOffer) =>
+      counts.of(constraints.spread, each.valueOf(constraints.spread) ?? '')
+    const best = chooseOffer(request, offers)
+    if (best === undefined || siblings(best) === 0) return false
+    const offered = new Set(offers.map(({ offer }) => offer.agent_id.value))
+    const mayUseGpus = best.hasGpus || Boolean(request.template.gpus)
+    return this.#freeFor(best.offer.allocation_info?.role ?? '*').some(
+      (each) =>
+        !offered.has(each.offer.agent_id.value) &&
+        siblings(each) < siblings(best) &&
+        (mayUseGpus || !each.hasGpus) &&
+        each.placementFailure(request) === undefined,
+    )
+  }
+
+  #freeFor(role: string): readonly RemainingOffer[] {
+    const { surveyor, tasks, maintenance } = this.#state
+    const known = this.#free.get(role)
+    if (known !== undefined || surveyor.last === undefined) return known ?? []
+    const occupants = [...tasks.values()].map(({ workload, task }) => ({
+      task,
+      template: workload.templateOf(task),
+    }))
+    const free = freeAgents(surveyor.last, occupants, role).filter(
+      ({ offer }) => !maintenance.has(offer.agent_id.value),
+    )
+    this.#free.set(role, free)
+    return free
+  }
+}
