@@ -64,6 +64,22 @@ test('runs are counted after they are no longer listed', async () => {
   await w.stop()
 })
 
+test('a run beyond keep stays for a minute after somebody has asked for it', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  await w.apply({ job: { j: { command: 'true', keep: 1 } } })
+  for (const run of [1, 2]) {
+    await w.call({ type: 'START_JOB', start_job: { name: 'j' } })
+    await w.until(
+      async () =>
+        (await w.call({ type: 'GET_RUN', get_run: { name: 'j', run } })).get_run.run.ended,
+    )
+  }
+  assert.equal(await ends(w, 'j'), ['1 finished', '2 finished'])
+  await w.world.advance(61_000)
+  assert.equal(await ends(w, 'j'), ['2 finished'])
+  await w.stop()
+})
+
 test('a job that follows a failure learns which run failed', async () => {
   const w = await WorkWorld.start({ agents: 1 })
   const after = [{ job: 'bad', on: 'failure' }]

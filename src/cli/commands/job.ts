@@ -30,7 +30,13 @@ import {
   taskListing,
 } from '../workloads/job-listings.ts'
 import { runCommand, startCommand } from '../workloads/job-run.ts'
-import { prepareResults, resultsSetting, waitForRuns, waitSettings } from '../workloads/job-wait.ts'
+import {
+  prepareResults,
+  resultsSetting,
+  waitForParents,
+  waitForRuns,
+  waitSettings,
+} from '../workloads/job-wait.ts'
 import { jobLogs } from '../workloads/logs.ts'
 import { resolveWorkload } from '../workloads/names.ts'
 
@@ -123,7 +129,7 @@ const wait = clusterCommand({
   operands: '<name> [runs...]',
   summary: 'Show the progress of runs until they end, and exit with their result.',
   about:
-    'Without numbers, waits for all runs that have not ended, or reports the one that ended last. Exits with 0 if all finished, else with the highest exit code of a failed task or 1, and with 124 after a time-out. Ctrl-C leaves the runs alone.',
+    'Without numbers, waits for all runs that have not ended, or for the run that its running parents will start, or reports the one that ended last. Exits with 0 if all finished, else with the highest exit code of a failed task or 1, and with 124 after a time-out. Ctrl-C leaves the runs alone.',
   examples: [
     ['meseta job wait fit', 'until it has nothing left to do'],
     ['meseta job wait fit 3 --results out', 'for run 3, and fetch its files'],
@@ -140,13 +146,26 @@ const wait = clusterCommand({
     }),
   },
   async run({ client, options, operands: [given = '', ...numbers], terminal }) {
-    const { name, runs } = await findJob(client, given)
+    prepareResults(options)
+    const beginMs = performance.now()
+    const name = await resolveWorkload(client, 'job', given)
+    if (numbers.length === 0) {
+      const failed = await waitForParents(client, name, options.timeout_ms, terminal)
+      if (failed !== undefined) return failed
+    }
+    const { runs } = await jobOf(client, name)
     const chosen = [...new Set(numbers)].map((number) => runAmong(runs, 'run', name, number))
     if (chosen.length === 0) chosen.push(...runs.filter(isActive).reverse())
     if (chosen.length === 0) chosen.push(runAmong(byEnd(runs), 'run', name))
-    prepareResults(options)
+    const timeout_ms =
+      options.timeout_ms && Math.max(1, beginMs + options.timeout_ms - performance.now())
     const ids = chosen.map(({ number }) => ({ name, run: number }))
-    const { runs: ended, code } = await waitForRuns(client, ids, options, terminal)
+    const { runs: ended, code } = await waitForRuns(
+      client,
+      ids,
+      { ...options, timeout_ms },
+      terminal,
+    )
     if (options.output === 'json' || options.output === 'name')
       terminal.out(renderListing(runListing, ended, options.output, terminal))
     return code

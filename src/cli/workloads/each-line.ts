@@ -6,7 +6,7 @@ import { usage } from '../errors.ts'
 
 /** A line becomes a variable of its task. */
 const LINE_LENGTH_MAX = 4096
-const PLACEHOLDER = '{}'
+export const PLACEHOLDER = '{}'
 
 /**
  * The lines of a file that are not blank; `-` is standard input.
@@ -33,23 +33,27 @@ export function readList(path: string): string[] {
 }
 
 /**
- * Replaces `{}` with a reference to the variable that has the task's line. The line itself never becomes
+ * Replaces the placeholder, unless it is empty, with a reference to the variable that has the task's line. The line itself never becomes
  * part of a shell command, so it may contain any character.
  */
-export function withItem(command: JobDocument['command']): JobDocument['command'] {
-  if (typeof command === 'string') return inShellLine(command)
-  if (!command?.some((word) => word.includes(PLACEHOLDER))) return command
+export function withItem(
+  command: JobDocument['command'],
+  placeholder = PLACEHOLDER,
+): JobDocument['command'] {
+  if (placeholder === '') return command
+  if (typeof command === 'string') return inShellLine(command, placeholder)
+  if (!command?.some((word) => word.includes(placeholder))) return command
   const isShell = command.some((word) => /^(?:.*\/)?(?:ba|da|z|k)?sh$/.test(word))
   const words = command.map((word, index) =>
-    isShell && /^-[a-z]*c$/.test(command[index - 1] ?? '') ? inShellLine(word) : word,
+    isShell && /^-[a-z]*c$/.test(command[index - 1] ?? '') ? inShellLine(word, placeholder) : word,
   )
-  return `exec ${words.map(shellWord).join(' ')}`
+  return `exec ${words.map((word) => shellWord(word, placeholder)).join(' ')}`
 }
 
-function shellWord(word: string): string {
+function shellWord(word: string, placeholder: string): string {
   const quoted = (text: string) =>
     /^[\w@%+:,./-]*$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`
-  return word.split(PLACEHOLDER).map(quoted).join('"$MESETA_ITEM"') || "''"
+  return word.split(placeholder).map(quoted).join('"$MESETA_ITEM"') || "''"
 }
 
 /** Inside each kind of quotes. */
@@ -58,12 +62,13 @@ const references: Readonly<Record<string, string>> = {
   "'": `'"$MESETA_ITEM"'`,
 }
 
-function inShellLine(line: string): string {
+function inShellLine(line: string, placeholder: string): string {
   // The open quotes and command substitutions, in which quoting begins anew.
   const open: string[] = []
-  return line.replaceAll(/\{\}|\\.|\$\(|["'()]/gs, (token) => {
+  const literal = placeholder.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&')
+  return line.replaceAll(new RegExp(String.raw`${literal}|\\.|\$\(|["'()]`, 'gs'), (token) => {
     const quote = open.at(-1)
-    if (token === PLACEHOLDER) return references[quote ?? ''] ?? '"$MESETA_ITEM"'
+    if (token === placeholder) return references[quote ?? ''] ?? '"$MESETA_ITEM"'
     if (quote === "'") {
       // A backslash means nothing here.
       if (token.endsWith("'")) open.pop()

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import Type from 'typebox'
 import { GetJob, type RunState, StartJob } from '../../../protocol/work.ts'
-import { shortName } from '../../../protocol/work-names.ts'
+import { roleOfName, shortName } from '../../../protocol/work-names.ts'
 import { type JobDocument, job as jobField } from '../../workloads/spec.ts'
 import { type ClusterClient, withCluster } from '../cluster/connection.ts'
 import { CommandError, usage } from '../errors.ts'
@@ -12,7 +12,7 @@ import { connectionSettings, outputSettings } from '../options/shared-settings.t
 import { renderJson } from '../output/listing.ts'
 import { applyWork, renderChanges } from './applying.ts'
 import { callScheduler, roleSetting } from './client.ts'
-import { readList, withItem } from './each-line.ts'
+import { PLACEHOLDER, readList, withItem } from './each-line.ts'
 import { runSentence } from './job-listings.ts'
 import { prepareResults, type RunId, waitForRuns, waitSettings } from './job-wait.ts'
 import { resolveWorkload } from './names.ts'
@@ -32,6 +32,11 @@ const inputSettings = {
     description: 'run a task for each line of this file (-: standard input), as {} or $MESETA_ITEM',
     default: '',
     placeholder: 'LIST',
+  }),
+  replace: Type.String({
+    description: 'text in the command that stands for the line of --each; empty: none',
+    default: PLACEHOLDER,
+    placeholder: 'TEXT',
   }),
 }
 
@@ -117,7 +122,8 @@ export const runCommand = command({
     )
     prepareResults(options)
     return withCluster(options, async (client) => {
-      await inputs.send(client, Object.keys(job)[0] as string)
+      const byRole = new Map(Object.keys(job).map((each) => [roleOfName(each), each]))
+      for (const each of byRole.values()) await inputs.send(client, each)
       const changes = await applyWork(client, { job })
       if (options.output !== 'json') terminal.out(renderChanges(changes, options.output, terminal))
       const started: RunId[] = []
@@ -228,7 +234,7 @@ function described(name: string, options: Described, words: readonly string[]) {
 }
 
 /** Reads `--send` and `--each`, so that mistakes are reported before the cluster is asked. */
-function inputsOf(options: { send: readonly string[]; each: string; results: string }) {
+function inputsOf(options: Values<typeof inputSettings> & { readonly results: string }) {
   const lines = options.each === '' ? undefined : readList(options.each)
   const list = lines && fileToSend(Buffer.from(`${lines.join('\n')}\n`), 'list.txt', '--each')
   const archive = options.send.length > 0 ? archiveOf(options.send, options.results) : undefined
@@ -239,15 +245,17 @@ function inputsOf(options: { send: readonly string[]; each: string; results: str
       for (const file of files) await sendFile(client, name, file)
     },
     addTo(document: JobDocument): JobDocument {
-      const { fetch = [], command } = document
+      const { fetch = [], each } = document
+      // With an earlier list, the command already refers to the line. Any `{}` left in it is its own.
+      const command =
+        each === undefined ? withItem(document.command, options.replace) : document.command
       return {
         ...document,
         // Last, so that these files replace others of the same name.
         ...(archive && {
           fetch: [...fetch.filter((each) => each !== archive.address), archive.address],
         }),
-        ...(lines &&
-          list && { each: list.address, count: lines.length, command: withItem(command) }),
+        ...(lines && list && { each: list.address, count: lines.length, command }),
       }
     },
   }

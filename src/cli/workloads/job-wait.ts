@@ -3,8 +3,16 @@ import { accessSync, constants, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import Type from 'typebox'
-import { GetRun, GetRunTasks, type RunState, type RunTask } from '../../../protocol/work.ts'
+import {
+  GetJob,
+  GetJobs,
+  GetRun,
+  GetRunTasks,
+  type RunState,
+  type RunTask,
+} from '../../../protocol/work.ts'
 import { shortName } from '../../../protocol/work-names.ts'
+import type { JobDocument } from '../../workloads/spec.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { codeOf, exitCodes, usage } from '../errors.ts'
 import type { Terminal } from '../output/terminal.ts'
@@ -18,6 +26,7 @@ const LOOK_MS_PER_RUN = 5
 /** Between two lines of progress, unless they replace each other on a terminal. */
 const REPORT_MS = 5000
 const FAILURES_SHOWN = 10
+const timeIsUp = 'the time is up; the work goes on'
 /** Errors that pass when another scheduler or master has taken over. */
 const passing = ['NO_SCHEDULER', 'TIMEOUT', 'NO_LEADER']
 
@@ -67,7 +76,7 @@ export async function waitForRuns(
   { results, timeout_ms = 0 }: WaitOptions,
   terminal: Terminal,
 ): Promise<{ readonly runs: RunState[]; readonly code: number }> {
-  const endMs = timeout_ms > 0 ? performance.now() + timeout_ms : Number.POSITIVE_INFINITY
+  const endMs = deadlineOf(timeout_ms)
   const progress = new Progress(terminal)
   const states = new Map<RunId, RunState>()
   const left = new Set(ids)
@@ -96,7 +105,7 @@ export async function waitForRuns(
     if (left.size === 0) break
     if (performance.now() >= endMs) {
       progress.clear()
-      terminal.note('the time is up; the work goes on')
+      terminal.note(timeIsUp)
       return { runs: runs(), code: exitCodes.timeout }
     }
     await pause(Math.min(LOOK_MS + LOOK_MS_PER_RUN * (left.size - 1), endMs - performance.now()))
@@ -106,6 +115,74 @@ export async function waitForRuns(
     if (!(await fetchResults(client, tasks, directory, terminal))) code ||= exitCodes.failure
   }
   return { runs: runs(), code }
+}
+
+function deadlineOf(timeoutMs: number): number {
+  return timeoutMs > 0 ? performance.now() + timeoutMs : Number.POSITIVE_INFINITY
+}
+
+/**
+ * While jobs that it follows are at work, waits until they start the job. Resolves with an exit code
+ * if it has waited in vain.
+ */
+export async function waitForParents(
+  client: ClusterClient,
+  name: string,
+  timeoutMs: number,
+  terminal: Terminal,
+): Promise<number | undefined> {
+  const endMs = deadlineOf(timeoutMs)
+  const ancestors = await ancestorsOf(client, name)
+  if (ancestors.size === 0) return undefined
+  const progress = new Progress(terminal)
+  const end = (code?: number, why?: string) => {
+    progress.clear()
+    if (why !== undefined) terminal.note(why)
+    return code
+  }
+  let before: number | undefined
+  // A child starts a moment after its parent has ended, so one look at idle jobs proves nothing.
+  for (let idle = 0, hasWaited = false; ; await pause(LOOK_MS)) {
+    try {
+      const { jobs } = (await callScheduler(client, GetJobs, {})).get_jobs
+      const working = jobs
+        .filter(({ running, waiting }) => running || waiting)
+        .map((job) => job.name)
+      const last = jobs.find((job) => job.name === name)?.last?.number ?? 0
+      before ??= last
+      if (last > before || working.includes(name)) return end()
+      const awaited = working.filter((each) => ancestors.has(each))
+      hasWaited ||= awaited.length > 0
+      idle = awaited.length > 0 ? 0 : idle + 1
+      if (idle === 0) progress.show(`${name} waits for ${awaited.join(', ')}`)
+      else if (idle > 1 && !hasWaited) return end()
+      else if (idle > 1)
+        return end(
+          exitCodes.failure,
+          `${name} did not run: the jobs that it follows ended without starting it. To see how: meseta job ls`,
+        )
+    } catch (error) {
+      if (!passing.includes(codeOf(error))) throw error
+      idle = 0
+      progress.show('waiting for a scheduler')
+    }
+    if (idle === 0 && performance.now() >= endMs) return end(exitCodes.timeout, timeIsUp)
+  }
+}
+
+/** The jobs that a job follows, directly or not. */
+async function ancestorsOf(client: ClusterClient, job: string): Promise<Set<string>> {
+  const found = new Set([job])
+  for (const name of found) {
+    try {
+      const { document } = (await callScheduler(client, GetJob, { get_job: { name } })).get_job
+      for (const parent of (document as JobDocument).after) found.add(parent.job)
+    } catch (error) {
+      if (codeOf(error) !== 'NOT_FOUND') throw error
+    }
+  }
+  found.delete(job)
+  return found
 }
 
 async function tasksOfEnded(client: ClusterClient, id: RunId, run: RunState, wantsAll: boolean) {

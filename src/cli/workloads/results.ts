@@ -25,11 +25,13 @@ export async function fetchResults(
   terminal: Terminal,
 ): Promise<boolean> {
   let incomplete = 0
+  const links: string[] = []
   const queue = tasks.values()
   const work = async () => {
     for (const task of queue) {
       try {
-        await copyTree(client, await findSandbox(client, task), join(directory, `${task.index}`))
+        const sandbox = await findSandbox(client, task)
+        await copyTree(client, sandbox, join(directory, `${task.index}`), links)
       } catch (error) {
         if (++incomplete <= PROBLEMS_SHOWN)
           terminal.note(
@@ -39,6 +41,10 @@ export async function fetchResults(
     }
   }
   await Promise.all(Array.from({ length: TASKS_AT_ONCE }, work))
+  if (links.length > 0) {
+    const others = links.length > 1 ? ` and ${links.length - 1} more` : ''
+    terminal.note(`symbolic links are left out: ${links.sort()[0]}${others}`)
+  }
   const complete = tasks.length - incomplete
   const share = incomplete === 0 ? `${complete}` : `only ${complete} of ${tasks.length}`
   terminal.note(
@@ -47,8 +53,16 @@ export async function fetchResults(
   return incomplete === 0
 }
 
-/** Leaves out links, which stand for volumes and secrets, and sent files that are unchanged. */
-async function copyTree(client: ClusterClient, from: Sandbox, to: string): Promise<void> {
+/**
+ * Leaves out sent files that are unchanged, and links, which may lead to volumes and secrets.
+ * @param links gets the paths of those
+ */
+async function copyTree(
+  client: ClusterClient,
+  from: Sandbox,
+  to: string,
+  links: string[],
+): Promise<void> {
   const { agentId, path } = from
   const { list_files } = await client.agent(agentId, ListFiles, { list_files: { path } })
   const { file_infos: entries = [] } = list_files
@@ -58,7 +72,8 @@ async function copyTree(client: ClusterClient, from: Sandbox, to: string): Promi
     const source = { agentId, path: `${path}/${name}` }
     const kind = mode & constants.S_IFMT
     const wasSent = Math.round((mtime?.nanoseconds ?? 0) / 1e9) === SENT_TIME
-    if (kind === constants.S_IFDIR) await copyTree(client, source, join(to, name))
+    if (kind === constants.S_IFDIR) await copyTree(client, source, join(to, name), links)
+    else if (kind === constants.S_IFLNK) links.push(join(to, name))
     else if (kind === constants.S_IFREG && !wasSent) {
       await mkdir(to, { recursive: true })
       await copyFile(client, source, join(to, name), mode & 0o100 ? 0o777 : 0o666)

@@ -42,6 +42,13 @@ test('a line stays one word of text, wherever {} stands', () => {
   }
 })
 
+test('another placeholder, or none, leaves {} to the program', () => {
+  const env = { PATH: process.env.PATH, MESETA_ITEM: 'a b' }
+  for (const command of [['printf', '%s<%s>', '{}', '[*]'], `printf '%s<%s>' {} [*]`])
+    assert.is(`${execFileSync('sh', ['-c', withItem(command, '[*]')], { env })}`, '{}<a b>')
+  assert.equal(withItem(['echo', '{}'], ''), ['echo', '{}'])
+})
+
 test('a command without {} stays as it is', () => {
   assert.equal(withItem(['./fit', 'a b']), ['./fit', 'a b'])
 })

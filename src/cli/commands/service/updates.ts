@@ -138,7 +138,7 @@ function printOutcome({ name, outcome, state, version }: ServiceState, terminal:
   if (outcome.reason === 'done') return
   const next = state === 'paused' ? 'is paused' : `was reverted to version ${version}`
   terminal.out(`${name}: the update to version ${outcome.version} failed and ${next}\n`)
-  terminal.note(`For the output of the failed instances: meseta service info ${name}`)
+  terminal.note(`For the details: meseta service info ${name}`)
 }
 
 /** Call this before the instances are replaced. Returns a function that prints the warning. */
