@@ -2307,7 +2307,7 @@ operations:
       - $ref: "#/channels/workEvent/messages/ROUTE_REMOVED"
   workFile.GET_SENT_FILE:
     action: "receive"
-    summary: "A chunk of a sent file, counted from 0."
+    summary: "A chunk of a sent file, counted from 0, for a task that runs on resources of `role`."
     channel:
       $ref: "#/channels/workFile"
     messages:
@@ -7248,7 +7248,7 @@ components:
                 type: "number"
     workFile.GET_SENT_FILE:
       name: "GET_SENT_FILE"
-      summary: "A chunk of a sent file, counted from 0."
+      summary: "A chunk of a sent file, counted from 0, for a task that runs on resources of `role`."
       payload:
         type: "object"
         required:
@@ -7261,9 +7261,12 @@ components:
           get_sent_file:
             type: "object"
             required:
+              - "role"
               - "sha256"
               - "chunk"
             properties:
+              role:
+                type: "string"
               sha256:
                 type: "string"
                 pattern: "^[0-9a-f]{64}$"

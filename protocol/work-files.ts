@@ -2,7 +2,8 @@
  * Files that a user sends with a job. The scheduler stores them while a job refers to them, and agents
  * request them on `workFile` (subjects.ts). So users and agents need nothing in common but the broker.
  *
- * A file is named by the SHA-256 of its content. Whoever knows the name may use the file.
+ * A file is named by the SHA-256 of its content. It belongs to the role of the job that it was sent
+ * for, and only tasks of that role get it.
  */
 import Type from 'typebox'
 import { validator } from './family.ts'
@@ -34,8 +35,8 @@ export const SendFile = answered(
 
 export const GetSentFile = answered(
   'GET_SENT_FILE',
-  'A chunk of a sent file, counted from 0.',
-  { get_sent_file: Type.Object({ sha256, chunk: Uint32 }) },
+  'A chunk of a sent file, counted from 0, for a task that runs on resources of `role`.',
+  { get_sent_file: Type.Object({ role: Type.String(), sha256, chunk: Uint32 }) },
   { get_sent_file: Type.Object({ size: Uint32, data: Bytes }) },
 )
 

@@ -16,3 +16,8 @@ export interface ContainerConfig {
   /** Names of its check commands (isolators/checks.ts). */
   readonly checks?: readonly string[]
 }
+
+/** The role that its resources are allocated to. */
+export function roleOf({ resources }: ContainerConfig): string | undefined {
+  return resources.find((each) => each.allocation_info?.role)?.allocation_info?.role
+}

@@ -69,7 +69,7 @@ export interface SchedulerState {
   routeHolders: ReadonlyMap<string, string> | undefined
   /** Where removed services left their data, by service name. */
   readonly retainedVolumes: Map<string, VolumeBindings>
-  /** Files that were sent for jobs, by their SHA-256. */
+  /** Files that were sent for jobs, by `ROLE/SHA-256`; the default role has no prefix. */
   readonly files: Map<string, SentFile>
   /** Oldest first. */
   removals: Removal[]

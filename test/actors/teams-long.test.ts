@@ -1,4 +1,5 @@
 /** Teams share a whole cluster in memory, each in a role of its own. */
+import { createHash } from 'node:crypto'
 import { gatewayWorld } from '../support/gateway-world.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'
@@ -80,6 +81,28 @@ for (const [how, agents, cpus, red, blue] of [
     await w.stop()
   })
 }
+
+test('endless gangs leave what they do not need to a team with a smaller share', async () => {
+  const { w, work, apply, tasks } = await cluster({ agents: 2 })
+  const task = { user: 'nobody', cpus: 1 }
+  await apply('ann', {
+    job: { j: { ...task, command: 'sleep 12', count: 5, together: true, concurrency: 3 } },
+  })
+  await apply('bob', { job: { j: { ...task, command: 'sleep 7', count: 1000 } } })
+  for (let runs = 0; runs < 10; runs++) await work('ann', 'START_JOB', { name: 'j' })
+  await work('bob', 'START_JOB', { name: 'j' })
+  await w.world.advance(20_000)
+  const started = { ann: new Set(), bob: new Set() }
+  for (let looks = 0; looks < 12; looks++) {
+    await w.world.advance(5000)
+    for (const [login, ids] of Object.entries(started))
+      for (const { task_id } of await tasks(login)) ids.add(task_id.value)
+  }
+  assert.ok(started.ann.size >= 15, `the gangs had ${started.ann.size} tasks`)
+  assert.ok(started.bob.size >= 15, `the array had ${started.bob.size} tasks`)
+  await w.removeJobs()
+  await w.stop()
+})
 
 test('each role has its own names, and a name without a role stays in the default one', async () => {
   const { w, work, apply, names, tasks } = await withDatabases()
@@ -203,6 +226,41 @@ test("a team can neither read nor change another team's work at the scheduler", 
   await w.stop()
 })
 
+test('nor use the files that were sent for it, even with their digest', async () => {
+  const { w, work, apply } = await cluster({ agents: 1 })
+  const data = Buffer.from('a\n')
+  const sha256 = createHash('sha256').update(data).digest('hex')
+  const file = { name: 'fit', sha256, size: data.length, offset: 0, data }
+  const address = `meseta:${sha256}/list.txt`
+  await work('bob', 'SEND_FILE', file)
+  assert.is(await apply('bob', { job: { fit: { ...db, each: address } } }), undefined)
+  await w.crash('s1')
+  await w.boot('s1')
+  await w.until(async () => (await work('ann', 'GET_JOBS'))?.get_jobs)
+
+  assert.is(await apply('ann', { job: { fit: db } }), undefined)
+  for (const document of [
+    { ...db, each: address },
+    { ...db, fetch: address },
+  ]) {
+    assert.match(await apply('ann', { job: { fit: document } }), 'does not have in its role')
+    const { error } = await work('ann', 'START_JOB', { name: 'fit', document })
+    assert.match(error.message, 'does not have in its role')
+  }
+  const chunkFor = async (role: string) => {
+    const call = { type: 'GET_SENT_FILE', get_sent_file: { role, sha256, chunk: 0 } }
+    return (await w.request('meseta.work.file', call)).error?.code
+  }
+  assert.equal(
+    [await chunkFor('blue'), await chunkFor('red'), await chunkFor('*')],
+    [undefined, 'NOT_FOUND', 'NOT_FOUND'],
+  )
+  assert.is((await work('ann', 'SEND_FILE', { ...file, offset: 1 })).send_file.received, 0)
+  await work('ann', 'SEND_FILE', file)
+  assert.is(await apply('ann', { job: { fit: { ...db, each: address } } }), undefined)
+  await w.stop()
+})
+
 test('nor at the masters and agents', async () => {
   const { w, send, master, tasks } = await withDatabases()
   const [[own, ...more], [other]] = [await tasks('ann'), await tasks('bob')]
@@ -219,13 +277,20 @@ test('nor at the masters and agents', async () => {
     return (await agent('ann', 'LIST_FILES', { path })).error?.code
   }
   assert.equal([await list(own), await list(other)], [undefined, 'DENIED'])
-  const exec = async ({ statuses }) => {
+  const exec = async ({ statuses }, type = 'LAUNCH_NESTED_CONTAINER', more = {}) => {
     const container_id = { value: 'shell', parent: statuses.at(-1).container_status.container_id }
     return (
-      await agent('ann', 'LAUNCH_NESTED_CONTAINER', { container_id, command: { value: 'true' } })
+      await agent('ann', type, {
+        container_id,
+        command: { value: 'true' },
+        ...more,
+      })
     ).error?.code
   }
   assert.equal([await exec(own), await exec(other)], [undefined, 'DENIED'])
+  const cpus = { name: 'cpus', type: 'SCALAR', scalar: { value: 0.1 } }
+  const resources = [{ ...cpus, allocation_info: { role: 'blue' } }]
+  assert.is(await exec(own, 'LAUNCH_CONTAINER', { resources }), 'DENIED')
 
   for (const [type, fields] of [
     ['KILL_TASK', { task_id: other.task_id }],

@@ -36,13 +36,14 @@ test('local files and a list go to the agents, and results come back', slow, asy
   file('project/data.bin', data)
   const script = `#!/bin/sh
 test "$1" != bad || test "$MESETA_ATTEMPT" = 2 || exit 7
-mkdir out; cat project/data.bin >out/copy; echo "$1"\n`
+mkdir out; cat project/data.bin >out/copy; ln -s copy out/link; echo "$1"\n`
   file('project/fit', script, 0o755)
   const inputs = ['--send', at('project'), '--each', file('list', "it's one\r\nbad\r\n")]
   const options = [...inputs, '--retries', '0', '--results', at('results')]
   const first = await meseta('job', 'run', ...options, 'fit', '--', 'project/fit', '{}')
   assert.is(first.code, 7, first.stderr)
   assert.match(first.stderr, 'run 1 of fit failed: 1 of 2 finished, 1 failed\n  task 1 (bad) on ')
+  assert.match(first.stderr, `symbolic links are left out: ${at('results', '0', 'out', 'link')}\n`)
   assert.equal(readdirSync(at('results', '0')), ['out', 'stderr', 'stdout'])
   assert.is(readFileSync(at('results', '0', 'stdout'), 'utf8'), "it's one\n")
   assert.ok(data.equals(readFileSync(at('results', '0', 'out', 'copy'))))
@@ -52,6 +53,12 @@ mkdir out; cat project/data.bin >out/copy; echo "$1"\n`
   const second = await meseta('job', 'retry', 'fit', '--results', at('results'))
   assert.is(second.code, 0, second.stderr)
   assert.is(readFileSync(at('results', '1', 'stdout'), 'utf8'), 'bad\n')
+
+  // The agent has the files in its cache by now.
+  const [, address] =
+    /"(meseta:\w+\/meseta-files[^"]+)"/.exec((await meseta('job', 'export', 'fit')).stdout) ?? []
+  const foreign = await meseta('run', '--role', 'other', '--fetch', address, '--', 'true')
+  assert.match(foreign.stderr, 'cannot fetch the files that were sent')
 })
 
 test('submissions at the same time each run their own command', slow, async () => {
@@ -61,6 +68,27 @@ test('submissions at the same time each run their own command', slow, async () =
   for (const { code, stderr } of await Promise.all(words.map(submit))) assert.is(code, 0, stderr)
   for (const word of words)
     assert.is(readFileSync(at(`sweep-${word}`, '0', 'stdout'), 'utf8'), `${word}\n`)
+})
+
+test('waiting for the last job of a graph waits for the whole round', slow, async () => {
+  const graph = `[job.first]
+command = 'until test -s ${at('code')}; do sleep 0.1; done; exit $(cat ${at('code')})'
+retries = 0
+[job.second]
+command = "true"
+after = "first"
+[job.last]
+command = "true"
+after = "second"`
+  for (const code of [0, 1]) {
+    file('code', '')
+    await meseta('job', 'run', file('graph.toml', graph))
+    const waiting = new Running(['job', 'wait', 'last'], { MESETA_NATS_URL: cluster().natsUrl })
+    await waiting.says(/last waits for first/)
+    file('code', `${code}`)
+    assert.is((await waiting.ended).code, code, waiting.stderr)
+    assert.match(waiting.stderr, code === 0 ? 'run 1 of last finished' : 'last did not run')
+  }
 })
 
 test('work that will not run has an exit code that says so', slow, async () => {

@@ -8,6 +8,7 @@ import type { AgentCall } from '../../../protocol/operator.ts'
 import type { CommandInfo } from '../../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../../protocol/v1/container.ts'
 import type { ContainerId } from '../../../protocol/v1/ids.ts'
+import type { Resource } from '../../../protocol/v1/resources.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import {
   actions,
@@ -56,6 +57,7 @@ export function admit(
 }
 
 interface Fields {
+  readonly resources?: readonly Resource[]
   readonly path?: string
   readonly container_id?: ContainerId
   readonly command?: CommandInfo
@@ -81,11 +83,14 @@ function notFound(call: AgentCall): Failure {
 
 /** A container that an operator has started by itself has no role, so no team may use it. */
 function permissionsForRole(state: AgentState, call: AgentCall): Permission[] {
-  const { path, container_id } = fieldsOf(call)
+  const { path, container_id, resources = [] } = fieldsOf(call)
   if (path !== undefined) return [['use_role', roleAt(state, path)]]
   if (call.type.startsWith('LAUNCH_') && container_id?.parent === undefined)
     return [['use_role', '*', 'a standalone container has no role']]
-  return container_id === undefined ? [] : [['use_role', roleOfContainer(state, container_id)]]
+  if (container_id === undefined) return []
+  // The role of its resources decides which secrets and sent files a container gets.
+  const claimed = resources.flatMap(({ allocation_info }) => allocation_info?.role ?? [])
+  return [roleOfContainer(state, container_id), ...claimed].map((role) => ['use_role', role])
 }
 
 function requiredPermissions(

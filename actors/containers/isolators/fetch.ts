@@ -1,6 +1,7 @@
 /** Downloads the files of a command into its sandbox before it starts. */
 import { ok } from '../../../protocol/result.ts'
 import { fetcherCommand, sourceOf } from '../../../src/containers/fetcher/index.ts'
+import { roleOf } from '../config.ts'
 import type { Isolator } from '../isolator.ts'
 import { destroyProgram, runProgram } from '../programs.ts'
 import { withSentFiles } from './sent-files.ts'
@@ -24,6 +25,7 @@ export const fetch: Isolator<FetchConfig> = {
       uris: containerConfig.command?.uris ?? [],
       cache: { directory, bytesMax },
       stallMs,
+      role: roleOf(containerConfig),
       ...(user.ids !== undefined && { user: user.ids }),
     }
     await withSentFiles(context, (received) =>

@@ -18,7 +18,7 @@ import {
   referenceProblem,
   textOf,
 } from '../../../src/security/secrets/index.ts'
-import type { ContainerConfig } from '../config.ts'
+import { type ContainerConfig, roleOf } from '../config.ts'
 import type { Isolator, IsolatorContext } from '../isolator.ts'
 import type { ContainerPaths } from '../paths.ts'
 import { setupPath } from '../paths.ts'
@@ -149,9 +149,7 @@ async function contentOf(
     if (content !== undefined) return content
     throw new Error(`the secret for ${what} was lost when the agent restarted`)
   }
-  const role = containerConfig.resources.find((each) => each.allocation_info?.role)?.allocation_info
-    ?.role
-  const scope = { directory: support.secretsDirectory, role: role ?? '*' }
+  const scope = { directory: support.secretsDirectory, role: roleOf(containerConfig) ?? '*' }
   return readSecret(reference ?? { name: '' }, scope, ports.disk)
 }
 

@@ -1,16 +1,16 @@
 /**
  * Files that were sent with a job (protocol/work-files.ts). The fetcher has no connection to the broker, so
  * the agent requests them from the scheduler. The fetcher then puts them into its cache, from where the
- * other tasks on this agent get them.
+ * other tasks of the same role on this agent get them.
  */
 import { decode, encode } from '../../../protocol/codec.ts'
 import type { Failure } from '../../../protocol/errors.ts'
 import type { Reply } from '../../../protocol/message.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import { CHUNK_BYTES, GetSentFile, sentFileOf } from '../../../protocol/work-files.ts'
-import { cacheEntry } from '../../../src/containers/fetcher/index.ts'
+import { cacheEntry, cacheKey } from '../../../src/containers/fetcher/index.ts'
 import type { Context, Outcome } from '../../../src/runtime/index.ts'
-import type { ContainerConfig } from '../config.ts'
+import { type ContainerConfig, roleOf } from '../config.ts'
 import type { IsolatorContext } from '../isolator.ts'
 import { setupPath } from '../paths.ts'
 
@@ -64,7 +64,8 @@ export async function withSentFiles(
 ): Promise<void> {
   const { run, containerConfig, support, ports, signal } = context
   const directory = `${setupPath(run)}/received`
-  const entryOf = (address: string) => cacheEntry(support.fetcher.directory, address)
+  const entryOf = (address: string) =>
+    cacheEntry(support.fetcher.directory, cacheKey(address, roleOf(containerConfig)))
   const missing: string[] = []
   for (const address of sentAddresses(containerConfig))
     if ((await ports.disk.stat(entryOf(address))) === undefined) missing.push(address)
@@ -107,10 +108,11 @@ async function receive(sha256: string, directory: string, context: IsolatorConte
 }
 
 async function requestChunk(sha256: string, chunk: number, context: IsolatorContext) {
-  const { requestFile, ports, signal } = context
+  const { requestFile, containerConfig, ports, signal } = context
+  const role = roleOf(containerConfig)
   const failed = (why: string) => new Error(`cannot fetch the files that were sent: ${why}`)
-  if (requestFile === undefined) throw failed('only tasks can have them')
-  const request = encode({ type: GetSentFile.name, get_sent_file: { sha256, chunk } })
+  if (requestFile === undefined || role === undefined) throw failed('only tasks can have them')
+  const request = encode({ type: GetSentFile.name, get_sent_file: { role, sha256, chunk } })
   for (let attempt = 1; ; attempt++) {
     const outcome = await unlessAborted(requestFile(request), signal)
     if (outcome.ok) {

@@ -52,7 +52,7 @@ export const jobCalls: Handlers<(typeof workJobCalls)[number]['name']> = {
       const all =
         index === undefined ? tasksOf(run, run.elements.count) : tasksOf(run, index + 1, index)
       const found = [...all].filter((task) => task.state === (wanted.state ?? task.state))
-      const lines = linesOf(state, run.document)
+      const lines = linesOf(state, wanted.name, run.document)
       const tasks = entries(found, (task) => ({ ...task, item: lines?.[task.index] }))
       answer.listed({ get_run_tasks: { tasks } })
     })
@@ -65,7 +65,7 @@ export const jobCalls: Handlers<(typeof workJobCalls)[number]['name']> = {
       const read = documentOfRun(job, given)
       if (!read.ok) return invalid(read.error)
       const document = read.value
-      const problem = problemOfFiles(state, document)
+      const problem = problemOfFiles(state, name, document)
       if (problem !== undefined) return invalid(`job.${name} ${problem}`)
       if (refusedAsFull(job, answer)) return
       const nowMs = state.cx.now()

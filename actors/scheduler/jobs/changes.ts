@@ -24,7 +24,7 @@ export function problemOfJobs(state: SchedulerState, jobs: JobDocuments): string
   )
   if (cycle !== undefined) return `each of these jobs runs after the next one: ${cycle}`
   for (const [name, document] of Object.entries(jobs)) {
-    const problem = problemOfFiles(state, document)
+    const problem = problemOfFiles(state, name, document)
     if (problem !== undefined) return `job.${name} ${problem}`
   }
   return undefined

@@ -13,6 +13,7 @@ import {
   sentFileOf,
   validateFileCall,
 } from '../../../protocol/work-files.ts'
+import { qualifyName, roleOfName } from '../../../protocol/work-names.ts'
 import type { JobDocument } from '../../../src/workloads/spec.ts'
 import type { Handlers } from '../api/handlers.ts'
 import type { SchedulerState } from '../state.ts'
@@ -41,8 +42,13 @@ function received({ size, chunks }: SentFile): number {
   return Math.min(size, chunks.length * CHUNK_BYTES)
 }
 
-function completeFile({ files }: SchedulerState, sha256 = ''): SentFile | undefined {
-  const file = files.get(sha256)
+/** Each role has its own files, as it has its own jobs. So a digest gives no access to another's. */
+function keyOf(job: string, sha256 = ''): string {
+  return qualifyName(sha256, roleOfName(job))
+}
+
+function completeFile({ files }: SchedulerState, key: string): SentFile | undefined {
+  const file = files.get(key)
   return file !== undefined && received(file) === file.size ? file : undefined
 }
 
@@ -69,8 +75,11 @@ function chunkFor(state: SchedulerState, request: Uint8Array): Result<object, Fa
   if (!decoded.ok) return fail('INVALID_MESSAGE', { problem: decoded.error })
   const call = validateFileCall(decoded.value.value)
   if (!call.ok) return call
-  const { sha256, chunk } = call.value.get_sent_file
-  const file = completeFile(state, sha256)
+  const { role, sha256, chunk } = call.value.get_sent_file
+  const isDefault = role === state.roles.main || role === state.roles.storage
+  const file =
+    completeFile(state, qualifyName(sha256, role)) ??
+    (isDefault ? completeFile(state, sha256) : undefined)
   const data = file?.chunks[chunk]
   if (file === undefined || data === undefined)
     return fail('NOT_FOUND', { kind: 'sent file', id: sha256 })
@@ -78,18 +87,19 @@ function chunkFor(state: SchedulerState, request: Uint8Array): Result<object, Fa
 }
 
 export const fileCalls: Handlers<'SEND_FILE'> = {
-  SEND_FILE(state, { send_file: { sha256, size, offset, data } }, answer) {
+  SEND_FILE(state, { send_file: { name, sha256, size, offset, data } }, answer) {
     const { files, records, cx } = state
     const invalid = (problem: string) => answer.refused(failure('INVALID_MESSAGE', { problem }))
-    const present = files.get(sha256)
-    const refusal = present?.size === size ? undefined : refusalOfFile(state, sha256, size)
+    const key = keyOf(name, sha256)
+    const present = files.get(key)
+    const refusal = present?.size === size ? undefined : refusalOfFile(state, key, size)
     if (refusal !== undefined) return answer.refused(refusal)
     const file: SentFile = present?.size === size ? present : { size, chunks: [], touchedMs: 0 }
     file.touchedMs = cx.monotonic()
-    files.set(sha256, file)
+    files.set(key, file)
     sweepLater(state)
     const done = () => answer.done({ send_file: { received: received(file) } })
-    if (received(file) === size) return records.whenWritten(filePrefix + sha256, done)
+    if (received(file) === size) return records.whenWritten(filePrefix + key, done)
     // A repeated chunk, or one that was meant for the last leader.
     if (offset !== received(file)) return done()
     const length = Math.min(CHUNK_BYTES, size - offset)
@@ -97,14 +107,14 @@ export const fileCalls: Handlers<'SEND_FILE'> = {
     // A copy, because the data is a view into a buffer of the connection.
     file.chunks.push(new Uint8Array(data))
     if (received(file) < size) return done()
-    if (hashOf(file) === sha256) return records.put(filePrefix + sha256, recordOf(file), done)
-    files.delete(sha256)
+    if (hashOf(file) === sha256) return records.put(filePrefix + key, recordOf(file), done)
+    files.delete(key)
     invalid('send_file.sha256 is not that of the data')
   },
 }
 
-function refusalOfFile(state: SchedulerState, sha256: string, size: number): Failure | undefined {
-  if (size === 0 || size > SENT_FILE_BYTES_MAX || completeFile(state, sha256) !== undefined) {
+function refusalOfFile(state: SchedulerState, key: string, size: number): Failure | undefined {
+  if (size === 0 || size > SENT_FILE_BYTES_MAX || completeFile(state, key) !== undefined) {
     const problem = `send_file.size must be that of the file, from 1 to ${SENT_FILE_BYTES_MAX} bytes`
     return failure('INVALID_MESSAGE', { problem })
   }
@@ -135,20 +145,20 @@ function sweepLater(state: SchedulerState): void {
 }
 
 function sweep({ workloads, files, records, cx }: SchedulerState): void {
-  const needed = new Set<string | undefined>()
+  const needed = new Set<string>()
   for (const { document } of workloads.values()) {
     if (!('runs' in document)) continue
-    const { document: current, runs } = document as Job
+    const { name, document: current, runs } = document as Job
     // A finished run is not retried, but still shows the lines of its list.
-    for (const run of runs) needed.add(sentFileOf(run.document.each ?? ''))
+    for (const run of runs) needed.add(keyOf(name, sentFileOf(run.document.each ?? '')))
     const open = runs.filter(({ state }) => state !== 'finished').map((run) => run.document)
     for (const each of new Set([current, ...open]))
-      for (const address of sentAddresses(each)) needed.add(sentFileOf(address))
+      for (const address of sentAddresses(each)) needed.add(keyOf(name, sentFileOf(address)))
   }
-  for (const [sha256, { touchedMs }] of files) {
-    if (needed.has(sha256) || cx.monotonic() - touchedMs < UNUSED_MS) continue
-    files.delete(sha256)
-    records.remove(filePrefix + sha256)
+  for (const [key, { touchedMs }] of files) {
+    if (needed.has(key) || cx.monotonic() - touchedMs < UNUSED_MS) continue
+    files.delete(key)
+    records.remove(filePrefix + key)
   }
 }
 
@@ -159,20 +169,27 @@ function sentAddresses({ fetch = [], each = '' }: JobDocument): string[] {
 /** The lines of a document's list. */
 export function linesOf(
   state: SchedulerState,
+  job: string,
   { each = '' }: JobDocument,
 ): readonly string[] | undefined {
-  const file = completeFile(state, sentFileOf(each))
+  const file = completeFile(state, keyOf(job, sentFileOf(each)))
   if (file === undefined) return undefined
   file.lines ??= Buffer.concat(file.chunks).toString().replace(/\n$/, '').split('\n')
   return file.lines
 }
 
 /** What is wrong with the sent files of a document: the end of a sentence. */
-export function problemOfFiles(state: SchedulerState, document: JobDocument): string | undefined {
-  const missing = sentAddresses(document).find((each) => !completeFile(state, sentFileOf(each)))
+export function problemOfFiles(
+  state: SchedulerState,
+  job: string,
+  document: JobDocument,
+): string | undefined {
+  const missing = sentAddresses(document).find(
+    (each) => !completeFile(state, keyOf(job, sentFileOf(each))),
+  )
   if (missing !== undefined)
-    return `needs the file ${missing}, which the scheduler does not have: send it again with --send or --each`
-  const { length } = linesOf(state, document) ?? { length: document.count }
+    return `needs the file ${missing}, which the scheduler does not have in its role: send it again with --send or --each`
+  const { length } = linesOf(state, job, document) ?? { length: document.count }
   return length === document.count
     ? undefined
     : `has a list of ${length} lines, but a count of ${document.count}`

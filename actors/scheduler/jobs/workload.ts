@@ -60,8 +60,15 @@ export class JobWorkload implements Workload {
     return {
       groups: [...pending].map(([run, missing]) => this.#group(run, missing)),
       kills,
-      nextEvaluationMs,
+      nextEvaluationMs: Math.min(nextEvaluationMs, this.#nextUnwatchedMs(nowMs)),
     }
+  }
+
+  /** When a run may be forgotten, because nobody waits for it any more. */
+  #nextUnwatchedMs(nowMs: number): number {
+    return this.document.runs
+      .map((run) => (this.#watchedMs.get(run) ?? 0) + WATCHED_MS)
+      .reduce((next, ms) => (ms > nowMs ? Math.min(next, ms) : next), Number.POSITIVE_INFINITY)
   }
 
   #context(nowMs: number): JobEvaluationContext {
@@ -144,7 +151,7 @@ export class JobWorkload implements Workload {
     const { name, owner } = this.document
     const { document } = run
     const template = { ...document, storage: undefined, env: { ...document.env, ...run.env } }
-    const lines = linesOf(this.#state, document)
+    const lines = linesOf(this.#state, name, document)
     return {
       record: this.record,
       name: groupName(this.document, run),

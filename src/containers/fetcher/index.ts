@@ -1,4 +1,4 @@
 /** Downloads the files of a task into its sandbox, in a separate process. */
-export { cacheEntry, fetcherCommand } from './job.ts'
+export { cacheEntry, cacheKey, fetcherCommand } from './job.ts'
 export { progressIn, reportProgress } from './progress.ts'
 export { sourceOf, withoutQuery } from './source.ts'

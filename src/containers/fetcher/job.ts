@@ -1,6 +1,7 @@
 /** The input of a fetcher, and how it is started. */
 import { createHash } from 'node:crypto'
 import type { CommandUri } from '../../../protocol/v1/command.ts'
+import { sentFileOf } from '../../../protocol/work-files.ts'
 import { installedFile } from '../../installed.ts'
 
 export interface FetchJob {
@@ -12,8 +13,15 @@ export interface FetchJob {
   readonly cache: { readonly directory: string; readonly bytesMax: number }
   /** Where the agent has put files from the scheduler that are not in the cache, by their SHA-256. */
   readonly received?: string
+  /** Of the task. */
+  readonly role?: string | undefined
   /** Maximum time without any data, ms. */
   readonly stallMs: number
+}
+
+/** Files that were sent with a job are cached for each role, because only their own may have them. */
+export function cacheKey(address: string, role = ''): string {
+  return sentFileOf(address) === undefined ? address : `${role} ${address}`
 }
 
 /** The path that a file has in the cache. */

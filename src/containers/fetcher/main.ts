@@ -12,10 +12,10 @@ import { pipeline } from 'node:stream/promises'
 import { sentFileOf } from '../../../protocol/work-files.ts'
 import { cached } from './cache.ts'
 import { download, FetchError } from './download.ts'
-import { type FetchJob, variable } from './job.ts'
+import { cacheKey, type FetchJob, variable } from './job.ts'
 import { type Source, sourceOf, withoutQuery } from './source.ts'
 
-const { directory, user, uris, cache, stallMs, received } = JSON.parse(
+const { directory, user, uris, cache, stallMs, received, role } = JSON.parse(
   process.env[variable] ?? '',
 ) as FetchJob
 
@@ -33,7 +33,7 @@ try {
       sent === undefined
         ? download(source.from, path, stallMs)
         : copy(await openLocal(`${received}/${sent}`), path)
-    opened.set(source, await cached(source.from, { ...cache, stallMs }, load))
+    opened.set(source, await cached(cacheKey(source.from, role), { ...cache, stallMs }, load))
   }
   if (user !== undefined) switchUser(user)
   for (const source of sources) await fetchSource(source, opened.get(source))
