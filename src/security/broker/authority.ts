@@ -185,7 +185,8 @@ export class Authority {
   /**
    * Writes new credentials over earlier ones with the same name. A copy of the earlier ones works
    * until they are revoked.
-   * @returns whether brokers must reload first, because they knew no spare account or not its role
+   * @returns whether brokers must reload first, because they knew no spare account, its role
+   * or its name
    */
   issue(user: NewUser, now: Date): boolean {
     let before: Keys['revision']
@@ -193,6 +194,9 @@ export class Authority {
       before = this.#keys.revision
       if (this.#keys.roles[user.role] === undefined)
         this.#keys = revised(withNewKey(this.#keys, user.role), `the new role ${user.role}`)
+      // The files of version 0.2 let masters talk only to those in the list.
+      if (before === undefined && user.role === 'master' && !this.masters.includes(user.name))
+        this.#keys = revised(this.#keys, `the new master ${user.name}`)
       return [user]
     }, now)
     return this.#keys.revision !== before

@@ -1,5 +1,5 @@
 /** What may change in an authority after years. */
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Authority } from '../../../src/security/broker/authority.ts'
 import { assert, suite } from '../../support/suite.ts'
@@ -28,6 +28,18 @@ test('other masters and brokers leave credentials and certificates as they are',
   assert.match(read('brokers/broker-1/nats.conf'), 'broker-2:6222')
   assert.match(read('credentials/a1.toml'), 'tls://broker-2:4222')
   assert.equal(Authority.open(directory)?.masters, ['m1', 'm2', 'm3'])
+})
+
+test('brokers with the files of 0.2.0 must reload before a further master can join', () => {
+  const directory = temporaryDirectory('authority')
+  const given = { cluster: 'c', masters: ['m1'], brokers: [first!] }
+  Authority.create(directory, given, [], now)
+  const path = join(directory, 'authority.json')
+  const { revision: _, ...old } = JSON.parse(readFileSync(path, 'utf8'))
+  writeFileSync(path, JSON.stringify(old))
+  const authority = Authority.open(directory)!
+  const needsReload = (name: string) => authority.issue({ role: 'master', name }, now)
+  assert.equal(['m1', 'm2', 'm3'].map(needsReload), [false, true, false])
 })
 
 test('certificates of brokers are renewed before they end', () => {

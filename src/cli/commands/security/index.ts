@@ -67,11 +67,17 @@ const issue = command({
     const authority = place.open()
     if (needsReload && !place.isShared)
       terminal.note(
-        `The brokers have no spare account left, or do not know this role yet, so ${name} can log in only after a reload. ${reloadLine(authority)}`,
+        role === 'master'
+          ? `The brokers let the masters reach ${name} only after a reload. ${reloadLine(authority)}`
+          : `The brokers have no spare account left, or do not know this role yet, so ${name} can log in only after a reload. ${reloadLine(authority)}`,
       )
     if (authority.outdated.includes(role))
       terminal.note(
         `An older release made the key of this role, so ${name} shares its inbox with other logins. To separate them: meseta security rotate ${role}`,
+      )
+    if (isNewMaster(authority, role, name) && !place.isShared)
+      terminal.note(
+        `Start ${name} with --join, and run "meseta log add ${name}". Then keep other nodes away from its log: meseta security init --masters ${[...authority.masters, name].join(',')} --yes`,
       )
     const path = authority.credentialsPath(name)
     if (options.join) {
@@ -85,11 +91,14 @@ const issue = command({
   },
 })
 
+const isNewMaster = ({ masters }: Authority, role: Role, name: string) =>
+  role === 'master' && !masters.includes(name)
+
 /** The command that the owner of the credentials runs next. */
 function useOf(authority: Authority, role: Role, name: string): string {
   const configuration = authority.configurationPath(name)
   if (role === 'master' || role === 'agent')
-    return `meseta start --config ${configuration} ${role} --work-dir ${name}`
+    return `meseta start --config ${configuration} ${role} --work-dir ${name}${isNewMaster(authority, role, name) ? ' --join' : ''}`
   if (['member', 'operator', 'admin'].includes(role)) return `export MESETA_CONFIG=${configuration}`
   const cluster = authority.cluster === defaultCluster ? '' : `MESETA_CLUSTER=${authority.cluster} `
   return `${cluster}MESETA_NATS_URL=${authority.servers} MESETA_NATS_CREDENTIALS=${authority.credentialsPath(name)}`

@@ -218,6 +218,7 @@ function stepsAfterChange(authority: Authority, former: Omit<NewAuthority, 'clus
       ? []
       : [`the masters ${former.masters.join(',')}`]),
   ]
+  const added = masters.filter((name) => !former.masters.includes(name))
   const start = (broker: Broker) =>
     `nats-server -c ${broker.directory ?? authority.brokerDirectory(broker)}/nats.conf   # on ${broker.host}`
   const all = [
@@ -233,9 +234,11 @@ function stepsAfterChange(authority: Authority, former: Omit<NewAuthority, 'clus
     ],
     [
       'Set up the hosts of the new masters',
-      masters
-        .filter((name) => !former.masters.includes(name))
-        .map((name) => joinLine('master', name, `HOST-OF-${name}`)),
+      added.map((name) => joinLine('master', name, `HOST-OF-${name}`)),
+    ],
+    [
+      'Unless they are members of the log already, start them with --join, and add them before another master restarts',
+      added.map((name) => `meseta log add ${name}`),
     ],
     [
       `Hosts that have joined still list only ${outdated.join(' and ')}. Join each again, which applies when its node next starts`,
