@@ -35,7 +35,7 @@ export interface RestoreRecord {
   readonly saved_ms: number
   /** When the scheduler first read the records. */
   readonly restored_ms?: number
-  /** Number of running tasks that belonged to services and jobs when the phase became `done`. */
+  /** Number of running tasks of services and jobs when the phase became `done`, or their agent returned. */
   readonly adopted?: number
   /** Hosts of the agents that have not returned. Like `newer`, the list may be shortened. */
   readonly absent?: readonly string[]

@@ -26,9 +26,22 @@ export async function run(argv: readonly string[], terminal: Terminal): Promise<
     // Commander has printed help or the version. The code is 0 if the user asked for it.
     if (error instanceof CommanderError)
       return error.exitCode === 0 ? exitCodes.ok : exitCodes.usage
-    terminal.note(describeError(error))
+    terminal.note(describeError(await advised(error, argv, terminal)))
     return error instanceof CommandError ? exitCodeFor(error.code) : exitCodeFor(codeOf(error))
   }
+}
+
+/** Loads the code about servers only for errors that they may explain. */
+async function advised(
+  error: unknown,
+  argv: readonly string[],
+  { env }: Terminal,
+): Promise<unknown> {
+  const codes = ['NO_LEADER', 'NO_SCHEDULER', 'CONNECTION_FAILED']
+  if (!(error instanceof CommandError) || !codes.includes(error.code)) return error
+  return import('./daemon/advice.ts')
+    .then(({ withAdviceOnServers }) => withAdviceOnServers(error, argv, env))
+    .catch(() => error)
 }
 
 /** Resolves once all output has been written: a pipe takes 64 KiB at a time. */

@@ -214,6 +214,20 @@ test(
   },
 )
 
+test('the tasks of an agent that returns late are counted once', slow, async () => {
+  const { w, save, restore, report } = await start()
+  await w.apply(service('web', { count: 1, place: { on: { host: 'a2' } } }))
+  await w.reaches('web', 'running')
+  const saved = await save()
+  await w.crash('a2')
+  await restore(saved)
+  assert.is((await report()).adopted, 0)
+  await w.boot('a2')
+  await w.world.advance(30_000)
+  assert.is((await report()).adopted, 1)
+  await w.stop()
+})
+
 test(
   'a run survives a restored registry that lacks its agent, which is cut off',
   slow,

@@ -17,7 +17,8 @@ let [serverToken, agentToken] = ['', '']
 test.after(() => hosts?.close())
 
 /** The other tests share the processor, so an election must not take a slow leader for dead. */
-const settings = '[master]\nlease_ms = 6000\n[scheduler]\nlease_ms = 6000\n'
+const settings =
+  '[master]\nlease_ms = 6000\nagent_reregister_timeout_ms = 600000\n[scheduler]\nlease_ms = 6000\n'
 
 async function serversOf(host: Host): Promise<string> {
   const listed = JSON.parse(await host.run('meseta server ls -o json'))
@@ -104,7 +105,7 @@ onHosts(
     await h1.powerOff()
     await hasServers(h2, 'h1 down, h2 ready, h3 ready')
     const refused = await h2.try('meseta server rm h3 --yes')
-    assert.match(refused.stderr, /CONFLICT.*quorum/)
+    assert.match(refused.stderr, /CONFLICT: without h3, the servers would lose their quorum/)
 
     await h4.run(`cat >>/etc/meseta/config.toml`, settings)
     await h4.run(`meseta join ${serverToken} h1,h2 --replace h1`)
@@ -127,7 +128,7 @@ onHosts('a removed server that returns deletes its keys and stays down', slow, a
 })
 
 onHosts(
-  'the cluster shrinks to one server, which an agent finds after a reboot',
+  'the cluster shrinks to a later server, which agents find with and without a reboot',
   slow,
   async () => {
     await h2.run('meseta server rm h2 --yes')
@@ -141,6 +142,13 @@ onHosts(
     })
     await hasAgents(h4, 'h4,h5,h6')
     assert.match(await h4.run('meseta service ls'), /sleeper/)
+    await until(
+      () => h5.run('grep "^nats_url = .tls://10.99.0.4:4323.$" /etc/meseta/config.toml'),
+      {
+        what: 'commands on h5 to use the last server',
+        ...patiently,
+      },
+    )
   },
 )
 

@@ -175,9 +175,14 @@ export class Adoption {
     }
     this.#isHeld = false
     this.#evaluateAll()
-    const adopted = [...found.tasks.keys()].filter((id) => state.tasks.has(id)).length
+    const { absent = [], adopted: before = 0 } = this.#record
+    const awaited = new Set(found.awaited.values())
+    const hasReturned = (host: string) => isFirst || (absent.includes(host) && !awaited.has(host))
+    const adopted = [...found.tasks].filter(
+      ([id, { agent }]) => state.tasks.has(id) && hasReturned(agent.hostname),
+    ).length
     if (isFirst) whenSaved(state, workloads, () => this.#report({ phase: 'done', adopted }))
-    else this.#report()
+    else this.#report({ adopted: before + adopted })
   }
 
   #resume(workload: ServiceWorkload): void {

@@ -18,7 +18,7 @@ import { authorityIn, openBackup, restoreBackup } from '../backup/index.ts'
 import { checkCluster } from '../cluster/connection.ts'
 import { issueAgent, serverListOf } from '../daemon/admission.ts'
 import { Host, hostDirectorySetting } from '../daemon/host.ts'
-import { dirFlag, launch, launchSettings } from '../daemon/launch.ts'
+import { dirFlag, launch, launchSettings, stopLine } from '../daemon/launch.ts'
 import {
   checkAddress,
   checkHost,
@@ -82,6 +82,7 @@ export const initCommand = command({
       if (backup !== undefined)
         await restoreBackup(host.connection, backup, terminal, { skipAbsent: true })
       await announce(host, terminal)
+      if (saved !== undefined) terminal.note(afterRestore(saved))
     })
   },
 })
@@ -122,13 +123,21 @@ async function found(host: Host, options: Founding, saved?: SharedAuthority): Pr
   saveHost(host, { name, certificate: certificateOf(shared) }, admission, 'founding')
 }
 
+function afterRestore({ servers }: SharedAuthority): string {
+  return `
+After this restore:
+- Run the line for agents on each old agent, unless a new server has the address of an old one. They keep their tasks.
+- Logins that were revoked after the backup work again. Revoke them again; "meseta security ls" lists them.
+- Keep the old servers from starting again (${servers.map(({ name }) => name).join(', ')}). A majority of them would form a second cluster.`
+}
+
 /** Only the server that an interrupted restore has made may go on with it. */
 function refuseOldServer(host: Host, saved: SharedAuthority): void {
   if (saved.servers.every(({ id }) => host.shared.removed.includes(id))) return
   throw new CommandError(
     'CONFLICT',
     '--from-backup: this host already is a server, and a restore needs a new one',
-    `Stop it with "systemctl stop meseta", and move ${host.path('server')} away.`,
+    `Stop it with "${stopLine(host)}", and move ${host.path('server')} away.`,
   )
 }
 

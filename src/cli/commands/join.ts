@@ -13,7 +13,7 @@ import { decodeText } from '../../input/file-text.ts'
 import { joinTokenPrefix, parseJoinToken } from '../../security/servers/join-tokens.ts'
 import { type Address, defaultPort } from '../../security/servers/server.ts'
 import { Host } from '../daemon/host.ts'
-import { launch, launchSettings } from '../daemon/launch.ts'
+import { launch, launchSettings, stopLine } from '../daemon/launch.ts'
 import { noteEvenCount } from '../daemon/membership.ts'
 import { callServer, listOf, meetServer } from '../daemon/requests.ts'
 import {
@@ -66,7 +66,8 @@ export const joinCommand = command({
   },
   async run({ options, operands: [given = '', servers = ''], terminal }) {
     const text = (given === '-' ? readInput() : given).trim()
-    if (!text.startsWith(joinTokenPrefix)) return joinWithCredentials(text, options.dir, terminal)
+    const isLogin = servers === '' ? !text.startsWith(joinTokenPrefix) : text.startsWith('meseta1.')
+    if (isLogin) return joinWithCredentials(text, options.dir, terminal)
     const host = new Host(options.dir, terminal.env)
     await enrol(host, text, servers, options)
     await launch(host, options, terminal, async () => {
@@ -107,9 +108,12 @@ async function enrol(host: Host, text: string, servers: string, options: Joining
     throw usage('--address, --no-agent and --replace need the token of a server')
   checkHost(host, pin, options)
   const { file, server: present } = host
-  if (present !== undefined) refuseChanges(present, options)
+  if (present !== undefined) {
+    refuseChanges(present, options)
+    await refuseRemoved(host, addresses, pin)
+  }
   // The command is repeated. With an agent's token, a server gets a new login for its agent.
-  if (present !== undefined && role === 'server') return refuseRemoved(host, addresses, pin)
+  if (present !== undefined && role === 'server') return
   if (role === 'server') await checkServerNeeds(options.port)
 
   const { server, ca, localAddress } = await meetAny(addresses, pin)
@@ -137,7 +141,7 @@ async function refuseRemoved(host: Host, servers: readonly Address[], pin: strin
   throw new CommandError(
     'CONFLICT',
     `the server ${name} was removed from the cluster, and this host still has its files`,
-    `Stop it with "systemctl stop meseta", delete ${host.path('server')}, and repeat the command.`,
+    `Stop it with "${stopLine(host)}", delete ${host.path('server')}, and repeat the command.`,
   )
 }
 

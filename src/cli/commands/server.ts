@@ -23,7 +23,7 @@ const ls = command({
   name: 'ls',
   summary: 'List the servers and their health.',
   about:
-    'Run it on any server. A server is ready, joining (a replica does not vote yet), degraded (a part does not answer) or down.',
+    'Run it on any server. A server is ready, joining (a replica does not vote yet), degraded (a part does not answer, or there is no quorum) or down.',
   examples: [['meseta server ls', 'names, addresses and status']],
   shared: outputSettings,
   own: hostDirectorySetting,
@@ -45,9 +45,22 @@ const ls = command({
         }),
       )
     })
-    terminal.out(renderListing(listing, rows, options.output, terminal))
+    const answering = rows.filter(({ status }) => status !== 'down').length
+    const hasQuorum = answering > rows.length / 2
+    const problem = `no quorum: ${answering} of ${rows.length} servers ${answering === 1 ? 'answers' : 'answer'} here`
+    const shown = hasQuorum ? rows : rows.map((row) => withProblem(row, problem))
+    terminal.out(renderListing(listing, shown, options.output, terminal))
+    if (!hasQuorum)
+      terminal.note(
+        'Either this server is cut off, or the cluster has stopped. Start the other servers; if they are lost for good, see docs/backup.md.',
+      )
   },
 })
+
+function withProblem(row: Row, problem: string): Row {
+  if (row.status === 'down') return row
+  return { ...row, status: 'degraded', problems: [problem, ...row.problems] }
+}
 
 const listing: Listing<Row> = {
   empty: 'There are no servers.',

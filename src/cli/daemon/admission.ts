@@ -61,6 +61,8 @@ export async function admit(
     // The copy on this server may lack a revocation.
     const token = checkToken(request, draft.join_tokens)
     const now = new Date()
+    // The lost disk has a login of this name, which could not be revoked later without the new one.
+    if (wanted?.replace === name && agent !== 'again') draft.authority.revoke(agentName(name), now)
     if (agent !== undefined) issueAgent(draft, name, now)
     return { token, server: wanted && addServer(draft, { name, ...wanted }, now) }
   })

@@ -87,6 +87,10 @@ function startLine(host: Host): string {
   return hasUnit(host) ? 'systemctl enable --now meseta' : `meseta daemon${dirFlag(host)}`
 }
 
+export function stopLine(host: Host): string {
+  return hasUnit(host) ? 'systemctl stop meseta' : `kill $(cat ${host.path('daemon.pid')})`
+}
+
 function systemctl(...args: string[]) {
   return spawnSync('systemctl', args, { encoding: 'utf8' })
 }

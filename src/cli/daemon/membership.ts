@@ -65,13 +65,7 @@ export async function dismiss(
       'Add another one first: meseta join-token create server',
     )
   await changeLogs(host, server, removeMember, progress).catch((error: Error) => {
-    const [, reason] = /the log would lose its quorum: (.*)/.exec(error.message) ?? []
-    if (reason === undefined) throw error
-    throw new CommandError(
-      'CONFLICT',
-      `without ${server.name}, the servers would lose their quorum: ${reason}`,
-      'See "meseta server ls". First start the servers that are down, or remove those that are lost.',
-    )
+    throw inTermsOfServers(error, server)
   })
   const { shared } = await storeChange(
     host,
@@ -81,6 +75,24 @@ export async function dismiss(
   for (const problem of await distribute(host, shared)) progress(problem)
   // Last, because it may be this host, which may even have learned it already and erased its files.
   await distribute(host, shared, [server]).catch(() => undefined)
+}
+
+/** The log's refusals advise commands for nodes that were started by hand. */
+function inTermsOfServers(error: Error, { name }: Server): Error {
+  const [, problem, reason] =
+    /the log (has no|would lose its) quorum: (.*)/.exec(error.message) ?? []
+  if (problem === undefined) return error
+  if (problem === 'has no')
+    return new CommandError(
+      'CONFLICT',
+      `${name} cannot be removed, because the servers have no quorum: ${reason}`,
+      'Start the servers that are down. If they are lost for good, run "meseta backup save --stale" here, and "meseta init --from-backup" on an empty host.',
+    )
+  return new CommandError(
+    'CONFLICT',
+    `without ${name}, the servers would lose their quorum: ${reason}`,
+    'See "meseta server ls". First start the servers that are down, or remove those that are lost.',
+  )
 }
 
 export interface Health {

@@ -36,6 +36,11 @@ const followMs = 5000
 const rewriteMs = 3_600_000
 const retryMs = 500
 const stopMs = 20_000
+/**
+ * How long a new leader waits for agents. The former leader's host often has one, whose tasks should
+ * be replaced about as soon as those of any silent agent, and not after ten minutes.
+ */
+const agentReturnMs = 90_000
 
 export class RunningServer implements Service, Copy {
   shared: SharedAuthority
@@ -242,9 +247,14 @@ export class RunningServer implements Service, Copy {
     const joins = this.#server.stage === 'founding' ? '--no-join' : '--join'
     const replica = [`--work-dir=${this.#path(part)}`, '--replicas=', joins]
     const credentials = this.#path('credentials', `${name}.creds`)
+    // Agents may have to join it by hand, so they get the usual time.
+    const isRestoring = this.#server.stage === 'founding' && this.shared.removed.length > 0
     const parts: Record<Part, Partial<NodeCommand>> = {
       authority: { module: installedFile('actors/authority/index'), credentials: admin },
-      master: { flags: [...replica, '--log-dir=', '--authenticate'] },
+      master: {
+        flags: [...replica, '--log-dir=', '--authenticate'],
+        defaults: isRestoring ? {} : { agent_reregister_timeout_ms: String(agentReturnMs) },
+      },
       // Tasks must not run as the user that can read the server's logins.
       scheduler: { defaults: this.#user ? { user: 'root' } : {} },
       gateway: {

@@ -119,7 +119,10 @@ export function checkHost(
       'Leave the option out. To keep tasks off the host: meseta agent drain',
     )
   if (isOfAnother && file.agent)
-    confirmed(options, `this host's agent leaves the cluster ${file.cluster} for another one`)
+    confirmed(
+      options,
+      `this host's agent leaves the cluster ${file.cluster} for one with other keys, and takes its tasks and volumes along`,
+    )
   const config = readConfiguration(host.config)
   const [url, login] = ['nats_url', 'nats_credentials'].map((key) =>
     settingIn(config, undefined, key),

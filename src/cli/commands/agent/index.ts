@@ -1,10 +1,10 @@
 /** `meseta agent`: the machines that offer resources. */
 
-import { GetTasks } from '../../../../protocol/operator.ts'
+import { GetAgents, GetTasks } from '../../../../protocol/operator.ts'
 import { agentFeatures } from '../../../../protocol/v1/agent.ts'
 import type { AgentState } from '../../../../protocol/v1/state.ts'
 import { formatAttributes } from '../../../resources/index.ts'
-import { agentsOf, findAgent, idOf } from '../../cluster/agents.ts'
+import { findAgent, idOf } from '../../cluster/agents.ts'
 import { clusterCommand, viewCommand } from '../../cluster/cluster-command.ts'
 import { noun } from '../../options/command.ts'
 import { outputSettings } from '../../options/shared-settings.ts'
@@ -23,8 +23,17 @@ const ls = viewCommand({
     ['meseta agent ls -o name', 'ids only'],
     ['meseta agent ls --watch', 'refreshed every two seconds'],
   ],
-  render: async ({ client, options, terminal }) =>
-    renderListing(listing(terminal), await agentsOf(client), options.output, terminal),
+  async render({ client, options: { output }, terminal }) {
+    const { agents, recovered_agents } = (await client.master(GetAgents)).get_agents
+    const text = renderListing(listing(terminal), agents, output, terminal)
+    if (recovered_agents.length === 0 || output === 'json' || output === 'name') return text
+    const hosts = recovered_agents.map(({ hostname }) => hostname)
+    const shown = [...hosts.slice(0, 10), ...(hosts.length > 10 ? ['...'] : [])].join(', ')
+    terminal.note(
+      `Not back since the election: ${shown}. If one is lost for good: meseta agent gone HOST`,
+    )
+    return text
+  },
 })
 
 const info = clusterCommand({
