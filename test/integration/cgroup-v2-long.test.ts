@@ -8,6 +8,7 @@ import { spawn } from 'node:child_process'
 import { existsSync, truncateSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { build } from 'esbuild'
+import { fairTimeout } from '../support/fair-time.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 
@@ -18,7 +19,7 @@ const root = join(import.meta.dirname, '../..')
 const kernel = '/usr/bin/linux.uml'
 const bootable = process.getuid?.() === 0 && existsSync(kernel) ? test : test.skip
 
-/** For what hangs: a busy machine takes minutes for what is done in one. */
+/** For what hangs, in fair time. */
 const bootMs = 480_000
 
 /** The host's files are those of this kernel, too: it writes to its own memory alone. */
@@ -123,13 +124,12 @@ async function boot(text: string, ...more: string[]): Promise<string> {
   writeFileSync(init, text, { mode: 0o755 })
   const args = ['mem=1G', 'root=/dev/root', 'rootfstype=hostfs', 'rootflags=/', 'rw', 'quiet']
   args.push('con=null', 'con0=fd:0,fd:1', `init=${init}`, ...more)
-  const machine = spawn(kernel, args, {
-    stdio: ['ignore', 'pipe', 'ignore'],
-    timeout: bootMs,
-    killSignal: 'SIGKILL',
-  })
+  const machine = spawn(kernel, args, { stdio: ['ignore', 'pipe', 'ignore'] })
+  // The kernel leads a process group of its own, and all of it holds the console open.
+  const cancel = fairTimeout(bootMs, () => process.kill(-machine.pid!, 'SIGKILL'))
   let said = ''
   for await (const text of machine.stdout.setEncoding('utf8')) said += text
+  cancel()
   return said
 }
 
