@@ -45,6 +45,8 @@ export interface SystemProcessesOptions {
   readonly cgroups?: readonly string[]
 }
 
+const launcherName = 'meseta-launcher'
+
 const systemPerl = '/usr/bin/perl'
 
 const nodeProgram = installedFile('src/adapters/processes/launcher-main')
@@ -118,7 +120,7 @@ export function systemProcesses(options: SystemProcessesOptions): SystemProcesse
     const { output } = process
     if (output === undefined || parent === undefined || parent === process.parent) return
     process.parent = parent
-    if (readProcName(parent) !== 'meseta-launcher' && !copying.has(output.record))
+    if (readProcName(parent) !== launcherName && !copying.has(output.record))
       copying.set(output.record, copyOutput(output))
   }
 
@@ -169,7 +171,7 @@ export function systemProcesses(options: SystemProcessesOptions): SystemProcesse
     },
     kill(pid, signal, group) {
       requirePid(pid)
-      return send(group ? -pid : pid, signal)
+      return group ? sendToGroup(pid, signal) : send(pid, signal)
     },
     groupAlive(pgid) {
       requirePid(pgid)
@@ -190,6 +192,13 @@ export function systemProcesses(options: SystemProcessesOptions): SystemProcesse
       pollTimer = undefined
     },
   }
+}
+
+/** The launcher reports a process at the fork, which may be before it has a group of its own. */
+function sendToGroup(pid: number, signal: Parameters<typeof send>[1]): boolean {
+  if (send(-pid, signal)) return true
+  const wasEarly = readProcName(pid) === launcherName && send(pid, signal)
+  return send(-pid, signal) || wasEarly
 }
 
 /** For kill(2), 0 means the own group and -1 every process. */

@@ -82,6 +82,16 @@ for (const [how, kind] of Object.entries({ 'with Perl': {}, 'without Perl': { pe
     assert.equal(modes, [0o700, 0o666, 0o666])
   })
 
+  test(`${how}: a signal right after the start reaches the process`, slow, async () => {
+    const processes = watcher(kind)
+    const startAndKill = async () => {
+      const task = await start(processes, waiting)
+      assert.ok(processes.kill(task.pid, 'SIGKILL', true))
+      await task.exited
+    }
+    await Promise.all(Array.from({ length: 20 }, startAndKill))
+  })
+
   test(`${how}: output is complete at the end, even if its starter is gone`, slow, async () => {
     const starter = watcher(kind)
     const task = await start(starter, `${waiting}; ${counting}`)
