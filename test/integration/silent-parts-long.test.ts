@@ -61,6 +61,23 @@ test('every display names a scheduler that hangs, until it answers again', slow,
   await shows(output('status'), /: healthy$/m)
 })
 
+test('an instance on an agent that does not answer is not shown as available', slow, async () => {
+  const service = (...args: string[]) => meseta(['service', ...args], env())
+  const info = async () => (await service('info', 'web')).stdout
+  await service('run', 'web', '--', 'sleep', '600')
+  await shows(info, /^ *0 +available /m)
+  const agent = cluster().pid('agent-1')
+  process.kill(agent, 'SIGSTOP')
+  try {
+    await shows(info, /1 of them on a host that does not answer\n[\s\S]*^ *0 +unknown /m)
+    assert.match((await service('ls')).stderr, '1 agent does not answer')
+  } finally {
+    process.kill(agent, 'SIGCONT')
+  }
+  await shows(info, /^ *0 +available /m)
+  await service('rm', 'web', '--yes')
+})
+
 test('the status and the overview name a master that hangs', slow, async () => {
   const { masters } = cluster()
   const follower = masters.find((name) => !cluster().log(name).includes('"leads"')) ?? masters[0]!

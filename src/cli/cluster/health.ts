@@ -1,6 +1,6 @@
 /** The parts of a cluster that can fall silent while its leader answers. */
 import type { Message, Reply } from '../../../protocol/message.ts'
-import { GetMetrics } from '../../../protocol/operator.ts'
+import { GetAgents, GetMetrics } from '../../../protocol/operator.ts'
 import { GetJobs, GetServices, type JobState, type ServiceState } from '../../../protocol/work.ts'
 import { expectsScheduler } from '../../client/work-scheduler.ts'
 import { readList } from '../../paging/reading.ts'
@@ -26,6 +26,30 @@ export async function silentParts(client: ClusterClient): Promise<Silent | undef
     }
   } catch (error) {
     if (error instanceof CommandError && error.code === 'DENIED') return undefined
+    throw error
+  }
+}
+
+/** A display of the scheduler's state must also work while no master leads. */
+const glanceMs = 2000
+
+/**
+ * Host names by agent id, of the agents that the leader has no contact with and has not given up yet.
+ * The scheduler still counts their tasks as running. Empty if no leader tells.
+ */
+export async function silentHosts({
+  request,
+  subjects,
+}: ClusterClient): Promise<ReadonlyMap<string, string>> {
+  const page = (paging: object) =>
+    request(subjects.masterCall, { type: GetAgents.name, ...paging }, glanceMs) as Promise<object>
+  try {
+    const { get_agents } = (await readList(page)) as Reply<typeof GetAgents>
+    const away = get_agents.agents.filter(({ active, deactivated }) => !active && !deactivated)
+    const infos = [...away.map(({ agent_info }) => agent_info), ...get_agents.recovered_agents]
+    return new Map(infos.map(({ id, hostname }) => [id?.value ?? '', hostname]))
+  } catch (error) {
+    if (error instanceof CommandError) return new Map()
     throw error
   }
 }

@@ -10,6 +10,7 @@ import { importDocuments } from '../../../workloads/import/index.ts'
 import { service as serviceField } from '../../../workloads/spec.ts'
 import { clusterCommand } from '../../cluster/cluster-command.ts'
 import { withCluster } from '../../cluster/connection.ts'
+import { silentHosts } from '../../cluster/health.ts'
 import { usage } from '../../errors.ts'
 import { command, noun } from '../../options/command.ts'
 import {
@@ -114,8 +115,14 @@ const ls = command({
   run: ({ options, terminal }) =>
     withCluster(options, (client) =>
       printOrWatch(options, terminal, async () => {
-        const { get_services } = await callScheduler(client, GetServices, {})
-        return renderListing(listing, get_services.services, options.output, terminal)
+        const { output } = options
+        const { services } = (await callScheduler(client, GetServices, {})).get_services
+        const text = renderListing(listing, services, output, terminal)
+        if (output === 'json' || output === 'name' || services.length === 0) return text
+        const { size } = await silentHosts(client)
+        const hosts = size === 1 ? '1 agent does' : `${size} agents do`
+        if (size > 0) terminal.note(`${hosts} not answer, so some instances may be down.`)
+        return text
       }),
     ),
 })

@@ -9,6 +9,7 @@ import {
 import { roleOfName } from '../../../../protocol/work-names.ts'
 import { clusterCommand } from '../../cluster/cluster-command.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
+import { silentHosts } from '../../cluster/health.ts'
 import { outputSettings, watchSettings } from '../../options/shared-settings.ts'
 import {
   type Listing,
@@ -56,12 +57,16 @@ async function renderInfo(
   const { state, reason, count, running, available, version, outcome, owner } = service
   const ended =
     outcome && `version ${outcome.version}, ${timestamp(outcome.ended * 1000)}: ${outcome.reason}`
+  const silent = await silentHosts(client)
+  const isUnknown = ({ agent_id }: WorkTask) => silent.has(agent_id)
+  const unknown = instances.filter(isUnknown).length
+  const doubt = unknown === 0 ? '' : `; ${unknown} of them on a host that does not answer`
   const facts = [
     ['service', service.name],
     ['role', roleOfName(service.name) ?? '-'],
     ['owner', owner ?? '-'],
     ['state', reason === undefined ? state : `${state}: ${reason}`],
-    ['instances', `${count} wanted, ${running} running, ${available} available`],
+    ['instances', `${count} wanted, ${running} running, ${available} available${doubt}`],
     [
       'version',
       `${version}${reverts_to === undefined ? '' : `; a revert returns to ${reverts_to}`}`,
@@ -70,7 +75,7 @@ async function renderInfo(
   ] as const
   return [
     renderFacts(facts, terminal),
-    renderListing(instanceListing, instances, output, terminal),
+    renderListing(instanceListing(isUnknown), instances, output, terminal),
     ...renderFailures(name, failures, output, terminal),
   ].join('\n')
 }
@@ -128,13 +133,13 @@ function printable(line: string): string {
   return text.length > charactersShown ? `${text.slice(0, charactersShown)}...` : text
 }
 
-const instanceListing: Listing<WorkTask> = {
+const instanceListing = (isUnknown: (instance: WorkTask) => boolean): Listing<WorkTask> => ({
   empty: 'No instances are running.',
   name: ({ task_id }) => task_id,
   document: (instance) => instance,
   columns: [
     { title: 'INDEX', value: ({ index }) => String(index), right: true },
-    { title: 'STATE', value: ({ state }) => state },
+    { title: 'STATE', value: (instance) => (isUnknown(instance) ? 'unknown' : instance.state) },
     { title: 'HOST', value: ({ hostname }) => hostname },
     {
       title: 'PORTS',
@@ -147,7 +152,7 @@ const instanceListing: Listing<WorkTask> = {
     { title: 'AGE', value: ({ launched }) => age(launched * 1000) },
     { title: 'TASK', value: ({ task_id }) => task_id },
   ],
-}
+})
 
 const failureListing: Listing<ServiceFailure> = {
   empty: 'No instance has failed.',
