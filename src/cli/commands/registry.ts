@@ -50,7 +50,7 @@ const save = clusterCommand({
     if (file === '-') return terminal.out(backupText(backup))
     // An interrupted backup leaves the previous one intact.
     const unfinished = `${file}.${process.pid}`
-    writeFileSync(unfinished, backupText(backup), { mode: 0o600 })
+    writeFileSync(unfinished, backupText(backup), { mode: 0o600, flush: true })
     renameSync(unfinished, file)
     terminal.out(`saved to ${file}: ${summaryOf(backup)}\n`)
   },

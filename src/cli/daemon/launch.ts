@@ -5,6 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import Type from 'typebox'
 import type { NodeInfo } from '../../../protocol/node.ts'
 import { pinoLog } from '../../adapters/system/pino-log.ts'
+import { syncToDisk } from '../../security/broker/store.ts'
 import { agentName } from '../../security/servers/server.ts'
 import { withCluster } from '../cluster/connection.ts'
 import { CommandError } from '../errors.ts'
@@ -15,6 +16,9 @@ import { askDaemon } from './control.ts'
 import { runDaemon } from './daemon.ts'
 import { type Host, systemHostDirectory } from './host.ts'
 import type { Waiting } from './service.ts'
+
+/** Where `systemctl enable` puts its link, without syncing it. */
+const enabledUnits = '/etc/systemd/system/multi-user.target.wants'
 
 export const launchSettings = {
   start: Type.Boolean({ description: 'start the host after setting it up', default: true }),
@@ -66,6 +70,7 @@ export async function launch(
   if (hasUnit(host)) {
     const { status, stderr } = systemctl('enable', '--now', unit)
     if (status !== 0) throw notReady(host, `systemctl: ${stderr.trim()}`)
+    if (existsSync(enabledUnits)) syncToDisk(enabledUnits)
     return ready(() => systemctl('is-failed', unit).status === 0)
   }
   const [program = '', ...args] = ownCommand(['daemon', `--dir=${host.directory}`])

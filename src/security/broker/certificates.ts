@@ -9,7 +9,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { isIP } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { rewrite } from './store.ts'
+import { rewrite, syncToDisk } from './store.ts'
 
 const newKey = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes']
 /** The authority's certificate is part of all credentials, so it has to last. */
@@ -41,7 +41,7 @@ export interface CertificateFiles {
 }
 
 export function makeAuthority({ certificate, key }: CertificateFiles, name: string): void {
-  const request = openssl(['req', '-new', ...subject(name), ...newKey, '-keyout', key])
+  const request = requestWithNewKey(name, key)
   rewrite(certificate, sign(request, ['-selfsign', '-keyfile', key], days.authority, ofAuthority))
 }
 
@@ -65,8 +65,11 @@ export function makeCertificate(
     ...(former?.subjectAltName?.replaceAll('IP Address:', 'IP:').match(/\b(?:DNS|IP):[^,]+/g) ??
       []),
   ])
-  const key = former === undefined ? [...newKey, '-keyout', files.key] : ['-key', files.key]
-  const request = openssl(['req', '-new', ...subject(hosts[0] ?? ''), ...key])
+  const [name = ''] = hosts
+  const request =
+    former === undefined
+      ? requestWithNewKey(name, files.key)
+      : openssl(['req', '-new', ...subject(name), '-key', files.key])
   const signer = ['-cert', authority.certificate, '-keyfile', authority.key]
   const extensions = [...ofBroker, `subjectAltName = ${[...names].join(', ')}`]
   rewrite(files.certificate, sign(request, signer, days.broker, extensions))
@@ -113,6 +116,13 @@ export function withAuthority(text: string, authority: string): string {
 
 function read({ certificate }: CertificateFiles): X509Certificate | undefined {
   return existsSync(certificate) ? new X509Certificate(readFileSync(certificate)) : undefined
+}
+
+/** The key is on the disk before its certificate, which would be useless without it. */
+function requestWithNewKey(name: string, key: string): string {
+  const request = openssl(['req', '-new', ...subject(name), ...newKey, '-keyout', key])
+  syncToDisk(key)
+  return request
 }
 
 function subject(name: string): string[] {

@@ -110,11 +110,16 @@ export function writeWhole(
   }
   renameSync(unfinished, path)
   // The new name is on disk only once its directory is.
-  const directory = openSync(dirname(path), 'r')
+  syncToDisk(dirname(path))
+}
+
+/** Makes a file or a directory survive a power failure. */
+export function syncToDisk(path: string): void {
+  const file = openSync(path, 'r')
   try {
-    fsyncSync(directory)
+    fsyncSync(file)
   } finally {
-    closeSync(directory)
+    closeSync(file)
   }
 }
 

@@ -7,7 +7,7 @@ import {
   readConfiguration,
   settingIn,
 } from '../../../security/broker/configuration.ts'
-import { rewrite } from '../../../security/broker/store.ts'
+import { rewrite, syncToDisk } from '../../../security/broker/store.ts'
 import { usage } from '../../errors.ts'
 import { systemConfigDirectory, userConfigDirectory } from '../../options/config-file.ts'
 import type { Terminal } from '../../output/terminal.ts'
@@ -25,6 +25,7 @@ export function joinWithCredentials(text: string, dir: string, terminal: Termina
   const nats_credentials = join(directory, `${name}.creds`)
   const { config, present, mode } = configTargetFor(joinToken.value, nats_credentials, terminal)
   writeFileSync(nats_credentials, credentials, { mode: 0o600 })
+  syncToDisk(nats_credentials)
   if (role === 'master' || role === 'node') giveToService(nats_credentials)
   rewrite(config, configurationOf(joinToken.value, nats_credentials, present), mode)
   const isFound = dir === '' && config.endsWith('config.toml')
