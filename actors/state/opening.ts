@@ -56,13 +56,24 @@ function load(state: StateActor, cx: Context): void {
     if (!outcome.ok) return close(state, failureOf(outcome.error), cx)
     state.begin = outcome.value.begin
     state.readEpoch = 0
-    readOn(state, state.begin, cx)
+    readOn(state, state.begin, new Map(), cx)
   })
 }
 
-function readOn(state: StateActor, from: number, cx: Context): void {
+/**
+ * Positions of differences whose snapshot is truncated, by variable. The log begins at the oldest
+ * snapshot that is still needed, which may lie between a former snapshot of another variable and its
+ * differences. A later snapshot of that variable, or its removal, must follow.
+ */
+type Incomplete = Map<string, number>
+
+function readOn(state: StateActor, from: number, incomplete: Incomplete, cx: Context): void {
+  const refuse = (position: number, reason: string) =>
+    close(state, failure('LOG_POSITION', { log: state.writer, position, reason }), cx)
   if (from > state.chosen) {
-    opened(state)
+    const [first] = incomplete
+    if (first === undefined) opened(state)
+    else refuse(first[1], `the entry before the change of ${first[0]} is missing`)
     return
   }
   const current = inTerm(state)
@@ -72,13 +83,11 @@ function readOn(state: StateActor, from: number, cx: Context): void {
     if (!outcome.ok) return close(state, failureOf(outcome.error), cx)
     const { entries, next } = outcome.value
     for (const { position, data } of entries) {
-      const problem = take(state, position, data)
-      if (problem === undefined) continue
-      const reason = `the entry is not a change of a variable: ${problem}`
-      close(state, failure('LOG_POSITION', { log: state.writer, position, reason }), cx)
-      return
+      const problem = take(state, position, data, incomplete)
+      if (problem !== undefined)
+        return refuse(position, `the entry is not a change of a variable: ${problem}`)
     }
-    readOn(state, next, cx)
+    readOn(state, next, incomplete, cx)
   })
 }
 
@@ -90,7 +99,12 @@ function opened(state: StateActor): void {
 }
 
 /** Applies one entry of the log. Returns the problem if it is invalid. */
-function take(state: StateActor, position: number, data: Uint8Array): string | undefined {
+function take(
+  state: StateActor,
+  position: number,
+  data: Uint8Array,
+  incomplete: Incomplete,
+): string | undefined {
   const decoded = decodeRecord(data)
   if (!decoded.ok) return decoded.error
   const { epoch, record } = decoded.value
@@ -98,6 +112,7 @@ function take(state: StateActor, position: number, data: Uint8Array): string | u
   state.readEpoch = epoch
   const { variables, values } = state
   const { name } = record
+  incomplete.delete(name)
   switch (record.type) {
     case 'EXPUNGE':
       variables.delete(name)
@@ -115,8 +130,10 @@ function take(state: StateActor, position: number, data: Uint8Array): string | u
     }
     case 'DIFF': {
       const variable = variables.get(name)
-      // A difference follows its snapshot, and both are truncated together.
-      if (variable === undefined) return `the entry before the change of ${name} is missing`
+      if (variable === undefined) {
+        incomplete.set(name, position)
+        return undefined
+      }
       variable.version = record.version
       variable.positions.push(position)
       variable.diffs++

@@ -184,6 +184,31 @@ test('the log is truncated to its live part, and nothing is lost', async () => {
   await c.w.stop()
 })
 
+test('a log opens that is truncated between a former snapshot and its differences', async () => {
+  const c = await states(1)
+  const a = client(await c.probe('a'), 'a')
+  const large = (number: number) => `${'x'.repeat(500)} ${number}`
+  const other = 'y'.repeat(500)
+  const versions = { replaced: '', removed: '', often: '' }
+  const store = async (name: keyof typeof versions, value: string) => {
+    versions[name] = (await a.store(name, value, versions[name])).version
+  }
+  for (let i = 0; i < 300; i++) await store('often', `${i}`)
+  for (const name of ['replaced', 'removed'] as const) await store(name, large(1))
+  await a.store('oldest', 'kept', '')
+  for (const name of ['replaced', 'removed'] as const) await store(name, large(2))
+  await store('replaced', other)
+  await a.expunge('removed', versions.removed)
+  while ((await c.positions('a')).begin < 300) await store('often', versions.often)
+  await c.crash('a')
+  await c.start('a')
+  const after = client(await c.probe('a'), 'a')
+  assert.is(text((await after.fetch('oldest')).value as Uint8Array), 'kept')
+  assert.is(text((await after.fetch('replaced')).value as Uint8Array), other)
+  assert.is((await after.fetch('removed')).version, '')
+  await c.w.stop()
+})
+
 test('requests are refused without a quorum, and served again with one', async () => {
   const c = await states(3)
   const a = client(await c.probe('a'), 'a')
