@@ -179,7 +179,8 @@ export class Host {
     let init: number | undefined
     const hasFailed = () => boot.child.exitCode !== null
     const listens = () => {
-      init ??= childrenOf(boot.child.pid!)[0]
+      // Asked each time, because the first child may be the `mkdir` that precedes the boot.
+      init = childrenOf(boot.child.pid!)[0]
       return existsSync(`/proc/${init}/root/run/systemd/journal/stdout`)
     }
     await until(() => hasFailed() || listens(), { what: `${this.name} to boot`, intervalMs: 50 })
