@@ -105,6 +105,8 @@ function installForTests() {
     podman: 'podman',
     wrk: 'wrk',
     ip: 'iproute2',
+    nft: 'nftables',
+    conntrack: 'conntrack',
     openssl: 'openssl',
     perl: 'perl',
     systemctl: 'systemd',
