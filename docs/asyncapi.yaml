@@ -8158,6 +8158,12 @@ components:
           $ref: "#/components/schemas/TTYInfo"
         stdin:
           type: "boolean"
+        image_user:
+          type: "boolean"
+        stop_signal:
+          type: "string"
+        workdir:
+          type: "string"
     ContainerInfo.DockerInfo:
       type: "object"
       required:

@@ -166,6 +166,18 @@ const containerInfo = Type.Object({
    * Meseta only: clients can write to the standard input of the command, which is otherwise empty.
    */
   stdin: Type.Optional(Type.Boolean()),
+  /**
+   * Meseta only: the user is one of the image, not of the host. It is the command's `user` if there
+   * is one, else the image's USER, else root.
+   */
+  image_user: Type.Optional(Type.Boolean()),
+  /**
+   * Meseta only: the signal that asks the command to end, as in `SIGQUIT`, or `image` for the
+   * image's own. Default: `SIGTERM`.
+   */
+  stop_signal: Type.Optional(Type.String()),
+  /** Meseta only: an absolute path that replaces the working directory of the image. */
+  workdir: Type.Optional(Type.String()),
 })
 export interface ContainerInfo extends Static<typeof containerInfo> {}
 export const ContainerInfo = named<ContainerInfo>('ContainerInfo', containerInfo)

@@ -1,7 +1,7 @@
 /** Images as directories of layers, with their default command. */
 
 export { cacheFile, findCachedImage } from './cache.ts'
-export { imageCapabilities } from './capabilities.ts'
+export { boundingCapabilities, imageCapabilities } from './capabilities.ts'
 export { filesOf } from './eviction.ts'
 export { type UnpackedImage, unpackCommand } from './job.ts'
 export { pruneImages } from './prune.ts'

@@ -4,7 +4,7 @@ import {
   LinuxCapability,
   type RlimitInfo,
 } from '../../../../protocol/v1/container.ts'
-import { imageCapabilities } from '../../../containers/images/index.ts'
+import { boundingCapabilities } from '../../../containers/images/index.ts'
 import { usage } from '../../errors.ts'
 import type { RunOptions } from './options.ts'
 
@@ -21,12 +21,9 @@ export function rightsOf({
   ulimit = [],
 }: Options): Pick<ContainerInfo, 'linux_info' | 'rlimit_info'> {
   const [added, dropped] = [namesOf(cap_add, '--cap-add'), namesOf(cap_drop, '--cap-drop')]
-  const base = image === '' ? all : imageCapabilities
-  const kept = [...new Set([...base.filter((name) => !dropped.includes(name)), ...added])]
   const changes = added.length + dropped.length > 0
   return {
-    // Only root gets them from the start, as in docker.
-    ...(changes && { linux_info: { bounding_capabilities: { capabilities: kept } } }),
+    ...(changes && { linux_info: boundingCapabilities(image !== '', added, dropped) }),
     ...(ulimit.length > 0 && { rlimit_info: { rlimits: ulimit.map(rlimitOf) } }),
   }
 }
