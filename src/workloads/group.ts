@@ -9,13 +9,13 @@
  * command = "curl localhost:8000"
  */
 import { amount, flag, mapOf, optional, type Read, table, withDefault, withRule } from './fields.ts'
-import { NAME, NAME_TAKES, template, validateTemplate } from './spec.ts'
+import { NAME, NAME_TAKES, taskFields, validateTask } from './spec.ts'
 
-const { ports: _, health: __, gpus: ___, net: ____, ...fields } = template
+const { command, image, volumes, fetch, limits, env, secrets, user } = taskFields
 
 const task = withRule(
   table({
-    ...fields,
+    ...{ command, image, volumes, fetch, limits, env, secrets, user },
     /** Default: what the command line says. */
     cpus: optional(amount('cpus', 0.01)),
     mem: optional(amount('mem', 1)),
@@ -23,17 +23,7 @@ const task = withRule(
     /** It ends when all others have ended. */
     helper: withDefault(flag(), false),
   }),
-  ({ cpus = 0, mem = 0, disk = 0, ...given }) =>
-    validateTemplate({
-      ...given,
-      cpus,
-      mem,
-      disk,
-      ports: {},
-      health: undefined,
-      gpus: undefined,
-      net: undefined,
-    }),
+  ({ cpus = 0, mem = 0, disk = 0, ...given }) => validateTask({ ...given, cpus, mem, disk }),
 )
 export type GroupedTask = Read<typeof task>
 

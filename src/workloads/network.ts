@@ -5,6 +5,8 @@ import {
   integer,
   mapOf,
   mustBe,
+  oneOf,
+  optional,
   type Read,
   table,
   text,
@@ -19,11 +21,18 @@ const PORT_NAME = {
   whole: 'names, as in ["http"], or names and numbers, as in { http = 8080 }',
 }
 
-/** A port of the host that leads to a port in the task's own network. */
-const mapping = table({ host: withDefault(integer(0, 65_535), 0), to: integer(1, 65_535) })
+const mapping = table({
+  host: withDefault(integer(0, 65_535), 0),
+  /** The port in the task's own network that the host's port leads to. */
+  to: optional(integer(1, 65_535)),
+  /** The port that clients use with the name of the service. */
+  service: optional(integer(1, 65_535)),
+  /** Default: tcp. */
+  protocol: optional(oneOf('tcp', 'udp')),
+})
 
 /** A port of the host; 0 means any free one. */
-type Port = number | Read<typeof mapping>
+export type Port = number | Read<typeof mapping>
 
 const port: Field<Port> = {
   read(value) {
@@ -75,16 +84,26 @@ export function ownPorts(
   taken: Readonly<Record<string, number>>,
 ): Record<string, number> {
   return Object.fromEntries(
-    Object.entries(taken).map(([name, number]) => {
-      const port = ports[name]
-      return [name, typeof port === 'object' ? port.to : number]
-    }),
+    Object.entries(taken).map(([name, number]) => [name, targetOf(ports[name]) ?? number]),
   )
+}
+
+function targetOf(port: Port | undefined): number | undefined {
+  return typeof port === 'object' ? port.to : undefined
+}
+
+export function protocolOf(port: Port | undefined): 'tcp' | 'udp' {
+  return (typeof port === 'object' ? port.protocol : undefined) ?? 'tcp'
+}
+
+/** The port that clients use with the name of the service; undefined for just any free port. */
+export function servicePortOf(port: Port): number | undefined {
+  return (typeof port === 'object' ? (port.service ?? port.to ?? port.host) : port) || undefined
 }
 
 /** Name of the task's own network; undefined if it uses the one of its host. */
 export function networkOf({ net, ports }: Networked): string | undefined {
-  const isMapped = Object.values(ports).some((port) => typeof port === 'object')
+  const isMapped = Object.values(ports).some((port) => targetOf(port) !== undefined)
   const name = net ?? (isMapped ? 'bridge' : 'host')
   return name === 'host' ? undefined : name
 }
@@ -92,7 +111,7 @@ export function networkOf({ net, ports }: Networked): string | undefined {
 /** The end of a sentence. */
 export function validateNetwork({ net, ports }: Networked): string | undefined {
   if (net === 'none' && Object.keys(ports).length > 0) return 'has ports, but no network'
-  const mapped = Object.entries(ports).find(([, port]) => typeof port === 'object')
+  const mapped = Object.entries(ports).find(([, port]) => targetOf(port) !== undefined)
   return net === 'host' && mapped !== undefined
     ? `leads the port ${mapped[0]} to another one, which needs a network of its own: net = "bridge"`
     : undefined

@@ -13,25 +13,31 @@ import {
   percent,
   type Read,
   table,
+  text,
   type Values,
   withDefault,
   withRule,
 } from './fields.ts'
 import { validateSize } from './limits.ts'
-import { handling, name, template, validateTemplate } from './task-spec.ts'
+import { handling, NAME_TAKES, name, template, validateTemplate } from './task-spec.ts'
 import { route, scale, withShortForm } from './traffic.ts'
 
 /**
- * Data that outlives its instance: size in MB by directory in the instance's sandbox. A size alone
- * belongs to `data`.
+ * Data that outlives its instance: size in MB by directory in the instance's sandbox, or by path in
+ * its image. A size alone belongs to `data`.
  */
 const storage = withRule(
   withShortForm(
-    mapOf(amount('disk', 1), { takes: 'the name of a directory', key: /^[A-Za-z0-9][\w.-]*$/ }),
+    mapOf(amount('disk', 1), {
+      takes: 'the name of a directory, or a path in the image as in /var/lib/data',
+      key: /^(?:[A-Za-z0-9][\w.-]*|(?:\/(?!\.\.?(?:\/|$))[^/\p{Cc}]+)+)$/u,
+    }),
     (value) => (typeof value === 'object' ? value : { data: value }),
   ),
   (folders) => (Object.keys(folders).length === 0 ? 'does not name a directory' : undefined),
 )
+
+const ALIAS = /^(?=.{1,200}$)[A-Za-z0-9][\w-]{0,63}(?:\.[A-Za-z0-9][\w-]{0,63})*$/
 
 const serviceTemplate = { ...template, storage: optional(storage) }
 
@@ -78,6 +84,10 @@ export const service = withRule(
     ...handling,
     /** Default: the current count, or 1. */
     count: optional(integer(0, 10_000)),
+    /** `global`: one instance on every host that matches `place`. Default: `replicated`. */
+    mode: optional(oneOf('replicated', 'global')),
+    /** More names by which the tasks of its role reach it. */
+    aliases: optional(list(text(`a name: ${NAME_TAKES}, or several joined by "."`, ALIAS))),
     /** Adjusts the count to the load. */
     scale: optional(scale),
     /** How clients reach it through proxies. */

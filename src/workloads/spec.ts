@@ -29,10 +29,14 @@ export * from './job-spec.ts'
 export * from './service-spec.ts'
 export {
   type HealthDocument,
+  MAIN_PART,
   NAME,
   NAME_TAKES,
   type Place,
+  type TaskDocument,
+  taskFields,
   template,
+  validateTask,
   validateTemplate,
 } from './task-spec.ts'
 

@@ -7,6 +7,7 @@ import {
   anyText,
   duration,
   type Field,
+  flag,
   integer,
   list,
   mapOf,
@@ -20,6 +21,7 @@ import {
   withRule,
 } from './fields.ts'
 import { net, ports, validateNetwork } from './network.ts'
+import { args, capabilities, stopSignal, workdir } from './process-spec.ts'
 import { pattern, withShortForm } from './traffic.ts'
 
 const NAME_SOURCE = '[A-Za-z0-9](?:[A-Za-z0-9_-]{0,62}[A-Za-z0-9])?'
@@ -114,10 +116,11 @@ const secrets = mapOf(
   { takes: 'free of "="', key: /^[^=\0]+$/ },
 )
 
-/** The definition of a task. Changing one of these fields replaces the tasks. */
-export const template = {
+const program = {
   /** Without it, the image's own command runs. */
   command: optional(command),
+  /** Arguments for the image's entrypoint, in place of its CMD; or for a `command` that is a list. */
+  args: optional(args),
   image: optional(image),
   volumes: optional(list(volume)),
   fetch: optional(list(uri)),
@@ -132,10 +135,9 @@ export const template = {
   cpus: withDefault(amount('cpus', 0.01), 0.1),
   mem: withDefault(amount('mem', 1), 32),
   disk: withDefault(amount('disk'), 0),
-  gpus: optional(integer(0, 1000)),
-  ports: withDefault(ports, {}),
-  /** Default: that of the host, or `bridge` if a port leads to another one. */
-  net: optional(net),
+}
+
+const surroundings = {
   env: withDefault(
     mapOf(anyText, {
       takes: 'free of "="',
@@ -146,25 +148,102 @@ export const template = {
   ),
   secrets: optional(secrets),
   user: optional(text()),
+  /** Runs as the USER of the image. */
+  image_user: optional(flag()),
+  /** In the image; default: its WORKDIR. */
+  workdir: optional(workdir),
+  /** Sent in place of SIGTERM; `image` means the STOPSIGNAL of the image. */
+  stop_signal: optional(stopSignal),
+  /** Capabilities beyond the usual ones. */
+  cap_add: optional(capabilities),
+}
+
+/** What every task has: the main one, an init task or a sidecar. */
+export const taskFields = { ...program, ...surroundings }
+
+/** One task of an instance. Only the main task and sidecars have a health check. */
+export type TaskDocument = Values<typeof taskFields> & {
+  readonly health?: HealthDocument | undefined
+}
+
+/** Begins with a letter, because JavaScript sorts keys that are numbers. */
+const PART_NAME = {
+  takes: 'up to 32 letters, digits, "-" and "_", beginning with a letter',
+  key: /^[A-Za-z][\w-]{0,31}$/,
+}
+/** What `logs` and `exec` call the main task. */
+export const MAIN_PART = 'main'
+const PARTS_MAX = 16
+
+const init = withRule(table(taskFields), validateTask)
+const sidecar = withRule(table({ ...taskFields, health: optional(health) }), validateTask)
+
+/** The definition of an instance. Changing one of these fields replaces the instances. */
+export const template = {
+  ...program,
+  gpus: optional(integer(0, 1000)),
+  ports: withDefault(ports, {}),
+  /** Default: that of the host, or `bridge` if a port leads to another one. */
+  net: optional(net),
+  ...surroundings,
   health: optional(health),
+  /** Tasks that run to their end, one after the other, before the main task starts. */
+  init: optional(mapOf(init, PART_NAME)),
+  /** Tasks that start before the main task, and end after it. */
+  sidecar: optional(mapOf(sidecar, PART_NAME)),
 }
 
 /** An error in the combination of a template's fields: the end of a sentence. */
 export function validateTemplate(given: Values<typeof template>): string | undefined {
-  const { command, image, limits, env, secrets = {} } = given
+  return (
+    validateTask(given) ?? validateNetwork(given) ?? validateHealth(given) ?? validateParts(given)
+  )
+}
+
+/** An error in the combination of a task's fields: the end of a sentence. */
+export function validateTask(given: Partial<Values<typeof taskFields>>): string | undefined {
+  const { command, args, image, limits, env = {}, secrets = {} } = given
   if (command === undefined && image === undefined) return 'needs a command or an image'
+  if (args !== undefined && typeof command === 'string')
+    return 'has args for a shell command: put them into the command, or make it a list'
+  if (image === undefined) {
+    if (given.image_user === true) return 'has image_user, but no image'
+    if (given.stop_signal === 'image') return 'has stop_signal = "image", but no image'
+    if (given.workdir !== undefined)
+      return 'has a workdir, but no image: begin its command with cd instead'
+  }
+  if (given.image_user === true && given.user !== undefined)
+    return 'has both user and image_user: leave out one of them'
   const twice = Object.keys(secrets).find((name) => Object.hasOwn(env, name))
   if (twice !== undefined) return `has ${twice} in both env and secrets`
   for (const name of ['cpus', 'mem', 'disk'] as const) {
     const limit = limits?.[name]
-    if (limit !== undefined && limit < given[name])
+    if (limit !== undefined && limit < (given[name] ?? 0))
       return `has a limit of ${limit} for ${name}, less than the requested ${given[name]}`
   }
-  return validateNetwork(given) ?? validateHealth(given)
+  return undefined
+}
+
+function validateParts({ init = {}, sidecar = {}, ports }: Values<typeof template>) {
+  const names = [...Object.keys(init), ...Object.keys(sidecar)]
+  if (names.length > PARTS_MAX)
+    return `has ${names.length} init tasks and sidecars; the limit is ${PARTS_MAX}`
+  if (names.includes(MAIN_PART))
+    return `has an init task or sidecar named ${MAIN_PART}, which is the name of its main task`
+  const twice = Object.keys(init).find((name) => Object.hasOwn(sidecar, name))
+  if (twice !== undefined) return `has both an init task and a sidecar named ${twice}`
+  for (const [name, { health }] of Object.entries(sidecar)) {
+    const problem = validateHealth({ health, ports })
+    if (problem !== undefined) return `${problem} (in the sidecar ${name})`
+  }
+  return undefined
 }
 
 /** The port of a health check must belong to the task. */
-function validateHealth({ health, ports }: Values<typeof template>): string | undefined {
+function validateHealth({
+  health,
+  ports,
+}: Pick<Values<typeof template>, 'health' | 'ports'>): string | undefined {
   if (health === undefined || health.command !== undefined) return undefined
   const wanted = health.tcp ?? health.port
   const names = Object.keys(ports)

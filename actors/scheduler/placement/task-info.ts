@@ -8,8 +8,9 @@ import type {
   TaskInfo,
 } from '../../../protocol/v1/index.ts'
 import type { Secret, Volume } from '../../../protocol/v1/resources.ts'
-import { networkOf, ownPorts } from '../../../src/workloads/network.ts'
+import { networkOf, ownPorts, protocolOf } from '../../../src/workloads/network.ts'
 import type { HealthDocument, Template } from '../../../src/workloads/spec.ts'
+import { additionsFor } from './additions.ts'
 import type { Placement } from './fit.ts'
 import type { PendingTask, TaskGroup } from './groups.ts'
 
@@ -23,14 +24,23 @@ export function taskInfo(
   const template = group.template(pendingTask.version)
   const { offer, resources, ports } = placed
   const own = ownPorts(template.ports, ports)
-  const { command, env, user, health, fetch } = template
-  const container = containerOf(template, ports, group.isFresh?.(pendingTask.version))
+  const { command, args, env, user, health, fetch = [] } = template
+  const added = additionsFor({ group, pendingTask, taskId, placed, template, task: template })
+  const container = containerOf(
+    template,
+    ports,
+    added.volumes,
+    group.isFresh?.(pendingTask.version),
+  )
+  const uris = [...fetch.map((value) => ({ value })), ...added.uris]
+  const labels = Object.entries(added.labels).map(([key, value]) => ({ key, value }))
   const limits = Object.entries(template.limits ?? {})
   const variables = {
     ...portVariables(own),
     HOST: offer.hostname,
     ...group.variables(pendingTask),
     ...peers,
+    ...added.variables,
     ...Object.fromEntries(secretsOf(template).filter(([name]) => !isFile(name))),
     // Last, because a run may replace a secret with a value of its own.
     ...env,
@@ -45,7 +55,7 @@ export function taskInfo(
   const numbered = Object.entries(ports).map(([name, number]) => ({
     name,
     number,
-    protocol: 'tcp',
+    protocol: protocolOf(template.ports[name]),
   }))
   return {
     name: group.name,
@@ -53,15 +63,16 @@ export function taskInfo(
     agent_id: offer.agent_id,
     resources: [...resources],
     command: {
-      ...commandOf(command),
+      ...commandOf(command, args),
       environment,
       ...(user !== undefined && { user }),
-      ...(fetch !== undefined && { uris: fetch.map((value) => ({ value })) }),
+      ...(uris.length > 0 && { uris }),
     },
     ...(container !== undefined && { container }),
     ...(limits.length > 0 && {
       limits: Object.fromEntries(limits.map(([name, value]) => [name, { value: value as number }])),
     }),
+    ...(labels.length > 0 && { labels: { labels } }),
     ...killPolicy(group),
     ...(health !== undefined && { health_check: healthCheck(health, own, environment) }),
     ...(numbered.length > 0 && {
@@ -96,6 +107,7 @@ function isFile(name: string): boolean {
 function containerOf(
   template: Template,
   ports: Placement['ports'],
+  added: readonly Volume[],
   isFresh = false,
 ): ContainerInfo | undefined {
   const { image, volumes = [] } = template
@@ -105,7 +117,11 @@ function containerOf(
     .map(([container_path, secret]): Volume => {
       return { container_path, mode: 'RO', source: { type: 'SECRET', secret } }
     })
-  if (image === undefined && network === undefined && volumes.length + files.length === 0)
+  if (
+    image === undefined &&
+    network === undefined &&
+    volumes.length + files.length + added.length === 0
+  )
     return undefined
   return {
     type: 'MESOS',
@@ -121,6 +137,7 @@ function containerOf(
         return { host_path, container_path, mode: mode === 'ro' ? 'RO' : 'RW' }
       }),
       ...files,
+      ...added,
     ],
   }
 }
@@ -132,15 +149,16 @@ function networkInfo(template: Template, ports: Placement['ports']): NetworkInfo
   const port_mappings = Object.entries(ports).map(([port, host_port]) => ({
     host_port,
     container_port: own[port] ?? host_port,
+    ...(protocolOf(template.ports[port]) === 'udp' && { protocol: 'udp' }),
   }))
   return { name, ...(port_mappings.length > 0 && { port_mappings }) }
 }
 
-function commandOf(command: Template['command']): CommandInfo {
-  if (command === undefined) return { shell: false }
+function commandOf(command: Template['command'], args?: readonly string[]): CommandInfo {
+  if (command === undefined) return { shell: false, ...(args && { arguments: [...args] }) }
   return typeof command === 'string'
     ? { shell: true, value: command }
-    : { shell: false, value: command[0] as string, arguments: [...command] }
+    : { shell: false, value: command[0] as string, arguments: [...command, ...(args ?? [])] }
 }
 
 function healthCheck(

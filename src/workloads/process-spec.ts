@@ -1,0 +1,42 @@
+/** Fields that say how the process of a task is started and stopped (task-spec.ts). */
+import { constants } from 'node:os'
+import { ok } from '../../protocol/result.ts'
+import { LinuxCapability } from '../../protocol/v1/container.ts'
+import { anyText, type Field, list, mustBe, text } from './fields.ts'
+
+/** Only a list: a text such as "--port 80" would silently become one argument. */
+export const args: Field<readonly string[]> = {
+  isText: true,
+  read: (value) =>
+    Array.isArray(value)
+      ? list(anyText).read(value)
+      : mustBe('a list, as in ["--port", "80"]', value),
+}
+
+export const workdir = text('an absolute path, as in /app', /^\/[^\0]*$/)
+
+/** `image`, or the name of a signal with its prefix. */
+export const stopSignal: Field<string> = {
+  isText: true,
+  read(value) {
+    const given = String(value).toUpperCase()
+    if (given === 'IMAGE') return ok('image')
+    const found = Object.entries(constants.signals).find(([name, number]) =>
+      [name, name.slice('SIG'.length), String(number)].includes(given),
+    )
+    return found === undefined || Array.isArray(value)
+      ? mustBe('a signal, as in SIGQUIT, or "image"', value)
+      : ok(found[0])
+  },
+}
+
+const capability: Field<LinuxCapability> = {
+  isText: true,
+  read(value) {
+    const given = String(value).toUpperCase().replace(/^CAP_/, '')
+    const found = LinuxCapability.enum.find((name) => name === given && name !== 'UNKNOWN')
+    return found === undefined ? mustBe('a capability, as in NET_ADMIN', value) : ok(found)
+  },
+}
+
+export const capabilities = list(capability)
