@@ -1,0 +1,134 @@
+/**
+ * The field `files`: what a task finds at each path when it starts. A source is a path while a command
+ * reads the document. The command sends what is there (protocol/work-files.ts), so the scheduler gets
+ * only addresses.
+ */
+import { posix } from 'node:path'
+import { err, ok } from '../../protocol/result.ts'
+import {
+  anyText,
+  type Field,
+  type FieldError,
+  flag,
+  mapOf,
+  mustBe,
+  optional,
+  table,
+  text,
+} from './fields.ts'
+import { isTable } from './literal.ts'
+
+/** A file or a folder. It has either a source or a content. */
+export interface TaskFile {
+  readonly source?: string | undefined
+  readonly content?: string | undefined
+  /** Replaces `${NAME}` by the task's variable. */
+  readonly substitute?: boolean | undefined
+  /** For a content. A source keeps its own execute bit. */
+  readonly executable?: boolean | undefined
+}
+
+/** By path in the sandbox, or in the image. A text is a source. */
+export type TaskFiles = Readonly<Record<string, string | TaskFile>>
+
+export function longForm(file: string | TaskFile): TaskFile {
+  return typeof file === 'string' ? { source: file } : file
+}
+
+/** Equal files must be written alike, or they would make a new version. */
+export function shortForm({ source, content, substitute, executable }: TaskFile): TaskFiles[string] {
+  if (source !== undefined) return substitute ? { source, substitute } : source
+  return { content, ...(substitute && { substitute }), ...(executable && { executable }) }
+}
+
+const source = text('the path of a file or folder', /^[^\0\n]+$/)
+
+const long = table({
+  source: optional(source),
+  content: optional(anyText),
+  substitute: optional(flag()),
+  executable: optional(flag()),
+})
+
+const file: Field<TaskFiles[string]> = {
+  isText: true,
+  read(value) {
+    if (!isTable(value)) {
+      const read = source.read(value)
+      return read.ok ? read : mustBe('a path, as in "./app.conf", or { content = "..." }', value)
+    }
+    const read = long.read(value)
+    if (!read.ok) return read
+    const { source: path, content, executable } = read.value
+    if ((path === undefined) === (content === undefined))
+      return err([{ path: [], problem: 'needs one of source and content' }])
+    if (path !== undefined && executable !== undefined)
+      return err([{ path: ['executable'], problem: 'is for a content: use chmod on the source' }])
+    return ok(shortForm(read.value))
+  },
+}
+
+const byPath = mapOf(file, {
+  takes: 'a path',
+  key: /^[^\0\n]+$/,
+  whole: 'a table, as in { "app.conf" = "./app.conf" }',
+})
+
+export const files: Field<TaskFiles> = {
+  read(value) {
+    const read = byPath.read(value)
+    if (!read.ok) return read
+    const errors: FieldError[] = []
+    const all = new Map<string, TaskFiles[string]>()
+    for (const [written, each] of Object.entries(read.value)) {
+      const path = normalPath(written)
+      const problem = all.has(path) ? `is the second entry for ${path}` : pathProblem(path)
+      if (problem !== undefined) errors.push({ path: [written], problem })
+      all.set(path, each)
+    }
+    return errors.length > 0 ? err(errors) : ok(Object.fromEntries(all))
+  },
+}
+
+function normalPath(path: string): string {
+  return posix.normalize(path).replace(/(?<=.)\/$/, '')
+}
+
+function pathProblem(path: string): string | undefined {
+  if (path === '.' || path === '/') return 'must name a file or a folder, as in "app" or "/app"'
+  const [first = ''] = path.split('/')
+  if (first === '..') return 'must be inside the sandbox'
+  if (first === 'stdout' || first === 'stderr') return 'would replace the output of the task'
+  return path === '__proto__' ? 'is a reserved name' : undefined
+}
+
+export function isBelow(path: string, folder: string): boolean {
+  return path.startsWith(`${folder}/`)
+}
+
+interface WithFiles {
+  readonly files?: TaskFiles | undefined
+  readonly image?: string | undefined
+  readonly volumes?: readonly string[] | undefined
+  readonly secrets?: Readonly<Record<string, string>> | undefined
+}
+
+/** An error in the combination of `files` with other fields: the end of a sentence. */
+export function validateFiles(task: WithFiles): string | undefined {
+  const { files = {}, image, volumes = [], secrets = {} } = task
+  const ofVolumes = volumes.map((volume) => normalPath(volume.split(':')[1] ?? ''))
+  const ofSecrets = Object.keys(secrets)
+    .filter((name) => name.includes('/'))
+    .map(normalPath)
+  for (const path of Object.keys(files)) {
+    const isAbsolute = posix.isAbsolute(path)
+    if (isAbsolute && image === undefined)
+      return `has files at ${path}, but no image: use a path in the sandbox, as in ${path.slice(1)}`
+    if (ofSecrets.includes(path)) return `has ${path} in both files and secrets`
+    if (ofVolumes.includes(path)) return `has ${path} in both files and volumes`
+    const volume = isAbsolute ? undefined : ofVolumes.find((each) => isBelow(path, each))
+    if (volume !== undefined)
+      return `has files at ${path}, which would be written into the volume ${volume} of the host`
+  }
+  return undefined
+}
