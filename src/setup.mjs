@@ -81,6 +81,7 @@ function installForContainers() {
   const packages = [
     ...(find('crun') ? [] : ['crun']),
     ...(find('skopeo') ? [] : ['skopeo']),
+    ...(find('zstd') ? [] : ['zstd']),
     ...(isProgram('/usr/lib/cni/bridge') ? [] : ['containernetworking-plugins', 'iptables']),
   ]
   if (packages.length > 0) installPackage(...packages)
@@ -109,6 +110,7 @@ function installForTests() {
     conntrack: 'conntrack',
     openssl: 'openssl',
     perl: 'perl',
+    zip: 'zip',
     systemctl: 'systemd',
     cc: 'gcc',
     'mkfs.ext4': 'e2fsprogs',
