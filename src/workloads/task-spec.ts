@@ -1,4 +1,5 @@
 /** The fields that the documents of services and jobs share (spec.ts). */
+import { ok } from '../../protocol/result.ts'
 import { sourceOf } from '../containers/fetcher/index.ts'
 import { imageAdvice, imageSource } from '../containers/images/index.ts'
 import { referenceProblem } from '../security/secrets/index.ts'
@@ -116,6 +117,11 @@ const secrets = mapOf(
   { takes: 'free of "="', key: /^[^=\0]+$/ },
 )
 
+/** `none` lifts a limit that the agent would otherwise derive from the request. */
+function orNone(limit: Field<number>): Field<number | 'none'> {
+  return { read: (value) => (/^none$/i.test(String(value)) ? ok('none') : limit.read(value)) }
+}
+
 const program = {
   /** Without it, the image's own command runs. */
   command: optional(command),
@@ -127,8 +133,8 @@ const program = {
   /** Limits beyond the requested resources. A limit without a request is ignored. */
   limits: optional(
     table({
-      cpus: optional(amount('cpus')),
-      mem: optional(amount('mem')),
+      cpus: optional(orNone(amount('cpus'))),
+      mem: optional(orNone(amount('mem'))),
       disk: optional(amount('disk')),
     }),
   ),
@@ -146,9 +152,11 @@ const surroundings = {
     }),
     {},
   ),
+  /** False: no `HOST`, `PORT` and the like, which would hide the variables of an image. */
+  port_variables: optional(flag()),
   secrets: optional(secrets),
   user: optional(text()),
-  /** Runs as the USER of the image. */
+  /** Runs as the USER of the image, or looks `user` up in the image. */
   image_user: optional(flag()),
   /** In the image; default: its WORKDIR. */
   workdir: optional(workdir),
@@ -212,13 +220,11 @@ export function validateTask(given: Partial<Values<typeof taskFields>>): string 
     if (given.workdir !== undefined)
       return 'has a workdir, but no image: begin its command with cd instead'
   }
-  if (given.image_user === true && given.user !== undefined)
-    return 'has both user and image_user: leave out one of them'
   const twice = Object.keys(secrets).find((name) => Object.hasOwn(env, name))
   if (twice !== undefined) return `has ${twice} in both env and secrets`
   for (const name of ['cpus', 'mem', 'disk'] as const) {
     const limit = limits?.[name]
-    if (limit !== undefined && limit < (given[name] ?? 0))
+    if (typeof limit === 'number' && limit < (given[name] ?? 0))
       return `has a limit of ${limit} for ${name}, less than the requested ${given[name]}`
   }
   return undefined

@@ -8,6 +8,7 @@ import type {
   TaskInfo,
 } from '../../../protocol/v1/index.ts'
 import type { Secret, Volume } from '../../../protocol/v1/resources.ts'
+import { boundingCapabilities } from '../../../src/containers/images/index.ts'
 import { networkOf, ownPorts, protocolOf } from '../../../src/workloads/network.ts'
 import type { HealthDocument, Template } from '../../../src/workloads/spec.ts'
 import { additionsFor } from './additions.ts'
@@ -36,8 +37,7 @@ export function taskInfo(
   const labels = Object.entries(added.labels).map(([key, value]) => ({ key, value }))
   const limits = Object.entries(template.limits ?? {})
   const variables = {
-    ...portVariables(own),
-    HOST: offer.hostname,
+    ...(template.port_variables !== false && { ...portVariables(own), HOST: offer.hostname }),
     ...group.variables(pendingTask),
     ...peers,
     ...added.variables,
@@ -70,7 +70,12 @@ export function taskInfo(
     },
     ...(container !== undefined && { container }),
     ...(limits.length > 0 && {
-      limits: Object.fromEntries(limits.map(([name, value]) => [name, { value: value as number }])),
+      limits: Object.fromEntries(
+        limits.map(([name, value]) => [
+          name,
+          { value: value === 'none' ? 'Infinity' : (value as number) },
+        ]),
+      ),
     }),
     ...(labels.length > 0 && { labels: { labels } }),
     ...killPolicy(group),
@@ -110,7 +115,13 @@ function containerOf(
   added: readonly Volume[],
   isFresh = false,
 ): ContainerInfo | undefined {
-  const { image, volumes = [] } = template
+  const { image, volumes = [], image_user, stop_signal, workdir, cap_add = [] } = template
+  const process = {
+    ...(image_user === true && { image_user }),
+    ...(stop_signal !== undefined && { stop_signal }),
+    ...(workdir !== undefined && { workdir }),
+    ...(cap_add.length > 0 && { linux_info: boundingCapabilities(image !== undefined, cap_add) }),
+  }
   const network = networkInfo(template, ports)
   const files = secretsOf(template)
     .filter(([name]) => isFile(name))
@@ -120,11 +131,12 @@ function containerOf(
   if (
     image === undefined &&
     network === undefined &&
-    volumes.length + files.length + added.length === 0
+    volumes.length + files.length + added.length + Object.keys(process).length === 0
   )
     return undefined
   return {
     type: 'MESOS',
+    ...process,
     ...(network !== undefined && { network_infos: [network] }),
     ...(image !== undefined && {
       mesos: {
