@@ -23,6 +23,7 @@ import {
 } from './fields.ts'
 import { net, ports, validateNetwork } from './network.ts'
 import { args, capabilities, stopSignal, workdir } from './process-spec.ts'
+import { files, validateFiles } from './task-files.ts'
 import { pattern, withShortForm } from './traffic.ts'
 
 const NAME_SOURCE = '[A-Za-z0-9](?:[A-Za-z0-9_-]{0,62}[A-Za-z0-9])?'
@@ -107,12 +108,12 @@ const uri = withRule(text('an address or a path'), (value) => {
   return source.ok ? undefined : source.error
 })
 
-/** By variable, or by path of a file: the name of a secret, whose value only the agents have. */
+/** By variable, or by path of a file: the name of a secret of the cluster, or of the agents. */
 const secrets = mapOf(
-  withRule(text('the name of a secret on the agents'), (name) =>
+  withRule(text('the name of a secret'), (name) =>
     referenceProblem({ name }) === undefined
       ? undefined
-      : 'is not the name of a secret: put the value on the agents, and give its name here',
+      : 'is not the name of a secret: store the value with "meseta secret set", and give its name here',
   ),
   { takes: 'free of "="', key: /^[^=\0]+$/ },
 )
@@ -155,6 +156,7 @@ const surroundings = {
   /** False: no `HOST`, `PORT` and the like, which would hide the variables of an image. */
   port_variables: optional(flag()),
   secrets: optional(secrets),
+  files: optional(files),
   user: optional(text()),
   /** Runs as the USER of the image, or looks `user` up in the image. */
   image_user: optional(flag()),
@@ -227,7 +229,7 @@ export function validateTask(given: Partial<Values<typeof taskFields>>): string 
     if (typeof limit === 'number' && limit < (given[name] ?? 0))
       return `has a limit of ${limit} for ${name}, less than the requested ${given[name]}`
   }
-  return undefined
+  return validateFiles(given)
 }
 
 function validateParts({ init = {}, sidecar = {}, ports }: Values<typeof template>) {

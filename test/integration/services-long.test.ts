@@ -198,7 +198,7 @@ test('a value is refused as a secret, because the scheduler would store it', slo
   const text = 'service:\n  x:\n    command: x\n    secrets: {DB: open sesame}\n'
   const { code, stderr } = await meseta('apply', '-f', file('value.yaml', text))
   assert.is(code, 2)
-  assert.match(stderr, /value\.yaml:4: service\.x\.secrets\.DB .*put the value on the agents/)
+  assert.match(stderr, /value\.yaml:4: service\.x\.secrets\.DB .*meseta secret set/)
 })
 
 test('removing services and jobs leaves nothing behind', slow, async () => {
