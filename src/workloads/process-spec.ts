@@ -13,7 +13,7 @@ export const args: Field<readonly string[]> = {
       : mustBe('a list, as in ["--port", "80"]', value),
 }
 
-export const workdir = text('an absolute path, as in /app', /^\/[^\0]*$/)
+export const workdir = text('an absolute path, as in /app, or "image"', /^(?:image|\/[^\0]*)$/)
 
 /** `image`, or the name of a signal with its prefix. */
 export const stopSignal: Field<string> = {

@@ -160,7 +160,7 @@ const surroundings = {
   user: optional(text()),
   /** Runs as the USER of the image, or looks `user` up in the image. */
   image_user: optional(flag()),
-  /** In the image; default: its WORKDIR. */
+  /** In the image. Default: its WORKDIR, or the sandbox; with `image`, its WORKDIR or `/`. */
   workdir: optional(workdir),
   /** Sent in place of SIGTERM; `image` means the STOPSIGNAL of the image. */
   stop_signal: optional(stopSignal),
@@ -186,7 +186,12 @@ export const MAIN_PART = 'main'
 const PARTS_MAX = 16
 
 const init = withRule(table(taskFields), validateTask)
-const sidecar = withRule(table({ ...taskFields, health: optional(health) }), validateTask)
+const sidecar = withRule(table({
+    ...taskFields,
+    health: optional(health),
+    /** Starts before the init tasks, which need it. */
+    before_init: optional(flag()),
+  }), validateTask)
 
 /** The definition of an instance. Changing one of these fields replaces the instances. */
 export const template = {
