@@ -189,16 +189,19 @@ export interface FileHandle {
 export interface Disk {
   open(path: string, mode: 'read' | 'write' | 'append'): Promise<FileHandle>
   readFile(path: string): Promise<Uint8Array>
-  /** Replaces the content. NOT durable and not atomic: use a `Store` if it must be both. */
-  writeFile(path: string, data: Uint8Array): Promise<void>
+  /**
+   * Replaces the content. NOT durable and not atomic: use a `Store` if it must be both.
+   * @param mode permissions of the file, whatever the umask
+   */
+  writeFile(path: string, data: Uint8Array, mode?: number): Promise<void>
   rename(from: string, to: string): Promise<void>
   unlink(path: string): Promise<void>
   /** Names in a directory, sorted. */
   list(path: string): Promise<string[]>
   /**
    * Creates the directory and its parents. Does nothing if it exists.
-   * @param mode permissions of the new directories; default: those that the process gives to new
-   * directories
+   * @param mode permissions of the new directories, whatever the umask; default: those that the
+   * process gives to new directories
    */
   makeDirectory(path: string, mode?: number): Promise<void>
   /** Removes a file or a whole tree. Does nothing if it does not exist. */

@@ -100,12 +100,13 @@ export class MemoryDisk implements Disk {
     })
   }
 
-  writeFile(path: string, data: Uint8Array): Promise<void> {
+  writeFile(path: string, data: Uint8Array, mode?: number): Promise<void> {
     const copy = data.slice()
     return this.#calls.run('write', path, () => {
       const file = this.#fileToWrite(path)
       this.#volume.truncate(file, 0)
       this.#volume.write(file, path, 0, copy)
+      if (mode !== undefined) file.permissions = mode
     })
   }
 

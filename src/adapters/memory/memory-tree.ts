@@ -18,6 +18,7 @@ export interface FileNode {
   readonly content: FileContent
   mtimeMs: number
   owner: Owner
+  permissions?: number
 }
 export interface SymlinkNode {
   readonly kind: 'symlink'
@@ -179,7 +180,7 @@ export function newSymlink(target: string, nowMs: number): SymlinkNode {
 /** Type and permission bits, as in stat(2). */
 export function modeOf(node: Node): number {
   if (node.kind === 'directory') return 0o040000 | node.permissions
-  return node.kind === 'symlink' ? 0o120777 : 0o100644
+  return node.kind === 'symlink' ? 0o120777 : 0o100000 | (node.permissions ?? 0o644)
 }
 
 /** A directory can only replace an empty directory, and other nodes cannot replace a directory. */

@@ -8,7 +8,7 @@
  * - All calls except `stat` follow symbolic links.
  */
 import { constants, promises as fs } from 'node:fs'
-import { isAbsolute } from 'node:path'
+import { dirname, isAbsolute, resolve } from 'node:path'
 import {
   type Disk,
   DiskError,
@@ -83,13 +83,20 @@ export const systemDisk: Disk = {
       async () => new SystemFile(await fs.open(path, openFlags[mode], 0o644), path, mode),
     ),
   readFile: (path) => attempt(path, () => fs.readFile(path)),
-  writeFile: (path, data) => attempt(path, () => fs.writeFile(path, data)),
+  writeFile: (path, data, mode) =>
+    attempt(path, async () => {
+      await fs.writeFile(path, data, { mode })
+      if (mode !== undefined) await fs.chmod(path, mode)
+    }),
   rename: (from, to) => attempt(from, () => fs.rename(from, to)),
   unlink: (path) => attempt(path, () => fs.unlink(path)),
   list: (path) => attempt(path, async () => (await fs.readdir(path)).sort()),
   makeDirectory: (path, mode) =>
     attempt(path, async () => {
-      await fs.mkdir(path, { recursive: true, mode })
+      const first = await fs.mkdir(path, { recursive: true, mode })
+      if (mode === undefined || first === undefined) return
+      for (let made = resolve(path); made.startsWith(resolve(first)); made = dirname(made))
+        await fs.chmod(made, mode)
     }),
   removeTree: (path) => attempt(path, () => fs.rm(path, { recursive: true, force: true })),
   symlink: (target, path) => attempt(path, () => fs.symlink(target, path)),

@@ -182,6 +182,16 @@ export function diskContract(test: Suite, make: () => Promise<DiskSubject>): voi
     assert.equal([owner, group], [uid, gid])
   })
 
+  test('permissions are as given, whatever the umask', async () => {
+    const { disk, root } = await make()
+    await disk.makeDirectory(`${root}/a/b`, 0o777)
+    await disk.writeFile(`${root}/a/file`, bytes('x'), 0o666)
+    const modes = ['a', 'a/b', 'a/file'].map(
+      async (name) => (await disk.stat(`${root}/${name}`))?.mode,
+    )
+    assert.equal(await Promise.all(modes), [0o040777, 0o040777, 0o100666])
+  })
+
   test('errors carry a code and the path', async () => {
     const { disk, root } = await make()
     const none = `${root}/none`
