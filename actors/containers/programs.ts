@@ -7,18 +7,22 @@ import type { IsolatorContext } from './isolator.ts'
 import type { ContainerPaths } from './paths.ts'
 import { setupPath } from './paths.ts'
 import { collectExitStatus, destroyRecord, type ExitStatus, readText } from './record.ts'
+import { Slots } from './slots.ts'
 
 interface OwnProgram {
   readonly command: string
   readonly args: readonly string[]
   readonly env: Readonly<Record<string, string>>
   readonly cwd: string
+  /** It may wait for a server for any length of time. */
+  readonly isDownload?: boolean
 }
 
-/** Maximum number of them on this node. Further containers wait. */
-const programsMax = 8
-const waiting: Array<() => void> = []
-let running = 0
+/** For all containers of this node. Downloads have their own, so that they delay no other step. */
+const programSlots = new Slots(8)
+const downloadSlots = new Slots(8)
+/** A download frees its slot after this time: from then on it mostly waits for its server. */
+const downloadStartMs = 1000
 
 /** Resolves with the last line of its output. If it fails, that line is the reason. */
 export async function runProgram(
@@ -35,13 +39,13 @@ export async function runProgram(
 /** Resolves with its exit status and output. */
 export async function outputOf(
   name: string,
-  command: OwnProgram,
+  { isDownload = false, ...command }: OwnProgram,
   { run, ports, signal }: Pick<IsolatorContext, 'run' | 'ports' | 'signal'>,
 ): Promise<{ readonly status: ExitStatus; readonly output: string }> {
   const record = recordOf(run, name)
   const log = `${record}.log`
-  if (running >= programsMax) await new Promise<void>((resolve) => waiting.push(resolve))
-  else running++
+  const free = await (isDownload ? downloadSlots : programSlots).take(signal)
+  const timer = isDownload ? ports.clock.setTimeout(free, downloadStartMs) : undefined
   try {
     signal.throwIfAborted()
     const options = { ...command, detached: true, record, stdoutPath: log, stderrPath: log }
@@ -55,9 +59,8 @@ export async function outputOf(
     const status = code ?? (await collectExitStatus(record, ports))
     return { status, output: await readText(log, ports) }
   } finally {
-    const next = waiting.shift()
-    if (next === undefined) running--
-    else next()
+    if (timer !== undefined) ports.clock.clearTimeout(timer)
+    free()
   }
 }
 
