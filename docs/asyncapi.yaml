@@ -8164,6 +8164,8 @@ components:
           type: "string"
         workdir:
           type: "string"
+        replace_cmd:
+          type: "boolean"
     ContainerInfo.DockerInfo:
       type: "object"
       required:

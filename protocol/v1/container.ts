@@ -176,8 +176,16 @@ const containerInfo = Type.Object({
    * image's own. Default: `SIGTERM`.
    */
   stop_signal: Type.Optional(Type.String()),
-  /** Meseta only: an absolute path that replaces the working directory of the image. */
+  /**
+   * Meseta only: an absolute path that replaces the working directory of the image, or `image` to
+   * start in `/` instead of the sandbox if the image has none.
+   */
   workdir: Type.Optional(Type.String()),
+  /**
+   * Meseta only: the `arguments` of a command without a `value` replace the image's whole CMD, as in
+   * docker. Mesos keeps its first word if the image has no entrypoint.
+   */
+  replace_cmd: Type.Optional(Type.Boolean()),
 })
 export interface ContainerInfo extends Static<typeof containerInfo> {}
 export const ContainerInfo = named<ContainerInfo>('ContainerInfo', containerInfo)
