@@ -114,6 +114,12 @@ export function pluginInput(
   }
 }
 
+/** Since version 0.4.0, each plugin gets the result of the whole network back when it is left. */
+export function inputForDelete(input: { readonly cniVersion?: string }, result: object): object {
+  const isOld = /^0\.[123]\./.test(input.cniVersion ?? '')
+  return isOld ? input : { ...input, prevResult: result }
+}
+
 interface Capabilities {
   readonly portMappings?: boolean
   readonly ips?: boolean
@@ -132,26 +138,6 @@ export function hasOwnNetwork(container: ContainerInfo | undefined): boolean {
 /** Addresses that a task requests. */
 export function addressesIn({ ip_addresses = [] }: NetworkInfo): string[] {
   return ip_addresses.flatMap(({ ip_address }) => ip_address ?? [])
-}
-
-interface PluginResult {
-  readonly ips?: ReadonlyArray<{ readonly address: string }>
-  /** The format of versions before 0.3. */
-  readonly ip4?: { readonly ip: string }
-  readonly ip6?: { readonly ip: string }
-}
-
-/** The part of the last plugin's result that the status reports. */
-export function networkInfo(wanted: NetworkInfo, result: unknown): NetworkInfo {
-  const { ips, ip4, ip6 } = (result ?? {}) as PluginResult
-  const given = ips?.map(({ address }) => address) ?? [ip4, ip6].flatMap((each) => each?.ip ?? [])
-  return {
-    ...wanted,
-    ip_addresses: given.map((address) => ({
-      protocol: address.includes(':') ? ('IPv6' as const) : ('IPv4' as const),
-      ip_address: withoutPrefix(address),
-    })),
-  }
 }
 
 /** An address without its prefix length, in a canonical form. */

@@ -9,12 +9,19 @@ import type { NetworkInfo } from '../../../protocol/v1/container.ts'
 import { isIpAddress } from '../../../src/input/ip-address.ts'
 import type { Ports } from '../../../src/runtime/index.ts'
 import { writeText } from '../host/cgroup-tree.ts'
+import {
+  documentIn,
+  failureIn,
+  networkInfo,
+  type PluginResult,
+  resolverConfig,
+} from '../host/cni-result.ts'
 import { featureRefusal } from '../host/features.ts'
 import {
   addressesIn,
+  inputForDelete,
   mapsPorts,
   type Networks,
-  networkInfo,
   networkNamed,
   pluginInput,
   withoutPrefix,
@@ -67,9 +74,13 @@ export const network: Isolator<NetworkIsolatorConfig> = {
     const args = [`--net=${namespacePath}`, 'ip', 'link', 'set', 'lo', 'up']
     await runProgram(program, { command: 'unshare', args, env: variables, cwd: '/' }, context)
     const infos: NetworkInfo[] = []
-    for (const [index, wanted] of config.wanted.entries())
-      infos.push(await attach(index, wanted, config, context))
-    await nameServers(run, ports)
+    const results: PluginResult[] = []
+    for (const [index, wanted] of config.wanted.entries()) {
+      const result = await attach(index, wanted, config, context)
+      infos.push(checkedInfo(wanted, result))
+      results.push(result)
+    }
+    await writeNameServers(results, run, ports)
     await writeText(disk, infosPath(run), JSON.stringify(infos))
     return launchInfoOf(run, infos, ports)
   },
@@ -137,37 +148,48 @@ async function launchInfoOf(
   }
 }
 
-/** Returns the container's addresses in the network. */
+/** Returns the result of the network's last plugin. */
 async function attach(
   index: number,
   wanted: NetworkInfo,
   config: NetworkIsolatorConfig,
   context: ProgramContext,
-): Promise<NetworkInfo> {
+): Promise<PluginResult> {
+  const { run, ports } = context
   const { name = '', port_mappings = [] } = wanted
-  const networkConfig = await networkNamed(name, config, context.ports.disk)
+  const networkConfig = await networkNamed(name, config, ports.disk)
   if (port_mappings.length > 0 && !mapsPorts(networkConfig))
     throw new Error(
       `the network '${name}' leads no ports to tasks: none of its plugins has the capability portMappings, as portmap does`,
     )
-  let result: unknown
+  let result: PluginResult | undefined
   for (const [position, plugin] of networkConfig.plugins.entries()) {
-    const file = [index, position].map((each) => String(each).padStart(3, '0')).join('-')
+    const file = `${padded(index)}-${padded(position)}.json`
     const text = JSON.stringify(pluginInput(networkConfig, plugin, wanted, result))
-    await writeText(context.ports.disk, `${folderOf(context.run)}/${file}.json`, text)
-    const output = await call('ADD', `${file}.json`, config, context)
-    result = output.trim() === '' ? result : JSON.parse(output)
+    await writeText(ports.disk, `${folderOf(run)}/${file}`, text)
+    const output = await call('ADD', file, config, context)
+    if (output.trim() === '') continue
+    result = documentIn(output)
+    if (result === undefined)
+      throw new Error(`cannot join a network: the plugin ${plugin.type} printed no result in JSON`)
   }
+  if (result !== undefined)
+    await writeText(ports.disk, resultPath(run, index), JSON.stringify(result))
+  return result ?? {}
+}
+
+/** The container's addresses in a network, which must include those that it asked for. */
+function checkedInfo(wanted: NetworkInfo, result: PluginResult): NetworkInfo {
   const info = networkInfo(wanted, result)
   const given = addressesIn(info)
   const ignored = addressesIn(wanted).find((each) => !given.includes(withoutPrefix(each)))
   if (ignored === undefined) return info
   throw new Error(
-    `the network '${name}' gave the address ${given.join(', ') || 'none'}, not ${ignored}: its plugins let tasks choose none`,
+    `the network '${wanted.name}' gave the address ${given.join(', ') || 'none'}, not ${ignored}: its plugins let tasks choose none`,
   )
 }
 
-/** Resolves with the plugin's output. */
+/** Resolves with the plugin's standard output. Its standard error is only a log. */
 async function call(
   command: 'ADD' | 'DEL',
   file: string,
@@ -176,50 +198,62 @@ async function call(
   namespace = namespaceOf(context.run),
 ): Promise<string> {
   const { run, ports } = context
-  const path = `${folderOf(run)}/${file}`
-  const text = await readText(path, ports)
+  const index = Number.parseInt(file, 10)
+  const log = `${folderOf(run)}/log`
+  let path = `${folderOf(run)}/${file}`
+  const given = documentIn<{ type: string; cniVersion: string }>(await readText(path, ports))
   // The input is incomplete, so the plugin was not called.
-  if (command === 'DEL' && !text.endsWith('}')) return ''
-  const { type } = JSON.parse(text) as { type: string }
+  if (given === undefined) return ''
+  const result = command === 'DEL' && documentIn(await readText(resultPath(run, index), ports))
+  if (result) {
+    path = `${path}.delete`
+    await writeText(ports.disk, path, JSON.stringify(inputForDelete(given, result)))
+  }
   await forgetProgram(program, run, ports)
+  const script = 'PATH="$CNI_PATH:$PATH"; exec "$1" 2> "$3" < "$2"'
   const { status, output } = await outputOf(
     program,
     {
       command: '/bin/sh',
-      args: ['-c', 'PATH="$CNI_PATH:$PATH"; exec "$1" < "$2"', 'sh', type, path],
+      args: ['-c', script, 'sh', given.type, path, log],
       cwd: '/',
       env: {
         ...variables,
         CNI_COMMAND: command,
         CNI_CONTAINERID: basename(run.sandbox),
         CNI_NETNS: namespace,
-        CNI_IFNAME: `eth${Number.parseInt(file, 10)}`,
+        CNI_IFNAME: `eth${index}`,
         CNI_PATH: plugins.join(':'),
       },
     },
     context,
   )
   if (status === 0) return output
-  throw new Error(`cannot ${command === 'ADD' ? 'join' : 'leave'} a network: ${reasonIn(output)}`)
+  const reason = failureIn(output, await readText(log, ports))
+  throw new Error(`cannot ${command === 'ADD' ? 'join' : 'leave'} a network: ${reason}`)
 }
 
-/** A plugin that fails prints a document. */
-function reasonIn(output: string): string {
-  try {
-    const { msg, details } = JSON.parse(output.slice(output.indexOf('{'))) as Record<string, string>
-    return [msg, details].filter(Boolean).join(': ')
-  } catch {
-    return output.trim().split('\n').at(-1) ?? ''
-  }
+/** Writes a resolv.conf, unless that of the host will do. */
+async function writeNameServers(
+  results: readonly PluginResult[],
+  run: ContainerPaths,
+  ports: Ports,
+): Promise<void> {
+  const own = await readText('/etc/resolv.conf', ports)
+  // A name server on the host's loopback is unreachable from there, so the one behind it is used.
+  const isLocal = /^nameserver\s+127\./m.test(own) && !/^nameserver\s+(?!127\.)/m.test(own)
+  const usual = (isLocal && (await readText('/run/systemd/resolve/resolv.conf', ports))) || own
+  const text = resolverConfig(results, usual) ?? usual
+  if (text !== own)
+    await ports.disk.writeFile(namesPath(run), new TextEncoder().encode(text), 0o644)
 }
 
-/** A name server on the host's loopback is unreachable from there, so the one behind it is used. */
-async function nameServers(run: ContainerPaths, ports: Ports): Promise<void> {
-  const behind = '/run/systemd/resolve/resolv.conf'
-  const text = await readText('/etc/resolv.conf', ports)
-  const isLocal = /^nameserver\s+127\./m.test(text) && !/^nameserver\s+(?!127\.)/m.test(text)
-  if (!isLocal || (await ports.disk.stat(behind)) === undefined) return
-  await writeText(ports.disk, namesPath(run), await readText(behind, ports))
+function padded(number: number): string {
+  return String(number).padStart(3, '0')
+}
+
+function resultPath(run: ContainerPaths, index: number): string {
+  return `${folderOf(run)}/${padded(index)}.result`
 }
 
 function folderOf(run: ContainerPaths): string {
@@ -242,6 +276,7 @@ function infosPath(run: ContainerPaths): string {
   return `${folderOf(run)}/infos`
 }
 
-function namesPath(run: ContainerPaths): string {
+/** It exists only if the container's name servers differ from those of the host. */
+export function namesPath(run: ContainerPaths): string {
   return `${folderOf(run)}/resolv.conf`
 }
