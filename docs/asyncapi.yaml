@@ -335,6 +335,8 @@ channels:
         $ref: "#/components/messages/workCall.REMOVE_JOB"
       SEND_FILE:
         $ref: "#/components/messages/workCall.SEND_FILE"
+      GET_FILE:
+        $ref: "#/components/messages/workCall.GET_FILE"
       GET_QUEUE:
         $ref: "#/components/messages/workCall.GET_QUEUE"
       GET_SCHEDULER:
@@ -633,6 +635,8 @@ channels:
         $ref: "#/components/messages/workCall.REMOVE_JOB.reply"
       workCall.SEND_FILE.reply:
         $ref: "#/components/messages/workCall.SEND_FILE.reply"
+      workCall.GET_FILE.reply:
+        $ref: "#/components/messages/workCall.GET_FILE.reply"
       workCall.GET_QUEUE.reply:
         $ref: "#/components/messages/workCall.GET_QUEUE.reply"
       workCall.GET_SCHEDULER.reply:
@@ -2254,7 +2258,7 @@ operations:
         - $ref: "#/channels/replies/messages/ErrorReply"
   workCall.SEND_FILE:
     action: "receive"
-    summary: "Sends a chunk of a file for a job. Continue at `received` until that is the size; the file is then stored."
+    summary: "Sends a chunk of a file for a service or job. Continue at `received` until that is the size; the file is then stored."
     channel:
       $ref: "#/channels/workCall"
     messages:
@@ -2264,6 +2268,19 @@ operations:
         $ref: "#/channels/replies"
       messages:
         - $ref: "#/channels/replies/messages/workCall.SEND_FILE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.GET_FILE:
+    action: "receive"
+    summary: "A chunk, counted from 0, of what was sent for the field `files` of a service or job."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/GET_FILE"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.GET_FILE.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
   workCall.GET_QUEUE:
     action: "receive"
@@ -7068,7 +7085,7 @@ components:
         properties: {}
     workCall.SEND_FILE:
       name: "SEND_FILE"
-      summary: "Sends a chunk of a file for a job. Continue at `received` until that is the size; the file is then stored."
+      summary: "Sends a chunk of a file for a service or job. Continue at `received` until that is the size; the file is then stored."
       payload:
         type: "object"
         required:
@@ -7126,6 +7143,61 @@ components:
                 type: "integer"
                 minimum: 0
                 maximum: 4294967295
+    workCall.GET_FILE:
+      name: "GET_FILE"
+      summary: "A chunk, counted from 0, of what was sent for the field `files` of a service or job."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_file"
+        properties:
+          type:
+            type: "string"
+            const: "GET_FILE"
+          get_file:
+            type: "object"
+            required:
+              - "name"
+              - "sha256"
+              - "chunk"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 320
+              sha256:
+                type: "string"
+                pattern: "^[0-9a-f]{64}$"
+              chunk:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+    workCall.GET_FILE.reply:
+      name: "GET_FILE reply"
+      summary: "Answers GET_FILE."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_file"
+        properties:
+          type:
+            type: "string"
+            const: "GET_FILE"
+          get_file:
+            type: "object"
+            required:
+              - "size"
+              - "data"
+            properties:
+              size:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+              data:
+                type: "string"
+                contentEncoding: "base64"
     workCall.GET_QUEUE:
       name: "GET_QUEUE"
       summary: "The waiting work in its order, and why it waits."

@@ -8,6 +8,7 @@ import { message } from './message.ts'
 
 /** Ids of actors on each node of the scheduler. */
 export const schedulerStateId = 'scheduler-state'
+export const schedulerLogId = 'scheduler-log'
 export const schedulerLeaderId = 'scheduler-leader'
 
 /** Names of variables. A scheduler that has never had work has only the first. */

@@ -1,9 +1,9 @@
 /**
- * Files that a user sends with a job. The scheduler stores them while a job refers to them, and agents
- * request them on `workFile` (subjects.ts). So users and agents need nothing in common but the broker.
+ * Files that a user sends with a service or job. The scheduler stores them while a document refers to
+ * them, and agents request them on `workFile` (subjects.ts). So users and agents need nothing in common but the broker.
  *
- * A file is named by the SHA-256 of its content. It belongs to the role of the job that it was sent
- * for, and only tasks of that role get it.
+ * A file is named by the SHA-256 of its content. It belongs to the role of the service or job that it
+ * was sent for, and only tasks of that role get it.
  */
 import Type from 'typebox'
 import { validator } from './family.ts'
@@ -28,9 +28,16 @@ export function sentFileOf(address: string): string | undefined {
 
 export const SendFile = answered(
   'SEND_FILE',
-  'Sends a chunk of a file for a job. Continue at `received` until that is the size; the file is then stored.',
+  'Sends a chunk of a file for a service or job. Continue at `received` until that is the size; the file is then stored.',
   { send_file: Type.Object({ name, sha256, size: Uint32, offset: Uint32, data: Bytes }) },
   { send_file: Type.Object({ received: Uint32 }) },
+)
+
+export const GetFile = answered(
+  'GET_FILE',
+  'A chunk, counted from 0, of what was sent for the field `files` of a service or job.',
+  { get_file: Type.Object({ name, sha256, chunk: Uint32 }) },
+  { get_file: Type.Object({ size: Uint32, data: Bytes }) },
 )
 
 export const GetSentFile = answered(

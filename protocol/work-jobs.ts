@@ -4,7 +4,7 @@ import { member } from './family.ts'
 import { list } from './paging.ts'
 import { Double, mapOf, named, Uint32 } from './schema.ts'
 import { answered, identified, name, Table } from './work-fields.ts'
-import { SendFile } from './work-files.ts'
+import { GetFile, SendFile } from './work-files.ts'
 
 const recordedTask = {
   index: Uint32,
@@ -179,4 +179,5 @@ export const workJobCalls = [
   StopRun,
   RemoveJob,
   SendFile,
+  GetFile,
 ] as const

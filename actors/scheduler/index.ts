@@ -7,15 +7,15 @@
  * over. Tasks keep running meanwhile. The new leader compares what should run with what does.
  */
 import Type from 'typebox'
-import { schedulerLeaderId, schedulerStateId } from '../../protocol/restore.ts'
+import { schedulerLeaderId, schedulerLogId, schedulerStateId } from '../../protocol/restore.ts'
 import { child, nodeModule, pid, supervisor } from '../../src/runtime/index.ts'
 import { election } from '../election/index.ts'
 import { log, logOptions, logSettings } from '../log/index.ts'
 import { state } from '../state/index.ts'
 import { leader } from './leader.ts'
+import { keyring } from './secrets/keyring.ts'
 
 const ELECTION_LOG = 'scheduler-election'
-const STATE_LOG = 'scheduler-log'
 const FENCE = 'scheduling'
 
 export default nodeModule({
@@ -25,6 +25,11 @@ export default nodeModule({
     work_dir: Type.String({
       description: 'directory for data that must survive restarts',
       default: '/var/lib/meseta/scheduler',
+    }),
+    keys_dir: Type.String({
+      description:
+        'directory for the keys that encrypt secrets (default: keys in the work directory)',
+      default: '',
     }),
     ...logSettings,
     lease_ms: Type.Integer({
@@ -61,8 +66,9 @@ export default nodeModule({
     )
     return [
       log({ ...replicas, id: ELECTION_LOG, path: `${work_dir}/election`, leaseMs }),
-      log({ ...replicas, id: STATE_LOG, path: `${work_dir}/log` }),
-      state({ node, log: STATE_LOG, id: schedulerStateId }),
+      log({ ...replicas, id: schedulerLogId, path: `${work_dir}/log` }),
+      state({ node, log: schedulerLogId, id: schedulerStateId }),
+      keyring(options.keys_dir || `${work_dir}/keys`),
       { ...scheduling, restart: 'transient', significant: true },
     ]
   },

@@ -5,6 +5,7 @@
  */
 import { posix } from 'node:path'
 import { err, ok } from '../../protocol/result.ts'
+import { sentFileOf } from '../../protocol/work-files.ts'
 import {
   anyText,
   type Field,
@@ -36,7 +37,12 @@ export function longForm(file: string | TaskFile): TaskFile {
 }
 
 /** Equal files must be written alike, or they would make a new version. */
-export function shortForm({ source, content, substitute, executable }: TaskFile): TaskFiles[string] {
+export function shortForm({
+  source,
+  content,
+  substitute,
+  executable,
+}: TaskFile): TaskFiles[string] {
   if (source !== undefined) return substitute ? { source, substitute } : source
   return { content, ...(substitute && { substitute }), ...(executable && { executable }) }
 }
@@ -111,11 +117,12 @@ interface WithFiles {
   readonly image?: string | undefined
   readonly volumes?: readonly string[] | undefined
   readonly secrets?: Readonly<Record<string, string>> | undefined
+  readonly storage?: Readonly<Record<string, number>> | undefined
 }
 
 /** An error in the combination of `files` with other fields: the end of a sentence. */
 export function validateFiles(task: WithFiles): string | undefined {
-  const { files = {}, image, volumes = [], secrets = {} } = task
+  const { files = {}, image, volumes = [], secrets = {}, storage = {} } = task
   const ofVolumes = volumes.map((volume) => normalPath(volume.split(':')[1] ?? ''))
   const ofSecrets = Object.keys(secrets)
     .filter((name) => name.includes('/'))
@@ -126,9 +133,64 @@ export function validateFiles(task: WithFiles): string | undefined {
       return `has files at ${path}, but no image: use a path in the sandbox, as in ${path.slice(1)}`
     if (ofSecrets.includes(path)) return `has ${path} in both files and secrets`
     if (ofVolumes.includes(path)) return `has ${path} in both files and volumes`
-    const volume = isAbsolute ? undefined : ofVolumes.find((each) => isBelow(path, each))
-    if (volume !== undefined)
-      return `has files at ${path}, which would be written into the volume ${volume} of the host`
+    if (Object.hasOwn(storage, path)) return `has ${path} in both files and storage`
+    // In an image, they are mounted on top of it.
+    const lasting = isAbsolute ? [] : [...ofVolumes, ...Object.keys(storage)]
+    const outer = lasting.find((each) => isBelow(path, each))
+    if (outer !== undefined)
+      return `has files at ${path}, which would be written into its data at ${outer}: choose another path`
   }
   return undefined
+}
+
+/** A main task with its init tasks and sidecars. */
+export type WithParts<Task> = Task & {
+  readonly init?: Readonly<Record<string, Task>> | undefined
+  readonly sidecar?: Readonly<Record<string, Task>> | undefined
+}
+
+/** Each task of a document, and the path of its fields there. */
+export function tasksWithPaths<Task>(
+  document: WithParts<Task>,
+): Array<readonly [path: readonly string[], task: Task]> {
+  const parts = (['init', 'sidecar'] as const).flatMap((kind) =>
+    Object.entries(document[kind] ?? {}).map(([name, task]) => [[kind, name], task] as const),
+  )
+  return [[[], document], ...parts]
+}
+
+/** The sources of all its tasks. */
+export function sourcesIn(document: WithParts<WithFiles>): string[] {
+  return tasksWithPaths<WithFiles>(document).flatMap(([, { files }]) =>
+    Object.values(files ?? {}).flatMap((each) => longForm(each).source ?? []),
+  )
+}
+
+/** Whether a source is a path on the user's machine, and not the address of what was sent. */
+export function isLocal(source: string): boolean {
+  return sentFileOf(source) === undefined
+}
+
+/** The document with other entries in `files`. `change` gets the path of each in the document. */
+export function mapFiles<Document extends WithParts<Task>, Task extends WithFiles>(
+  document: Document,
+  change: (file: TaskFile, path: readonly string[], task: Task) => TaskFile,
+): Document {
+  const mapValues = <T>(all: Readonly<Record<string, T>>, map: (value: T, key: string) => T) =>
+    Object.fromEntries(Object.entries(all).map(([key, value]) => [key, map(value, key)]))
+  const ofTask = <T extends Task>(task: T, at: readonly string[]): T => {
+    if (task.files === undefined) return task
+    const files = mapValues(task.files, (each, path) =>
+      shortForm(change(longForm(each), [...at, 'files', path], task)),
+    )
+    return { ...task, files }
+  }
+  const { init, sidecar } = document
+  return {
+    ...ofTask(document, []),
+    ...(init && { init: mapValues(init, (task, name) => ofTask(task, ['init', name])) }),
+    ...(sidecar && {
+      sidecar: mapValues(sidecar, (task, name) => ofTask(task, ['sidecar', name])),
+    }),
+  }
 }

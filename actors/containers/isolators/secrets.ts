@@ -7,7 +7,7 @@
  * | --- | --- | --- |
  * | `agent/variables` | variables of the command, for checks and sessions | the agent |
  * | `agent/state`, `agent/config.json` | the launcher's files, with variables | the agent |
- * | `files/N` | content of the volume with that number | the task's user |
+ * | `files/N` | content of the volume with that number, also one of files.ts | the task's user |
  */
 import { err, ok } from '../../../protocol/result.ts'
 import type { Secret, Volume } from '../../../protocol/v1/resources.ts'
@@ -59,7 +59,8 @@ export const secrets: Isolator<SecretsConfig> = {
     await disk.makeDirectory(`${privateDirectory}/files`, 0o700)
     for (const [name, secret, number] of filesOf(containerConfig)) {
       const file = `${privateDirectory}/files/${number}`
-      await disk.writeFile(file, await contentOf(name, secret, context))
+      // Its folder protects it. The program of an image may go on as any other user.
+      await disk.writeFile(file, await contentOf(name, secret, context), 0o644)
       if (user.ids !== undefined) await disk.giveTo(file, user.ids)
     }
     if (user.ids !== undefined) await disk.giveTo(`${privateDirectory}/files`, user.ids)
@@ -84,7 +85,8 @@ export const secrets: Isolator<SecretsConfig> = {
   },
 }
 
-function secretsPath(run: ContainerPaths): string {
+/** In memory. It exists if the task has secrets. */
+export function secretsPath(run: ContainerPaths): string {
   return `${setupPath(run)}/secrets`
 }
 

@@ -16,6 +16,8 @@ export interface RelativeMount extends Mount {
    * sandbox only.
    */
   readonly mayHide: boolean
+  /** It is meant to take the place of whatever the image has there. */
+  readonly replaces?: boolean
 }
 
 export function workingDirectory({ directory }: Pick<UnpackedImage, 'directory'>): string {
@@ -36,7 +38,7 @@ export async function withRelativeMounts(
   const mounts = [...chosen]
   if (directory === sandboxPath) return ok(mounts)
   const outerFirst = wanted.toSorted((a, b) => a.target.length - b.target.length)
-  for (const { mayHide, ...mount } of outerFirst) {
+  for (const { mayHide, replaces, ...mount } of outerFirst) {
     const target = posix.resolve(directory, mount.target)
     const contains = (other: Mount) => `${target}/`.startsWith(posix.join(other.target, '/'))
     const outer = chosen.findLast(contains)
@@ -47,7 +49,7 @@ export async function withRelativeMounts(
         : obstacleInVolume(outer, target, disk))
       if (obstacle !== undefined)
         return err(`the storage '${mount.target}' cannot be mounted at ${target}: ${obstacle}`)
-    } else if (outer !== undefined || (await hasFiles(image, target, disk))) continue
+    } else if (!replaces && (outer !== undefined || (await hasFiles(image, target, disk)))) continue
     mounts.splice(mounts.findLastIndex(contains) + 1, 0, { ...mount, target })
   }
   return ok(mounts)

@@ -10,6 +10,7 @@ import { answerList, continueList, encodeAnswer } from '../../../src/paging/inde
 import type { Context } from '../../../src/runtime/index.ts'
 import { jobCalls } from '../jobs/calls.ts'
 import { problemOfJobs } from '../jobs/changes.ts'
+import { problemOfSources } from '../jobs/files.ts'
 import { serviceCalls } from '../services/calls.ts'
 import { storageCalls } from '../services/storage-calls.ts'
 import { trafficCalls } from '../services/traffic-calls.ts'
@@ -33,7 +34,7 @@ const handlers: Handlers = {
       answer.refused(invalid(`each of these services waits for the next one: ${cycle}`).error)
       return
     }
-    const problem = problemOfJobs(state, documents.job)
+    const problem = problemOfSources(state, documents, plan) ?? problemOfJobs(state, documents.job)
     if (problem !== undefined) {
       answer.refused(invalid(problem).error)
       return

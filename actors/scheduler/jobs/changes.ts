@@ -9,7 +9,7 @@ import {
 import { type Change, warned } from '../api/change.ts'
 import { differences } from '../services/updates.ts'
 import { addWorkload, type SchedulerState, saveWorkload } from '../state.ts'
-import { problemOfFiles } from './files.ts'
+import { problemOfInputs } from './files.ts'
 import { findCycle, type JobLookup, parentsOf } from './graph.ts'
 import type { Job } from './job.ts'
 import { storable } from './records.ts'
@@ -24,7 +24,7 @@ export function problemOfJobs(state: SchedulerState, jobs: JobDocuments): string
   )
   if (cycle !== undefined) return `each of these jobs runs after the next one: ${cycle}`
   for (const [name, document] of Object.entries(jobs)) {
-    const problem = problemOfFiles(state, name, document)
+    const problem = problemOfInputs(state, name, document)
     if (problem !== undefined) return `job.${name} ${problem}`
   }
   return undefined

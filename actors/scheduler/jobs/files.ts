@@ -1,6 +1,7 @@
 /**
- * Files that are sent with jobs (protocol/work-files.ts). A file is collected in memory, checked, and
- * then written as a record with its chunks as parts. It is removed when no job needs it any more.
+ * Files that are sent with services and jobs (protocol/work-files.ts). A file is collected in memory,
+ * checked, and then written as a record with its chunks as parts. It is removed when no version of a
+ * service and no job needs it any more.
  */
 import { createHash } from 'node:crypto'
 import { decode, encode, formatOf } from '../../../protocol/codec.ts'
@@ -14,11 +15,15 @@ import {
   validateFileCall,
 } from '../../../protocol/work-files.ts'
 import { qualifyName, roleOfName } from '../../../protocol/work-names.ts'
-import type { JobDocument } from '../../../src/workloads/spec.ts'
+import type { JobDocument, Template, WorkloadDocuments } from '../../../src/workloads/spec.ts'
+import { isLocal, sourcesIn } from '../../../src/workloads/task-files.ts'
+import { existingJob, existingService, maySee } from '../api/access.ts'
 import type { Handlers } from '../api/handlers.ts'
+import { ServiceWorkload } from '../services/workload.ts'
 import type { SchedulerState } from '../state.ts'
 import type { StoredRecord } from '../store.ts'
 import { type Splittable, split } from '../store-parts.ts'
+import type { Workload } from '../workload.ts'
 import type { Job } from './job.ts'
 
 const filePrefix = 'file/'
@@ -26,7 +31,7 @@ const CHUNKS = 'chunks'
 const MIB = 1024 * 1024
 /** For all files together. The leader keeps them in memory. */
 const TOTAL_BYTES_MAX = 256 * MIB
-/** How long a file that no job needs is kept, so that its sender can apply the job. */
+/** How long a file that nothing needs is kept, so that its sender can apply the document. */
 const UNUSED_MS = 60_000
 
 export interface SentFile {
@@ -86,7 +91,24 @@ function chunkFor(state: SchedulerState, request: Uint8Array): Result<object, Fa
   return ok({ type: call.value.type, get_sent_file: { size: file.size, data } })
 }
 
-export const fileCalls: Handlers<'SEND_FILE'> = {
+export const fileCalls: Handlers<'SEND_FILE' | 'GET_FILE'> = {
+  GET_FILE(state, { get_file: { name, sha256, chunk } }, answer, caller) {
+    const isShown = (workload: Workload) =>
+      workload.document.name === name &&
+      addressesOf(workload).some((each) => sentFileOf(each) === sha256) &&
+      maySee(
+        caller,
+        workload instanceof ServiceWorkload
+          ? existingService(workload)
+          : existingJob(workload.document as Job),
+      )
+    const file = completeFile(state, keyOf(name, sha256))
+    const data = file?.chunks[chunk]
+    if (file === undefined || data === undefined || ![...state.workloads.values()].some(isShown))
+      answer.refused(failure('NOT_FOUND', { kind: 'sent file', id: sha256 }))
+    else answer.done({ get_file: { size: file.size, data } })
+  },
+
   SEND_FILE(state, { send_file: { name, sha256, size, offset, data } }, answer) {
     const { files, records, cx } = state
     const invalid = (problem: string) => answer.refused(failure('INVALID_MESSAGE', { problem }))
@@ -121,7 +143,7 @@ function refusalOfFile(state: SchedulerState, key: string, size: number): Failur
   const total = () => [...state.files.values()].reduce((sum, file) => sum + file.size, size)
   if (total() > TOTAL_BYTES_MAX) sweep(state)
   if (total() <= TOTAL_BYTES_MAX) return undefined
-  const problem = `The scheduler has no room for these files: it keeps ${TOTAL_BYTES_MAX / MIB} MiB for all jobs. Remove jobs that are no longer needed with "meseta job rm".`
+  const problem = `The scheduler has no room for these files: it keeps ${TOTAL_BYTES_MAX / MIB} MiB for all services and jobs. Remove those that are no longer needed, as with "meseta job rm".`
   return failure('CONFLICT', { problem })
 }
 
@@ -146,14 +168,9 @@ function sweepLater(state: SchedulerState): void {
 
 function sweep({ workloads, files, records, cx }: SchedulerState): void {
   const needed = new Set<string>()
-  for (const { document } of workloads.values()) {
-    if (!('runs' in document)) continue
-    const { name, document: current, runs } = document as Job
-    // A finished run is not retried, but still shows the lines of its list.
-    for (const run of runs) needed.add(keyOf(name, sentFileOf(run.document.each ?? '')))
-    const open = runs.filter(({ state }) => state !== 'finished').map((run) => run.document)
-    for (const each of new Set([current, ...open]))
-      for (const address of sentAddresses(each)) needed.add(keyOf(name, sentFileOf(address)))
+  for (const workload of workloads.values()) {
+    for (const address of addressesOf(workload))
+      needed.add(keyOf(workload.document.name, sentFileOf(address)))
   }
   for (const [key, { touchedMs }] of files) {
     if (needed.has(key) || cx.monotonic() - touchedMs < UNUSED_MS) continue
@@ -162,8 +179,20 @@ function sweep({ workloads, files, records, cx }: SchedulerState): void {
   }
 }
 
-function sentAddresses({ fetch = [], each = '' }: JobDocument): string[] {
-  return [...fetch, each].filter((address) => sentFileOf(address) !== undefined)
+/** Of all versions of a service, because a revert may return to any. */
+function addressesOf(workload: Workload): string[] {
+  if (workload instanceof ServiceWorkload)
+    return workload.document.versions.flatMap(({ template }) => sentAddresses(template))
+  const { document, runs } = workload.document as Job
+  const open = runs.filter(({ state }) => state !== 'finished').map((run) => run.document)
+  // A finished run is not retried, but still shows the lines of its list.
+  const lists = runs.flatMap((run) => run.document.each ?? [])
+  return [...lists, ...[...new Set([document, ...open])].flatMap(sentAddresses)]
+}
+
+function sentAddresses(document: Template | JobDocument): string[] {
+  const { fetch = [], each = '' } = document as JobDocument
+  return [...fetch, each, ...sourcesIn(document)].filter((address) => !isLocal(address))
 }
 
 /** The lines of a document's list. */
@@ -178,14 +207,57 @@ export function linesOf(
   return file.lines
 }
 
-/** What is wrong with the sent files of a document: the end of a sentence. */
+/**
+ * Why the `files` of these documents cannot be used; undefined if they can.
+ * @param isPlan a plan changes nothing, so its files are not sent
+ */
+export function problemOfSources(
+  state: SchedulerState,
+  documents: WorkloadDocuments,
+  isPlan: boolean,
+): string | undefined {
+  for (const kind of ['service', 'job'] as const) {
+    for (const [name, document] of Object.entries<Template | JobDocument>(documents[kind])) {
+      const problem = problemOfSource(state, name, document, isPlan)
+      if (problem !== undefined) return `${kind}.${name} ${problem}`
+    }
+  }
+  return undefined
+}
+
+function problemOfSource(
+  state: SchedulerState,
+  name: string,
+  document: Template | JobDocument,
+  isPlan = false,
+): string | undefined {
+  const sources = sourcesIn(document)
+  const local = sources.find(isLocal)
+  if (local !== undefined)
+    return `has the source ${local} in files, which the scheduler cannot read: use "meseta apply", or give a content`
+  const missing = sources.find((each) => !completeFile(state, keyOf(name, sentFileOf(each))))
+  return missing === undefined || isPlan
+    ? undefined
+    : `has the source ${missing} in files, which the scheduler does not have in its role: give the path of the file instead`
+}
+
+/** What is wrong with the sent files of a run's document: the end of a sentence. */
 export function problemOfFiles(
   state: SchedulerState,
   job: string,
   document: JobDocument,
 ): string | undefined {
-  const missing = sentAddresses(document).find(
-    (each) => !completeFile(state, keyOf(job, sentFileOf(each))),
+  return problemOfSource(state, job, document) ?? problemOfInputs(state, job, document)
+}
+
+/** The same for the files of `--send` and `--each` alone. */
+export function problemOfInputs(
+  state: SchedulerState,
+  job: string,
+  document: JobDocument,
+): string | undefined {
+  const missing = [...(document.fetch ?? []), document.each ?? ''].find(
+    (each) => !isLocal(each) && !completeFile(state, keyOf(job, sentFileOf(each))),
   )
   if (missing !== undefined)
     return `needs the file ${missing}, which the scheduler does not have in its role: send it again with --send or --each`

@@ -55,7 +55,12 @@ export async function callScheduler<M extends Message>(
   }
 }
 
-const namedLists = { get_services: 'services', get_jobs: 'jobs', get_queue: 'queue' }
+const namedLists = {
+  get_services: 'services',
+  get_jobs: 'jobs',
+  get_queue: 'queue',
+  get_secrets: 'secrets',
+}
 
 function onlyOfRole(answer: Namespaces, role: string): object {
   const namespace = namespaceOf(role, answer)
