@@ -10443,6 +10443,7 @@ components:
           enum:
             - "http"
             - "tcp"
+            - "udp"
         listen:
           type: "integer"
           minimum: 0
@@ -10459,10 +10460,63 @@ components:
           type: "object"
           additionalProperties:
             type: "string"
+        tls:
+          $ref: "#/components/schemas/Work.RouteTls"
+        cert_resolver:
+          type: "string"
+        protocol:
+          enum:
+            - "h2c"
+        targets:
+          type: "array"
+          items:
+            $ref: "#/components/schemas/Work.RouteTarget"
         tested:
           type: "integer"
           minimum: 0
           maximum: 4294967295
+        others:
+          type: "array"
+          items:
+            $ref: "#/components/schemas/Work.RouteRule"
+    Work.RouteRule:
+      type: "object"
+      required:
+        - "kind"
+        - "hosts"
+        - "path"
+        - "sticky"
+        - "header"
+        - "targets"
+      properties:
+        kind:
+          enum:
+            - "http"
+            - "tcp"
+            - "udp"
+        listen:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        hosts:
+          type: "array"
+          items:
+            type: "string"
+        path:
+          type: "string"
+        sticky:
+          type: "boolean"
+        header:
+          type: "object"
+          additionalProperties:
+            type: "string"
+        tls:
+          $ref: "#/components/schemas/Work.RouteTls"
+        cert_resolver:
+          type: "string"
+        protocol:
+          enum:
+            - "h2c"
         targets:
           type: "array"
           items:
@@ -10495,6 +10549,30 @@ components:
           maximum: 4294967295
         weight:
           type: "number"
+    Work.RouteTls:
+      type: "object"
+      required:
+        - "secret"
+      properties:
+        secret:
+          type: "string"
+        certificate:
+          type: "object"
+          required:
+            - "sha256"
+            - "not_before"
+            - "not_after"
+          properties:
+            sha256:
+              type: "string"
+            not_before:
+              type: "number"
+            not_after:
+              type: "number"
+        problems:
+          type: "array"
+          items:
+            type: "string"
     Work.Run:
       type: "object"
       required:

@@ -1,5 +1,5 @@
 /**
- * The routes of services. A service has at most one. Proxies read all routes with GET_ROUTES
+ * The routes of services. A service has at most one, with all its rules. Proxies read all routes with GET_ROUTES
  * (protocol/work.ts), and receive each change on `workEvent` (subjects.ts). Changes are published
  * at most once, so a proxy also reads all routes periodically.
  */
@@ -21,11 +21,28 @@ const target = Type.Object({
 export interface RouteTarget extends Static<typeof target> {}
 export const RouteTarget = named<RouteTarget>('Work.RouteTarget', target)
 
-const route = Type.Object({
-  service: Type.String(),
-  /** Increases with each change. The route with the highest revision is valid. */
-  revision: Double,
-  kind: Type.Enum(['http', 'tcp']),
+const routeTls = Type.Object({
+  /** Name of the secret with the certificate and its key, in the role of the service. */
+  secret: Type.String(),
+  /** Absent if the secret is missing or cannot be used. */
+  certificate: Type.Optional(
+    Type.Object({
+      /** Of the chain, without the key. It changes with each renewal. */
+      sha256: Type.String(),
+      /** The period in which it is valid, in seconds since the Unix epoch. */
+      not_before: Double,
+      not_after: Double,
+    }),
+  ),
+  /** What is wrong with the secret, whatever the date. */
+  problems: Type.Optional(Type.Array(Type.String())),
+})
+/** The public facts about the certificate of a route. */
+export interface RouteTls extends Static<typeof routeTls> {}
+export const RouteTls = named<RouteTls>('Work.RouteTls', routeTls)
+
+const rule = Type.Object({
+  kind: Type.Enum(['http', 'tcp', 'udp']),
   /** The port on which proxies serve only this service. */
   listen: Type.Optional(Uint32),
   /** Host names that lead to the service on the shared port. Empty: all host names. */
@@ -39,13 +56,40 @@ const route = Type.Object({
    * `tested`.
    */
   header: mapOf(Type.String()),
-  tested: Type.Optional(Uint32),
+  /** Clients use TLS, which the proxy ends. */
+  tls: Type.Optional(RouteTls),
+  /** The same with a certificate that Traefik gets from this resolver. */
+  cert_resolver: Type.Optional(Type.String()),
+  /** The instances speak HTTP/2 without TLS. */
+  protocol: Type.Optional(Type.Enum(['h2c'])),
   /** Excludes instances that are about to end. */
   targets: Type.Array(RouteTarget),
+})
+/** One way to reach a service. */
+export interface RouteRule extends Static<typeof rule> {}
+export const RouteRule = named<RouteRule>('Work.RouteRule', rule)
+
+const route = Type.Object({
+  service: Type.String(),
+  /** Increases with each change. The route with the highest revision is valid. */
+  revision: Double,
+  ...rule.properties,
+  tested: Type.Optional(Uint32),
+  /** Further ways to reach the service. */
+  others: Type.Optional(Type.Array(RouteRule)),
 })
 /** How a service is reached, and how its traffic is distributed. */
 export interface Route extends Static<typeof route> {}
 export const Route = named<Route>('Work.Route', route)
+
+/** A route for each of its rules. */
+export function splitRoute(route: Route): Route[] {
+  if (route.others === undefined) return [route]
+  const { others, ...first } = route
+  const { service, revision, tested } = route
+  const common = { service, revision, ...(tested !== undefined && { tested }) }
+  return [first, ...others.map((other) => ({ ...common, ...other }))]
+}
 
 const shadowedRoute = Type.Object({
   service: Type.String(),

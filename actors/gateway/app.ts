@@ -13,6 +13,7 @@ import { type Handler, withMiddleware } from './http/middleware.ts'
 import { isKnownPath, routeOf } from './http/paths.ts'
 import { CallRefused, empty, json, refusal, text } from './http/responses.ts'
 import { handleMarathon } from './marathon/handler.ts'
+import { handleTraefik } from './traefik/index.ts'
 import { handleV0, v0Paths } from './v0/handlers.ts'
 import { mesosBuild } from './v1/documents.ts'
 import { handleOperatorCall } from './v1/operator.ts'
@@ -50,6 +51,8 @@ export function gatewayApp(context: GatewayContext, webUi: Handler): Handler {
   app.all('/v2', ({ req }) =>
     handleMarathon(req.raw, routeOf(new URL(req.url).pathname), contextForLogin(req.raw, context)),
   )
+
+  app.all('/traefik', ({ req }) => handleTraefik(contextForLogin(req.raw, context)))
 
   app.all('/', ({ req }) => webUi(req.raw))
   app.all('/ui/*', ({ req }) => webUi(req.raw))

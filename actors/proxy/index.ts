@@ -24,6 +24,24 @@ const ProxyOptions = Type.Object({
     description: 'address and port that services share; 0.0.0.0:80 for all IPv4 addresses',
     placeholder: 'ADDRESS:PORT',
   }),
+  tls_port: Type.Optional(
+    Type.Integer({
+      minimum: 0,
+      maximum: 65_535,
+      description:
+        'port that services share for HTTPS, on the address of --listen; it is open while a route has tls (default: 443 beside port 80, else 8443)',
+      placeholder: 'PORT',
+    }),
+  ),
+  redirect_port: Type.Optional(
+    Type.Integer({
+      minimum: 1,
+      maximum: 65_535,
+      description:
+        'port in redirects to HTTPS, if clients reach --tls-port under another number (default: that port)',
+      placeholder: 'PORT',
+    }),
+  ),
   metrics: Type.String({
     default: '',
     description: 'address and port for Prometheus, which reads /metrics there (default: none)',
@@ -148,6 +166,11 @@ function addressOf(options: ProxyOptions, flag: Flag): { host: string; port: num
   throw new MesetaError('USAGE', { problem })
 }
 
+function defaultTlsPort(port: number): number {
+  if (port === 80) return 443
+  return port === 0 || port === 8443 ? 0 : 8443
+}
+
 /** Explains how to avoid an address that is in use. */
 async function withListenHint<T>(flag: Flag, work: Promise<T>): Promise<T> {
   try {
@@ -169,14 +192,20 @@ function handleMetrics(server: ProxyServer, { url }: Request): Response {
 
 export default nodeModule({
   name: 'proxy',
-  summary: 'Forwards HTTP and TCP requests to the instances of services.',
+  summary: 'Forwards HTTP, TCP and UDP to the instances of services.',
   options: ProxyOptions,
   async children(options, { ports }) {
     const trusted = trustedProxies(options.trusted_proxies)
     if (!trusted.ok)
       throw new MesetaError('USAGE', { problem: `trusted-proxies: ${trusted.error}` })
+    const shared = addressOf(options, 'listen')
+    const tlsPort = options.tls_port ?? defaultTlsPort(shared.port)
+    if (tlsPort !== 0 && tlsPort === shared.port)
+      throw new MesetaError('USAGE', { problem: 'tls-port: must differ from the port of --listen' })
     const server = new ProxyServer({
-      ...addressOf(options, 'listen'),
+      ...shared,
+      tlsPort,
+      redirectPort: options.redirect_port,
       clock: ports.clock,
       connectionsMax: options.connections_max,
       answerMs: options.answer_timeout_ms,

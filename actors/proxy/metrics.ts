@@ -59,14 +59,35 @@ export function proxyFamilies(server: ProxyServer): Family[] {
       'Bytes received from instances.',
       ({ received }) => received,
     ),
-    single('gauge', 'meseta_proxy_clients', 'Open connections of clients.', server.clients),
+    certificateExpiries(server),
+    single(
+      'gauge',
+      'meseta_proxy_clients',
+      'Open connections of clients.',
+      server.listeners.clients,
+    ),
     single(
       'counter',
       'meseta_proxy_clients_refused_total',
       'Connections of clients beyond --connections-max.',
-      server.refused,
+      server.listeners.refused,
     ),
   ]
+}
+
+function certificateExpiries(server: ProxyServer): Family {
+  const samples = new Map<string, Sample>()
+  for (const { route, certificate } of server.rules) {
+    if (route.tls === undefined) continue
+    const labels = { service: route.service, secret: route.tls.secret }
+    samples.set(JSON.stringify(labels), { labels, value: certificate?.not_after ?? 0 })
+  }
+  return {
+    name: 'meseta_proxy_certificate_expiry_timestamp_seconds',
+    type: 'gauge',
+    help: 'End of the certificate that a route uses, since the Unix epoch; 0 if it has none.',
+    samples: [...samples.values()],
+  }
 }
 
 function histogram({ times, answers, seconds }: VersionMetrics, labels: Labels): Sample[] {

@@ -341,8 +341,9 @@ function answerHeaders(
   const headers = endToEndHeaders(answer)
   if (!service.route.sticky) return headers
   const cookieValue = stickyCookieOf(target)
+  const attributes = `Path=/; HttpOnly; SameSite=Lax${service.route.tls ? '; Secure' : ''}`
   if (cookieIn(request, service.cookie) !== cookieValue)
-    headers.push('Set-Cookie', `${service.cookie}=${cookieValue}; Path=/; HttpOnly; SameSite=Lax`)
+    headers.push('Set-Cookie', `${service.cookie}=${cookieValue}; ${attributes}`)
   return headers
 }
 

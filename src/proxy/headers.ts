@@ -4,6 +4,7 @@
  */
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
+import { TLSSocket } from 'node:tls'
 import type { IsTrusted } from './trusted.ts'
 
 /** They describe one connection or the framing on it, so the proxy writes its own. */
@@ -114,13 +115,24 @@ export function requestHeaders(
   const before = told['x-forwarded-for']
   kept.push('X-Forwarded-For', before === undefined ? client : `${before}, ${client}`)
   kept.push('X-Forwarded-Host', told['x-forwarded-host']?.toString() ?? host)
-  kept.push('X-Forwarded-Proto', told['x-forwarded-proto']?.toString() ?? 'http')
+  kept.push(
+    'X-Forwarded-Proto',
+    told['x-forwarded-proto']?.toString() ??
+      (request.socket instanceof TLSSocket ? 'https' : 'http'),
+  )
   if (tokensOf(headers.te?.toString()).includes('trailers')) kept.push('TE', 'trailers')
   if (isUpgrade) kept.push(...upgradeHeaders(request))
   const frame = framingHeaders(request, true)
   if (frame.length === 0 && !withoutLength.has(method)) frame.push('Content-Length', '0')
   kept.push(...frame)
   return kept
+}
+
+/** Whether the client uses TLS, with this proxy or with a trusted one in front. */
+export function isEncrypted({ socket, headers }: IncomingMessage, isTrusted: IsTrusted): boolean {
+  if (socket instanceof TLSSocket) return true
+  const [told] = tokensOf(headers['x-forwarded-proto']?.toString())
+  return (told === 'https' || told === 'wss') && isTrusted(addressOf(socket))
 }
 
 export function upgradeHeaders({ headers }: IncomingMessage): string[] {

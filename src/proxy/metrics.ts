@@ -2,10 +2,12 @@
  * Counts the traffic of one service, by version. Only reading it adds up the bytes of
  * open connections, so a request costs a few additions.
  */
-import type { Socket } from 'node:net'
 
 /** Why an instance did not answer. `silent`: not in time. */
 export type UpstreamError = 'unreachable' | 'broken' | 'silent'
+
+/** A connection, or the exchange of datagrams with one client. */
+type Socket = Readonly<Record<'bytesWritten' | 'bytesRead', number>>
 
 /** Upper bounds of response times, s. */
 export const latencyBuckets = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30] as const

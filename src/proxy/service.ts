@@ -1,5 +1,6 @@
 /**
- * One service from the proxy's point of view: its route, its balancer, and its idle connections.
+ * One rule of a service's route from the proxy's point of view: its balancer, its idle connections
+ * and its certificate.
  */
 import { createHash } from 'node:crypto'
 import { Agent } from 'node:http'
@@ -7,7 +8,8 @@ import type { Route, RouteTarget } from '../../protocol/routes.ts'
 import { compilePattern, type Pattern } from '../input/regex.ts'
 import type { Clock } from '../runtime/ports.ts'
 import { Balancer, type PickOptions } from './balancer.ts'
-import { ServiceMetrics } from './metrics.ts'
+import type { Certificate } from './certificate.ts'
+import type { ServiceMetrics } from './metrics.ts'
 
 /** Maximum time to connect to an instance. */
 export const CONNECT_MS = 2000
@@ -20,12 +22,16 @@ const IDLE_MAX = 256
 export class ProxiedService {
   readonly clock: Clock
   readonly balancer = new Balancer()
-  readonly metrics = new ServiceMetrics()
+  readonly metrics: ServiceMetrics
+  /** The one in use, which stays until its successor has arrived. */
+  certificate: Certificate | undefined
   #route: Route
   #header: ReadonlyArray<readonly [string, Pattern]>
   readonly #agents = new Map<string, Agent>()
 
-  constructor(route: Route, clock: Clock) {
+  /** @param metrics shared by the rules of a service */
+  constructor(route: Route, clock: Clock, metrics: ServiceMetrics) {
+    this.metrics = metrics
     this.clock = clock
     this.#route = route
     this.#header = patternsOf(route)

@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto'
 import { connect, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
+import { TLSSocket } from 'node:tls'
 import type { RouteTarget } from '../../protocol/routes.ts'
 import { CONNECT_MS, type ProxiedService, RETRY_MS, RETRY_TIMEOUT_MS } from './service.ts'
 
@@ -69,7 +70,9 @@ export function join(one: Duplex, other: Duplex): void {
   ] as const) {
     const closed = () => {
       if (from.readableEnded) to.end(() => to.destroy())
-      else if (to instanceof Socket && !to.destroyed) to.resetAndDestroy()
+      // Node cannot reset a connection with TLS.
+      else if (to instanceof Socket && !(to instanceof TLSSocket) && !to.destroyed)
+        to.resetAndDestroy()
       else to.destroy()
     }
     from.allowHalfOpen = true

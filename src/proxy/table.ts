@@ -1,6 +1,6 @@
 /** Finds the route for a request. Pure. */
-import { unescape as unescapeText } from 'node:querystring'
-import type { Route } from '../../protocol/routes.ts'
+import { type Route, splitRoute } from '../../protocol/routes.ts'
+import { escapeBytes, normalizedPath } from '../input/url-path.ts'
 
 /** The latest routes of all services. */
 export class RouteTable {
@@ -46,60 +46,70 @@ export class RouteTable {
     return new Map([...this.#routes.values()].map(({ service, revision }) => [service, revision]))
   }
 
-  /**
-   * Finds the route on the shared port. The most specific host name wins, then the longest path.
-   */
+  /** Finds the rule on the shared port. The result is one of `rulesOf`. */
   find(host: string, target: string): Route | undefined {
-    const name = host.replace(/\.?(?::\d*)?$/, '').toLowerCase()
+    const name = hostName(host)
     // `OPTIONS *` asks about the whole host.
     const path = target === '*' ? '/' : normalizedPath(escapeBytes(target))
     let best: Route | undefined
     let bestRank = -1
     for (const route of this.#routes.values()) {
-      if (route.kind !== 'http' || (route.hosts.length === 0 && route.path === '/')) continue
-      const prefix = normalizedPath(route.path)
-      if (!isBelow(path, prefix)) continue
-      const exactness = route.hosts.length === 0 ? 0 : exactnessOf(route.hosts, name)
-      const rank = exactness === undefined ? -1 : exactness * 10_000 + prefix.length
-      if (rank > bestRank) {
-        best = route
-        bestRank = rank
+      for (const rule of rulesOf(route)) {
+        if (!isShared(rule)) continue
+        const prefix = normalizedPath(rule.path)
+        if (!isBelow(path, prefix)) continue
+        const rank =
+          rule.hosts.length === 0 ? rankOf(undefined, prefix) : rankFor(rule.hosts, name, prefix)
+        if (rank > bestRank) {
+          best = rule
+          bestRank = rank
+        }
       }
     }
     return best
   }
 }
 
-/** Number of matching labels, plus one for an exact match; undefined if the host does not match. */
-function exactnessOf(hosts: readonly string[], name: string): number | undefined {
-  const matches = hosts.flatMap((host) => {
-    const wanted = host.toLowerCase()
-    if (wanted === name) return wanted.split('.').length + 1
-    return wanted.startsWith('*.') && name.endsWith(wanted.slice(1)) ? wanted.split('.').length : []
-  })
-  return matches.length === 0 ? undefined : Math.max(...matches)
+const rules = new WeakMap<Route, readonly Route[]>()
+
+/** The rules of a route. They are the same objects each time. */
+export function rulesOf(route: Route): readonly Route[] {
+  let found = rules.get(route)
+  if (found === undefined) {
+    found = splitRoute(route)
+    rules.set(route, found)
+  }
+  return found
+}
+
+/** Whether a rule is served on the shared port. */
+export function isShared({ kind, hosts, path }: Route): boolean {
+  return kind === 'http' && (hosts.length > 0 || path !== '/')
+}
+
+/** In lower case, without a port or a final dot. */
+export function hostName(host: string): string {
+  return host.replace(/\.?(?::\d*)?$/, '').toLowerCase()
 }
 
 /**
- * The path as servers understand it, without the query. Otherwise `/shop/../admin` would reach a
- * service that is meant to get only `/shop`.
+ * Of the rules that match, the highest wins: the most specific host name, then the longest path.
+ * @param host undefined: any
  */
-export function normalizedPath(target: string): string {
-  const end = target.search(/[?#]/)
-  const path = end === -1 ? target : target.slice(0, end)
-  if (!/%|\/[./]/.test(path)) return path
-  const decoded = unescapeText(path)
-  const segments: string[] = []
-  for (const segment of decoded.split('/')) {
-    if (segment === '..') segments.pop()
-    else if (segment !== '.' && segment !== '') segments.push(segment)
-  }
-  return ['', ...segments, ...(/\/\.{0,2}$/.test(decoded) ? [''] : [])].join('/')
+export function rankOf(host: string | undefined, prefix: string): number {
+  const exactness = host === undefined ? 0 : host.split('.').length + Number(!host.startsWith('*.'))
+  return exactness * 10_000 + prefix.length
 }
 
-/** Each character of a request's target is one byte. */
-function escapeBytes(target: string): string {
-  return target.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`)
+/** The rank of the best of these hosts that matches a name; -1 if none does. */
+export function rankFor(hosts: readonly string[], name: string, prefix: string): number {
+  let best = -1
+  for (const host of hosts) {
+    const wanted = host.toLowerCase()
+    if (wanted === name || (wanted.startsWith('*.') && name.endsWith(wanted.slice(1))))
+      best = Math.max(best, rankOf(wanted, prefix))
+  }
+  return best
 }
 
 /** `/shop` matches `/shop` and `/shop/cart`, but not `/shopping`. */

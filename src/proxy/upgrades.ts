@@ -5,6 +5,7 @@
  */
 import { type IncomingMessage, type Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
+import { Server as TlsServer } from 'node:tls'
 import type { Clock } from '../runtime/ports.ts'
 import { CLIENT_MS, type Upgrade } from './attempt.ts'
 import { headOf, tokensOf, withoutHeaders } from './headers.ts'
@@ -27,13 +28,18 @@ export function forwardsUpgrade({ headers, httpVersion }: IncomingMessage): bool
   )
 }
 
+/** The event with which a server starts to read requests from a connection. */
+export function connectionEvent(server: Server): 'connection' | 'secureConnection' {
+  return server instanceof TlsServer ? 'secureConnection' : 'connection'
+}
+
 /** Gives the connection back to the server, which reads the request again without its offer. */
 export function declineUpgrade(server: Server, request: IncomingMessage, client: Socket): void {
   const { method, url, httpVersion, rawHeaders } = request
   const headers = withoutHeaders(rawHeaders, (name) => name === 'upgrade')
   client.unshift(headOf(`${method} ${url} HTTP/${httpVersion}`, headers))
   client.setTimeout(0)
-  server.emit('connection', client)
+  server.emit(connectionEvent(server), client)
 }
 
 /** Reads the body, and calls `answer`. The server gets the connection back if the instance declines. */
@@ -58,7 +64,7 @@ export function forwardUpgrade(
       if (response.shouldKeepAlive && client.readable && server.listening) {
         response.detachSocket(client.off('drain', drained))
         response.emit('close')
-        server.emit('connection', client.setTimeout(0))
+        server.emit(connectionEvent(server), client.setTimeout(0))
       } else client.resume().end(() => client.destroy())
     })
     answer(response, { client, body })

@@ -1,13 +1,11 @@
 /** A route with a longer path or a more exact host name would take requests away from another team. */
 import type { WorkCall } from '../../../protocol/work.ts'
-import type { ServiceDocument } from '../../../src/workloads/spec.ts'
+import { type Routed, routesOf } from '../../../src/workloads/traffic.ts'
 import { servicesOf } from '../services/routing.ts'
 import type { Service } from '../services/service.ts'
 import { revertTarget } from '../services/versions.ts'
 import type { SchedulerState } from '../state.ts'
 import { documentsOf } from './names.ts'
-
-type Routed = Pick<ServiceDocument, 'route'>
 
 /** The first host name that the call adds to a route, and that a service of others already has. */
 export function foreignHostIn(
@@ -44,6 +42,7 @@ function covers(pattern: string, host: string): boolean {
 
 /** A route with only a path is for all hosts. */
 function hostsOf(document: Routed | undefined): string[] {
-  const { hosts = [], path = '/' } = document?.route ?? {}
-  return hosts.length === 0 && path !== '/' ? ['*'] : hosts.map((host) => host.toLowerCase())
+  return routesOf(document).flatMap(({ hosts, path }) =>
+    hosts.length === 0 && path !== '/' ? ['*'] : hosts.map((host) => host.toLowerCase()),
+  )
 }

@@ -3,8 +3,14 @@
  * claim wins, and shadows the later ones. Pure.
  */
 import type { ShadowedRoute } from '../../../protocol/routes.ts'
-import { normalizedPath } from '../../../src/proxy/table.ts'
-import type { RouteDocument } from '../../../src/workloads/traffic.ts'
+import {
+  claimsOf,
+  hostClaim,
+  portClaim,
+  type RouteDocument,
+  type Routed,
+  routesOf,
+} from '../../../src/workloads/traffic.ts'
 import type { Service } from './service.ts'
 
 type Claimant = Pick<Service, 'name' | 'created_ms' | 'claimed_ms' | 'document'>
@@ -12,27 +18,13 @@ type Claimant = Pick<Service, 'name' | 'created_ms' | 'claimed_ms' | 'document'>
 /** The name of the service that holds each claim. */
 export type RouteHolders = ReadonlyMap<string, string>
 
-function portClaim(port: number): string {
-  return `port ${port}`
-}
-
-/** The same for all spellings that a proxy treats alike. The host `*` stands for any. */
-function hostClaim(host: string, path: string): string {
-  return host.toLowerCase() + normalizedPath(path)
-}
-
-/** `port 8080`, `shop.example.com/cart` */
-export function claimsOf(route: RouteDocument | undefined): string[] {
-  if (route === undefined) return []
-  const { listen, hosts, path } = route
-  const names = hosts.length === 0 && path !== '/' ? ['*'] : hosts
-  const shared = new Set(names.map((host) => hostClaim(host, path)))
-  return [...(listen === undefined ? [] : [portClaim(listen)]), ...shared]
+export function claimsOfService(document: Routed | undefined): string[] {
+  return routesOf(document).flatMap(claimsOf)
 }
 
 /** When the service made each of its claims. */
 function claimTimes({ document, claimed_ms, created_ms }: Claimant): Array<[string, number]> {
-  return claimsOf(document.route).map((claim) => [claim, claimed_ms?.[claim] ?? created_ms])
+  return claimsOfService(document).map((claim) => [claim, claimed_ms?.[claim] ?? created_ms])
 }
 
 export function holdersOf(services: Iterable<Claimant>): RouteHolders {
@@ -65,7 +57,7 @@ export function recordClaims(
   for (const service of changed) {
     const before = present.get(service.name)
     const kept = new Map(before && claimTimes(before))
-    const times = claimsOf(service.document.route).map((claim) => {
+    const times = claimsOfService(service.document).map((claim) => {
       const ms = kept.get(claim) ?? Math.max(nowMs, (latest.get(claim) ?? 0) + 1)
       if (!kept.has(claim)) latest.set(claim, ms)
       return [claim, ms] as const
@@ -75,29 +67,30 @@ export function recordClaims(
   }
 }
 
-/** The claims of a route that other services hold. */
+/** The claims of a service that other services hold. */
 export function shadowedClaims(
   service: string,
-  route: RouteDocument | undefined,
+  given: Routed | RouteDocument | undefined,
   holders: RouteHolders,
 ): ShadowedRoute[] {
-  return claimsOf(route).flatMap((at) => {
+  const document = given !== undefined && 'kind' in given ? { route: given } : given
+  return claimsOfService(document).flatMap((at) => {
     const by = holders.get(at) ?? service
     return by === service ? [] : { service, at, by }
   })
 }
 
-/** The part of its route that a service holds; undefined if there is none. */
+/** The part of a route that a service holds; undefined if there is none. */
 export function heldRoute(
-  { name, document: { route } }: Claimant,
+  name: string,
+  route: RouteDocument,
   holders: RouteHolders,
 ): RouteDocument | undefined {
-  if (route === undefined) return undefined
   const holds = (claim: string) => holders.get(claim) === name
   if (!claimsOf(route).some(holds)) return undefined
   const hosts = route.hosts.filter((host) => holds(hostClaim(host, route.path)))
   const isShared = route.hosts.length === 0 ? holds(hostClaim('*', route.path)) : hosts.length > 0
-  const listen = route.listen && holds(portClaim(route.listen)) ? route.listen : undefined
+  const listen = route.listen && holds(portClaim(route)) ? route.listen : undefined
   // Without hosts, any other path would match all host names.
   return { ...route, listen, hosts, path: isShared ? route.path : '/' }
 }

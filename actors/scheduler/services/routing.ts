@@ -2,10 +2,10 @@
 import { encode } from '../../../protocol/codec.ts'
 import type { Route, ShadowedRoute, WorkEvent } from '../../../protocol/routes.ts'
 import { subjects } from '../../../protocol/subjects.ts'
-import type { RouteDocument } from '../../../src/workloads/traffic.ts'
+import type { RouteDocument, Routed } from '../../../src/workloads/traffic.ts'
 import type { SchedulerState } from '../state.ts'
 import type { Workload } from '../workload.ts'
-import { claimsOf, holdersOf, type RouteHolders, shadowedClaims } from './route-claims.ts'
+import { claimsOfService, holdersOf, type RouteHolders, shadowedClaims } from './route-claims.ts'
 import type { Service } from './service.ts'
 import { routeOf } from './traffic.ts'
 import { ServiceWorkload, servicePrefix } from './workload.ts'
@@ -25,11 +25,14 @@ export function routeHolders(state: SchedulerState): RouteHolders {
 export function newShadowedClaims(
   state: SchedulerState,
   name: string,
-  route: RouteDocument | undefined,
+  document: Routed | RouteDocument | undefined,
 ): ShadowedRoute[] {
   const present = state.workloads.get(servicePrefix + name)
-  const before = present instanceof ServiceWorkload ? claimsOf(present.document.document.route) : []
-  return shadowedClaims(name, route, routeHolders(state)).filter(({ at }) => !before.includes(at))
+  const before =
+    present instanceof ServiceWorkload ? claimsOfService(present.document.document) : []
+  return shadowedClaims(name, document, routeHolders(state)).filter(
+    ({ at }) => !before.includes(at),
+  )
 }
 
 /** Call this when a route is added, changed or removed: a shadowed one may take its place. */

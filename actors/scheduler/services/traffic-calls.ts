@@ -1,5 +1,6 @@
 /** Calls about traffic. */
 import { entries } from '../../../src/paging/index.ts'
+import { routesOf } from '../../../src/workloads/traffic.ts'
 import { mayUse } from '../api/access.ts'
 import type { Handlers } from '../api/handlers.ts'
 import { changeService, refusal } from './calls.ts'
@@ -18,7 +19,7 @@ export const trafficCalls: Handlers<'GET_ROUTES' | 'SHARE_TRAFFIC'> = {
       .filter(({ name }) => mayUse(caller, name))
       .sort((a, b) => (a.name < b.name ? -1 : 1))
     const shadowed = services.flatMap(({ name, document }) =>
-      shadowedClaims(name, document.route, routeHolders(state)),
+      shadowedClaims(name, document, routeHolders(state)),
     )
     const routes = entries(all, (route) => route)
     const framework_id = state.driver.frameworkId
@@ -30,7 +31,7 @@ export const trafficCalls: Handlers<'GET_ROUTES' | 'SHARE_TRAFFIC'> = {
   SHARE_TRAFFIC(state, { share_traffic: { name, shares } }, answer) {
     changeService(state, name, answer, (service) => {
       const { versions, members, document } = service
-      if (document.route === undefined) {
+      if (routesOf(document).length === 0) {
         return refusal(`${name} has no route: traffic reaches its instances without proxies`)
       }
       const unknown = Object.keys(shares).find(

@@ -3,45 +3,67 @@
  *
  * An instance gets traffic from the moment it is ready until it is to end.
  */
-import type { Route, RouteTarget } from '../../../protocol/routes.ts'
+import type { Route, RouteRule, RouteTarget } from '../../../protocol/routes.ts'
+import { portOfRoute, type RouteDocument, routesOf } from '../../../src/workloads/traffic.ts'
 import type { TaskRecord } from '../task-records.ts'
 import { heldRoute, type RouteHolders } from './route-claims.ts'
 import { isReady, type Service } from './service.ts'
 
-/** Undefined: the service has no route, or others hold all of it. */
+/** Undefined: the service has no routes, or others hold all of them. */
 export function routeOf(
   service: Service,
   revision: number,
   holders: RouteHolders,
 ): Route | undefined {
-  const { name, update, target } = service
-  const route = heldRoute(service, holders)
-  if (route === undefined) return undefined
-  const { kind, listen, hosts, path, sticky, header } = route
+  const { name, document, update, target } = service
+  const [first, ...others] = routesOf(document)
+    .flatMap((route) => heldRoute(name, route, holders) ?? [])
+    // Proxies of release 0.2 read only the first one, and do not know UDP.
+    .sort((a, b) => Number(a.kind === 'udp') - Number(b.kind === 'udp'))
+    .map((route) => ruleOf(service, route))
+  if (first === undefined) return undefined
   const isTested = update !== undefined && !update.promoted
   return {
     service: name,
     revision,
+    ...first,
+    ...(isTested && { tested: target }),
+    ...(others.length > 0 && { others }),
+  }
+}
+
+function ruleOf(service: Service, route: RouteDocument): RouteRule {
+  const { kind, listen, hosts, path, sticky, header, tls, cert_resolver, protocol } = route
+  return {
     kind,
     ...(listen !== undefined && { listen }),
     hosts: [...hosts],
     path,
     sticky,
     header: { ...header },
-    ...(isTested && { tested: target }),
-    targets: targetsOf(service),
+    ...(tls !== undefined && { tls: { secret: tls } }),
+    ...(cert_resolver !== undefined && { cert_resolver }),
+    ...(protocol === 'h2c' && { protocol }),
+    targets: targetsOf(service, route),
   }
 }
 
-function targetsOf(service: Service): RouteTarget[] {
-  const { members, document } = service
+function targetsOf(service: Service, route: RouteDocument): RouteTarget[] {
+  const { members, document, versions } = service
   const ready = members.filter((task) => isReady(service, task))
   // If nothing else is left, try unreachable ones: perhaps only the master cannot reach them.
   const serving = ready.length > 0 ? ready : members.filter(({ state }) => state === 'unreachable')
-  const weights = weightsOf(serving, sharesOf(service))
-  return serving.map((task) => {
-    const { task_id, index, version, host, ports, address = host } = task
-    const port = ports[document.route?.port ?? ''] ?? Object.values(ports)[0] ?? 0
+  const portOf = ({ version, ports }: TaskRecord): number | undefined => {
+    const { template = document } = versions.find(({ number }) => number === version) ?? {}
+    const named = ports[portOfRoute(route, template.ports) ?? '']
+    // An old instance may lack the port. With a single route, assume that it was renamed.
+    return named ?? (routesOf(document).length > 1 ? undefined : Object.values(ports)[0])
+  }
+  const reached = serving.filter((task) => portOf(task) !== undefined)
+  const weights = weightsOf(reached, sharesOf(service))
+  return reached.map((task) => {
+    const { task_id, index, version, host, address = host } = task
+    const port = portOf(task) ?? 0
     return { task_id, index, version, address, port, weight: weights.get(version) ?? 0 }
   })
 }

@@ -1,6 +1,7 @@
 /** `meseta service routes` and `traffic`: the routes of services through proxies. */
-import type { Route } from '../../../../protocol/routes.ts'
+import { type Route, splitRoute } from '../../../../protocol/routes.ts'
 import { GetRoutes, ShareTraffic } from '../../../../protocol/work.ts'
+import { certificateWarnings } from '../../../proxy/certificate.ts'
 import { percent } from '../../../workloads/fields.ts'
 import { viewCommand } from '../../cluster/cluster-command.ts'
 import { withCluster } from '../../cluster/connection.ts'
@@ -14,7 +15,7 @@ export const routes = viewCommand({
   name: 'routes',
   summary: 'List the routes of services, and the traffic of each version.',
   about:
-    'With -o json, prints the routing table of the proxies: every instance with its address, port and share in percent.',
+    'Warns about shadowed routes and about certificates. With -o json, prints the routing table of the proxies: every instance with its address, port and share in percent.',
   examples: [
     ['meseta service routes', 'all services with a route'],
     ['meseta service routes -o json', 'for a custom proxy'],
@@ -26,9 +27,13 @@ export const routes = viewCommand({
       ({ service, at, by }) =>
         `warning: ${service} gets no traffic at ${at}: it is shadowed by ${by}`,
     )
-    const table = renderListing(listing, routes, options.output, terminal)
-    if (['table', 'wide'].includes(options.output))
-      return table + lines.map((line) => `${line}\n`).join('')
+    const rules = routes.flatMap(splitRoute)
+    for (const { service, tls } of rules)
+      for (const warning of certificateWarnings(tls, Date.now()))
+        lines.push(`warning: ${service}: ${warning}`)
+    const isTable = ['table', 'wide'].includes(options.output)
+    const table = renderListing(listing, isTable ? rules : routes, options.output, terminal)
+    if (isTable) return table + lines.map((line) => `${line}\n`).join('')
     for (const line of lines) terminal.note(line)
     return table
   },
@@ -79,6 +84,14 @@ function sharesOf({ targets }: Route): string {
   return all.map(([version, sum]) => `${version}: ${Math.round(sum * 10) / 10} %`).join(', ')
 }
 
+/** `shop-cert until 2031-05-01` */
+function tlsOf({ tls, cert_resolver }: Route): string {
+  if (tls === undefined) return cert_resolver === undefined ? '-' : `resolver ${cert_resolver}`
+  if (tls.certificate === undefined) return `${tls.secret}, not usable`
+  const day = new Date(tls.certificate.not_after * 1000).toISOString().slice(0, 10)
+  return `${tls.secret} until ${day}`
+}
+
 const listing: Listing<Route> = {
   empty: 'No service has a route. Add one with the field "route" in its document.',
   name: ({ service }) => service,
@@ -89,5 +102,6 @@ const listing: Listing<Route> = {
     { title: 'REACHED AT', value: addressOf },
     { title: 'INSTANCES', value: ({ targets }) => String(targets.length), right: true },
     { title: 'TRAFFIC BY VERSION', value: (route) => sharesOf(route) || '-' },
+    { title: 'TLS', value: tlsOf },
   ],
 }

@@ -12,6 +12,7 @@ import {
 } from '../../../../protocol/work.ts'
 import { percent } from '../../../workloads/fields.ts'
 import type { ServiceDocument, WorkloadDocuments } from '../../../workloads/spec.ts'
+import { routesOf } from '../../../workloads/traffic.ts'
 import { clusterCommand } from '../../cluster/cluster-command.ts'
 import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
 import { usage } from '../../errors.ts'
@@ -78,7 +79,7 @@ function withCanaries(
   if (!traffic.ok) throw usage(`--canary ${traffic.error[0]?.problem}`)
   return Object.fromEntries(
     Object.entries(services).map(([name, { update, ...rest }]) => {
-      if (rest.route === undefined)
+      if (routesOf(rest).length === 0)
         throw usage(`--canary: ${name} has no route, so its traffic cannot be shared`)
       const canary = Math.max(1, update.canary)
       return [name, { ...rest, update: { ...update, canary, traffic: traffic.value } }]

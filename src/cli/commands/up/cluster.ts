@@ -9,7 +9,9 @@
 
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { decode } from '../../../../protocol/codec.ts'
 import type { MasterAgents } from '../../../../protocol/operator.ts'
+import type { WorkEvent } from '../../../../protocol/routes.ts'
 import { systemHost } from '../../../adapters/index.ts'
 import {
   type ClusterClient,
@@ -52,6 +54,9 @@ export interface ClusterOptions {
 
 const fileIntervalMs = 250
 const gatewayAttempts = 3
+/** Not the default of proxies, so that users can start their own, or give a route that port. */
+const proxyPorts = { http: 5080, tls: 5443 }
+const proxyAttempts = 3
 /** Time for agents to end their tasks first: the grace period and a little more. */
 const stopMs = 15_000
 
@@ -63,6 +68,8 @@ export class LocalCluster {
   #webAddress: string | undefined
   /** Stands before the command of each agent. */
   #resolving: readonly string[] | undefined
+  /** Waits for the first route. */
+  #watcher: ClusterClient | undefined
   #stopped: Promise<void> | undefined
   #file: NodeJS.Timeout | undefined
   /** The content of `up.json`. */
@@ -166,12 +173,46 @@ export class LocalCluster {
 
   async #startScheduler(): Promise<void> {
     try {
+      await this.#startProxyOnDemand()
       await this.#startChild('scheduler', 'scheduler', [])
     } catch (error) {
       if (this.#stopped === undefined)
         this.#options.onChange(
           `could not start the scheduler of services: ${(error as Error).message}`,
         )
+    }
+  }
+
+  /** Most clusters never have a route. A scheduler publishes the stored ones when it starts. */
+  async #startProxyOnDemand(): Promise<void> {
+    const watcher = await this.connect()
+    if (this.#stopped !== undefined) return watcher.close()
+    this.#watcher = watcher
+    const { connection, subjects } = watcher
+    const subscription = connection.subscribe(subjects.workEvent, ({ data }) => {
+      const event = decode(data)
+      if (!event.ok || (event.value.value as WorkEvent | null)?.type !== 'ROUTE_CHANGED') return
+      subscription.close()
+      void this.#startProxy()
+    })
+  }
+
+  async #startProxy(): Promise<void> {
+    const { onChange } = this.#options
+    for (let attempt = 1; this.#stopped === undefined; attempt++) {
+      const listen = `127.0.0.1:${await freePort(attempt < proxyAttempts ? proxyPorts.http : 0)}`
+      const tlsPort = await freePort(proxyPorts.tls)
+      try {
+        await this.#startChild('proxy', 'proxy', [
+          ['--listen', listen],
+          ['--tls-port', String(tlsPort)],
+        ])
+        return onChange(`routes       http://${listen}, https://127.0.0.1:${tlsPort}`)
+      } catch (error) {
+        // Another program may have taken the port since.
+        if (attempt >= proxyAttempts)
+          return onChange(`could not start the proxy: ${(error as Error).message}`)
+      }
     }
   }
 
@@ -185,7 +226,8 @@ export class LocalCluster {
       throw new CommandError('START_FAILED', 'stopped while starting')
     // Switches take no value on a command line.
     const assigned = flags.map(([flag, value]) => (value === 'true' ? flag : `${flag}=${value}`))
-    if (module !== 'gateway') assigned.push(`--work-dir=${join(workDirectory, name)}`)
+    if (!['gateway', 'proxy'].includes(module))
+      assigned.push(`--work-dir=${join(workDirectory, name)}`)
     for (const [key, path] of Object.entries(this.#options.tls ?? {}))
       if (path !== '') assigned.push(`--${key.replace('_', '-')}=${path}`)
     const child = new SupervisedChild({
@@ -258,6 +300,7 @@ export class LocalCluster {
 
   async #stop(): Promise<void> {
     clearInterval(this.#file)
+    await this.#watcher?.close()
     const isAgent = ({ name }: SupervisedChild) => name.startsWith('agent-')
     await Promise.all(this.#children.filter(isAgent).map((child) => child.stop()))
     this.#reap()

@@ -51,7 +51,7 @@ export function makeSecurity(
   const users: ReadonlyArray<readonly [Role, readonly string[]]> = [
     ['master', masters],
     ['agent', agents],
-    ['node', ['gateway', 'scheduler']],
+    ['node', ['gateway', 'scheduler', 'proxy']],
     ['admin', ['admin']],
     ['operator', ['operator']],
   ]

@@ -1,0 +1,134 @@
+/** The ports of a proxy, which it opens and closes as routes come and go, and their clients. */
+import type { EventEmitter } from 'node:events'
+import { type AddressInfo, Server, type Socket } from 'node:net'
+import type { Clock } from '../runtime/ports.ts'
+
+export interface ListenersOptions {
+  readonly clock: Clock
+  /** Address to listen on. */
+  readonly host: string
+  /** For each port. */
+  readonly connectionsMax: number
+  readonly log: (level: 'info' | 'warn', message: string) => void
+}
+
+/** A server of Node, or one for datagrams. */
+export interface Listener extends EventEmitter {
+  readonly listening: boolean
+  listen(port: number, host: string): unknown
+  address(): unknown
+  close(): unknown
+  closeIdleConnections?(): void
+}
+
+export interface WantedListener {
+  /** What it serves, for the log. */
+  readonly name: string
+  /** 0: any free one. */
+  readonly port: number
+  readonly create: () => Listener
+}
+
+/** How often to retry a port that is in use. */
+const LISTEN_AGAIN_MS = 5000
+const STOP_POLL_MS = 20
+
+export class Listeners {
+  readonly #options: ListenersOptions
+  readonly #open = new Map<string, Listener>()
+  readonly #clients = new Set<Socket>()
+  #isStopped = false
+  /** Connections of clients beyond the limit. */
+  refused = 0
+
+  constructor(options: ListenersOptions) {
+    this.#options = options
+  }
+
+  /** Open connections of clients. */
+  get clients(): number {
+    return this.#clients.size
+  }
+
+  get isStopped(): boolean {
+    return this.#isStopped
+  }
+
+  get(key: string): Listener | undefined {
+    return this.#open.get(key)
+  }
+
+  /** Undefined unless it listens. */
+  portOf(key: string): number | undefined {
+    const listener = this.#open.get(key)
+    return listener?.listening ? (listener.address() as AddressInfo).port : undefined
+  }
+
+  /** Makes one attempt. Resolves with the port, or rejects with the error of the system. */
+  open(key: string, { port, create }: WantedListener): Promise<number> {
+    const listener = this.#add(key, create())
+    return new Promise((resolve, reject) => {
+      listener.on('error', reject)
+      listener.once('listening', () => resolve((listener.address() as AddressInfo).port))
+      listener.listen(port, this.#options.host)
+    })
+  }
+
+  /** Clients of a port that is closed keep their connections. */
+  update(wanted: ReadonlyMap<string, WantedListener>): void {
+    if (this.#isStopped) return
+    // First, because a new listener may need the same port.
+    for (const [key, listener] of this.#open) {
+      if (wanted.has(key)) continue
+      this.#open.delete(key)
+      listener.close()
+    }
+    for (const [key, each] of wanted) if (!this.#open.has(key)) this.#keepOpening(key, each)
+  }
+
+  /** Resolves when all connections have ended. Busy ones are cut after `graceMs`. */
+  async stop(graceMs: number): Promise<void> {
+    this.#isStopped = true
+    const { clock } = this.#options
+    const listeners = [...this.#open.values()]
+    const untilMs = clock.monotonic() + graceMs
+    for (const listener of listeners) listener.close()
+    do {
+      await new Promise<void>((resolve) => clock.setTimeout(resolve, STOP_POLL_MS))
+      for (const listener of listeners) listener.closeIdleConnections?.()
+      if (clock.monotonic() > untilMs) for (const client of this.#clients) client.destroy()
+    } while (this.#clients.size > 0)
+  }
+
+  #keepOpening(key: string, { name, port, create }: WantedListener): void {
+    const { host, clock, log } = this.#options
+    const listener = this.#add(key, create())
+    const noun = listener instanceof Server ? 'port' : 'UDP port'
+    let isTold = false
+    listener.on('error', ({ message }: Error) => {
+      if (!isTold) log('warn', `${name} is not served on ${noun} ${port}: ${message}`)
+      isTold = true
+      clock.setTimeout(() => {
+        // A listening server reports failures to accept a connection in the same way.
+        if (this.#open.get(key) === listener && !this.#isStopped && !listener.listening)
+          listener.listen(port, host)
+      }, LISTEN_AGAIN_MS)
+    })
+    listener.on('listening', () => log('info', `serving ${name} on ${noun} ${this.portOf(key)}`))
+    listener.listen(port, host)
+  }
+
+  #add(key: string, listener: Listener): Listener {
+    this.#open.set(key, listener)
+    if (!(listener instanceof Server)) return listener
+    listener.maxConnections = this.#options.connectionsMax
+    listener.on('drop', () => this.refused++)
+    listener.on('connection', (client: Socket) => {
+      // A connection comes again after each declined offer of an upgrade.
+      if (this.#clients.has(client)) return
+      this.#clients.add(client)
+      client.once('close', () => this.#clients.delete(client))
+    })
+    return listener
+  }
+}
