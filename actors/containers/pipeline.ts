@@ -1,7 +1,7 @@
 /** Runs the isolators in order, and destroys them in reverse (see isolator.ts). */
 import { err, ok, type Result } from '../../protocol/result.ts'
 import type { ResourceStatistics } from '../../protocol/v1/state.ts'
-import { type Ports, parseGroup, recordSuffixes } from '../../src/runtime/index.ts'
+import { type Mount, type Ports, parseGroup, recordSuffixes } from '../../src/runtime/index.ts'
 import type { ContainerConfig } from './config.ts'
 import { cpuTimesOf } from './group-usage.ts'
 import type { HostSupport } from './host/support.ts'
@@ -10,6 +10,7 @@ import { checks } from './isolators/checks.ts'
 import { disk } from './isolators/disk.ts'
 import { docker } from './isolators/docker.ts'
 import { fetch } from './isolators/fetch.ts'
+import { files } from './isolators/files.ts'
 import { gpus } from './isolators/gpus.ts'
 import { image } from './isolators/image.ts'
 import { imageVolumes } from './isolators/image-volumes.ts'
@@ -27,7 +28,8 @@ import { unsupported } from './unsupported.ts'
 /** Each isolator knows only its own configuration. */
 // biome-ignore lint/suspicious/noExplicitAny: each isolator gets the configuration that it planned.
 const isolators: readonly Isolator<any>[] = [
-  ...[quota, secrets, volumes, fetch, image, imageVolumes, limits, privileges, disk, gpus, network],
+  ...[quota, secrets, volumes, fetch, files, image, imageVolumes],
+  ...[limits, privileges, disk, gpus, network],
   ...[docker, checks],
 ]
 /** Docker handles the rest itself. */
@@ -81,17 +83,26 @@ export async function prepareIsolators(plan: Plan, context: IsolatorContext): Pr
   let added: LaunchInfo = {}
   for (const [isolator, config] of isolatorsOf(plan)) {
     signal.throwIfAborted()
-    const { mounts = [], env = {}, ...more } = await isolator.prepare(config, context)
-    const all = [...(added.mounts ?? []), ...mounts]
+    const prepared = await isolator.prepare(config, context)
+    const { mounts = [], relativeMounts = [], env = {}, ...more } = prepared
+    const all = mounts.reduce(withMount, added.mounts ?? [])
+    const relative = [...(added.relativeMounts ?? []), ...relativeMounts]
     added = {
       ...added,
       ...more,
       env: { ...added.env, ...env },
       ...(all.length > 0 && { mounts: all }),
+      ...(relative.length > 0 && { relativeMounts: relative }),
     }
   }
   signal.throwIfAborted()
   return added
+}
+
+/** A mount goes before those inside it, which it would hide otherwise. */
+function withMount(mounts: readonly Mount[], mount: Mount): readonly Mount[] {
+  const inside = mounts.findIndex(({ target }) => target.startsWith(`${mount.target}/`))
+  return mounts.toSpliced(inside < 0 ? mounts.length : inside, 0, mount)
 }
 
 /** The planned configuration of an isolator. */

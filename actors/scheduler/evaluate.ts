@@ -6,6 +6,7 @@ import { launchAll } from './placement/launch.ts'
 import { waitersOf } from './placement/order.ts'
 import { preempt } from './placement/preempt.ts'
 import { rolesOfName } from './roles.ts'
+import { releaseFormerValues } from './secrets/updates.ts'
 import { publishRoute } from './services/routing.ts'
 import { type SchedulerState, VACATE_MS } from './state.ts'
 import type { TaskRecord } from './task-records.ts'
@@ -23,6 +24,7 @@ const GATHER_MS = 100
 export function evaluate(state: SchedulerState): void {
   const nowMs = state.cx.now()
   const isNew = decideAll(state, nowMs)
+  releaseFormerValues(state)
   const waiters = waitersOf(state)
   const groups = waiters.map(({ group }) => group)
   const isRevived = reviveOrSuppress(state, rolesNeedingOffers(state, groups), isNew)

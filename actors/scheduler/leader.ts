@@ -33,6 +33,8 @@ import { Surveyor } from './placement/survey.ts'
 import { Adoption } from './restore/adoption.ts'
 import { loadWhenComplete, restoreIn } from './restore/loading.ts'
 import { FrameworkRoles } from './roles.ts'
+import { Keys } from './secrets/keys.ts'
+import { loadSecrets, onKeysAdded } from './secrets/updates.ts'
 import { startAutoscaler } from './services/autoscaler.ts'
 import { serviceContext } from './services/context.ts'
 import { followVolumes } from './services/moved-volumes.ts'
@@ -242,6 +244,7 @@ function subscribe(
       evaluate,
       roles,
       surveyor,
+      secrets: { stored: new Map(), keys: new Keys(own, () => onKeysAdded(created)) },
       begin,
     })
     state = created
@@ -257,6 +260,7 @@ function subscribe(
       addWorkload(created, new ServiceWorkload(service, serviceContext(created)))
     for (const job of jobs) addWorkload(created, new JobWorkload(job, created))
     serveFiles(created, loaded)
+    loadSecrets(created, loaded)
     const restore = restoreIn(loaded)
     if (restore !== undefined) created.adoption = new Adoption(created, restore)
     serveCalls(created, args.user)

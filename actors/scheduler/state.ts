@@ -15,6 +15,7 @@ import type { Surveyor } from './placement/survey.ts'
 import type { Hold, Wait } from './placement/waiting.ts'
 import type { Adoption } from './restore/adoption.ts'
 import { type FrameworkRoles, rolesOfName } from './roles.ts'
+import type { Secrets } from './secrets/store.ts'
 import { addressOf } from './services/hosts.ts'
 import type { VolumeBindings } from './services/storage.ts'
 import type { RecordStore } from './store.ts'
@@ -71,6 +72,7 @@ export interface SchedulerState {
   readonly retainedVolumes: Map<string, VolumeBindings>
   /** Files that were sent for jobs, by `ROLE/SHA-256`; the default role has no prefix. */
   readonly files: Map<string, SentFile>
+  readonly secrets: Secrets
   /** Oldest first. */
   removals: Removal[]
   /** Until this monotonic time, offers are only collected, so that there is a choice. */
@@ -102,7 +104,15 @@ export function maintenanceMs({ unavailability }: Pick<Offer, 'unavailability'>)
 export function createState(
   given: Pick<
     SchedulerState,
-    'cx' | 'driver' | 'records' | 'exclusive' | 'evaluate' | 'roles' | 'surveyor' | 'begin'
+    | 'cx'
+    | 'driver'
+    | 'records'
+    | 'exclusive'
+    | 'evaluate'
+    | 'roles'
+    | 'surveyor'
+    | 'secrets'
+    | 'begin'
   >,
 ): SchedulerState {
   return {
