@@ -16,6 +16,7 @@ import { ProxyServer } from '../../src/proxy/server.ts'
 import { trustedProxies } from '../../src/proxy/trusted.ts'
 import { type Context, child, nodeModule, table } from '../../src/runtime/index.ts'
 import type { HttpListener } from '../../src/runtime/ports.ts'
+import { CertificateLoader } from './certificates.ts'
 import { proxyFamilies } from './metrics.ts'
 
 const ProxyOptions = Type.Object({
@@ -84,14 +85,25 @@ interface State {
   readonly metrics: HttpListener | undefined
 }
 
+/** The table, and what applies its changes. */
+type Routes = Pick<ProxyServer, 'table' | 'update'>
+
 const behaviour = table<State, [], State>({
   label: 'proxy',
   messages: [],
   init(state, cx) {
     const { server } = state
-    cx.subscribe(subjects(cx.cluster).workEvent, ({ data }) => onRouteEvent(server, data, cx))
-    cx.whenReconnected(() => syncRoutes(server, cx))
-    syncRoutes(server, cx)
+    const certificates = new CertificateLoader(server, cx)
+    const routes: Routes = {
+      table: server.table,
+      update() {
+        server.update()
+        certificates.update()
+      },
+    }
+    cx.subscribe(subjects(cx.cluster).workEvent, ({ data }) => onRouteEvent(routes, data, cx))
+    cx.whenReconnected(() => syncRoutes(routes, cx))
+    syncRoutes(routes, cx)
     return state
   },
   handlers: {},
@@ -106,7 +118,7 @@ const behaviour = table<State, [], State>({
   },
 })
 
-function onRouteEvent(server: ProxyServer, data: Uint8Array, cx: Context): void {
+function onRouteEvent(server: Routes, data: Uint8Array, cx: Context): void {
   const decoded = decode(data)
   const event = decoded.ok ? validateWorkEvent(decoded.value.value) : decoded
   if (!event.ok) {
@@ -127,7 +139,7 @@ interface Page {
 }
 
 /** Reads the whole table, and repeats this at intervals. */
-function syncRoutes(server: ProxyServer, cx: Context): void {
+function syncRoutes(server: Routes, cx: Context): void {
   const known = server.table.revisions()
   const pages: Page[] = []
   const ask = (paging: object): void => {

@@ -103,8 +103,15 @@ function assemble(given: readonly X509Certificate[], key: KeyObject): Result<Cer
   }
 }
 
+/** Whether a client that trusts its issuer accepts it. @param host undefined: whatever its name */
+export function isValidFor(certificate: Certificate, host: string | undefined, nowMs: number): boolean {
+  const { not_before, not_after } = certificate
+  const isCurrent = not_before * 1000 <= nowMs && nowMs <= not_after * 1000
+  return isCurrent && (host === undefined || covers(certificate, host))
+}
+
 /** @param host of a route; a wildcard needs the same wildcard in the certificate */
-export function covers({ leaf }: Certificate, host: string): boolean {
+function covers({ leaf }: Certificate, host: string): boolean {
   if (isIP(host) !== 0) return leaf.checkIP(host) !== undefined
   const name = host.replace('*', 'any-name-at-all')
   return leaf.checkHost(name, { partialWildcards: false }) !== undefined

@@ -2,7 +2,7 @@
 import type { ServerResponse } from 'node:http'
 import { escapeBytes } from '../input/url-path.ts'
 import { refuse } from './attempt.ts'
-import { type Certificate, covers } from './certificate.ts'
+import { type Certificate, isValidFor } from './certificate.ts'
 import type { Resource } from './headers.ts'
 import type { ProxiedService } from './service.ts'
 import { hostName, rankFor } from './table.ts'
@@ -19,10 +19,7 @@ export function certificateFor(
   const candidates = [...services].flatMap(({ route, certificate, clock }) => {
     const rank = certificate === undefined ? -1 : rankFor(route.hosts, name, '')
     if (certificate === undefined || rank < 0) return []
-    const now = clock.now() / 1000
-    const isValid =
-      certificate.not_before <= now && now <= certificate.not_after && covers(certificate, name)
-    return { certificate, rank, valid: Number(isValid) }
+    return { certificate, rank, valid: Number(isValidFor(certificate, name, clock.now())) }
   })
   candidates.sort(
     (a, b) =>

@@ -5,6 +5,7 @@ import { subjects } from '../../../protocol/subjects.ts'
 import type { RouteDocument, Routed } from '../../../src/workloads/traffic.ts'
 import type { SchedulerState } from '../state.ts'
 import type { Workload } from '../workload.ts'
+import { tlsOf } from './certificates.ts'
 import { claimsOfService, holdersOf, type RouteHolders, shadowedClaims } from './route-claims.ts'
 import type { Service } from './service.ts'
 import { routeOf } from './traffic.ts'
@@ -48,7 +49,7 @@ export function publishRoute(state: SchedulerState, workload: Workload): void {
   if (!(workload instanceof ServiceWorkload)) return
   const { name } = workload.document
   const before = state.routes.get(name)
-  const route = routeOf(workload.document, before?.revision ?? 0, routeHolders(state))
+  const route = routeOf(workload.document, before?.revision ?? 0, routeHolders(state), (each) => tlsOf(state, name, each))
   if (route === undefined) {
     forgetRoute(state, name)
     return

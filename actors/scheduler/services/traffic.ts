@@ -3,7 +3,7 @@
  *
  * An instance gets traffic from the moment it is ready until it is to end.
  */
-import type { Route, RouteRule, RouteTarget } from '../../../protocol/routes.ts'
+import type { Route, RouteRule, RouteTarget, RouteTls } from '../../../protocol/routes.ts'
 import { portOfRoute, type RouteDocument, routesOf } from '../../../src/workloads/traffic.ts'
 import type { TaskRecord } from '../task-records.ts'
 import { heldRoute, type RouteHolders } from './route-claims.ts'
@@ -14,13 +14,14 @@ export function routeOf(
   service: Service,
   revision: number,
   holders: RouteHolders,
+  tlsOf: (route: RouteDocument) => RouteTls | undefined,
 ): Route | undefined {
   const { name, document, update, target } = service
   const [first, ...others] = routesOf(document)
     .flatMap((route) => heldRoute(name, route, holders) ?? [])
     // Proxies of release 0.2 read only the first one, and do not know UDP.
     .sort((a, b) => Number(a.kind === 'udp') - Number(b.kind === 'udp'))
-    .map((route) => ruleOf(service, route))
+    .map((route) => ruleOf(service, route, tlsOf(route)))
   if (first === undefined) return undefined
   const isTested = update !== undefined && !update.promoted
   return {
@@ -32,8 +33,8 @@ export function routeOf(
   }
 }
 
-function ruleOf(service: Service, route: RouteDocument): RouteRule {
-  const { kind, listen, hosts, path, sticky, header, tls, cert_resolver, protocol } = route
+function ruleOf(service: Service, route: RouteDocument, tls: RouteTls | undefined): RouteRule {
+  const { kind, listen, hosts, path, sticky, header, cert_resolver, protocol } = route
   return {
     kind,
     ...(listen !== undefined && { listen }),
@@ -41,7 +42,7 @@ function ruleOf(service: Service, route: RouteDocument): RouteRule {
     path,
     sticky,
     header: { ...header },
-    ...(tls !== undefined && { tls: { secret: tls } }),
+    ...(tls !== undefined && { tls }),
     ...(cert_resolver !== undefined && { cert_resolver }),
     ...(protocol === 'h2c' && { protocol }),
     targets: targetsOf(service, route),

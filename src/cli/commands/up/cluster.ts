@@ -18,6 +18,7 @@ import {
   type ConnectionOptions,
   connectCluster,
 } from '../../cluster/connection.ts'
+import { nodesWith } from '../../cluster/nodes.ts'
 import { ownCommand, SupervisedChild } from '../../daemon/child.ts'
 import { CommandError } from '../../errors.ts'
 import { Brokers } from './brokers.ts'
@@ -193,12 +194,15 @@ export class LocalCluster {
       const event = decode(data)
       if (!event.ok || (event.value.value as WorkEvent | null)?.type !== 'ROUTE_CHANGED') return
       subscription.close()
-      void this.#startProxy()
+      void this.#startProxy(watcher)
     })
   }
 
-  async #startProxy(): Promise<void> {
+  async #startProxy(client: ClusterClient): Promise<void> {
     const { onChange } = this.#options
+    // The user's own proxy must keep getting the ports of routes.
+    const others = await nodesWith(client, 'proxy').catch(() => [])
+    if (others.length > 0) return
     for (let attempt = 1; this.#stopped === undefined; attempt++) {
       const listen = `127.0.0.1:${await freePort(attempt < proxyAttempts ? proxyPorts.http : 0)}`
       const tlsPort = await freePort(proxyPorts.tls)

@@ -102,7 +102,7 @@ export const upCommand = command({
   name: 'up',
   summary: 'Start a whole cluster on this machine, until Ctrl-C.',
   about:
-    'Starts nats-server on loopback (unless --nats is given), masters, agents and the scheduler of services and jobs. A proxy starts on loopback as soon as a service has a route. Each is a separate process that is restarted if it dies. Ctrl-C stops everything, including tasks. DIR/up.json contains the process ids, DIR/logs/ the logs. Without nats-server, all nodes run in one process.',
+    'Starts nats-server on loopback (unless --nats is given), masters, agents and the scheduler of services and jobs. A proxy starts on loopback as soon as a service has a route, unless one is running. Each is a separate process that is restarted if it dies. Ctrl-C stops everything, including tasks. DIR/up.json contains the process ids, DIR/logs/ the logs. Without nats-server, all nodes run in one process.',
   examples: [
     ['meseta up', 'a broker, a master and three agents'],
     ['meseta up --demo', 'the same, with example tasks'],
