@@ -5,6 +5,7 @@
  * answer is first written to a variable of its own.
  */
 
+import { secretPrefix } from '../secrets/store.ts'
 import { storagePrefix } from '../services/storage-calls.ts'
 import type { Removal, SchedulerState } from '../state.ts'
 import type { StoredRecord } from '../store.ts'
@@ -60,6 +61,8 @@ export function answerTo(
 function identityOf(state: SchedulerState, record: string): string | undefined {
   const workload = state.workloads.get(record)
   if (workload !== undefined) return String(workload.document.created_ms)
+  if (record.startsWith(secretPrefix))
+    return state.secrets.stored.get(record.slice(secretPrefix.length))?.set_ms.toString()
   const homes = state.retainedVolumes.get(record.slice(storagePrefix.length))
   return (
     homes &&

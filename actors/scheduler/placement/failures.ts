@@ -1,6 +1,7 @@
 /** Explains to operators why a group of tasks cannot be placed. */
 import { roleOfName } from '../../../protocol/work-names.ts'
 import { rolesOfName } from '../roles.ts'
+import { lockedSecretOf } from '../secrets/launching.ts'
 import type { SchedulerState } from '../state.ts'
 import { addAmounts, excessOf } from './amounts.ts'
 import type { TaskGroup } from './groups.ts'
@@ -15,6 +16,9 @@ export function explainPlacementFailure(state: SchedulerState, group: string): s
   const { placementFailures, feasibility, roles, hold, waits } = state
   const refusal = roles.refusals.get(rolesOfName(roles, group).main)
   if (refusal !== undefined) return `the masters refuse its role: ${refusal}`
+  const locked = lockedSecretIn(state, group)
+  if (locked !== undefined)
+    return `waits for the key to the secret ${locked}; if the key is lost, set the secret again`
   const never = feasibility.reasons.get(group)
   if (never !== undefined) {
     // `never` already says which amounts are lacking.
@@ -31,6 +35,13 @@ export function explainPlacementFailure(state: SchedulerState, group: string): s
   if (all.length === 0) return undefined
   const more = all.length - LISTED_MAX
   return `no agent fits now; ${[...all.slice(0, LISTED_MAX), ...(more > 0 ? [`${more} more`] : [])].join('; ')}`
+}
+
+function lockedSecretIn(state: SchedulerState, name: string): string | undefined {
+  if (state.secrets.stored.size === 0 || state.waits.has(name)) return undefined
+  const groups = [...state.plans.values()].flatMap((plan) => plan.groups)
+  const group = groups.find((each) => each.name === name)
+  return group && lockedSecretOf(state, group)
 }
 
 /** Undefined unless its next task would exceed the limit of its role. */

@@ -5,6 +5,7 @@
  */
 import { ancestorsOf } from '../../../src/resources/index.ts'
 import { rolesOfName } from '../roles.ts'
+import { lockedSecretOf } from '../secrets/launching.ts'
 import { servicePrefix } from '../services/workload.ts'
 import type { SchedulerState } from '../state.ts'
 import type { Workload } from '../workload.ts'
@@ -18,7 +19,7 @@ export function waitersOf(state: SchedulerState): Waiter[] {
   state.waits = new Map()
   for (const [record, { groups }] of state.plans) {
     for (const group of groups) {
-      if (group.pending.length === 0) continue
+      if (group.pending.length === 0 || lockedSecretOf(state, group) !== undefined) continue
       const workload = state.workloads.get(record) as Workload
       const wait = before.get(group.name) ?? {
         submittedMs: group.submittedMs ?? state.cx.now(),

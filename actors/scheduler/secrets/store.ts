@@ -35,7 +35,7 @@ export interface Secrets {
   readonly keys: Keys
 }
 
-export interface HasSecrets {
+interface HasSecrets {
   readonly secrets: Secrets
 }
 

@@ -11,20 +11,11 @@ import { amendVersion, generationOf } from '../services/versions.ts'
 import { ServiceWorkload, servicePrefix } from '../services/workload.ts'
 import { type SchedulerState, saveWorkload, scheduleEvaluation, whenSaved } from '../state.ts'
 import type { StoredRecord } from '../store.ts'
-import {
-  type FormerValue,
-  type HasSecrets,
-  type Holder,
-  type StoredSecret,
-  secretPrefix,
-} from './store.ts'
+import { type FormerValue, type Holder, type StoredSecret, secretPrefix } from './store.ts'
 import { activeVersions, versionUses } from './uses.ts'
 
 /** Call this when the services are loaded. */
-export function loadSecrets(
-  state: SchedulerState & HasSecrets,
-  loaded: readonly StoredRecord[],
-): void {
+export function loadSecrets(state: SchedulerState, loaded: readonly StoredRecord[]): void {
   for (const { name: record, document } of loaded) {
     if (!record.startsWith(secretPrefix)) continue
     const name = record.slice(secretPrefix.length)
@@ -36,7 +27,7 @@ export function loadSecrets(
 }
 
 /** Tasks and routes may have waited for them. */
-export function onKeysAdded(state: SchedulerState & HasSecrets): void {
+export function onKeysAdded(state: SchedulerState): void {
   scheduleEvaluation(state)
   reassignRoutes(state)
 }
@@ -65,10 +56,7 @@ function serviceWorkloads({ workloads }: SchedulerState): ServiceWorkload[] {
 }
 
 /** The former values of a secret that is about to get a new one. */
-export function formerValuesAfterChange(
-  state: SchedulerState & HasSecrets,
-  name: string,
-): FormerValue[] {
+export function formerValuesAfterChange(state: SchedulerState, name: string): FormerValue[] {
   const secret = state.secrets.stored.get(name)
   const holders = serviceWorkloads(state).flatMap(({ document: service }) =>
     activeVersions(service)
@@ -81,7 +69,7 @@ export function formerValuesAfterChange(
 
 /** The services whose wanted version uses the secret, but not its value. */
 export function outdatedServices(
-  state: SchedulerState & HasSecrets,
+  state: SchedulerState,
   name: string,
   isNewValue = false,
 ): ServiceWorkload[] {
@@ -95,7 +83,7 @@ export function outdatedServices(
 
 /** Call this when the value is written. `then` gets the names of the services, once they are too. */
 export function beginUpdates(
-  state: SchedulerState & HasSecrets,
+  state: SchedulerState,
   name: string,
   author: string | undefined,
   then: (services: string[]) => void = () => {},
@@ -119,7 +107,7 @@ export function beginUpdates(
 }
 
 /** Forgets the values that no instance holds any more. A return to such a version gets the current one. */
-export function releaseFormerValues(state: SchedulerState & HasSecrets): void {
+export function releaseFormerValues(state: SchedulerState): void {
   const isActive = (holder: Holder) => {
     const service = state.workloads.get(servicePrefix + holder.service)?.document as
       | Service

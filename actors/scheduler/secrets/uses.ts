@@ -2,6 +2,7 @@
 import { qualifyName, roleOfName } from '../../../protocol/work-names.ts'
 import { tasksOf, type WithParts } from '../../../src/workloads/parts.ts'
 import type { TaskDocument } from '../../../src/workloads/spec.ts'
+import { routesOf } from '../../../src/workloads/traffic.ts'
 import type { Job } from '../jobs/job.ts'
 import { type Service, versionOf } from '../services/service.ts'
 import type { SchedulerState } from '../state.ts'
@@ -47,7 +48,8 @@ function namesInService(service: Service): string[] {
   const templates = activeVersions(service).flatMap(
     (each) => versionOf(service, each)?.template ?? [],
   )
-  return templates.flatMap(secretsIn)
+  const certificates = routesOf(service.document).flatMap(({ tls }) => tls ?? [])
+  return [...templates.flatMap(secretsIn), ...certificates]
 }
 
 function namesInJob({ document, runs }: Job): string[] {

@@ -12,15 +12,17 @@ import type { Cluster, PartKind, Step } from './parts.ts'
 import { registry } from './registry.ts'
 import { reportOf } from './report.ts'
 import { lastRestore, scheduler } from './scheduler.ts'
+import { secretKeys } from './secret-keys.ts'
 import { authority, type SavedState, stateReplicas, states, variablesOf } from './states.ts'
 
 export type { Backup }
 
 /**
  * In the order of saving. The registry comes last, so that it has every agent that another part
- * names. It is restored first, so that the agents return while the rest is written.
+ * names. It is restored first, so that the agents return while the rest is written. The keys follow
+ * the scheduler's records for the same reasons.
  */
-const kinds = [authority, states, scheduler, registry] as readonly PartKind[]
+const kinds = [authority, states, scheduler, secretKeys, registry] as readonly PartKind[]
 
 /** How long new servers may take to elect their leaders. */
 const startMs = 60_000

@@ -124,7 +124,8 @@ export class RunningServer implements Service, Copy {
     const kept = this.#host.path(`removed-server-${this.#server.id}`)
     rmSync(kept, { recursive: true, force: true })
     renameSync(this.#path(), kept)
-    for (const name of ['security', 'authority', 'broker', 'credentials', 'server.json'])
+    const keys = ['security', 'authority', 'broker', 'credentials', 'scheduler/keys']
+    for (const name of [...keys, 'server.json'])
       rmSync(join(kept, name), { recursive: true, force: true })
     return kept
   }

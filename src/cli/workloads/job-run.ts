@@ -15,6 +15,7 @@ import { callScheduler, roleSetting } from './client.ts'
 import { PLACEHOLDER, readList, withItem } from './each-line.ts'
 import { runSentence } from './job-listings.ts'
 import { prepareResults, type RunId, waitForRuns, waitSettings } from './job-wait.ts'
+import { packFiles, sendFiles } from './local-files.ts'
 import { resolveWorkload } from './names.ts'
 import { readWork } from './reading.ts'
 import { archiveOf, type FileToSend, fileToSend, sendFile } from './sending.ts'
@@ -117,13 +118,17 @@ export const runCommand = command({
     if (options.each !== '' && options.count > 1)
       throw usage('--each makes a task for each line: leave out --count')
     const inputs = inputsOf(options)
-    const job = Object.fromEntries(
-      Object.entries(given).map(([each, document]) => [each, inputs.addTo(document)]),
-    )
+    const packed = packFiles({
+      job: Object.fromEntries(
+        Object.entries(given).map(([each, document]) => [each, inputs.addTo(document)]),
+      ),
+    })
+    const { job } = packed.documents
     prepareResults(options)
     return withCluster(options, async (client) => {
       const byRole = new Map(Object.keys(job).map((each) => [roleOfName(each), each]))
       for (const each of byRole.values()) await inputs.send(client, each)
+      await sendFiles(client, packed)
       const changes = await applyWork(client, { job })
       if (options.output !== 'json') terminal.out(renderChanges(changes, options.output, terminal))
       const started: RunId[] = []
