@@ -359,6 +359,22 @@ channels:
     messages:
       GET_SENT_FILE:
         $ref: "#/components/messages/workFile.GET_SENT_FILE"
+  workNames:
+    address: "{cluster}.work.names"
+    description: "Requests of agents for the names of services."
+    parameters:
+      cluster: {}
+    messages:
+      GET_NAMES:
+        $ref: "#/components/messages/workNames.GET_NAMES"
+  namesEvent:
+    address: "{cluster}.names.event"
+    description: "Changes of the names of services, for agents."
+    parameters:
+      cluster: {}
+    messages:
+      NAMES_CHANGED:
+        $ref: "#/components/messages/namesEvent.NAMES_CHANGED"
   clusterEvent:
     address: "{cluster}.events.{kind}.{id}"
     description: "Events of the cluster, for anyone. kind: task, agent, framework or leader."
@@ -643,6 +659,8 @@ channels:
         $ref: "#/components/messages/workCall.GET_SCHEDULER.reply"
       workFile.GET_SENT_FILE.reply:
         $ref: "#/components/messages/workFile.GET_SENT_FILE.reply"
+      workNames.GET_NAMES.reply:
+        $ref: "#/components/messages/workNames.GET_NAMES.reply"
       leader.reply:
         $ref: "#/components/messages/leader.reply"
 operations:
@@ -2335,6 +2353,26 @@ operations:
       messages:
         - $ref: "#/channels/replies/messages/workFile.GET_SENT_FILE.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
+  workNames.GET_NAMES:
+    action: "receive"
+    summary: "The names of all services and instances."
+    channel:
+      $ref: "#/channels/workNames"
+    messages:
+      - $ref: "#/channels/workNames/messages/GET_NAMES"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workNames.GET_NAMES.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  namesEvent.NAMES_CHANGED:
+    action: "send"
+    summary: "The difference between two revisions of the names. An empty one is sent every few seconds, to reveal a loss."
+    channel:
+      $ref: "#/channels/namesEvent"
+    messages:
+      - $ref: "#/channels/namesEvent/messages/NAMES_CHANGED"
   clusterEvent.TASK_ADDED:
     action: "send"
     summary: "A task was accepted, or its agent reported it."
@@ -7371,6 +7409,86 @@ components:
               data:
                 type: "string"
                 contentEncoding: "base64"
+    workNames.GET_NAMES:
+      name: "GET_NAMES"
+      summary: "The names of all services and instances."
+      payload:
+        type: "object"
+        required:
+          - "type"
+        properties:
+          type:
+            type: "string"
+            const: "GET_NAMES"
+          page_size:
+            type: "integer"
+            minimum: 1
+            maximum: 9007199254740991
+          page_token:
+            type: "string"
+    workNames.GET_NAMES.reply:
+      name: "GET_NAMES reply"
+      summary: "Answers GET_NAMES."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_names"
+        properties:
+          type:
+            type: "string"
+            const: "GET_NAMES"
+          get_names:
+            type: "object"
+            required:
+              - "revision"
+              - "default_roles"
+              - "entries"
+            properties:
+              revision:
+                type: "string"
+              default_roles:
+                type: "array"
+                items:
+                  type: "string"
+              entries:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.NameEntry"
+          next_page_token:
+            type: "string"
+    namesEvent.NAMES_CHANGED:
+      name: "NAMES_CHANGED"
+      summary: "The difference between two revisions of the names. An empty one is sent every few seconds, to reveal a loss."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "names_changed"
+        properties:
+          type:
+            type: "string"
+            const: "NAMES_CHANGED"
+          names_changed:
+            type: "object"
+            required:
+              - "from"
+              - "to"
+              - "changed"
+              - "removed"
+            properties:
+              from:
+                type: "string"
+              to:
+                type: "string"
+              changed:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.NameEntry"
+              removed:
+                type: "array"
+                items:
+                  type: "string"
     clusterEvent.TASK_ADDED:
       name: "TASK_ADDED"
       summary: "A task was accepted, or its agent reported it."
@@ -10372,6 +10490,69 @@ components:
             maximum: 4294967295
         succeeded:
           type: "number"
+    Work.NameEntry:
+      type: "object"
+      required:
+        - "service"
+      properties:
+        service:
+          type: "string"
+        index:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        position:
+          type: "integer"
+          minimum: 2
+          maximum: 65534
+        aliases:
+          type: "array"
+          items:
+            type: "string"
+        targets:
+          type: "array"
+          items:
+            $ref: "#/components/schemas/Work.NameTarget"
+    Work.NameTarget:
+      type: "object"
+      required:
+        - "protocol"
+        - "service_port"
+        - "address"
+        - "port"
+        - "weight"
+        - "current"
+      properties:
+        protocol:
+          enum:
+            - "tcp"
+            - "udp"
+        service_port:
+          type: "integer"
+          minimum: 1
+          maximum: 65535
+        address:
+          type: "string"
+        port:
+          type: "integer"
+          minimum: 1
+          maximum: 65535
+        inner:
+          type: "object"
+          required:
+            - "address"
+            - "port"
+          properties:
+            address:
+              type: "string"
+            port:
+              type: "integer"
+              minimum: 1
+              maximum: 65535
+        weight:
+          type: "number"
+        current:
+          type: "boolean"
     Work.QueueEntry:
       type: "object"
       required:

@@ -8,6 +8,7 @@ import { clusterEvents } from './events.ts'
 import { executorCalls, executorEvents } from './executor.ts'
 import { Leader } from './leader.ts'
 import type { Message } from './message.ts'
+import { GetNames, NamesChanged } from './names.ts'
 import { agentCalls, masterCalls } from './operator.ts'
 import { workEvents } from './routes.ts'
 import { OffersEvent, RescindEvent, schedulerCalls, schedulerEvents } from './scheduler.ts'
@@ -119,6 +120,20 @@ function channels(): Channel[] {
       description: 'Requests of agents for files that were sent with a job.',
       action: 'receive',
       messages: [GetSentFile],
+    },
+    {
+      name: 'workNames',
+      address: of.workNames,
+      description: 'Requests of agents for the names of services.',
+      action: 'receive',
+      messages: [GetNames],
+    },
+    {
+      name: 'namesEvent',
+      address: of.namesEvent,
+      description: 'Changes of the names of services, for agents.',
+      action: 'send',
+      messages: [NamesChanged],
     },
     {
       name: 'clusterEvent',

@@ -139,6 +139,10 @@ export interface Subjects {
   readonly workEvent: string
   /** Where agents request files that were sent to that scheduler. */
   readonly workFile: string
+  /** Where agents request the names of services from that scheduler. */
+  readonly workNames: string
+  /** Where it tells them about changes of those names. */
+  readonly namesEvent: string
 
   /** Where an event is published. */
   event(kind: EventKind, id: string): string
@@ -224,6 +228,8 @@ export function subjects(cluster: string): Subjects {
     workCall: `${cluster}.work.call`,
     workEvent: `${cluster}.work.event`,
     workFile: `${cluster}.work.file`,
+    workNames: `${cluster}.work.names`,
+    namesEvent: `${cluster}.names.event`,
     event: (kind: EventKind, id: string) => `${cluster}.events.${kind}.${token(id)}`,
     events: (kind?: EventKind) => `${cluster}.events.${kind ?? '>'}${kind ? '.*' : ''}`,
     parseEvent(subject: string) {

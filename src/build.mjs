@@ -169,6 +169,7 @@ function entryPoints() {
     ),
     'src/containers/fetcher/main.ts',
     'src/containers/images/main.ts',
+    'src/names/main.ts',
     'src/adapters/processes/launcher-main.ts',
     ...drivers
       .flatMap((folder) => below(join(root, folder)))

@@ -19,6 +19,7 @@ import {
   statechart,
 } from '../../src/runtime/index.ts'
 import { containerOptions } from '../containers/index.ts'
+import { namesChildren, namesOptions } from '../names/index.ts'
 import { recover, recovery } from './life/recovery.ts'
 import { settled } from './life/settled.ts'
 import { endTasks, stop, stopMs } from './life/stop.ts'
@@ -105,12 +106,16 @@ export { type AgentArgs, prepareAgent } from './start/prepare.ts'
 export default nodeModule({
   name: 'agent',
   summary: "Offers this host's resources to the cluster and runs tasks on them.",
-  options: Type.Object({ ...AgentOptions.properties, ...containerOptions }),
+  options: Type.Object({ ...AgentOptions.properties, ...containerOptions, ...namesOptions }),
   // A store that has failed once refuses everything until the process ends. So the agent gives up,
   // and its next start opens the store anew. The agent waits longer after each crash, which
   // explains the period.
   supervision: { intensity: 4, periodMs: 60_000 },
   // No other agent can use its name.
   vouched: 'sends',
-  children: async (options, { ports }) => [agent(await prepareAgent(options, ports))],
+  async children(options, { ports }) {
+    const args = await prepareAgent(options, ports)
+    // First, so that it stops last: tasks need their names until they have ended.
+    return [...namesChildren(args.support.names, options, args.info.ip ?? ''), agent(args)]
+  },
 })

@@ -15,6 +15,7 @@ import { gpus } from './isolators/gpus.ts'
 import { image } from './isolators/image.ts'
 import { imageVolumes } from './isolators/image-volumes.ts'
 import { limits } from './isolators/limits.ts'
+import { names } from './isolators/names.ts'
 import { network } from './isolators/network.ts'
 import { privileges } from './isolators/privileges.ts'
 import { quota } from './isolators/quota.ts'
@@ -29,7 +30,7 @@ import { unsupported } from './unsupported.ts'
 // biome-ignore lint/suspicious/noExplicitAny: each isolator gets the configuration that it planned.
 const isolators: readonly Isolator<any>[] = [
   ...[quota, secrets, volumes, fetch, files, image, imageVolumes],
-  ...[limits, privileges, disk, gpus, network],
+  ...[limits, privileges, disk, gpus, network, names],
   ...[docker, checks],
 ]
 /** Docker handles the rest itself. */

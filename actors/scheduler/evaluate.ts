@@ -109,7 +109,9 @@ function decideAll(state: SchedulerState, nowMs: number): boolean {
     state.plans.set(record, plan)
     state.dirty.delete(record)
     isNew ||= hasNewPlacements(plan, before)
-    for (const task of plan.kills) drainAndKill(state, workload, task)
+    const namesMs = state.names.drainMs(record, plan.kills)
+    for (const task of plan.kills) drainAndKill(state, workload, task, namesMs)
+    state.names.update(workload)
     publishRoute(state, workload)
   }
   return isNew
@@ -120,9 +122,10 @@ function drainAndKill(
   { cx, driver, tasks, records }: SchedulerState,
   workload: Workload,
   task: TaskRecord,
+  leastMs: number,
 ): void {
   const { task_id, agent_id } = task
-  const drainMs = workload.drainMs?.(task) ?? 0
+  const drainMs = Math.max(workload.drainMs?.(task) ?? 0, leastMs)
   task.ending = true
   // The next leader must know the decision that led to it.
   const kill = (): void =>

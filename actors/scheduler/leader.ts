@@ -27,6 +27,7 @@ import { Exclusive, whenAlone } from './exclusive.ts'
 import { serveFiles } from './jobs/files.ts'
 import { jobFrom } from './jobs/records.ts'
 import { JobWorkload, jobPrefix } from './jobs/workload.ts'
+import { Names } from './names/table.ts'
 import { onUnsatisfiable } from './placement/feasibility.ts'
 import { usageByAgent } from './placement/hold.ts'
 import { Surveyor } from './placement/survey.ts'
@@ -246,6 +247,7 @@ function subscribe(
       surveyor,
       secrets: { stored: new Map(), keys: new Keys(own, () => onKeysAdded(created)) },
       begin,
+      names: new Names(own, records, [args.role, storageRole]),
     })
     state = created
     created.frameworkIds = [id, ...former]
@@ -261,6 +263,7 @@ function subscribe(
     for (const job of jobs) addWorkload(created, new JobWorkload(job, created))
     serveFiles(created, loaded)
     loadSecrets(created, loaded)
+    created.names.serve(created.workloads.values())
     const restore = restoreIn(loaded)
     if (restore !== undefined) created.adoption = new Adoption(created, restore)
     serveCalls(created, args.user)

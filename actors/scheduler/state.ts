@@ -11,6 +11,7 @@ import { noLists, type OpenLists } from '../../src/paging/index.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import type { Exclusive } from './exclusive.ts'
 import type { SentFile } from './jobs/files.ts'
+import type { Names } from './names/table.ts'
 import type { Surveyor } from './placement/survey.ts'
 import type { Hold, Wait } from './placement/waiting.ts'
 import type { Adoption } from './restore/adoption.ts'
@@ -68,6 +69,7 @@ export interface SchedulerState {
   readonly routes: Map<string, Route>
   /** The service that holds each port, and each host name and path. Undefined: not computed yet. */
   routeHolders: ReadonlyMap<string, string> | undefined
+  readonly names: Names
   /** Where removed services left their data, by service name. */
   readonly retainedVolumes: Map<string, VolumeBindings>
   /** Files that were sent for jobs, by `ROLE/SHA-256`; the default role has no prefix. */
@@ -113,6 +115,7 @@ export function createState(
     | 'surveyor'
     | 'secrets'
     | 'begin'
+    | 'names'
   >,
 ): SchedulerState {
   return {
@@ -165,6 +168,7 @@ export function removeWorkload(
   state.workloads.delete(record)
   state.dirty.delete(record)
   state.plans.delete(record)
+  state.names.remove(record)
   const end = () => {
     // Only now: until the removal is written, the next scheduler would go on with the service.
     for (const task of workload.members()) {
@@ -232,9 +236,13 @@ export function onStatusUpdate(
     return undefined
   }
   const { workload, task } = known
-  const address = status.container_status?.network_infos?.[0]?.ip_addresses?.[0]?.ip_address
-  const isPlaced = !task.mapped && address !== undefined && address !== task.address
-  if (isPlaced) task.address = address
+  const [network] = status.container_status?.network_infos ?? []
+  const address = network?.ip_addresses?.[0]?.ip_address
+  const field = task.mapped ? 'inner_address' : 'address'
+  // Until a task has its own network, the agent reports the address of the host.
+  const isOwn = !task.mapped || network?.name !== undefined
+  const isPlaced = isOwn && address !== undefined && address !== task[field]
+  if (isPlaced) task[field] = address
   if (!isOver) {
     if (task.mapped && task.address === undefined) {
       // Until then, the host name is used.

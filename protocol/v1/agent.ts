@@ -41,6 +41,7 @@ export const agentFeatures = {
   bridge: 'CNI networks such as bridge',
   docker: 'containers of type DOCKER',
   capabilities: 'capabilities for tasks without an image',
+  names: 'names of services',
 } as const
 
 const agentFeature = Type.Object({

@@ -99,7 +99,7 @@ function debian(directory) {
     `Architecture: ${architecture}`,
     'Maintainer: The Meseta maintainers <meseta@localhost>',
     'Depends: libc6, libstdc++6',
-    'Recommends: nats-server (>= 2.9), openssl, crun, skopeo, containernetworking-plugins, iptables, iproute2',
+    'Recommends: nats-server (>= 2.9), openssl, crun, skopeo, zstd, xz-utils, bzip2, containernetworking-plugins, iptables, iproute2, nftables, conntrack',
     'Section: admin',
     'Priority: optional',
     `Description: ${description}`,

@@ -452,9 +452,11 @@ export function mesetaCommand(): readonly string[] {
 /** The environment of this process without variables that affect the command or the test runner. */
 export function userEnvironment(): NodeJS.ProcessEnv {
   const own = ['MESETA_', 'NODE_', 'UVU_']
-  return Object.fromEntries(
-    Object.entries(process.env).filter(([name]) => !own.some((prefix) => name.startsWith(prefix))),
+  const others = Object.entries(process.env).filter(
+    ([name]) => !own.some((prefix) => name.startsWith(prefix)),
   )
+  // As root, agents would load rules into this machine's firewall. Test hosts have their own.
+  return { ...Object.fromEntries(others), MESETA_AGENT_NAMES: 'false' }
 }
 
 /** Log levels of pino. */

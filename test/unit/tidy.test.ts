@@ -58,7 +58,17 @@ test('imports run downward inside src', () => {
   // From the bottom. A folder imports only those before it, and the single files in src.
   const layers = [
     ...['runtime', 'adapters', 'input', 'paging', 'resources', 'client', 'framework', 'registry'],
-    ...['containers', 'security', 'workloads', 'proxy', 'testing', 'ui', 'cli', 'packages'],
+    ...[
+      'containers',
+      'names',
+      'security',
+      'workloads',
+      'proxy',
+      'testing',
+      'ui',
+      'cli',
+      'packages',
+    ],
   ]
   const folderOf = (path: string) => /^src\/([^/]+)\//.exec(path)?.[1]
   // The entry point `meseta/runtime` offers the runtime together with its adapters.

@@ -30,6 +30,7 @@ import {
   featureDocuments,
   type HostSupport,
 } from '../../containers/index.ts'
+import { type NamesOptions, withNames } from '../../names/index.ts'
 import { readCheckpoints } from '../disk/checkpoints.ts'
 import { metaPath } from '../disk/paths.ts'
 import type { AgentOptions } from '../options.ts'
@@ -62,7 +63,7 @@ export interface AgentArgs {
 
 /** @throws MesetaError with the sentence for the operator */
 export async function prepareAgent(
-  given: AgentOptions & ContainerOptions,
+  given: AgentOptions & ContainerOptions & NamesOptions,
   ports: Ports,
 ): Promise<AgentArgs> {
   const options = {
@@ -70,7 +71,8 @@ export async function prepareAgent(
     work_dir: resolve(given.work_dir),
     ip: checkedAddress('ip', given.ip) || ports.host.ip(),
   }
-  const support = await detectHostSupport(options, ports)
+  const detected = await detectHostSupport(options, ports)
+  const support = detected.ok ? await withNames(detected.value, options, ports) : detected
   if (!support.ok) throw new MesetaError('USAGE', { problem: support.error })
   const features = featureDocuments(support.value.missing)
   const gpus = support.value.gpus.devices.length
@@ -95,7 +97,9 @@ export async function prepareAgent(
       throw new MesetaError('INCOMPATIBLE_AGENT', { agent_id, difference: incompatibility })
     }
     const differs = difference !== undefined
-    return { options, info, store, bootId, differs, support: support.value, access, ...plugIns }
+    const variables = { MESETA_IP: info.ip ?? options.ip, ...support.value.variables }
+    const given = { support: { ...support.value, variables }, access, ...plugIns }
+    return { options, info, store, bootId, differs, ...given }
   } catch (error) {
     await store.close()
     throw error

@@ -47,7 +47,8 @@ export async function nestedProcess(
     return ociExec(options, run, name, streams, ports.disk)
   const volumes = isolatorConfig<VolumesConfig>(plan, 'volumes') ?? []
   const isApart =
-    isolatorConfig(plan, 'network') !== undefined || volumes.some(({ how }) => how !== 'link')
+    ['network', 'names'].some((isolator) => isolatorConfig(plan, isolator) !== undefined) ||
+    volumes.some(({ how }) => how !== 'link')
   const first = await readIdentity(`${run.control}${recordSuffixes.pid}`, ports)
   const held = holdStreams(options, streams)
   if (!isApart || first === undefined) return held

@@ -185,6 +185,8 @@ async function findTree(wanted: readonly Controller[], ports: Ports) {
   return all.ok || !mayMove ? all : openTree(wanted, ports, mayMove)
 }
 
-function definedOf(reasons: Readonly<Record<Feature, string | undefined>>): MissingFeatures {
+function definedOf(
+  reasons: Readonly<Partial<Record<Feature, string | undefined>>>,
+): MissingFeatures {
   return Object.fromEntries(Object.entries(reasons).filter(([, reason]) => reason !== undefined))
 }

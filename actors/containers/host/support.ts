@@ -19,8 +19,17 @@ export interface HostSupport {
   readonly variables?: Readonly<Record<string, string>>
   /** Absent: containers of type DOCKER are not supported. */
   readonly docker?: Docker
+  /** Absent: tasks get no names of services. */
+  readonly names?: HostNames
   /** Absent: nothing can be limited. */
   readonly limits?: Limits
+}
+
+interface HostNames {
+  /** See src/names/directory.ts. */
+  readonly directory: string
+  /** Whether the cluster has names. The actor in `actors/names` keeps it up to date. */
+  isActive: boolean
 }
 
 export interface Gpus {

@@ -84,11 +84,13 @@ export function permissionsOf(
         ...['_node', 'master'].map((actor) => `${c}.from.${self}.*.${actor}`),
         ...[`${c}.leader`, `${c}.executor.*.*.*.*.event`, `${c}.node.${self}.actors`],
         `${c}.work.file`,
+        `${c}.work.names`,
         ...inboxOr('_INBOX.*'),
       ],
       subscribe: [
         ...nodeSubjects(c),
         ...[`${c}.events.leader.*`, `${c}.agent.*.call`, `${c}.executor.*.*.*.*.call`],
+        `${c}.names.event`,
         ...inboxOr(...inboxes),
       ],
       answers: true,
@@ -97,6 +99,7 @@ export function permissionsOf(
       publish: [
         ...calls,
         `${c}.work.event`,
+        `${c}.names.event`,
         `${c}.pid.*.*`,
         `${c}.node.*.*`,
         '$SRV.PING.meseta',

@@ -35,6 +35,7 @@ export function featuresWanted({
     registry: sources.some((source) => source.ok && source.value.isRemote),
     network: net === 'none',
     docker: false,
+    names: false,
     capabilities: image === '' && cap_add.length + cap_drop.length > 0,
     bridge: !['', 'host', 'none'].includes(net),
   }

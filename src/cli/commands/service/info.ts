@@ -7,6 +7,7 @@ import {
   type WorkTask,
 } from '../../../../protocol/work.ts'
 import { roleOfName } from '../../../../protocol/work-names.ts'
+import type { ServiceDocument } from '../../../workloads/spec.ts'
 import { clusterCommand } from '../../cluster/cluster-command.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { silentHosts } from '../../cluster/health.ts'
@@ -24,6 +25,7 @@ import { age, timestamp } from '../../output/times.ts'
 import { callScheduler, roleSetting } from '../../workloads/client.ts'
 import { resolveWorkload } from '../../workloads/names.ts'
 import { lastOutput } from '../../workloads/sandboxes.ts'
+import { nameFacts } from '../../workloads/service-names.ts'
 
 export const info = clusterCommand({
   name: 'info',
@@ -72,6 +74,7 @@ async function renderInfo(
       `${version}${reverts_to === undefined ? '' : `; a revert returns to ${reverts_to}`}`,
     ],
     ['last update', ended ?? '-'],
+    ...(await nameFacts(client, name, described.document as ServiceDocument)),
   ] as const
   return [
     renderFacts(facts, terminal),

@@ -1,0 +1,138 @@
+/** What an agent does on its host for names: it stores the table, and keeps the resolver running. */
+import type { NameTable } from '../../protocol/names.ts'
+import {
+  documentOf,
+  isUsed,
+  namesFiles,
+  processOfUser,
+  type ResolverJob,
+  type ResolverStatus,
+  resolverCommand,
+  resolverStatus,
+  textOf,
+  writeTaskFiles,
+} from '../../src/names/index.ts'
+import type { Mount, Ports } from '../../src/runtime/index.ts'
+
+const RESTART_MS = 1000
+const STOP_MS = 5000
+const POLL_MS = 20
+
+export class NamesHost {
+  readonly #job: ResolverJob
+  readonly #ports: Ports
+  readonly #files: ReturnType<typeof namesFiles>
+  /** Its file among the users. */
+  readonly #user: string
+  /** Each agent has its own, since several may write the table. */
+  readonly #draft: string
+  #isUser = false
+  /** When it may start the resolver again (monotonic). */
+  #startMs = 0
+  /** The host's files when the mounts over them were last checked. */
+  #stamp = ''
+
+  constructor(job: ResolverJob, node: string, ports: Ports) {
+    this.#job = job
+    this.#ports = ports
+    this.#files = namesFiles(job.directory)
+    this.#user = `${this.#files.users}/agent-${node}`
+    this.#draft = `${this.#files.table}.${node}`
+  }
+
+  async store(table: NameTable): Promise<void> {
+    const { disk } = this.#ports
+    if (table.entries.length === 0) return disk.removeTree(this.#files.table)
+    await disk.makeDirectory(this.#job.directory)
+    await disk.writeFile(this.#draft, new TextEncoder().encode(JSON.stringify(table)), 0o600)
+    const file = await disk.open(this.#draft, 'write')
+    await file.sync().finally(() => file.close())
+    await disk.rename(this.#draft, this.#files.table)
+    await disk.syncDirectory(this.#job.directory)
+  }
+
+  /** Returns whether there is a table, and the status of its resolver. */
+  async maintain(): Promise<{ hasTable: boolean; status?: ResolverStatus | undefined }> {
+    const { disk } = this.#ports
+    const hasTable = (await disk.stat(this.#files.table)) !== undefined
+    const status = hasTable ? await this.#runResolver() : undefined
+    await writeTaskFiles(this.#job.directory, this.#ports)
+    await this.#restoreMounts()
+    return { hasTable, status }
+  }
+
+  /** Ends the resolver, which removes its rules, unless tasks or other agents still need it. */
+  async leave(): Promise<void> {
+    const { disk, processes, clock } = this.#ports
+    await disk.removeTree(this.#user)
+    const status = await this.#running()
+    if (status === undefined || (await isUsed(this.#job.directory, disk))) return
+    processes.kill(status.pid, 'SIGTERM', false)
+    const deadline = clock.monotonic() + STOP_MS
+    while ((await this.#running()) !== undefined && clock.monotonic() < deadline)
+      await new Promise<void>((resolve) => clock.setTimeout(resolve, POLL_MS))
+  }
+
+  async #running(): Promise<ResolverStatus | undefined> {
+    const status = await resolverStatus(this.#job.directory, this.#ports)
+    const command = status && (await textOf(`/proc/${status.pid}/cmdline`, this.#ports.disk))
+    return command?.includes(JSON.stringify(status?.job)) ? status : undefined
+  }
+
+  async #runResolver(): Promise<ResolverStatus | undefined> {
+    const { disk, processes, clock } = this.#ports
+    const status = await this.#running()
+    if (!this.#isUser) {
+      await disk.makeDirectory(this.#files.users)
+      await disk.writeFile(this.#user, await disk.readFile('/proc/self/stat'))
+      this.#isUser = true
+      if (status !== undefined && JSON.stringify(status.job) !== JSON.stringify(this.#job)) {
+        // It is from another release, or has other options. Its rules stay for its successor.
+        processes.kill(status.pid, 'SIGKILL', false)
+        return undefined
+      }
+    }
+    if (status !== undefined || clock.monotonic() < this.#startMs) return status
+    this.#startMs = Number.POSITIVE_INFINITY
+    const again = () => {
+      this.#startMs = clock.monotonic() + RESTART_MS
+    }
+    const options = { ...resolverCommand(this.#job), detached: true, stderrPath: this.#files.log }
+    const started = processes.spawn(options)
+    started.then(({ exited }) => exited).then(again, again)
+    await started
+    return undefined
+  }
+
+  /**
+   * DHCP clients and the like replace /etc/resolv.conf with a new file. The kernel then removes the
+   * mounts over the old one in all namespaces, and tasks without an image would lose their names.
+   */
+  async #restoreMounts(): Promise<void> {
+    const { disk, processes } = this.#ports
+    const { users } = this.#files
+    const paths = [
+      '/etc/resolv.conf',
+      '/run/systemd/resolve/stub-resolv.conf',
+      '/etc/nsswitch.conf',
+    ]
+    const targets = await Promise.all(paths.map((path) => disk.stat(path)))
+    const stamp = `${targets.map((each) => each?.mtimeMs)} ${await textOf(paths[0] as string, disk)}`
+    if (stamp === this.#stamp) return
+    this.#stamp = stamp
+    const own = await disk.readlink('/proc/self/ns/mnt')
+    for (const name of await disk.list(users).catch(() => [])) {
+      const pid = await processOfUser(`${users}/${name}`, disk)
+      const mounts = await documentOf<Mount[]>(`${users}/${name}.mounts`, disk)
+      const namespace = pid && (await disk.readlink(`/proc/${pid}/ns/mnt`).catch(() => own))
+      if (mounts === undefined || !namespace || namespace === own) continue
+      for (const { source, target } of mounts) {
+        const script = '[ "$0" -ef "$1" ] || mount --bind -o ro "$0" "$1"'
+        const args = [`--mount=/proc/${pid}/ns/mnt`, 'sh', '-c', script, source, target]
+        const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' }
+        const options = { command: 'nsenter', args, env, cwd: '/', detached: false }
+        await (await processes.spawn(options)).exited
+      }
+    }
+  }
+}

@@ -1,0 +1,120 @@
+/**
+ * The names of services on an agent's host. This actor follows the scheduler's table, stores it, and
+ * keeps the host's resolver (src/names) running, which does the rest. Supervised by the agent's node.
+ */
+import type { NameTable } from '../../protocol/names.ts'
+import type { ResolverJob } from '../../src/names/index.ts'
+import { type ChildSpec, type Context, child, table } from '../../src/runtime/index.ts'
+import { version } from '../../src/version.ts'
+import { followNames } from './following.ts'
+import { NamesHost } from './host.ts'
+import { chosenRange, type HostNames, type NamesOptions } from './support.ts'
+
+export { type NamesOptions, namesOptions, withNames } from './support.ts'
+
+const CHECK_MS = 1000
+/** While the resolver starts. */
+const CHECK_SOON_MS = 100
+
+interface Args {
+  readonly names: HostNames
+  readonly job: ResolverJob
+}
+
+interface State {
+  readonly names: HostNames
+  readonly host: NamesHost
+  /** Returns a table that is not stored yet. */
+  unstored: (() => NameTable) | undefined
+  /** A table is on its way. */
+  isExpected: boolean
+  isWorking: boolean
+  isStopping: boolean
+  /** The last one that was logged. */
+  problem: string | undefined
+}
+
+const behaviour = table<State, [], Args>({
+  label: 'names',
+  messages: [],
+  init({ names, job }, cx) {
+    const state: State = {
+      ...{ names, host: new NamesHost(job, cx.node, cx.ports) },
+      ...{ unstored: undefined, problem: undefined },
+      ...{ isExpected: false, isWorking: false, isStopping: false },
+    }
+    followNames(cx, names.isActive, {
+      expected() {
+        state.isExpected = true
+        names.isActive = true
+      },
+      changed(newest) {
+        state.isExpected = false
+        state.unstored = newest
+        work(state, cx)
+      },
+      failed() {
+        state.isExpected = false
+      },
+    })
+    work(state, cx)
+    return state
+  },
+  handlers: {},
+  stopping(state, cx) {
+    state.isStopping = true
+    work(state, cx)
+  },
+})
+
+/** One job at a time. Changes that arrive during a job go into the next one. */
+function work(state: State, cx: Context): void {
+  if (state.isWorking) return
+  const { host, names, unstored } = state
+  state.isWorking = true
+  if (state.isStopping) {
+    cx.job(
+      () => host.leave(),
+      () => cx.stop(),
+    )
+    return
+  }
+  const newest = unstored?.()
+  state.unstored = undefined
+  names.isActive ||= newest !== undefined && newest.entries.length > 0
+  cx.job(
+    async () => {
+      if (newest !== undefined) await host.store(newest)
+      return host.maintain()
+    },
+    (outcome) => {
+      state.isWorking = false
+      const { hasTable = names.isActive, status } = outcome.ok ? outcome.value : {}
+      const problem = outcome.ok ? status?.problem : outcome.error.message
+      if (problem !== undefined && problem !== state.problem)
+        cx.log('error', `names of services do not work on this host: ${problem}`)
+      state.problem = problem
+      if (state.isStopping || state.unstored !== undefined) return work(state, cx)
+      if (!outcome.ok) state.unstored = unstored
+      names.isActive = hasTable || state.isExpected
+      const isStarting = hasTable && problem === undefined && status?.isServing !== true
+      cx.after('work', isStarting ? CHECK_SOON_MS : CHECK_MS, () => work(state, cx))
+    },
+  )
+}
+
+/**
+ * None if the host cannot provide names.
+ * @param address at which other hosts reach this one
+ */
+export function namesChildren(
+  names: HostNames | undefined,
+  options: NamesOptions,
+  address: string,
+): ChildSpec[] {
+  const range = chosenRange(options)
+  if (names === undefined || !range.ok) return []
+  const job = { directory: names.directory, range: range.value, address, version }
+  const args = { names, job }
+  return [child({ id: 'names', behaviour, args, restart: 'permanent', shutdownMs: 10_000 })]
+}

@@ -1,0 +1,82 @@
+/**
+ * The table with which agents lead the names of services to instances. An agent reads it once with
+ * GET_NAMES on `workNames`, and then follows the differences on `namesEvent` (subjects.ts).
+ *
+ * A revision is a digest of the whole table. A difference names the revision that it applies to, so
+ * an agent notices a gap, and a new leader with the same table causes no work.
+ */
+import Type, { type Static } from 'typebox'
+import { member, validator } from './family.ts'
+import { list } from './paging.ts'
+import { Double, named, Uint32 } from './schema.ts'
+
+const port = Type.Integer({ minimum: 1, maximum: 65_535 })
+
+const nameTarget = Type.Object({
+  protocol: Type.Enum(['tcp', 'udp']),
+  /** The port that clients use. */
+  service_port: port,
+  /** Where other hosts reach the task. */
+  address: Type.String(),
+  port,
+  /** Where it listens in a network of its own, which only its host reaches. */
+  inner: Type.Optional(Type.Object({ address: Type.String(), port })),
+  /** Its share of the connections to the service's name, relative to others; 0 if it is not ready. */
+  weight: Double,
+  /** The name of the instance leads here. During an update, an instance has two tasks. */
+  current: Type.Boolean(),
+})
+/** A port of a task. */
+export interface NameTarget extends Static<typeof nameTarget> {}
+export const NameTarget = named<NameTarget>('Work.NameTarget', nameTarget)
+
+const nameEntry = Type.Object({
+  service: Type.String(),
+  /** Number of the instance. Absent: the entry is about the service as a whole. */
+  index: Type.Optional(Uint32),
+  /** Position of its address in the range of each host. Absent: the range is full. */
+  position: Type.Optional(Type.Integer({ minimum: 2, maximum: 65_534 })),
+  /** Of a service. */
+  aliases: Type.Optional(Type.Array(Type.String())),
+  /** Of an instance. */
+  targets: Type.Optional(Type.Array(NameTarget)),
+})
+/** A service, or one of its instances. */
+export interface NameEntry extends Static<typeof nameEntry> {}
+export const NameEntry = named<NameEntry>('Work.NameEntry', nameEntry)
+
+/** Identifies an entry in the table. */
+export function keyOfEntry({ service, index }: Pick<NameEntry, 'service' | 'index'>): string {
+  return index === undefined ? service : `${service} ${index}`
+}
+
+const nameTable = Type.Object({
+  revision: Type.String(),
+  /** The roles whose tasks use the services without a role in their names. */
+  default_roles: Type.Array(Type.String()),
+  /** Empty as long as no service has a port that clients can reach by name. */
+  entries: Type.Array(NameEntry),
+})
+export type NameTable = Static<typeof nameTable>
+
+export const GetNames = list('GET_NAMES', 'The names of all services and instances.', {
+  get_names: nameTable,
+})
+
+export const NamesChanged = member(
+  'NAMES_CHANGED',
+  'The difference between two revisions of the names. An empty one is sent every few seconds, to reveal a loss.',
+  {
+    names_changed: Type.Object({
+      from: Type.String(),
+      to: Type.String(),
+      changed: Type.Array(NameEntry),
+      /** `SERVICE`, or `SERVICE INDEX`. */
+      removed: Type.Array(Type.String()),
+    }),
+  },
+)
+export type NamesDifference = Static<typeof NamesChanged.body>['names_changed']
+
+export const validateNamesCall = validator([GetNames], { noun: 'call' })
+export const validateNamesEvent = validator([NamesChanged], { noun: 'event' })

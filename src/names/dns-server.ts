@@ -1,0 +1,163 @@
+/** A DNS server on UDP and TCP. It answers what it knows, and forwards the rest unchanged. */
+import { createSocket, type Socket as UdpSocket } from 'node:dgram'
+import { once } from 'node:events'
+import { type AddressInfo, connect, createServer, isIPv6, type Socket } from 'node:net'
+import packets, { type Packet } from 'dns-packet'
+import { response, responseCodes } from './zone.ts'
+
+/** For one upstream server. Two of them fit into the 5 s for which the C library waits. */
+const UPSTREAM_MS = 2400
+const IDLE_MS = 30_000
+/** Each takes a file descriptor. */
+const FORWARDS_MAX = 500
+const CONNECTIONS_MAX = 250
+
+export interface Upstream {
+  readonly host: string
+  readonly port: number
+}
+
+export interface DnsOptions {
+  readonly address: string
+  /** Undefined: forward it. */
+  answer(query: Packet): Buffer | undefined
+  /** In the order in which to try them. */
+  upstreams(): readonly Upstream[]
+}
+
+export interface DnsServer {
+  readonly ports: { readonly udp: number; readonly tcp: number }
+  close(): void
+}
+
+/** Sends a query, calls `then` with its answer or failure, and returns how to cancel it. */
+type Exchange = (query: Buffer, to: Upstream, then: (answer?: Buffer) => void) => () => void
+
+/** Listens on free ports. */
+export async function serveDns(options: DnsOptions): Promise<DnsServer> {
+  let forwards = 0
+  /** The last server that answered, so that a dead one delays only a few queries. */
+  let preferred: Upstream | undefined
+
+  async function forward(data: Buffer, exchange: Exchange): Promise<Buffer | undefined> {
+    const isPreferred = ({ host, port }: Upstream) =>
+      Number(host === preferred?.host && port === preferred.port)
+    let refusal: Buffer | undefined
+    for (const upstream of options
+      .upstreams()
+      .toSorted((a, b) => isPreferred(b) - isPreferred(a))) {
+      const answer = await ask(data, upstream, exchange)
+      if (answer === undefined) continue
+      const code = answer.readUInt8(3) & 15
+      if (code === responseCodes.ok || code === responseCodes.noSuchName) {
+        preferred = upstream
+        return answer
+      }
+      refusal = answer
+    }
+    return refusal
+  }
+
+  /** Undefined for anything that is not a query. */
+  async function resolve(data: Buffer, exchange: Exchange): Promise<Buffer | undefined> {
+    try {
+      const query = packets.decode(data)
+      if (query.type !== 'query') return undefined
+      let answer = options.answer(query)
+      if (answer === undefined && forwards < FORWARDS_MAX) {
+        forwards++
+        answer = await forward(data, exchange).finally(() => forwards--)
+      }
+      return answer ?? response(query, responseCodes.serverFailure)
+    } catch {
+      return undefined
+    }
+  }
+
+  const udp: UdpSocket = createSocket('udp4', async (data, { port, address }) => {
+    const answer = await resolve(data, overUdp)
+    if (answer !== undefined && isOpen && port > 0) udp.send(answer, port, address, () => {})
+  })
+  const clients = new Set<Socket>()
+  const tcp = createServer({ allowHalfOpen: true }, (client) => {
+    clients.add(client)
+    client.on('error', () => {}).on('close', () => clients.delete(client))
+    client.setTimeout(IDLE_MS, () => client.destroy())
+    let answered: Promise<unknown> = Promise.resolve()
+    onMessages(client, (data) => {
+      const written = resolve(data, overTcp).then((answer) => {
+        // A client that does not read its answers must not fill the memory.
+        if (answer === undefined || client.writableLength > 2 ** 20) client.destroy()
+        else client.write(framed(answer))
+      })
+      answered = answered.then(() => written)
+    })
+    client.on('end', () => answered.then(() => client.end()))
+  })
+  tcp.maxConnections = CONNECTIONS_MAX
+  let isOpen = true
+  const close = () => {
+    isOpen = false
+    udp.close()
+    tcp.close()
+    for (const client of clients) client.destroy()
+  }
+  try {
+    udp.bind(0, options.address)
+    tcp.listen(0, options.address)
+    await Promise.all([once(udp, 'listening'), once(tcp, 'listening')])
+  } catch (error) {
+    close()
+    throw error
+  }
+  return { ports: { udp: udp.address().port, tcp: (tcp.address() as AddressInfo).port }, close }
+}
+
+function ask(query: Buffer, upstream: Upstream, exchange: Exchange): Promise<Buffer | undefined> {
+  return new Promise((resolve) => {
+    let isOver = false
+    const end = (answer?: Buffer) => {
+      const isForeign = answer && (answer.length < 12 || answer.compare(query, 0, 2, 0, 2) !== 0)
+      if (isOver || isForeign) return
+      isOver = true
+      clearTimeout(timer)
+      cancel()
+      resolve(answer)
+    }
+    const timer = setTimeout(end, UPSTREAM_MS)
+    const cancel = exchange(query, upstream, end)
+  })
+}
+
+/** Each query gets its own socket, whose random port makes forged answers unlikely. */
+const overUdp: Exchange = (query, { host, port }, then) => {
+  const socket = createSocket(isIPv6(host) ? 'udp6' : 'udp4')
+  socket.on('message', (answer) => then(answer)).on('error', () => then())
+  socket.on('connect', () => socket.send(query, (error) => error && then())).connect(port, host)
+  return () => socket.close()
+}
+
+const overTcp: Exchange = (query, upstream, then) => {
+  const socket = connect(upstream)
+  socket.on('error', () => {}).on('close', () => then())
+  socket.write(framed(query))
+  onMessages(socket, then)
+  return () => socket.destroy()
+}
+
+/** On TCP, each message follows its length in two bytes (RFC 1035, 4.2.2). */
+function framed(message: Buffer): Buffer {
+  return Buffer.concat([Buffer.of(message.length >> 8, message.length & 255), message])
+}
+
+function onMessages(socket: Socket, handle: (message: Buffer) => void): void {
+  let unread = Buffer.alloc(0)
+  socket.on('data', (data: Buffer) => {
+    unread = Buffer.concat([unread, data])
+    while (unread.length >= 2 && unread.length >= 2 + unread.readUInt16BE()) {
+      const end = 2 + unread.readUInt16BE()
+      handle(unread.subarray(2, end))
+      unread = unread.subarray(end)
+    }
+  })
+}

@@ -1,0 +1,23 @@
+/** The names of services on a host: what agents need to run its resolver (resolver.ts). */
+import { installedFile } from '../installed.ts'
+import { namesFiles, type ResolverJob } from './directory.ts'
+
+export * from './directory.ts'
+export { parseRange } from './range.ts'
+export { taskNsswitchConf } from './resolv-conf.ts'
+export * from './task-files.ts'
+
+const program = installedFile('src/names/main')
+
+/** Starts the resolver, unless one runs for that directory. */
+export function resolverCommand(job: ResolverJob) {
+  const loader = program.endsWith('.ts') ? process.execArgv : []
+  const lock = ['--nonblock', '--no-fork', namesFiles(job.directory).lock]
+  return {
+    command: 'flock',
+    args: [...lock, process.execPath, ...loader, program, JSON.stringify(job)],
+    env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' },
+    // Node looks for a loader from its working directory.
+    cwd: loader.length > 0 ? process.cwd() : '/',
+  }
+}

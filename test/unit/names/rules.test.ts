@@ -1,0 +1,80 @@
+import { spawnSync } from 'node:child_process'
+import { changedRules, staleFlows, translationsOf, wholeRules } from '../../../src/names/rules.ts'
+import { assert, suite } from '../../support/suite.ts'
+
+const test = suite('names: the rules')
+const range = '240.86.0.0/16'
+
+/** A service with an instance for each target. */
+function translated(...targets) {
+  const usual = { protocol: 'tcp', service_port: 80, port: 31_000, weight: 1, current: true }
+  const instances = targets.map((target, index) => ({
+    ...{ service: 'web', index, position: 10 + index },
+    targets: [{ ...usual, address: `10.0.0.${index + 1}`, ...target }],
+  }))
+  const entries = [{ service: 'web', position: 2 }, ...instances]
+  return translationsOf(entries, range, (address) => address === '10.0.0.1')
+}
+
+const destinations = (translations, key) =>
+  translations.get(key)?.destinations.map(({ address, port }) => `${address}:${port}`)
+
+test('a service leads to ready instances, and the name of an instance also to others', () => {
+  const all = translated({}, { weight: 0 }, { address: 'fd00::1' })
+  assert.equal(destinations(all, '240.86.0.2 . tcp . 80'), ['10.0.0.1:31000'])
+  assert.equal(destinations(all, '240.86.0.11 . tcp . 80'), ['10.0.0.2:31000'])
+})
+
+test('only its own host reaches an instance inside its network', () => {
+  const inner = { address: '10.87.0.2', port: 80 }
+  assert.equal(destinations(translated({ inner }, { inner }), '240.86.0.2 . tcp . 80'), [
+    '10.87.0.2:80',
+    '10.0.0.2:31000',
+  ])
+})
+
+test('UDP flows to an instance that is not ready any more are forgotten', () => {
+  const udp = { protocol: 'udp' }
+  const flows = staleFlows(translated(udp, udp), translated(udp, { ...udp, weight: 0 }))
+  assert.equal(
+    flows.map((args) => args.join(' ')),
+    [
+      '-D -p udp --orig-dst 240.86.0.2 --orig-port-dst 80 --reply-src 10.0.0.2 --reply-port-src 31000',
+    ],
+  )
+  assert.equal(staleFlows(translated({}, {}), translated({})), [])
+})
+
+const hasNft = spawnSync('unshare', ['--net', 'nft', 'list', 'tables']).status === 0
+
+;(hasNft ? test : test.skip)(
+  'any change leaves the kernel with the same rules as a new start',
+  () => {
+    const layout = { table: 'meseta_test', range, dns: { udp: 1053, tcp: 1054 } }
+    const loaded = (...steps) => {
+      const script = 'for rules; do echo "$rules" | nft -f - || exit; done; nft list ruleset'
+      const nft = spawnSync('unshare', ['--net', 'sh', '-c', script, 'sh', ...steps])
+      assert.is(String(nft.stderr), '')
+      // The order of chains and elements has no meaning.
+      return String(nft.stdout)
+        .split(/[\s,]+/)
+        .sort()
+    }
+    const states = [
+      translated(),
+      translated({}),
+      translated({}, { port: 31_001 }),
+      translated({ weight: 2.5 }, { weight: 97.5 }, { protocol: 'udp' }),
+    ]
+    for (const after of states) {
+      const fresh = loaded(wholeRules(layout, after))
+      for (const before of states) {
+        const change = changedRules(layout.table, before, after)
+        assert.is(change === '', before === after)
+        assert.equal(loaded(wholeRules(layout, before), change), fresh)
+      }
+    }
+  },
+)
+
+test.run()
