@@ -6,7 +6,7 @@
  */
 
 import { ok } from '../../protocol/result.ts'
-import type { NetworkInfo } from '../../protocol/v1/container.ts'
+import type { ContainerInfo, NetworkInfo } from '../../protocol/v1/container.ts'
 import {
   type Context,
   type Ports,
@@ -15,10 +15,11 @@ import {
   recordSuffixes,
 } from '../../src/runtime/index.ts'
 import type { ContainerConfig } from './config.ts'
+import { fileRequestsOf } from './file-requests.ts'
 import type { HostSupport } from './host/support.ts'
+import { withImageUser } from './image-user.ts'
 import type { LaunchInfo, Limitation } from './isolator.ts'
 import { networksOf } from './isolators/network.ts'
-import { fileRequestsOf } from './isolators/sent-files.ts'
 import { awaitDockerStart, dockerLaunch, dockerNetworks, dockerState } from './launchers/docker.ts'
 import { ociLaunch } from './launchers/oci.ts'
 import type { ContainerPaths } from './paths.ts'
@@ -45,6 +46,7 @@ import {
   retryMs,
 } from './record.ts'
 import { type Program, recordedOutput, spawnOptions } from './spawn.ts'
+import { stopInImage, stopSignalOf } from './stop.ts'
 import { runsAs } from './user.ts'
 
 export interface Container {
@@ -125,7 +127,9 @@ export function launch(
       const user = await userOf(program, ports)
       const signal = AbortSignal.any([died, preparing.signal])
       const context = { run, containerConfig, user, support, ports, signal }
-      return prepareIsolators(plan.value, { ...context, requestFile: files?.request })
+      return withImageUser(context, () =>
+        prepareIsolators(plan.value, { ...context, requestFile: files?.request }),
+      )
     },
     (outcome) => {
       files?.close()
@@ -237,7 +241,7 @@ export function recover(
  */
 export function signal(
   container: Container,
-  name: 'SIGTERM' | 'SIGKILL',
+  name: 'SIGTERM' | 'SIGKILL' | number,
   cx: Context,
   retries = retriesMax,
 ): void {
@@ -259,6 +263,21 @@ export function signal(
       if (outcome.value.hit) container.group = outcome.value.group
       else if (!container.ended && retries > 0)
         cx.after(`signal ${name}`, retryMs, () => signal(container, name, cx, retries - 1))
+    },
+  )
+}
+
+/** Asks the command to end, with the stop signal of its container. */
+export function stop(container: Container, info: ContainerInfo | undefined, cx: Context): void {
+  const wanted = info?.stop_signal
+  if (info?.mesos?.image === undefined || container.ended) {
+    signal(container, wanted === undefined ? 'SIGTERM' : stopSignalOf(wanted), cx)
+    return
+  }
+  cx.job(
+    () => stopInImage(container.run, cx.ports),
+    (outcome) => {
+      if (!(outcome.ok && outcome.value)) signal(container, 'SIGTERM', cx)
     },
   )
 }

@@ -6,14 +6,19 @@ import { err, ok, type Result } from '../../protocol/result.ts'
 import type { CommandInfo } from '../../protocol/v1/command.ts'
 import type { UnpackedImage } from '../../src/containers/images/index.ts'
 
-/** Program and arguments. */
+/**
+ * Program and arguments.
+ * @param replacesCmd `replace_cmd` of the container
+ */
 export function imageArgv(
   { shell = true, value = '', arguments: given = [] }: CommandInfo,
   { entrypoint, command }: Pick<UnpackedImage, 'entrypoint' | 'command'>,
+  replacesCmd = false,
 ): Result<readonly string[]> {
   if (shell) return value === '' ? err('the command has no value') : ok(['/bin/sh', '-c', value])
   // The first argument is the name of the program.
   if (value !== '') return ok([value, ...given.slice(1)])
+  if (replacesCmd) return imageArgv({ shell: false }, { entrypoint, command: given })
   const own = entrypoint.length > 0 ? entrypoint : command.slice(0, 1)
   if (own.length === 0) return err('neither the command nor the image says what to run')
   const rest = entrypoint.length > 0 ? command : command.slice(1)

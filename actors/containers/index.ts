@@ -11,6 +11,7 @@ export {
   recover,
   resize,
   signal,
+  stop,
 } from './container.ts'
 export { runCheck } from './exec/check.ts'
 

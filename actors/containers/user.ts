@@ -1,10 +1,12 @@
 /**
  * The user of a framework's programs: the one in the command, else the framework's. Only an agent
  * that runs as root can switch users. Any other runs programs without a named user, and refuses the
- * rest, so that no command gets rights that were not requested.
+ * rest, so that no command gets rights that were not requested. A user of the host wins over one of
+ * the image, unless the container sets `image_user`.
  */
 import { err, ok, type Result } from '../../protocol/result.ts'
 import type { CommandInfo } from '../../protocol/v1/command.ts'
+import type { ContainerInfo } from '../../protocol/v1/container.ts'
 import type { FrameworkInfo } from '../../protocol/v1/framework.ts'
 import type { Host, User } from '../../src/runtime/index.ts'
 
@@ -13,11 +15,27 @@ export interface RunsAs {
   readonly ids: Pick<User, 'uid' | 'gid' | 'groups'> | undefined
   /** Variables that a login would set. */
   readonly variables: Readonly<Record<string, string>>
+  /** Set if the image decides. The ids are then provisional, until it is there (image-user.ts). */
+  readonly inImage?: UserInImage
 }
+
+export interface UserInImage {
+  /** `USER` or `USER:GROUP`; empty for the image's own. */
+  readonly name: string
+  /** The host that does not know the name, if it was asked. */
+  readonly hostname?: string
+  /** False if the ACLs have only permitted this name, which the image could give to anyone. */
+  readonly mayBeRoot: boolean
+  readonly maySwitch: boolean
+}
+
+/** The id of `nobody`, who owns no files. */
+const nobody = 65_534
 
 /** What decides the user of a program. */
 export interface UserRequest {
   readonly command: CommandInfo | undefined
+  readonly container?: ContainerInfo | undefined
   readonly framework: FrameworkInfo
   /** The agent's option `switch_user`. */
   readonly switchUser: boolean
@@ -25,15 +43,21 @@ export interface UserRequest {
 
 /** The user, or why the program cannot run. */
 export async function runsAs(
-  { command, framework, switchUser }: UserRequest,
+  { command, container, framework, switchUser }: UserRequest,
   host: Host,
 ): Promise<Result<RunsAs>> {
   const own = await host.user()
   const isRoot = own?.uid === 0
   const named = command?.user ?? ''
+  const hasImage = isRoot && container?.mesos?.image !== undefined
+  if (hasImage && container.image_user) {
+    const inImage = { name: named, mayBeRoot: true, maySwitch: switchUser }
+    return ok({ ids: undefined, variables: {}, inImage })
+  }
   const name = named === '' && isRoot && switchUser ? framework.user : named
   if (name === '') return ok(asAgentUser(own))
   const user = await host.user(name)
+  if (user === undefined && hasImage) return ok(unknownToHost(name, host.hostname, switchUser))
   if (user === undefined) return err(`there is no user ${name} on ${host.hostname}`)
   if (user.uid === own?.uid) return ok(asAgentUser(own))
   if (!isRoot) {
@@ -44,6 +68,12 @@ export async function runsAs(
   }
   const { uid, gid, groups } = user
   return ok({ ids: { uid, gid, groups }, variables: loginVariables(user) })
+}
+
+/** Until the image is there, it reads only those files of the host that everybody may read. */
+function unknownToHost(name: string, hostname: string, maySwitch: boolean): RunsAs {
+  const inImage = { name, hostname, mayBeRoot: /^(root|0):/.test(name), maySwitch }
+  return { ids: { uid: nobody, gid: nobody, groups: [nobody] }, variables: {}, inImage }
 }
 
 function asAgentUser(own: User | undefined): RunsAs {

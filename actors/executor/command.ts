@@ -19,6 +19,7 @@ import {
   type Program,
   recover,
   signal,
+  stop,
   withStreams,
 } from '../containers/index.ts'
 import { checkNames, startChecks } from './checks.ts'
@@ -126,7 +127,7 @@ export function programOf(task: TaskInfo, context: ExecutorContext): Result<Prog
   return ok({
     argv: argv.value,
     env,
-    userRequest: { command, framework, switchUser },
+    userRequest: { command, container, framework, switchUser },
     containerConfig: {
       command,
       container: withoutInput(container),
@@ -195,7 +196,7 @@ function startKilling(state: CommandState, cx: Context): void {
   if (told && !isPast(recovered, 'TASK_KILLING')) report(state, { state: 'TASK_KILLING' }, cx)
   if (state.kill === undefined) throw new Error('a task is being killed that nobody asked to kill')
   state.kill.sinceMs = cx.monotonic()
-  signal(state.container, 'SIGTERM', cx)
+  stop(state.container, state.args.task.container, cx)
   armForce(state, state.kill.sinceMs, cx)
 }
 

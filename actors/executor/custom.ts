@@ -185,7 +185,7 @@ function programOf(state: CustomState, cx: Context): Result<Program> {
     ...variables.value,
   }
   const { framework, switchUser } = state.args.context
-  const userRequest = { command, framework, switchUser }
+  const userRequest = { command, container: state.args.executor.container, framework, switchUser }
   return ok({ argv: argv.value, env, userRequest, containerConfig: containerConfigOf(state) })
 }
 

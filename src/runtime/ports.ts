@@ -397,7 +397,7 @@ export interface Processes {
    * Sends a signal to a process or, with `group`, to its whole process group. Returns false if
    * there is none.
    */
-  kill(pid: number, signal: ProcessSignal, group: boolean): boolean
+  kill(pid: number, signal: ProcessSignal | number, group: boolean): boolean
   /** Whether any process of the group is alive, not counting zombies. */
   groupAlive(pgid: number): boolean
   /** Kills everything that a recorded process has left behind, in case its launcher died first. */

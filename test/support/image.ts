@@ -67,7 +67,7 @@ export function dockerArchive(
   mkdirSync(save)
   const hashes = folders.map((each, index) => {
     const tar = join(save, `${index}.tar`)
-    execFileSync('tar', ['-cf', tar, '-C', each, '.'])
+    execFileSync('tar', ['--xattrs', '-cf', tar, '-C', each, '.'])
     return `sha256:${createHash('sha256').update(readFileSync(tar)).digest('hex')}`
   })
   writeFileSync(join(save, 'config.json'), JSON.stringify({ config, rootfs: { diff_ids: hashes } }))

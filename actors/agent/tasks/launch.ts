@@ -128,7 +128,8 @@ function checkpoint(
   const makePlace = async () => {
     if (isFirst) await makeSandbox(disk, sandbox, latestPath(work_dir, ids))
     // An executor that cannot run is refused at its start, with the reason.
-    const userRequest = { command: info.command, framework: framework.info, switchUser }
+    const { container } = (executor.command && tasks[0]?.info) || info
+    const userRequest = { command: info.command, container, framework: framework.info, switchUser }
     const user = await runsAs(userRequest, host)
     const owner = user.ok ? user.value.ids : undefined
     if (isFirst && owner !== undefined) await disk.giveTo(sandbox, owner)

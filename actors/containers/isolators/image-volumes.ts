@@ -7,6 +7,7 @@ import { err, ok } from '../../../protocol/result.ts'
 import type { Mount, Ports } from '../../../src/runtime/index.ts'
 import { featureRefusal } from '../host/features.ts'
 import type { Isolator, IsolatorContext } from '../isolator.ts'
+import { mountLayers } from '../launchers/oci.ts'
 import type { ContainerPaths } from '../paths.ts'
 import { setupPath } from '../paths.ts'
 import { destroyProgram, forgetProgram, runProgram } from '../programs.ts'
@@ -23,9 +24,7 @@ interface ImageVolume extends ImageConfig {
 const program = 'image-volume'
 const variables = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' }
 
-/** Relative paths, because mount options are limited to 4096 characters. */
-const script = `
-cd "$1" && mount -t overlay overlay -o "lowerdir=$2,upperdir=upper,workdir=work" whole`
+const script = `cd "$1" && ${mountLayers} whole`
 
 export const imageVolumes: Isolator<readonly ImageVolume[]> = {
   name: 'image-volumes',
@@ -76,6 +75,11 @@ function userOf({ sandbox }: ContainerPaths, index: number): string {
 
 function folderOf(run: ContainerPaths, index: number): string {
   return `${setupPath(run)}/${program}-${index}.files`
+}
+
+/** @param source of a mount */
+export function isImageVolume(source: string, run: ContainerPaths): boolean {
+  return source.startsWith(`${setupPath(run)}/${program}-`)
 }
 
 /** Returns the path of the complete image. */

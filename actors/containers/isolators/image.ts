@@ -2,6 +2,7 @@
  * Provisions a container's image: decides whether it must be pulled, and has its layers unpacked into
  * the agent's store, which all containers share.
  */
+import { once } from 'node:events'
 import { basename, isAbsolute, posix } from 'node:path'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { Image } from '../../../protocol/v1/resources.ts'
@@ -14,7 +15,6 @@ import {
   unpackCommand,
 } from '../../../src/containers/images/index.ts'
 import type { Disk, Ports } from '../../../src/runtime/index.ts'
-import { writeText } from '../host/cgroup-tree.ts'
 import { featureRefusal } from '../host/features.ts'
 import type { HostSupport } from '../host/support.ts'
 import type { Isolator, IsolatorContext } from '../isolator.ts'
@@ -33,10 +33,10 @@ export interface ImageConfig {
 }
 
 /**
- * The latest pull of each image. The next one for the same image waits, and then
- * finds it in the store.
+ * The pull of each image that is under way, and its failure if that applies to every task. Others
+ * that need the image wait for it.
  */
-const pendingPulls = new Map<string, Promise<unknown>>()
+const pendingPulls = new Map<string, Promise<Error | 'done' | 'dropped'>>()
 
 export const image: Isolator<ImageConfig> = {
   name: 'image',
@@ -57,16 +57,18 @@ export const image: Isolator<ImageConfig> = {
 const program = 'image'
 
 /**
- * The lowest layer of all containers: the mount points that the runtime needs. It would
+ * The lowest layer of all containers: /tmp, and the mount points that the runtime needs. It would
  * create those that an image lacks, in each container again, and they would have to be removed.
  */
 async function makeMountPoints(store: string, disk: Disk): Promise<string> {
-  const layer = `${store}/mount-points`
+  const layer = `${store}/lowest`
   const last = `${layer}/etc/resolv.conf`
   if ((await disk.stat(last)) !== undefined) return layer
   for (const folder of ['dev', 'etc', 'proc', 'sys', sandboxPath])
-    await disk.makeDirectory(posix.join(layer, folder))
-  for (const file of [`${layer}/etc/hosts`, last]) await writeText(disk, file, '')
+    await disk.makeDirectory(posix.join(layer, folder), 0o755)
+  await disk.makeDirectory(`${layer}/tmp`, 0o1777)
+  for (const file of [`${layer}/etc/hosts`, last])
+    await disk.writeFile(file, new Uint8Array(), 0o644)
   return layer
 }
 
@@ -109,30 +111,37 @@ export async function provisionImage(
   container: string,
   context: IsolatorContext,
 ): Promise<UnpackedImage> {
-  const { user, support } = context
+  const { user, support, ports, signal } = context
   const { store } = support.images
-  const known = await cacheFile(store, path, context.ports.disk)
+  const known = await cacheFile(store, path, ports.disk)
+  const isRemote = !isAbsolute(path)
   // The program checks whether the user may read an image on the host.
-  const isKnown = !fresh && (user.ids === undefined || !isAbsolute(path))
-  const find = async () =>
-    isKnown ? findCachedImage({ known, store, container }, context.ports.disk) : undefined
-  const get = async () => {
-    const found = await find()
-    if (found !== undefined) return found
-    const own = user.ids && { user: user.ids }
-    const job = { path, known, fresh, ...support.images, container, ...own }
-    const output = await runProgram(name, unpackCommand(job, context.ports.host.env()), context)
-    return JSON.parse(output) as UnpackedImage
+  const mayUseStore = isRemote || user.ids === undefined
+  for (let mustAsk = fresh; ; ) {
+    const found =
+      mayUseStore && !mustAsk && (await findCachedImage({ known, store, container }, ports.disk))
+    if (found) return found
+    const pending = pendingPulls.get(known)
+    if (pending === undefined) break
+    signal.throwIfAborted()
+    const end = await Promise.race([pending, once(signal, 'abort')])
+    signal.throwIfAborted()
+    if (end instanceof Error) throw end
+    // Otherwise many tasks would wait for a silent registry, one after the other.
+    if (isRemote && end === 'done') mustAsk = false
   }
-  const found = pendingPulls.has(known) ? undefined : await find()
-  if (found !== undefined) return found
-  const turn = (pendingPulls.get(known) ?? Promise.resolve()).then(get, get)
-  pendingPulls.set(known, turn)
-  try {
-    return await turn
-  } finally {
-    if (pendingPulls.get(known) === turn) pendingPulls.delete(known)
-  }
+  const own = user.ids && { user: user.ids }
+  const { stallMs } = support.fetcher
+  const job = { path, known, fresh, ...support.images, stallMs, container, ...own }
+  const pull = runProgram(name, unpackCommand(job, ports.host.env()), context).finally(() =>
+    pendingPulls.delete(known),
+  )
+  const shared = (error: Error) => (isRemote && !signal.aborted ? error : 'dropped')
+  pendingPulls.set(
+    known,
+    pull.then(() => 'done' as const, shared),
+  )
+  return JSON.parse(await pull) as UnpackedImage
 }
 
 export async function releaseImage(

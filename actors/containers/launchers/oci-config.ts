@@ -19,6 +19,8 @@ export interface BundleOptions {
   readonly window?: WindowSize | undefined
   /** Path of a network namespace; absent: that of the host. */
   readonly network?: string
+  /** In a network of its own, any user may listen on ports below 1024, as in docker. */
+  readonly hasOpenPorts?: boolean
   readonly rights?: Rights
   readonly linux?: Pick<LinuxInfo, 'share_pid_namespace' | 'ipc_mode' | 'shm_size'>
   readonly hostname?: string
@@ -94,6 +96,8 @@ export function bundleConfig(options: BundleOptions): object {
         ...apart.map((type) => ({ type })),
         ...(network === undefined ? [] : [{ type: 'network', path: network }]),
       ],
+      ...(options.hasOpenPorts &&
+        network !== undefined && { sysctl: { 'net.ipv4.ip_unprivileged_port_start': '0' } }),
       maskedPaths: masked,
       readonlyPaths: readonly,
       ...(options.seccomp !== undefined && { seccomp: options.seccomp }),

@@ -13,6 +13,7 @@ import { imageArgv, imageVariables } from '../image-command.ts'
 import type { LaunchInfo } from '../isolator.ts'
 import { type ContainerPaths, setupPath } from '../paths.ts'
 import { holdStreams, type Program } from '../spawn.ts'
+import { endingOn, firstPidPath, recordStop, stopSignalOf } from '../stop.ts'
 import { bundleConfig, sandboxPath, terminalOf } from './oci-config.ts'
 import { withRelativeMounts, workingDirectory } from './working-directory.ts'
 
@@ -21,23 +22,41 @@ const crun = `
 [ ! -d /sys/fs/cgroup/unified ] || umount /sys/fs/cgroup/unified 2> /dev/null
 exec crun --root "$1/state" --cgroup-manager=disabled`
 
-/** Relative paths, because mount options are limited to 4096 characters. */
+/**
+ * Mounts the layers in `$2`. They are relative paths, because mount options are limited to 4096
+ * characters, and to 256 in the kernel's newer interface. The root gets the mode of `upper`.
+ */
+export const mountLayers = `chmod 755 upper && LIBMOUNT_FORCE_MOUNT2=always \\
+  mount -t overlay overlay -o "lowerdir=$2,upperdir=upper,workdir=work"`
+
 const script = `
-cd "$1" && mount -t overlay overlay -o "lowerdir=$2,upperdir=upper,workdir=work" rootfs || exit 126
-${crun} run --bundle "$1" "$3"`
+cd "$1" && ${mountLayers} rootfs || exit 126
+# The program may change to another user, who must be able to enter it.
+chmod go+rx "$5"
+umask 022
+${crun} run --bundle "$1" --pid-file "$4" "$3"`
 
 const folders = ['layers', 'upper', 'work', 'rootfs', 'state']
 
 /** @param options as for a plain process */
 export async function ociLaunch(
   options: SpawnOptions,
-  image: UnpackedImage & Pick<LaunchInfo, 'relativeMounts' | 'seccomp' | 'networks'>,
+  unpacked: UnpackedImage & Pick<LaunchInfo, 'relativeMounts' | 'seccomp' | 'networks'>,
   program: Program,
   run: ContainerPaths,
   disk: Disk,
 ): Promise<Result<SpawnOptions>> {
-  const argv = imageArgv(program.containerConfig.command ?? {}, image)
+  const { command = {}, container } = program.containerConfig
+  const { hostname, linux_info, image_user, replace_cmd, stop_signal, workdir } = container ?? {}
+  const directory =
+    workdir === 'image' ? unpacked.directory || '/' : (workdir ?? unpacked.directory)
+  const image = { ...unpacked, directory }
+  const { shell: isShell = true, value = '' } = command
+  const signal = stopSignalOf(stop_signal, image.stopSignal)
+  const started = isShell ? { value: endingOn(signal, value) } : command
+  const argv = imageArgv(started, image, replace_cmd)
   if (!argv.ok) return err(argv.error)
+  await recordStop(run, { signal, isShell }, disk)
   const bundle = setupPath(run)
   await Promise.all(folders.map((folder) => disk.makeDirectory(`${bundle}/${folder}`)))
   const layers = image.layers.map((layer, index) => [layer, `layers/${index}`] as const)
@@ -46,25 +65,31 @@ export async function ociLaunch(
   const { rights = {}, ...rest } = others
   const allMounts = await withRelativeMounts(mounts, image.relativeMounts ?? [], image, disk)
   if (!allMounts.ok) return allMounts
-  const { hostname, linux_info } = program.containerConfig.container ?? {}
+  const hasPath = command.environment?.variables?.some(({ name }) => name === 'PATH')
   /** Programs look up their own host name. */
   const ownNames = async (name: string): Promise<Mount> => {
     const address = image.networks?.[0]?.ip_addresses?.[0]?.ip_address ?? '127.0.1.1'
     const others = new TextDecoder().decode(
       await disk.readFile('/etc/hosts').catch(() => undefined),
     )
-    await writeText(disk, `${bundle}/hosts`, `${address} ${name}\n${others}`)
+    const text = new TextEncoder().encode(`${address} ${name}\n${others}`)
+    await disk.writeFile(`${bundle}/hosts`, text, 0o644)
     return { source: `${bundle}/hosts`, target: '/etc/hosts', readOnly: true }
   }
   const config = bundleConfig({
     argv: argv.value,
-    env: imageVariables({ ...env, MESOS_SANDBOX: sandboxPath }, image, program.env.PATH ?? ''),
+    env: imageVariables(
+      { ...env, MESOS_SANDBOX: sandboxPath },
+      image,
+      hasPath ? '' : (program.env.PATH ?? ''),
+    ),
     directory: workingDirectory(image),
     user: { uid, gid, groups },
     sandbox: run.sandbox,
     mounts: [...allMounts.value, ...(hostname === undefined ? [] : [await ownNames(hostname)])],
     window: program.streams?.window,
     ...(namespaces?.net !== undefined && { network: namespaces.net }),
+    hasOpenPorts: image_user === true,
     ...{ rights, linux: linux_info ?? {} },
     ...(hostname !== undefined && { hostname }),
     ...(image.seccomp !== undefined && { seccomp: image.seccomp }),
@@ -79,7 +104,7 @@ export async function ociLaunch(
     }
   }
   const lower = layers.map(([, link]) => link).reverse()
-  const args = [bundle, lower.join(':'), basename(run.sandbox)]
+  const args = [bundle, lower.join(':'), basename(run.sandbox), firstPidPath(run), run.sandbox]
   return ok({ ...rest, ...unlimited(rights), ...inMountNamespace(script, args, program.streams) })
 }
 

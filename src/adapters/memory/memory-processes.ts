@@ -214,7 +214,9 @@ export function memoryProcesses(options: MemoryProcessesOptions): MemoryProcesse
     arm(entry)
   }
 
-  function deliver(entry: Entry, signal: Signal): void {
+  function deliver(entry: Entry, sent: Signal): void {
+    const [signal = 'SIGTERM'] =
+      Object.entries(constants.signals).find((known) => known.includes(sent)) ?? []
     const { onTerminate = 'end' } = entry.behaviour
     if (signal === 'SIGSTOP') stop(entry)
     else if (signal === 'SIGCONT') resume(entry)

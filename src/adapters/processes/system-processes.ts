@@ -207,7 +207,7 @@ function requirePid(pid: number): void {
     throw new ProcessError('NOT_FOUND', `${pid} is not the id of a process that may be signalled`)
 }
 
-function send(target: number, signal: NodeJS.Signals | 0): boolean {
+function send(target: number, signal: NodeJS.Signals | number): boolean {
   try {
     return process.kill(target, signal)
   } catch (error) {

@@ -30,7 +30,7 @@ const agentSetting = {
   }),
 }
 
-const { image, fetch, net, ip, env, user, volume, mount } = runSettings
+const { image, args, image_user, workdir, fetch, net, ip, env, user, volume, mount } = runSettings
 
 const run = command({
   name: 'run',
@@ -52,7 +52,7 @@ const run = command({
   own: {
     ...agentSetting,
     name: Type.String({ description: 'name of the container (default: a new id)', default: '' }),
-    ...{ image, fetch, net, ip, env, user, volume, mount },
+    ...{ image, args, image_user, workdir, fetch, net, ip, env, user, volume, mount },
     detach: Type.Boolean({
       description: 'run in the background and print its name',
       default: false,
@@ -81,7 +81,8 @@ const run = command({
       container_id: containerIdOf(name || randomUUID()),
       command: {
         shell: false,
-        ...(operands.length > 0 && { value: operands[0]!, arguments: [...operands] }),
+        ...(operands.length > 0 && { arguments: [...operands] }),
+        ...(operands.length > 0 && !options.args && { value: operands[0]! }),
         environment: { variables },
         ...(options.user !== '' && { user: options.user }),
         ...(uris && { uris: [...uris] }),

@@ -97,7 +97,9 @@ if ($child == 0) {
 }
 close $_ for splice @theirs, 0, 1;
 close $_ for grep { fileno $_ > 2 } @theirs;
-$SIG{TERM} = sub { kill 'TERM', -$child };
+# A task may have another stop signal.
+$SIG{$_} = sub { kill $_[0], -$child }
+  for 'TERM', $owner eq '' ? qw(HUP INT QUIT ABRT USR1 USR2 ALRM WINCH PWR) : ();
 
 # ---- streams
 

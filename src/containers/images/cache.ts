@@ -10,17 +10,21 @@ import { readUtf8OrEmpty } from '../../input/disk-text.ts'
 import type { Disk } from '../../runtime/index.ts'
 import { lastUse, userFile, verifiedPrefix } from './eviction.ts'
 import type { UnpackedImage, UnpackJob } from './job.ts'
+import { canonicalName } from './source.ts'
 
 /** @param path `docker://NAME`, or a path on the host */
 export async function cacheFile(store: string, path: string, disk: Disk): Promise<string> {
-  const key = `${path} ${await stampOf(path, disk)}`
+  const key = `${canonicalName(path)} ${await stampOf(path, disk)}`
   return join(store, 'known', createHash('sha256').update(key).digest('hex'))
 }
 
 /** Changes when an image on the host changes. */
 async function stampOf(path: string, disk: Disk): Promise<string> {
   if (!isAbsolute(path)) return ''
-  const found = (await disk.stat(`${path}/index.json`)) ?? (await disk.stat(path))
+  const found =
+    (await disk.stat(`${path}/index.json`)) ??
+    (await disk.stat(`${path}/manifest.json`)) ??
+    (await disk.stat(path))
   return found === undefined ? '' : `${found.size} ${found.mtimeMs}`
 }
 

@@ -1,5 +1,8 @@
 /** The input and output of the program that unpacks images. */
 import { installedFile } from '../../installed.ts'
+import { proxyVariables } from '../fetcher/index.ts'
+import type { Accounts } from './accounts.ts'
+import { remote } from './source.ts'
 
 export interface UnpackJob {
   /** An archive of `docker save`, a directory in the OCI layout, or `docker://NAME`. */
@@ -10,6 +13,8 @@ export interface UnpackJob {
   readonly fresh: boolean
   /** Docker's file with logins for registries, or empty. */
   readonly logins: string
+  /** A pull fails if nothing arrives for this long. */
+  readonly stallMs?: number
   /** Directory of the layers. */
   readonly store: string
   /** Maximum size of the store. Layers in use count, but are never removed. */
@@ -28,11 +33,15 @@ export interface UnpackedImage {
   /** `NAME=VALUE` */
   readonly env: readonly string[]
   readonly directory: string
+  /** `USER` or `USER:GROUP`. */
+  readonly user?: string
+  readonly stopSignal?: string
+  readonly accounts?: Accounts
+  /** Digest of the manifest in its registry, if the registry was asked for it before the pull. */
+  readonly manifest?: string
 }
 
 const program = installedFile('src/containers/images/main')
-
-const proxies = /^(https?|no|all)_proxy$/i
 
 /**
  * Writes an `UnpackedImage` as one line to standard output, or the reason and fails.
@@ -43,11 +52,8 @@ export function unpackCommand(job: UnpackJob, env: Readonly<Record<string, strin
   return {
     command: process.execPath,
     args: [...loader, program, JSON.stringify(job)],
-    env: Object.fromEntries(
-      Object.entries(env).flatMap(([name, value = '']) =>
-        proxies.test(name) ? [[name, value] as const] : [],
-      ),
-    ),
+    env: proxyVariables(env),
+    isDownload: job.path.startsWith(remote),
     cwd: loader.length === 0 ? '/' : process.cwd(),
   }
 }

@@ -1,15 +1,20 @@
 /** Checks the archive of a layer, and unpacks it. */
 import { createReadStream } from 'node:fs'
-import { open, rename, rm } from 'node:fs/promises'
-import { check, digestOf, ImageError, mismatch } from './digests.ts'
+import { open, rename, rm, stat } from 'node:fs/promises'
+import { posix } from 'node:path'
+import { decompress } from './compression.ts'
+import { check, digestOf, mismatch } from './digests.ts'
 import type { Layer } from './layout.ts'
-import { run, runInto } from './run.ts'
+import { run } from './run.ts'
 
-/** Programs that decompress, by the first bytes of their formats. */
-const decompressors = { '1f8b': 'gzip', '28b52ffd': 'zstd', '425a68': 'bzip2', fd377a585a00: 'xz' }
+/** File capabilities. Not all attributes, because those of overlayfs would redirect its lookups. */
+const attributes = ['--xattrs', '--xattrs-include=security.capability', '--xattrs-include=user.*']
 
-/** It works on a copy, because the owner of the image could change the original after the check. */
-export async function unpackLayer(layer: Layer, folder: string): Promise<void> {
+/**
+ * It works on a copy, because the owner of the image could change the original after the check.
+ * @returns the paths of the archive's entries
+ */
+export async function unpackLayer(layer: Layer, folder: string): Promise<Set<string>> {
   const { name, digest, diffId } = layer
   const archive = `${folder}.tar`
   try {
@@ -18,34 +23,25 @@ export async function unpackLayer(layer: Layer, folder: string): Promise<void> {
       await check(createReadStream(archive), digest, name)
     const found = await digestOf(createReadStream(archive), diffId)
     if (found !== diffId) {
-      const program = await decompressorOf(archive)
-      if (program === undefined) throw mismatch(name, diffId, found)
-      await decompress(program, archive, name)
+      if (!(await replaceByContent(archive, name))) throw mismatch(name, diffId, found)
       await check(createReadStream(archive), diffId, `the content of ${name}`)
     }
-    await run('tar', ['-xf', archive, '-C', folder, '--numeric-owner'])
+    if ((await stat(archive)).size === 0) return new Set()
+    const options = ['--numeric-owner', '--quoting-style=literal', ...attributes]
+    const names = (await run('tar', ['-xvf', archive, '-C', folder, ...options])).split('\n')
+    return new Set(names.map((each) => posix.resolve(folder, `./${each}`)))
   } finally {
     await rm(archive, { force: true })
   }
 }
 
-async function decompressorOf(archive: string): Promise<string | undefined> {
-  const file = await open(archive)
-  const { buffer } = await file.read(Buffer.alloc(8), 0, 8, 0).finally(() => file.close())
-  const start = buffer.toString('hex')
-  return Object.entries(decompressors).find(([magic]) => start.startsWith(magic))?.[1]
-}
-
-/** Replaces the file with its content. */
-async function decompress(program: string, archive: string, name: string): Promise<void> {
+/** Returns false if the file is not compressed. */
+async function replaceByContent(archive: string, name: string): Promise<boolean> {
   const content = `${archive}.content`
-  try {
-    await runInto(content, program, ['-dc', archive])
-    await rename(content, archive)
-  } catch (error) {
-    await rm(content, { force: true })
-    const { code, message } = error as NodeJS.ErrnoException
-    const reason = code === 'ENOENT' ? `this host needs the program ${program}` : message
-    throw new ImageError(`cannot decompress ${name} of the image: ${reason}`)
-  }
+  const file = await open(archive)
+  const isCompressed = await decompress(file, content, `${name} of the image`).finally(() =>
+    file.close(),
+  )
+  if (isCompressed) await rename(content, archive)
+  return isCompressed
 }

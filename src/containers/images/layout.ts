@@ -1,21 +1,21 @@
 /**
- * Reads images: archives of `docker save`, or directories in the layout of the Open Container
- * Initiative. Every file is opened with the rights of the task's user, who must be allowed to read
- * its contents.
+ * Reads the two layouts of images: docker's, with a `manifest.json`, and that of the Open Container
+ * Initiative, with an `index.json`. Since docker 25, `docker save` writes both at once.
  */
-import { type FileHandle, stat, writeFile } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
 import { check, ImageError, isDigest } from './digests.ts'
-import { bytesOf, run, runInto } from './run.ts'
+import type { ImageFiles } from './files.ts'
+import { fitsHost, ownPlatform, type Platform, platformName } from './platform.ts'
 
-interface ImageConfig {
+interface ImageConfig extends Platform {
   readonly config?: {
     readonly Entrypoint?: readonly string[] | null
     readonly Cmd?: readonly string[] | null
     readonly Env?: readonly string[] | null
     readonly WorkingDir?: string
+    readonly User?: string
+    readonly StopSignal?: string
   }
-  readonly rootfs?: { readonly diff_ids?: readonly string[] }
+  readonly rootfs?: { readonly diff_ids?: readonly string[] | null }
 }
 
 /** An image whose manifest and configuration match their digests. */
@@ -36,56 +36,43 @@ export interface Layer {
   readonly copyTo: (path: string) => Promise<void>
 }
 
-export type Opener = (path: string) => Promise<FileHandle>
-
-export async function readLayout(path: string, opener: Opener): Promise<Layout> {
-  const found = await stat(path).catch(() => undefined)
-  if (found === undefined) throw new ImageError(`image ${path} does not exist on this host`)
-  return found.isDirectory() ? readFolder(path, opener) : readArchive(path, opener)
-}
-
-function missing(path: string, name: string): ImageError {
-  return new ImageError(
-    `the image is damaged: ${path} lacks the file ${name}; build or copy the image again`,
+export async function readLayout(files: ImageFiles): Promise<Layout> {
+  const { path, isArchive } = files
+  const layout = isArchive
+    ? ((await readDockerLayout(files)) ?? (await readOciLayout(files)))
+    : ((await readOciLayout(files)) ?? (await readDockerLayout(files)))
+  if (layout !== undefined) return layout
+  throw new ImageError(
+    isArchive
+      ? `${path} is not an archive of "docker save"`
+      : `${path} is not an image in OCI's layout: it has no index.json that names one`,
   )
 }
 
 interface Entry {
   readonly Config: string
-  readonly Layers: readonly string[]
+  readonly Layers: readonly string[] | null
 }
 
-async function readArchive(path: string, opener: Opener): Promise<Layout> {
-  const file = await opener(path)
-  const extracting = (name: string) => ['-xOf', '/dev/fd/3', '--', name]
-  const member = (name: string) => bytesOf('tar', extracting(name), file.fd)
-  const wrong = () => new ImageError(`${path} is not an archive of "docker save"`)
-  const manifest = await member('manifest.json').catch(() => {
-    throw wrong()
-  })
-  const [entry] = JSON.parse(manifest.toString()) as Entry[]
-  if (entry === undefined) throw wrong()
-  const explain = (name: string) => (error: Error) => {
-    throw /Not found in archive/.test(error.message) ? missing(path, name) : error
+/** The first image for this host, or else the first: the host may emulate its processor. */
+async function readDockerLayout(files: ImageFiles): Promise<Layout | undefined> {
+  const entries = await readList(files, 'manifest.json')
+  let first: Layout | undefined
+  for (const { Config: name, Layers } of Array.isArray(entries) ? (entries as Entry[]) : []) {
+    const config = await readPart<ImageConfig>(
+      files,
+      { name, digest: digestIn(name) },
+      'the configuration',
+    )
+    const layers = (Layers ?? []).map((each) => ({ name: each, digest: digestIn(each) }))
+    const layout = layoutOf(files, config, layers)
+    if (fitsHost(config)) return layout
+    first ??= layout
   }
-  const bytes = await member(entry.Config).catch(explain(entry.Config))
-  const digest = digestIn(entry.Config)
-  if (digest !== undefined) await check([bytes], digest, 'the configuration')
-  const copy = async (name: string, to: string) => {
-    await runInto(to, 'tar', extracting(name), file.fd).catch(explain(name))
-    if ((await stat(to)).size > 0) return
-    // Docker saves a repeated layer as a link to the first one.
-    const listed = await run('tar', ['-tvf', '/dev/fd/3', '--', name], file.fd)
-    const [, target] = / -> (.+)$/m.exec(listed) ?? []
-    if (target) await runInto(to, 'tar', extracting(join(dirname(name), target)), file.fd)
-  }
-  return layoutOf(
-    JSON.parse(bytes.toString()),
-    entry.Layers.map((name) => ({ digest: digestIn(name), copyTo: (to) => copy(name, to) })),
-  )
+  return first
 }
 
-/** The manifest of an archive has no digests, but tools name the files after them. */
+/** Docker's manifest has no digests, but tools name the files after them. */
 function digestIn(name: string): string | undefined {
   const [, blob, config] = /^(?:blobs\/sha256\/|sha256:)(\w{64})$|^(\w{64})\.json$/.exec(name) ?? []
   const digest = `sha256:${blob ?? config}`
@@ -94,57 +81,84 @@ function digestIn(name: string): string | undefined {
 
 interface Descriptor {
   readonly digest: string
+  readonly platform?: Platform
 }
 
-async function readFolder(path: string, opener: Opener): Promise<Layout> {
-  const open = (name: string) =>
-    opener(join(path, name)).catch((error) => {
-      if ((error.cause ?? error).code !== 'ENOENT') throw error
-      if (name !== 'index.json') throw missing(path, name)
-      throw new ImageError(`${path} is not an image in OCI's layout: it has no index.json`)
-    })
-  const read = async (name: string) => {
-    const file = await open(name)
-    return file.readFile().finally(() => file.close())
+/** An index has `manifests`, and the manifest of an image has the rest. */
+interface Manifest {
+  readonly manifests?: readonly Descriptor[] | null
+  readonly config?: Descriptor
+  readonly layers?: readonly Descriptor[] | null
+}
+
+async function readOciLayout(files: ImageFiles): Promise<Layout | undefined> {
+  const blob = ({ digest = '' }: Partial<Descriptor> = {}): Part => {
+    if (!isDigest(digest)) throw new ImageError(`${files.path} has a damaged index`)
+    return { name: `blobs/${digest.replace(':', '/')}`, digest }
   }
-  const blob = (digest: string) => {
-    if (!isDigest(digest)) throw new ImageError(`${path} has a damaged index`)
-    return `blobs/${digest.replace(':', '/')}`
-  }
-  const readChecked = async ({ digest }: Descriptor, what: string) => {
-    const bytes = await read(blob(digest))
-    await check([bytes], digest, what)
+  let manifest = ((await readList(files, 'index.json')) ?? {}) as Manifest
+  if (!manifest.manifests?.length) return undefined
+  while (manifest.manifests)
+    manifest = await readPart(files, blob(chosen(files, manifest.manifests)), 'the manifest')
+  const config = await readPart<ImageConfig>(files, blob(manifest.config), 'the configuration')
+  return layoutOf(files, config, (manifest.layers ?? []).map(blob))
+}
+
+/** As above. An index also lists attestations, whose platform is `unknown/unknown`. */
+function chosen({ path }: ImageFiles, all: readonly Descriptor[]): Descriptor {
+  const found =
+    all.find(({ platform }) => fitsHost(platform)) ??
+    all.find(({ platform }) => platform?.os === ownPlatform.os)
+  if (found !== undefined) return found
+  throw new ImageError(`${path} contains no image for ${platformName(ownPlatform)}`)
+}
+
+/** A file of the image, with its digest if the image states one. */
+interface Part {
+  readonly name: string
+  readonly digest: string | undefined
+}
+
+/** The file with which a layout begins; undefined if there is none. */
+async function readList(files: ImageFiles, name: string): Promise<unknown> {
+  const bytes = await files.read(name)
+  return bytes && parsed(bytes, name)
+}
+
+async function readPart<T>(files: ImageFiles, { name, digest }: Part, what: string): Promise<T> {
+  const bytes = await files.read(name)
+  if (bytes === undefined) throw missing(files, name)
+  if (digest !== undefined) await check([bytes], digest, what)
+  return parsed(bytes, what) as T
+}
+
+function parsed(bytes: Buffer, what: string): unknown {
+  try {
     return JSON.parse(bytes.toString())
+  } catch {
+    throw new ImageError(`the image is damaged: ${what} is not JSON; build or copy the image again`)
   }
-  const index = JSON.parse((await read('index.json')).toString()) as { manifests: Descriptor[] }
-  const [first] = index.manifests
-  if (first === undefined) throw new ImageError(`${path} contains no image`)
-  const manifest = await readChecked(first, 'the manifest')
-  return layoutOf(
-    await readChecked(manifest.config, 'the configuration'),
-    (manifest.layers as Descriptor[]).map(({ digest }) => ({
-      digest,
-      async copyTo(to) {
-        const file = await open(blob(digest))
-        await writeFile(to, file.createReadStream(), { mode: 0o600 })
-      },
-    })),
+}
+
+function missing({ path }: ImageFiles, name: string): ImageError {
+  return new ImageError(
+    `the image is damaged: ${path} lacks the file ${name}; build or copy the image again`,
   )
 }
 
-function layoutOf(
-  config: ImageConfig,
-  stored: ReadonlyArray<Pick<Layer, 'digest' | 'copyTo'>>,
-): Layout {
+function layoutOf(files: ImageFiles, config: ImageConfig, stored: readonly Part[]): Layout {
   const diffIds = config.rootfs?.diff_ids ?? []
   if (diffIds.length !== stored.length || !diffIds.every(isDigest))
     throw new ImageError('the image is damaged: its configuration does not list its layers')
   return {
     config,
-    layers: stored.map((layer, index) => ({
-      ...layer,
+    layers: stored.map(({ name, digest }, index) => ({
       name: `layer ${index + 1}`,
+      digest,
       diffId: diffIds[index]!,
+      async copyTo(to) {
+        if (!(await files.copy(name, to))) throw missing(files, name)
+      },
     })),
   }
 }

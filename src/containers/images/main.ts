@@ -3,14 +3,17 @@
  * unpacks it, and reports its layers and default command.
  */
 import { openSync } from 'node:fs'
-import { mkdir, open, writeFile } from 'node:fs/promises'
-import { dirname } from 'node:path'
+import { mkdir, open, rm, stat, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
 import { systemDisk } from '../../adapters/storage/disk.ts'
 import { findCachedImage } from './cache.ts'
-import { ImageError } from './digests.ts'
+import { digestOf, ImageError } from './digests.ts'
+import { staging } from './eviction.ts'
+import { imageFiles, type Opener } from './files.ts'
 import type { UnpackedImage, UnpackJob } from './job.ts'
-import { type Layout, type Opener, readLayout } from './layout.ts'
-import { pull } from './registry.ts'
+import { type Layout, readLayout } from './layout.ts'
+import { readImageText } from './merged.ts'
+import { fetchManifest, pull, RegistryDown } from './registry.ts'
 import { run } from './run.ts'
 import { remote } from './source.ts'
 import { unpackLayers } from './store.ts'
@@ -36,30 +39,68 @@ const opener: Opener = async (file) => {
   }
 }
 
-async function unpacked(): Promise<UnpackedImage> {
-  if (!path.startsWith(remote)) return imageOf(await readLayout(path, opener))
+/** For an image that is pulled or decompressed. */
+const scratch = join(staging(job.store, job.container), 'image')
+
+/** A registry that takes longer counts as down, if the store has the image. */
+const answerMs = 15_000
+
+async function fromHost(): Promise<UnpackedImage> {
+  // Whoever may read an archive may read all of it, so the layers from the store will do.
+  if (!job.fresh && (await stat(path).catch(() => undefined))?.isFile()) {
+    await (await opener(path)).close()
+    const found = await findCachedImage(job, systemDisk)
+    if (found !== undefined) return found
+  }
+  return imageOf(await readLayout(await imageFiles(path, opener, scratch)))
+}
+
+async function fromRegistry(): Promise<UnpackedImage> {
   // Only one program fetches the image at a time. The lock is released when the process ends for
   // any reason. It is a bare descriptor, because garbage collection would close a FileHandle.
-  await run('flock', ['3'], openSync(job.known, 'a'))
-  const found = job.fresh ? undefined : await findCachedImage(job, systemDisk)
-  return found ?? imageOf(await pull(job))
+  await run('flock', ['0'], { stdin: openSync(job.known, 'a') })
+  const found = await findCachedImage(job, systemDisk)
+  if (found === undefined) return imageOf(await pull(job, scratch))
+  // The content of a digest never changes.
+  if (!job.fresh || path.includes('@')) return found
+  try {
+    const text = await fetchManifest(job, AbortSignal.timeout(answerMs))
+    const manifest = await digestOf([Buffer.from(text)], 'sha256')
+    if (manifest === found.manifest) return found
+    return { ...(await imageOf(await pull(job, scratch))), manifest }
+  } catch (error) {
+    if (error instanceof RegistryDown) return found
+    throw error
+  }
 }
 
 async function imageOf(layout: Layout): Promise<UnpackedImage> {
-  const { Entrypoint, Cmd, Env, WorkingDir } = layout.config.config ?? {}
+  const { Entrypoint, Cmd, Env, WorkingDir, User, StopSignal } = layout.config.config ?? {}
+  const layers = await unpackLayers(job, layout)
   return {
-    layers: await unpackLayers(job, layout),
+    layers,
     entrypoint: Entrypoint ?? [],
     command: Cmd ?? [],
     env: Env ?? [],
     directory: WorkingDir ?? '',
+    user: User ?? '',
+    stopSignal: StopSignal ?? '',
+    accounts: {
+      passwd: await readImageText(layers, '/etc/passwd'),
+      group: await readImageText(layers, '/etc/group'),
+    },
   }
 }
 
 try {
-  await mkdir(dirname(job.known), { recursive: true })
-  const image = `${JSON.stringify(await unpacked())}\n`
+  for (const folder of [dirname(job.known), dirname(scratch)])
+    await mkdir(folder, { recursive: true })
+  // For the directories that the archive of a layer leaves out.
+  process.umask(0o022)
+  const unpacked = await (path.startsWith(remote) ? fromRegistry() : fromHost())
+  const image = `${JSON.stringify(unpacked)}\n`
   await writeFile(job.known, image)
+  await rm(scratch, { recursive: true, force: true })
   process.stdout.write(image)
 } catch (error) {
   process.stdout.write(`${(error as Error).message.replaceAll('\n', ' ')}\n`)

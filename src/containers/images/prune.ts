@@ -4,7 +4,7 @@ import { ok, type Result } from '../../../protocol/result.ts'
 import type { Disk } from '../../runtime/index.ts'
 import { cacheFile, readCachedImage } from './cache.ts'
 import { evictLayers } from './eviction.ts'
-import { imageSource, spellingsOf } from './source.ts'
+import { imageSource } from './source.ts'
 
 /**
  * @param excluded names of images to keep
@@ -19,10 +19,8 @@ export async function pruneImages(
   for (const name of excluded) {
     const source = imageSource(name)
     if (!source.ok) return source
-    for (const path of spellingsOf(source.value)) {
-      const image = await readCachedImage(await cacheFile(store, path, disk), disk)
-      for (const layer of image?.layers ?? []) kept.add(basename(layer))
-    }
+    const image = await readCachedImage(await cacheFile(store, source.value.from, disk), disk)
+    for (const layer of image?.layers ?? []) kept.add(basename(layer))
   }
   // Not even empty layers may stay.
   return ok(await evictLayers(store, -1, disk, kept))

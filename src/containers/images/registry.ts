@@ -1,65 +1,91 @@
 /** Copies an image from a registry to this host, with skopeo. */
-import { mkdir, open } from 'node:fs/promises'
-import { join } from 'node:path'
+import { open } from 'node:fs/promises'
 import { reportProgress } from '../fetcher/index.ts'
 import { ImageError } from './digests.ts'
-import { staging } from './eviction.ts'
+import { folderFiles } from './files.ts'
 import type { UnpackJob } from './job.ts'
 import { type Layout, readLayout } from './layout.ts'
+import { fitsHost, type Platform } from './platform.ts'
 import { run } from './run.ts'
-import { isOnThisHost } from './source.ts'
+import { isOnThisHost, repositoryOf, withoutNeedlessTag } from './source.ts'
 
-export async function pull({ path, store, container, logins }: UnpackJob): Promise<Layout> {
-  const folder = join(staging(store, container), 'pulled')
-  await mkdir(staging(store, container), { recursive: true, mode: 0o755 })
+/** The registry gave no answer that says anything about the image. */
+export class RegistryDown extends ImageError {}
+
+/** Go's and skopeo's words for an answer that refuses the image. */
+const refusal =
+  /manifest unknown|name unknown|unauthorized|denied|authentication required|invalid username|\b40[134] |StatusCode: 40[134]|no image found/i
+
+const stallMsDefault = 60_000
+
+export async function pull(job: UnpackJob, folder: string): Promise<Layout> {
+  const { path, logins, stallMs = stallMsDefault } = job
   const options = [
-    ...['--retry-times', '3'],
+    ...['--quiet', '--remove-signatures', '--retry-times', '3'],
     ...(logins ? ['--src-authfile', logins] : []),
     ...(isOnThisHost(path) ? ['--src-tls-verify=false'] : []),
   ]
+  const received = async () =>
+    Number.parseInt(await run('du', ['-sb', folder]).catch(() => '0'), 10)
   let size: Promise<number | undefined> | undefined
+  const over = new AbortController()
   const stopTelling = reportProgress(async () => {
     // Most images arrive before anyone requests their progress.
-    size ??= sizeOf(path, logins).catch(() => undefined)
+    size ??= sizeOf(job, over.signal).catch(() => undefined)
     const bytesTotal = await size
-    const bytes = Number.parseInt(await run('du', ['-sb', folder]).catch(() => '0'), 10)
-    return { what: path, bytes, ...(bytesTotal !== undefined && { bytesTotal }) }
+    return { what: path, bytes: await received(), ...(bytesTotal !== undefined && { bytesTotal }) }
   })
+  let before = 0
+  const watch = setInterval(async () => {
+    const bytes = await received()
+    if (bytes === before) over.abort(new Error(`nothing arrived for ${stallMs / 1000} s`))
+    before = bytes
+  }, stallMs)
   try {
-    await run('skopeo', ['copy', '--quiet', ...options, path, `oci:${folder}:image`])
+    const args = ['copy', ...options, withoutNeedlessTag(path), `oci:${folder}:image`]
+    await skopeo(path, args, over.signal)
+  } finally {
+    clearInterval(watch)
+    stopTelling()
+    over.abort()
+  }
+  return readLayout(folderFiles(folder, (file) => open(file, 'r')))
+}
+
+/** The text of the manifest that the name stands for now. */
+export function fetchManifest(
+  { path, logins }: Pick<UnpackJob, 'path' | 'logins'>,
+  signal: AbortSignal,
+): Promise<string> {
+  const options = [
+    ...(logins ? ['--authfile', logins] : []),
+    ...(isOnThisHost(path) ? ['--tls-verify=false'] : []),
+  ]
+  return skopeo(path, ['inspect', '--raw', ...options, withoutNeedlessTag(path)], signal)
+}
+
+async function skopeo(path: string, args: readonly string[], signal: AbortSignal): Promise<string> {
+  try {
+    return await run('skopeo', args, { signal })
   } catch (error) {
     // The last part of the message is the reason, inside a log line.
     const [, logged] = /msg="((?:[^"\\]|\\.)*)"[^"]*$/.exec((error as Error).message) ?? []
     const reason = logged?.replaceAll('\\"', '"') ?? (error as Error).message
-    throw new ImageError(`cannot fetch the image ${path}: ${reason}`)
-  } finally {
-    stopTelling()
+    const message = `cannot fetch the image ${path}: ${reason}`
+    throw refusal.test(reason) ? new ImageError(message) : new RegistryDown(message)
   }
-  return readLayout(folder, (file) => open(file, 'r'))
 }
 
 interface Manifest {
   readonly layers?: ReadonlyArray<{ readonly size?: number }>
   /** For an image with several platforms. */
-  readonly manifests?: ReadonlyArray<{
-    readonly digest: string
-    readonly platform?: { readonly os?: string; readonly architecture?: string }
-  }>
+  readonly manifests?: ReadonlyArray<{ readonly digest: string; readonly platform?: Platform }>
 }
 
 /** Size of the layers in their compressed form; undefined if the registry does not report it. */
-async function sizeOf(path: string, logins: string): Promise<number | undefined> {
-  const options = [
-    ...(logins ? ['--authfile', logins] : []),
-    ...(isOnThisHost(path) ? ['--tls-verify=false'] : []),
-  ]
-  const text = await run('skopeo', ['inspect', '--raw', ...options, path])
-  const { layers, manifests } = JSON.parse(text) as Manifest
+async function sizeOf(job: UnpackJob, signal: AbortSignal): Promise<number | undefined> {
+  const { layers, manifests } = JSON.parse(await fetchManifest(job, signal)) as Manifest
   if (manifests === undefined) return layers?.reduce((sum, { size = 0 }) => sum + size, 0)
-  const own = process.arch === 'x64' ? 'amd64' : process.arch
-  const fit = manifests.find(
-    ({ platform }) => platform?.os === 'linux' && platform.architecture === own,
-  )
-  const name = path.replace(/(:[^:/@]+)?(@[^/]+)?$/, '')
-  return fit && sizeOf(`${name}@${fit.digest}`, logins)
+  const fit = manifests.find(({ platform }) => fitsHost(platform))
+  return fit && sizeOf({ ...job, path: `${repositoryOf(job.path)}@${fit.digest}` }, signal)
 }

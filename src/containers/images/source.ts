@@ -11,9 +11,14 @@ export const remote = 'docker://'
 
 export const imageAdvice = `use docker://HOST/NAME:TAG, or the full path of an archive of "docker save" or of a folder in OCI's layout on the agent's host`
 
+/** Whether a relative name is that of a file. In `host/app:v1.tar.gz`, the ending is part of a tag. */
+export function isArchiveName(name: string): boolean {
+  return name.endsWith('.tar') || /^[^:]*\.(tar\.(gz|bz2|xz|zst)|tgz)$/.test(name)
+}
+
 export function imageSource(name: string): Result<ImageSource> {
   const path = name.replace(/^file:\/\//, '')
-  const isRemote = name.startsWith(remote) || !(path.startsWith('/') || path.endsWith('.tar'))
+  const isRemote = name.startsWith(remote) || !(path.startsWith('/') || isArchiveName(path))
   if (!isRemote) return ok({ from: path, isRemote })
   const reference = name.startsWith(remote) ? name.slice(remote.length) : name
   if (/^\w[\w.:@/-]*$/.test(reference)) return ok({ from: remote + reference, isRemote })
@@ -25,19 +30,21 @@ export function isOnThisHost(from: string): boolean {
   return /^docker:\/\/(localhost|127\.[\d.]+|\[::1\])(:\d+)?\//.test(from)
 }
 
-/**
- * All names of the same image: `alpine` is also `docker.io/library/alpine:latest`.
- * @example spellingsOf({ from: 'docker://host/app', isRemote: true })
- * // ['docker://host/app', 'docker://host/app:latest']
- */
-export function spellingsOf({ from, isRemote }: ImageSource): string[] {
-  if (!isRemote) return [from]
-  const reference = from.slice(remote.length).replace(/^(index\.)?docker\.io\//, '')
-  const [, path = '', version = ''] = /^(.+?)((?::[^/:@]+)?(?:@.+)?)$/.exec(reference) ?? []
-  const isOnDockerHub = !/^([^/]*[.:][^/]*|localhost)\//.test(path)
-  const short = path.replace(/^library\//, '')
-  const paths = isOnDockerHub && !short.includes('/') ? [short, `library/${short}`] : [path]
-  const names = isOnDockerHub ? paths.flatMap((each) => [each, `docker.io/${each}`]) : paths
-  const versions = version === '' || version === ':latest' ? ['', ':latest'] : [version]
-  return names.flatMap((name) => versions.map((each) => `${remote}${name}${each}`))
+/** The name without its tag and digest. */
+export function repositoryOf(from: string): string {
+  return from.replace(/(:[^:/@]+)?(@[^/]+)?$/, '')
+}
+
+/** As in docker, the digest decides, and a tag beside it is only for people. Skopeo refuses both. */
+export function withoutNeedlessTag(from: string): string {
+  const [digest] = /@[^/]+$/.exec(from) ?? []
+  return digest === undefined ? from : repositoryOf(from) + digest
+}
+
+/** One name for all spellings of an image: `docker.io/library/alpine:latest` is `alpine`. */
+export function canonicalName(from: string): string {
+  if (!from.startsWith(remote)) return from
+  const name = withoutNeedlessTag(from).slice(remote.length)
+  const short = name.replace(/^(index\.)?docker\.io\/(?![^/]*[.:][^/]*\/)/, '')
+  return remote + short.replace(/^library\/(?=[^/]*$)/, '').replace(/:latest$/, '')
 }

@@ -4,25 +4,20 @@
  */
 import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { lstat, mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises'
+import { chmod, mkdtemp, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { systemDisk } from '../../adapters/storage/disk.ts'
 import { evictLayers, lastUse, measure, recordUse, staging, verifiedPrefix } from './eviction.ts'
 import type { UnpackJob } from './job.ts'
 import { unpackLayer } from './layer.ts'
 import type { Layer, Layout } from './layout.ts'
-import { run } from './run.ts'
-
-/** Marks files that a layer removes from those below it. */
-const whiteout = '.wh.'
-const opaque = '.wh..wh..opq'
+import { translate } from './whiteouts.ts'
 
 /** Directories of the layers, lowest first. */
 export async function unpackLayers(
   { store, container, bytesMax }: Pick<UnpackJob, 'store' | 'container' | 'bytesMax'>,
   { layers }: Layout,
 ): Promise<string[]> {
-  await mkdir(staging(store, container), { recursive: true, mode: 0o755 })
   const ids = idsOf(layers)
   await recordUse(store, container, ids)
   let isNew = false
@@ -32,9 +27,8 @@ export async function unpackLayers(
     if (!existsSync(folder)) {
       const temporary = await mkdtemp(join(staging(store, container), 'layer-'))
       try {
-        await unpackLayer(layer, temporary)
-        await translate(temporary, folders)
-        await run('chmod', ['755', temporary])
+        await translate(temporary, folders.toReversed(), await unpackLayer(layer, temporary))
+        await chmod(temporary, 0o755)
         await rename(temporary, folder)
         await measure(folder)
         isNew = true
@@ -53,7 +47,7 @@ export async function unpackLayers(
 }
 
 /**
- * The directory of a layer depends on the layers below it (see `hideAll`). So its name does too, or
+ * The directory of a layer depends on the layers below it (see whiteouts.ts). So its name does too, or
  * one image could change what another one sees.
  */
 function idsOf(layers: readonly Layer[]): string[] {
@@ -61,46 +55,4 @@ function idsOf(layers: readonly Layer[]): string[] {
   return layers.map(
     ({ diffId }) => verifiedPrefix + hash.update(`${diffId}\n`).copy().digest('hex'),
   )
-}
-
-/** Converts the marks in image archives for overlayfs, where a device 0:0 hides a name. */
-async function translate(layer: string, lower: readonly string[], below = ''): Promise<void> {
-  for (const entry of await readdir(join(layer, below), { withFileTypes: true })) {
-    const { name } = entry
-    const path = join(below, name)
-    if (entry.isDirectory()) await translate(layer, lower, path)
-    else if (name === opaque) {
-      await rm(join(layer, path))
-      await hideAll(layer, lower, below)
-    } else if (name.startsWith(whiteout)) {
-      await rm(join(layer, path))
-      await hide(join(layer, below, name.slice(whiteout.length)))
-    }
-  }
-}
-
-async function hide(path: string): Promise<void> {
-  await run('mknod', [path, 'c', '0', '0'])
-}
-
-/** For a directory that replaces those below it: all of their names that it lacks. */
-async function hideAll(layer: string, lower: readonly string[], folder: string): Promise<void> {
-  for (const each of lower) {
-    if (!(await isFolder(each, folder))) continue
-    for (const name of await readdir(join(each, folder))) {
-      const own = await lstat(join(layer, folder, name)).catch(() => undefined)
-      if (own === undefined) await hide(join(layer, folder, name))
-      else if (own.isDirectory()) await hideAll(layer, lower, join(folder, name))
-    }
-  }
-}
-
-/** Whether each component of the path is a directory. A link would lead out of the layer. */
-async function isFolder(root: string, path: string): Promise<boolean> {
-  let at = root
-  for (const part of path.split('/').filter(Boolean)) {
-    at = join(at, part)
-    if (!(await lstat(at).catch(() => undefined))?.isDirectory()) return false
-  }
-  return true
 }

@@ -4,10 +4,12 @@ import type { ContainerInfo } from '../../../protocol/v1/container.ts'
 import type { Permission } from './access.ts'
 
 export function permissionsForContainer(container: ContainerInfo | undefined): Permission[] {
-  return (container?.volumes ?? [])
+  const mounts = (container?.volumes ?? [])
     .flatMap(({ host_path, source }) => [host_path, source?.host_path?.path])
     .filter((path) => path !== undefined)
     .map(permissionForHostPath)
+  // An image can make any user its own.
+  return container?.image_user ? [...mounts, ['run_tasks', 'root']] : mounts
 }
 
 /** Normalised as the agent does it, so that `/srv/../etc` is not below `/srv`. */

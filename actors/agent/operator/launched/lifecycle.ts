@@ -73,9 +73,10 @@ export function launch(
   const { disk, host } = cx.ports
   cx.job(
     async () => {
-      const { command } = record.task
+      const { command, container } = record.task
       const userRequest = {
         command,
+        container,
         framework: record.framework,
         switchUser: state.options.switch_user,
       }

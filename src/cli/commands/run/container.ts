@@ -5,13 +5,14 @@ import type { CommandUri } from '../../../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../../../protocol/v1/container.ts'
 import type { TaskInfo } from '../../../../protocol/v1/task.ts'
 import { sourceOf } from '../../../containers/fetcher/index.ts'
-import { imageSource } from '../../../containers/images/index.ts'
+import { imageSource, isArchiveName } from '../../../containers/images/index.ts'
 import type { PortRequest, TaskSpec } from '../../../framework/index.ts'
 import { parseAmount } from '../../../resources/index.ts'
 import { windowInfo } from '../../cluster/exec.ts'
 import { usage } from '../../errors.ts'
 import { imageVolumes } from './mounts.ts'
 import type { RunOptions } from './options.ts'
+import { type ProcessOptions, processOf } from './process.ts'
 import { rightsOf } from './rights.ts'
 
 type Options = Pick<
@@ -19,7 +20,8 @@ type Options = Pick<
   | ('image' | 'fetch' | 'volume' | 'net' | 'publish' | 'limit' | 'cpus' | 'mem' | 'disk')
   | ('interactive' | 'tty')
 > &
-  Partial<Pick<RunOptions, 'ip' | 'mount' | 'cap_add' | 'cap_drop' | 'ulimit'>>
+  Partial<Pick<RunOptions, 'ip' | 'mount' | 'cap_add' | 'cap_drop' | 'ulimit'>> &
+  ProcessOptions
 
 /**
  * The parts of a task.
@@ -37,6 +39,7 @@ export function containerOf(options: Options): Pick<TaskSpec, 'container' | 'uri
     ...(volumes.length > 0 && { volumes }),
     ...networksOf(options),
     ...rightsOf(options),
+    ...processOf(options),
     ...(options.interactive && { stdin: true }),
     ...(options.tty && { tty_info: windowInfo() }),
   }
@@ -63,7 +66,7 @@ function networksOf({ net, ip = '' }: Options): Pick<ContainerInfo, 'network_inf
 function imageOf({ image, fetch }: Options): string | undefined {
   if (image === '') return undefined
   if (/^\.{0,2}\//.test(image)) return resolve(image)
-  if (image.endsWith('.tar') && !fetch.some((uri) => fileName(uri) === image)) return resolve(image)
+  if (isArchiveName(image) && !fetch.some((uri) => fileName(uri) === image)) return resolve(image)
   const source = imageSource(image)
   if (!source.ok) throw usage(`--image: ${source.error}`)
   return image

@@ -39,6 +39,10 @@ export const runCommand = command({
       "an archive, with the image's own command",
     ],
     [
+      'meseta run --image docker://redis:7 --image-user --args -- --port 7000',
+      "as the image's user, with arguments for its entrypoint",
+    ],
+    [
       'meseta run --mem 256 --limit mem:512 --limit cpus -- ./job',
       'killed if it uses more than 512 MB',
     ],
@@ -115,6 +119,9 @@ function checked(options: RunOptions, operands: readonly string[]) {
 /** Options that each task in the file has for itself, or that make no sense for several. */
 const ownOptions = [
   'image',
+  'args',
+  'image_user',
+  'workdir',
   'fetch',
   'limit',
   'health',
@@ -138,9 +145,12 @@ function checkFile(options: RunOptions, operands: readonly string[]): void {
 }
 
 /** `/usr/bin/make` gives `make`. Ids are names of directories. */
-function nameOf({ name, shell, image, file }: RunOptions, operands: readonly string[]): string {
+function nameOf(
+  { name, shell, image, file, args }: RunOptions,
+  operands: readonly string[],
+): string {
   const program =
-    operands[0] ??
+    (args ? undefined : operands[0]) ??
     (file.replace(/\.\w+$/, '') || image).replace(/^docker:\/\/|(@.*|:[^:/]*|\.tar)$/g, '')
   const given = name || (shell ? 'shell' : basename(program))
   const fit = given.replaceAll(/[^A-Za-z0-9_-]+/g, '-').slice(0, 64)

@@ -39,6 +39,19 @@ export const runSettings = {
     default: '',
     placeholder: 'IMAGE',
   }),
+  args: Type.Boolean({
+    description: "with --image: pass the operands to the image's entrypoint, in place of its CMD",
+    default: false,
+  }),
+  image_user: Type.Boolean({
+    description: "with --image: run as the image's USER, or look up --user only in the image",
+    default: false,
+  }),
+  workdir: Type.String({
+    description: "with --image: working directory (default: the image's, or else the sandbox)",
+    default: '',
+    placeholder: 'PATH',
+  }),
   fetch: Type.Array(Type.String(), {
     description:
       "file to fetch into the sandbox: http(s):// or a path on the agent's host. Archives are unpacked; #sha256=HASH verifies the file",
@@ -156,7 +169,8 @@ export const runSettings = {
     default: false,
   }),
   user: Type.String({
-    description: 'user to run as (default: the calling user)',
+    description:
+      'user to run as; with an image also one of its users, or USER:GROUP (default: the calling user)',
     default: '',
     placeholder: 'USER',
   }),
@@ -179,8 +193,14 @@ export const runSettings = {
     default: [],
     placeholder: 'NAME:VALUE',
   }),
+  stop_signal: Type.String({
+    description:
+      "signal that asks a task to end, or 'image' for the image's own (default: the image's if its own command runs, otherwise SIGTERM)",
+    default: '',
+    placeholder: 'SIGNAL',
+  }),
   kill_grace: Type.String({
-    description: 'time between SIGTERM and SIGKILL when a task is killed',
+    description: 'time between the stop signal and SIGKILL when a task is killed',
     default: '3s',
     placeholder: 'TIME',
   }),

@@ -49,6 +49,8 @@ export function singleWork(given: Given): Work {
 
 export function specOf({ options, operands, graceMs, terminal }: Given): Omit<TaskSpec, 'name'> {
   const { cpus, mem, disk, gpus, volume, revocable, env, user, shell, tty } = options
+  const isImagesOwn = options.image !== '' && (options.args || operands.length === 0)
+  const stop_signal = options.stop_signal || (isImagesOwn ? 'image' : '')
   const publish = portsOf(options)
   const volumes = volumesWanted({ volume })
   const healthCheck = healthOf(options)
@@ -57,13 +59,13 @@ export function specOf({ options, operands, graceMs, terminal }: Given): Omit<Ta
     ...{
       ...(gpus > 0 && { gpus }),
       ...(publish.length > 0 && { publish }),
-      ...containerOf(options),
+      ...containerOf({ ...options, stop_signal }),
       ...(healthCheck !== undefined && { healthCheck }),
     },
     // Without a command, the image's own command runs.
     ...(shell
       ? { command: operands.join(' '), shell: true }
-      : { command: operands[0] ?? '', args: operands, shell: false }),
+      : { command: isImagesOwn ? '' : (operands[0] ?? ''), args: operands, shell: false }),
     env: {
       ...(tty && { TERM: terminal.env.TERM ?? 'xterm' }),
       ...Object.fromEntries(env.map((pair) => splitPair(pair))),

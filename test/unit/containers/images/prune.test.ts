@@ -3,7 +3,7 @@
 import { virtualClock } from '../../../../src/adapters/index.ts'
 import { memoryDisk } from '../../../../src/adapters/memory/memory-disk.ts'
 import { cacheFile, filesOf, pruneImages } from '../../../../src/containers/images/index.ts'
-import { spellingsOf } from '../../../../src/containers/images/source.ts'
+import { canonicalName } from '../../../../src/containers/images/source.ts'
 import { assert, suite } from '../../../support/suite.ts'
 
 const test = suite('pruning of images')
@@ -53,19 +53,16 @@ test('excluded images stay, whatever their name is', async () => {
 })
 
 test('one image has many names', () => {
-  const names = (from: string) =>
-    spellingsOf({ from: `docker://${from}`, isRemote: true })
-      .map((name) => name.slice('docker://'.length))
-      .sort()
-  assert.equal(names('localhost/app'), ['localhost/app', 'localhost/app:latest'])
-  assert.equal(names('host:5000/app:1'), ['host:5000/app:1'])
-  assert.equal(names('org/app:1'), ['docker.io/org/app:1', 'org/app:1'])
-  assert.equal(names('index.docker.io/org/app@sha256:ab'), [
-    'docker.io/org/app@sha256:ab',
-    'org/app@sha256:ab',
-  ])
-  assert.equal(names('alpine:latest'), names('docker.io/library/alpine'))
-  assert.is(names('alpine').length, 8)
+  const names = {
+    'localhost/app:latest': 'localhost/app',
+    'host:5000/app:1': 'host:5000/app:1',
+    'host:5000/app:1@sha256:ab': 'host:5000/app@sha256:ab',
+    'index.docker.io/org/app@sha256:ab': 'org/app@sha256:ab',
+    'docker.io/library/alpine:latest': 'alpine',
+    'host/library/alpine': 'host/library/alpine',
+  }
+  for (const [name, one] of Object.entries(names))
+    assert.is(canonicalName(`docker://${name}`), `docker://${one}`)
 })
 
 test.run()

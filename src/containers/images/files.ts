@@ -1,0 +1,96 @@
+/**
+ * The files of an image, in a directory or an archive. They are opened with the rights of the task's
+ * user, who must be allowed to read them.
+ */
+import { type FileHandle, open, stat, writeFile } from 'node:fs/promises'
+import { posix } from 'node:path'
+import { decompress } from './compression.ts'
+import { ImageError } from './digests.ts'
+import { bytesOf, run, runInto } from './run.ts'
+
+export type Opener = (path: string) => Promise<FileHandle>
+
+export interface ImageFiles {
+  readonly path: string
+  readonly isArchive: boolean
+  /** Undefined if there is no such file. */
+  readonly read: (name: string) => Promise<Buffer | undefined>
+  /** Copies to a new file. Returns false if there is no such file. */
+  readonly copy: (name: string, to: string) => Promise<boolean>
+}
+
+/** @param scratch the path for the content of a compressed archive, which the caller removes */
+export async function imageFiles(
+  path: string,
+  opener: Opener,
+  scratch: string,
+): Promise<ImageFiles> {
+  const found = await stat(path).catch(() => undefined)
+  if (found === undefined) throw new ImageError(`image ${path} does not exist on this host`)
+  if (found.isDirectory()) return folderFiles(path, opener)
+  const file = await opener(path)
+  if (!(await decompress(file, scratch, path))) return archiveFiles(path, file)
+  await file.close()
+  return archiveFiles(path, await open(scratch))
+}
+
+export function folderFiles(path: string, opener: Opener): ImageFiles {
+  const find = (name: string) =>
+    opener(posix.join(path, name)).catch((error) => {
+      if ((error.cause ?? error).code !== 'ENOENT') throw error
+    })
+  return {
+    path,
+    isArchive: false,
+    async read(name) {
+      const file = await find(name)
+      return file ? file.readFile().finally(() => file.close()) : undefined
+    },
+    async copy(name, to) {
+      const file = await find(name)
+      if (file) await writeFile(to, file.createReadStream(), { mode: 0o600 })
+      return Boolean(file)
+    },
+  }
+}
+
+/** A line of tar's listing: the name, and the target of a symbolic or hard link. */
+const listed = /^[^"\n]*"([^"\n]*)"(?: (->|link to) "([^"\n]*)")?$/gm
+const linksMax = 40
+
+async function archiveFiles(path: string, file: FileHandle): Promise<ImageFiles> {
+  // A function, so that the handle lives as long as the result: garbage collection would close it.
+  const input = () => ({ stdin: file.fd })
+  const list = ['-tvf', '/dev/stdin', '--numeric-owner', '--quoting-style=c']
+  const listing = await run('tar', list, input()).catch((error: Error) => {
+    if (/Unexpected EOF/.test(error.message))
+      throw new ImageError(`the image is damaged: ${path} is cut off; copy it again`)
+    return ''
+  })
+  const plain = (name: string) => posix.join('/', name)
+  const members = new Map<string, { readonly name: string; readonly target?: string }>()
+  for (const [, name = '', kind, target = ''] of listing.matchAll(listed)) {
+    const from = kind === '->' ? posix.dirname(plain(name)) : '/'
+    members.set(plain(name), { name, ...(kind && { target: posix.resolve(from, target) }) })
+  }
+  /** Docker saves a repeated layer as a link to the first one. */
+  const extracting = (wanted: string, links = 0): string[] | undefined => {
+    const { name, target } = members.get(plain(wanted)) ?? {}
+    if (name === undefined || links > linksMax) return undefined
+    if (target !== undefined) return extracting(target, links + 1)
+    return ['-xOf', '/dev/stdin', '--occurrence', '--', name]
+  }
+  return {
+    path,
+    isArchive: true,
+    async read(name) {
+      const args = extracting(name)
+      return args && bytesOf('tar', args, input())
+    },
+    async copy(name, to) {
+      const args = extracting(name)
+      if (args) await runInto(to, 'tar', args, input())
+      return Boolean(args)
+    },
+  }
+}
