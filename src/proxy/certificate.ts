@@ -104,7 +104,11 @@ function assemble(given: readonly X509Certificate[], key: KeyObject): Result<Cer
 }
 
 /** Whether a client that trusts its issuer accepts it. @param host undefined: whatever its name */
-export function isValidFor(certificate: Certificate, host: string | undefined, nowMs: number): boolean {
+export function isValidFor(
+  certificate: Certificate,
+  host: string | undefined,
+  nowMs: number,
+): boolean {
   const { not_before, not_after } = certificate
   const isCurrent = not_before * 1000 <= nowMs && nowMs <= not_after * 1000
   return isCurrent && (host === undefined || covers(certificate, host))

@@ -12,7 +12,7 @@ import {
   readCertificate,
 } from '../../../src/proxy/certificate.ts'
 import { envelopeFor } from '../../../src/security/secrets/envelope.ts'
-import { type Routed, type RouteDocument, routesOf } from '../../../src/workloads/traffic.ts'
+import { type RouteDocument, type Routed, routesOf } from '../../../src/workloads/traffic.ts'
 import { type StoredSecret, secretValue } from '../secrets/store.ts'
 import type { SchedulerState } from '../state.ts'
 import type { Service } from './service.ts'

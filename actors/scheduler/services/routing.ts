@@ -49,7 +49,9 @@ export function publishRoute(state: SchedulerState, workload: Workload): void {
   if (!(workload instanceof ServiceWorkload)) return
   const { name } = workload.document
   const before = state.routes.get(name)
-  const route = routeOf(workload.document, before?.revision ?? 0, routeHolders(state), (each) => tlsOf(state, name, each))
+  const route = routeOf(workload.document, before?.revision ?? 0, routeHolders(state), (each) =>
+    tlsOf(state, name, each),
+  )
   if (route === undefined) {
     forgetRoute(state, name)
     return
