@@ -232,6 +232,8 @@ export class LocalCluster {
     const assigned = flags.map(([flag, value]) => (value === 'true' ? flag : `${flag}=${value}`))
     if (!['gateway', 'proxy'].includes(module))
       assigned.push(`--work-dir=${join(workDirectory, name)}`)
+    // One resolver for all agents, so that a service has the same address on each.
+    if (module === 'agent') assigned.push(`--names-dir=${join(workDirectory, 'names')}`)
     for (const [key, path] of Object.entries(this.#options.tls ?? {}))
       if (path !== '') assigned.push(`--${key.replace('_', '-')}=${path}`)
     const child = new SupervisedChild({
