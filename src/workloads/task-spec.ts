@@ -186,12 +186,15 @@ export const MAIN_PART = 'main'
 const PARTS_MAX = 16
 
 const init = withRule(table(taskFields), validateTask)
-const sidecar = withRule(table({
+const sidecar = withRule(
+  table({
     ...taskFields,
     health: optional(health),
     /** Starts before the init tasks, which need it. */
     before_init: optional(flag()),
-  }), validateTask)
+  }),
+  validateTask,
+)
 
 /** The definition of an instance. Changing one of these fields replaces the instances. */
 export const template = {
