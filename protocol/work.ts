@@ -11,6 +11,7 @@ import { GetScheduler } from './scheduler-identity.ts'
 import { ApplyWork } from './work-apply.ts'
 import { workJobCalls } from './work-jobs.ts'
 import { GetQueue } from './work-queue.ts'
+import { workSecretCalls } from './work-secrets.ts'
 import { workServiceCalls } from './work-services.ts'
 
 export * from './work-apply.ts'
@@ -23,6 +24,7 @@ export const workCalls = [
   ApplyWork,
   ...workServiceCalls,
   ...workJobCalls,
+  ...workSecretCalls,
   GetQueue,
   GetScheduler,
 ] as const

@@ -21,6 +21,8 @@ export interface TaskRecord {
   address?: string
   /** It has a network of its own, to which ports of its host lead. */
   readonly mapped?: boolean
+  /** Its IP address in that network, which only its own host can reach. */
+  inner_address?: string
   /** It runs on revocable resources, whose owner may reclaim them. */
   readonly borrowed?: boolean
   state: 'starting' | 'running' | 'unreachable'

@@ -20,7 +20,7 @@ import {
 } from './fields.ts'
 import { validateSize } from './limits.ts'
 import { handling, NAME_TAKES, name, template, validateTemplate } from './task-spec.ts'
-import { route, scale, withShortForm } from './traffic.ts'
+import { type Routed, route, routes, scale, validateRoutes, withShortForm } from './traffic.ts'
 
 /**
  * Data that outlives its instance: size in MB by directory in the instance's sandbox, or by path in
@@ -60,22 +60,17 @@ const update = table({
 })
 const updateDefaults = valueFrom(update.read({}))
 
-interface ServiceParts extends Values<typeof serviceTemplate> {
+interface ServiceParts extends Values<typeof serviceTemplate>, Routed {
   readonly count: number | undefined
   readonly scale: Read<typeof scale> | undefined
-  readonly route: Read<typeof route> | undefined
   readonly update: Read<typeof update>
 }
 
 function validateService(given: ServiceParts): string | undefined {
-  const { storage, route, ports, update } = given
+  const { storage, update } = given
   if (storage !== undefined && update.canary > 0)
     return 'has storage, which canaries cannot share: leave out update.canary'
-  if (route === undefined) return undefined
-  const names = Object.keys(ports)
-  if (names.length === 0) return 'has a route, but no ports'
-  if (route.port === undefined || names.includes(route.port)) return undefined
-  return `has a route to the port ${route.port}; its ports are ${names.join(', ')}`
+  return validateRoutes(given)
 }
 
 export const service = withRule(
@@ -92,6 +87,7 @@ export const service = withRule(
     scale: optional(scale),
     /** How clients reach it through proxies. */
     route: optional(route),
+    routes: optional(routes),
     /** Its instances wait until these services have an available one. */
     after: withDefault(list(name), []),
     update: withDefault(update, updateDefaults),

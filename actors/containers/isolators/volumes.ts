@@ -7,6 +7,7 @@ import { posix } from 'node:path'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { Resource, Volume } from '../../../protocol/v1/resources.ts'
 import { homeLabel } from '../../../protocol/work.ts'
+import { filesOfVolume } from '../../../protocol/work-task-files.ts'
 import { isPersistentVolume } from '../../../src/resources/index.ts'
 import { type Disk, DiskError, type Mount } from '../../../src/runtime/index.ts'
 import type { ContainerConfig } from '../config.ts'
@@ -40,8 +41,8 @@ export const volumes: Isolator<VolumesConfig> = {
     const plannedVolumes: PlannedVolume[] = []
     const hasImage = container?.mesos?.image !== undefined
     for (const [index, volume] of (container?.volumes ?? []).entries()) {
-      // See image-volumes.ts.
-      if (volume.image !== undefined) continue
+      // See image-volumes.ts and files.ts.
+      if (volume.image !== undefined || filesOfVolume(volume) !== undefined) continue
       const planned = mountOf(withSecretFile(volume, index, run), sandbox, hasImage)
       if (!planned.ok) return err(`the volume '${volume.container_path}' ${planned.error}`)
       const isProvided = volume.source?.type === 'SECRET' || isShared(planned.value.source, sandbox)

@@ -2,6 +2,8 @@
 import type { CommandInfo } from '../../../protocol/v1/index.ts'
 import type { Secret, Volume } from '../../../protocol/v1/resources.ts'
 import type { TaskDocument, Template } from '../../../src/workloads/spec.ts'
+import { ownVariables } from '../names/variables.ts'
+import { fileVolumes } from './files.ts'
 import type { Placement } from './fit.ts'
 import type { PendingTask, TaskGroup } from './groups.ts'
 
@@ -28,7 +30,10 @@ export interface TaskAdditions {
   readonly uris: NonNullable<CommandInfo['uris']>
 }
 
-const features: ReadonlyArray<(task: PlacedTask) => Partial<TaskAdditions>> = []
+const features: ReadonlyArray<(task: PlacedTask) => Partial<TaskAdditions>> = [
+  ownVariables,
+  fileVolumes,
+]
 
 export function additionsFor(task: PlacedTask): TaskAdditions {
   const all = features.map((feature) => feature(task))

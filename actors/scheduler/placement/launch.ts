@@ -3,8 +3,10 @@ import type { Offer } from '../../../protocol/v1/index.ts'
 import { idPrefixOf } from '../../../protocol/work-names.ts'
 import { resources } from '../../../src/resources/index.ts'
 import { networkOf } from '../../../src/workloads/network.ts'
+import { peerVariables } from '../names/variables.ts'
 import { labelsOf } from '../restore/labels.ts'
 import { rolesOfName } from '../roles.ts'
+import { withinOneMessage, withSecretValues } from '../secrets/launching.ts'
 import { maintenanceMs, type SchedulerState, saveWorkload, VACATE_MS } from '../state.ts'
 import type { TaskRecord } from '../task-records.ts'
 import type { Workload } from '../workload.ts'
@@ -68,7 +70,7 @@ export function launchAll(
   }
   for (const [offer, own] of byOffer) {
     const role = offer.allocation_info?.role ?? ''
-    launchOn(state, take(offer), own, nowMs, () => {
+    launchOn(state, take(offer), withinOneMessage(state, own), nowMs, () => {
       if (assignment.yielded.has(role)) reviveSoon(state, role)
     })
   }
@@ -159,8 +161,9 @@ function launchOn(
       if (placed.binding !== undefined) workload.onBound?.(task, placed.binding)
       state.tasks.set(id, { workload, task })
       const labels = labelsOf(group, pendingTask, state.adoption?.restoredMs)
-      const info = { ...taskInfo(group, pendingTask, id, placed, peers), labels }
-      return { workload, task, placed, info }
+      const others = { ...peerVariables(state.workloads, workload, task), ...peers }
+      const info = { ...taskInfo(group, pendingTask, id, placed, others), labels }
+      return { workload, task, placed, info: withSecretValues(state, group, task.version, info) }
     },
   )
   const workloads = new Set(all.map(({ workload }) => workload))

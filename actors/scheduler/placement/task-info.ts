@@ -117,6 +117,7 @@ function containerOf(
 ): ContainerInfo | undefined {
   const { image, volumes = [], image_user, stop_signal, workdir, cap_add = [] } = template
   const process = {
+    ...(template.command === undefined && template.args !== undefined && { replace_cmd: true }),
     ...(image_user === true && { image_user }),
     ...(stop_signal !== undefined && { stop_signal }),
     ...(workdir !== undefined && { workdir }),

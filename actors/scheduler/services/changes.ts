@@ -1,5 +1,6 @@
 /** Finds out what documents change in services. */
 import type { ServiceDocument, WorkloadDocuments } from '../../../src/workloads/spec.ts'
+import { routesOf } from '../../../src/workloads/traffic.ts'
 import { type Change, warned } from '../api/change.ts'
 import { addWorkload, type SchedulerState, saveWorkload } from '../state.ts'
 import { serviceContext } from './context.ts'
@@ -38,7 +39,7 @@ export function serviceChanges(
       (other) => !Object.hasOwn(services, other) && !state.workloads.has(servicePrefix + other),
     )
     const warnings = missing.map((other) => `waits for the service ${other}, which does not exist`)
-    for (const { at, by } of shadowedClaims(name, document.route, holders))
+    for (const { at, by } of shadowedClaims(name, document, holders))
       warnings.push(
         `gets no traffic at ${at}: it is shadowed by the service ${by}, which had that route first`,
       )
@@ -53,7 +54,11 @@ export function serviceChanges(
         renumberInstances(service)
         if (present === undefined) adoptRetainedVolumes(state, workload)
         addWorkload(state, workload)
-        if (present === undefined ? document.route : fields.includes('route')) reassignRoutes(state)
+        const isRerouted =
+          present === undefined
+            ? routesOf(document).length > 0
+            : fields.includes('route') || fields.includes('routes')
+        if (isRerouted) reassignRoutes(state)
         saveWorkload(state, workload, () => forgetRetainedVolumes(state, name))
       },
     }

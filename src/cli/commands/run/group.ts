@@ -32,9 +32,9 @@ export function groupWork(given: Omit<Given, 'operands'>): Work {
   const persistent = volumesWanted(options)
   const all = Object.entries(task).map(([own, document]) => {
     const asked = optionsOf(document, options)
-    const { command } = document
+    const { command, args = [] } = document
     const isLine = typeof command === 'string'
-    const operands = command === undefined ? [] : isLine ? [command] : command
+    const operands = isLine ? [command] : [...(command ?? []), ...args]
     const spec = specOf({ ...given, options: { ...asked, shell: isLine }, operands })
     const shared = [sharedFolder, ...persistent.map(({ id, path }) => path ?? id)]
     const volumes = [...(spec.container?.volumes ?? []), ...shared.map(parentFolder)]
@@ -55,7 +55,7 @@ export function groupWork(given: Omit<Given, 'operands'>): Work {
     limit: [],
     volume: [],
     mount: [],
-    ...{ cap_add: [], cap_drop: [], ulimit: [] },
+    ...{ cap_add: [], cap_drop: [], ulimit: [], stop_signal: '' },
   })
   return {
     specs: all.map(({ spec }) => spec),
@@ -81,6 +81,7 @@ function optionsOf(document: GroupedTask, options: RunOptions): RunOptions {
   const { cpus = options.cpus, mem = options.mem, disk = options.disk } = document
   const { image = '', volumes = [], fetch = [], limits = {} } = document
   const { env, secrets = {}, user = options.user } = document
+  const { image_user = false, workdir = '', stop_signal = options.stop_signal } = document
   const file = Object.keys(secrets).find((name) => name.includes('/'))
   if (file !== undefined) throw usage(`the secret ${file} is a file, which only services can have`)
   const pairs = (values: Readonly<Record<string, string>>) =>
@@ -88,6 +89,9 @@ function optionsOf(document: GroupedTask, options: RunOptions): RunOptions {
   return {
     ...options,
     ...{ cpus, mem, disk, image, fetch: [...fetch], user },
+    ...{ image_user, workdir, stop_signal },
+    args: document.args !== undefined && document.command === undefined,
+    cap_add: [...options.cap_add, ...(document.cap_add ?? [])],
     ...{ net: '', ip: '', publish: [] },
     volume: [...options.volume.filter(isHostVolume), ...volumes],
     limit: Object.entries(limits).flatMap(([name, value]) =>
