@@ -9,10 +9,23 @@ import type { Route, RouteTls } from '../../protocol/routes.ts'
 import { systemClock } from '../../src/adapters/index.ts'
 import { freePort } from '../../src/cli/commands/up/occupied.ts'
 import { exposition } from '../../src/exposition.ts'
-import { type Certificate, describeCertificate, readCertificate } from '../../src/proxy/certificate.ts'
+import {
+  type Certificate,
+  describeCertificate,
+  readCertificate,
+} from '../../src/proxy/certificate.ts'
 import { ProxyServer } from '../../src/proxy/server.ts'
 import { certificateAuthority } from '../support/certificates.ts'
-import { bundleFor, DatagramClient, datagramEcho, fetchAt, ownLoopback as host, portOf, routeTo, targetsAt } from '../support/routes.ts'
+import {
+  bundleFor,
+  DatagramClient,
+  datagramEcho,
+  fetchAt,
+  ownLoopback as host,
+  portOf,
+  routeTo,
+  targetsAt,
+} from '../support/routes.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
@@ -134,7 +147,10 @@ test('HTTP is redirected, and the instance learns that the client used TLS', asy
 
 test('a renewal cuts neither connections nor WebSockets, and leaves no gap', async () => {
   serve(shop(certify('DNS:shop.example,DNS:old')))
-  const [kept, webSocket] = [await secure(await tlsPort(), 'shop.example'), await secure(await tlsPort(), 'shop.example')]
+  const [kept, webSocket] = [
+    await secure(await tlsPort(), 'shop.example'),
+    await secure(await tlsPort(), 'shop.example'),
+  ]
   const request = (upgrade: string) =>
     `GET /a HTTP/1.1\r\nHost: shop.example\r\nConnection: upgrade\r\nUpgrade: ${upgrade}\r\n\r\n`
   await exchange(kept, request('h2c'), /https \/a$/)
@@ -169,7 +185,9 @@ test('a separate port has one certificate for all names, for HTTP and for TCP', 
   }
   assert.is((await fetchAt([host, listen], 'https://new/a', { ca })).text, 'https /a')
   const breaking = createTcpServer((socket) =>
-    socket.on('data', (data) => (`${data}` === 'break' ? socket.resetAndDestroy() : socket.write(data))),
+    socket.on('data', (data) =>
+      `${data}` === 'break' ? socket.resetAndDestroy() : socket.write(data),
+    ),
   )
   const targets = targetsAt(await portOf(breaking))
   serve(routeTo('own', { kind: 'tcp', listen, tls: certify('DNS:db'), targets }))
@@ -213,7 +231,10 @@ test('a route may have the shared port: all of it, or the requests that no other
   const stream = await until(() => connected(shared), { what: 'the port' })
   await exchange(stream, 'not HTTP', /^not HTTP$/)
   stream.destroy()
-  serve(routeTo('raw', { kind: 'tcp', listen: shared, targets: web }), shop(certify('DNS:shop.example')))
+  serve(
+    routeTo('raw', { kind: 'tcp', listen: shared, targets: web }),
+    shop(certify('DNS:shop.example')),
+  )
   await tlsPort()
   const other = await until(() => fetchAt([host, shared], 'http://other'), { what: 'the port' })
   assert.is(other.text, 'http /')

@@ -6,7 +6,14 @@ import { connect, createServer as createTcpServer } from 'node:net'
 import { traefikConfiguration } from '../../actors/gateway/traefik/configuration.ts'
 import type { Route, RouteTarget } from '../../protocol/routes.ts'
 import { RouteTable } from '../../src/proxy/table.ts'
-import { DatagramClient, datagramEcho, fetchAt, portOf, routeTo, targetsAt } from '../support/routes.ts'
+import {
+  DatagramClient,
+  datagramEcho,
+  fetchAt,
+  portOf,
+  routeTo,
+  targetsAt,
+} from '../support/routes.ts'
 import { assert, suite } from '../support/suite.ts'
 import { hasTraefik, startTraefik, type Traefik } from '../support/traefik.ts'
 import { until } from '../support/wait.ts'
@@ -47,7 +54,11 @@ function instance(name: string): Promise<number> {
 }
 
 function weighted(ports: number[], weights: number[], versions = [1, 1, 2]): RouteTarget[] {
-  return targetsAt(...ports).map((each, at) => ({ ...each, weight: weights[at]!, version: versions[at]! }))
+  return targetsAt(...ports).map((each, at) => ({
+    ...each,
+    weight: weights[at]!,
+    version: versions[at]!,
+  }))
 }
 
 async function tally(times: number, ask: () => Promise<string>): Promise<Record<string, number>> {
@@ -73,13 +84,35 @@ withTraefik('it chooses the same route as our proxy, whatever users have typed',
     ['accents', ['shop.test'], '/café 🙂\ufeff/100%25'],
     ['pattern', ['shop.test'], '/v1.*'],
   ] as const)
-    table.put(routeTo(service, { hosts: [...hosts], path, targets: targetsAt(await instance(service)) }))
+    table.put(
+      routeTo(service, { hosts: [...hosts], path, targets: targetsAt(await instance(service)) }),
+    )
   await provide(...table.all)
   const seen = new Set()
-  for (const host of ['shop.example.com', 'SHOP.test:80', 'a.b.example.com', 'example.com', 'a.exampleXcom'])
+  for (const host of [
+    'shop.example.com',
+    'SHOP.test:80',
+    'a.b.example.com',
+    'example.com',
+    'a.exampleXcom',
+  ])
     for (const path of [
-      ...['/', '/api', '/apis', '/api/v2', '/api/v2/x?y', '/api/../status', '/%61pi', '/v1.*', '/v1.0'],
-      ...['/a/very/long/path/that/does/not/win', encodeURI(hostile), encodeURI('/café 🙂\ufeff/100%/x')],
+      ...[
+        '/',
+        '/api',
+        '/apis',
+        '/api/v2',
+        '/api/v2/x?y',
+        '/api/../status',
+        '/%61pi',
+        '/v1.*',
+        '/v1.0',
+      ],
+      ...[
+        '/a/very/long/path/that/does/not/win',
+        encodeURI(hostile),
+        encodeURI('/café 🙂\ufeff/100%/x'),
+      ],
     ]) {
       const { status, text } = await get(`http://${host}${path}`)
       assert.is(status === 404 ? undefined : text, table.find(host, path)?.service, host + path)
@@ -88,24 +121,30 @@ withTraefik('it chooses the same route as our proxy, whatever users have typed',
   for (const { service } of table.all) assert.ok(seen.has(service), service)
 })
 
-withTraefik('versions get their shares, a header reaches canaries, and a cookie sticks', async () => {
-  const ports = [await instance('old'), await instance('old'), await instance('new')]
-  const web = { hosts: ['web'], listen: 8080, tested: 2, header: { 'X-Beta': 'yes|`"\\d' } }
-  const text = async (headers = {}) => (await get('http://web', headers)).text
-  await provide(routeTo('web', { ...web, targets: weighted(ports, [45, 45, 10]) }))
-  assert.ok([9, 10, 11].includes((await tally(100, text)).new!))
-  const own = () => fetchAt(traefik.at('tcp-8080'), 'http://any', { headers: { 'x-beta': 'yes' } })
-  await until(async () => (await own()).text === 'new', { what: 'the separate port' })
+withTraefik(
+  'versions get their shares, a header reaches canaries, and a cookie sticks',
+  async () => {
+    const ports = [await instance('old'), await instance('old'), await instance('new')]
+    const web = { hosts: ['web'], listen: 8080, tested: 2, header: { 'X-Beta': 'yes|`"\\d' } }
+    const text = async (headers = {}) => (await get('http://web', headers)).text
+    await provide(routeTo('web', { ...web, targets: weighted(ports, [45, 45, 10]) }))
+    assert.ok([9, 10, 11].includes((await tally(100, text)).new!))
+    const own = () =>
+      fetchAt(traefik.at('tcp-8080'), 'http://any', { headers: { 'x-beta': 'yes' } })
+    await until(async () => (await own()).text === 'new', { what: 'the separate port' })
 
-  await provide(routeTo('web', { ...web, targets: weighted(ports, [50, 50, 0]) }))
-  assert.equal(await tally(4, () => text({ 'x-beta': 'yes please' })), { old: 4 })
-  assert.equal(await tally(4, () => text({ 'x-beta': '`"1' })), { new: 4 })
+    await provide(routeTo('web', { ...web, targets: weighted(ports, [50, 50, 0]) }))
+    assert.equal(await tally(4, () => text({ 'x-beta': 'yes please' })), { old: 4 })
+    assert.equal(await tally(4, () => text({ 'x-beta': '`"1' })), { new: 4 })
 
-  await provide(routeTo('red/web', { ...web, sticky: true, targets: targetsAt(...ports.slice(1)) }))
-  const first = await get('http://web')
-  const cookie = first.headers['set-cookie']?.[0]?.split(';')[0]
-  assert.equal(await tally(4, () => text({ cookie })), { [first.text]: 4 })
-})
+    await provide(
+      routeTo('red/web', { ...web, sticky: true, targets: targetsAt(...ports.slice(1)) }),
+    )
+    const first = await get('http://web')
+    const cookie = first.headers['set-cookie']?.[0]?.split(';')[0]
+    assert.equal(await tally(4, () => text({ cookie })), { [first.text]: 4 })
+  },
+)
 
 withTraefik('an instance that drains ends its requests, and gets no new ones', async () => {
   const slow = createServer()
@@ -127,7 +166,10 @@ withTraefik('gRPC reaches an instance over HTTP/2, with its trailers', async () 
   const targets = targetsAt(await portOf(server))
   await provide(routeTo('rpc', { hosts: ['rpc'], protocol: 'h2c', tls: { secret: 's' }, targets }))
   const [host, port] = traefik.at('websecure')
-  const session = connectHttp2(`https://${host}:${port}`, { servername: 'rpc', rejectUnauthorized: false })
+  const session = connectHttp2(`https://${host}:${port}`, {
+    servername: 'rpc',
+    rejectUnauthorized: false,
+  })
   const headers = { ':authority': 'rpc', ':method': 'POST', 'content-type': 'application/grpc' }
   const call = session.request({ ...headers, te: 'trailers' }).end('call')
   const [[trailers], body] = await Promise.all([once(call, 'trailers'), call.toArray()])
@@ -142,7 +184,9 @@ withTraefik('TCP has shares too, and UDP the same port', async () => {
   const ports = [await stream('old'), await stream('old'), await stream('new')]
   const targets = targetsAt(await datagramEcho('dns'))
   const others = [routeTo('dns', { kind: 'udp', listen: 53, targets })]
-  await provide(routeTo('dns', { kind: 'tcp', listen: 53, targets: weighted(ports, [45, 45, 10]), others }))
+  await provide(
+    routeTo('dns', { kind: 'tcp', listen: 53, targets: weighted(ports, [45, 45, 10]), others }),
+  )
   const [client, [host, port]] = [new DatagramClient(), traefik.at('udp-53')]
   // Traefik switches UDP last.
   await until(() => client.send('hi', port, host) === 'dns hi', { what: 'an answer' })

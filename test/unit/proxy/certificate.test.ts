@@ -1,6 +1,10 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { certificateWarnings, describeCertificate, readCertificate } from '../../../src/proxy/certificate.ts'
+import {
+  certificateWarnings,
+  describeCertificate,
+  readCertificate,
+} from '../../../src/proxy/certificate.ts'
 import { envelopeFor, Recipient } from '../../../src/security/secrets/envelope.ts'
 import { certificateAuthority } from '../../support/certificates.ts'
 import { assert, suite } from '../../support/suite.ts'
