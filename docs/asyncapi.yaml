@@ -301,6 +301,8 @@ channels:
         $ref: "#/components/messages/workCall.PROMOTE_SERVICE"
       REVERT_SERVICE:
         $ref: "#/components/messages/workCall.REVERT_SERVICE"
+      CANCEL_DEPLOYMENT:
+        $ref: "#/components/messages/workCall.CANCEL_DEPLOYMENT"
       RESTART_SERVICE:
         $ref: "#/components/messages/workCall.RESTART_SERVICE"
       REBALANCE_SERVICE:
@@ -617,6 +619,8 @@ channels:
         $ref: "#/components/messages/workCall.PROMOTE_SERVICE.reply"
       workCall.REVERT_SERVICE.reply:
         $ref: "#/components/messages/workCall.REVERT_SERVICE.reply"
+      workCall.CANCEL_DEPLOYMENT.reply:
+        $ref: "#/components/messages/workCall.CANCEL_DEPLOYMENT.reply"
       workCall.RESTART_SERVICE.reply:
         $ref: "#/components/messages/workCall.RESTART_SERVICE.reply"
       workCall.REBALANCE_SERVICE.reply:
@@ -2065,6 +2069,19 @@ operations:
         $ref: "#/channels/replies"
       messages:
         - $ref: "#/channels/replies/messages/workCall.REVERT_SERVICE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.CANCEL_DEPLOYMENT:
+    action: "receive"
+    summary: "Ends the current deployment of a service without going back. An update is paused."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/CANCEL_DEPLOYMENT"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.CANCEL_DEPLOYMENT.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
   workCall.RESTART_SERVICE:
     action: "receive"
@@ -6192,6 +6209,22 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Work.Failure"
+              created:
+                type: "number"
+              role:
+                type: "string"
+              deployments:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.Deployment"
+              retry_at:
+                type: "number"
+              unfit:
+                type: "object"
+                additionalProperties:
+                  type: "integer"
+                  minimum: 0
+                  maximum: 4294967295
     workCall.GET_VERSIONS:
       name: "GET_VERSIONS"
       summary: "The last versions of a service, oldest first."
@@ -6341,6 +6374,10 @@ components:
                 type: "integer"
                 minimum: 0
                 maximum: 4294967295
+              remove:
+                type: "array"
+                items:
+                  type: "string"
           request_id:
             type: "string"
             minLength: 1
@@ -6407,6 +6444,10 @@ components:
                 type: "integer"
                 minimum: 0
                 maximum: 4294967295
+              count:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
               author:
                 type: "string"
                 minLength: 1
@@ -6418,6 +6459,37 @@ components:
     workCall.REVERT_SERVICE.reply:
       name: "REVERT_SERVICE reply"
       summary: "Answers REVERT_SERVICE."
+      payload:
+        type: "object"
+        properties: {}
+    workCall.CANCEL_DEPLOYMENT:
+      name: "CANCEL_DEPLOYMENT"
+      summary: "Ends the current deployment of a service without going back. An update is paused."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "cancel_deployment"
+        properties:
+          type:
+            type: "string"
+            const: "CANCEL_DEPLOYMENT"
+          cancel_deployment:
+            type: "object"
+            required:
+              - "name"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 320
+          request_id:
+            type: "string"
+            minLength: 1
+            maxLength: 64
+    workCall.CANCEL_DEPLOYMENT.reply:
+      name: "CANCEL_DEPLOYMENT reply"
+      summary: "Answers CANCEL_DEPLOYMENT."
       payload:
         type: "object"
         properties: {}
@@ -10391,6 +10463,36 @@ components:
           type: "array"
           items:
             type: "string"
+    Work.Deployment:
+      type: "object"
+      required:
+        - "number"
+        - "version"
+        - "count"
+        - "started"
+      properties:
+        number:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        version:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        count:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        started:
+          type: "number"
+        outcome:
+          enum:
+            - "done"
+            - "failed"
+            - "replaced"
+            - "cancelled"
+        reason:
+          type: "string"
     Work.Failure:
       type: "object"
       required:
@@ -10944,6 +11046,8 @@ components:
           type: "integer"
           minimum: 0
           maximum: 4294967295
+        deployment:
+          $ref: "#/components/schemas/Work.Deployment"
         outcome:
           type: "object"
           required:
@@ -11013,6 +11117,14 @@ components:
             - "ending"
         launched:
           type: "number"
+        started:
+          type: "number"
+        healthy:
+          type: "boolean"
+        healthy_since:
+          type: "number"
+        address:
+          type: "string"
     Work.Version:
       type: "object"
       required:

@@ -23,6 +23,13 @@ const workTask = Type.Object({
   state: Type.Enum(['starting', 'running', 'available', 'unreachable', 'ending']),
   /** Seconds since the Unix epoch. */
   launched: Double,
+  /** The following are for instances of services. When it began to run. */
+  started: Type.Optional(Double),
+  /** Result of its last health check, and when the checks last began to pass. */
+  healthy: Type.Optional(Type.Boolean()),
+  healthy_since: Type.Optional(Double),
+  /** IP address for its ports. */
+  address: Type.Optional(Type.String()),
 })
 /** A task of a service or a run. */
 export interface WorkTask extends Static<typeof workTask> {}

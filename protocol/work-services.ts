@@ -7,6 +7,21 @@ import { Double, mapOf, named, Uint32 } from './schema.ts'
 import { author } from './work-apply.ts'
 import { answered, identified, name, Table, WorkTask } from './work-fields.ts'
 
+const deployment = Type.Object({
+  /** From 1. */
+  number: Uint32,
+  version: Uint32,
+  count: Uint32,
+  /** Seconds since the Unix epoch. Each deployment of a service starts later than the one before. */
+  started: Double,
+  /** Absent while it is in progress. `replaced`: a newer one came first. */
+  outcome: Type.Optional(Type.Enum(['done', 'failed', 'replaced', 'cancelled'])),
+  reason: Type.Optional(Type.String()),
+})
+/** A change of a service's version or count. */
+export interface WorkDeployment extends Static<typeof deployment> {}
+export const WorkDeployment = named<WorkDeployment>('Work.Deployment', deployment)
+
 const serviceState = Type.Object({
   name: Type.String(),
   /** The login that created it, if that has a name. */
@@ -24,6 +39,8 @@ const serviceState = Type.Object({
   failing: Type.Optional(Uint32),
   /** Number of instances that have yet to move after REBALANCE_SERVICE. */
   moving: Type.Optional(Uint32),
+  /** The last one. */
+  deployment: Type.Optional(WorkDeployment),
   /** Result of the last update. */
   outcome: Type.Optional(Type.Object({ version: Uint32, ended: Double, reason: Type.String() })),
 })
@@ -50,6 +67,20 @@ const serviceFailure = Type.Object({
 export interface ServiceFailure extends Static<typeof serviceFailure> {}
 export const ServiceFailure = named<ServiceFailure>('Work.Failure', serviceFailure)
 
+/** Schedulers of 0.2.0 give none of these. Times are in seconds since the Unix epoch. */
+const serviceDetails = Type.Object({
+  created: Type.Optional(Double),
+  /** The role whose resources its instances use. */
+  role: Type.Optional(Type.String()),
+  /** The last ones, oldest first. */
+  deployments: Type.Optional(Type.Array(WorkDeployment)),
+  /** When the back-off of a failed instance ends. */
+  retry_at: Type.Optional(Double),
+  /** Numbers of agents on which a waiting instance did not fit: by resource, `ports` or `place`. */
+  unfit: Type.Optional(mapOf(Uint32)),
+})
+export type ServiceDetails = Static<typeof serviceDetails>
+
 export const GetService = answered(
   'GET_SERVICE',
   'One service with its document.',
@@ -63,6 +94,7 @@ export const GetService = answered(
       reverts_to: Type.Optional(Uint32),
       /** The last ones, oldest first. */
       failures: Type.Optional(Type.Array(ServiceFailure)),
+      ...serviceDetails.properties,
     }),
   },
 )
@@ -111,7 +143,18 @@ export const GetInstances = list(
 export const ScaleService = member(
   'SCALE_SERVICE',
   'Sets the number of instances of a service.',
-  { scale_service: Type.Object({ name, count: Uint32 }), ...identified },
+  {
+    scale_service: Type.Object({
+      name,
+      count: Uint32,
+      /**
+       * Ids of the tasks that end when the count shrinks; default: those with the highest numbers.
+       * Other instances take their numbers, but keep their old `MESETA_INDEX` while they run.
+       */
+      remove: Type.Optional(Type.Array(Type.String())),
+    }),
+    ...identified,
+  },
   Type.Object({}),
 )
 
@@ -125,7 +168,23 @@ export const PromoteService = member(
 export const RevertService = member(
   'REVERT_SERVICE',
   'Returns to an earlier version; by default to the last one that worked.',
-  { revert_service: Type.Object({ name, version: Type.Optional(Uint32), author }), ...identified },
+  {
+    revert_service: Type.Object({
+      name,
+      version: Type.Optional(Uint32),
+      /** Also sets the number of instances, unless the service scales with its load. */
+      count: Type.Optional(Uint32),
+      author,
+    }),
+    ...identified,
+  },
+  Type.Object({}),
+)
+
+export const CancelDeployment = member(
+  'CANCEL_DEPLOYMENT',
+  'Ends the current deployment of a service without going back. An update is paused.',
+  { cancel_deployment: Type.Object({ name }), ...identified },
   Type.Object({}),
 )
 
@@ -208,6 +267,7 @@ export const workServiceCalls = [
   ScaleService,
   PromoteService,
   RevertService,
+  CancelDeployment,
   RestartService,
   RebalanceService,
   RemoveService,

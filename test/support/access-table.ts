@@ -194,6 +194,7 @@ export const workCallRows: Calls = {
   RETRY_RUN: ['changes', 'user', named({ run: 1 })],
   SEND_FILE: ['changes', 'user', named({ sha256: '0'.repeat(64), size: 2, offset: 1, data: '' })],
   PAUSE_JOB: ['changes', 'user', named({ paused: false })],
+  CANCEL_DEPLOYMENT: ['changes', 'deny', named()],
   SHARE_TRAFFIC: ['changes', 'deny', named({ shares: {} })],
   FORGET_STORAGE: ['changes', 'deny', named()],
   STOP_RUN: ['changes', 'deny', named({ run: 1 })],

@@ -290,6 +290,8 @@ function needsOfCall(state: SchedulerState, caller: Caller, call: WorkCall): Sub
         ...holders(name, settings.route),
       ]
     }
+    case 'CANCEL_DEPLOYMENT':
+      return service(call.cancel_deployment, stop)
     case 'SHARE_TRAFFIC':
       return service(call.share_traffic, stop)
     case 'REMOVE_SERVICE':

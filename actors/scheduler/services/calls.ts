@@ -6,11 +6,20 @@ import type { Answer, Handlers } from '../api/handlers.ts'
 import { removeWorkload, type SchedulerState } from '../state.ts'
 import { onRestored } from './context.ts'
 import { findDependencyCycle } from './dependencies.ts'
+import { endDeployment, trackDeployments } from './deployments.ts'
 import { askAgents } from './hosts.ts'
 import { rebalance } from './rebalance.ts'
 import { forgetRoute, reassignRoutes } from './routing.ts'
+import { removeInstances } from './scale-down.ts'
 import { hasStorage, type Service } from './service.ts'
-import { instances, movingCount, recentFailures, serviceState, versionState } from './status.ts'
+import {
+  instances,
+  movingCount,
+  recentFailures,
+  serviceDetails,
+  serviceState,
+  versionState,
+} from './status.ts'
 import { retainVolumes } from './storage-calls.ts'
 import { cancelUpdate, restart, revertTo } from './updates.ts'
 import { documentOf, documentOfVersion, revertTarget } from './versions.ts'
@@ -25,6 +34,7 @@ type Types =
   | 'SCALE_SERVICE'
   | 'PROMOTE_SERVICE'
   | 'REVERT_SERVICE'
+  | 'CANCEL_DEPLOYMENT'
   | 'RESTART_SERVICE'
   | 'REBALANCE_SERVICE'
   | 'REMOVE_SERVICE'
@@ -51,6 +61,7 @@ export const serviceCalls: Handlers<Types> = {
           versions: service.versions.map(({ number }) => number),
           ...(previous !== undefined && previous !== service.target && { reverts_to: previous }),
           failures: recentFailures(service),
+          ...serviceDetails(state, service),
         },
       })
     })
@@ -78,13 +89,18 @@ export const serviceCalls: Handlers<Types> = {
     )
   },
 
-  SCALE_SERVICE(state, { scale_service: { name, count } }, answer) {
+  SCALE_SERVICE(state, { scale_service: { name, count, remove } }, answer) {
     changeService(state, name, answer, (service) => {
       const { scale } = service.document
       if (scale !== undefined && (count < scale.min || count > scale.max)) {
         return refusal(
           `${name} is scaled by its load, from ${scale.min} to ${scale.max} instances: change scale in its document`,
         )
+      }
+      if (remove !== undefined && count < service.count) {
+        if (hasStorage(service))
+          return refusal(`${name} has storage, so only its last instances can be removed`)
+        removeInstances(service, remove, count)
       }
       service.count = count
       return undefined
@@ -102,7 +118,7 @@ export const serviceCalls: Handlers<Types> = {
     })
   },
 
-  REVERT_SERVICE(state, { revert_service: { name, version, author } }, answer, caller) {
+  REVERT_SERVICE(state, { revert_service: { name, version, count, author } }, answer, caller) {
     const nowMs = state.cx.now()
     const by = caller?.principal ?? author
     changeService(state, name, answer, (service) => {
@@ -122,7 +138,17 @@ export const serviceCalls: Handlers<Types> = {
           return refusal(`each of these services would wait for the next one: ${cycle}`)
         revertTo(service, wanted, nowMs, by)
       }
+      if (count !== undefined && service.document.scale === undefined) service.count = count
       onRestored(state, service, before)
+      return undefined
+    })
+  },
+
+  CANCEL_DEPLOYMENT(state, { cancel_deployment: { name } }, answer) {
+    changeService(state, name, answer, (service) => {
+      if (!endDeployment(service, 'cancelled'))
+        return refusal(`${name} has no deployment in progress`)
+      if (service.update !== undefined) service.update.paused ??= 'its deployment was cancelled'
       return undefined
     })
   },
@@ -187,7 +213,8 @@ export function changeService(
 ): void {
   withService(state, name, answer, (workload) => {
     const problem = apply(workload.document)
-    if (problem === undefined) answer.save(workload)
-    else answer.refused(problem)
+    if (problem !== undefined) return answer.refused(problem)
+    trackDeployments(workload.document, state.cx.now())
+    answer.save(workload)
   })
 }

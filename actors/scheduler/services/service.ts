@@ -45,6 +45,17 @@ export interface Update {
   paused?: string
 }
 
+/** A change of the version or the count (deployments.ts). */
+export interface Deployment {
+  readonly number: number
+  readonly version: number
+  readonly count: number
+  readonly started_ms: number
+  /** Absent while it is in progress. `replaced`: a newer one came first. */
+  readonly outcome?: 'done' | 'failed' | 'replaced' | 'cancelled'
+  readonly reason?: string
+}
+
 export interface Service extends HasIdempotencyRecords {
   readonly name: string
   readonly created_ms: number
@@ -64,6 +75,8 @@ export interface Service extends HasIdempotencyRecords {
   turn?: { readonly index: number; readonly task_id: string; readonly started_ms: number }
   /** Of the last update. */
   outcome?: { readonly version: number; readonly ended_ms: number; readonly reason: string }
+  /** The last ones, oldest first. */
+  deployments?: readonly Deployment[]
   /** By instance. */
   failures: Record<string, Failures>
   /** The last ones of all instances and versions, oldest first. */

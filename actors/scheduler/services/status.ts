@@ -1,9 +1,25 @@
 /** Describes services to operators. */
-import type { ServiceFailure, ServiceState, WorkTask, WorkVersion } from '../../../protocol/work.ts'
+import type {
+  ServiceDetails,
+  ServiceFailure,
+  ServiceState,
+  WorkDeployment,
+  WorkTask,
+  WorkVersion,
+} from '../../../protocol/work.ts'
 import { explainPlacementFailure, explainQuota } from '../placement/failures.ts'
+import { rolesOfName } from '../roles.ts'
 import type { SchedulerState } from '../state.ts'
 import type { TaskRecord } from '../task-records.ts'
-import { availableCount, isAvailable, isReady, type Service, type Version } from './service.ts'
+import {
+  availableCount,
+  type Deployment,
+  hasStorage,
+  isAvailable,
+  isReady,
+  type Service,
+  type Version,
+} from './service.ts'
 import { awaitsPromotion } from './updates.ts'
 import { documentOfVersion } from './versions.ts'
 import { checkText, type ServiceWorkload, servicePrefix } from './workload.ts'
@@ -15,6 +31,7 @@ export function serviceState(state: SchedulerState, workload: ServiceWorkload): 
   const reason = reasonOf(state, workload)
   const [failing] = failureOf(service.failures, target, nowMs) ?? []
   const moving = movingCount(service)
+  const deployment = service.deployments?.at(-1)
   return {
     name,
     ...(owner !== undefined && { owner }),
@@ -27,9 +44,34 @@ export function serviceState(state: SchedulerState, workload: ServiceWorkload): 
     ...(reason !== undefined && { reason }),
     ...(failing !== undefined && { failing: Number(failing) }),
     ...(moving > 0 && { moving }),
+    ...(deployment !== undefined && { deployment: deploymentState(deployment) }),
     ...(outcome !== undefined && {
       outcome: { version: outcome.version, ended: outcome.ended_ms / 1000, reason: outcome.reason },
     }),
+  }
+}
+
+function deploymentState({ started_ms, ...rest }: Deployment): WorkDeployment {
+  return { ...rest, started: started_ms / 1000 }
+}
+
+/** What only the answer about one service has. */
+export function serviceDetails(state: SchedulerState, service: Service): ServiceDetails {
+  const { name, created_ms, failures, target, deployments = [] } = service
+  const [, failure] = failureOf(failures, target, state.cx.now()) ?? []
+  const roles = rolesOfName(state.roles, name)
+  const unfit: Record<string, number> = {}
+  for (const cause of state.placementFailures.get(name)?.values() ?? []) {
+    const [, lacking] = /^lacks (\w+)/.exec(cause) ?? []
+    const kind = lacking ?? (/^port \d|free ports$/.test(cause) ? 'ports' : 'place')
+    unfit[kind] = (unfit[kind] ?? 0) + 1
+  }
+  return {
+    created: created_ms / 1000,
+    role: hasStorage(service) ? roles.storage : roles.main,
+    deployments: deployments.map(deploymentState),
+    ...(failure !== undefined && { retry_at: failure.until_ms / 1000 }),
+    unfit,
   }
 }
 
@@ -108,6 +150,10 @@ function taskState(task: TaskRecord, isReady: boolean): WorkTask {
     ports: { ...ports },
     state: task.ending === true ? 'ending' : isReady ? 'available' : state,
     launched: launched_ms / 1000,
+    ...(task.running_ms !== undefined && { started: task.running_ms / 1000 }),
+    ...(task.healthy !== undefined && { healthy: task.healthy }),
+    ...(task.healthy_ms !== undefined && { healthy_since: task.healthy_ms / 1000 }),
+    ...(task.address !== undefined && { address: task.address }),
   }
 }
 

@@ -5,6 +5,7 @@ import type { TaskGroup } from '../placement/groups.ts'
 import { priorityOf } from '../placement/victims.ts'
 import { backoffMs, type TaskRecord } from '../task-records.ts'
 import type { EvaluationContext, Plan, Workload } from '../workload.ts'
+import { initDeployments, trackDeployments } from './deployments.ts'
 import { decide, settle } from './reconciler.ts'
 import { hasStorage, isReady, type Service, type Version, versionOf } from './service.ts'
 import type { VolumeBinding } from './storage.ts'
@@ -44,6 +45,7 @@ export class ServiceWorkload implements Workload {
     this.document = service
     this.#context = context
     recoverOutcomes(service)
+    initDeployments(service)
   }
 
   settle(nowMs: number): boolean {
@@ -51,7 +53,7 @@ export class ServiceWorkload implements Workload {
     const before = service.document
     const hasChanged = settle(service, nowMs, this.#isBlocked())
     if (service.document !== before) this.#context.onRestored(service, before)
-    return hasChanged
+    return trackDeployments(service, nowMs) || hasChanged
   }
 
   decide(context: EvaluationContext): Plan {
