@@ -402,6 +402,8 @@ export const subjectRows: Readonly<Record<string, readonly SubjectRow[]>> = {
   workCall: [[of.workCall, ['node', 'operator', 'member'], ['node']]],
   workEvent: [[of.workEvent, ['node'], ['node', 'operator']]],
   workFile: [[of.workFile, ['agent'], ['node']]],
+  workNames: [[of.workNames, ['agent'], ['node']]],
+  namesEvent: [[of.namesEvent, ['node'], ['agent']]],
   leader: [[of.leader, ['agent', 'node', 'operator', 'member'], ['master']]],
   frameworkCall: [
     [of.frameworkCall('shop'), ['node', 'operator', 'framework'], ['master']],

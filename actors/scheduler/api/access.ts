@@ -23,7 +23,9 @@ import {
   permissionForHostPath,
   refusalOf,
 } from '../../../src/security/acl/index.ts'
+import { partsOf, tasksOf } from '../../../src/workloads/parts.ts'
 import type { JobDocument, ServiceDocument } from '../../../src/workloads/spec.ts'
+import type { Routed } from '../../../src/workloads/traffic.ts'
 import { otherDocumentOf } from '../jobs/changes.ts'
 import { jobOf } from '../jobs/workload.ts'
 import { rolesOfName, type WorkloadRoles } from '../roles.ts'
@@ -45,7 +47,12 @@ export interface Caller {
 }
 
 /** The fields of a document that need permissions. */
-type GuardedFields = Partial<Pick<ServiceDocument, 'user' | 'volumes' | 'storage' | 'class'>>
+type GuardedFields = Partial<
+  Pick<
+    ServiceDocument,
+    'user' | 'image_user' | 'volumes' | 'storage' | 'class' | 'init' | 'sidecar'
+  >
+>
 
 /** A service or job that exists. */
 export interface ExistingWorkload {
@@ -224,8 +231,8 @@ function needsOfCall(state: SchedulerState, caller: Caller, call: WorkCall): Sub
     return isOwner(caller, present.owner) ? [inRole] : [...read(present), ...toStart(present)]
   }
   // A shadowed route gets the traffic of its holder as soon as that one lets go.
-  const holders = (name: string, route: ServiceDocument['route']) =>
-    newShadowedClaims(state, name, route).flatMap(({ by }) =>
+  const holders = (name: string, routed: Routed) =>
+    newShadowedClaims(state, name, routed).flatMap(({ by }) =>
       service({ name: by }, (present) =>
         replace(present).map(([permission]) => [permission, 'route']),
       ),
@@ -245,7 +252,7 @@ function needsOfCall(state: SchedulerState, caller: Caller, call: WorkCall): Sub
       )
       return [
         ...own,
-        ...Object.entries(given.service).flatMap(([name, { route }]) => holders(name, route)),
+        ...Object.entries(given.service).flatMap(([name, document]) => holders(name, document)),
       ]
     }
     case 'GET_SCHEDULER':
@@ -287,7 +294,7 @@ function needsOfCall(state: SchedulerState, caller: Caller, call: WorkCall): Sub
       const tasks = { class: settings.class, ...wanted.template }
       return [
         ...service({ name }, (present) => [...stop(present), ...toRun(name, tasks)]),
-        ...holders(name, settings.route),
+        ...holders(name, settings),
       ]
     }
     case 'CANCEL_DEPLOYMENT':
@@ -339,7 +346,7 @@ export function namesIn(call: WorkCall): string[] {
 
 function toRead(caller: Caller, { owner, tasks }: ExistingWorkload): Need[] {
   if (owner === caller.principal) return []
-  return tasks.map(({ user }) => [['view_tasks', user || caller.defaultUser]])
+  return tasks.flatMap(tasksOf).map(({ user }) => [['view_tasks', user || caller.defaultUser]])
 }
 
 function toStop(caller: Caller, { owner }: ExistingWorkload): Need[] {
@@ -354,12 +361,12 @@ function toStop(caller: Caller, { owner }: ExistingWorkload): Need[] {
 }
 
 function toLaunch(roles: WorkloadRoles, caller: Caller, wanted: GuardedFields): Need[] {
-  const { user, volumes = [], storage } = wanted
+  const { storage } = wanted
   const needs: Need[] = [
-    [['run_tasks', user || caller.defaultUser], 'user'],
+    ...toStart(caller, wanted),
     // The role also decides which secrets a task gets.
     [['register_frameworks', storage === undefined ? roles.main : roles.storage]],
-    ...volumes.map((volume): Need => [toMount(caller, volume), 'volumes']),
+    ...partsOf(wanted).flatMap(({ kind, name, task }) => toStart(caller, task, `${kind}.${name}.`)),
   ]
   if (storage !== undefined) {
     needs.push([['reserve_resources', roles.storage], 'storage'])
@@ -369,6 +376,18 @@ function toLaunch(roles: WorkloadRoles, caller: Caller, wanted: GuardedFields): 
   if (wanted.class === 'preferred' && !isInTeam(caller))
     needs.push([['teardown_frameworks', undefined, 'it can end the tasks of others'], 'class'])
   return needs
+}
+
+/** One task of an instance. `at` is its place in the document. */
+function toStart(caller: Caller, task: GuardedFields, at = ''): Need[] {
+  const { user, image_user, volumes = [] } = task
+  return [
+    // An image can give any id to any name.
+    image_user === true
+      ? [['run_tasks', 'root'], `${at}image_user`]
+      : [['run_tasks', user || caller.defaultUser], `${at}user`],
+    ...volumes.map((volume): Need => [toMount(caller, volume), `${at}volumes`]),
+  ]
 }
 
 /** The agent mounts any path with the rights of root. So without a rule for the path, it takes those. */

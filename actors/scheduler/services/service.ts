@@ -86,6 +86,8 @@ export interface Service extends HasIdempotencyRecords {
   ending?: readonly string[]
   /** Where its instances keep their data. */
   homes?: Record<string, VolumeBinding>
+  /** Positions in the range of addresses: its own, then one for each instance (names/addresses.ts). */
+  addresses?: readonly number[]
   /** Percentages of the traffic by version, set by an operator. The next update resets them. */
   shares?: Readonly<Record<string, number>>
   /** When it claimed each part of its route (route-claims.ts). Default: `created_ms`. */

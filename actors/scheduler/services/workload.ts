@@ -1,6 +1,8 @@
 /** Wraps a service (reconciler.ts) as a workload. */
+
 import type { TaskStatus } from '../../../protocol/v1/status.ts'
 import type { ServiceDocument, Template } from '../../../src/workloads/spec.ts'
+import { routesOf } from '../../../src/workloads/traffic.ts'
 import type { TaskGroup } from '../placement/groups.ts'
 import { priorityOf } from '../placement/victims.ts'
 import { backoffMs, type TaskRecord } from '../task-records.ts'
@@ -127,8 +129,8 @@ export class ServiceWorkload implements Workload {
   }
 
   drainMs(task: TaskRecord): number {
-    const { route } = this.document.document
-    return route !== undefined && isReady(this.document, task) ? route.drain * 1000 : 0
+    const drains = routesOf(this.document.document).map(({ drain }) => drain * 1000)
+    return isReady(this.document, task) ? Math.max(0, ...drains) : 0
   }
 
   get rank(): number {
