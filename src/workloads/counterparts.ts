@@ -2,7 +2,12 @@
 
 /** Their words for fields of our documents. */
 const words: Readonly<Record<string, readonly string[]>> = {
-  command: ['cmd', 'args', 'arguments', 'entrypoint'],
+  command: ['cmd', 'entrypoint'],
+  args: ['arguments'],
+  workdir: ['workingDir'],
+  cap_add: ['capabilities'],
+  init: ['initContainers'],
+  sidecar: ['sidecars'],
   count: ['instances', 'replicas', 'parallelism', 'completions'],
   mem: ['memory', 'ram'],
   gpus: ['gpu'],
@@ -55,6 +60,6 @@ export function adviceForForeign(content: unknown, name: string): string | undef
   if (has('apiVersion', 'kind'))
     return 'It is a manifest of Kubernetes, which Meseta does not read. Describe it as a service or a job.'
   if (has('services'))
-    return 'It is a file of Compose, which Meseta does not read. Each of its services is a table [service.NAME] here.'
+    return `It is a Compose file, which "meseta apply" reads as it is. For this command, convert it with: meseta service import ${name} > work.toml`
   return undefined
 }

@@ -1,7 +1,7 @@
 /** Reads files with documents in TOML, YAML or JSON, with the line of each value. */
 import { createRequire } from 'node:module'
 import { parse as parseToml, TomlError } from 'smol-toml'
-import type { Node, Scalar } from 'yaml'
+import type { Document, Node, Scalar } from 'yaml'
 import { err, ok, type Result } from '../../protocol/result.ts'
 import { decodeText } from '../input/file-text.ts'
 import { strictJson } from '../input/json-text.ts'
@@ -18,6 +18,8 @@ export interface DocumentFile {
   readonly content: unknown
   /** The line of a place, or of the closest one around it, from 1. */
   lineOf(path: readonly string[]): number
+  /** In YAML: the tag of the value at a place, as in `!reset`. */
+  tagOf?(path: readonly string[]): string | undefined
   /** The line of a no-break space without which the contents would have other errors. */
   findNoBreakSpace(errorsOf: (content: unknown) => readonly FieldError[]): number | undefined
 }
@@ -106,19 +108,19 @@ function readYaml(text: string): Result<Parsed> {
     return err(`line 1: ${(error as Error).message}`)
   }
   if (isTooDeep(content)) return syntaxError(1, tooDeep)
+  const find = (path: readonly string[]) => {
+    let place: Place = { offset: document.contents?.range?.[0] ?? 0, node: document.contents }
+    for (const step of path) {
+      const found = below(document, place.node, step)
+      if (found === undefined) return { ...place, node: undefined }
+      place = found
+    }
+    return place
+  }
   return ok({
     content,
-    lineOf(path) {
-      let offset = document.contents?.range?.[0] ?? 0
-      let node: unknown = document.contents
-      for (const step of path) {
-        const found = below(node, step)
-        if (found === undefined) break
-        offset = found.offset
-        node = found.node
-      }
-      return lines.linePos(offset).line
-    },
+    lineOf: (path) => lines.linePos(find(path).offset).line,
+    tagOf: (path) => (find(path).node as Node | undefined)?.tag,
   })
 }
 
@@ -134,19 +136,30 @@ function findDeepNesting(text: string): number | undefined {
   return undefined
 }
 
-function below(
-  node: unknown,
-  step: string,
-): { readonly offset: number; readonly node: unknown } | undefined {
-  const { isMap, isScalar, isSeq } = yaml()
+interface Place {
+  readonly offset: number
+  readonly node: unknown
+}
+
+/** Follows aliases and merge keys to where the value is written. */
+function below(document: Document, given: unknown, step: string): Place | undefined {
+  const { isAlias, isMap, isScalar, isSeq } = yaml()
+  const node = isAlias(given) ? given.resolve(document) : given
   if (isSeq(node)) {
     const item = node.items[Number(step)] as Node | undefined
     return item?.range ? { offset: item.range[0], node: item } : undefined
   }
   if (!isMap(node)) return undefined
-  const pair = node.items.find(({ key }) => isScalar(key) && String(key.value) === step)
+  const pairOf = (name: string) =>
+    node.items.find(({ key }) => isScalar(key) && key.source === name)
+  const pair = pairOf(step)
   const range = (pair?.key as Node | undefined)?.range
-  return pair !== undefined && range ? { offset: range[0], node: pair.value } : undefined
+  if (pair !== undefined && range) return { offset: range[0], node: pair.value }
+  const merged = pairOf('<<')?.value
+  if (merged === undefined) return undefined
+  return (isSeq(merged) ? merged.items : [merged])
+    .map((each) => below(document, each, step))
+    .find((each) => each !== undefined)
 }
 
 function readToml(text: string): Result<Parsed> {

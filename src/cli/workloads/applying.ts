@@ -7,15 +7,19 @@ import { type Listing, type OutputFormat, renderListing } from '../output/listin
 import type { Terminal } from '../output/terminal.ts'
 import { timestampWithZone } from '../output/times.ts'
 import { callScheduler } from './client.ts'
+import { packFiles, sendFiles } from './local-files.ts'
 import { explainChanges, type PlannedChange, renderFieldChanges } from './planning.ts'
 
 /** Returns the changes, with warnings of updates that cannot proceed. */
 export async function applyWork(
   client: ClusterClient,
-  documents: Partial<WorkloadDocuments>,
+  given: Partial<WorkloadDocuments>,
 ): Promise<readonly WorkChange[]> {
+  const packed = packFiles(given)
+  const { documents } = packed
   // Afterwards, the first new instance may already have taken the room that it needed.
   const planned = await planRollingUpdates(client, documents)
+  await sendFiles(client, packed)
   const changes = await send(client, documents, false)
   return changes.map((change) => {
     const { warnings } =
@@ -37,8 +41,9 @@ async function planRollingUpdates(
 /** What `applyWork` would change. */
 export async function planWork(
   client: ClusterClient,
-  documents: WorkloadDocuments,
+  given: WorkloadDocuments,
 ): Promise<readonly PlannedChange[]> {
+  const { documents } = packFiles(given)
   return explainChanges(client, documents, await send(client, documents, true))
 }
 

@@ -1,10 +1,82 @@
+/** `meseta service import`: the files of other systems as our documents. */
+import { relative } from 'node:path'
 import { stringify } from 'smol-toml'
-import type { Imported } from '../../workloads/import/index.ts'
+import { findingText, type Location, type Project } from '../../workloads/import/compose/index.ts'
+import { type Imported, importDocuments } from '../../workloads/import/index.ts'
+import { tomlTable, tomlValue } from '../../workloads/toml-text.ts'
+import { usage } from '../errors.ts'
+import { command } from '../options/command.ts'
+import { outputSettings } from '../options/shared-settings.ts'
 import { renderJson } from '../output/listing.ts'
+import type { Terminal } from '../output/terminal.ts'
+import { roleSetting } from './client.ts'
+import {
+  type ComposeOptions,
+  composeSettings,
+  convert,
+  projectIn,
+  roleOfProject,
+} from './compose.ts'
+import { openForeignFiles } from './reading.ts'
 
-/** Documents as a file for `apply`, in TOML or JSON. */
-export function renderWork(all: readonly Imported[], isJson: boolean): string {
+export const serviceImport = command({
+  name: 'import',
+  operands: '<files...>',
+  summary: 'Convert Compose files, Marathon apps and Chronos jobs to documents.',
+  about:
+    'Prints a document for "apply", and all differences on standard error. The files are those of one Compose project, or contain answers of the APIs of Marathon or Chronos: one app or job, a list, or a group.',
+  examples: [
+    ['meseta service import compose.yaml > shop.toml', 'then: meseta plan -f shop.toml'],
+    ['meseta service import apps.json > shop.toml', 'apps of Marathon'],
+    ['curl -s marathon:8080/v2/apps | meseta service import -', 'from standard input'],
+  ],
+  shared: { ...roleSetting, ...outputSettings },
+  own: composeSettings,
+  async run({ options, operands, terminal }) {
+    const files = openForeignFiles(operands)
+    const project = projectIn(files, options, terminal)
+    if (project !== undefined) return importProject(project, options, terminal)
+    const all = files.flatMap(({ file }) => importDocuments(file.content))
+    if (all.length === 0) {
+      throw usage(
+        `${operands.join(', ')}: no apps or jobs found`,
+        'Use a Compose file, or the answer to GET /v2/apps of Marathon or GET /v1/scheduler/jobs of Chronos.',
+      )
+    }
+    for (const { name, notes } of all) for (const note of notes) terminal.note(`${name}: ${note}`)
+    terminal.out(
+      options.output === 'json' ? renderJson(byKind(all)) : `${stringify(byKind(all))}\n`,
+    )
+  },
+})
+
+function byKind(all: ReadonlyArray<Omit<Imported, 'notes'>>) {
   const work: Record<string, Record<string, unknown>> = {}
   for (const { kind, name, document } of all) work[kind] = { ...work[kind], [name]: document }
-  return isJson ? renderJson(work) : `${stringify(work)}\n`
+  return work
+}
+
+/** Also says what `apply` does for a Compose file, and a document cannot. */
+async function importProject(
+  project: Project,
+  options: ComposeOptions & { readonly role: string; readonly output: string },
+  terminal: Terminal,
+): Promise<void> {
+  const role = roleOfProject(project, options.role || undefined)
+  const { work, secrets } = await convert(project, options, terminal)
+  const note = (at: Location, problem: string) =>
+    terminal.note(`warning: ${findingText({ ...at, problem, isError: false })}`)
+  for (const { at, name } of secrets)
+    note(at.at, `is not in the document: meseta secret set ${role}/${name}`)
+  for (const { at, name } of work.filter(({ kind }) => kind === 'job'))
+    note(at.at, `becomes a job, for which no service waits: meseta job run ${role}/${name}`)
+  const folder = relative('.', project.directory)
+  if (folder !== '' && /"files":/.test(JSON.stringify(work.map(({ document }) => document))))
+    terminal.note(`Save the document in ${folder}, where the paths of its files begin.`)
+  const tables = work.map(({ kind, name, document }) => tomlTable([kind, name], document))
+  terminal.out(
+    options.output === 'json'
+      ? renderJson({ role, ...byKind(work) })
+      : [`role = ${tomlValue(role)}\n`, ...tables].join('\n'),
+  )
 }

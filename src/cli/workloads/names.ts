@@ -43,6 +43,16 @@ export async function resolveWorkload(
   return namespaceOf(roleOf(client), namespaces) === undefined ? id : qualifyName(id, '*')
 }
 
+/** The short names of the services or jobs in a role. */
+export async function namesInRole(
+  client: ClusterClient,
+  kind: 'service' | 'job',
+  role: string,
+): Promise<string[]> {
+  const { names, namespaces } = await listNames({ ...client, role: '' } as ClusterClient, kind)
+  return names.filter((name) => roleOfName(name) === namespaceOf(role, namespaces)).map(shortName)
+}
+
 async function listNames(client: ClusterClient, kind: 'service' | 'job') {
   const answer = await (kind === 'job'
     ? callScheduler(client, GetJobs, {})

@@ -17,6 +17,7 @@ import type { ClusterClient } from '../cluster/connection.ts'
 import { CommandError } from '../errors.ts'
 import { callScheduler, roleOf } from './client.ts'
 import { findNoRoom, findUnplaceable } from './fitting.ts'
+import { namesWarning } from './service-names.ts'
 
 export interface PlannedChange extends WorkChange {
   readonly differences?: readonly FieldChange[]
@@ -51,6 +52,7 @@ export async function explainChanges(
       excess ??
         (isRolling ? await noRoomFor(client, name, wanted as ServiceDocument, agents) : undefined),
       noBreakWarning(document),
+      kind === 'service' && change.change !== 'none' ? namesWarning(document as ServiceDocument, agents) : undefined,
       ...(change.warnings ?? []),
     ].filter((each) => each !== undefined)
     // The scheduler knows which fields count: for example, a missing count stays as it is.

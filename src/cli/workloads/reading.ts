@@ -1,28 +1,61 @@
 /** Reads files with documents, and reports each error with its line. */
 import { closeSync, openSync, readSync } from 'node:fs'
-import { basename } from 'node:path'
+import { basename, dirname } from 'node:path'
 import { adviceForForeign } from '../../workloads/counterparts.ts'
 import { type Field, readAs } from '../../workloads/fields.ts'
-import { faultLines, readFile } from '../../workloads/files.ts'
+import { type DocumentFile, faultLines, readFile } from '../../workloads/files.ts'
 import { FILE_BYTES_MAX } from '../../workloads/limits.ts'
 import { noBreakProblem } from '../../workloads/no-break-space.ts'
 import { type WorkloadDocuments, work } from '../../workloads/spec.ts'
 import { usage } from '../errors.ts'
+import { withSourcesFrom } from './local-files.ts'
+
+export interface OpenedFile {
+  /** `-` is standard input. */
+  readonly path: string
+  readonly file: DocumentFile
+}
+
+/** @throws CommandError USAGE */
+export function openFiles(paths: readonly string[]): OpenedFile[] {
+  return paths.map((path) => open(path, FILE_BYTES_MAX, documentsAdvice))
+}
+
+/** Another system may describe all that it runs, with every task. */
+export function openForeignFiles(paths: readonly string[]): OpenedFile[] {
+  return paths.map((path) => open(path, 32 * FILE_BYTES_MAX))
+}
+
+function open(path: string, bytesMax: number, advice?: string): OpenedFile {
+  const file = readFile(basename(path), bytesOf(path, bytesMax))
+  if (file.ok) return { path, file: file.value }
+  throw usage(`${nameOf(path)}: ${file.error}`, advice)
+}
+
+function nameOf(path: string): string {
+  return path === '-' ? 'standard input' : path
+}
 
 /**
  * The combined contents of the files; `-` is standard input.
  * @throws CommandError USAGE with a line for each error
  */
 export function readWork(paths: readonly string[]): WorkloadDocuments {
-  const files = paths.map((path) =>
-    readDocument(path, work, {
+  return workIn(openFiles(paths))
+}
+
+export function workIn(opened: readonly OpenedFile[]): WorkloadDocuments {
+  const paths = opened.map(({ path }) => path)
+  const files = opened.map((each) => {
+    const documents = documentIn(each, work, {
       advice: documentsAdvice,
       refuse(content, name) {
-        const foreign = adviceForForeign(content, path)
+        const foreign = adviceForForeign(content, each.path)
         if (foreign !== undefined) throw usage(`${name} describes no service and no job`, foreign)
       },
-    }),
-  )
+    })
+    return withSourcesFrom(documents, dirname(each.path))
+  })
   const all = { service: {}, job: {} } as {
     [K in keyof WorkloadDocuments]: Record<string, WorkloadDocuments[K][string]>
   }
@@ -40,48 +73,38 @@ export function readWork(paths: readonly string[]): WorkloadDocuments {
   return all
 }
 
+interface Expectation {
+  readonly advice: string
+  /** Throws for a document of another system. */
+  readonly refuse: (content: unknown, name: string) => void
+}
+
 /**
  * The contents of a file of one kind; `-` is standard input.
- * @param refuse throws for a document of another system
  * @throws CommandError USAGE with a line for each error
  */
-export function readDocument<T>(
-  path: string,
+export function readDocument<T>(path: string, kind: Field<T>, expectation: Expectation): T {
+  return documentIn(open(path, FILE_BYTES_MAX, expectation.advice), kind, expectation)
+}
+
+function documentIn<T>(
+  { path, file }: OpenedFile,
   kind: Field<T>,
-  {
-    advice,
-    refuse,
-  }: { readonly advice: string; readonly refuse: (content: unknown, name: string) => void },
+  { advice, refuse }: Expectation,
 ): T {
-  const name = path === '-' ? 'standard input' : path
-  const file = readFile(basename(path), bytesOf(path, FILE_BYTES_MAX))
-  if (!file.ok) throw usage(`${name}: ${file.error}`, advice)
-  const { content } = file.value
-  refuse(content, name)
-  const read = readAs(kind, content)
+  const name = nameOf(path)
+  refuse(file.content, name)
+  const read = readAs(kind, file.content)
   if (read.ok) return read.value
-  const line = file.value.findNoBreakSpace((variant) => {
+  const line = file.findNoBreakSpace((variant) => {
     const again = readAs(kind, variant)
     return again.ok ? [] : again.error
   })
   const cause = line === undefined ? [] : [`${name}:${line}: this line ${noBreakProblem}`]
-  throw usage([...cause, ...faultLines(name, file.value, read.error)].join('\n'), advice)
+  throw usage([...cause, ...faultLines(name, file, read.error)].join('\n'), advice)
 }
 
 const documentsAdvice = 'docs/services.md and docs/jobs.md describe all fields.'
-
-/** Another system may describe all that it runs, with every task. */
-const foreignBytesMax = 32 * FILE_BYTES_MAX
-
-/**
- * The contents of a file of any kind.
- * @throws CommandError USAGE
- */
-export function contentOf(path: string): unknown {
-  const file = readFile(basename(path), bytesOf(path, foreignBytesMax))
-  if (file.ok) return file.value.content
-  throw usage(`${path}: ${file.error}`)
-}
 
 function bytesOf(path: string, bytesMax: number): Uint8Array {
   let bytes: Uint8Array
@@ -92,7 +115,7 @@ function bytesOf(path: string, bytesMax: number): Uint8Array {
   }
   if (bytes.length <= bytesMax) return bytes
   throw usage(
-    `${path === '-' ? 'standard input' : path} is larger than the limit of ${bytesMax / 2 ** 20} MB`,
+    `${nameOf(path)} is larger than the limit of ${bytesMax / 2 ** 20} MB`,
     'Split it into several files, and use one at a time.',
   )
 }

@@ -6,7 +6,6 @@ import {
   ScaleService,
   type ServiceState,
 } from '../../../../protocol/work.ts'
-import { importDocuments } from '../../../workloads/import/index.ts'
 import { service as serviceField } from '../../../workloads/spec.ts'
 import { clusterCommand } from '../../cluster/cluster-command.ts'
 import { withCluster } from '../../cluster/connection.ts'
@@ -23,10 +22,9 @@ import { type Listing, printOrWatch, renderListing } from '../../output/listing.
 import { applyWork, renderChanges } from '../../workloads/applying.ts'
 import { callScheduler, roleSetting } from '../../workloads/client.ts'
 import { serviceExport } from '../../workloads/exporting.ts'
-import { renderWork } from '../../workloads/importing.ts'
+import { serviceImport } from '../../workloads/importing.ts'
 import { serviceLogs } from '../../workloads/logs.ts'
 import { resolveWorkload } from '../../workloads/names.ts'
-import { contentOf } from '../../workloads/reading.ts'
 import { commandFields, variableSettings, wordsOf } from '../../workloads/variables.ts'
 import { history } from './history.ts'
 import { describeService, info } from './info.ts'
@@ -162,30 +160,6 @@ const rm = clusterCommand({
   },
 })
 
-const importing = command({
-  name: 'import',
-  operands: '<files...>',
-  summary: 'Convert Marathon apps and Chronos jobs to documents.',
-  about:
-    'Prints a document for "apply", and all differences on standard error. The files contain answers of the APIs of Marathon or Chronos: one app or job, a list, or a group.',
-  examples: [
-    ['meseta service import apps.json > shop.toml', 'then: meseta plan -f shop.toml'],
-    ['curl -s marathon:8080/v2/apps | meseta service import -', 'from standard input'],
-  ],
-  shared: outputSettings,
-  async run({ options, operands, terminal }) {
-    const all = operands.flatMap((path) => importDocuments(contentOf(path)))
-    if (all.length === 0) {
-      throw usage(
-        `${operands.join(', ')}: no apps or jobs found`,
-        'Use the answer to GET /v2/apps of Marathon or GET /v1/scheduler/jobs of Chronos.',
-      )
-    }
-    for (const { name, notes } of all) for (const note of notes) terminal.note(`${name}: ${note}`)
-    terminal.out(renderWork(all, options.output === 'json'))
-  },
-})
-
 export const serviceCommand = noun(
   'service',
   'Manage services, the programs that are kept running.',
@@ -207,7 +181,7 @@ export const serviceCommand = noun(
     storage,
     wipe,
     serviceExport,
-    importing,
+    serviceImport,
   ],
 )
 

@@ -57,13 +57,20 @@ export const wipe = command({
           'Add --yes to confirm.',
         )
       }
-      const forgotten = await callScheduler(client, ForgetStorage, {
-        forget_storage: { name, ...index },
-      })
-      for (const home of forgotten.forget_storage.homes) await destroy(client, home, terminal)
+      await deleteData(client, { name, ...index }, terminal)
     })
   },
 })
+
+/** Of all instances of a service, or of one. They must have ended. */
+export async function deleteData(
+  client: ClusterClient,
+  forget_storage: { readonly name: string; readonly index?: number },
+  terminal: Terminal,
+): Promise<void> {
+  const forgotten = await callScheduler(client, ForgetStorage, { forget_storage })
+  for (const home of forgotten.forget_storage.homes) await destroy(client, home, terminal)
+}
 
 /** Destroys the volumes of an instance and removes its reservations. */
 async function destroy(client: ClusterClient, home: WorkHome, terminal: Terminal): Promise<void> {

@@ -1,0 +1,82 @@
+/** What `plan` and `apply` work on: the contents of our own documents, or of a Compose project. */
+import { GetService, GetServices } from '../../../protocol/work.ts'
+import { type Namespaces, qualifyName } from '../../../protocol/work-names.ts'
+import type { Converted, Project } from '../../workloads/import/compose/index.ts'
+import { type WorkloadDocuments, work } from '../../workloads/spec.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
+import { usage } from '../errors.ts'
+import type { Terminal } from '../output/terminal.ts'
+import { callScheduler, roleOf } from './client.ts'
+import { type ComposeOptions, convert, projectIn, roleOfProject } from './compose.ts'
+import { withSourcesFrom } from './local-files.ts'
+import { namesInRole } from './names.ts'
+import { openFiles, workIn } from './reading.ts'
+
+export interface Application {
+  readonly documents: WorkloadDocuments
+  /** The values that the files give, by full name. */
+  readonly secrets: ReadonlyMap<string, Uint8Array>
+  /** For each job that `apply` runs, and each service: what must be there first. In this order. */
+  readonly needs: ReadonlyMap<string, readonly string[]>
+}
+
+/**
+ * Finds the errors of the files first. The result needs the cluster, which knows the login's role.
+ * @throws CommandError USAGE
+ */
+export async function readApplication(
+  paths: readonly string[],
+  options: ComposeOptions,
+  terminal: Terminal,
+): Promise<(client: ClusterClient) => Promise<Application>> {
+  const files = openFiles(paths)
+  const project = projectIn(files, options, terminal)
+  if (project === undefined) {
+    const documents = workIn(files)
+    return async () => ({ documents, secrets: new Map(), needs: new Map() })
+  }
+  const { work: converted, secrets } = await convert(project, options, terminal)
+  return async (client) => {
+    const role = await projectRole(client, project)
+    const full = (name: string) => qualifyName(name, role)
+    const present = await namesInRole(client, 'service', role)
+    const file = { role, service: {}, job: {} }
+    for (const each of converted) {
+      const isRunning = each.kind === 'service' && present.includes(each.name)
+      const document = isRunning
+        ? await withKnownPorts(client, full(each.name), each)
+        : each.document
+      Object.assign(file[each.kind], { [each.name]: document })
+    }
+    const read = work.read(file)
+    if (!read.ok)
+      throw usage(read.error.map(({ path, problem }) => `${path.join('.')} ${problem}`).join('\n'))
+    for (const name of present) {
+      if (!Object.hasOwn(file.service, name) && !project.inactive.has(name))
+        terminal.note(
+          `warning: service ${full(name)} is not in the file, and stays: meseta service rm ${full(name)}`,
+        )
+    }
+    return {
+      documents: withSourcesFrom(read.value, project.directory),
+      secrets: new Map(secrets.map(({ name, bytes }) => [full(name), bytes])),
+      needs: new Map(converted.map(({ name, needs }) => [full(name), needs.map(full)])),
+    }
+  }
+}
+
+export async function projectRole(client: ClusterClient, project: Project): Promise<string> {
+  const ofLogin = async () =>
+    ((await callScheduler(client, GetServices, {})) as Namespaces).login_role
+  return roleOfProject(project, roleOf(client) ?? (await ofLogin()))
+}
+
+/** A registry that is down for a moment must not take ports away from a service. */
+async function withKnownPorts(client: ClusterClient, name: string, converted: Converted) {
+  const { document, mayLackPorts } = converted
+  if (!mayLackPorts) return document
+  const present = (await callScheduler(client, GetService, { get_service: { name } })).get_service
+  const { image, ports } = present.document
+  if (image !== document.image) return document
+  return { ...document, ports: { ...(ports as object), ...(document.ports as object) } }
+}

@@ -1,0 +1,155 @@
+/** Applies a whole application: its secrets, its documents, and the jobs that others wait for. */
+import { setTimeout as pause } from 'node:timers/promises'
+import { GetJob, GetService, StartJob, type WorkChange } from '../../../protocol/work.ts'
+import { shortName } from '../../../protocol/work-names.ts'
+import { missingSecretWarning } from '../../../protocol/work-secrets.ts'
+import type { WorkloadDocuments } from '../../workloads/spec.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
+import { CommandError } from '../errors.ts'
+import type { Terminal } from '../output/terminal.ts'
+import type { Application } from './application.ts'
+import { applyWork, planWork } from './applying.ts'
+import { callScheduler } from './client.ts'
+import { isActive } from './job-listings.ts'
+import { waitForRuns } from './job-wait.ts'
+import type { PlannedChange } from './planning.ts'
+import { setSecret } from './secrets.ts'
+
+const LOOK_MS = 500
+
+export async function planApplication(
+  client: ClusterClient,
+  application: Application,
+  terminal: Terminal,
+): Promise<readonly PlannedChange[]> {
+  const changes = await planWork(client, application.documents)
+  await setSecrets(client, application, { plan: true }, terminal)
+  for (const job of await dueJobs(client, application, changes))
+    terminal.note(`job ${job} would run`)
+  const supplied = [...application.secrets.keys()].map((name) =>
+    missingSecretWarning(shortName(name)),
+  )
+  return changes.map(({ warnings = [], ...change }) => {
+    const left = warnings.filter((each) => !supplied.includes(each))
+    return left.length === 0 ? change : { ...change, warnings: left }
+  })
+}
+
+/**
+ * A job holds back all that waits for it. If the command is interrupted, the next one goes on.
+ * @throws CommandError if such a job fails
+ */
+export async function applyApplication(
+  client: ClusterClient,
+  application: Application,
+  terminal: Terminal,
+): Promise<readonly WorkChange[]> {
+  const { documents, needs } = application
+  if (needs.size === 0) return applyWork(client, documents)
+  // The scheduler may still refuse the documents, and then nothing should have changed.
+  const due = await dueJobs(client, application, await planWork(client, documents))
+  await setSecrets(client, application, { plan: false }, terminal)
+  const changes: WorkChange[] = []
+  const left = new Set(needs.keys())
+  const apply = async (names: readonly string[]) => {
+    if (names.length > 0) changes.push(...(await applyWork(client, only(documents, names))))
+    for (const name of names) left.delete(name)
+  }
+  for (const [index, job] of due.entries()) {
+    const held = withDependents(due.slice(index), needs)
+    await apply([...left].filter((name) => !held.has(name)))
+    for (const name of needs.get(job) ?? [])
+      if (name in documents.service) await awaitService(client, name, job, terminal)
+    await apply([job])
+    const waiting = [...withDependents([job], needs)].filter((name) => name !== job)
+    await runJob(client, job, waiting, terminal)
+  }
+  await apply([...left])
+  return changes
+}
+
+async function setSecrets(
+  client: ClusterClient,
+  { secrets }: Application,
+  { plan }: { readonly plan: boolean },
+  terminal: Terminal,
+): Promise<void> {
+  for (const [full, value] of secrets) {
+    const { name, change, updates, warnings = [] } = await setSecret(client, full, value, { plan })
+    for (const warning of warnings) terminal.note(`warning: secret ${name} ${warning}`)
+    const effect =
+      updates.length > 0 ? `, which replaces the instances of ${updates.join(', ')}` : ''
+    if (change !== 'none')
+      terminal.note(`secret ${name} ${change === 'create' ? 'is new' : 'changes'}${effect}`)
+  }
+}
+
+function only(documents: WorkloadDocuments, names: readonly string[]): WorkloadDocuments {
+  const pick = <T>(all: Readonly<Record<string, T>>) =>
+    Object.fromEntries(Object.entries(all).filter(([name]) => names.includes(name)))
+  return { service: pick(documents.service), job: pick(documents.job) }
+}
+
+function withDependents(names: readonly string[], needs: Application['needs']): Set<string> {
+  const all = new Set(names)
+  for (const [name, needed] of needs) if (needed.some((each) => all.has(each))) all.add(name)
+  return all
+}
+
+/** Those that have not succeeded yet, or that change, or whose dependents get new instances. */
+async function dueJobs(
+  client: ClusterClient,
+  { documents, needs }: Application,
+  changes: readonly WorkChange[],
+): Promise<string[]> {
+  // Answers leave out the scheduler's default role.
+  const changeOf = (full: string) =>
+    changes.find(({ name }) => shortName(name) === shortName(full))?.change
+  const due: string[] = []
+  for (const name of [...needs.keys()].filter((each) => each in documents.job)) {
+    const affected = [...withDependents([name], needs)]
+    const isDue =
+      changeOf(name) !== 'none' ||
+      affected.some((each) => ['create', 'replace'].includes(changeOf(each) ?? '')) ||
+      !(await hasRun(client, name))
+    if (isDue) due.push(name)
+  }
+  return due
+}
+
+async function hasRun(client: ClusterClient, name: string): Promise<boolean> {
+  const { last } = (await callScheduler(client, GetJob, { get_job: { name } })).get_job.job
+  return last !== undefined && (isActive(last) || last.state === 'finished')
+}
+
+async function awaitService(client: ClusterClient, name: string, job: string, terminal: Terminal) {
+  for (let said = ''; ; await pause(LOOK_MS)) {
+    const { service } = (await callScheduler(client, GetService, { get_service: { name } }))
+      .get_service
+    const { available, count, state, reason } = service
+    if (count === 0 || (available > 0 && !['updating', 'reverting'].includes(state))) return
+    const line = `job ${job} waits for ${name}${reason === undefined ? '' : `: ${reason}`}`
+    if (line !== said) terminal.note(line)
+    said = line
+  }
+}
+
+async function runJob(
+  client: ClusterClient,
+  name: string,
+  waiting: readonly string[],
+  terminal: Terminal,
+): Promise<void> {
+  const { run } = (await callScheduler(client, StartJob, { start_job: { name } })).start_job
+  terminal.note(`job ${name} runs`)
+  if (waiting.length === 0) return
+  // Standard output is for the list of changes.
+  const quiet = { ...terminal, out: terminal.err }
+  const { code } = await waitForRuns(client, [{ name, run: run.number }], { results: '' }, quiet)
+  if (code === 0) return
+  throw new CommandError(
+    'START_FAILED',
+    `job ${name} did not succeed, so these were not applied: ${waiting.join(', ')}`,
+    `For its output: meseta job logs ${name}`,
+  )
+}

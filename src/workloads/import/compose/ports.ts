@@ -1,0 +1,104 @@
+/** The ports of a service of Compose. Those that it publishes become routes. */
+import type { Fields } from './task.ts'
+import type { Findings, Value } from './value.ts'
+
+export interface Port {
+  readonly protocol: 'tcp' | 'udp'
+  readonly number: number
+}
+
+/** Each takes a port of the host, of which agents offer a thousand. */
+const RANGE_MAX = 100
+
+export function portName({ protocol, number }: Port): string {
+  return `${protocol}${number}`
+}
+
+/** `80`, `53/udp` or `8000-8002/tcp`; undefined for anything else. */
+export function parsePorts(text: string): Port[] | undefined {
+  const [, first, last = first, name = 'tcp'] =
+    /^(\d+)(?:-(\d+))?(?:\/(tcp|udp))?$/i.exec(text) ?? []
+  const [from, to] = [Number(first), Number(last)]
+  if (!(from > 0 && from <= to && to <= 65_535 && to - from < RANGE_MAX)) return undefined
+  const protocol = name.toLowerCase() as Port['protocol']
+  return Array.from({ length: to - from + 1 }, (_, index) => ({ protocol, number: from + index }))
+}
+
+function portsIn(given: Value, text: string): Port[] {
+  const ports = parsePorts(text.trim())
+  if (ports !== undefined) return ports
+  throw given.error(`has ${text}, which is not a TCP or UDP port, or a range of up to ${RANGE_MAX}`)
+}
+
+/** The short and the long form. */
+function partsOf(entry: Value) {
+  if (!entry.isTable) {
+    const [, address, published, target = ''] =
+      /^(?:(?:(.*):)?([^:]*):)?([^:]*)$/.exec(entry.text()) ?? []
+    return { address, published, target, isHttp: false }
+  }
+  const text = (key: string) => entry.get(key)?.text()
+  // Proxies serve a port on all their hosts, and a name is only a comment.
+  for (const key of ['mode', 'name']) entry.get(key)
+  return {
+    address: text('host_ip'),
+    published: text('published'),
+    target: `${text('target')}/${text('protocol') ?? 'tcp'}`,
+    isHttp: text('app_protocol') === 'http',
+  }
+}
+
+export interface Route {
+  readonly at: Value
+  readonly fields: { readonly kind: string; readonly listen: number; readonly port: string }
+  /** As in `tcp8080`: only one route can have it. */
+  readonly claim: string
+}
+
+export function portsOf(service: Value, findings: Findings): { ports: Port[]; routes: Route[] } {
+  const ports: Port[] = []
+  const routes: Route[] = []
+  const publish = (entry: Value) => {
+    const { address, published, target, isHttp } = partsOf(entry)
+    const inner = portsIn(entry, target)
+    ports.push(...inner)
+    if (!published || published === '0')
+      return findings.warn(
+        entry.at,
+        'gets a free port of its agent, and no route: "meseta service info" shows it',
+      )
+    const outer = portsIn(entry, published)
+    if (inner.length > 1 && outer.length !== inner.length)
+      throw entry.error('has ranges of different lengths')
+    if (address && !/^(?:0\.0\.0\.0|\[?::\]?)$/.test(address))
+      findings.warn(
+        entry.at,
+        `is not limited to ${address}: it is open on the address of each proxy`,
+      )
+    for (const [index, port] of inner.entries()) {
+      const { number: listen } = outer[index]!
+      const kind = isHttp && port.protocol === 'tcp' ? 'http' : port.protocol
+      const claim = portName({ ...port, number: listen })
+      routes.push({ at: entry, claim, fields: { kind, listen, port: portName(port) } })
+    }
+  }
+  for (const entry of service.get('ports')?.items() ?? []) findings.attempt(() => publish(entry))
+  for (const entry of service.get('expose')?.items() ?? [])
+    findings.attempt(() => ports.push(...portsIn(entry, entry.text())))
+  // A later file may repeat a port, and one file may list it for IPv4 and for IPv6.
+  const unique = new Map(routes.map((route) => [`${route.claim}:${route.fields.port}`, route]))
+  return { ports, routes: [...unique.values()] }
+}
+
+/** The field `ports`, in an order that does not depend on where each was found. */
+export function portFields(ports: readonly Port[]): Fields {
+  const sorted = ports.toSorted(
+    (a, b) => a.protocol.localeCompare(b.protocol) || a.number - b.number,
+  )
+  return Object.fromEntries(
+    sorted.map((port) => [
+      portName(port),
+      { to: port.number, ...(port.protocol === 'udp' && { protocol: 'udp' }) },
+    ]),
+  )
+}

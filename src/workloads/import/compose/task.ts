@@ -1,0 +1,164 @@
+/** What a service of Compose runs: its image, command, variables and health check. */
+
+import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { duration } from '../../fields.ts'
+import { template } from '../../task-spec.ts'
+import { pathOf, readEnvFile, shownPath } from './disk.ts'
+import type { Project } from './project.ts'
+import type { Value } from './value.ts'
+
+/** Fields of one of our documents. */
+export type Fields = Readonly<Record<string, unknown>>
+
+/**
+ * @param images the registry or the directory that has the built images
+ */
+export function imageOf(name: string, service: Value, project: Project, images?: string): string {
+  const [image, build] = [service.get('image'), service.get('build')]
+  const platform = service.get('platform')
+  if (platform !== undefined && !/^linux\b/.test(platform.text()))
+    project.findings.refuse(platform.at, 'is not Linux, and agents run only programs for Linux')
+  else if (platform !== undefined)
+    project.findings.warn(
+      platform.at,
+      'is not converted: each agent takes the image for its processor',
+    )
+  if (image === undefined && build === undefined) throw service.error('needs an image or a build')
+  const tag = image?.text() ?? `${project.name}-${name}`.toLowerCase()
+  const source = build === undefined ? tag : builtImage(tag, images)
+  if (build !== undefined)
+    project.findings.warn(build.at, `is not run: ${buildAdvice(build, tag, source)}`)
+  if (image !== undefined && /^[.~]/.test(source)) return pathOf(image)
+  const isComplete = /^\/|^\w+:\/\/|\.tar$/.test(source)
+  return (image ?? service).as(template.image, isComplete ? source : `docker://${source}`) as string
+}
+
+/** Whether the name of an image begins with the host of a registry. */
+export function hasRegistry(tag: string): boolean {
+  return /^(?:[^/]*[.:][^/]*|localhost)\//.test(tag)
+}
+
+function builtImage(tag: string, images: string | undefined): string {
+  if (images === undefined || hasRegistry(tag) || tag.startsWith('/')) return tag
+  if (/^[./]/.test(images)) return resolve(images, `${tag.replaceAll(/[/:]/g, '-')}.tar`)
+  return `${images.replace(/^docker:\/\/|\/$/g, '')}/${tag}`
+}
+
+function buildAdvice(build: Value, tag: string, source: string): string {
+  const {
+    context,
+    dockerfile,
+    target,
+    args = {},
+    ...rest
+  } = build.plain() as Record<string, unknown>
+  const folder = buildContext(build)
+  const pairs = Array.isArray(args)
+    ? args
+    : Object.entries(args ?? {}).map((pair) => pair.filter((each) => each !== null).join('='))
+  const options = [
+    ...(dockerfile ? ['-f', shownPath(resolve(folder ?? '.', String(dockerfile)))] : []),
+    ...(target ? ['--target', String(target)] : []),
+    // Their values may be passwords.
+    ...pairs.flatMap((pair) => ['--build-arg', String(pair).replace(/=.*/s, '=...')]),
+    folder === undefined ? String(context) : shownPath(folder),
+  ].map((word) => (/^[\w./:=@+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`))
+  const more = Object.keys(rest).length > 0 ? `, also with its ${Object.keys(rest).join(', ')}` : ''
+  const command = (name: string) => `docker build -t ${name} ${options.join(' ')}${more}`
+  if (source.startsWith('/'))
+    return `build the image (${command(tag)}), and put it on each agent (docker save -o ${source} ${tag})`
+  if (source.includes('/')) return `build the image ${source} (${command(source)}), and push it`
+  return `build the image ${tag} (${command(`REGISTRY/${tag}`)}), push it, and add --images REGISTRY`
+}
+
+/** Undefined if it is an address. */
+export function buildContext(build: Value): string | undefined {
+  const context = build.get('context')
+  if (context === undefined) return build.at.directory
+  return /^\w+:\/\/|^git@/.test(context.text()) ? undefined : pathOf(context)
+}
+
+export function processOf(service: Value): Fields {
+  const [entrypoint, command] = ['entrypoint', 'command'].map((key) => {
+    const given = service.get(key)
+    return given && wordsOf(given)
+  })
+  // An entrypoint drops the image's CMD too.
+  const whole = entrypoint && [...entrypoint, ...(command ?? [])]
+  if (whole?.length === 0) throw service.error('has an empty entrypoint, and no command')
+  const added = service.get('cap_add')
+  return {
+    ...(whole === undefined ? { args: command } : { command: whole }),
+    workdir: service.get('working_dir')?.as(template.workdir) ?? 'image',
+    image_user: true,
+    user: service.get('user')?.text() || undefined,
+    stop_signal: service.get('stop_signal')?.as(template.stop_signal) ?? 'image',
+    cap_add: added?.as(template.cap_add, added.plain()),
+    port_variables: false,
+  }
+}
+
+const WORD = /(?:[^\s'"\\]|\\.|'[^']*'|"(?:\\.|[^"\\])*")+/gs
+const QUOTING = /\\(.)|'([^']*)'|"((?:\\.|[^"\\])*)"/gs
+
+/** Compose splits a text at spaces and removes its quotes, but runs no shell. */
+export function wordsOf(given: Value): string[] {
+  if (given.isList) return given.items().map((each) => (each.content === null ? '' : each.text()))
+  const text = given.text()
+  if (text.replaceAll(WORD, '').trim() !== '') throw given.error('has a quote that is not closed')
+  const unescaped = (quoted: string) => quoted.replaceAll(/\\(.)/gs, '$1')
+  return (text.match(WORD) ?? []).map((word) =>
+    word.replaceAll(
+      QUOTING,
+      (_, escaped, single, double) => escaped ?? single ?? unescaped(double),
+    ),
+  )
+}
+
+export function environmentOf(service: Value, project: Project): Record<string, string> {
+  const values = new Map<string, string>()
+  for (const entry of service.get('env_file')?.items() ?? []) {
+    const part = (key: string) => (entry.isTable ? entry.get(key) : undefined)
+    const path = pathOf(part('path') ?? entry)
+    const isRaw = part('format')?.text() === 'raw'
+    if (part('required')?.flag() === false && !existsSync(path)) continue
+    const read = readEnvFile(path, entry.at, project.findings, {
+      isRaw,
+      lookup: (name, earlier) =>
+        project.environment.get(name) ?? earlier.get(name) ?? values.get(name),
+    })
+    for (const [name, value] of read) values.set(name, value)
+  }
+  for (const [name, given] of service.get('environment')?.entries() ?? []) {
+    const value = given.content === null ? project.environment.get(name) : given.text()
+    if (value === undefined) values.delete(name)
+    else values.set(name, value)
+  }
+  return Object.fromEntries(values)
+}
+
+export function healthOf(service: Value, { findings }: Project): Fields | undefined {
+  const check = service.get('healthcheck')
+  if (check === undefined) return undefined
+  const test = check.get('test')
+  const [kind, ...words] = test?.isList ? wordsOf(test) : ['CMD-SHELL', test?.text()]
+  const isOff = check.get('disable')?.flag() || kind === 'NONE'
+  if (isOff || test === undefined) {
+    if (!isOff) findings.warn(check.at, "has no test, and the image's HEALTHCHECK is not used")
+    check.plain()
+    return undefined
+  }
+  if ((kind !== 'CMD' && kind !== 'CMD-SHELL') || words.length === 0)
+    throw test.error('must be NONE, or CMD or CMD-SHELL followed by a command')
+  // As in Docker, 0 stands for the default.
+  const seconds = (key: string, standard: number) => check.get(key)?.as(duration()) || standard
+  return {
+    command: kind === 'CMD' ? words : words.join(' '),
+    interval: seconds('interval', 30),
+    timeout: seconds('timeout', 30),
+    grace: seconds('start_period', 0),
+    // Compose does not restart a container that is unhealthy.
+    failures: 0,
+  }
+}

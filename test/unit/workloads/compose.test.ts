@@ -1,0 +1,380 @@
+/** biome-ignore-all lint/suspicious/noTemplateCurlyInString: Compose writes its variables like that */
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { roleOfProject } from '../../../src/cli/workloads/compose.ts'
+import { openFiles } from '../../../src/cli/workloads/reading.ts'
+import {
+  convertProject,
+  findingText,
+  loadProject,
+  namesIn,
+  parsePorts,
+} from '../../../src/workloads/import/compose/index.ts'
+import { interpolate, parseEnvFile } from '../../../src/workloads/import/compose/variables.ts'
+import { assert, suite } from '../../support/suite.ts'
+import { temporaryDirectory } from '../../support/temp.ts'
+
+const test = suite('Compose files')
+
+/** Writes the files into a folder `My Shop`, and loads those whose names begin with `compose`. */
+function load(files, options = {}) {
+  const directory = join(temporaryDirectory('compose'), 'My Shop')
+  for (const [path, content] of Object.entries(files)) {
+    mkdirSync(dirname(join(directory, path)), { recursive: true })
+    writeFileSync(join(directory, path), content)
+  }
+  const paths = Object.keys(files).filter((path) => path.startsWith('compose'))
+  const opened = openFiles(paths.map((path) => join(directory, path)))
+  return loadProject(opened, { environment: {}, ...options })
+}
+
+async function convert(yaml, files = {}, { exposed = {}, images, ...options } = {}) {
+  const project = load({ 'compose.yaml': yaml, ...files }, options)
+  const exposedBy = async (image) => exposed[image]?.flatMap(parsePorts)
+  const { work, secrets } = await convertProject(project, { images, exposedBy })
+  const texts = (isError) =>
+    project.findings.all
+      .filter((each) => each.isError === isError)
+      .map((each) => findingText(each).replaceAll(`${project.directory}/`, ''))
+  const documents = Object.fromEntries(work.map(({ name, document }) => [name, document]))
+  return { ...documents, work, secrets, errors: texts(true), warnings: texts(false) }
+}
+
+/** A service `web` with these keys, in YAML's flow style. */
+async function web(keys, files = {}, rest = '') {
+  const converted = await convert(`services:\n  web: { image: app, ${keys} }\n${rest}`, files)
+  assert.equal(converted.errors, [])
+  return converted.web
+}
+
+/** `compose.yaml:4: services.web.init` */
+const places = (findings) => findings.map((each) => each.split(' ').slice(0, 2).join(' '))
+
+test('variables have defaults, alternatives and errors, which may be nested', () => {
+  const unset = []
+  const variables = {
+    get: (name) => ({ A: 'a', EMPTY: '' })[name],
+    onUnset: (name) => unset.push(name),
+  }
+  for (const [text, expected] of Object.entries({
+    '$A ${A}b $$A $ $1 100$': 'a ab $A $ $1 100$',
+    '${EMPTY:-d} ${EMPTY-d} ${NO-d}': 'd  d',
+    '${A:+x} ${EMPTY:+x} ${EMPTY+x} ${NO+x}': 'x  x ',
+    '${NO:-${NEITHER:-${A}}}!': 'a!',
+    '${NO:-{"json": 1}}': '{"json": 1}',
+    '${A:-${UNUSED:?not needed}}$GONE': 'a',
+  }))
+    assert.is(interpolate(text, variables).value, expected)
+  assert.equal(unset, ['GONE'])
+  assert.is(interpolate('${EMPTY:?set $A}', variables).error, 'needs the variable EMPTY: set a')
+  for (const text of ['${A', '${A/x/y}', '${}'])
+    assert.match(interpolate(text, variables).error, '$$')
+})
+
+test('a file of variables has quotes, comments, escapes and references', () => {
+  const parse = (text, isRaw = false) =>
+    parseEnvFile(text, { isRaw, onUnset() {}, lookup: (name, earlier) => earlier.get(name) })
+  const text = String.raw`# a comment
+export A = one # a comment
+B=two# no comment
+C="$A\t\"q\" \$A # kept" # a comment
+D='$A\t it\'s'
+E="first
+second"
+EMPTY=
+UNSET
+F: x=y`
+  assert.equal(Object.fromEntries(parse(text).value), {
+    ...{ A: 'one', B: 'two# no comment', C: 'one\t"q" $A # kept', D: "$A\\t it's" },
+    ...{ E: 'first\nsecond', EMPTY: '', F: 'x=y' },
+  })
+  assert.is(parse('A="$B" # c', true).value.get('A'), '"$B" # c')
+  assert.equal(parse('A="1\n2"\n\nB="open\n').error, {
+    line: 4,
+    problem: 'B has a quote that is not closed',
+  })
+  assert.is(parse('A=1\nmy password\n').error.line, 2)
+})
+
+test('a plain service behaves as under Docker: no limits, and all that its image says', async () => {
+  assert.equal(await web(''), {
+    image: 'docker://app',
+    ...{ workdir: 'image', image_user: true, stop_signal: 'image', port_variables: false },
+    ...{ cpus: 0.1, mem: 128, limits: { cpus: 'none', mem: 'none' } },
+    ...{ net: 'bridge', kill_grace: 10, count: 1, update: { healthy_after: 5 } },
+  })
+})
+
+test('a command is arguments for the entrypoint, split without a shell', async () => {
+  const { args } = await web(String.raw`command: "sh -c 'echo $$HOME' a\\ b \"\" x\"y z\""`)
+  assert.equal(args, ['sh', '-c', 'echo $HOME', 'a b', '', 'xy z'])
+  assert.equal((await web('command: []')).args, [])
+  assert.equal((await web('entrypoint: /run -v, command: [1.10]')).command, ['/run', '-v', '1.10'])
+  assert.equal((await web('entrypoint: "", command: ls')).command, ['ls'])
+})
+
+test('the shell wins over .env, and environment over env_file', async () => {
+  const yaml = `services:
+  web:
+    image: app:\${TAG}
+    env_file: [a.env, { path: b.env }, { path: missing.env, required: false }]
+    environment: [OWN=1=2, PASSED, DROPPED, "PROJECT=\${COMPOSE_PROJECT_NAME}", X=$UNSET]`
+  const files = {
+    '.env': Buffer.from('\ufeffTAG=1\r\nPASSED=file\r\n', 'utf16le'),
+    'a.env': 'A=a\nB=a\nOWN=a\nDROPPED=a',
+    'b.env': 'B=${A}${TAG}',
+  }
+  const { web, warnings } = await convert(yaml, files, { environment: { PASSED: 'shell' } })
+  assert.is(web.image, 'docker://app:1')
+  assert.equal(web.env, { A: 'a', B: 'a1', OWN: '1=2', PASSED: 'shell', PROJECT: 'myshop', X: '' })
+  assert.match(warnings.join(), /^compose.yaml:5: .* UNSET, which is not set/)
+})
+
+test('a project has a name, and a role of its own below that of the login', () => {
+  const named = { 'compose.yaml': 'name: ${N:-blog}\nservices: {}' }
+  assert.is(load(named).name, 'blog')
+  assert.is(load({ ...named, '.env': 'COMPOSE_PROJECT_NAME=env' }).name, 'env')
+  assert.is(load({ ...named, '.env': 'COMPOSE_PROJECT_NAME=env' }, { name: 'own' }).name, 'own')
+  assert.throws(() => load({ 'compose.yaml': 'name: ${N:?}\nservices: {}' }), /:1: name needs/)
+  const roles = [undefined, '*', 'lab', 'blog', 'lab/blog'].map((role) =>
+    roleOfProject(load(named), role),
+  )
+  assert.equal(roles, ['blog', 'blog', 'lab/blog', 'blog', 'lab/blog'])
+})
+
+test('published ports become routes, in the short and the long form', async () => {
+  assert.equal((await web('ports: ["8080:80"]')).route, {
+    kind: 'tcp',
+    listen: 8080,
+    port: 'tcp80',
+  })
+  const { ports, routes } = await web(
+    'expose: [7], ports: ["53:53/udp", "[::]:90-91:80-81", { target: 80, published: "88", app_protocol: http }]',
+  )
+  assert.equal(Object.keys(ports), ['tcp7', 'tcp80', 'tcp81', 'udp53'])
+  assert.equal(ports.udp53, { to: 53, protocol: 'udp' })
+  assert.equal(
+    routes.map((route) => Object.values(route).join(' ')),
+    ['udp 53 udp53', 'tcp 90 tcp80', 'tcp 91 tcp81', 'http 88 tcp80'],
+  )
+})
+
+test('ports that the file does not declare come from its texts and from the images', async () => {
+  const yaml = `services:
+  front:
+    image: nginx
+    volumes: ["./site.conf:/etc/site.conf:ro"]
+    environment: { QUEUE_HOST: mq, QUEUE_PORT: 5673, BASE: "db:16" }
+    depends_on: [custom, unknown]
+  api: { build: api }
+  db: { image: "postgres:16" }
+  queue: { image: app, container_name: mq }
+  custom: { image: example.com/custom }
+  unknown: { image: example.com/unknown }
+  own: { image: app, command: serve --port 7000 }`
+  const files = { 'site.conf': 'proxy_pass http://api:8000;', 'api/Dockerfile': 'EXPOSE 9 10/udp' }
+  const exposed = { 'docker://example.com/custom': ['4000/tcp'] }
+  const { work, warnings } = await convert(yaml, files, { exposed })
+  assert.equal(
+    Object.fromEntries(
+      work.map(({ name, document }) => [name, Object.keys(document.ports ?? {}).join()]),
+    ),
+    {
+      ...{ front: 'tcp80', api: 'tcp9,tcp8000,udp10', db: 'tcp5432', queue: 'tcp5673' },
+      ...{ custom: 'tcp4000', unknown: '', own: 'tcp7000' },
+    },
+  )
+  assert.match(warnings.at(-1), /^compose.yaml:11: services.unknown declares no port.*expose/)
+})
+
+test('volumes become storage, copies or directories of the host', async () => {
+  const { storage, files, volumes } = await web(
+    `volumes: ["data:/var/data/", /cache, "./empty:/uploads", "/srv:/srv:ro,z", "./app:/app",
+      /app/node_modules, { type: bind, source: a.conf, target: /etc/a.conf }, "nas:/nas"]`,
+    { 'a.conf': '', 'empty/.gitkeep': '', 'app/main.js': '', 'app/node_modules/x.js': '' },
+    `volumes:
+  data: { x-meseta: { size: 2G } }
+  nas: { driver_opts: { type: none, o: bind, device: /mnt/nas } }`,
+  )
+  assert.equal(storage, { '/var/data': 2048, '/cache': 1024, '/uploads': 1024 })
+  assert.equal(files, { '/app/main.js': './app/main.js', '/etc/a.conf': './a.conf' })
+  assert.equal(volumes, ['/srv:/srv:ro', '/mnt/nas:/nas'])
+})
+
+test('configs become files, and secrets keep their bytes out of the document', async () => {
+  const yaml = `services:
+  web:
+    image: app
+    configs: [plain, { source: inline, target: /etc/x }]
+    secrets: [password, { source: token, target: t }, { source: outer, target: /key }]
+configs: { plain: { file: a.conf }, inline: { content: "v=$V" }, unused: { file: nowhere } }
+secrets: { password: { file: pw }, token: { environment: V }, outer: { external: true, name: key } }`
+  const { web, secrets, warnings } = await convert(yaml, {
+    'a.conf': '',
+    pw: 'sesame\n',
+    '.env': 'V=1',
+  })
+  assert.equal(web.files, { '/plain': './a.conf', '/etc/x': { content: 'v=1' } })
+  assert.equal(web.secrets, {
+    '/run/secrets/password': 'password',
+    '/run/secrets/t': 'token',
+    '/key': 'key',
+  })
+  assert.equal(
+    secrets.map(({ name, bytes }) => `${name}=${bytes}`),
+    ['password=sesame\n', 'token=1'],
+  )
+  assert.equal(warnings, [])
+})
+
+test('health checks, resources, places and updates keep their meaning', async () => {
+  const document =
+    await web(`healthcheck: { test: curl localhost, interval: 1m30s }, mem_limit: 1.5g,
+    deploy: { replicas: 4, resources: { limits: { cpus: "0.05" }, reservations: { memory: 268435456 } },
+      placement: { constraints: [node.labels.zone == a.b, node.hostname != h1], max_replicas_per_node: 1 },
+      update_config: { parallelism: 2, order: stop-first, failure_action: pause } },
+    x-meseta: { class: spare, update: { deadline: 5m } }`)
+  const { health, cpus, mem, limits, count, place, update } = document
+  assert.equal(health, {
+    command: 'curl localhost',
+    interval: 90,
+    timeout: 30,
+    grace: 0,
+    failures: 0,
+  })
+  assert.equal([cpus, mem, limits, count], [0.05, 256, { cpus: 0.05, mem: 1536 }, 4])
+  assert.equal(place, { on: { zone: 'a\\.b' }, not_on: { host: 'h1' }, max_per: { host: 1 } })
+  assert.equal(update, {
+    healthy_after: 1,
+    surge: 0,
+    min_available: 2,
+    on_failure: 'pause',
+    deadline: '5m',
+  })
+  assert.is(document.class, 'spare')
+  assert.is((await web('healthcheck: { test: [NONE] }')).health, undefined)
+  assert.is((await web('volumes: ["/srv/db:/db"]')).update.surge, 0, 'never two writers')
+})
+
+test('services that end become jobs or init tasks, and those that join a network sidecars', async () => {
+  const completed = '{ condition: service_completed_successfully }'
+  const { work, web, errors } = await convert(`services:
+  web:
+    image: app
+    volumes: ["data:/data"]
+    depends_on: { migrate: ${completed}, chown: ${completed}, db: { condition: service_started } }
+    pre_start: [{ command: warm up }]
+  migrate: { image: app, depends_on: [db] }
+  chown: { image: tools, volumes: ["data:/data"] }
+  vpn: { image: vpn, network_mode: "service:web" }
+  seed: { image: app, restart: "no" }
+  api: { image: app, restart: "no", ports: ["80:80"] }
+  db: { image: postgres, restart: "no" }
+volumes: { data: }`)
+  assert.equal(errors, [])
+  assert.equal(
+    work.map(({ kind, name, needs }) => `${kind} ${name}: ${needs}`),
+    ['service db: ', 'job migrate: db', 'service web: migrate,db', 'job seed: ', 'service api: '],
+  )
+  assert.equal(web.after, ['db'])
+  assert.equal(
+    [Object.keys(web.init), Object.keys(web.sidecar)],
+    [['chown', 'pre-start-1'], ['vpn']],
+  )
+})
+
+test('files, includes and extended services merge, each with its own folder', async () => {
+  const yaml = `include: [lib/db.yaml]
+services:
+  web:
+    extends: { file: lib/base.yaml, service: base }
+    environment: [B=own]
+    ports: ["80:80"]
+    expose: [1]
+    command: [one]`
+  const { web, db, errors } = await convert(yaml, {
+    'lib/base.yaml':
+      'services: { base: { image: app, environment: { A: a, B: a }, volumes: ["./c:/c:ro"] } }',
+    'lib/db.yaml': 'services: { db: { image: "postgres:$V" } }',
+    'lib/.env': 'V=16',
+    'lib/c': '',
+    'compose.more.yaml': `services:
+  web: { command: [two], ports: !override ["81:80"], expose: !reset [], environment: { A: !reset null, C: c } }`,
+  })
+  assert.equal(errors, [])
+  assert.equal([web.env, web.args, web.files], [{ B: 'own', C: 'c' }, ['two'], { '/c': './lib/c' }])
+  assert.equal([web.route.listen, Object.keys(web.ports)], [81, ['tcp80']])
+  assert.is(db.image, 'docker://postgres:16')
+})
+
+test('profiles choose services, and a removal covers them all', async () => {
+  const yaml =
+    'services: { web: { image: app }, debug: { image: app, profiles: [dev], privileged: true } }'
+  const names = async (files, options) =>
+    (await convert(yaml, files, options)).work.map(({ name }) => name)
+  assert.equal(await names(), ['web'])
+  assert.equal((await convert(yaml)).warnings, [])
+  assert.equal(await names({}, { profiles: ['dev'] }), ['web', 'debug'])
+  assert.equal(await names({ '.env': 'COMPOSE_PROFILES=x,dev' }), ['web', 'debug'])
+  assert.equal(namesIn(load({ 'compose.yaml': yaml })).work, ['web', 'debug'])
+})
+
+test('for a build, it says which image to build and how to name it', async () => {
+  const yaml = 'services: { web: { build: { context: web, target: small } } }'
+  for (const [images, image, advice] of [
+    [undefined, 'docker://myshop-web', '-t REGISTRY/myshop-web --target small'],
+    ['example.com/t/', 'docker://example.com/t/myshop-web', '-t example.com/t/myshop-web'],
+    ['/srv', '/srv/myshop-web.tar', 'docker save -o /srv/myshop-web.tar myshop-web'],
+  ]) {
+    const { web, warnings } = await convert(yaml, {}, { images })
+    assert.is(web.image, image)
+    assert.match(warnings[0], advice)
+  }
+})
+
+test('each key that is not converted is named with its line, also behind an anchor', async () => {
+  const { warnings, errors } = await convert(`x-common: &common
+  image: app
+  privileged: true
+  read_only: false
+services:
+  web:
+    <<: *common
+    x-note: ours
+    ports: ["127.0.0.1:80:80"]
+    deploy:
+      update_config:
+        delay: 1s
+    from_the_future: 1`)
+  assert.equal(errors, [])
+  assert.equal(places(warnings), [
+    'compose.yaml:3: services.web.privileged',
+    'compose.yaml:9: services.web.ports.0',
+    'compose.yaml:12: services.web.deploy.update_config.delay',
+    'compose.yaml:13: services.web.from_the_future',
+  ])
+})
+
+test('what cannot work is an error, and all errors are found at once', async () => {
+  const { errors } = await convert(`services:
+  a: { image: app, volumes: ["data:/data"], ports: ["80:80"], depends_on: [b] }
+  b: { image: app, depends_on: [a] }
+  c: { image: app, volumes: ["data:/data"], ports: ["80:81"] }
+  d: { image: app, enviroment: [A=1] }
+  e: { image: app, depends_on: [nobody] }
+  f: { image: app, volumes: ["./typo.conf:/etc/app.conf"] }
+  g: { image: app, secrets: [undefined] }
+  h: { image: "app:\${TAG:?choose one}" }
+  i: { image: app, volumes_from: [a] }
+  j: { image: app, command: "echo 'open" }
+  k: { image: app, mem_limit: lots }
+  l: { ports: 1 }
+volumes: { data: }`)
+  const lines = new Set(errors.map((each) => Number(each.split(':')[1])))
+  assert.equal([...lines], [3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13])
+  assert.match(errors.join('\n'), /shares data with a at \/data/)
+  assert.match(errors.join('\n'), /publishes 80, which leads to a:80/)
+  assert.match(errors.join('\n'), /did you mean environment\?/)
+})
+
+test.run()
