@@ -30,7 +30,21 @@ writeFileSync(
   join(configs, 'deaf.conf'),
   JSON.stringify({ cniVersion: '0.4.0', name: 'deaf', type: 'loopback' }),
 )
-const options = { network_cni_config_dir: configs }
+// A plugin that changes no network.
+const result = { ips: [{ address: '192.0.2.2/24' }], dns: { nameservers: ['192.0.2.53'] } }
+writeFileSync(
+  join(configs, 'scripted'),
+  `#!/bin/sh\ncat > ${configs}/input.$CNI_COMMAND; echo '{ a log' >&2; echo '${JSON.stringify(result)}'\n`,
+  { mode: 0o755 },
+)
+writeFileSync(
+  join(configs, 'scripted.conf'),
+  JSON.stringify({ cniVersion: '1.0.0', name: 'scripted', type: 'scripted' }),
+)
+const options = {
+  network_cni_config_dir: configs,
+  network_cni_plugins_dir: `${configs}:/usr/lib/cni`,
+}
 
 let lab: ContainerLab
 test.before(async () => {
@@ -103,6 +117,39 @@ withNetworks(
   },
 )
 
+withNetworks('one port of the host leads to a task for both UDP and TCP', slow, async () => {
+  const port_mappings = ['udp', 'tcp'].map((protocol) => ({
+    host_port: 31_053,
+    container_port: 53,
+    protocol,
+  }))
+  const serve =
+    '$| = 1; $u = IO::Socket::INET->new(Proto => "udp", LocalPort => 53); $t = IO::Socket::INET->new(Listen => 5, LocalPort => 53); print "ready\\n"; $u->recv($_, 99); $u->send("udp\\n"); print { $c = $t->accept } "tcp\\n"; close $c; sleep 600'
+  const script = `exec perl -MIO::Socket::INET -e '${serve}'`
+  const server = await lab.run('udp', script, joined({ name: 'own', port_mappings }))
+  await server.running()
+  await until(() => output(server) === 'ready\n', { what: 'the server' })
+  const datagram =
+    '$s = IO::Socket::INET->new(Proto => "udp", PeerAddr => "10.99.0.1:31053"); $s->send("?"); $s->recv($_, 99); print'
+  assert.is(lab.onHost('perl', '-MIO::Socket::INET', '-e', datagram), 'udp\n')
+  assert.is(lab.onHost('sh', '-c', ask('10.99.0.1:31053')), 'tcp\n')
+  server.kill()
+  await server.ended()
+  assert.not.match(lab.onHost('iptables', '-t', 'nat', '-S'), /31053/)
+})
+
+withNetworks(
+  'a plugin may log, names the name servers, and gets its result back',
+  slow,
+  async () => {
+    const task = await lab.run('named', 'cat /etc/resolv.conf', joined({ name: 'scripted' }))
+    const { state, message } = await task.ended()
+    assert.is(state, 'TASK_FINISHED', message)
+    assert.is(output(task), 'nameserver 192.0.2.53\n')
+    assert.equal(JSON.parse(readFileSync(join(configs, 'input.DEL'), 'utf8')).prevResult, result)
+  },
+)
+
 withNetworks('tasks of a group share one network and its address', slow, async () => {
   const wanted = { name: 'own', ip_addresses: [{ ip_address: '10.99.0.50' }] }
   const serve =
@@ -156,7 +203,7 @@ withNetworks('an unknown network is reported, with the existing ones', slow, asy
   const { message } = await task.ended()
   assert.is(
     message,
-    "there is no network 'other' on this host; it has host, none, bridge, deaf, own",
+    "there is no network 'other' on this host; it has host, none, bridge, deaf, own, scripted",
   )
 })
 

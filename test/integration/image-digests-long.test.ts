@@ -1,15 +1,6 @@
 /** Only layers that match their digests enter an agent's store. The real program unpacks them. */
-import { execFileSync, spawnSync } from 'node:child_process'
-import { createHash } from 'node:crypto'
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
-import { dirname, join } from 'node:path'
+import { existsSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
+import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { systemDisk } from '../../src/adapters/storage/disk.ts'
 import {
@@ -17,58 +8,25 @@ import {
   filesOf,
   findCachedImage,
   pruneImages,
-  unpackCommand,
 } from '../../src/containers/images/index.ts'
+import {
+  archiveOf,
+  blobName,
+  configOf,
+  digest,
+  folderWith,
+  hex,
+  image,
+  tar,
+  unpack,
+} from '../support/image-layout.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 
 const test = suite('digests of images')
 const slow = { timeoutMs: 120_000 }
 
-const hex = (data) => createHash('sha256').update(data).digest('hex')
-const digest = (data) => `sha256:${hex(data)}`
-const blobName = (data) => `blobs/sha256/${hex(data)}`
-
-function folderWith(files, folder = temporaryDirectory('image')) {
-  for (const [name, data] of Object.entries(files)) {
-    mkdirSync(dirname(join(folder, name)), { recursive: true })
-    writeFileSync(join(folder, name), data)
-  }
-  return folder
-}
-
-const tar = (folder) => execFileSync('tar', ['-cf', '-', '-C', folder, ...readdirSync(folder)])
-const archiveOf = (folder) => join(folderWith({ 'image.tar': tar(folder) }), 'image.tar')
 const [good, forged] = ['true', 'forged'].map((word) => tar(folderWith({ word })))
-const configOf = (contents) => JSON.stringify({ rootfs: { diff_ids: contents.map(digest) } })
-
-/**
- * The files of an image in both formats, as docker 25 saves it.
- * @param contents what its configuration says that the layers contain
- */
-function image(layers, contents = layers) {
-  const config = configOf(contents)
-  const manifest = JSON.stringify({
-    config: { digest: digest(config) },
-    layers: layers.map((layer) => ({ digest: digest(layer) })),
-  })
-  const files = {
-    ...Object.fromEntries([config, manifest, ...layers].map((data) => [blobName(data), data])),
-    'index.json': JSON.stringify({ manifests: [{ digest: digest(manifest) }] }),
-    'manifest.json': JSON.stringify([{ Config: blobName(config), Layers: layers.map(blobName) }]),
-  }
-  return { files, config, manifest }
-}
-
-/** The directories of the layers, or the reason for a refusal. */
-async function unpack(path, store) {
-  const known = await cacheFile(store, path, systemDisk)
-  const job = { path, known, store, fresh: false, logins: '', bytesMax: 1e9, container: 'new' }
-  const { command, args, ...options } = unpackCommand(job, {})
-  const { status, stdout } = spawnSync(command, args, { ...options, encoding: 'utf8' })
-  return status === 0 ? JSON.parse(stdout).layers : stdout
-}
-
 const wordIn = (layer) => readFileSync(join(layer, 'word'), 'utf8')
 
 const formats = { "OCI's layout": folderWith, 'an archive': (all) => archiveOf(folderWith(all)) }

@@ -7,8 +7,9 @@ import { join } from 'node:path'
 import { temporaryDirectory } from './temp.ts'
 
 export interface Registry {
-  /** Digest of the image. */
+  /** With the tag 1. */
   readonly name: string
+  readonly digest: string
   readonly requests: readonly string[]
   close(): void
 }
@@ -40,6 +41,7 @@ export async function registryWith(archive: string): Promise<Registry> {
   const { port } = server.address() as AddressInfo
   return {
     name: `docker://127.0.0.1:${port}/app:1`,
+    digest,
     requests,
     close() {
       server.closeAllConnections()

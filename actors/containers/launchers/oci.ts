@@ -34,6 +34,7 @@ cd "$1" && ${mountLayers} rootfs || exit 126
 # The program may change to another user, who must be able to enter it.
 chmod go+rx "$5"
 umask 022
+[ -z "$6" ] || printf 'meseta: %s\\n' "$6" >&2
 ${crun} run --bundle "$1" --pid-file "$4" "$3"`
 
 const folders = ['layers', 'upper', 'work', 'rootfs', 'state']
@@ -104,7 +105,14 @@ export async function ociLaunch(
     }
   }
   const lower = layers.map(([, link]) => link).reverse()
-  const args = [bundle, lower.join(':'), basename(run.sandbox), firstPidPath(run), run.sandbox]
+  const args = [
+    bundle,
+    lower.join(':'),
+    basename(run.sandbox),
+    firstPidPath(run),
+    run.sandbox,
+    image.warning ?? '',
+  ]
   return ok({ ...rest, ...unlimited(rights), ...inMountNamespace(script, args, program.streams) })
 }
 

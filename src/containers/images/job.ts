@@ -39,6 +39,8 @@ export interface UnpackedImage {
   readonly accounts?: Accounts
   /** Digest of the manifest in its registry, if the registry was asked for it before the pull. */
   readonly manifest?: string
+  /** For the standard error of this task. */
+  readonly warning?: string
 }
 
 const program = installedFile('src/containers/images/main')

@@ -69,8 +69,8 @@ async function fromRegistry(): Promise<UnpackedImage> {
     if (manifest === found.manifest) return found
     return { ...(await imageOf(await pull(job, scratch))), manifest }
   } catch (error) {
-    if (error instanceof RegistryDown) return found
-    throw error
+    if (!(error instanceof RegistryDown)) throw error
+    return { ...found, warning: `using the stored image: ${error.message}` }
   }
 }
 
@@ -98,10 +98,9 @@ try {
   // For the directories that the archive of a layer leaves out.
   process.umask(0o022)
   const unpacked = await (path.startsWith(remote) ? fromRegistry() : fromHost())
-  const image = `${JSON.stringify(unpacked)}\n`
-  await writeFile(job.known, image)
+  if (unpacked.warning === undefined) await writeFile(job.known, `${JSON.stringify(unpacked)}\n`)
   await rm(scratch, { recursive: true, force: true })
-  process.stdout.write(image)
+  process.stdout.write(`${JSON.stringify(unpacked)}\n`)
 } catch (error) {
   process.stdout.write(`${(error as Error).message.replaceAll('\n', ' ')}\n`)
   process.exit(1)

@@ -1,4 +1,4 @@
-/** The paths of an agent's host that a container mounts, as objects of `mount_host_paths`. */
+/** The permissions that a container needs: mainly `mount_host_paths` for the paths that it mounts. */
 import { posix } from 'node:path'
 import type { ContainerInfo } from '../../../protocol/v1/container.ts'
 import type { Permission } from './access.ts'

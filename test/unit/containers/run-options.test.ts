@@ -61,4 +61,13 @@ test("port mappings name the host's port, then the task's", () => {
   assert.throws(() => portsOf({ publish: ['80:x'], net: 'bridge' }), /HOST:CONTAINER/)
 })
 
+test('an image can be told its arguments, user, directory and stop signal', () => {
+  const own = { image_user: true, workdir: '/app', stop_signal: 'QUIT' }
+  const { type: _, mesos: __, ...fields } = made({ image: 'nginx', args: true, ...own }).container
+  assert.equal(fields, { replace_cmd: true, ...own })
+  assert.throws(() => made({ image_user: true }), /--image-user: requires --image/)
+  assert.throws(() => made({ image: 'nginx', workdir: 'app' }), /must be an absolute path/)
+  assert.throws(() => made({ stop_signal: 'QUIET' }), /'QUIET' is not a signal/)
+})
+
 test.run()
