@@ -339,6 +339,12 @@ channels:
         $ref: "#/components/messages/workCall.SEND_FILE"
       GET_FILE:
         $ref: "#/components/messages/workCall.GET_FILE"
+      GET_SECRETS:
+        $ref: "#/components/messages/workCall.GET_SECRETS"
+      SET_SECRET:
+        $ref: "#/components/messages/workCall.SET_SECRET"
+      REMOVE_SECRET:
+        $ref: "#/components/messages/workCall.REMOVE_SECRET"
       GET_QUEUE:
         $ref: "#/components/messages/workCall.GET_QUEUE"
       GET_SCHEDULER:
@@ -657,6 +663,12 @@ channels:
         $ref: "#/components/messages/workCall.SEND_FILE.reply"
       workCall.GET_FILE.reply:
         $ref: "#/components/messages/workCall.GET_FILE.reply"
+      workCall.GET_SECRETS.reply:
+        $ref: "#/components/messages/workCall.GET_SECRETS.reply"
+      workCall.SET_SECRET.reply:
+        $ref: "#/components/messages/workCall.SET_SECRET.reply"
+      workCall.REMOVE_SECRET.reply:
+        $ref: "#/components/messages/workCall.REMOVE_SECRET.reply"
       workCall.GET_QUEUE.reply:
         $ref: "#/components/messages/workCall.GET_QUEUE.reply"
       workCall.GET_SCHEDULER.reply:
@@ -2316,6 +2328,45 @@ operations:
         $ref: "#/channels/replies"
       messages:
         - $ref: "#/channels/replies/messages/workCall.GET_FILE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.GET_SECRETS:
+    action: "receive"
+    summary: "The secrets, without their values."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/GET_SECRETS"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.GET_SECRETS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.SET_SECRET:
+    action: "receive"
+    summary: "Stores a secret. Services whose instances have another value begin a rolling update."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/SET_SECRET"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.SET_SECRET.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.REMOVE_SECRET:
+    action: "receive"
+    summary: "Removes a secret. CONFLICT while a service or job uses it."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/REMOVE_SECRET"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.REMOVE_SECRET.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
   workCall.GET_QUEUE:
     action: "receive"
@@ -7308,6 +7359,151 @@ components:
               data:
                 type: "string"
                 contentEncoding: "base64"
+    workCall.GET_SECRETS:
+      name: "GET_SECRETS"
+      summary: "The secrets, without their values."
+      payload:
+        type: "object"
+        required:
+          - "type"
+        properties:
+          type:
+            type: "string"
+            const: "GET_SECRETS"
+          page_size:
+            type: "integer"
+            minimum: 1
+            maximum: 9007199254740991
+          page_token:
+            type: "string"
+    workCall.GET_SECRETS.reply:
+      name: "GET_SECRETS reply"
+      summary: "Answers GET_SECRETS."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_secrets"
+        properties:
+          type:
+            type: "string"
+            const: "GET_SECRETS"
+          get_secrets:
+            type: "object"
+            required:
+              - "secrets"
+            properties:
+              secrets:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.Secret"
+          next_page_token:
+            type: "string"
+    workCall.SET_SECRET:
+      name: "SET_SECRET"
+      summary: "Stores a secret. Services whose instances have another value begin a rolling update."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "set_secret"
+        properties:
+          type:
+            type: "string"
+            const: "SET_SECRET"
+          set_secret:
+            type: "object"
+            required:
+              - "name"
+              - "value"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 320
+              value:
+                type: "string"
+                contentEncoding: "base64"
+              plan:
+                type: "boolean"
+              author:
+                type: "string"
+                minLength: 1
+                maxLength: 128
+          request_id:
+            type: "string"
+            minLength: 1
+            maxLength: 64
+    workCall.SET_SECRET.reply:
+      name: "SET_SECRET reply"
+      summary: "Answers SET_SECRET."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "set_secret"
+        properties:
+          type:
+            type: "string"
+            const: "SET_SECRET"
+          set_secret:
+            type: "object"
+            required:
+              - "name"
+              - "change"
+              - "updates"
+            properties:
+              name:
+                type: "string"
+              change:
+                enum:
+                  - "create"
+                  - "change"
+                  - "none"
+              updates:
+                type: "array"
+                items:
+                  type: "string"
+              warnings:
+                type: "array"
+                items:
+                  type: "string"
+    workCall.REMOVE_SECRET:
+      name: "REMOVE_SECRET"
+      summary: "Removes a secret. CONFLICT while a service or job uses it."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "remove_secret"
+        properties:
+          type:
+            type: "string"
+            const: "REMOVE_SECRET"
+          remove_secret:
+            type: "object"
+            required:
+              - "name"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 320
+          request_id:
+            type: "string"
+            minLength: 1
+            maxLength: 64
+    workCall.REMOVE_SECRET.reply:
+      name: "REMOVE_SECRET reply"
+      summary: "Answers REMOVE_SECRET."
+      payload:
+        type: "object"
+        required:
+          - "type"
+        properties:
+          type:
+            type: "string"
+            const: "REMOVE_SECRET"
     workCall.GET_QUEUE:
       name: "GET_QUEUE"
       summary: "The waiting work in its order, and why it waits."
@@ -10995,6 +11191,42 @@ components:
           type: "number"
         restored:
           type: "number"
+    Work.Secret:
+      type: "object"
+      required:
+        - "name"
+        - "version"
+        - "set"
+        - "used_by"
+      properties:
+        name:
+          type: "string"
+        version:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        set:
+          type: "number"
+        author:
+          type: "string"
+        used_by:
+          type: "array"
+          items:
+            type: "object"
+            required:
+              - "kind"
+              - "name"
+            properties:
+              kind:
+                enum:
+                  - "service"
+                  - "job"
+              name:
+                type: "string"
+              outdated:
+                type: "boolean"
+        locked:
+          type: "boolean"
     Work.Service:
       type: "object"
       required:

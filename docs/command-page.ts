@@ -17,7 +17,7 @@ const groups = [
     title: 'Servers and hosts',
     commands: ['init', 'join', 'join-token', 'server', 'daemon'],
   },
-  { name: 'services', title: 'Services', commands: ['service', 'apply', 'plan'] },
+  { name: 'services', title: 'Services', commands: ['service', 'apply', 'plan', 'remove'] },
   { name: 'jobs', title: 'Jobs', commands: ['job', 'queue'] },
   { name: 'tasks', title: 'Tasks and containers', commands: ['run', 'mpi', 'task', 'container'] },
   { name: 'agents', title: 'Agents and maintenance', commands: ['agent', 'maintenance'] },
@@ -27,7 +27,7 @@ const groups = [
     title: 'Sharing resources',
     commands: ['role', 'quota', 'weight', 'reservation', 'volume'],
   },
-  { name: 'security', title: 'Security', commands: ['security'] },
+  { name: 'security', title: 'Security', commands: ['security', 'secret'] },
   { name: 'data', title: 'Replicated data', commands: ['backup', 'registry', 'log', 'store'] },
   {
     name: 'diagnostics',

@@ -66,4 +66,4 @@ export const RemoveSecret = answered(
   {},
 )
 
-export const workSecretCalls = [] as const
+export const workSecretCalls = [GetSecrets, SetSecret, RemoveSecret] as const

@@ -20,6 +20,8 @@ const commands: Readonly<Record<string, () => Promise<CliCommand>>> = {
   mpi: async () => (await import('./commands/mpi/index.ts')).mpiCommand,
   apply: async () => (await import('./commands/apply.ts')).applyCommand,
   plan: async () => (await import('./commands/apply.ts')).planCommand,
+  secret: async () => (await import('./commands/secret.ts')).secretCommand,
+  remove: async () => (await import('./commands/remove.ts')).removeCommand,
   status: async () => (await import('./commands/status.ts')).statusCommand,
   top: async () => (await import('./commands/top.ts')).topCommand,
   events: async () => (await import('./commands/events.ts')).eventsCommand,

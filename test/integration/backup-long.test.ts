@@ -60,6 +60,12 @@ storage = "10MB"
 update = { healthy_after = "0s" }
 `
 
+async function setSecret(name: string, value: string): Promise<void> {
+  const { ended } = new Running(['secret', 'set', name], env(), Buffer.from(value))
+  const { code, stderr } = await ended
+  assert.is(code, 0, stderr)
+}
+
 const runningTasks = async () => (await run('task', 'ls', '-o', 'name')).split('\n').sort()
 
 test('one file holds the registry, the scheduler and a state', slow, async () => {
@@ -68,14 +74,16 @@ test('one file holds the registry, the scheduler and a state', slow, async () =>
   await run('job', 'run', 'report', '--', 'echo', 'total=42')
   await run('quota', 'set', 'web', '--limit', 'cpus:2')
   await run('store', 'set', 'offset', '17')
+  await setSecret('password', 'sesame\n')
   await says(/finished/, 'job', 'info', 'report')
   await says(/2\/2/, 'service', 'ls')
   // As Notepad writes it.
   writeFileSync(passphrase[1], '\ufeffexample\r\n')
+  assert.match((await attempt('backup', 'save', file)).stderr, 'keys in its part secret-keys')
   const saved = await run('backup', 'save', file, ...passphrase)
   assert.match(
     saved,
-    /state:state +1 variable\nscheduler +1 service, 1 job\nregistry +1 agent, 1 quota/,
+    /state:state +1 variable\nscheduler +1 service, 1 job\nsecret-keys +1 key.*\nregistry +1 agent, 1 quota/,
   )
   assert.is(statSync(file).mode & 0o777, 0o600)
   writeFileSync(passphrase[1], 'example')
@@ -137,6 +145,8 @@ test('new servers adopt the tasks and volumes, and leave newer work running', sl
   await says(/^$/, 'backup', 'status', '-o', 'name')
   await says(/2\/2.*\n.*2\/2/, 'service', 'ls')
   assert.equal([await runningTasks(), await run('volume', 'ls', '-o', 'name')], [tasks, volumes])
+  const check = ['--secret', 'P=password', 'check', '--', 'test "$P" = sesame']
+  await run('job', 'run', '--wait', '--retries', '0', ...check)
 })
 
 test.run()

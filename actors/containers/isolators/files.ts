@@ -111,10 +111,11 @@ async function entriesOf(
 }
 
 async function substituted(given: readonly PackedEntry[], path: string, context: IsolatorContext) {
-  const { run, containerConfig, ports } = context
+  const { run, containerConfig, support, ports } = context
   const own = containerConfig.command?.environment?.variables ?? []
   const secrets = new Map(Object.entries(await readSecretVariables(run, ports.disk)))
   const plain = new Map([
+    ...Object.entries(support.variables ?? {}),
     ['MESOS_SANDBOX', hasImage(containerConfig) ? sandboxPath : run.sandbox],
     ...own.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value] as const])),
   ])

@@ -11,7 +11,9 @@ import type { Context } from '../../../src/runtime/index.ts'
 import { jobCalls } from '../jobs/calls.ts'
 import { problemOfJobs } from '../jobs/changes.ts'
 import { problemOfSources } from '../jobs/files.ts'
+import { secretCalls } from '../secrets/calls.ts'
 import { serviceCalls } from '../services/calls.ts'
+import { answerCertificateCall } from '../services/certificates.ts'
 import { storageCalls } from '../services/storage-calls.ts'
 import { trafficCalls } from '../services/traffic-calls.ts'
 import { type SchedulerState, saveWorkload, whenSaved } from '../state.ts'
@@ -62,6 +64,7 @@ const handlers: Handlers = {
   ...trafficCalls,
   ...jobCalls,
   ...queueCalls,
+  ...secretCalls,
 }
 
 type Respond = (outcome: Result<object, Failure>) => void
@@ -81,11 +84,13 @@ export function serveCalls(state: SchedulerState, defaultUser: string): void {
     }
     const decoded = decode(data)
     if (!decoded.ok) return respond(invalid(decoded.error))
+    const principal = login ?? forPrincipalOf(decoded.value.value)
+    const certificate = answerCertificateCall(state, decoded.value.value, principal)
+    if (certificate !== undefined) return respond(certificate)
     const checked = validateWorkCall(decoded.value.value)
     if (!checked.ok) return respond(checked)
     const call = checked.value
     if ('page_token' in call) return respond(continueList(lists, call, format, cx))
-    const principal = login ?? forPrincipalOf(decoded.value.value)
     const serve = (caller?: Caller) => {
       const resolved = resolveNames(call, namespacesFor(state, caller))
       const send = withAuditLog(resolved.ok ? resolved.value : call, principal, respond, cx)
@@ -109,7 +114,8 @@ function withAuditLog(call: WorkCall, by: string | undefined, send: Respond, cx:
   // A file is sent in many calls, and changes nothing until a run uses it.
   if (
     /^(?:GET_|SEND_FILE$)/.test(call.type) ||
-    (call.type === 'APPLY_WORK' && call.apply_work.plan)
+    (call.type === 'APPLY_WORK' && call.apply_work.plan) ||
+    (call.type === 'SET_SECRET' && call.set_secret.plan)
   )
     return send
   return (outcome) => {

@@ -1,9 +1,10 @@
 /** Finds out what a document changes. */
 import type { WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import { jobChanges } from '../jobs/changes.ts'
+import { secretWarnings } from '../secrets/calls.ts'
 import { serviceChanges } from '../services/changes.ts'
 import type { SchedulerState } from '../state.ts'
-import type { Change } from './change.ts'
+import { type Change, warned } from './change.ts'
 
 export { findDependencyCycle } from '../services/dependencies.ts'
 
@@ -18,8 +19,14 @@ export function changesOf(
   author?: string,
 ): Change[] {
   const owned = owner === undefined ? {} : { owner }
-  return [
+  const changes = [
     ...serviceChanges(state, service, owned, owner ?? author),
     ...jobChanges(state, job, owned),
   ]
+  return changes.map((change) => {
+    const { kind, name, warnings = [] } = change.summary
+    const document = { service, job }[kind][name]
+    const missing = document === undefined ? [] : secretWarnings(state, name, document)
+    return { ...change, summary: { ...change.summary, ...warned([...warnings, ...missing]) } }
+  })
 }

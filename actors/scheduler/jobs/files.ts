@@ -17,7 +17,6 @@ import {
 import { qualifyName, roleOfName } from '../../../protocol/work-names.ts'
 import type { JobDocument, Template, WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import { isLocal, sourcesIn } from '../../../src/workloads/task-files.ts'
-import { existingJob, existingService, maySee } from '../api/access.ts'
 import type { Handlers } from '../api/handlers.ts'
 import { ServiceWorkload } from '../services/workload.ts'
 import type { SchedulerState } from '../state.ts'
@@ -92,19 +91,13 @@ function chunkFor(state: SchedulerState, request: Uint8Array): Result<object, Fa
 }
 
 export const fileCalls: Handlers<'SEND_FILE' | 'GET_FILE'> = {
-  GET_FILE(state, { get_file: { name, sha256, chunk } }, answer, caller) {
-    const isShown = (workload: Workload) =>
+  GET_FILE(state, { get_file: { name, sha256, chunk } }, answer) {
+    const hasIt = (workload: Workload) =>
       workload.document.name === name &&
-      addressesOf(workload).some((each) => sentFileOf(each) === sha256) &&
-      maySee(
-        caller,
-        workload instanceof ServiceWorkload
-          ? existingService(workload)
-          : existingJob(workload.document as Job),
-      )
+      addressesOf(workload).some((each) => sentFileOf(each) === sha256)
     const file = completeFile(state, keyOf(name, sha256))
     const data = file?.chunks[chunk]
-    if (file === undefined || data === undefined || ![...state.workloads.values()].some(isShown))
+    if (file === undefined || data === undefined || ![...state.workloads.values()].some(hasIt))
       answer.refused(failure('NOT_FOUND', { kind: 'sent file', id: sha256 }))
     else answer.done({ get_file: { size: file.size, data } })
   },

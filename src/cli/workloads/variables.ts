@@ -18,7 +18,7 @@ export function variableSettings(owner: string) {
       placeholder: 'K=V',
     }),
     secret: Type.Array(Type.String(), {
-      description: 'environment variable with the value of a secret on the agents',
+      description: 'environment variable with the value of a secret (see "meseta secret")',
       default: [],
       placeholder: 'K=SECRET',
     }),

@@ -37,7 +37,7 @@ export function referencesOf({
       if (name === undefined || problem !== undefined)
         throw usage(
           `--secret: ${problem}`,
-          'Services and jobs use only secrets on the agents: put the value into a file there, and give the name of the file.',
+          'Store the value with "meseta secret set NAME" and give that name. For a secret of the agents, put the value into a file there.',
         )
       return [variable, name]
     }),

@@ -1,0 +1,165 @@
+/** `meseta secret`: passwords and keys for services and jobs. */
+import Type from 'typebox'
+import { shortName } from '../../../protocol/work-names.ts'
+import { SECRET_BYTES_MAX, type SecretState } from '../../../protocol/work-secrets.ts'
+import { typedSecret } from '../../input/secret-text.ts'
+import { referenceProblem } from '../../security/secrets/index.ts'
+import { clusterCommand, viewCommand } from '../cluster/cluster-command.ts'
+import { withCluster } from '../cluster/connection.ts'
+import { CommandError, usage } from '../errors.ts'
+import { command, noun } from '../options/command.ts'
+import { connectionSettings, outputSettings } from '../options/shared-settings.ts'
+import { type Listing, renderJson, renderListing } from '../output/listing.ts'
+import type { Terminal } from '../output/terminal.ts'
+import { timestamp } from '../output/times.ts'
+import { listSecrets, removeSecret, type SecretChange, setSecret } from '../workloads/secrets.ts'
+
+const roleSetting = {
+  role: Type.String({
+    description: "role of the secrets (default: that of your team, else the scheduler's)",
+    default: '',
+    placeholder: 'ROLE',
+  }),
+}
+
+const set = command({
+  name: 'set',
+  operands: '<name>',
+  summary: 'Store the value of a secret, which is read from standard input.',
+  about:
+    'The final newline of a text is not part of the value. On a terminal, the command asks for one line and does not show it. Services that use the secret begin a rolling update. The value cannot be read back.',
+  examples: [
+    ['openssl rand -base64 24 | meseta secret set db-password', 'a random password'],
+    ['meseta secret set --exact deploy-key < id_ed25519', 'a file, byte for byte'],
+  ],
+  shared: { ...connectionSettings, ...roleSetting, ...outputSettings },
+  own: {
+    exact: Type.Boolean({
+      description: 'keep every byte, also a final newline; the value may be empty',
+      default: false,
+    }),
+  },
+  async run({ options, operands: [name = ''], terminal }) {
+    // It is not quoted, because NAME=VALUE is a likely mistake.
+    if (referenceProblem({ name: shortName(name) }) !== undefined)
+      throw usage(
+        'the name of a secret has letters, digits, ".", "_" and "-"',
+        'The value comes from standard input: meseta secret set NAME < FILE',
+      )
+    const input = process.stdin.isTTY ? await askHidden(name, terminal) : await readInput()
+    const value = options.exact ? input : typedSecret(input)
+    if (value.length === 0 && !options.exact)
+      throw usage(
+        'standard input is empty, so the secret was not set',
+        'For an empty value, add --exact.',
+      )
+    const change = await withCluster(options, (client) => setSecret(client, name, value))
+    for (const warning of change.warnings ?? []) terminal.note(`warning: ${warning}`)
+    if (options.output === 'json') terminal.out(renderJson(change))
+    else terminal.out(options.output === 'name' ? `${change.name}\n` : describe(change))
+  },
+})
+
+/** Stops beyond the limit, because a device may never end. */
+async function readInput(): Promise<Uint8Array> {
+  const chunks: Buffer[] = []
+  let length = 0
+  for await (const chunk of process.stdin) {
+    chunks.push(chunk)
+    length += chunk.length
+    if (length > 4 * SECRET_BYTES_MAX) break
+  }
+  return Buffer.concat(chunks)
+}
+
+async function askHidden(name: string, terminal: Terminal): Promise<Uint8Array> {
+  const { createInterface } = await import('node:readline')
+  // Without an output, it edits the line and shows nothing.
+  const reader = createInterface({ input: process.stdin, terminal: true, historySize: 0 })
+  terminal.err(`value of ${name}: `)
+  const lines: string[] = []
+  let timer: NodeJS.Timeout | undefined
+  await new Promise<void>((resolve) => {
+    reader.on('close', resolve)
+    reader.on('SIGINT', () => {
+      reader.close()
+      process.kill(process.pid, 'SIGINT')
+    })
+    reader.on('line', (line) => {
+      lines.push(line)
+      // The further lines of a pasted key must not be lost, or end up in the shell.
+      clearTimeout(timer)
+      timer = setTimeout(() => reader.close(), PASTE_MS)
+    })
+  })
+  terminal.err('\n')
+  return Buffer.from([...lines, ...(reader.line === '' ? [] : [reader.line])].join('\n'))
+}
+
+const PASTE_MS = 200
+
+const words: Readonly<Record<SecretChange['change'], string>> = {
+  create: 'is set',
+  change: 'has a new value',
+  none: 'already has this value',
+}
+
+function describe({ name, change, updates }: SecretChange): string {
+  const lines = updates.map((service) => `the service ${service} begins a rolling update\n`)
+  return `the secret ${name} ${words[change]}\n${lines.join('')}`
+}
+
+const listing: Listing<SecretState> = {
+  empty: 'No secrets. Set one with: meseta secret set NAME',
+  name: ({ name }) => name,
+  document: (secret) => secret,
+  columns: [
+    { title: 'NAME', value: ({ name }) => name },
+    { title: 'VERSION', value: ({ version }) => String(version), right: true },
+    { title: 'SET', value: ({ set }) => timestamp(set * 1000) },
+    { title: 'BY', value: ({ author = '-' }) => author },
+    {
+      title: 'USED BY',
+      value: ({ used_by }) =>
+        used_by
+          .map(({ kind, name, outdated }) => `${kind} ${name}${outdated ? ' (old value)' : ''}`)
+          .join(', ') || '-',
+    },
+  ],
+}
+
+const ls = viewCommand({
+  name: 'ls',
+  summary: 'List the secrets and what uses them, without their values.',
+  examples: [['meseta secret ls', 'a table']],
+  own: roleSetting,
+  async render({ client, options, terminal }) {
+    const secrets = await listSecrets(client)
+    for (const { name } of secrets.filter(({ locked }) => locked))
+      terminal.note(`warning: the scheduler lacks the key to ${name}; if it is lost, set it again`)
+    return renderListing(listing, secrets, options.output, terminal)
+  },
+})
+
+const rm = clusterCommand({
+  name: 'rm',
+  operands: '<names...>',
+  summary: 'Remove secrets that no service or job uses.',
+  examples: [['meseta secret rm db-password', 'its value cannot be brought back']],
+  shared: roleSetting,
+  async run({ operands, client, terminal }) {
+    for (const name of new Set(operands)) {
+      await removeSecret(client, name).catch((error: unknown) => {
+        if (!(error instanceof CommandError) || error.code !== 'NOT_FOUND') throw error
+        throw new CommandError(error.code, error.message, 'To list them: meseta secret ls')
+      })
+      terminal.out(`removed the secret ${name}\n`)
+    }
+  },
+})
+
+export const secretCommand = noun('secret', 'Manage passwords and keys for services and jobs.', [
+  set,
+  ls,
+  rm,
+])

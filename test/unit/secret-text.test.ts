@@ -1,0 +1,27 @@
+/** What "meseta secret set" stores for its input. */
+import { typedSecret } from '../../src/input/secret-text.ts'
+import { assert, suite } from '../support/suite.ts'
+
+const test = suite('the value of a secret')
+const stored = (input) => Buffer.from(typedSecret(Buffer.from(input)))
+
+test('a text loses what editors and shells add, and nothing else', () => {
+  const utf16 = Buffer.from('\ufeffsésame\r\n', 'utf16le')
+  const inputs = [
+    'sésame',
+    'sésame\n',
+    'sésame\r\n',
+    '\ufeffsésame\n',
+    utf16,
+    Buffer.from(utf16).swap16(),
+  ]
+  for (const input of inputs) assert.is(stored(input).toString(), 'sésame')
+  assert.is(stored(' a \r\nb \n\n').toString(), ' a \r\nb \n')
+})
+
+test('binary data stays as it is, even if it ends like a line or begins like UTF-16', () => {
+  for (const hex of ['80ff0a', '00010a', 'fffe9c3ad17e0a51'])
+    assert.is(stored(Buffer.from(hex, 'hex')).toString('hex'), hex)
+})
+
+test.run()
