@@ -117,6 +117,13 @@ groups:
         annotations:
           summary: A run of the job {{ $labels.job_name }} failed or was missed in the last hour.
           action: See why with `meseta job info {{ $labels.job_name }}`.
+      - alert: MesetaRouteCertificate
+        expr: (min by (service, secret) (meseta_proxy_certificate_expiry_timestamp_seconds) - time()) / 86400 < 14
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The certificate of {{ $labels.service }} is missing, or ends within 14 days.
+          action: See `meseta service routes`, and renew it with `meseta secret set {{ $labels.secret }}`.
       - alert: MesetaExpiresSoon
         expr: (meseta_expiry_timestamp_seconds - time()) / 86400 < 30
         labels: { severity: warning }

@@ -40,6 +40,8 @@ export interface InstanceRow {
 export interface Traffic {
   /** `http on port 8080, host shop.example` */
   readonly way: string
+  /** About its certificates. */
+  readonly warnings?: readonly string[]
   /** Versions that receive traffic, and their shares in percent. */
   readonly shares: readonly { readonly version: number; readonly percent: number }[]
 }

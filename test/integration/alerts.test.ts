@@ -150,6 +150,15 @@ const scenarios: Readonly<Record<string, readonly Scenario[]>> = {
       quiet: [0, 30, 95, 140],
     },
   ],
+  MesetaRouteCertificate: [
+    {
+      series: {
+        'meseta_proxy_certificate_expiry_timestamp_seconds{service="web",secret="cert"}': `${14 * day + 600}x19 ${90 * day}x9`,
+      },
+      fires: [17],
+      quiet: [9, 21],
+    },
+  ],
   MesetaExpiresSoon: [
     {
       series: {

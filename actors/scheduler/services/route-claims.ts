@@ -70,10 +70,9 @@ export function recordClaims(
 /** The claims of a service that other services hold. */
 export function shadowedClaims(
   service: string,
-  given: Routed | RouteDocument | undefined,
+  document: Routed,
   holders: RouteHolders,
 ): ShadowedRoute[] {
-  const document = given !== undefined && 'kind' in given ? { route: given } : given
   return claimsOfService(document).flatMap((at) => {
     const by = holders.get(at) ?? service
     return by === service ? [] : { service, at, by }

@@ -2,7 +2,7 @@
 import { encode } from '../../../protocol/codec.ts'
 import type { Route, ShadowedRoute, WorkEvent } from '../../../protocol/routes.ts'
 import { subjects } from '../../../protocol/subjects.ts'
-import type { RouteDocument, Routed } from '../../../src/workloads/traffic.ts'
+import type { Routed } from '../../../src/workloads/traffic.ts'
 import type { SchedulerState } from '../state.ts'
 import type { Workload } from '../workload.ts'
 import { tlsOf } from './certificates.ts'
@@ -26,7 +26,7 @@ export function routeHolders(state: SchedulerState): RouteHolders {
 export function newShadowedClaims(
   state: SchedulerState,
   name: string,
-  document: Routed | RouteDocument | undefined,
+  document: Routed,
 ): ShadowedRoute[] {
   const present = state.workloads.get(servicePrefix + name)
   const before =

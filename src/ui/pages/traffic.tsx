@@ -8,7 +8,7 @@ import type { Traffic } from '../workload-view-models.ts'
 
 export function TrafficShares({
   name,
-  traffic: { way, shares },
+  traffic: { way, shares, warnings = [] },
 }: {
   name: string
   traffic: Traffic
@@ -24,6 +24,11 @@ export function TrafficShares({
     <section class="list">
       <h2>Traffic</h2>
       <p class="muted">{way}</p>
+      {warnings.map((warning) => (
+        <p key={warning}>
+          <b>Warning:</b> {warning}
+        </p>
+      ))}
       {shares.length === 0 && <p class="muted">No instance receives traffic.</p>}
       {shares.length > 1 && (
         <>

@@ -1,6 +1,6 @@
 /** Services and jobs, as described by their scheduler. */
 import type { Message, Payload, Reply } from '../../../../protocol/message.ts'
-import type { Route } from '../../../../protocol/routes.ts'
+import { type Route, splitRoute } from '../../../../protocol/routes.ts'
 import {
   GetInstances,
   GetJob,
@@ -12,6 +12,7 @@ import {
   type RunState,
   type ServiceState,
 } from '../../../../protocol/work.ts'
+import { certificateWarnings } from '../../../../src/proxy/certificate.ts'
 import type { MissingView } from '../../../../src/ui/view-models.ts'
 import type {
   JobRow,
@@ -140,23 +141,27 @@ export async function serviceView(
     })),
     ...withoutUndefined({
       outcome: outcome && { ...outcome, ended: outcome.ended * 1000 },
-      traffic: route && trafficOf(route),
+      traffic: route && trafficOf(route, sources.now()),
     }),
   }
 }
 
-function trafficOf({ kind, listen, hosts, path, targets }: Route): Traffic {
+function trafficOf(route: Route, nowMs: number): Traffic {
   const shares = new Map<number, number>()
-  for (const { version, weight } of targets) {
+  for (const { version, weight } of route.targets) {
     shares.set(version, (shares.get(version) ?? 0) + weight)
   }
-  const way = [
+  const rules = splitRoute(route)
+  const ways = rules.map(({ kind, listen, hosts, path, tls }) => [
     listen === undefined ? kind : `${kind} on port ${listen}`,
     ...hosts,
     ...(path === '/' || path === '' ? [] : [`path ${path}`]),
-  ]
+    ...(tls === undefined ? [] : [`TLS with ${tls.secret}`]),
+  ])
+  const warnings = [...new Set(rules.flatMap(({ tls }) => certificateWarnings(tls, nowMs)))]
   return {
-    way: way.join(', '),
+    way: ways.map((way) => way.join(', ')).join('; '),
+    ...(warnings.length > 0 && { warnings }),
     shares: [...shares].map(([version, percent]) => ({ version, percent: rounded(percent) })),
   }
 }

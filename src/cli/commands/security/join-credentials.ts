@@ -38,13 +38,18 @@ export function joinWithCredentials(text: string, dir: string, terminal: Termina
 }
 
 /** The unit of the Debian package for it, if that is installed. */
-function unitOf({ role }: JoinToken): string | undefined {
+function unitOf({ role, name }: JoinToken): string | undefined {
   const units: Readonly<Record<string, string>> = {
     master: 'meseta-master',
     agent: 'meseta-agent',
-    node: 'meseta@gateway',
+    node: `meseta@${moduleOf(name)}`,
   }
   return existsSync('/lib/systemd/system/meseta-agent.service') ? units[role] : undefined
+}
+
+/** A guess at what a login of the role `node` is for. */
+function moduleOf(name: string): string {
+  return /^(?:proxy|scheduler|state)/.exec(name)?.[0] ?? 'gateway'
 }
 
 /** The package's units run all but agents as the user `meseta`, who must be able to read them. */
@@ -95,7 +100,7 @@ function configTargetFor(
 }
 
 /** What the user does next. */
-function useOf({ role }: JoinToken): string {
+function useOf({ role, name }: JoinToken): string {
   if (role === 'master' || role === 'agent') return `start ${role}`
-  return role === 'node' ? 'start gateway' : 'status'
+  return role === 'node' ? `start ${moduleOf(name)}` : 'status'
 }
