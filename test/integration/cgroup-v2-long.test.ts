@@ -7,7 +7,7 @@
 import { spawn } from 'node:child_process'
 import { existsSync, truncateSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { build } from 'esbuild'
+import { bundle } from '../support/bundle.ts'
 import { fairTimeout } from '../support/fair-time.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
@@ -78,14 +78,13 @@ poweroff -f
 `
 
 /**
- * Returns the path of the program, in a place where it finds its packages.
+ * Returns the path of the program. It is one file, because this kernel opens files slowly.
  * @param name below a `src`, where programs look for each other
  */
 async function bundled(source: string, name = basename(source)): Promise<string> {
-  const outfile = join(root, 'build/kernel/src', `${name}.mjs`)
-  const options = { bundle: true, platform: 'node', format: 'esm', packages: 'external' } as const
-  await build({ entryPoints: [join(root, `${source}.ts`)], outfile, ...options })
-  return outfile
+  const directory = join(root, 'build/kernel/src')
+  await bundle({ [name]: `${source}.ts` }, directory)
+  return join(directory, `${name}.mjs`)
 }
 
 bootable('tasks are kept to their limits and disk quotas', { timeoutMs: 2 * bootMs }, async () => {

@@ -75,8 +75,7 @@ for (const args of [['--calm', '--hours', '100', '--jobs', '2'], ['--mutants']])
       const complained = text(child.stderr)
       const pid = child.pid ?? 0
       const exited = once(child, 'exit')
-      // The loader of the sources is a process too, which exists before there is anything to
-      // interrupt.
+      // The compiler is a process too, which exists before there is anything to interrupt.
       const begun = () => childrenOf(pid).filter(simulates)
       await until(() => begun().length > 0, { what: 'its processes' })
       const children = begun()
@@ -93,7 +92,7 @@ for (const args of [['--calm', '--hours', '100', '--jobs', '2'], ['--mutants']])
 function simulates(pid: number): boolean {
   // The process may have ended in the meantime.
   const { stdout } = spawnSync('ps', ['-o', 'args=', '-p', String(pid)], { encoding: 'utf8' })
-  return /(runner|hunter)\.[jt]s/.test(stdout)
+  return /(runner|hunter)\.m?[jt]s/.test(stdout)
 }
 
 test('memory that a process keeps for each cluster shows in its live heap', () => {

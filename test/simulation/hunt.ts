@@ -5,7 +5,6 @@
  */
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
-import { join } from 'node:path'
 import { drawPlan } from './draw.ts'
 import type { Sighting } from './hunter.ts'
 import { interruptedCode } from './interruption.ts'
@@ -14,11 +13,11 @@ import {
   findMutant,
   type Mutant,
   median,
-  planting,
   readMutants,
   recordFindings,
   type SeedFinding,
   seedsOf,
+  withPlanted,
 } from './mutants.ts'
 import { Progress } from './progress.ts'
 import { run } from './run.ts'
@@ -57,7 +56,8 @@ export async function huntMutants(options: HuntOptions): Promise<number> {
   const hunter = async () => {
     for (let mutant = chosen[begun++]; mutant !== undefined; mutant = chosen[begun++]) {
       const { name } = mutant
-      const outcome = await hunt(mutant, options)
+      // Ctrl-C also ends the compiler, which may be planting the mutant.
+      const outcome = await hunt(mutant, options).catch((error: Error) => error.message)
       progress.clear()
       if (typeof outcome !== 'string') {
         found[name] = outcome
@@ -144,11 +144,8 @@ function look(
   label: (sighting: Sighting) => string,
   signal: AbortSignal | undefined,
 ): Promise<Sighting | Miss> {
-  return new Promise((resolve) => {
-    const child = fork(join(import.meta.dirname, 'hunter.ts'), task, {
-      ...planting(mutant),
-      stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
-    })
+  return withPlanted(mutant, ['hunter'], async ({ path, ...options }) => {
+    const child = fork(path, task, { ...options, stdio: ['ignore', 'ignore', 'pipe', 'ipc'] })
     let errors = ''
     child.stderr?.on('data', (text) => {
       errors = `${errors}${text}`.slice(-2000)
@@ -162,12 +159,12 @@ function look(
       hang.refresh()
       progress.tell(`${mutant.name}: ${label(sighting)}`)
     })
-    child.on('close', (code, by) => {
-      clearTimeout(hang)
-      signal?.removeEventListener('abort', kill)
-      if (code === 0 && last !== undefined) resolve(last)
-      else resolve(`it ended with ${by ?? code} after seed ${last?.seed ?? 'none'} ${errors}`)
-    })
+    if (signal?.aborted) kill()
+    const [code, by] = await once(child, 'close')
+    clearTimeout(hang)
+    signal?.removeEventListener('abort', kill)
+    if (code === 0 && last !== undefined) return last
+    return `it ended with ${by ?? code} after seed ${last?.seed ?? 'none'} ${errors}`
   })
 }
 

@@ -10,7 +10,7 @@ import { drawPlan } from './draw.ts'
 import { huntMutants } from './hunt.ts'
 import { interruption } from './interruption.ts'
 import { readPlan } from './kept-plans.ts'
-import { findMutant, isPlanted, planting, seedsMax } from './mutants.ts'
+import { findMutant, isPlanted, seedsMax, withPlanted } from './mutants.ts'
 import type { Plan } from './plan.ts'
 import { codeOf, renderFailure, renderSummary, Summary } from './report.ts'
 import { run } from './run.ts'
@@ -50,10 +50,11 @@ async function main(): Promise<number> {
 
 /** Runs this command again in a process with the mutant. Returns its exit code. */
 async function withMutant(name: string): Promise<number> {
-  const { env, execArgv } = planting(findMutant(name))
-  const args = [...execArgv, ...process.argv.slice(1)]
-  const child = spawn(process.execPath, args, { env, stdio: 'inherit' })
-  return new Promise((resolve) => child.on('close', (code) => resolve(code ?? 1)))
+  return withPlanted(findMutant(name), ['main', 'runner'], ({ path, env, execArgv }) => {
+    const args = [...execArgv, path, ...process.argv.slice(2)]
+    const child = spawn(process.execPath, args, { env, stdio: 'inherit' })
+    return new Promise<number>((resolve) => child.on('close', (code) => resolve(code ?? 1)))
+  })
 }
 
 /** Runs a function that refuses unknown names. */

@@ -1,11 +1,12 @@
 /**
- * Planted bugs (`mutants.json`). Each changes one place of the product while it is loaded
- * (`mutate.mjs`). Some are mistakes that somebody could make. Others undo the repair of a real bug,
+ * Planted bugs (`mutants.json`). Each changes one place of the product while it is compiled.
+ * Some are mistakes that somebody could make. Others undo the repair of a real bug,
  * and have the plan that shows it. The product does not know of them. `mutants-found.json` records
  * the last hunt (`hunt.ts`).
  */
-import { readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { bundle } from '../support/bundle.ts'
 
 /** The original text in one place of the product, and its replacement. */
 export interface Change {
@@ -45,7 +46,7 @@ export interface SeedFinding {
 export const seedsMedianMax = 20
 export const seedsMax = 500
 
-/** Tells `mutate.mjs` which mutant to plant. */
+/** Tells a process that it has a mutant. */
 const mutantVariable = 'MESETA_MUTANT'
 
 const mutantsPath = join(import.meta.dirname, 'mutants.json')
@@ -64,15 +65,45 @@ export function findMutant(name: string): Mutant {
   throw new RangeError(`no mutant is called '${name}'; there are: ${names}`)
 }
 
-/** How to start a TypeScript process with a mutant. */
-export function planting(mutant: Mutant): { env: NodeJS.ProcessEnv; execArgv: string[] } {
-  return {
-    env: { ...process.env, [mutantVariable]: JSON.stringify(changesOf(mutant)) },
-    execArgv: [
-      '--max-semi-space-size=32',
-      ...['--import', join(import.meta.dirname, 'mutate.mjs'), '--import', 'tsx'],
-    ],
+/** How to start a program with a mutant. */
+export interface Planted {
+  readonly path: string
+  readonly env: NodeJS.ProcessEnv
+  readonly execArgv: string[]
+}
+
+/**
+ * Compiles programs of this folder with a mutant, side by side, for the time of `use`.
+ * @param names the program to start, and those that it starts
+ */
+export async function withPlanted<T>(
+  mutant: Mutant,
+  names: readonly string[],
+  use: (planted: Planted) => Promise<T>,
+): Promise<T> {
+  const parent = join(import.meta.dirname, '..', '..', 'build', 'mutants')
+  mkdirSync(parent, { recursive: true })
+  const directory = mkdtempSync(join(parent, '/'))
+  const programs = names.map((name) => [`src/${name}`, `test/simulation/${name}.ts`])
+  const edit = (path: string, text: string) =>
+    changesOf(mutant)
+      .filter(({ file }) => file === path)
+      .reduce(changed, text)
+  try {
+    await bundle(Object.fromEntries(programs), directory, edit)
+    return await use({
+      path: join(directory, 'src', `${names[0]}.mjs`),
+      env: { ...process.env, [mutantVariable]: mutant.name },
+      execArgv: ['--max-semi-space-size=32'],
+    })
+  } finally {
+    rmSync(directory, { recursive: true, force: true })
   }
+}
+
+function changed(text: string, { file, find, replace }: Change): string {
+  if (!text.includes(find)) throw new Error(`${file} does not hold ${find}`)
+  return text.replace(find, () => replace)
 }
 
 /** Whether this process has a mutant. */

@@ -1,8 +1,9 @@
 /** The processes of a campaign (`runner.ts`), from the parent's side. */
 import { type ChildProcess, fork } from 'node:child_process'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { programArgs } from '../support/program.ts'
 import { interruptions } from './interruption.ts'
+import { isPlanted } from './mutants.ts'
 import type { Answer, Order } from './runner.ts'
 
 /** The result of a run, the reason for the end of the process, or nothing after an interruption. */
@@ -13,14 +14,19 @@ const otherHeap = ['--max-semi-space-size=1', '--max-old-space-size=200']
 
 /** Ends when its parent disconnects or ends. */
 export function startRunner(flags: readonly string[] = []): ChildProcess {
-  // Bugs are planted in the sources, so these run uncompiled.
-  const isSource = process.execArgv.includes('tsx')
-  const path = join(import.meta.dirname, 'runner.ts')
-  const args = isSource ? [...process.execArgv, path] : programArgs(path)
+  const args = runnerArgs()
   return fork(args.at(-1) as string, {
     serialization: 'advanced',
     execArgv: [...args.slice(0, -1), ...flags, '--expose-gc'],
   })
+}
+
+/** A runner is compiled as this process is, so that it has the same mutant. */
+function runnerArgs(): readonly string[] {
+  const { execArgv, argv } = process
+  if (isPlanted()) return [...execArgv, join(dirname(argv[1] as string), 'runner.mjs')]
+  const path = join(import.meta.dirname, 'runner.ts')
+  return execArgv.includes('tsx') ? [...execArgv, path] : programArgs(path)
 }
 
 /** Runs a seed. An abort ends the process. */
