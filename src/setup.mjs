@@ -6,16 +6,19 @@
  * node src/setup.mjs [--no-build] [--all]
  *
  * `--all` also installs programs for individual tests: a browser, databases, launchers of parallel
- * programs, docker, and a kernel.
+ * programs, docker, Traefik, and a kernel.
  *
  * With `CI=true`, tests are never skipped. So `npm test` implies `--all` there, and a package that
  * cannot be installed is a failure.
  */
 import { spawnSync } from 'node:child_process'
-import { accessSync, constants, existsSync, readFileSync } from 'node:fs'
+import { accessSync, constants, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { delimiter, join, resolve } from 'node:path'
 
 const NODE_MIN = [20, 19]
+const TRAEFIK = 'traefik==3.7.1'
+const RATTLER = 'py-rattler==0.30.0'
 const root = resolve(import.meta.dirname, '..')
 const isCi = process.env.CI === 'true'
 const isForTests =
@@ -82,6 +85,8 @@ function installForContainers() {
     ...(find('crun') ? [] : ['crun']),
     ...(find('skopeo') ? [] : ['skopeo']),
     ...(find('zstd') ? [] : ['zstd']),
+    ...(find('nft') ? [] : ['nftables']),
+    ...(find('conntrack') ? [] : ['conntrack']),
     ...(isProgram('/usr/lib/cni/bridge') ? [] : ['containernetworking-plugins', 'iptables']),
   ]
   if (packages.length > 0) installPackage(...packages)
@@ -106,11 +111,10 @@ function installForTests() {
     podman: 'podman',
     wrk: 'wrk',
     ip: 'iproute2',
-    nft: 'nftables',
-    conntrack: 'conntrack',
     openssl: 'openssl',
     perl: 'perl',
     zip: 'zip',
+    nginx: 'nginx',
     systemctl: 'systemd',
     cc: 'gcc',
     'mkfs.ext4': 'e2fsprogs',
@@ -120,9 +124,48 @@ function installForTests() {
   }
   const missing = Object.entries(packages).flatMap(([program, name]) => (find(program) ? [] : name))
   missing.push(
-    ...['libc6-dev', 'libopenmpi-dev', 'libmpich-dev'].filter((name) => !hasPackage(name)),
+    ...['libc6-dev', 'libopenmpi-dev', 'libmpich-dev', 'python3-psycopg2', 'python3-redis'].filter(
+      (name) => !hasPackage(name),
+    ),
   )
+  const hasTraefik = find('traefik') !== undefined
+  if (!hasTraefik && !hasPackage('python3-venv')) missing.push('python3-venv')
   if (missing.length > 0) installPackage(...missing)
+  if (!hasTraefik) report('traefik', tryToInstallTraefik())
+}
+
+/**
+ * Debian has no Traefik, so it comes from conda-forge. The conda project's own library fetches it,
+ * and needs only Python. Returns why it failed, if it did.
+ */
+function tryToInstallTraefik() {
+  if (process.getuid?.() !== 0) return 'that needs root on Debian or Ubuntu'
+  say(`installing ${TRAEFIK}`)
+  const directory = mkdtempSync(join(tmpdir(), 'meseta-traefik-'))
+  const [python, prefix] = [join(directory, 'bin', 'python'), join(directory, 'conda')]
+  const program = `
+import asyncio, sys, rattler
+async def main(spec, prefix):
+    system = rattler.VirtualPackage.detect()
+    records = await rattler.solve(['conda-forge'], [spec], virtual_packages=system)
+    await rattler.install(records, prefix, show_progress=False)
+asyncio.run(main(*sys.argv[1:]))`
+  const steps = [
+    ['/usr/bin/python3', '-m', 'venv', directory],
+    [python, '-m', 'pip', 'install', '--disable-pip-version-check', '--only-binary=:all:', RATTLER],
+    [python, '-c', program, TRAEFIK, prefix],
+    ['install', join(prefix, 'bin', 'traefik'), '/usr/local/bin'],
+  ]
+  const env = { ...process.env, RATTLER_CACHE_DIR: join(directory, 'cache') }
+  try {
+    for (const [command, ...args] of steps) {
+      const { status, stderr, error } = spawnSync(command, args, { encoding: 'utf8', env })
+      if (status !== 0) return error?.message ?? stderr.trim()
+    }
+    return undefined
+  } finally {
+    rmSync(directory, { recursive: true, force: true })
+  }
 }
 
 /** For packages without a program. */
@@ -132,9 +175,12 @@ function hasPackage(name) {
 }
 
 function installPackage(...names) {
-  const problem = tryToInstall(names)
+  report(names.join(', '), tryToInstall(names))
+}
+
+function report(what, problem) {
   if (problem === undefined) return
-  const text = `could not install ${names.join(', ')}: ${problem}`
+  const text = `could not install ${what}: ${problem}`
   if (isCi && isForTests) fail(text)
   say(text)
 }
