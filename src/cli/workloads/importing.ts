@@ -1,6 +1,5 @@
 /** `meseta service import`: the files of other systems as our documents. */
 import { relative } from 'node:path'
-import { stringify } from 'smol-toml'
 import { findingText, type Location, type Project } from '../../workloads/import/compose/index.ts'
 import { type Imported, importDocuments } from '../../workloads/import/index.ts'
 import { tomlTable, tomlValue } from '../../workloads/toml-text.ts'
@@ -44,16 +43,22 @@ export const serviceImport = command({
       )
     }
     for (const { name, notes } of all) for (const note of notes) terminal.note(`${name}: ${note}`)
-    terminal.out(
-      options.output === 'json' ? renderJson(byKind(all)) : `${stringify(byKind(all))}\n`,
-    )
+    terminal.out(renderWork(all, options.output))
   },
 })
 
-function byKind(all: ReadonlyArray<Omit<Imported, 'notes'>>) {
-  const work: Record<string, Record<string, unknown>> = {}
-  for (const { kind, name, document } of all) work[kind] = { ...work[kind], [name]: document }
-  return work
+function renderWork(
+  all: ReadonlyArray<Omit<Imported, 'notes'>>,
+  output: string,
+  role?: string,
+): string {
+  if (output === 'json') {
+    const work: Record<string, Record<string, unknown>> = {}
+    for (const { kind, name, document } of all) work[kind] = { ...work[kind], [name]: document }
+    return renderJson({ role, ...work })
+  }
+  const tables = all.map(({ kind, name, document }) => tomlTable([kind, name], document))
+  return [...(role === undefined ? [] : [`role = ${tomlValue(role)}\n`]), ...tables].join('\n')
 }
 
 /** Also says what `apply` does for a Compose file, and a document cannot. */
@@ -73,10 +78,5 @@ async function importProject(
   const folder = relative('.', project.directory)
   if (folder !== '' && /"files":/.test(JSON.stringify(work.map(({ document }) => document))))
     terminal.note(`Save the document in ${folder}, where the paths of its files begin.`)
-  const tables = work.map(({ kind, name, document }) => tomlTable([kind, name], document))
-  terminal.out(
-    options.output === 'json'
-      ? renderJson({ role, ...byKind(work) })
-      : [`role = ${tomlValue(role)}\n`, ...tables].join('\n'),
-  )
+  terminal.out(renderWork(work, options.output, role))
 }
