@@ -117,7 +117,9 @@ export function checkLimits(
 ): Fault | undefined {
   const names = Object.keys(limits)
   if (names.length === 0) return undefined
-  if (!context.supported) {
+  // An agent that cannot limit anything keeps the promise of no limit.
+  const isLimited = names.some((name) => Number(limits[name]!.value) !== Number.POSITIVE_INFINITY)
+  if (isLimited && !context.supported) {
     return fault('LIMITS', 'limits', 'needs an agent with the capability TASK_RESOURCE_LIMITS')
   }
   if (context.sharesCgroups) {

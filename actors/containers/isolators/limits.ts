@@ -45,10 +45,14 @@ const clearingMaxMs = 60_000
 export const limits: Isolator<LimitsConfig> = {
   name: 'limits',
   isFileless: true,
-  plan({ container, resources: list, limits: asked = {} }, { limits, missing }, run) {
+  plan({ container, resources: list, limits: given }, { limits, missing }, run) {
+    const asked = { ...given }
     for (const name of ['cpus', 'mem', 'pids'] as const) {
       const reason = asked[name] && featureRefusal(name, missing)
-      if (reason !== undefined) return err(reason)
+      if (reason === undefined) continue
+      if (Number.isFinite(amountOf(asked[name]))) return err(reason)
+      // Without the feature there is no limit to lift.
+      delete asked[name]
     }
     const config = limits && limitsConfigOf(limits, list, basename(run.sandbox), asked)
     const isHidden = limits?.tree.version === 2 && container?.mesos?.image !== undefined
