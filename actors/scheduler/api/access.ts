@@ -29,6 +29,7 @@ import type { Routed } from '../../../src/workloads/traffic.ts'
 import { otherDocumentOf } from '../jobs/changes.ts'
 import { jobOf } from '../jobs/workload.ts'
 import { rolesOfName, type WorkloadRoles } from '../roles.ts'
+import { usersOfSecrets } from '../secrets/uses.ts'
 import { newShadowedClaims } from '../services/routing.ts'
 import { documentOf, revertTarget } from '../services/versions.ts'
 import { ServiceWorkload, servicePrefix } from '../services/workload.ts'
@@ -260,7 +261,20 @@ function needsOfCall(state: SchedulerState, caller: Caller, call: WorkCall): Sub
     case 'GET_JOBS':
     case 'GET_QUEUE':
     case 'GET_ROUTES':
+    case 'GET_SECRETS':
       return []
+    case 'GET_FILE':
+      return [...service(call.get_file, read), ...job(call.get_file, read)]
+    case 'SET_SECRET':
+    case 'REMOVE_SECRET': {
+      const [name = ''] = namesIn(call)
+      const inRole: Need = [['register_frameworks', roleOf(caller, name)]]
+      // A new value changes what uses it.
+      const users = (usersOfSecrets(state).get(name) ?? []).flatMap((user) =>
+        (user instanceof ServiceWorkload ? service : job)(user.document, toStart),
+      )
+      return [[`secret.${name}`, [inRole]], ...users]
+    }
     case 'GET_SERVICE':
       return service(call.get_service, read)
     case 'GET_VERSIONS':
