@@ -113,7 +113,7 @@ export const containerOptions = {
   fetcher_stall_timeout_ms: Type.Integer({
     minimum: 1,
     default: 60_000,
-    description: 'time without data after which a download is aborted, ms',
+    description: 'how long a download may stay below one byte a second before it fails, ms',
   }),
 }
 

@@ -249,7 +249,7 @@ test(
     })
     const uris = [
       { value: `${files.url('/hello')}?token=1#sha256=${sha256}`, executable: true },
-      { value: files.url('/a.tgz') },
+      { value: files.url('/a.tgz'), output_file: 'archives/a.tgz' },
       { value: local, output_file: 'sub/renamed' },
     ]
     const command = { value: './hello; cat d/f sub/renamed', uris }
@@ -263,7 +263,7 @@ test(
 )
 
 test('a failed download fails the task with the reason, and shows no secret', slow, async () => {
-  const lab = await start({ fetcher_stall_timeout_ms: 200 })
+  const [patient, hasty] = [await start(), await start({ fetcher_stall_timeout_ms: 200 })]
   const files = await Files.serve({ '/hello': [hello], '/silent': [Buffer.alloc(0)] })
   const cases: Record<string, readonly [string, RegExp]> = {
     missing: [files.url('/missing?key=secret'), /\/missing: the server answered 404/],
@@ -276,6 +276,7 @@ test('a failed download fails the task with the reason, and shows no secret', sl
     strange: ['gopher://x/y', /begins with http/],
   }
   for (const [id, [value, pattern]] of Object.entries(cases)) {
+    const lab = id === 'silent' ? hasty : patient
     const task = await lab.run(id, '', { command: { value: 'true', uris: [{ value }] } })
     const { state, reason, message = '' } = await task.ended()
     assert.equal([state, reason], ['TASK_FAILED', 'REASON_CONTAINER_LAUNCH_FAILED'], id)
@@ -302,6 +303,35 @@ test('cached files are downloaded once, and the cache stays within its bound', s
   assert.is(readdirSync(join(lab.directory, 'fetch')).length, 1)
   await run('a4', '/a')
   assert.equal(files.seen, ['/a', '/b', '/a'])
+})
+
+test('a new checksum replaces a cached file, and a wrong one does not', slow, async () => {
+  const lab = await start()
+  const files = await Files.serve({ '/tool': [Buffer.from('old'), hello] })
+  const run = async (id: string, fragment: string) => {
+    const uris = [{ value: files.url(`/tool${fragment}`), cache: true }]
+    const task = await lab.run(id, '', { command: { value: 'cat tool', uris } })
+    await task.ended()
+    return read(join(task.sandbox, 'stdout'))
+  }
+  assert.is(await run('old', ''), 'old')
+  assert.is(await run('new', `#sha256=${sha256}`), String(hello))
+  assert.is(await run('wrong', `#sha256=${'0'.repeat(64)}`), '')
+  assert.is(await run('again', `#sha256=${sha256}`), String(hello))
+  assert.is(files.seen.length, 3)
+  assert.is(readdirSync(join(lab.directory, 'fetch')).length, 1)
+})
+
+test('stalled downloads hold up no other download', slow, async () => {
+  const lab = await start({ fetcher_stall_timeout_ms: 600_000 })
+  const files = await Files.serve({ '/silent': [Buffer.alloc(0)], '/hello': [hello] })
+  const run = (id: string, path: string) =>
+    lab.run(id, '', { command: { value: 'true', uris: [{ value: files.url(path) }] } })
+  const stalled = await Promise.all(Array.from({ length: 8 }, (_, n) => run(`s${n}`, '/silent')))
+  await until(() => files.seen.length === 8, { what: 'all downloads', timeoutMs: 100_000 })
+  assert.is((await (await run('quick', '/hello')).ended()).state, 'TASK_FINISHED')
+  for (const task of stalled) task.kill()
+  for (const task of stalled) assert.is((await task.ended()).state, 'TASK_KILLED')
 })
 
 test('a task killed during its downloads does not start, and the downloads end', slow, async () => {

@@ -56,7 +56,7 @@ export function callDocker(
   const command = { command: 'docker', args: ['-H', `unix://${socket}`, ...args], cwd: '/' }
   return outputOf(
     name,
-    { ...command, env: { PATH: path, HOME: '/', ...env } },
+    { ...command, env: { PATH: path, HOME: '/', ...env }, isDownload: args[0] === 'pull' },
     { run, ports, signal },
   )
 }

@@ -2,8 +2,12 @@
  * A cache of downloaded files, named by the hash of their address, with a maximum size. The least
  * recently used files are removed first. Agents of one host, and fetchers of one agent, may use it
  * at the same time.
+ *
+ * A fetcher claims an entry by creating its `.part` file, and touches that file while it lives. It
+ * writes only through its own handle, so losing the claim cannot damage another one's download.
  */
-import { type FileHandle, mkdir, open, readdir, rename, rm, stat, utimes } from 'node:fs/promises'
+import { randomUUID } from 'node:crypto'
+import { type FileHandle, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { cacheEntry } from './job.ts'
@@ -11,86 +15,111 @@ import { cacheEntry } from './job.ts'
 export interface CacheOptions {
   readonly directory: string
   readonly bytesMax: number
-  /** A download that has not grown for this long was abandoned by another fetcher. */
-  readonly stallMs: number
+}
+
+export interface Content {
+  /** Whether a file of the cache is the wanted one. If not, a new download replaces it. */
+  matches(file: FileHandle): Promise<boolean>
+  /** Fills the file. If this rejects, the cache keeps what it had. */
+  load(file: FileHandle): Promise<void>
 }
 
 const pollMs = 50
+const touchMs = 1000
+/** A claim that was not touched for this long belongs to a fetcher that was killed. */
+const abandonedMs = 10_000
 const partial = '.part'
 
 /** The open file for an address, which stays readable after the cache has removed it. */
 export async function cached(
   address: string,
   options: CacheOptions,
-  load: (path: string) => Promise<void>,
+  content: Content,
 ): Promise<FileHandle> {
   const entry = cacheEntry(options.directory, address)
   await mkdir(options.directory, { recursive: true, mode: 0o700 })
-  const hasStalled = stallWatch(`${entry}${partial}`, options.stallMs)
-  for (;;) {
-    const found = await openUsed(entry)
-    if (found !== undefined) return found
-    if (!(await claim(`${entry}${partial}`))) {
-      if (await hasStalled()) await rm(`${entry}${partial}`, { force: true })
-      await pause(pollMs)
-      continue
-    }
+  const get = async () =>
+    (await openMatching(entry, content)) ?? (await claimAndLoad(entry, options, content))
+  const first = await get()
+  if (first !== undefined) return first
+  await awaitClaim(`${entry}${partial}`)
+  // Waiting only once keeps the time-outs of a stalled server from adding up.
+  return (await get()) ?? loadUncached(entry, content)
+}
+
+async function openMatching(entry: string, content: Content): Promise<FileHandle | undefined> {
+  const file = await open(entry, 'r').catch(ignoring('ENOENT'))
+  if (file === undefined) return undefined
+  if (await content.matches(file)) {
+    await touch(file)
+    return file
+  }
+  await file.close()
+  return undefined
+}
+
+/** Undefined if another fetcher has the claim. */
+async function claimAndLoad(
+  entry: string,
+  options: CacheOptions,
+  content: Content,
+): Promise<FileHandle | undefined> {
+  const part = `${entry}${partial}`
+  const file = await open(part, 'wx+').catch(ignoring('EEXIST'))
+  if (file === undefined) return undefined
+  const heartbeat = setInterval(() => touch(file), touchMs)
+  const hasClaim = async () => (await file.stat()).nlink > 0
+  try {
     // The fetcher that had the claim may have finished since the first look.
-    const meanwhile = await openUsed(entry)
-    if (meanwhile !== undefined) {
-      await rm(`${entry}${partial}`, { force: true })
+    const meanwhile = await openMatching(entry, content)
+    if (meanwhile === undefined) {
+      await content.load(file)
+      if (await hasClaim()) await rename(part, entry).catch(ignoring('ENOENT'))
+    } else {
+      if (await hasClaim()) await rm(part, { force: true })
+      await file.close()
       return meanwhile
     }
-    try {
-      await load(`${entry}${partial}`)
-      await rename(`${entry}${partial}`, entry)
-    } catch (error) {
-      await rm(`${entry}${partial}`, { force: true })
-      throw error
-    }
-    const loaded = await openUsed(entry)
-    await evict(options)
-    if (loaded !== undefined) return loaded
-  }
-}
-
-async function openUsed(entry: string): Promise<FileHandle | undefined> {
-  try {
-    const file = await open(entry, 'r')
-    const now = new Date()
-    await utimes(entry, now, now).catch(() => undefined)
-    return file
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
+    if (await hasClaim()) await rm(part, { force: true })
+    await file.close()
     throw error
+  } finally {
+    clearInterval(heartbeat)
   }
+  await evict(options)
+  return file
 }
 
-/** Whether this fetcher must download it. */
-async function claim(part: string): Promise<boolean> {
-  try {
-    await (await open(part, 'wx')).close()
-    return true
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
-  }
-  return false
+async function loadUncached(entry: string, content: Content): Promise<FileHandle> {
+  const path = `${entry}.${randomUUID()}${partial}`
+  const file = await open(path, 'wx+')
+  await rm(path)
+  await content.load(file)
+  return file
 }
 
 /**
- * Tells whether another fetcher's download has stopped. The time of the file is compared with the
- * clock only once, because the clock may be set meanwhile.
+ * Waits until the current claim has ended, and removes it if it was abandoned. The time of the file
+ * is compared with the clock only once, because the clock may be set meanwhile.
  */
-function stallWatch(part: string, stallMs: number): () => Promise<boolean> {
-  let last: { readonly mtimeMs: number; readonly sinceMs: number } | undefined
-  return async () => {
-    const { mtimeMs } = (await stat(part).catch(() => undefined)) ?? {}
-    if (mtimeMs === undefined) return false
-    if (mtimeMs !== last?.mtimeMs) {
-      const ageMs = last === undefined ? Math.max(0, Date.now() - mtimeMs) : 0
-      last = { mtimeMs, sinceMs: performance.now() - ageMs }
+async function awaitClaim(part: string): Promise<void> {
+  const file = await open(part, 'r').catch(ignoring('ENOENT'))
+  if (file === undefined) return
+  try {
+    let last = await file.stat()
+    let sinceMs = performance.now() - Math.max(0, Date.now() - last.mtimeMs)
+    for (;;) {
+      const found = await stat(part).catch(ignoring('ENOENT'))
+      // No other file can get this number while the file is open.
+      if (found?.ino !== last.ino) return
+      if (found.mtimeMs !== last.mtimeMs) sinceMs = performance.now()
+      last = found
+      if (performance.now() - sinceMs > abandonedMs) return await rm(part, { force: true })
+      await pause(pollMs)
     }
-    return performance.now() - last.sinceMs > stallMs
+  } finally {
+    await file.close()
   }
 }
 
@@ -98,13 +127,26 @@ async function evict({ directory, bytesMax }: CacheOptions): Promise<void> {
   const entries: Array<{ path: string; size: number; mtimeMs: number }> = []
   for (const name of await readdir(directory)) {
     const path = join(directory, name)
-    const found = name.endsWith(partial) ? undefined : await stat(path).catch(() => undefined)
-    if (found !== undefined) entries.push({ path, size: found.size, mtimeMs: found.mtimeMs })
+    const found = await stat(path).catch(ignoring('ENOENT'))
+    if (found === undefined) continue
+    if (!name.endsWith(partial)) entries.push({ path, size: found.size, mtimeMs: found.mtimeMs })
+    else if (Date.now() - found.mtimeMs > abandonedMs) await rm(path, { force: true })
   }
   let total = entries.reduce((sum, { size }) => sum + size, 0)
   for (const { path, size } of entries.sort((a, b) => a.mtimeMs - b.mtimeMs)) {
     if (total <= bytesMax) return
     await rm(path, { force: true })
     total -= size
+  }
+}
+
+function touch(file: FileHandle): Promise<void> {
+  const now = new Date()
+  return file.utimes(now, now).catch(() => undefined)
+}
+
+function ignoring(code: string): (error: NodeJS.ErrnoException) => undefined {
+  return (error) => {
+    if (error.code !== code) throw error
   }
 }

@@ -1,56 +1,70 @@
-/** Downloads a file from an HTTP server, with retries and time-outs. */
-import { createWriteStream } from 'node:fs'
-import { statfs } from 'node:fs/promises'
-import { dirname } from 'node:path'
-import { Readable } from 'node:stream'
-import { pipeline } from 'node:stream/promises'
+/** Downloads a file from an HTTP server, with retries and a time-out. */
+import { type FileHandle, statfs } from 'node:fs/promises'
+import { STATUS_CODES } from 'node:http'
 import { setTimeout as pause } from 'node:timers/promises'
+import { FetchError } from './error.ts'
+import { writeAll } from './files.ts'
+import type { Answer } from './http.ts'
 import { reportProgress } from './progress.ts'
 import { withoutQuery } from './source.ts'
 
 const attemptsMax = 4
 const firstPauseMs = 500
 
-/** An error for the user, for which a retry would not help. */
-export class FetchError extends Error {}
+export interface Destination {
+  readonly file: FileHandle
+  /** The directory that holds the file. */
+  readonly directory: string
+}
 
-/** @param stallMs maximum time without any data */
-export async function download(url: string, path: string, stallMs: number): Promise<void> {
+/** @param stallMs how long the speed may stay below one byte a second, as in Mesos */
+export async function download(url: string, to: Destination, stallMs: number): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     try {
-      await attemptDownload(url, path, stallMs)
+      await attemptDownload(url, to, stallMs)
       return
     } catch (error) {
-      if (error instanceof FetchError) throw error
-      if (attempt === attemptsMax)
-        throw new FetchError(`cannot fetch ${withoutQuery(url)}: ${reasonOf(error)}`)
+      if (error instanceof FetchError || attempt === attemptsMax)
+        throw new FetchError(`cannot fetch ${withoutQuery(url)}: ${(error as Error).message}`)
     }
     await pause(firstPauseMs * 2 ** (attempt - 1))
   }
 }
 
-async function attemptDownload(url: string, path: string, stallMs: number): Promise<void> {
+async function attemptDownload(url: string, to: Destination, stallMs: number): Promise<void> {
+  const { get } = await import('./http.ts')
   const stall = new AbortController()
-  const late = () => stall.abort(new Error(`no data for ${stallMs / 1000} s`))
-  let timer = setTimeout(late, stallMs)
+  let bytes = 0
+  let bytesAtRefresh = 0
+  const timer = setTimeout(() => {
+    const amount = bytes === bytesAtRefresh ? 'no data' : 'less than a byte a second'
+    stall.abort(new FetchError(`${amount} for ${stallMs / 1000} s`))
+  }, stallMs)
   let stopTelling: (() => void) | undefined
+  let answer: Answer | undefined
+  async function* counted(body: AsyncIterable<Uint8Array>) {
+    for await (const data of body) {
+      bytes += data.length
+      if (bytes - bytesAtRefresh >= stallMs / 1000) {
+        bytesAtRefresh = bytes
+        timer.refresh()
+      }
+      yield data
+    }
+  }
   try {
-    const { address, headers } = login(url)
-    const response = await fetch(address, { headers, signal: stall.signal })
-    const size = await sizeOf(response, url, path)
-    let bytes = 0
+    answer = await get(url, stall.signal)
+    // Reading the body reports its errors, also those that came before.
+    answer.body.on('error', () => {})
+    timer.refresh()
+    const size = await sizeOf(answer, to.directory)
     const what = withoutQuery(url)
     stopTelling = reportProgress(() => ({ what, bytes, ...(size > 0 && { bytesTotal: size }) }))
-    const body = Readable.fromWeb(response.body as import('node:stream/web').ReadableStream)
-    body.on('data', (data: Uint8Array) => {
-      bytes += data.length
-      clearTimeout(timer)
-      timer = setTimeout(late, stallMs)
-    })
-    await pipeline(body, createWriteStream(path), { signal: stall.signal })
+    await writeAll(to.file, counted(answer.body))
   } catch (error) {
     throw stall.signal.aborted ? stall.signal.reason : error
   } finally {
+    answer?.body.destroy()
     stopTelling?.()
     clearTimeout(timer)
   }
@@ -60,39 +74,15 @@ async function attemptDownload(url: string, path: string, stallMs: number): Prom
  * The size according to the server; 0 if unknown. Rejects if the file does not exist or does not
  * fit.
  */
-async function sizeOf(response: Response, url: string, path: string): Promise<number> {
-  const { ok, status, statusText } = response
-  const answer = `the server answered ${status} ${statusText}`.trim()
-  if (!ok) {
-    await response.body?.cancel()
-    if (status >= 500 || status === 429 || status === 408) throw new Error(answer)
-    throw new FetchError(`cannot fetch ${withoutQuery(url)}: ${answer}`)
+async function sizeOf({ statusCode: status, headers }: Answer, directory: string): Promise<number> {
+  if (status >= 300) {
+    const isTemporary = status >= 500 || status === 429 || status === 408
+    const answer = `the server answered ${status} ${STATUS_CODES[status] ?? ''}`.trim()
+    throw isTemporary ? new Error(answer) : new FetchError(answer)
   }
-  const size = Number(response.headers.get('content-length') ?? 0)
-  const { bavail, bsize } = await statfs(dirname(path))
+  const size = Number(headers['content-length']) || 0
+  const { bavail, bsize } = await statfs(directory)
   if (size <= bavail * bsize) return size
-  await response.body?.cancel()
   const [needed, free] = [size, bavail * bsize].map((bytes) => Math.ceil(bytes / 2 ** 20))
-  throw new FetchError(
-    `cannot fetch ${withoutQuery(url)}: it has ${needed} MB, but only ${free} MB of disk space are free`,
-  )
-}
-
-/** `fetch` accepts no addresses with a login. */
-function login(url: string): { address: string; headers: Record<string, string> } {
-  const address = new URL(url)
-  const { username, password } = address
-  if (username === '' && password === '') return { address: url, headers: {} }
-  address.username = ''
-  address.password = ''
-  const words = `${decodeURIComponent(username)}:${decodeURIComponent(password)}`
-  const authorization = `Basic ${Buffer.from(words).toString('base64')}`
-  return { address: address.href, headers: { authorization } }
-}
-
-/** `fetch failed` explains nothing, but its cause does. */
-function reasonOf(error: unknown): string {
-  const { message, cause } = error as Error
-  const inner = cause as (Error & { code?: string }) | undefined
-  return inner === undefined ? message : inner.message || inner.code || message
+  throw new FetchError(`it has ${needed} MB, but only ${free} MB of disk space are free`)
 }

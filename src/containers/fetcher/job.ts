@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto'
 import type { CommandUri } from '../../../protocol/v1/command.ts'
 import { sentFileOf } from '../../../protocol/work-files.ts'
 import { installedFile } from '../../installed.ts'
+import { proxyVariables } from './proxy.ts'
 
 export interface FetchJob {
   /** The sandbox. */
@@ -15,7 +16,7 @@ export interface FetchJob {
   readonly received?: string
   /** Of the task. */
   readonly role?: string | undefined
-  /** Maximum time without any data, ms. */
+  /** How long a download may stay below one byte a second, ms. */
   readonly stallMs: number
 }
 
@@ -37,9 +38,6 @@ export const variable = 'MESETA_FETCH'
 
 const program = installedFile('src/containers/fetcher/main')
 
-/** What Node reads itself: further authorities, and from version 24 on the proxies. */
-const settings = /^(NODE_EXTRA_CA_CERTS|NODE_USE_ENV_PROXY|(https?|no)_proxy)$/i
-
 /**
  * Writes the reason to standard output if it fails.
  * @param env the agent's variables, whose settings for connections apply
@@ -50,17 +48,16 @@ export function fetcherCommand(
 ) {
   // This program needs the module loader, too.
   const loader = program.endsWith('.ts') ? process.execArgv : []
+  const { NODE_EXTRA_CA_CERTS } = env
   return {
+    isDownload: true,
     command: process.execPath,
     args: [...loader, program],
     // Loaders are resolved from there.
     cwd: loader.length === 0 ? '/' : process.cwd(),
     env: {
-      ...Object.fromEntries(
-        Object.entries(env).flatMap(([name, value = '']) =>
-          settings.test(name) ? [[name, value] as const] : [],
-        ),
-      ),
+      ...proxyVariables(env),
+      ...(NODE_EXTRA_CA_CERTS !== undefined && { NODE_EXTRA_CA_CERTS }),
       [variable]: JSON.stringify(job),
     },
   }

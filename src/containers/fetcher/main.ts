@@ -3,17 +3,16 @@
  * because a download may take long and must end with the task. It uses the rights of the task's
  * user wherever possible, so that a task gets no file that it could not read itself.
  */
-import { spawn } from 'node:child_process'
-import { createHash } from 'node:crypto'
-import { createReadStream, createWriteStream } from 'node:fs'
-import { chmod, type FileHandle, mkdir, open, rm } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
-import { pipeline } from 'node:stream/promises'
+import { chmod, constants, type FileHandle, mkdir, open, rm } from 'node:fs/promises'
+import { dirname } from 'node:path'
 import { sentFileOf } from '../../../protocol/work-files.ts'
 import { cached } from './cache.ts'
-import { download, FetchError } from './download.ts'
+import { type Destination, download } from './download.ts'
+import { FetchError } from './error.ts'
+import { readAll, sha256Of, writeAll } from './files.ts'
 import { cacheKey, type FetchJob, variable } from './job.ts'
 import { type Source, sourceOf, withoutQuery } from './source.ts'
+import { unpack } from './unpack.ts'
 
 const { directory, user, uris, cache, stallMs, received, role } = JSON.parse(
   process.env[variable] ?? '',
@@ -26,20 +25,32 @@ try {
     return source.value
   })
   const opened = new Map<Source, FileHandle>()
-  for (const source of sources) {
-    if (!source.cache) continue
-    const sent = sentFileOf(source.from)
-    const load = async (path: string) =>
-      sent === undefined
-        ? download(source.from, path, stallMs)
-        : copy(await openLocal(`${received}/${sent}`), path)
-    opened.set(source, await cached(cacheKey(source.from, role), { ...cache, stallMs }, load))
+  // Sent files come first, because other tasks may wait for them to reach the cache.
+  for (const source of new Set([...sources.filter(isSent), ...sources]))
+    if (source.cache) opened.set(source, await throughCache(source))
+  // The user may be unable to pass the directories above the sandbox, so all paths are relative.
+  process.chdir(directory)
+  process.umask(0o022)
+  if (user !== undefined) {
+    // That user may be unable to read our code.
+    await loadCodeFor(sources)
+    switchUser(user)
   }
-  if (user !== undefined) switchUser(user)
   for (const source of sources) await fetchSource(source, opened.get(source))
 } catch (error) {
   process.stdout.write(`${(error as Error).message.replaceAll('\n', ' ')}\n`)
   process.exit(1)
+}
+
+function isSent({ from }: Source): boolean {
+  return sentFileOf(from) !== undefined
+}
+
+/** The libraries take a while to load, so only tasks that need them do. */
+async function loadCodeFor(sources: readonly Source[]): Promise<void> {
+  if (sources.some(({ isLocal, cache }) => !isLocal && !cache))
+    await (await import('./http.ts')).preload()
+  if (sources.some((source) => source.unpack === 'zip')) await import('./zip.ts')
 }
 
 function switchUser({ uid, gid, groups }: NonNullable<FetchJob['user']>): void {
@@ -48,65 +59,57 @@ function switchUser({ uid, gid, groups }: NonNullable<FetchJob['user']>): void {
   process.setuid?.(uid)
 }
 
-async function fetchSource(source: Source, file: FileHandle | undefined): Promise<void> {
-  const { from, isLocal, path, sha256, executable, unpack } = source
-  const target = join(directory, path)
-  await mkdir(dirname(target), { recursive: true })
-  if (file !== undefined) await copy(file, target)
-  else if (isLocal) await copy(await openLocal(from), target)
-  else await download(from, target, stallMs)
-  if (sha256 !== undefined) await compare(target, sha256, from)
-  if (executable) await chmod(target, 0o755)
-  if (unpack === 'tar') await run('tar', ['-xf', target, '--no-same-owner'], dirname(target))
-  else if (unpack === 'zip') await run('unzip', ['-oq', target], dirname(target))
-  else if (unpack === 'gz')
-    await run('sh', ['-c', 'gzip -dc "$1" > "$2"', 'sh', target, target.slice(0, -3)], directory)
-  // Only its contents are the user's.
-  if (unpack !== undefined && sentFileOf(from) !== undefined) await rm(target)
+function throughCache(source: Source): Promise<FileHandle> {
+  const { from, sha256 } = source
+  return cached(cacheKey(from, role), cache, {
+    matches: async (file) => sha256 === undefined || sha256 === (await sha256Of(file)),
+    load: (file) => load(source, { file, directory: cache.directory }),
+  })
 }
 
-async function openLocal(path: string): Promise<FileHandle> {
+async function fetchSource(source: Source, inCache: FileHandle | undefined): Promise<void> {
+  const target = `./${source.path}`
+  await mkdir(dirname(target), { recursive: true })
+  const file = await open(target, 'w+')
   try {
-    const file = await open(path, 'r')
-    if ((await file.stat()).isFile()) return file
-    throw new Error('it is not a file')
+    if (inCache === undefined) await load(source, { file, directory: dirname(target) })
+    else await writeAll(file, readAll(inCache))
+  } catch (error) {
+    await rm(target)
+    throw error
+  } finally {
+    await file.close()
+    await inCache?.close()
+  }
+  if (source.executable) await chmod(target, 0o755)
+  if (source.unpack === undefined) return
+  await unpack(source.unpack, target, '.')
+  // Only its contents are the user's.
+  if (isSent(source)) await rm(target)
+}
+
+/** Rejects if the content does not have the expected checksum. */
+async function load({ from, isLocal, sha256 }: Source, to: Destination): Promise<void> {
+  const sent = sentFileOf(from)
+  if (sent !== undefined) await copyLocal(`${received}/${sent}`, to.file)
+  else if (isLocal) await copyLocal(from, to.file)
+  else await download(from, to, stallMs)
+  if (sha256 === undefined) return
+  const found = await sha256Of(to.file)
+  if (found !== sha256)
+    throw new FetchError(`${withoutQuery(from)} has the SHA-256 ${found}, not ${sha256}`)
+}
+
+async function copyLocal(path: string, to: FileHandle): Promise<void> {
+  let file: FileHandle | undefined
+  try {
+    // Opening a named pipe would otherwise wait for a writer.
+    file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK)
+    if (!(await file.stat()).isFile()) throw new Error('it is not a file')
+    await writeAll(to, readAll(file))
   } catch (error) {
     throw new FetchError(`cannot fetch ${path}: ${(error as Error).message}`)
+  } finally {
+    await file?.close()
   }
-}
-
-async function copy(file: FileHandle, target: string): Promise<void> {
-  await pipeline(file.createReadStream({ start: 0 }), createWriteStream(target))
-}
-
-async function compare(path: string, wanted: string, from: string): Promise<void> {
-  const hash = createHash('sha256')
-  await pipeline(createReadStream(path), hash)
-  const found = hash.digest('hex')
-  if (found === wanted) return
-  await rm(path)
-  throw new FetchError(`${withoutQuery(from)} has the SHA-256 ${found}, not ${wanted}`)
-}
-
-/** Uses the host's tools, which support all kinds of archives. */
-function run(program: string, args: readonly string[], cwd: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const env = { PATH: '/usr/local/bin:/usr/bin:/bin' }
-    const child = spawn(program, args, { cwd, env, stdio: ['ignore', 'ignore', 'pipe'] })
-    let stderrText = ''
-    child.stderr.on('data', (data) => {
-      if (stderrText.length < 1000) stderrText += data
-    })
-    child.on('error', (error: NodeJS.ErrnoException) =>
-      reject(
-        error.code === 'ENOENT'
-          ? new FetchError(`cannot unpack ${args[1]}: ${program} is not installed on this host`)
-          : error,
-      ),
-    )
-    child.on('close', (status) => {
-      if (status === 0) resolve()
-      else reject(new FetchError(`cannot unpack: ${program} says: ${stderrText.trim() || status}`))
-    })
-  })
 }

@@ -18,10 +18,10 @@ export interface Source {
   readonly cache: boolean
 }
 
-type Archive = 'tar' | 'zip' | 'gz'
+export type Archive = 'tar' | 'zip' | 'gz'
 
 const archives: ReadonlyArray<readonly [ending: RegExp, kind: Archive]> = [
-  [/\.(tar|tgz|tbz2|txz|tar\.(gz|bz2|xz))$/i, 'tar'],
+  [/\.(tar|tgz|tbz2|txz|tzst|tar\.(gz|bz2|xz|zst))$/i, 'tar'],
   [/\.zip$/i, 'zip'],
   [/\.gz$/i, 'gz'],
 ]

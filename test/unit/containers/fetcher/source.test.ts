@@ -22,7 +22,7 @@ test('a file is named after the end of its URI, without the query', () => {
 })
 
 test('archives are unpacked by their extension, unless told otherwise', () => {
-  const kinds = ['a.tar', 'a.tgz', 'a.tar.xz', 'a.zip', 'a.gz', 'a.txt'].map(
+  const kinds = ['a.tar', 'a.tgz', 'a.tar.zst', 'a.zip', 'a.gz', 'a.txt'].map(
     (name) => source(`http://host/${name}`).unpack,
   )
   assert.equal(kinds, ['tar', 'tar', 'tar', 'zip', 'gz', undefined])
