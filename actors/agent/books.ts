@@ -23,13 +23,15 @@ import {
   type Framework,
 } from './state.ts'
 
-/** The framework with that id, added if it is new. */
+/** The framework with that id, added if it is new. One that returns is no longer completed. */
 export function frameworkOf(state: AgentState, info: FrameworkInfo): Framework {
   const id = info.id?.value ?? ''
   let framework = state.frameworks.get(id)
   if (framework === undefined) {
     framework = { id, info, terminating: false, executors: new Map(), tasks: new Map() }
     state.frameworks.set(id, framework)
+    const completed = state.completedFrameworks.findIndex((each) => each.id?.value === id)
+    if (completed >= 0) state.completedFrameworks.splice(completed, 1)
   }
   return framework
 }
@@ -88,8 +90,6 @@ export function removeExecutor(state: AgentState, executor: Executor): { framewo
     return { frameworkGone: false }
   }
   state.frameworks.delete(framework.id)
-  const known = state.completedFrameworks.findIndex(({ id }) => id?.value === framework.id)
-  if (known >= 0) state.completedFrameworks.splice(known, 1)
   state.completedFrameworks.push(framework.info)
   if (state.completedFrameworks.length > completedFrameworksMax) state.completedFrameworks.shift()
   return { frameworkGone: true }

@@ -70,6 +70,7 @@ test("an agent's state contains its reservations, and its executors those of com
   )
   assert.match(body.frameworks[0].executors[0].name, 'Command Executor (Task: t1)')
   assert.is(body.frameworks[0].executors[0].resources.cpus, 1)
+  assert.is(body.frameworks[0].executors[0].role, 'eng')
 
   const page = (await g.get(`/agents/${id}/metrics`)).text
   for (const line of [

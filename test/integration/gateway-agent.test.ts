@@ -1,5 +1,6 @@
 /** The APIs of agents: their state, the files of their sandboxes, and executors that speak HTTP. */
 import { execFileSync } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { clusterFor } from '../support/cluster.ts'
 import { gatewayFor } from '../support/gateway.ts'
@@ -29,6 +30,8 @@ async function read(path: string): Promise<Json> {
   assert.is(status, 200, `${path}: ${body}`)
   return JSON.parse(Buffer.from(body, 'latin1').toString())
 }
+
+const isRunning = ({ state }: Json) => state === 'TASK_RUNNING'
 
 test.before(async () => {
   const { slaves } = await read('/slaves')
@@ -351,6 +354,38 @@ test("executors' calls are checked in order", slow, async () => {
   }
   const get = await exchange(gateway().port, `GET ${agent}/api/v1/executor`)
   assert.is(get.status, 405)
+})
+
+test('a group is one executor, with the tasks and the usage of all its parts', slow, async () => {
+  const file = resolve(cluster().directory, 'group.json')
+  const part = { command: 'echo up; exec sleep 1000', cpus: 0.1, mem: 32 }
+  writeFileSync(file, JSON.stringify({ task: { one: part, two: part } }))
+  const group = new Running(['run', '-f', file], { MESETA_NATS_URL: cluster().natsUrl })
+  try {
+    const framework = await until(
+      async () =>
+        (await read(`${agent}/state`)).frameworks.find(({ executors }: Json) =>
+          executors.some(({ tasks }: Json) => tasks.length === 2 && tasks.every(isRunning)),
+        ),
+      { what: 'both tasks in one executor', intervalMs: 200 },
+    )
+    assert.equal([framework.executors.length, framework.completed_executors], [1, []])
+    const [{ resources, role }] = framework.executors
+    assert.is(role, '*')
+    const { statistics } = await until(
+      async () =>
+        (await read(`${agent}/monitor/statistics`)).find(
+          (each: Json) => each.framework_id === framework.id && each.statistics.processes >= 2,
+        ),
+      { what: 'the usage of both tasks', intervalMs: 200 },
+    )
+    assert.ok(statistics.mem_rss_bytes > 0)
+    assert.is(statistics.cpus_limit, resources.cpus)
+    assert.is(statistics.mem_limit_bytes, resources.mem * 2 ** 20)
+  } finally {
+    group.child.kill('SIGINT')
+    await group.ended
+  }
 })
 
 test.run()

@@ -15,11 +15,14 @@ import { runPaths } from '../disk/paths.ts'
 import { isLive } from '../phases.ts'
 import { type AgentState, type Executor, executorsOf } from '../state.ts'
 import { idsOf } from '../tasks/executors.ts'
+import { type Counters, GroupUsage } from '../usage/groups.ts'
 import { heldBy } from '../usage/held.ts'
 import { type ProcessUsage, usageIn } from '../usage/processes.ts'
 import type { LaunchedContainer } from './launched/state.ts'
 
 const mebibyte = 2 ** 20
+
+const groups = new WeakMap<Executor, GroupUsage>()
 
 interface ListedContainer {
   readonly run: ContainerPaths
@@ -39,60 +42,83 @@ export async function containersOf(
   const own = [...state.launched.containers.values()].filter(({ pid }) => pid !== undefined)
   const isWanted = ({ record: { id } }: LaunchedContainer) =>
     id.parent === undefined ? show_standalone : show_nested
-  const shown = [
-    ...live.flatMap((executor) => [
-      ofExecutor(state, executor),
-      ...(show_nested && !executor.command ? ofTasks(state, executor) : []),
-    ]),
-    ...own.filter(isWanted).map(ofOperator),
+  const executors = live.map((executor) => ({ executor, ...ofExecutor(state, executor) }))
+  const launched = own.filter(isWanted).map(ofOperator)
+  const countersOf = await measure(
+    [...executors.flatMap(({ parent, tasks }) => [parent, ...tasks]), ...launched],
+    cx,
+  )
+  const timestamp = cx.ports.clock.now() / 1000
+  const stateOf = (container: ListedContainer, counters = countersOf(container)) => ({
+    container_status: { container_id: container.document.container_id },
+    ...container.document,
+    resource_statistics: { timestamp, ...counters },
+  })
+  return [
+    ...executors.flatMap(({ executor, parent, tasks }) => {
+      if (executor.command) return stateOf(parent)
+      const group = groups.get(executor) ?? new GroupUsage()
+      groups.set(executor, group)
+      const parts = new Map(
+        tasks.map((task) => [task.document.container_id.value, countersOf(task)]),
+      )
+      const total = stateOf(parent, group.total(countersOf(parent), parts))
+      return [total, ...(show_nested ? tasks.map((task) => stateOf(task)) : [])]
+    }),
+    ...launched.map((container) => stateOf(container)),
   ]
+}
+
+/** The result tells the usage of each of the containers, without those nested in it. */
+async function measure(
+  containers: readonly ListedContainer[],
+  { ports }: Context,
+): Promise<(container: ListedContainer) => Counters> {
   const usage = await usageIn(
-    cx.ports.disk,
-    shown.map(({ run }) => run.control),
+    ports.disk,
+    containers.map(({ run }) => run.control),
   )
   // The counters of its control groups are more exact and complete.
-  const counted = await Promise.all(shown.map(({ run }) => countedIn(run, cx.ports)))
-  const timestamp = cx.ports.clock.now() / 1000
-  return shown.map(({ run, document, held }, index) => ({
-    container_status: { container_id: document.container_id },
-    ...document,
-    resource_statistics: {
-      timestamp,
-      cpus_limit: (scalarMillis(held, 'cpus') ?? 0) / 1000,
-      mem_limit_bytes: Math.round(((scalarMillis(held, 'mem') ?? 0) / 1000) * mebibyte),
-      ...statisticsOf(usage.get(run.control)),
-      ...counted[index],
-    },
-  }))
+  const counted = new Map(
+    await Promise.all(
+      containers.map(async ({ run }) => [run, await countedIn(run, ports)] as const),
+    ),
+  )
+  return ({ run, held }) => ({
+    cpus_limit: (scalarMillis(held, 'cpus') ?? 0) / 1000,
+    mem_limit_bytes: Math.round(((scalarMillis(held, 'mem') ?? 0) / 1000) * mebibyte),
+    ...statisticsOf(usage.get(run.control)),
+    ...counted.get(run),
+  })
 }
 
-function ofExecutor(state: AgentState, executor: Executor): ListedContainer {
+/** The container of an executor, and those of the tasks in its groups. */
+function ofExecutor(
+  state: AgentState,
+  executor: Executor,
+): { readonly parent: ListedContainer; readonly tasks: readonly ListedContainer[] } {
   const { framework, info, container } = executor
-  return {
-    run: runPaths(state.options.work_dir, idsOf(state, executor)),
-    document: {
-      framework_id: { value: framework.id },
-      executor_id: info.executor_id,
-      ...(info.name === undefined ? {} : { executor_name: info.name }),
-      container_id: { value: container },
-    },
-    held: heldBy(executor),
+  const run = runPaths(state.options.work_dir, idsOf(state, executor))
+  const document = {
+    framework_id: { value: framework.id },
+    executor_id: info.executor_id,
+    ...(info.name === undefined ? {} : { executor_name: info.name }),
+    container_id: { value: container },
   }
-}
-
-/** Containers of the tasks in a group. */
-function ofTasks(state: AgentState, executor: Executor): ListedContainer[] {
-  const { run, document } = ofExecutor(state, executor)
-  return [...executor.tasks.values()].filter(isLive).flatMap(({ info, statuses }) => {
-    const container_status = statuses.at(-1)?.container_status
+  const tasks: ListedContainer[] = []
+  const others = new Map(executor.tasks)
+  for (const [id, task] of executor.command ? [] : executor.tasks) {
+    const { container_status } = task.statuses.findLast((each) => each.container_status) ?? {}
     const { container_id } = container_status ?? {}
-    if (container_status === undefined || container_id?.parent === undefined) return []
-    return {
+    if (!isLive(task) || container_status === undefined || !container_id?.parent) continue
+    others.delete(id)
+    tasks.push({
       run: nestedPaths(run, container_id.value),
       document: { ...document, container_id, container_status },
-      held: unallocate(resources(info.resources ?? [])),
-    }
-  })
+      held: unallocate(resources(task.info.resources ?? [])),
+    })
+  }
+  return { parent: { run, document, held: heldBy({ ...executor, tasks: others }) }, tasks }
 }
 
 function ofOperator({ record: { id, run, task }, status }: LaunchedContainer): ListedContainer {

@@ -28,7 +28,7 @@ import {
   resourceSums,
 } from '../v0/agents.ts'
 import { buildObject } from '../v0/state.ts'
-import { executorInfoObject, taskObject } from '../v0/tasks.ts'
+import { executorInfoObject, roleOf, taskObject } from '../v0/tasks.ts'
 import { seconds } from '../v0/times.ts'
 import type { Document } from '../v1/documents.ts'
 import { agentLog } from './log.ts'
@@ -169,19 +169,22 @@ function executorsOf(sources: {
     )
     const known = frameworks.get(framework) ?? []
     frameworks.set(framework, known)
+    const lives = running.get(`${framework}\n${executor}`) === container
     const own = [
       ...(info?.resources ?? []),
-      ...run.tasks.flatMap(({ resources = [] }) => resources),
+      ...[...run.tasks, ...run.queued_tasks].flatMap(({ resources = [] }) => resources),
     ]
+    const [task] = [...run.tasks, ...run.queued_tasks, ...run.completed_tasks]
     known.push({
       resources: own,
-      lives: running.get(`${framework}\n${executor}`) === container,
+      lives,
       document: {
         ...(info === undefined ? {} : executorInfoObject(info)),
         id: executor,
-        ...(info === undefined
+        ...(info === undefined && task?.executor_id === undefined
           ? commandExecutor(executor)
-          : { name: info.name ?? '', source: info.source ?? '' }),
+          : { name: info?.name ?? '', source: info?.source ?? '' }),
+        role: roleOf([...own, ...(task?.resources ?? [])]) ?? '*',
         container,
         directory: `${sandboxes}/frameworks/${framework}/executors/${executor}/runs/${container}`,
         resources: resourceSums(own),
@@ -213,8 +216,10 @@ function noTasks() {
   }
 }
 
-/** The address of a task, from its last status. */
+/** The container of a task's executor. The tasks of a group have their own inside it. */
 function containerOf({ statuses = [] }: Task): string | undefined {
-  return statuses.findLast(({ container_status }) => container_status?.container_id !== undefined)
-    ?.container_status?.container_id?.value
+  let id = statuses.findLast(({ container_status }) => container_status?.container_id !== undefined)
+    ?.container_status?.container_id
+  while (id?.parent !== undefined) id = id.parent
+  return id?.value
 }

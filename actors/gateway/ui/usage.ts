@@ -10,7 +10,7 @@ import { withoutUndefined } from './rows.ts'
 /** `?agent=ID&container=ID`: null if the container is gone or nothing is measured there. */
 export async function usageOf(query: URLSearchParams, context: GatewayContext): Promise<Response> {
   const wanted = query.get('container')
-  const call = { type: 'GET_CONTAINERS' } as const
+  const call = { type: 'GET_CONTAINERS', get_containers: { show_nested: true } } as const
   const answer = await askAgent(query.get('agent') ?? '', call, context)
   const { containers = [] } = (answer as Reply<typeof GetContainers>).get_containers
   const found = containers.find(({ container_id }) => container_id.value === wanted)

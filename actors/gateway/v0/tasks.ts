@@ -114,6 +114,6 @@ export function offerObject(offer: Offer, role = '*'): Document {
 }
 
 /** All resources of a task, an executor or an offer are allocated to one role. */
-function roleOf(resources: readonly Resource[] = []): string | undefined {
+export function roleOf(resources: readonly Resource[] = []): string | undefined {
   return resources[0]?.allocation_info?.role
 }

@@ -89,4 +89,12 @@ test('a framework goes with its last task and executor, and operators still see 
   assert.is(state.completedFrameworks.length, 1)
 })
 
+test('a framework that returns is no longer completed', () => {
+  const { state, framework, executor } = books()
+  removeExecutor(state, executor)
+  assert.equal(state.completedFrameworks, [framework.info])
+  frameworkOf(state, framework.info)
+  assert.equal([state.frameworks.size, state.completedFrameworks], [1, []])
+})
+
 test.run()
