@@ -23,9 +23,9 @@ export function dryRunProblem(call: unknown): string | undefined {
   const { type } = fields
   if (typeof type !== 'string' || type.startsWith('GET_')) return undefined
   const own = fields[type.toLowerCase()]
-  const isApply = type === 'APPLY_WORK'
+  const hasPlan = type === 'APPLY_WORK' || type === 'SET_SECRET'
   const field =
-    dryRunField(call) ?? dryRunField(isApply ? { ...(own as object), plan: false } : own)
+    dryRunField(call) ?? dryRunField(hasPlan ? { ...(own as object), plan: false } : own)
   if (field === undefined) return undefined
-  return `${field}: ${isApply ? 'for a dry run, set apply_work.plan' : `${type} has no dry run`}`
+  return `${field}: ${hasPlan ? `for a dry run, set ${type.toLowerCase()}.plan` : `${type} has no dry run`}`
 }
