@@ -46,6 +46,27 @@ export function roleOfTaskId(id: string): string | undefined {
   return /^(.+)~[\w-]+-\d+-[0-9a-f]{8}$/.exec(id)?.[1]?.replaceAll('~', '/')
 }
 
+/** The id of an init task or sidecar, given that of the main task of its instance. */
+export function partTaskId(taskId: string, part: string): string {
+  return `${taskId}.${part}`
+}
+
+/** Only a role may contain a dot, too, and a `~` follows it. */
+export function isPartTaskId(id: string): boolean {
+  return /-\d+-[0-9a-f]{8}\.[A-Za-z][\w-]*$/.test(id)
+}
+
+/** The main task that a task belongs to, and its name if it is an init task or sidecar. */
+export function splitTaskId(id: string): { readonly task_id: string; readonly part?: string } {
+  const dot = id.lastIndexOf('.')
+  return isPartTaskId(id) ? { task_id: id.slice(0, dot), part: id.slice(dot + 1) } : { task_id: id }
+}
+
+/** The init task or sidecar that the reason for the failure of an instance names. */
+export function failedPartOf(reason = ''): string | undefined {
+  return /^the (?:init task|sidecar) \S+\.([\w-]+) ended: /.exec(reason)?.[1]
+}
+
 /** The call with another name for its service or job, if it names one. */
 export function withName<Call extends { readonly type: string }>(
   call: Call,

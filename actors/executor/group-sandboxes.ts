@@ -7,6 +7,7 @@ import { posix } from 'node:path'
 import type { ContainerInfo } from '../../protocol/v1/container.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { isPersistentVolume } from '../../src/resources/index.ts'
+import { isStorageInImage, linkOfVolume } from '../../src/resources/service-storage.ts'
 import { type Disk, DiskError, type Ports, recordSuffixes } from '../../src/runtime/index.ts'
 import {
   type ContainerPaths,
@@ -25,9 +26,16 @@ export interface TaskSandbox {
   readonly task: TaskInfo
 }
 
-interface TaskRecord {
+export interface TaskRecord {
   readonly id: string
   readonly group: readonly string[]
+  /** Set in a group with an order (group-order.ts). */
+  readonly order?: {
+    /** It has not been started. */
+    readonly waits: boolean
+    /** The tasks without which the group cannot go on. */
+    readonly needed: readonly string[]
+  }
 }
 
 interface Parent {
@@ -35,6 +43,34 @@ interface Parent {
   readonly context: ExecutorContext
   /** Paths in its sandbox of the volumes that it and its tasks have. */
   readonly volumes: readonly string[]
+}
+
+/**
+ * Prepares the sandbox of an executor for a group with an order. Its first tasks run before the others
+ * have their sandboxes and volumes, so they must not be able to put links in their place.
+ * @param records by task, the main task last
+ */
+export async function prepareOrderedGroup(
+  { run, context }: Omit<Parent, 'volumes'>,
+  records: ReadonlyMap<TaskInfo, TaskRecord>,
+  { disk, host }: Ports,
+): Promise<void> {
+  const agent = await host.user()
+  if (agent?.uid === 0) await disk.giveTo(run.sandbox, agent)
+  for (const folder of ['tasks', 'containers']) await disk.makeDirectory(`${run.sandbox}/${folder}`)
+  const main = [...records.keys()].at(-1) as TaskInfo
+  const ids = await idsOf(main, context, host)
+  for (const volume of (main.resources ?? []).filter(isPersistentVolume)) {
+    if (ids !== undefined && volume.shared === undefined && !isStorageInImage(volume))
+      await disk.giveTo(inside(run, linkOfVolume(volume)), ids)
+  }
+  for (const [task, record] of records) await writeTaskRecord(disk, run, task, record)
+}
+
+/** An init task or sidecar sees the volumes of the main task, but does not become their owner. */
+export function withVolumesOf({ resources = [] }: TaskInfo, part: TaskInfo): TaskInfo {
+  const volumes = resources.filter(isPersistentVolume).map((volume) => ({ ...volume, shared: {} }))
+  return { ...part, resources: [...(part.resources ?? []), ...volumes] }
 }
 
 /** Creates the sandbox of a new task. */
@@ -45,42 +81,72 @@ export async function makeTaskSandbox(
   { disk, host }: Ports,
 ): Promise<TaskSandbox> {
   const own = nestedPaths(run, record.id)
-  const { framework, switchUser } = context
-  const user = await runsAs({ command: task.command, framework, switchUser }, host)
-  const ids = user.ok ? user.value.ids : undefined
-  const make = async (path: string) => {
-    if ((await disk.stat(path)) !== undefined) return
-    await disk.makeDirectory(path)
-    if (ids !== undefined) await disk.giveTo(path, ids)
-  }
+  const ids = await idsOf(task, context, host)
+  const hasImage = task.container?.mesos?.image !== undefined
+  const persistent = (task.resources ?? []).filter(isPersistentVolume)
+  // The agent fills it as root, through links that only a group with an order protects.
+  if (record.order === undefined && persistent.some(isStorageInImage))
+    throw new Error('only a group with a lifecycle can use the storage of a service in an image')
   await disk.makeDirectory(posix.dirname(own.control))
-  await disk.makeDirectory(recordsPath(run))
-  await disk.writeFile(recordPath(run, task), new TextEncoder().encode(JSON.stringify(record)))
-  await make(own.sandbox)
+  await writeTaskRecord(disk, run, task, record)
+  if ((await disk.stat(own.sandbox)) === undefined) {
+    await disk.makeDirectory(own.sandbox)
+    if (ids !== undefined) await disk.giveTo(own.sandbox, ids)
+  }
   await disk.makeDirectory(`${run.sandbox}/tasks`)
   await disk.symlink(`../containers/${record.id}`, `${run.sandbox}/tasks/${task.task_id.value}`)
   const links = volumes.map((path) => posix.join(run.sandbox, path))
-  for (const path of sharedPaths(task.container))
-    await makeInSandbox({ disk, sandbox: run.sandbox, owner: ids, links }, inside(run, path))
-  for (const { disk: volume } of (task.resources ?? []).filter(isPersistentVolume)) {
-    const path = volume?.volume?.container_path ?? ''
-    const link = inside(own, path)
-    await makeInSandbox({ disk, sandbox: own.sandbox, owner: ids }, posix.dirname(link))
-    await disk.symlink(inside(run, path), link)
+  const folders = { disk, sandbox: run.sandbox, owner: ids, links }
+  for (const path of sharedPaths(task.container).map((each) => inside(run, each))) {
+    await makeInSandbox(folders, posix.dirname(path))
+    // The other tasks may have other users.
+    const isOpen = hasImage || record.order !== undefined
+    if (isOpen && (await disk.stat(path)) === undefined) await disk.makeDirectory(path, 0o777)
+    await makeInSandbox(folders, path)
   }
-  return { id: record.id, run: own, task: withShared(task, run) }
+  for (const path of persistent.map(linkOfVolume)) {
+    const [link, target] = [inside(own, path), inside(run, path)]
+    await makeInSandbox({ disk, sandbox: own.sandbox, owner: ids }, posix.dirname(link))
+    // The user may have no access to the directories above the work directory.
+    await disk.symlink(hasImage ? target : posix.relative(posix.dirname(link), target), link)
+  }
+  return taskSandboxOf(run, task, record)
 }
 
-/**
- * Finds the sandbox of a task from before the agent restarted. A task without one never started.
- */
-export async function findTaskSandbox(
-  { run }: Pick<Parent, 'run'>,
+export function taskSandboxOf(
+  run: ContainerPaths,
+  task: TaskInfo,
+  { id }: TaskRecord,
+): TaskSandbox {
+  return { id, run: nestedPaths(run, id), task: withShared(task, run) }
+}
+
+async function idsOf(
+  { command, container }: TaskInfo,
+  { framework, switchUser }: ExecutorContext,
+  host: Ports['host'],
+) {
+  const user = await runsAs({ command, container, framework, switchUser }, host)
+  return user.ok && user.value.inImage === undefined ? user.value.ids : undefined
+}
+
+/** The record of a task from before the agent restarted. A task without one never started. */
+export function findTaskRecord(
+  run: ContainerPaths,
   task: TaskInfo,
   { disk }: Ports,
-): Promise<{ readonly taskSandbox: TaskSandbox; readonly group: readonly string[] }> {
-  const { id, group } = await readTaskRecord(disk, recordPath(run, task))
-  return { taskSandbox: { id, run: nestedPaths(run, id), task: withShared(task, run) }, group }
+): Promise<TaskRecord> {
+  return readTaskRecord(disk, recordPath(run, task))
+}
+
+async function writeTaskRecord(
+  disk: Disk,
+  run: ContainerPaths,
+  task: TaskInfo,
+  record: TaskRecord,
+): Promise<void> {
+  await disk.makeDirectory(recordsPath(run))
+  await disk.writeFile(recordPath(run, task), new TextEncoder().encode(JSON.stringify(record)))
 }
 
 async function readTaskRecord(disk: Disk, path: string): Promise<TaskRecord> {

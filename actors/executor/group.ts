@@ -1,6 +1,7 @@
 /**
  * The default executor: runs groups of tasks, each in its own sandbox inside the executor's, and
- * all in one network. A member that fails or is killed takes the rest of its group along. There is
+ * all in one network. A member that fails or is killed takes the rest of its group along. In a
+ * group with init tasks or sidecars, group-order.ts decides who starts and ends when. There is
  * one actor for each such executor, a child of the agent, with a command executor below it for each
  * task. If it crashes, the agent destroys all containers and fails the tasks.
  */
@@ -22,6 +23,7 @@ import type { Resource } from '../../protocol/v1/resources.ts'
 import { isTerminal, type TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { isPersistentVolume } from '../../src/resources/index.ts'
+import { linkOfVolume } from '../../src/resources/service-storage.ts'
 import type { ChildSpec, Context, Pid } from '../../src/runtime/index.ts'
 import { table } from '../../src/runtime/index.ts'
 import { uuidBytes } from '../../src/uuid.ts'
@@ -35,8 +37,17 @@ import {
 } from '../containers/index.ts'
 import { commandExecutor } from './command.ts'
 import type { CommandArgs } from './command-state.ts'
-import type { ExecutorContext } from './environment.ts'
-import { findTaskSandbox, makeTaskSandbox, type TaskSandbox } from './group-sandboxes.ts'
+import { durationMs, type ExecutorContext } from './environment.ts'
+import { GroupOrder, isOrdered, type Report, type Step } from './group-order.ts'
+import {
+  findTaskRecord,
+  makeTaskSandbox,
+  prepareOrderedGroup,
+  type TaskRecord,
+  type TaskSandbox,
+  taskSandboxOf,
+  withVolumesOf,
+} from './group-sandboxes.ts'
 
 /** A task from before the agent restarted. */
 type FormerTask = Pick<CommandArgs, 'task' | 'recovered' | 'runningSinceMs'>
@@ -58,9 +69,12 @@ export interface GroupArgs {
 }
 
 interface Member {
-  readonly task: TaskInfo
-  /** Ids of all tasks in its group. */
-  readonly group: readonly string[]
+  task: TaskInfo
+  record: TaskRecord
+  /** Of its group, once the records are written or read. */
+  order?: GroupOrder
+  /** When the grace period ends that a kill has given it, if it must wait for its turn (monotonic). */
+  deadlineMs?: number
   /** Undefined while its sandbox is being created. */
   at: { readonly pid: Pid; readonly taskSandbox: TaskSandbox } | undefined
   /** It must end as soon as it has started. */
@@ -90,7 +104,7 @@ const behaviour = table<State, typeof messages, GroupArgs>({
       unacknowledged_updates: [],
       launches_seen: 0,
     })
-    for (const former of args.tasks) recover(state, former, cx)
+    if (args.tasks.length > 0) recover(state, cx)
     return state
   },
   handlers: {
@@ -101,7 +115,7 @@ const behaviour = table<State, typeof messages, GroupArgs>({
         launch(state, given.launch_group.task_group.tasks ?? [], cx)
       if (given.type !== 'KILL') return
       const member = state.members.get(given.kill.task_id.value)
-      if (member !== undefined) kill(member, given.kill.kill_policy ?? {}, cx)
+      if (member !== undefined) onKill(state, member, given.kill.kill_policy ?? {}, cx)
     },
     END_TASK: () => undefined,
     STATUS_TAKEN(state, taken, cx) {
@@ -113,12 +127,13 @@ const behaviour = table<State, typeof messages, GroupArgs>({
         if (member.at === undefined) member.kill ??= {}
         else cx.send(member.at.pid, EndExecutor, order)
       }
+      for (const { order } of [...state.members.values()]) follow(state, order?.end() ?? [], cx)
       endIfEmpty(state, cx)
     },
     // ---- from the tasks
     REPORT_STATUS(state, { status }, cx) {
       const member = state.members.get(status.task_id.value)
-      if (member !== undefined) report(state, member, status, cx)
+      if (member !== undefined) onStatus(state, member, status, cx)
     },
     EXECUTOR_ENDED(state, _, cx) {
       for (const [id, { at }] of state.members) if (at?.pid === cx.from) state.members.delete(id)
@@ -145,27 +160,57 @@ function launch(state: State, tasks: readonly TaskInfo[], cx: Context): void {
   // The agent ends the tasks when it learns of the end of their executor.
   if (state.isEnding) return
   const group = tasks.map(({ task_id }) => task_id.value)
-  for (const task of tasks) {
-    const member: Member = { task, group, at: undefined, kill: undefined }
-    state.members.set(task.task_id.value, member)
-    const id = cx.newId()
-    cx.job(
-      async (signal) => {
-        const parent = { ...state.args, volumes: volumePaths(state) }
-        const taskSandbox = await makeTaskSandbox(parent, task, { id, group }, cx.ports).catch(
-          (error) => {
-            throw new Error(`could not create the sandbox: ${(error as Error).message}`)
-          },
-        )
-        await networkOf(state, cx, signal)
-        return taskSandbox
-      },
-      (outcome) => {
-        if (outcome.ok) start(state, member, outcome.value, {}, cx)
-        else fail(state, member, outcome.error.message, cx)
-      },
-    )
+  const needed = tasks
+    .filter(({ lifecycle }) => lifecycle?.type !== 'INIT' && !lifecycle?.may_finish)
+    .map(({ task_id }) => task_id.value)
+  const order = isOrdered(tasks) && { order: { waits: true, needed } }
+  const members = tasks.map((task) => addMember(state, task, { id: cx.newId(), group, ...order }))
+  if (!order) {
+    for (const member of members) begin(state, member, cx)
+    return
   }
+  const records = new Map(members.map(({ task, record }) => [task, record]))
+  cx.job(
+    () => prepareOrderedGroup(state.args, records, cx.ports),
+    (outcome) => {
+      const cause = outcome.ok ? undefined : launchFailure(sandboxError(outcome.error).message)
+      proceed(state, orderOf(members), members, cause, cx)
+    },
+  )
+}
+
+function addMember(state: State, task: TaskInfo, record: TaskRecord): Member {
+  const member: Member = { task, record, at: undefined, kill: undefined }
+  state.members.set(task.task_id.value, member)
+  return member
+}
+
+/** Creates the sandbox of a task, and starts it. */
+function begin(state: State, member: Member, cx: Context): void {
+  const { task, record } = member
+  const started = { ...record, ...(record.order && { order: { ...record.order, waits: false } }) }
+  cx.job(
+    async (signal) => {
+      const parent = { ...state.args, volumes: volumePaths(state) }
+      const taskSandbox = await makeTaskSandbox(parent, task, started, cx.ports).catch((error) => {
+        throw sandboxError(error)
+      })
+      await networkOf(state, cx, signal)
+      return taskSandbox
+    },
+    (outcome) => {
+      if (outcome.ok) start(state, member, outcome.value, {}, cx)
+      else onStatus(state, member, completed(member, launchFailure(outcome.error.message), cx), cx)
+    },
+  )
+}
+
+function sandboxError({ message }: Error): Error {
+  return new Error(`could not create the sandbox: ${message}`)
+}
+
+function launchFailure(message: string): Report {
+  return { state: 'TASK_FAILED', reason: 'REASON_CONTAINER_LAUNCH_FAILED', message }
 }
 
 function volumePaths({ args, members }: State): string[] {
@@ -173,7 +218,43 @@ function volumePaths({ args, members }: State): string[] {
   return consumers
     .flatMap(({ resources = [] }) => resources)
     .filter(isPersistentVolume)
-    .map(({ disk }) => disk?.volume?.container_path ?? '')
+    .map(linkOfVolume)
+}
+
+/** @param members in their order */
+function orderOf(members: readonly Member[]): GroupOrder {
+  const order = new GroupOrder(members.map(({ task }) => task))
+  const main = members.find(({ task }) => task.lifecycle === undefined)
+  for (const member of members) {
+    member.order = order
+    if (main !== undefined && member !== main) member.task = withVolumesOf(main.task, member.task)
+  }
+  return order
+}
+
+/** Goes on after the records are written or read. A kill may have come meanwhile. */
+function proceed(
+  state: State,
+  order: GroupOrder,
+  members: readonly Member[],
+  cause: Report | undefined,
+  cx: Context,
+): void {
+  const isKilled = members.some(({ kill }) => kill !== undefined)
+  follow(state, isKilled ? order.end() : cause ? order.end(cause) : order.next(), cx)
+}
+
+function follow(state: State, steps: readonly Step[], cx: Context): void {
+  for (const step of steps) {
+    const member = state.members.get(step.id) as Member
+    if (step.type === 'report') report(state, member, completed(member, step.status, cx), cx)
+    else if (step.type === 'start') begin(state, member, cx)
+    else if (member.deadlineMs === undefined) kill(member, {}, cx)
+    else {
+      const nanoseconds = Math.round(Math.max(0, member.deadlineMs - cx.monotonic()) * 1e6)
+      kill(member, { grace_period: { nanoseconds } }, cx)
+    }
+  }
 }
 
 /** One network for all, created for the first task. */
@@ -185,20 +266,41 @@ function networkOf(state: State, { ports }: Context, signal: AbortSignal): Promi
   return state.network
 }
 
-function recover(state: State, { task, ...former }: FormerTask, cx: Context): void {
-  const id = task.task_id.value
-  const waiting: Member = { task, group: [id], at: undefined, kill: undefined }
-  state.members.set(id, waiting)
+function recover(state: State, cx: Context): void {
+  const { run, tasks } = state.args
+  const members = tasks.map(({ task }) => addMember(state, task, { id: 'none', group: [] }))
   cx.job(
-    () => findTaskSandbox(state.args, task, cx.ports),
+    async () => {
+      for (const member of members) member.record = await findTaskRecord(run, member.task, cx.ports)
+    },
     (outcome) => {
       if (!outcome.ok) throw outcome.error
-      const { taskSandbox, group } = outcome.value
-      const member = { ...waiting, group, kill: waiting.kill }
-      state.members.set(id, member)
-      start(state, member, taskSandbox, former, cx)
+      const place = ({ record, task }: Member) => record.group.indexOf(task.task_id.value)
+      const ordered = members
+        .filter(({ record }) => record.order)
+        .sort((a, b) => place(a) - place(b))
+      const order = orderOf(ordered)
+      for (const [index, { task, ...former }] of tasks.entries()) {
+        const member = members[index] as Member
+        if (member.record.order?.waits) continue
+        member.order?.recovered(task.task_id.value, former.recovered === 'TASK_RUNNING')
+        start(state, member, taskSandboxOf(run, member.task, member.record), former, cx)
+      }
+      proceed(state, order, ordered, interruptionOf(ordered), cx)
     },
   )
+}
+
+/** Why a group with an order cannot go on with these tasks, which have survived a restart. */
+function interruptionOf(members: readonly Member[]): Report | undefined {
+  const { group = [], order } = members[0]?.record ?? {}
+  const live = members.map(({ task }) => task.task_id.value)
+  const waiting = members.find(({ record }) => record.order?.waits)
+  // Nobody knows any more whether the task before it has succeeded.
+  const before = waiting && group[group.indexOf(waiting.task.task_id.value) - 1]
+  const lost = [...(order?.needed ?? []), before].find((id) => id && !live.includes(id))
+  const message = `the task ${lost} of its group ended while the agent restarted`
+  return lost ? { state: 'TASK_FAILED', reason: 'REASON_AGENT_RESTARTED', message } : undefined
 }
 
 function start(
@@ -231,9 +333,40 @@ function start(
   if (member.kill !== undefined) kill(member, member.kill, cx)
 }
 
+/** In a group with an order, the kill of any task ends all, each in its turn. */
+function onKill(state: State, member: Member, policy: KillPolicy, cx: Context): void {
+  const { order, task } = member
+  if (order === undefined || order.isKilled(task.task_id.value)) {
+    kill(member, policy, cx)
+    return
+  }
+  const graceMs = durationMs(policy.grace_period)
+  if (graceMs !== undefined)
+    member.deadlineMs = Math.min(cx.monotonic() + graceMs, member.deadlineMs ?? Infinity)
+  follow(state, order.end(), cx)
+}
+
 function kill(member: Member, kill_policy: KillPolicy, cx: Context): void {
   if (member.at === undefined) member.kill = kill_policy
   else cx.send(member.at.pid, EndTask, { kill_policy })
+}
+
+function onStatus(state: State, member: Member, status: TaskStatus, cx: Context): void {
+  if (member.order !== undefined) {
+    follow(state, member.order.onStatus(status), cx)
+    return
+  }
+  report(state, member, status, cx)
+  if (!isTerminal(status.state) || status.state === 'TASK_FINISHED') return
+  for (const id of member.record.group) {
+    const other = state.members.get(id)
+    if (other !== undefined && other !== member) kill(other, {}, cx)
+  }
+}
+
+function completed({ task: { task_id } }: Member, status: Report, cx: Context): TaskStatus {
+  const uuid = status.uuid ?? uuidBytes(cx.newId())
+  return { ...status, task_id, uuid, source: 'SOURCE_EXECUTOR', timestamp: cx.now() / 1000 }
 }
 
 /** Forwards the status, with the container nested in the executor's. */
@@ -247,20 +380,9 @@ function report(state: State, member: Member, status: TaskStatus, cx: Context): 
     },
   }
   cx.send(state.args.owner, ReportStatus, { ...idsOf(state), status: { ...status, ...nested } })
-  if (!isTerminal(status.state) || status.state === 'TASK_FINISHED') return
-  for (const id of member.group) {
-    const other = state.members.get(id)
-    if (other !== undefined && other !== member) kill(other, {}, cx)
-  }
-}
-
-function fail(state: State, member: Member, message: string, cx: Context): void {
-  const { task_id } = member.task
-  state.members.delete(task_id.value)
-  const uuid = uuidBytes(cx.newId())
-  const reason = 'REASON_CONTAINER_LAUNCH_FAILED'
-  const end = { task_id, state: 'TASK_FAILED', reason, message, uuid } as const
-  report(state, member, { ...end, source: 'SOURCE_EXECUTOR', timestamp: cx.now() / 1000 }, cx)
+  // Otherwise its command executor says when it is gone.
+  if (!isTerminal(status.state) || member.at !== undefined) return
+  state.members.delete(status.task_id.value)
   endIfEmpty(state, cx)
 }
 

@@ -5,7 +5,7 @@ import type { TaskStatus } from '../../protocol/v1/status.ts'
 export interface TaskRecord {
   readonly task_id: string
   /** Within its service or run, from 0. */
-  readonly index: number
+  index: number
   /**
    * Of the service; it follows a new version that restarts nothing. For a run, the number of the
    * attempt.
@@ -26,6 +26,8 @@ export interface TaskRecord {
   /** It runs on revocable resources, whose owner may reclaim them. */
   readonly borrowed?: boolean
   state: 'starting' | 'running' | 'unreachable'
+  /** The init task or sidecar that its main task waits for, as in `the sidecar web.proxy`. */
+  waits_for?: string
   running_ms?: number
   /** Result of its last health check. */
   healthy?: boolean
@@ -53,7 +55,11 @@ export function applyStatus(task: TaskRecord, status: TaskStatus, nowMs: number)
           : task.state
   const isLeaving = status.reason === 'REASON_AGENT_DRAINING' && task.leaving !== true
   if (isLeaving) task.leaving = true
-  if (state === task.state && status.healthy === task.healthy) return isLeaving
+  const [, awaited] = /^waits for (the (?:init task|sidecar) \S+)$/.exec(status.message ?? '') ?? []
+  const hasMoved = awaited !== task.waits_for
+  if (awaited === undefined) delete task.waits_for
+  else task.waits_for = awaited
+  if (state === task.state && status.healthy === task.healthy) return isLeaving || hasMoved
   // If it was unreachable, it has been running all along.
   if (state === 'running') task.running_ms ??= nowMs
   task.state = state

@@ -91,6 +91,8 @@ const killPolicy = Type.Object({
    * is replaced.
    */
   drain_delay: Type.Optional(DurationInfo),
+  /** When its agent drains, the task goes on until those without this field have ended. */
+  drain_last: Type.Optional(Type.Boolean()),
 })
 /** How a task is killed: SIGTERM, then SIGKILL after the grace period. */
 export interface KillPolicy extends Static<typeof killPolicy> {}

@@ -27,6 +27,19 @@ const taskInfo = Type.Object({
   discovery: Type.Optional(DiscoveryInfo),
   max_completion_time: Type.Optional(DurationInfo),
   limits: Type.Optional(mapOf(Limit)),
+  /**
+   * Meseta only: set for all tasks of a group but the last, which is its main task. The tasks then
+   * start one after the other and end in reverse. An init task must finish before the next task
+   * starts. A sidecar must run, and be healthy if it has a check. The main task reports its end
+   * last, and fails if another task has. Such a group needs a default executor of its own.
+   */
+  lifecycle: Type.Optional(
+    Type.Object({
+      type: Type.Enum(['INIT', 'SIDECAR']),
+      /** The group goes on if this sidecar exits with 0. */
+      may_finish: Type.Optional(Type.Boolean()),
+    }),
+  ),
 })
 export interface TaskInfo extends Static<typeof taskInfo> {}
 export const TaskInfo = named<TaskInfo>('TaskInfo', taskInfo)

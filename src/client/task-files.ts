@@ -3,6 +3,7 @@
  * restarts and when newer ones replace them, but their sandboxes remain on the agents.
  */
 import type { AgentInfo } from '../../protocol/v1/agent.ts'
+import { partTaskId } from '../../protocol/work-names.ts'
 import { type FollowCall, readParts } from './sandbox-file.ts'
 
 /** What the scheduler of services and jobs remembers of a task. */
@@ -11,6 +12,8 @@ export interface RecordedTask {
   /** Absent from records of release 0.2.0. */
   readonly agent_id?: string | undefined
   readonly hostname: string
+  /** An init task or sidecar of it, in place of the main task. */
+  readonly part?: string | undefined
 }
 
 export interface Sandbox {
@@ -39,7 +42,7 @@ export function sandboxIn(frameworkId: string, taskId: string): string {
  * @throws what `list` rejects with, if an agent that may have the sandbox does not answer
  */
 export async function searchSandbox(
-  { task_id, agent_id, hostname }: RecordedTask,
+  { task_id, agent_id, hostname, part }: RecordedTask,
   search: SandboxSearch,
 ): Promise<Sandbox | undefined> {
   const onHost = async () =>
@@ -50,8 +53,12 @@ export async function searchSandbox(
     for (const agentId of agents) {
       const sandbox = { agentId, path: sandboxIn(framework, task_id) }
       try {
-        await search.list(sandbox)
-        return sandbox
+        const listed = (await search.list(sandbox)) as Listed
+        if (part === undefined && !isOfGroup(listed)) return sandbox
+        const id = part === undefined ? task_id : partTaskId(task_id, part)
+        const nested = { agentId, path: `${sandbox.path}/tasks/${id}` }
+        await search.list(nested)
+        return nested
       } catch (error) {
         if ((error as { code?: unknown }).code !== 'NOT_FOUND') trouble ??= error
       }
@@ -59,6 +66,16 @@ export async function searchSandbox(
   }
   if (trouble !== undefined) throw trouble
   return undefined
+}
+
+interface Listed {
+  readonly list_files?: { readonly file_infos?: ReadonlyArray<{ readonly path: string }> }
+}
+
+/** The executor of a task group writes no output. Its tasks have their own sandboxes. */
+function isOfGroup(listed: Listed | undefined): boolean {
+  const names = (listed?.list_files?.file_infos ?? []).map(({ path }) => path.split('/').at(-1))
+  return names.includes('tasks') && !names.includes('stdout')
 }
 
 /** The last lines of a file, without their line breaks. */

@@ -6,6 +6,8 @@ import { homeLabel } from '../../protocol/work.ts'
 const instanceId = /^.+-\d+-[0-9a-f]{8}$/
 /** The same, followed by the directory. */
 const volumeId = /^.+-\d+-[0-9a-f]{8}-./
+/** The name of a directory cannot begin with `_`. */
+const volumeInImageId = /^.+-\d+-[0-9a-f]{8}-_[\w.-]+$/
 
 /** The reservation for an instance of a service. Its principal is the owner of the service. */
 export function serviceReservation({ reservations }: Resource): ReservationInfo | undefined {
@@ -17,4 +19,19 @@ export function serviceReservation({ reservations }: Resource): ReservationInfo 
 /** A volume on a statically reserved disk has no label, so only its id tells. */
 export function isStaticServiceVolume({ reservations, disk }: Resource): boolean {
   return reservations?.at(-1)?.type === 'STATIC' && volumeId.test(disk?.persistence?.id ?? '')
+}
+
+/** Whether it is the storage of a service at a path of its image. */
+export function isStorageInImage({ disk }: Resource): boolean {
+  const isAbsolute = disk?.volume?.container_path.startsWith('/') === true
+  return isAbsolute && volumeInImageId.test(disk.persistence?.id ?? '')
+}
+
+/**
+ * Where a sandbox has the link to a persistent volume. Paths of an image may contain each other, or
+ * be the name of something else in the sandbox.
+ */
+export function linkOfVolume(resource: Resource): string {
+  const { persistence, volume } = resource.disk ?? {}
+  return isStorageInImage(resource) ? `.storage/${persistence?.id}` : (volume?.container_path ?? '')
 }

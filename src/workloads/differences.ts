@@ -19,7 +19,13 @@ export function differencesOf(
     const keys = [...new Set([...Object.keys(before), ...Object.keys(after)])].sort()
     const own = (table: typeof before, key: string) =>
       Object.hasOwn(table, key) ? (table[key] ?? undefined) : undefined
-    return keys.flatMap((key) => differencesOf(own(before, key), own(after, key), [...path, key]))
+    const order = isReordered(path, before, after)
+      ? [{ path, old: Object.keys(before), new: Object.keys(after) }]
+      : []
+    const values = keys.flatMap((key) =>
+      differencesOf(own(before, key), own(after, key), [...path, key]),
+    )
+    return [...order, ...values]
   }
   if (isDeepStrictEqual(before, after)) return []
   return [
@@ -29,4 +35,13 @@ export function differencesOf(
       ...(after !== undefined && { new: after }),
     },
   ]
+}
+
+/** Whether init tasks or sidecars have changed places. They start in the order of their table. */
+export function isReordered(path: readonly string[], before: unknown, after: unknown): boolean {
+  const isOrdered = path.length === 1 && (path[0] === 'init' || path[0] === 'sidecar')
+  if (!isOrdered || !isTable(before) || !isTable(after)) return false
+  const common = (own: object, other: object) =>
+    Object.keys(own).filter((key) => Object.hasOwn(other, key))
+  return !isDeepStrictEqual(common(before, after), common(after, before))
 }

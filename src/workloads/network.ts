@@ -96,6 +96,16 @@ export function protocolOf(port: Port | undefined): 'tcp' | 'udp' {
   return (typeof port === 'object' ? port.protocol : undefined) ?? 'tcp'
 }
 
+export function tcpPortNames(ports: Ports): string[] {
+  return Object.keys(ports).filter((name) => protocolOf(ports[name]) === 'tcp')
+}
+
+/** The numbers of the ports that an instance takes; 0 for each free one. TCP and UDP share them. */
+export function wantedPorts(ports: Ports): number[] {
+  const numbers = Object.values(hostPorts(ports))
+  return numbers.filter((number, index) => number === 0 || numbers.indexOf(number) === index)
+}
+
 /** The port that clients use with the name of the service; undefined for just any free port. */
 export function servicePortOf(port: Port): number | undefined {
   return (typeof port === 'object' ? (port.service ?? port.to ?? port.host) : port) || undefined

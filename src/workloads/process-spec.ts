@@ -1,7 +1,7 @@
 /** Fields that say how the process of a task is started and stopped (task-spec.ts). */
-import { constants } from 'node:os'
 import { ok } from '../../protocol/result.ts'
 import { LinuxCapability } from '../../protocol/v1/container.ts'
+import { signalNumber } from '../containers/signals.ts'
 import { anyText, type Field, list, mustBe, text } from './fields.ts'
 
 /** Only a list: a text such as "--port 80" would silently become one argument. */
@@ -15,18 +15,16 @@ export const args: Field<readonly string[]> = {
 
 export const workdir = text('an absolute path, as in /app, or "image"', /^(?:image|\/[^\0]*)$/)
 
-/** `image`, or the name of a signal with its prefix. */
+/** `image`, the name of a signal with its prefix, or a number. */
 export const stopSignal: Field<string> = {
   isText: true,
   read(value) {
-    const given = String(value).toUpperCase()
+    const given = String(value).trim().toUpperCase()
     if (given === 'IMAGE') return ok('image')
-    const found = Object.entries(constants.signals).find(([name, number]) =>
-      [name, name.slice('SIG'.length), String(number)].includes(given),
-    )
-    return found === undefined || Array.isArray(value)
-      ? mustBe('a signal, as in SIGQUIT, or "image"', value)
-      : ok(found[0])
+    const number = Array.isArray(value) ? undefined : signalNumber(given)
+    if (number === undefined) return mustBe('a signal, as in SIGQUIT, or "image"', value)
+    // Some numbers differ between processors, so a name stays one.
+    return ok(/^(?:\d|SIG)/.test(given) ? given : `SIG${given}`)
   },
 }
 

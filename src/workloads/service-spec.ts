@@ -19,7 +19,16 @@ import {
   withRule,
 } from './fields.ts'
 import { validateSize } from './limits.ts'
-import { handling, NAME_TAKES, name, template, validateTemplate } from './task-spec.ts'
+import { isTable } from './literal.ts'
+import { partsOf } from './parts.ts'
+import {
+  handling,
+  NAME_TAKES,
+  name,
+  PATH_IN_IMAGE,
+  template,
+  validateTemplate,
+} from './task-spec.ts'
 import { type Routed, route, routes, scale, validateRoutes, withShortForm } from './traffic.ts'
 
 /**
@@ -30,12 +39,18 @@ const storage = withRule(
   withShortForm(
     mapOf(amount('disk', 1), {
       takes: 'the name of a directory, or a path in the image as in /var/lib/data',
-      key: /^(?:[A-Za-z0-9][\w.-]*|(?:\/(?!\.\.?(?:\/|$))[^/\p{Cc}]+)+)$/u,
+      key: new RegExp(`^[A-Za-z0-9][\\w.-]*$|${PATH_IN_IMAGE.source}`, 'u'),
     }),
-    (value) => (typeof value === 'object' ? value : { data: value }),
+    (value) =>
+      isTable(value) ? withoutLastSlashes(value) : Array.isArray(value) ? value : { data: value },
   ),
   (folders) => (Object.keys(folders).length === 0 ? 'does not name a directory' : undefined),
 )
+
+function withoutLastSlashes(sizes: object): object {
+  const entries = Object.entries(sizes)
+  return Object.fromEntries(entries.map(([path, size]) => [path.replace(/^(\/.+)\/$/, '$1'), size]))
+}
 
 const ALIAS = /^(?=.{1,200}$)[A-Za-z0-9][\w-]{0,63}(?:\.[A-Za-z0-9][\w-]{0,63})*$/
 
@@ -62,15 +77,39 @@ const updateDefaults = valueFrom(update.read({}))
 
 interface ServiceParts extends Values<typeof serviceTemplate>, Routed {
   readonly count: number | undefined
+  readonly mode: string | undefined
   readonly scale: Read<typeof scale> | undefined
   readonly update: Read<typeof update>
 }
 
 function validateService(given: ServiceParts): string | undefined {
-  const { storage, update } = given
-  if (storage !== undefined && update.canary > 0)
-    return 'has storage, which canaries cannot share: leave out update.canary'
-  return validateRoutes(given)
+  return validateStorage(given) ?? validateMode(given) ?? validateRoutes(given)
+}
+
+/** What the sandbox of an instance with init tasks or sidecars contains. */
+const GROUP_FOLDERS = ['shared', 'tasks', 'containers']
+
+function validateStorage(given: ServiceParts): string | undefined {
+  const { storage, image, update } = given
+  if (storage === undefined) return undefined
+  if (update.canary > 0) return 'has storage, which canaries cannot share: leave out update.canary'
+  const folders = Object.keys(storage)
+  const path = folders.find((folder) => folder.startsWith('/'))
+  if (path !== undefined && image === undefined)
+    return `has storage at ${path}, but no image: name a directory of its sandbox, as in data`
+  const taken = folders.find((folder) => GROUP_FOLDERS.includes(folder))
+  return taken !== undefined && partsOf(given).length > 0
+    ? `has storage named ${taken}, which its init tasks and sidecars need: choose another name`
+    : undefined
+}
+
+function validateMode({ mode, count, scale, update }: ServiceParts): string | undefined {
+  if (mode !== 'global') return undefined
+  if (count !== undefined || scale !== undefined)
+    return `is global, so its hosts decide its count: leave out ${scale ? 'scale' : 'count'}`
+  return update.canary > 0
+    ? 'is global, so no canary can run beside its instances: leave out update.canary'
+    : undefined
 }
 
 export const service = withRule(

@@ -21,7 +21,7 @@ import {
   withDefault,
   withRule,
 } from './fields.ts'
-import { net, ports, validateNetwork } from './network.ts'
+import { net, ports, tcpPortNames, validateNetwork } from './network.ts'
 import { args, capabilities, stopSignal, workdir } from './process-spec.ts'
 import { files, validateFiles } from './task-files.ts'
 import { pattern, withShortForm } from './traffic.ts'
@@ -174,6 +174,7 @@ export const taskFields = { ...program, ...surroundings }
 /** One task of an instance. Only the main task and sidecars have a health check. */
 export type TaskDocument = Values<typeof taskFields> & {
   readonly health?: HealthDocument | undefined
+  readonly shared?: string | undefined
 }
 
 /** Begins with a letter, because JavaScript sorts keys that are numbers. */
@@ -184,11 +185,17 @@ const PART_NAME = {
 /** What `logs` and `exec` call the main task. */
 export const MAIN_PART = 'main'
 const PARTS_MAX = 16
+/** Absolute and normal, so that each place has one spelling. */
+export const PATH_IN_IMAGE = /^(?:\/(?!\.\.?(?:\/|$))[^/\p{Cc}]+)+$/u
 
-const init = withRule(table(taskFields), validateTask)
+/** Where the image of a task has the directory that the tasks of an instance share. */
+const shared = optional(text('a path in the image, as in /var/log/nginx', PATH_IN_IMAGE))
+
+const init = withRule(table({ ...taskFields, shared }), validateTask)
 const sidecar = withRule(
   table({
     ...taskFields,
+    shared,
     health: optional(health),
     /** Starts before the init tasks, which need it. */
     before_init: optional(flag()),
@@ -205,6 +212,11 @@ export const template = {
   net: optional(net),
   ...surroundings,
   health: optional(health),
+  /** For programs that read the tasks of the cluster. Names that begin with `meseta.` are ours. */
+  labels: optional(
+    mapOf(anyText, { takes: 'a name that does not begin with "meseta."', key: /^(?!meseta\.)./s }),
+  ),
+  shared,
   /** Tasks that run to their end, one after the other, before the main task starts. */
   init: optional(mapOf(init, PART_NAME)),
   /** Tasks that start before the main task, and end after it. */
@@ -219,12 +231,14 @@ export function validateTemplate(given: Values<typeof template>): string | undef
 }
 
 /** An error in the combination of a task's fields: the end of a sentence. */
-export function validateTask(given: Partial<Values<typeof taskFields>>): string | undefined {
+export function validateTask(given: Partial<TaskDocument>): string | undefined {
   const { command, args, image, limits, env = {}, secrets = {} } = given
   if (command === undefined && image === undefined) return 'needs a command or an image'
   if (args !== undefined && typeof command === 'string')
     return 'has args for a shell command: put them into the command, or make it a list'
   if (image === undefined) {
+    if (given.shared !== undefined)
+      return 'has a path for shared, but no image: use the directory shared in its sandbox'
     if (given.image_user === true) return 'has image_user, but no image'
     if (given.stop_signal === 'image') return 'has stop_signal = "image", but no image'
     if (given.workdir !== undefined)
@@ -240,8 +254,10 @@ export function validateTask(given: Partial<Values<typeof taskFields>>): string 
   return validateFiles(given)
 }
 
-function validateParts({ init = {}, sidecar = {}, ports }: Values<typeof template>) {
+function validateParts({ init = {}, sidecar = {}, ports, shared }: Values<typeof template>) {
   const names = [...Object.keys(init), ...Object.keys(sidecar)]
+  if (names.length === 0 && shared !== undefined)
+    return 'has a path for shared, but no init task or sidecar to share it with'
   if (names.length > PARTS_MAX)
     return `has ${names.length} init tasks and sidecars; the limit is ${PARTS_MAX}`
   if (names.includes(MAIN_PART))
@@ -262,8 +278,14 @@ function validateHealth({
 }: Pick<Values<typeof template>, 'health' | 'ports'>): string | undefined {
   if (health === undefined || health.command !== undefined) return undefined
   const wanted = health.tcp ?? health.port
-  const names = Object.keys(ports)
-  if (names.length === 0) return 'has a health check for a port, but no ports'
+  if (Object.keys(ports).length === 0) return 'has a health check for a port, but no ports'
+  const names = tcpPortNames(ports)
+  if (
+    wanted === undefined
+      ? names.length === 0
+      : Object.hasOwn(ports, wanted) && !names.includes(wanted)
+  )
+    return 'has a health check for a UDP port: check it with a command'
   if (wanted === undefined || names.includes(wanted)) return undefined
   return `has a health check for the port ${wanted}; its ports are ${names.join(', ')}`
 }

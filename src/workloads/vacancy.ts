@@ -10,7 +10,8 @@ import {
   subtract,
   unallocate,
 } from '../resources/index.ts'
-import { hostPorts } from './network.ts'
+import { wantedPorts } from './network.ts'
+import { launchAmounts, type WithParts } from './parts.ts'
 import type { Template } from './spec.ts'
 
 export type AgentDescription = Pick<
@@ -20,7 +21,7 @@ export type AgentDescription = Pick<
   readonly agent_info: Pick<AgentState['agent_info'], 'id' | 'hostname' | 'attributes' | 'domain'>
 }
 
-type Request = Pick<Template, 'cpus' | 'mem' | 'disk' | 'gpus' | 'ports'>
+type Request = Pick<Template, 'cpus' | 'mem' | 'disk' | 'gpus' | 'ports'> & WithParts
 
 const AMOUNTS = ['cpus', 'mem', 'disk', 'gpus'] as const
 
@@ -87,12 +88,14 @@ export class Vacancy {
 }
 
 function fixedPorts({ ports }: Request): number[] {
-  return Object.values(hostPorts(ports)).filter((port) => port > 0)
+  return wantedPorts(ports).filter((port) => port > 0)
 }
 
 function amountsOf(request: Request): Array<readonly [name: string, thousandths: number]> {
   return [
-    ...AMOUNTS.map((name) => [name, Math.round((request[name] ?? 0) * 1000)] as const),
-    ['ports', Object.keys(request.ports).length * 1000] as const,
+    ...AMOUNTS.map(
+      (name) => [name, Math.round((launchAmounts(request)[name] ?? 0) * 1000)] as const,
+    ),
+    ['ports', wantedPorts(request.ports).length * 1000] as const,
   ]
 }

@@ -9,12 +9,15 @@ import type { Payload } from '../../../protocol/message.ts'
 import type { DrainConfig } from '../../../protocol/v1/agent.ts'
 import type { KillPolicy } from '../../../protocol/v1/command.ts'
 import type { Context } from '../../../src/runtime/index.ts'
+import { isLive } from '../phases.ts'
 import type { AgentState, AgentTask } from '../state.ts'
 import { killTask } from '../tasks/kill.ts'
 import { storeStatus } from '../tasks/statuses.ts'
 
 /** What a task without a grace period of its own gets to end, after a delay. */
 const END_NS = 5e9
+/** How often to check whether only the tasks that go last are left. */
+const LOOK_MS = 200
 
 export const draining = {
   DRAIN_AGENT(state: AgentState, { config }: Payload<typeof DrainAgent>, cx: Context): void {
@@ -28,19 +31,48 @@ export const draining = {
     const drain = isRepeated && state.drain ? state.drain : begun
     state.drain = drain
     cx.log('info', 'drains', { tasks: state.taskCount })
-    for (const { terminating, tasks } of state.frameworks.values()) {
-      if (terminating) continue
-      for (const task of [...tasks.values()]) endSoon(state, task, drain, cx)
-    }
+    for (const task of tasksOf(state)) if (!isLast(task)) endSoon(state, task, drain, cx)
+    endLast(state, drain, cx)
   },
+}
+
+type Drain = NonNullable<AgentState['drain']>
+
+function tasksOf({ frameworks }: AgentState): AgentTask[] {
+  return [...frameworks.values()].flatMap(({ terminating, tasks }) =>
+    terminating ? [] : [...tasks.values()],
+  )
+}
+
+function isLast({ info }: AgentTask): boolean {
+  return info.kill_policy?.drain_last === true
+}
+
+/** Ends the tasks that go last, when the others have ended or the operator's period is over. */
+function endLast(state: AgentState, drain: Drain, cx: Context): void {
+  const live = tasksOf(state).filter(isLive)
+  if (state.drain !== drain || !live.some(isLast)) return
+  const most = drain.config.max_grace_period?.nanoseconds ?? Number.POSITIVE_INFINITY
+  const spent = (cx.monotonic() - drain.monotonicMs) * 1e6
+  if (spent < most && !live.every(isLast)) {
+    cx.after('drain last', LOOK_MS, () => endLast(state, drain, cx))
+    return
+  }
+  // They get what is left of the period.
+  const rest = Number.isFinite(most) && {
+    max_grace_period: { nanoseconds: Math.max(0, Math.round(most - spent)) },
+  }
+  const turn = { config: { ...drain.config, ...rest }, monotonicMs: cx.monotonic() }
+  for (const task of live.filter(isLast)) endSoon(state, task, drain, cx, turn)
 }
 
 /** Kills the task, after its delay if it has one. */
 function endSoon(
   state: AgentState,
   task: AgentTask,
-  { config, monotonicMs }: NonNullable<AgentState['drain']>,
+  drain: Drain,
   cx: Context,
+  { config, monotonicMs }: Pick<Drain, 'config' | 'monotonicMs'> = drain,
 ): void {
   const delay = delayOf(config, task)
   const left = (config.max_grace_period?.nanoseconds ?? Number.POSITIVE_INFINITY) - delay
@@ -55,7 +87,7 @@ function endSoon(
   storeStatus(state, id, { ...last, state: 'TASK_RUNNING', reason }, cx)
   cx.after(`drain ${id} ${task.info.task_id.value}`, waitMs, () => {
     // Otherwise the agent is back in service, or drains with other settings.
-    if (state.drain?.config === config) killTask(state, task, policyFor(left, task), cx)
+    if (state.drain === drain) killTask(state, task, policyFor(left, task), cx)
   })
 }
 

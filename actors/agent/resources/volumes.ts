@@ -5,6 +5,7 @@
 import { posix } from 'node:path'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { isPersistentVolume, reservationRole } from '../../../src/resources/index.ts'
+import { isStorageInImage, linkOfVolume } from '../../../src/resources/service-storage.ts'
 import { type Disk, DiskError } from '../../../src/runtime/index.ts'
 import { makeInSandbox } from '../../containers/index.ts'
 
@@ -121,7 +122,7 @@ export interface VolumeConsumer {
 
 /**
  * Makes volumes visible in a sandbox. Files that the task has put there stay. The task's user
- * becomes the owner of volumes that no other task uses.
+ * becomes the owner of volumes that no other task uses, unless its image decides that.
  */
 export async function linkVolumes(
   disk: Disk,
@@ -129,10 +130,11 @@ export async function linkVolumes(
   list: readonly Resource[],
 ): Promise<void> {
   for (const volume of list.filter(isPersistentVolume)) {
-    const link = posix.join(sandbox, volume.disk?.volume?.container_path ?? '')
+    const link = posix.join(sandbox, linkOfVolume(volume))
     const { path } = volumeLocation(workDir, volume)
-    await makeInSandbox({ disk, sandbox, owner }, posix.dirname(link))
-    if (owner !== undefined && volume.shared === undefined) await disk.giveTo(path, owner)
+    const heir = isStorageInImage(volume) ? undefined : owner
+    await makeInSandbox({ disk, sandbox, owner: heir }, posix.dirname(link))
+    if (heir !== undefined && volume.shared === undefined) await disk.giveTo(path, heir)
     try {
       // The user may have no access to the directories above the work directory, so the link starts
       // inside it.

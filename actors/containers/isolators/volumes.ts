@@ -9,6 +9,7 @@ import type { Resource, Volume } from '../../../protocol/v1/resources.ts'
 import { homeLabel } from '../../../protocol/work.ts'
 import { filesOfVolume } from '../../../protocol/work-task-files.ts'
 import { isPersistentVolume } from '../../../src/resources/index.ts'
+import { linkOfVolume } from '../../../src/resources/service-storage.ts'
 import { type Disk, DiskError, type Mount } from '../../../src/runtime/index.ts'
 import type { ContainerConfig } from '../config.ts'
 import { makeInSandbox, type SandboxFolders, statInSandbox } from '../folders.ts'
@@ -16,6 +17,7 @@ import type { Isolator } from '../isolator.ts'
 import { sandboxPath } from '../launchers/oci-config.ts'
 import type { RelativeMount } from '../launchers/working-directory.ts'
 import type { ContainerPaths } from '../paths.ts'
+import { stopFilling } from '../storage.ts'
 import { withSecretFile } from './secrets.ts'
 
 interface PlannedVolume {
@@ -56,7 +58,7 @@ export const volumes: Isolator<VolumesConfig> = {
       const isReadOnly = disk?.volume?.mode === 'RO'
       if (!isReadOnly && !hasImage) continue
       const path = disk?.volume?.container_path ?? ''
-      const source = posix.join(sandbox, path)
+      const source = posix.join(sandbox, linkOfVolume(resource))
       const target = posix.isAbsolute(path) ? posix.normalize(path) : source
       const relative = hasImage && { relative: { mayHide: isStorage(resource) } }
       plannedVolumes.push({
@@ -117,6 +119,7 @@ export const volumes: Isolator<VolumesConfig> = {
     }
     return mounts.length === 0 ? {} : { mounts, relativeMounts }
   },
+  destroy: (_config, run, ports) => stopFilling(run, ports),
 }
 
 /** Whether it is the `storage` of a service's instance. */
@@ -141,7 +144,7 @@ function persistentLinks(
 ): string[] {
   return resources
     .filter(isPersistentVolume)
-    .map(({ disk }) => posix.join(sandbox, disk?.volume?.container_path ?? ''))
+    .map((volume) => posix.join(sandbox, linkOfVolume(volume)))
 }
 
 /** Creates a mount point. In an image, the runtime creates it. */

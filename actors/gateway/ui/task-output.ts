@@ -2,6 +2,7 @@
 
 import { GetScheduler } from '../../../protocol/scheduler-identity.ts'
 import { onBehalfOf } from '../../../protocol/speaker.ts'
+import { partTaskId, splitTaskId } from '../../../protocol/work-names.ts'
 import { type RecordedTask, type Sandbox, searchSandbox } from '../../../src/client/task-files.ts'
 import type { MissingView, SandboxView, TaskView } from '../../../src/ui/view-models.ts'
 import { askScheduler } from '../cluster/ask-scheduler.ts'
@@ -15,8 +16,9 @@ import { taskView } from './views/tasks.ts'
 const anyAgent = '-'
 
 /** The address of a task's output, which works for as long as its sandbox exists. */
-export function outputLink({ task_id, agent_id, hostname }: RecordedTask): string {
-  return link('sandboxes', `${agent_id ?? anyAgent}@${hostname}`, task_id, 'output')
+export function outputLink({ task_id, agent_id, hostname, part }: RecordedTask): string {
+  const id = part === undefined ? task_id : partTaskId(task_id, part)
+  return link('sandboxes', `${agent_id ?? anyAgent}@${hostname}`, id, 'output')
 }
 
 /** Undefined if the sandbox does not exist, or cannot be reached. */
@@ -57,7 +59,7 @@ export async function sandboxView(
     if (row.id === id && row.agent === agent)
       return taskView({ path: ['tasks', row.framework, id], query }, contents)
   }
-  const task = { task_id: id, agent_id: agent === anyAgent ? undefined : agent, hostname }
+  const task = { ...splitTaskId(id), agent_id: agent === anyAgent ? undefined : agent, hostname }
   const sandbox = await sandboxOf(task, contents, sources)
   if (sandbox === undefined) {
     return {

@@ -161,6 +161,7 @@ function limitsProblem(task: TaskInfo, context: LaunchContext, inGroup: boolean)
 /** A task of LAUNCH has either a command or an executor. */
 function ownExecutorProblem(task: TaskInfo, context: LaunchContext): Problem {
   const { command, executor, container } = task
+  if (task.lifecycle !== undefined) return 'lifecycle: must not be set outside a task group'
   if ((command === undefined) === (executor === undefined)) {
     return 'must have exactly one of command and executor'
   }
@@ -235,7 +236,21 @@ function groupProblem(
   if (new Set(tasks.map(sharing)).size > 1) {
     return 'container.linux_info.share_cgroups: must be the same for all tasks of a group'
   }
-  return executorProblem(executor, context)
+  return orderProblem(executor, tasks, context) ?? executorProblem(executor, context)
+}
+
+function orderProblem(
+  { type, executor_id }: ExecutorInfo,
+  tasks: readonly TaskInfo[],
+  context: LaunchContext,
+): Problem {
+  const main = tasks.filter(({ lifecycle }) => lifecycle === undefined)
+  if (main.length === tasks.length) return undefined
+  if (main.length !== 1 || main[0] !== tasks.at(-1))
+    return 'task_group.tasks: all but the last must have a lifecycle, or none'
+  return type !== 'DEFAULT' || context.runningExecutor(executor_id.value) !== undefined
+    ? 'executor: must be a new one of the type DEFAULT for tasks with a lifecycle'
+    : undefined
 }
 
 function memberProblem(task: TaskInfo, executor: ExecutorInfo, context: LaunchContext): Problem {

@@ -1,5 +1,7 @@
 /** Sums of the resources that tasks request. */
 import type { Resource } from '../../../protocol/v1/index.ts'
+import { lastingAmounts } from '../../../src/workloads/parts.ts'
+import type { Template } from '../../../src/workloads/spec.ts'
 
 export const AMOUNT_NAMES = ['cpus', 'mem', 'disk', 'gpus'] as const
 export type Amounts = Record<(typeof AMOUNT_NAMES)[number], number>
@@ -9,9 +11,10 @@ export function noAmounts(): Amounts {
   return { cpus: 0, mem: 0, disk: 0, gpus: 0 }
 }
 
-/** Changes `sum`, and returns it. */
-export function addAmounts(sum: Amounts, more: SomeAmounts, times = 1): Amounts {
-  for (const name of AMOUNT_NAMES) sum[name] += times * (more[name] ?? 0)
+/** Changes `sum`, and returns it. An instance counts with its sidecars. */
+export function addAmounts(sum: Amounts, more: SomeAmounts | Template, times = 1): Amounts {
+  const amounts = 'env' in more ? lastingAmounts(more) : more
+  for (const name of AMOUNT_NAMES) sum[name] += times * (amounts[name] ?? 0)
   return sum
 }
 

@@ -9,6 +9,7 @@
  */
 
 import { idPrefixOf } from '../../../protocol/work-names.ts'
+import { tasksOf } from '../../../src/workloads/parts.ts'
 import { rolesOfName } from '../roles.ts'
 import type { VolumeBinding } from '../services/storage.ts'
 import type { SchedulerState } from '../state.ts'
@@ -57,6 +58,8 @@ export class Assignment {
   readonly #state: SchedulerState
   readonly #unoffered: UnofferedAgents
   #candidates: readonly RemainingOffer[]
+  /** Of agents whose maintenance is near. Only global services go there. */
+  readonly #vacated: readonly RemainingOffer[]
   readonly #turns = new Map<Waiter, Turn>()
   /** Groups that found no place, in the order of the queue. */
   readonly #unplaced: Waiter[] = []
@@ -64,8 +67,13 @@ export class Assignment {
   readonly #wanting: Waiter[] = []
   #isContended = false
 
-  constructor(state: SchedulerState, candidates: readonly RemainingOffer[]) {
+  constructor(
+    state: SchedulerState,
+    candidates: readonly RemainingOffer[],
+    vacated: readonly RemainingOffer[] = [],
+  ) {
     this.#state = state
+    this.#vacated = vacated
     this.#unoffered = new UnofferedAgents(state)
     this.#candidates = candidates
   }
@@ -89,7 +97,9 @@ export class Assignment {
       const before = this.#turns.get(waiter)?.placed ?? 0
       const { launches, mayGoOn } = group.together
         ? this.#placeGang(waiter)
-        : this.#placeTasks(waiter, most)
+        : group.pending[0]?.agentId !== undefined
+          ? this.#placeOnHosts(waiter)
+          : this.#placeTasks(waiter, most)
       if (launches.length > 0) {
         served.add(waiter)
         if (state.hold?.waiter.wait === wait) this.#endHold()
@@ -165,6 +175,28 @@ export class Assignment {
       turn.placed++
     }
     return { launches, mayGoOn: true }
+  }
+
+  /** For a global service. Each task has its own agent, so none waits for another. */
+  #placeOnHosts(waiter: Waiter) {
+    const { group } = waiter
+    const turn = this.#turnOf(waiter)
+    const offers = new Map<string | undefined, RemainingOffer[]>()
+    for (const each of this.#usableFor(waiter)) {
+      const id = each.offer.agent_id.value
+      offers.set(id, [...(offers.get(id) ?? []), each])
+    }
+    const launches: Launch[] = []
+    const reasons = new Map<string, string>()
+    for (const pendingTask of group.pending) {
+      const request = this.#request(waiter, pendingTask, turn)
+      const placed = place(request, offers.get(pendingTask.agentId) ?? [])
+      if (placed instanceof Map) for (const [host, why] of placed) reasons.set(host, why)
+      else launches.push({ group, pendingTask, placed: placed as Placement })
+    }
+    if (launches.length > 0) this.#state.placementFailures.delete(group.name)
+    if (launches.length < group.pending.length) this.#failed(waiter, reasons, launches.length === 0)
+    return { launches, mayGoOn: false }
   }
 
   /** Whether the first group of an earlier role could use an offer. */
@@ -250,6 +282,7 @@ export class Assignment {
       constraints,
       counts,
       binding: bindingFor(group, pendingTask),
+      agentId: pendingTask.agentId,
       random: cx.random.next(),
       isSpare: workload.rank === 0,
       owner: group.owner,
@@ -280,11 +313,12 @@ export class Assignment {
     const usable =
       template.storage !== undefined
         ? [storage]
-        : template.secrets !== undefined
+        : tasksOf(template).some(({ secrets }) => secrets !== undefined)
           ? [main]
           : [main, storage]
-    return this.#candidates.filter(({ offer }) =>
-      usable.includes(offer.allocation_info?.role ?? roles.main),
+    const isGlobal = pendingTask?.agentId !== undefined
+    return (isGlobal ? [...this.#candidates, ...this.#vacated] : this.#candidates).filter(
+      ({ offer }) => usable.includes(offer.allocation_info?.role ?? roles.main),
     )
   }
 }

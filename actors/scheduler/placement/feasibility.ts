@@ -5,7 +5,8 @@
  */
 
 import type { Need, Unsatisfiable } from '../../../src/framework/index.ts'
-import { hostPorts } from '../../../src/workloads/network.ts'
+import { wantedPorts } from '../../../src/workloads/network.ts'
+import { launchAmounts } from '../../../src/workloads/parts.ts'
 import type { Place } from '../../../src/workloads/spec.ts'
 import { rolesOfName } from '../roles.ts'
 import type { SchedulerState } from '../state.ts'
@@ -49,9 +50,10 @@ function needsOf({ roles, workloads }: SchedulerState, group: TaskGroup): GroupN
   if (!roles.has(role)) return []
   const versions = [...new Set(group.pending.map(({ version }) => version))]
   return versions.flatMap((version) => {
-    const { cpus, mem, disk, gpus = 0, ports, storage } = group.template(version)
+    const { ports, storage } = group.template(version)
+    const { cpus, mem, disk, gpus = 0 } = launchAmounts(group.template(version))
     if (storage !== undefined) return []
-    const numbers = Object.values(hostPorts(ports))
+    const numbers = wantedPorts(ports)
     const need: GroupNeed = {
       group: group.name,
       ...{ cpus, mem, disk, gpus, role, on: attributesIn(group.place.on) },

@@ -5,7 +5,8 @@
 import type { Attribute, Offer, OfferOperation, Resource } from '../../../protocol/v1/index.ts'
 import { Room } from '../../../src/framework/index.ts'
 import { formatValue } from '../../../src/resources/index.ts'
-import { hostPorts } from '../../../src/workloads/network.ts'
+import { hostPorts, wantedPorts } from '../../../src/workloads/network.ts'
+import { launchAmounts } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import {
   bindingFailure,
@@ -85,7 +86,9 @@ export class RemainingOffer {
     counts,
     binding,
     isSpare,
+    agentId,
   }: PlacementRequest): string | undefined {
+    if (agentId !== undefined && agentId !== this.offer.agent_id.value) return 'is another host'
     const broken = constraints.broken(this, counts)
     if (broken !== undefined) return broken
     if (template.storage !== undefined) {
@@ -95,11 +98,12 @@ export class RemainingOffer {
       const lacks = this.#room.lacks(amountsOf(template, isSpare))
       if (lacks.length > 0) return `lacks ${lacks.join(', ')}`
     }
-    const fixed = Object.values(hostPorts(template.ports)).filter((port) => port > 0)
+    const wanted = wantedPorts(template.ports)
+    const fixed = wanted.filter((port) => port > 0)
     const taken = fixed.find((port) => !this.#ports.some(({ free }) => holds(free, port)))
     if (taken !== undefined) return `port ${taken} is not free`
     const free = this.#ports.reduce((sum, { free }) => sum + sizeOf(free), 0)
-    return free < Object.keys(template.ports).length ? 'too few free ports' : undefined
+    return free < wanted.length ? 'too few free ports' : undefined
   }
 
   /** Call this only if the task fits. */
@@ -122,6 +126,11 @@ export class RemainingOffer {
     const ports: Record<string, number> = {}
     // Fixed ports first, before a random one takes their number.
     for (const [name, number] of wanted.sort(([, a], [, b]) => b - a)) {
+      // One number serves both TCP and UDP.
+      if (Object.values(ports).includes(number)) {
+        ports[name] = number
+        continue
+      }
       const taken = this.#takePort(number, random)
       if (taken === undefined) throw new Error(`the offer ${this.offer.id.value} has no port left`)
       ports[name] = taken.port
@@ -163,7 +172,8 @@ export class RemainingOffer {
   }
 }
 
-function amountsOf({ cpus, mem, disk, gpus = 0 }: Template, isSpare = false) {
+function amountsOf(template: Template, isSpare = false) {
+  const { cpus, mem, disk, gpus = 0 } = launchAmounts(template)
   return { cpus, mem, disk, gpus, revocable: isSpare }
 }
 
@@ -218,6 +228,8 @@ export interface PlacementRequest {
   readonly random: number
   /** Where its data is, if it has run before. */
   readonly binding?: VolumeBinding | undefined
+  /** The only agent that may have it. */
+  readonly agentId?: string | undefined
   /** Id for a new volume binding. */
   readonly newBindingId: string
   /** Owner of a new volume binding. */

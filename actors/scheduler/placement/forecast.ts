@@ -4,6 +4,7 @@
  */
 import type { AgentState, Offer, Resource } from '../../../protocol/v1/index.ts'
 import { isAllocatableTo, upgrade } from '../../../src/resources/index.ts'
+import { lastingAmounts } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import { bindingIdOf, isVolume } from '../services/storage.ts'
 import type { TaskRecord } from '../task-records.ts'
@@ -36,8 +37,9 @@ export function forecast(group: TaskGroup, outlook: Outlook): Forecast | undefin
   const constraints = new Constraints(group.place, region)
   const requests = (): PlacementRequest[] => {
     const counts = new SpreadCounts(group.members)
-    return group.pending.slice(0, group.together ? undefined : 1).map(({ version }) => {
-      return { template: group.template(version), constraints, counts, random: 0, newBindingId: '' }
+    return group.pending.slice(0, group.together ? undefined : 1).map(({ version, agentId }) => {
+      const template = group.template(version)
+      return { template, constraints, counts, agentId, random: 0, newBindingId: '' }
     })
   }
   const fits = (agents: Agents) => {
@@ -105,7 +107,10 @@ function occupied(agents: Agents, occupants: readonly Placed[]): Agents {
   for (const { task, template } of occupants)
     copies
       .get(task.agent_id)
-      ?.occupy(takesSharedRoom(task, template) ? template : {}, Object.values(task.ports))
+      ?.occupy(
+        takesSharedRoom(task, template) ? lastingAmounts(template) : {},
+        Object.values(task.ports),
+      )
   return copies
 }
 

@@ -20,6 +20,8 @@ export interface TaskGroup {
   readonly killGrace: number | undefined
   /** How long a draining agent waits for the replacement of a task, s; default: 0. */
   readonly drainDelay?: number
+  /** A draining agent ends its tasks after all others. */
+  readonly drainsLast?: boolean
   /** A gang: all wanted tasks are launched at once, or none. */
   readonly together: boolean
   /** Its place among the waiting work of its role, as a time. Default: when it began to wait. */
@@ -38,6 +40,8 @@ export interface TaskGroup {
 export interface PendingTask {
   readonly index: number
   readonly version: number
+  /** The only agent for it, in a global service. */
+  readonly agentId?: string
   /** Where its data is, if it has any. */
   readonly binding?: VolumeBinding
 }

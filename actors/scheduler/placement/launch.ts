@@ -15,7 +15,7 @@ import { RemainingOffer } from './fit.ts'
 import { FORECAST_MS, reviewHold, wantsHold } from './hold.ts'
 import { patienceOf } from './spread.ts'
 import { FRESH_MS, OUTDATED_MS } from './survey.ts'
-import { taskInfo } from './task-info.ts'
+import { joinLaunches, launchOf } from './task-group.ts'
 import type { Waiter } from './waiting.ts'
 
 const REFUSE_SECONDS = 5
@@ -51,10 +51,10 @@ export function launchAll(
   if (offers.size === 0) return state.hold === undefined ? Number.POSITIVE_INFINITY : FORECAST_MS
 
   const parts = joinOffers(offers.values())
-  const candidates = [...parts.keys()]
-    .filter((offer) => maintenanceMs(offer) - nowMs > VACATE_MS)
-    .map((offer) => new RemainingOffer(offer))
-  const assignment = new Assignment(state, candidates)
+  const all = [...parts.keys()].map((offer) => new RemainingOffer(offer))
+  const candidates = all.filter(({ offer }) => maintenanceMs(offer) - nowMs > VACATE_MS)
+  const vacated = all.filter(({ offer }) => maintenanceMs(offer) - nowMs <= VACATE_MS)
+  const assignment = new Assignment(state, candidates, vacated)
   assignment.assign(waiters)
   const take = (offer: Offer) => {
     const own = parts.get(offer) ?? []
@@ -140,7 +140,7 @@ function launchOn(
 ): void {
   const offer = offers[0] as Offer
   const all = launches.map(
-    ({ group, pendingTask: { binding: _, ...pendingTask }, placed, peers = {} }) => {
+    ({ group, pendingTask: { binding: _, agentId: __, ...pendingTask }, placed, peers = {} }) => {
       const id = `${idPrefixOf(group.name)}-${pendingTask.index}-${state.cx.newId().slice(0, 8)}`
       const task: TaskRecord = {
         ...pendingTask,
@@ -162,8 +162,15 @@ function launchOn(
       state.tasks.set(id, { workload, task })
       const labels = labelsOf(group, pendingTask, state.adoption?.restoredMs)
       const others = { ...peerVariables(state.workloads, workload, task), ...peers }
-      const info = { ...taskInfo(group, pendingTask, id, placed, others), labels }
-      return { workload, task, placed, info: withSecretValues(state, group, task.version, info) }
+      const template = group.template(task.version)
+      const main = { group, pendingTask, taskId: id, placed, template, task: template }
+      const operation = launchOf(main, others, (info) =>
+        withSecretValues(state, group, task.version, {
+          ...info,
+          labels: { labels: [...(labels.labels ?? []), ...(info.labels?.labels ?? [])] },
+        }),
+      )
+      return { workload, task, placed, operation }
     },
   )
   const workloads = new Set(all.map(({ workload }) => workload))
@@ -174,11 +181,10 @@ function launchOn(
     const isOver = ({ workload, task }: (typeof all)[number]) =>
       task.ending === true || state.workloads.get(workload.record) !== workload
     const wanted = all.filter((each) => !isOver(each))
-    const task_infos = wanted.map(({ info }) => info)
     const before = wanted.flatMap(({ placed }) => placed.operations)
-    const launch = { type: 'LAUNCH' as const, launch: { task_infos } }
+    const launches = joinLaunches(wanted.map(({ operation }) => operation))
     if (wanted.length === 0) state.driver.decline(offers, { refuse_seconds: 0 })
-    else state.driver.accept(offers, [...before, launch], { refuse_seconds: 0 })
+    else state.driver.accept(offers, [...before, ...launches], { refuse_seconds: 0 })
     for (const { workload, task } of all.filter(isOver)) dropUnlaunched(state, workload, task)
     then()
   }

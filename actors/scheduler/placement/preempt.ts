@@ -48,7 +48,14 @@ export function preempt(state: SchedulerState, group: TaskGroup, rank: number): 
     binding: pendingTask.binding,
     newBindingId: '',
   }
-  const victims = victimsFor(request, agentsNow(state), lower) ?? []
+  const agents = agentsNow(state)
+  // A global service needs room on each of its agents.
+  const pinned = new Set(group.pending.map(({ agentId }) => agentId))
+  const choices =
+    pendingTask.agentId === undefined
+      ? [agents]
+      : agents.filter(({ agent_id }) => pinned.has(agent_id.value)).map((offer) => [offer])
+  const victims = choices.flatMap((offers) => victimsFor(request, offers, lower) ?? [])
   for (const { task } of victims) {
     cx.log('info', `${task.task_id} ends for ${group.name}, which is of a higher class`)
     task.ending = true

@@ -16,7 +16,8 @@ const STORAGE_PATIENCE_MS = 10_000
 /** How much longer a group may wait for better offers, ms. */
 export function patienceOf({ group, isService, wait }: Waiter, nowMs: number): number {
   const { members, pending } = group
-  if (!isService || members.length + pending.length < 2) return 0
+  if (!isService || pending[0]?.agentId !== undefined || members.length + pending.length < 2)
+    return 0
   const getsStorage = pending.some(
     ({ version, binding }) =>
       binding === undefined && group.template(version).storage !== undefined,

@@ -1,6 +1,7 @@
 /**
  * What offers do not tell: the size of the agents, and the weights and limits of roles. The
- * scheduler asks the master only while the order or the place of waiting work depends on it.
+ * scheduler asks the master only while the order or the place of waiting work depends on it, and
+ * for global services.
  */
 import { decode, encode } from '../../../protocol/codec.ts'
 import type { Message, Reply } from '../../../protocol/message.ts'
@@ -14,6 +15,8 @@ import { type Amounts, addAmounts, amountsIn, noAmounts, type SomeAmounts } from
 export interface Survey {
   /** Those that get tasks. */
   readonly agents: readonly AgentState[]
+  /** Ids of the others. */
+  readonly inactive: ReadonlySet<string | undefined>
   readonly total: Amounts
   /** What the tasks of this scheduler had at that time, by agent id. */
   readonly own: ReadonlyMap<string, Amounts>
@@ -70,6 +73,11 @@ export class Surveyor {
           })
           this.last = {
             agents,
+            inactive: new Set(
+              get_agents.agents
+                .filter(({ active }) => !active)
+                .map((each) => each.agent_info.id?.value),
+            ),
             total: agents.reduce(
               (sum, { total_resources = [] }) => addAmounts(sum, amountsIn(total_resources)),
               noAmounts(),

@@ -8,40 +8,38 @@ import type {
   TaskInfo,
 } from '../../../protocol/v1/index.ts'
 import type { Secret, Volume } from '../../../protocol/v1/resources.ts'
+import { partTaskId } from '../../../protocol/work-names.ts'
 import { boundingCapabilities } from '../../../src/containers/images/index.ts'
-import { networkOf, ownPorts, protocolOf } from '../../../src/workloads/network.ts'
-import type { HealthDocument, Template } from '../../../src/workloads/spec.ts'
-import { additionsFor } from './additions.ts'
+import { networkOf, ownPorts, protocolOf, tcpPortNames } from '../../../src/workloads/network.ts'
+import { partsOf } from '../../../src/workloads/parts.ts'
+import type { HealthDocument, TaskDocument, Template } from '../../../src/workloads/spec.ts'
+import { additionsFor, type PlacedTask } from './additions.ts'
 import type { Placement } from './fit.ts'
-import type { PendingTask, TaskGroup } from './groups.ts'
+import type { TaskGroup } from './groups.ts'
 
-export function taskInfo(
-  group: TaskGroup,
-  pendingTask: PendingTask,
-  taskId: string,
-  placed: Placement,
+/** The directory that all tasks of an instance see, in each of their sandboxes. */
+const SHARED = 'shared'
+
+/** One task of an instance, with all resources of the instance. */
+export function taskInfoOf(
+  placedTask: PlacedTask,
   peers: Readonly<Record<string, string>>,
 ): TaskInfo {
-  const template = group.template(pendingTask.version)
+  const { group, pendingTask, taskId, placed, template, task, part } = placedTask
   const { offer, resources, ports } = placed
   const own = ownPorts(template.ports, ports)
-  const { command, args, env, user, health, fetch = [] } = template
-  const added = additionsFor({ group, pendingTask, taskId, placed, template, task: template })
-  const container = containerOf(
-    template,
-    ports,
-    added.volumes,
-    group.isFresh?.(pendingTask.version),
-  )
+  const { command, args, env, user, health, fetch = [] } = task
+  const added = additionsFor(placedTask)
+  const container = containerOf(placedTask, added.volumes)
   const uris = [...fetch.map((value) => ({ value })), ...added.uris]
   const labels = Object.entries(added.labels).map(([key, value]) => ({ key, value }))
-  const limits = Object.entries(template.limits ?? {})
+  const limits = Object.entries(task.limits ?? {})
   const variables = {
-    ...(template.port_variables !== false && { ...portVariables(own), HOST: offer.hostname }),
+    ...(task.port_variables !== false && { ...portVariables(own), HOST: offer.hostname }),
     ...group.variables(pendingTask),
     ...peers,
     ...added.variables,
-    ...Object.fromEntries(secretsOf(template).filter(([name]) => !isFile(name))),
+    ...Object.fromEntries(secretsOf(task).filter(([name]) => !isFile(name))),
     // Last, because a run may replace a secret with a value of its own.
     ...env,
   }
@@ -52,14 +50,17 @@ export function taskInfo(
         : { name, type: 'SECRET' as const, secret: value },
     ),
   }
-  const numbered = Object.entries(ports).map(([name, number]) => ({
+  const numbered = Object.entries(part === undefined ? ports : {}).map(([name, number]) => ({
     name,
     number,
     protocol: protocolOf(template.ports[name]),
   }))
+  const checked = Object.fromEntries(
+    tcpPortNames(template.ports).map((name) => [name, own[name] ?? 0]),
+  )
   return {
-    name: group.name,
-    task_id: { value: taskId },
+    name: part === undefined ? group.name : `${group.name}.${part}`,
+    task_id: { value: part === undefined ? taskId : partTaskId(taskId, part) },
     agent_id: offer.agent_id,
     resources: [...resources],
     command: {
@@ -79,26 +80,31 @@ export function taskInfo(
     }),
     ...(labels.length > 0 && { labels: { labels } }),
     ...killPolicy(group),
-    ...(health !== undefined && { health_check: healthCheck(health, own, environment) }),
+    ...(health !== undefined && { health_check: healthCheck(health, checked, environment) }),
     ...(numbered.length > 0 && {
       discovery: { visibility: 'CLUSTER' as const, name: group.name, ports: { ports: numbered } },
     }),
   }
 }
 
-function killPolicy({ killGrace, drainDelay }: TaskGroup): Pick<TaskInfo, 'kill_policy'> {
-  if (killGrace === undefined && drainDelay === undefined) return {}
+function killPolicy({
+  killGrace,
+  drainDelay,
+  drainsLast,
+}: TaskGroup): Pick<TaskInfo, 'kill_policy'> {
+  if (killGrace === undefined && drainDelay === undefined && !drainsLast) return {}
   const period = (seconds: number) => ({ nanoseconds: Math.round(seconds * 1e9) })
   return {
     kill_policy: {
       ...(killGrace !== undefined && { grace_period: period(killGrace) }),
       ...(drainDelay !== undefined && { drain_delay: period(drainDelay) }),
+      ...(drainsLast && { drain_last: true }),
     },
   }
 }
 
 /** Only names: the agent looks up the values. */
-function secretsOf({ secrets = {} }: Template): Array<readonly [name: string, Secret]> {
+function secretsOf({ secrets = {} }: TaskDocument): Array<readonly [name: string, Secret]> {
   return Object.entries(secrets).map(([variable, name]) => [
     variable,
     { type: 'REFERENCE', reference: { name } },
@@ -110,52 +116,64 @@ function isFile(name: string): boolean {
 }
 
 function containerOf(
-  template: Template,
-  ports: Placement['ports'],
+  { group, pendingTask, placed, template, task }: PlacedTask,
   added: readonly Volume[],
-  isFresh = false,
 ): ContainerInfo | undefined {
-  const { image, volumes = [], image_user, stop_signal, workdir, cap_add = [] } = template
-  const process = {
-    ...(template.command === undefined && template.args !== undefined && { replace_cmd: true }),
+  const { command, args, image, image_user, stop_signal, workdir, cap_add = [] } = task
+  const isInGroup = partsOf(template).length > 0
+  // The network of a group belongs to its executor.
+  const network = isInGroup ? undefined : networkInfo(template, placed.ports)
+  const isFresh = group.isFresh?.(pendingTask.version) === true
+  const linux_info = {
+    ...(cap_add.length > 0 && boundingCapabilities(image !== undefined, cap_add)),
+    // Otherwise its limits would be those of the group.
+    ...(isInGroup && { share_cgroups: false }),
+  }
+  const fields = {
+    ...(command === undefined && args !== undefined && { replace_cmd: true }),
     ...(image_user === true && { image_user }),
     ...(stop_signal !== undefined && { stop_signal }),
     ...(workdir !== undefined && { workdir }),
-    ...(cap_add.length > 0 && { linux_info: boundingCapabilities(image !== undefined, cap_add) }),
+    ...(Object.keys(linux_info).length > 0 && { linux_info }),
+    ...(network !== undefined && { network_infos: [network] }),
+    ...(image !== undefined && {
+      mesos: {
+        image: {
+          type: 'DOCKER' as const,
+          docker: { name: image },
+          ...(isFresh && { cached: false }),
+        },
+      },
+    }),
   }
-  const network = networkInfo(template, ports)
-  const files = secretsOf(template)
+  const volumes = [...(isInGroup ? sharedVolumes(task) : []), ...volumesOf(task), ...added]
+  const isPlain = Object.keys(fields).length + volumes.length === 0
+  return isPlain ? undefined : { type: 'MESOS', ...fields, volumes }
+}
+
+function volumesOf(task: TaskDocument): Volume[] {
+  const ofHost = (task.volumes ?? []).map((volume): Volume => {
+    const [host_path = '', container_path = '', mode] = volume.split(':')
+    return { host_path, container_path, mode: mode === 'ro' ? 'RO' : 'RW' }
+  })
+  const files = secretsOf(task)
     .filter(([name]) => isFile(name))
     .map(([container_path, secret]): Volume => {
       return { container_path, mode: 'RO', source: { type: 'SECRET', secret } }
     })
-  if (
-    image === undefined &&
-    network === undefined &&
-    volumes.length + files.length + added.length + Object.keys(process).length === 0
-  )
-    return undefined
-  return {
-    type: 'MESOS',
-    ...process,
-    ...(network !== undefined && { network_infos: [network] }),
-    ...(image !== undefined && {
-      mesos: {
-        image: { type: 'DOCKER', docker: { name: image }, ...(isFresh && { cached: false }) },
-      },
-    }),
-    volumes: [
-      ...volumes.map((volume): Volume => {
-        const [host_path = '', container_path = '', mode] = volume.split(':')
-        return { host_path, container_path, mode: mode === 'ro' ? 'RO' : 'RW' }
-      }),
-      ...files,
-      ...added,
-    ],
-  }
+  return [...ofHost, ...files]
 }
 
-function networkInfo(template: Template, ports: Placement['ports']): NetworkInfo | undefined {
+function sharedVolumes({ shared }: TaskDocument): Volume[] {
+  const source = { type: 'SANDBOX_PATH', sandbox_path: { type: 'PARENT', path: SHARED } } as const
+  const paths = shared === undefined ? [SHARED] : [SHARED, shared]
+  return paths.map((container_path) => ({ container_path, mode: 'RW', source }))
+}
+
+export function networkInfo(
+  template: Template,
+  ports: Placement['ports'],
+): NetworkInfo | undefined {
   const name = networkOf(template)
   if (name === undefined) return undefined
   const own = ownPorts(template.ports, ports)

@@ -2,6 +2,7 @@
  * Chooses which of this scheduler's tasks to end for a task of a higher class. Pure.
  */
 import type { Offer, Resource } from '../../../protocol/v1/index.ts'
+import { lastingAmounts } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import type { TaskRecord } from '../task-records.ts'
 import { type PlacementRequest, RemainingOffer } from './fit.ts'
@@ -54,7 +55,10 @@ export function victimsFor(
 /** The offer as it would be if these tasks had ended. */
 function offerWithout(offer: Offer, without: readonly Victim[]): Offer {
   const scalars = (['cpus', 'mem', 'disk', 'gpus'] as const).map((name): Resource => {
-    const value = without.reduce((sum, { template }) => sum + (template[name] ?? 0), 0)
+    const value = without.reduce(
+      (sum, { template }) => sum + (lastingAmounts(template)[name] ?? 0),
+      0,
+    )
     return { name, type: 'SCALAR', scalar: { value } }
   })
   const range = without

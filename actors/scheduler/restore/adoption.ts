@@ -11,6 +11,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { type NewerTask, type RestoreRecord, restoreRecord } from '../../../protocol/restore.ts'
 import { isTerminal, type TaskStatus } from '../../../protocol/v1/status.ts'
 import { JobWorkload, jobPrefix } from '../jobs/workload.ts'
+import { isGlobal } from '../services/global.ts'
 import { ServiceWorkload, servicePrefix } from '../services/workload.ts'
 import {
   onStatusUpdate,
@@ -209,7 +210,9 @@ export class Adoption {
   #adopt(workload: ServiceWorkload): boolean {
     const state = this.#state
     const { document: service } = workload
-    const orphans = this.#orphansOf(workload).filter(({ origin }) => origin.index < service.count)
+    const orphans = this.#orphansOf(workload).filter(
+      ({ origin }) => origin.index < (isGlobal(service) ? Number.POSITIVE_INFINITY : service.count),
+    )
     for (const running of orphans) this.#addInstance(workload, running)
     let hasChanged = orphans.length > 0
     // An operator may have applied the document that they were launched with.

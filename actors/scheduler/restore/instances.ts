@@ -1,7 +1,7 @@
 /** Makes tasks that started after a backup instances of the restored services. */
 import { formatValue } from '../../../src/resources/index.ts'
 import type { Service } from '../services/service.ts'
-import { bindingIdOf, isVolume, type VolumeBinding } from '../services/storage.ts'
+import { bindingIdOf, isVolume, type VolumeBinding, volumeId } from '../services/storage.ts'
 import type { TaskRecord } from '../task-records.ts'
 import { digestOf } from './labels.ts'
 import type { RunningTask } from './survey.ts'
@@ -40,6 +40,10 @@ export function recordOf(service: Service, running: RunningTask, nowMs: number):
   const places = [spread, ...Object.keys(max_per)].map((name) => [name, attributes.get(name) ?? ''])
   const ports = (discovery?.ports?.ports ?? []).map(({ name, number }) => [name, number])
   const version = versionRunBy(service, running)
+  // The network of a group belongs to its executor, but each task reports it.
+  const isMapped = [container, ...statuses.map((each) => each.container_status)].some((each) =>
+    each?.network_infos?.some(({ name }) => name !== undefined),
+  )
   return {
     task_id: task.task_id.value,
     index: origin.index,
@@ -50,7 +54,7 @@ export function recordOf(service: Service, running: RunningTask, nowMs: number):
     ports: Object.fromEntries(ports),
     launched_ms: Math.min(nowMs, (statuses[0]?.timestamp ?? Number.POSITIVE_INFINITY) * 1000),
     ...(resources.some(({ revocable }) => revocable !== undefined) && { borrowed: true }),
-    ...(container?.network_infos !== undefined && { mapped: true }),
+    ...(isMapped && { mapped: true }),
     // The version that it counts as may have a health check, which would never pass.
     ...(version === undefined && health_check === undefined && { healthy: true }),
     state: 'starting',
@@ -63,7 +67,8 @@ export function bindingOf({ task, agent }: RunningTask): VolumeBinding | undefin
   const [first] = volumes
   if (first === undefined) return undefined
   const { persistence, volume } = first.disk ?? {}
-  const id = bindingIdOf(first) ?? persistence?.id.slice(0, -`-${volume?.container_path}`.length)
+  const suffix = volumeId({ id: '' }, volume?.container_path ?? '')
+  const id = bindingIdOf(first) ?? persistence?.id.slice(0, -suffix.length)
   const sizes = volumes.map(({ disk, scalar }) => [disk?.volume?.container_path, scalar?.value])
   return {
     id: id ?? '',

@@ -7,6 +7,7 @@ import { subjects } from '../../../protocol/subjects.ts'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
 import { isTerminal } from '../../../protocol/v1/status.ts'
 import type { Task } from '../../../protocol/v1/task.ts'
+import { isPartTaskId } from '../../../protocol/work-names.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { type Origin, originOf } from './labels.ts'
 
@@ -43,6 +44,8 @@ export function survey(
       const tasks = new Map<string, RunningTask>()
       for (const task of ofTasks.get_tasks.tasks) {
         if (task.framework_id.value !== frameworkId || isTerminal(task.state)) continue
+        // The main task stands for its instance.
+        if (isPartTaskId(task.task_id.value)) continue
         const agent = byId.get(task.agent_id.value)
         // Its agent has joined in between.
         if (agent === undefined) return then(undefined)

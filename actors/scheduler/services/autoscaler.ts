@@ -3,6 +3,7 @@ import { decode, encode } from '../../../protocol/codec.ts'
 import { joinPages } from '../../../protocol/paging.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import type { ContainerState } from '../../../protocol/v1/state.ts'
+import { lastingAmounts } from '../../../src/workloads/parts.ts'
 import { type SchedulerState, saveWorkload } from '../state.ts'
 import { type Estimate, scaledCount, type Usage } from './autoscale-policy.ts'
 import { ServiceWorkload } from './workload.ts'
@@ -104,11 +105,11 @@ export function measure(
   now: Map<string, Reading>,
   usages: Map<string, Usage>,
 ): void {
-  // A task with a plain command has its own executor, of the same id.
+  // Each instance has its own executor, with the id of its main task.
   const id = executor_id?.value ?? ''
   const known = state.tasks.get(id)
   if (known === undefined || statistics === undefined) return
-  const { cpus, mem } = known.workload.templateOf(known.task)
+  const { cpus, mem } = lastingAmounts(known.workload.templateOf(known.task))
   const { timestamp: at, cpus_user_time_secs: user, cpus_system_time_secs: system = 0 } = statistics
   const last = before.get(id)
   if (user !== undefined) now.set(id, { used: user + system, at })

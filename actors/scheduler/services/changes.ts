@@ -4,6 +4,7 @@ import { routesOf } from '../../../src/workloads/traffic.ts'
 import { type Change, warned } from '../api/change.ts'
 import { addWorkload, type SchedulerState, saveWorkload } from '../state.ts'
 import { serviceContext } from './context.ts'
+import { trackDeployments } from './deployments.ts'
 import { holdersOf, recordClaims, shadowedClaims } from './route-claims.ts'
 import { reassignRoutes, servicesOf } from './routing.ts'
 import { type Service, versionOf } from './service.ts'
@@ -52,6 +53,7 @@ export function serviceChanges(
         if (change === 'none') return
         workload.document = service
         renumberInstances(service)
+        trackDeployments(service, nowMs)
         if (present === undefined) adoptRetainedVolumes(state, workload)
         addWorkload(state, workload)
         const isRerouted =

@@ -2,6 +2,7 @@
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
 import type { SchedulerState } from '../state.ts'
 import { findDependencyCycle } from './dependencies.ts'
+import { followHosts } from './global-hosts.ts'
 import { recordClaims } from './route-claims.ts'
 import { reassignRoutes, servicesOf } from './routing.ts'
 import { availableCount, type Service } from './service.ts'
@@ -17,6 +18,7 @@ export function serviceContext(state: SchedulerState): ServiceContext {
       )
     },
     fitsNowhere: (name) => state.feasibility.reasons.has(name),
+    followHosts: ({ document, record }) => followHosts(state, document, record),
     save: ({ record, document }) => state.records.put(record, document),
     onRestored: (service, before) => onRestored(state, service, before),
   }

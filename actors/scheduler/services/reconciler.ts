@@ -13,6 +13,7 @@ import { budgetOf, minimumAvailable } from '../../../src/workloads/budget.ts'
 import type { PendingTask } from '../placement/groups.ts'
 import type { TaskRecord } from '../task-records.ts'
 import type { EvaluationContext } from '../workload.ts'
+import { decideGlobal, isGlobal } from './global.ts'
 import {
   availableMs,
   hasStorage,
@@ -48,7 +49,7 @@ export function settle(service: Service, nowMs: number, isBlocked = false): bool
     changes.includes(true) ||
     renumberInstances(service) ||
     advanceUpdate(service, nowMs) ||
-    (!isBlocked && advanceTurn(service, nowMs))
+    (!isBlocked && !isGlobal(service) && advanceTurn(service, nowMs))
   )
 }
 
@@ -65,6 +66,19 @@ function settleInstance(service: Service, task: TaskRecord, nowMs: number): bool
 }
 
 export function decide(service: Service, conditions: Conditions): Decision {
+  if (!isGlobal(service)) return decideReplicated(service, conditions)
+  const { nowMs, isBlocked = false } = conditions
+  const { pending, kills } = decideGlobal(service, nowMs, isBlocked)
+  const startMs = ({ index, version }: PendingTask) => backoffUntilMs(service, index, version)
+  return {
+    pending: pending.filter((each) => startMs(each) <= nowMs),
+    replacing: [],
+    kills,
+    nextEvaluationMs: firstAfter(nowMs, [nextChangeMs(service, nowMs), ...pending.map(startMs)]),
+  }
+}
+
+function decideReplicated(service: Service, conditions: Conditions): Decision {
   const { nowMs, leaving, isBlocked = false, crowded } = conditions
   const { count, target, update, document } = service
   // Instances with data cannot move, and cannot run beside their replacement.
@@ -176,7 +190,11 @@ function nextChangeMs(service: Service, nowMs: number): number {
   if (update !== undefined && update.paused === undefined && !update.reverts) {
     times.push(update.progress_ms + document.update.deadline * 1000)
   }
-  return [...times, ...turnTimes(service)].reduce(
+  return firstAfter(nowMs, [...times, ...turnTimes(service)])
+}
+
+function firstAfter(nowMs: number, times: readonly number[]): number {
+  return times.reduce(
     (first, time) => (time > nowMs ? Math.min(first, time) : first),
     Number.POSITIVE_INFINITY,
   )

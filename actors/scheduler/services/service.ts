@@ -56,6 +56,22 @@ export interface Deployment {
   readonly reason?: string
 }
 
+/** An agent that a global service has an instance on, or should have. */
+export interface GlobalHost {
+  /** Of its instance. */
+  readonly index: number
+  readonly agent_id: string
+  readonly host: string
+  /** It gets no tasks now, and does not count. Its instance stays. */
+  readonly away?: boolean
+  /** The wanted version does not fit there, even in place of its instance. */
+  readonly unfit?: {
+    readonly reason: string
+    readonly since_ms: number
+    readonly is_lasting: boolean
+  }
+}
+
 export interface Service extends HasIdempotencyRecords {
   readonly name: string
   readonly created_ms: number
@@ -64,6 +80,8 @@ export interface Service extends HasIdempotencyRecords {
   /** Has the settings in effect. The count and the template may have changed since. */
   document: ServiceDocument
   count: number
+  /** Of a global service, once the master has listed the agents (global-hosts.ts). */
+  hosts?: readonly GlobalHost[]
   /** Oldest first. */
   versions: Version[]
   /** The version that all instances should have. */

@@ -11,6 +11,7 @@ import { explainPlacementFailure, explainQuota } from '../placement/failures.ts'
 import { rolesOfName } from '../roles.ts'
 import type { SchedulerState } from '../state.ts'
 import type { TaskRecord } from '../task-records.ts'
+import { explainHosts, isGlobal, neededCount } from './global.ts'
 import {
   availableCount,
   type Deployment,
@@ -77,11 +78,11 @@ export function serviceDetails(state: SchedulerState, service: Service): Service
 
 function stateOf(service: Service, nowMs: number): ServiceState['state'] {
   const { update, count, members } = service
-  if (count === 0 && members.length === 0) return 'stopped'
+  if (count === 0 && members.length === 0 && !isGlobal(service)) return 'stopped'
   if (update?.paused !== undefined) return 'paused'
   if (update?.reverts) return 'reverting'
   if (update !== undefined) return awaitsPromotion(service, update) ? 'canary' : 'updating'
-  return availableCount(service, nowMs) >= count ? 'running' : 'starting'
+  return availableCount(service, nowMs) >= neededCount(service) ? 'running' : 'starting'
 }
 
 /** Why the service is not running as it should. The most direct cause wins. */
@@ -100,6 +101,8 @@ function reasonOf(state: SchedulerState, workload: ServiceWorkload): string | un
     const [index, { count, reason }] = failure
     return `instance ${index} failed ${count === 1 ? 'once' : `${count} times`}: ${reason}`
   }
+  const hosts = explainHosts(workload.document)
+  if (hosts !== undefined) return uncheckedOf(workload) ?? hosts
   if (!wanted) return uncheckedOf(workload) ?? movesOf(workload.document)
   const placement = explainQuota(state, wanted) ?? explainPlacementFailure(state, name)
   const [crowded] = workload.crowded(state.cx.now())
@@ -127,9 +130,11 @@ function failureOf(failures: Service['failures'], target: number, nowMs: number)
   )
 }
 
-/** A running instance that has not passed its health check. Perhaps it never will. */
+/** An instance that has not passed its init tasks or its health check. Perhaps it never will. */
 function uncheckedOf(workload: ServiceWorkload): string | undefined {
   const service = workload.document
+  const waiting = service.members.find((task) => task.waits_for && task.ending !== true)
+  if (waiting !== undefined) return `instance ${waiting.index} waits for ${waiting.waits_for}`
   const unready = service.members.find(
     (task) => task.state === 'running' && task.ending !== true && !isReady(service, task),
   )

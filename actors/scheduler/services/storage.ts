@@ -4,9 +4,11 @@
  * gives up the data. The agent's id may change (moved-volumes.ts). Pure, except that a placed
  * instance uses up its part of the offer.
  */
+import { createHash } from 'node:crypto'
 import type { Offer, OfferOperation, Resource } from '../../../protocol/v1/index.ts'
 import { homeLabel } from '../../../protocol/work.ts'
 import { operations, type Room } from '../../../src/framework/index.ts'
+import { launchAmounts } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 
 export interface VolumeBinding {
@@ -39,7 +41,13 @@ export function bindingIdOf({ reservations = [] }: Resource): string | undefined
 }
 
 export function volumeId(binding: Pick<VolumeBinding, 'id'>, folder: string): string {
-  return `${binding.id}-${folder}`
+  if (!folder.startsWith('/')) return `${binding.id}-${folder}`
+  // An id is the name of a directory, so it is short and has no slashes.
+  const digest = createHash('sha256').update(folder).digest('hex').slice(0, 8)
+  return `${binding.id}-_${folder
+    .slice(1)
+    .slice(-24)
+    .replaceAll(/[^\w.-]/g, '-')}-${digest}`
 }
 
 /** Whether an offer contains volumes of a binding. Their ids are unique in the cluster. */
@@ -112,7 +120,7 @@ export function bindVolumes(
     return claimed
   }
   for (const name of AMOUNTS) {
-    let left = template[name] ?? 0
+    let left = launchAmounts(template)[name] ?? 0
     for (const resource of own.filter((each) => each.name === name && !isVolume(each))) {
       const value = Math.min(left, amountOf(resource))
       if (value > 0) resources.push(allocated({ ...resource, scalar: { value } }, role))
@@ -122,7 +130,7 @@ export function bindVolumes(
   resources.push(...room.take(missingAmounts(template, own)).map(claim))
   const volumes: Record<string, number> = { ...known?.volumes }
   for (const [folder, megabytes] of Object.entries(template.storage ?? {})) {
-    const present = volumeIn(own, `${id}-${folder}`)
+    const present = volumeIn(own, volumeId({ id }, folder))
     if (present !== undefined) {
       resources.push(allocated(present, role))
       volumes[folder] = amountOf(present)
@@ -132,7 +140,7 @@ export function bindVolumes(
     const volume: Resource = {
       ...claim(taken as Resource),
       disk: {
-        persistence: { id: `${id}-${folder}`, ...principal },
+        persistence: { id: volumeId({ id }, folder), ...principal },
         volume: { mode: 'RW', container_path: folder },
       },
     }
@@ -176,7 +184,9 @@ function missingAmounts(template: Template, own: readonly Resource[]) {
     const there = own.filter((each) => each.name === name && !isVolume(each))
     return Math.max(
       0,
-      rounded((template[name] ?? 0) - there.reduce((sum, each) => sum + amountOf(each), 0)),
+      rounded(
+        (launchAmounts(template)[name] ?? 0) - there.reduce((sum, each) => sum + amountOf(each), 0),
+      ),
     )
   }
   return {

@@ -3,7 +3,9 @@
  * completes, pauses or reverts it. Pure. The reconciler then replaces the instances.
  */
 import { isDeepStrictEqual } from 'node:util'
+import { isReordered } from '../../../src/workloads/differences.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
+import { awaitedIndexes, isGlobal } from './global.ts'
 import { isAvailable, type Service, type Update, type Version, versionOf } from './service.ts'
 import {
   addVersion,
@@ -33,7 +35,7 @@ export function applyDocument(
 ): Applied {
   // A service that scales with its load keeps its current count.
   const wanted = document.scale === undefined || present === undefined ? document.count : undefined
-  const count = within(document.scale, wanted ?? present?.count ?? 1)
+  const count = within(document.scale, wanted ?? present?.count ?? (isGlobal({ document }) ? 0 : 1))
   const template = templateOf(document)
   const content = { ...stamp(nowMs, author), template, settings: settingsOf(document, count) }
   if (present === undefined) {
@@ -42,12 +44,12 @@ export function applyDocument(
     return { service: { ...created, failures: {}, members: [] }, change: 'create', fields: [] }
   }
   const service = { ...present }
-  const fields = differences(documentOf(present), { ...document, count })
+  const fields = differences(documentOf(present), { ...content.settings, ...template })
   if (fields.length === 0) return { service, change: 'none', fields }
   const current = versionOf(present) as Version
   // Instances that already have the template are kept.
   const same = [current, ...present.members.map(({ version }) => versionOf(present, version))].find(
-    (each) => isDeepStrictEqual(each?.template, template),
+    (each) => each !== undefined && differences(each.template, template).length === 0,
   )
   // An agent may still have the image from before a restart.
   const fresh = current.fresh === true && current.template.image === template.image
@@ -186,14 +188,17 @@ export function advanceUpdate(service: Service, nowMs: number): boolean {
       .filter((task) => task.version === target && isAvailable(service, task, nowMs))
       .map(({ index }) => index),
   )
-  const isComplete = [...available].filter((index) => index < count).length === count
+  const awaited = isGlobal(service) ? awaitedIndexes(service) : [...Array(count).keys()]
+  const isComplete = available.size > 0 && awaited.every((index) => available.has(index))
   if (update === undefined) {
     if (!isComplete || service.stable === target) return false
     markWorked(service, nowMs)
     return true
   }
   if (update.paused !== undefined) return false
-  if (update.promoted && isComplete && service.members.every(({ version }) => version === target)) {
+  // A global service replaces in place, and keeps old instances only on hosts that it cannot use.
+  const isAlone = isGlobal(service) || service.members.every(({ version }) => version === target)
+  if (update.promoted && isComplete && isAlone) {
     markWorked(service, nowMs)
     delete service.update
     delete service.turn
@@ -251,5 +256,7 @@ function within(scale: ServiceDocument['scale'], count: number): number {
 /** Names of the fields that differ, sorted. */
 export function differences<T extends object>(before: T, after: T): string[] {
   const names = new Set([...Object.keys(before), ...Object.keys(after)]) as Set<string & keyof T>
-  return [...names].filter((name) => !isDeepStrictEqual(before[name], after[name])).sort()
+  const differs = (name: string & keyof T) =>
+    !isDeepStrictEqual(before[name], after[name]) || isReordered([name], before[name], after[name])
+  return [...names].filter(differs).sort()
 }

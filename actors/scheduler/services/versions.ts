@@ -1,5 +1,6 @@
 /** The history of a service: its versions, their outcomes, and which one a revert returns to. Pure. */
 import { isDeepStrictEqual } from 'node:util'
+import { differencesOf } from '../../../src/workloads/differences.ts'
 import { type ServiceDocument, type Template, templateFields } from '../../../src/workloads/spec.ts'
 import {
   type Service,
@@ -19,7 +20,9 @@ export function templateOf(document: ServiceDocument): Template {
 
 export function settingsOf(document: ServiceDocument, count: number): Settings {
   const fields = Object.entries(document).filter((field) => !isOfTemplate(field))
-  return { ...(Object.fromEntries(fields) as unknown as Settings), count }
+  // The count of a global service is not a setting.
+  const counted = document.mode !== 'global' && { count }
+  return { ...(Object.fromEntries(fields) as unknown as Settings), ...counted }
 }
 
 function isOfTemplate([name]: readonly [string, unknown]): boolean {
@@ -45,7 +48,7 @@ function settingsOfVersion({ document, count }: Service, { settings }: Version):
 /** True for a restart and the version before it. */
 function haveSameDocument(service: Service, a: Version, b: Version): boolean {
   return (
-    isDeepStrictEqual(a.template, b.template) &&
+    differencesOf(a.template, b.template).length === 0 &&
     isDeepStrictEqual(settingsOfVersion(service, a), settingsOfVersion(service, b))
   )
 }

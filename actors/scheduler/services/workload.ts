@@ -8,6 +8,7 @@ import { priorityOf } from '../placement/victims.ts'
 import { backoffMs, type TaskRecord } from '../task-records.ts'
 import type { EvaluationContext, Plan, Workload } from '../workload.ts'
 import { initDeployments, trackDeployments } from './deployments.ts'
+import { isGlobal } from './global.ts'
 import { decide, settle } from './reconciler.ts'
 import { hasStorage, isReady, type Service, type Version, versionOf } from './service.ts'
 import type { VolumeBinding } from './storage.ts'
@@ -19,6 +20,8 @@ const PROVEN_MS = 600_000
 const ROOM_MS = 5000
 /** Nothing tells a service when an obstacle outside of it is gone. */
 const POLL_MS = 1000
+/** Enough to hear of a drain, and to change the routes. */
+const NOTICE_SECONDS = 5
 const FAILED_TASKS_MAX = 10
 
 export const servicePrefix = 'service/'
@@ -29,6 +32,8 @@ export interface ServiceContext {
   isServed(name: string): boolean
   /** Whether no agent could run a new instance, even if it were idle. */
   fitsNowhere(name: string): boolean
+  /** Brings the hosts of a global service up to date. Returns whether they changed. */
+  followHosts(workload: ServiceWorkload): boolean
   /** Writes the record. Kills wait for that. */
   save(workload: ServiceWorkload): void
   /** A revert has replaced the document of the service. */
@@ -53,7 +58,7 @@ export class ServiceWorkload implements Workload {
   settle(nowMs: number): boolean {
     const service = this.document
     const before = service.document
-    const hasChanged = settle(service, nowMs, this.#isBlocked())
+    const hasChanged = this.#context.followHosts(this) || settle(service, nowMs, this.#isBlocked())
     if (service.document !== before) this.#context.onRestored(service, before)
     return trackDeployments(service, nowMs) || hasChanged
   }
@@ -74,7 +79,7 @@ export class ServiceWorkload implements Workload {
       waiting.map((index) => [index, this.#waitingSinceMs.get(index) ?? nowMs]),
     )
     const times = [...this.#waitingSinceMs.values()].map((sinceMs) => sinceMs + ROOM_MS)
-    if (isBlocked) times.push(nowMs + POLL_MS)
+    if (isBlocked || isGlobal(this.document)) times.push(nowMs + POLL_MS)
     return {
       groups: [this.#group(this.awaited().length > 0 ? [] : pending)],
       kills,
@@ -152,8 +157,7 @@ export class ServiceWorkload implements Workload {
       members,
       place: document.place,
       killGrace: document.kill_grace,
-      // Without a replacement elsewhere, waiting is no use.
-      ...(!hasStorage(this.document) && { drainDelay: document.update.deadline }),
+      ...drainingOf(this.document),
       together: false,
       template: (number) => version(number).template,
       isFresh: (number) => version(number).fresh === true,
@@ -164,6 +168,15 @@ export class ServiceWorkload implements Workload {
       }),
     }
   }
+}
+
+/** What a draining agent waits for before it ends an instance. */
+function drainingOf(service: Service): Pick<TaskGroup, 'drainDelay' | 'drainsLast'> {
+  const { document } = service
+  // Without a replacement elsewhere, waiting is no use.
+  if (!isGlobal(service)) return hasStorage(service) ? {} : { drainDelay: document.update.deadline }
+  const drains = routesOf(document).map(({ drain }) => drain + NOTICE_SECONDS)
+  return { drainsLast: true, ...(drains.length > 0 && { drainDelay: Math.max(...drains) }) }
 }
 
 /** Undefined if the end was requested, or not the fault of the service. */

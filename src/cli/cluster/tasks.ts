@@ -1,7 +1,10 @@
 /** Lists the master's tasks, and finds the one that a user names. */
 import { GetTasks } from '../../../protocol/operator.ts'
 import type { ContainerId } from '../../../protocol/v1/ids.ts'
+import { isTerminal } from '../../../protocol/v1/status.ts'
 import type { Task } from '../../../protocol/v1/task.ts'
+import { isPartTaskId, partTaskId } from '../../../protocol/work-names.ts'
+import { MAIN_PART } from '../../workloads/spec.ts'
 import { CommandError } from '../errors.ts'
 import type { ClusterClient } from './connection.ts'
 import { resolveId } from './ids.ts'
@@ -14,15 +17,38 @@ export async function allTasks(client: ClusterClient): Promise<Task[]> {
 
 /** Finds a task by unique prefix of its id, or as FRAMEWORK/TASK. */
 export async function findTask(client: ClusterClient, given: string): Promise<Task> {
-  return resolveId('task', given, candidatesOf(await allTasks(client))).task
+  return resolveTask(await allTasks(client), given)
+}
+
+/** The id of an init task or sidecar begins with that of its main task, which is the one meant. */
+function resolveTask(tasks: readonly Task[], given: string): Task {
+  const isHidden = ({ task_id: { value } }: Task) =>
+    isPartTaskId(value) && !given.includes(value.slice(0, value.lastIndexOf('.') + 1))
+  return resolveId('task', given, candidatesOf(tasks.filter((task) => !isHidden(task)))).task
 }
 
 /** The same for commands that need a running task: those that have ended count only without one. */
-export async function findRunningTask(client: ClusterClient, given: string): Promise<Task> {
+export async function findRunningTask(
+  client: ClusterClient,
+  given: string,
+  part = '',
+): Promise<Task> {
   const all = await allTasks(client)
-  const running = all.filter(({ state }) => state === 'TASK_RUNNING')
+  const isMain = part === '' || part === MAIN_PART
+  // A main task has not started while its init tasks run.
+  const running = all.filter(({ state }) =>
+    isMain ? state === 'TASK_RUNNING' : !isTerminal(state),
+  )
   const isAny = running.some(({ task_id }) => task_id.value.startsWith(given))
-  return resolveId('task', given, candidatesOf(isAny ? running : all)).task
+  const main = resolveTask(isAny ? running : all, given)
+  if (isMain) return main
+  const prefix = partTaskId(main.task_id.value, '')
+  const parts = all.filter(({ task_id }) => task_id.value.startsWith(prefix))
+  const nameOf = ({ task_id }: Task) => task_id.value.slice(prefix.length)
+  const found = parts.find((task) => nameOf(task) === part)
+  if (found !== undefined) return found
+  const next = `Its parts: ${[MAIN_PART, ...parts.map(nameOf)].join(', ')}`
+  throw new CommandError('NOT_FOUND', `${main.task_id.value} has no part ${part}`, next)
 }
 
 export function candidatesOf(tasks: readonly Task[]) {

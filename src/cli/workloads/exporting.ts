@@ -5,6 +5,7 @@ import { GetJob, GetJobs, GetService, GetServices, GetVersions } from '../../../
 import { qualifyName, roleOfName } from '../../../protocol/work-names.ts'
 import type { Field } from '../../workloads/fields.ts'
 import { isTable } from '../../workloads/literal.ts'
+import { partsOf } from '../../workloads/parts.ts'
 import { job, service } from '../../workloads/spec.ts'
 import { tomlTable } from '../../workloads/toml-text.ts'
 import { clusterCommand } from '../cluster/cluster-command.ts'
@@ -112,7 +113,15 @@ export function renderDocuments(
     return [name, { command, image, ...rest }] as const
   })
   if (output === 'json') return renderJson({ [kind]: Object.fromEntries(short) })
-  return short.map(([name, document]) => tomlTable([kind, name], document)).join('\n')
+  return short.flatMap(([name, document]) => tablesOf([kind, name], document)).join('\n')
+}
+
+/** Each init task and sidecar gets a table of its own. */
+function tablesOf(path: readonly string[], { init, sidecar, ...main }: Document): string[] {
+  const parts = Object.entries({ init, sidecar }).flatMap(([kind, tasks]) =>
+    Object.entries(tasks ?? {}).map(([name, task]) => tomlTable([...path, kind, name], task)),
+  )
+  return [tomlTable(path, main), ...parts]
 }
 
 /** In a file, a name without a role has that of its document. The scheduler means its default role. */
@@ -140,6 +149,11 @@ function withoutDefaults(field: Field<unknown>, document: Document): Document {
       key,
     ]),
   ])
+  for (const { kind, name, task } of partsOf(document)) {
+    const checks = Object.keys(task.health ?? {}).map((key) => ['health', key])
+    for (const path of [...Object.keys(task).map((key) => [key]), ...checks])
+      paths.push([kind, name, ...path])
+  }
   return paths.reduce((kept, path) => {
     const shorter = without(kept, path)
     return isDeepStrictEqual(meaning(shorter), whole) ? shorter : kept

@@ -3,6 +3,7 @@ import type { WorkTask } from '../../../protocol/work.ts'
 import { attributePattern } from '../../workloads/attribute-pattern.ts'
 import { minimumAvailable } from '../../workloads/budget.ts'
 import { hostPorts } from '../../workloads/network.ts'
+import { launchAmounts } from '../../workloads/parts.ts'
 import type { JobDocument, ServiceDocument, WorkloadDocuments } from '../../workloads/spec.ts'
 import { type AgentDescription, Vacancy } from '../../workloads/vacancy.ts'
 import { amountsOf, amountText } from '../output/amounts.ts'
@@ -29,7 +30,7 @@ export function findUnplaceable(
 
 function excessOf(document: ServiceDocument | JobDocument, agents: Agents): string | undefined {
   for (const name of ['cpus', 'mem', 'disk', 'gpus'] as const) {
-    const wanted = (document[name] ?? 0) * 1000
+    const wanted = (launchAmounts(document)[name] ?? 0) * 1000
     const most = Math.max(
       ...agents.map(({ total_resources }) => amountsOf(total_resources).get(name) ?? 0),
     )
@@ -71,7 +72,8 @@ export function findNoRoom(
   instances: ReadonlyArray<Pick<WorkTask, 'agent_id' | 'state'>>,
   agents: Agents,
 ): string | undefined {
-  const { count = 1, storage, update, place } = document
+  const { count = 1, mode, storage, update, place } = document
+  if (mode === 'global') return undefined
   const running = instances.filter(({ state }) => state !== 'ending')
   const minimum = minimumAvailable(update, count)
   const isServing = running.some(({ state }) => state === 'available')

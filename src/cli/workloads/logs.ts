@@ -1,8 +1,16 @@
 /** `meseta service logs` and `meseta job logs`. */
 import Type from 'typebox'
 import { GetTasks } from '../../../protocol/operator.ts'
-import { GetInstances, GetJob, GetService, type RunState } from '../../../protocol/work.ts'
-import { idPrefixOf } from '../../../protocol/work-names.ts'
+import {
+  GetInstances,
+  GetJob,
+  GetService,
+  GetVersions,
+  type RunState,
+} from '../../../protocol/work.ts'
+import { failedPartOf, idPrefixOf } from '../../../protocol/work-names.ts'
+import { partsOf } from '../../workloads/parts.ts'
+import { MAIN_PART } from '../../workloads/spec.ts'
 import { type ClusterClient, withCluster } from '../cluster/connection.ts'
 import { notFound, resolveId } from '../cluster/ids.ts'
 import { CommandError, commandError, usage } from '../errors.ts'
@@ -25,10 +33,17 @@ const outputSettings = {
     minimum: -1,
     placeholder: 'LINES',
   }),
+  part: Type.String({
+    description: 'an init task or sidecar, or main; default: the one that failed, or main',
+    default: '',
+    placeholder: 'NAME',
+  }),
 }
 
 interface IndexedTask extends ListedTask {
   readonly index: number
+  /** Why it failed. */
+  readonly reason?: string | undefined
 }
 
 export const serviceLogs = command({
@@ -42,6 +57,7 @@ export const serviceLogs = command({
     ['meseta service logs web --all --follow', 'follow all instances, both streams'],
     ['meseta service logs web 2 --follow', 'follow instance 2 until it ends'],
     ['meseta service logs web 2 --previous --stderr', 'why instance 2 failed last time'],
+    ['meseta service logs web --part migrate', 'an init task or sidecar'],
   ],
   shared: { ...connectionSettings, ...roleSetting },
   own: {
@@ -67,8 +83,13 @@ export const serviceLogs = command({
       throw usage('give only one of --all, --previous and --task')
     return withCluster(options, async (client) => {
       const name = await resolveWorkload(client, 'service', given)
+      if (options.part !== '') {
+        const call = { get_versions: { name } }
+        const { versions } = (await callScheduler(client, GetVersions, call)).get_versions
+        requirePart(name, options.part, versions)
+      }
       const list = async () => {
-        const tasks = await tasksOfService(client, name)
+        const tasks = (await tasksOfService(client, name)).map(withPart(options.part))
         return { tasks: tasks.filter(hasIndex(index)), isOver: false }
       }
       const source = { client, terminal, list }
@@ -82,7 +103,8 @@ export const serviceLogs = command({
           ? resolveId('task', taskId, first.tasks.map(withId))
           : previous
             ? lastFailed(name, first.tasks)
-            : (firstInstance(first.tasks) ?? (await lastEnded(client, name, index ?? '0')))
+            : (firstInstance(first.tasks) ??
+              withPart(options.part)(await lastEnded(client, name, index ?? '0')))
       return printTask(source, task, options)
     })
   },
@@ -157,6 +179,10 @@ export const jobLogs = command({
   run: ({ options, operands: [given = '', number, index], terminal }) =>
     withCluster(options, async (client) => {
       const name = await resolveWorkload(client, 'job', given)
+      if (options.part !== '') {
+        const { get_job } = await callScheduler(client, GetJob, { get_job: { name } })
+        requirePart(name, options.part, [get_job])
+      }
       const runs = (await runsOf(client, name)).filter(({ tasks }) => tasks.length > 0)
       const run = runs.find((each) => number === undefined || String(each.number) === number)
       const known = runs.map((each) => ({ id: String(each.number) }))
@@ -167,7 +193,7 @@ export const jobLogs = command({
         const now = (await runsOf(client, name)).find((each) => each.number === run.number)
         const isLive = now?.state === 'waiting' || now?.state === 'running'
         const listed = now === undefined ? [] : await tasksOfRun(client, name, now, filter)
-        const tasks = listed.map((task) => ({ ...task, isLive }))
+        const tasks = listed.map((task) => withPart(options.part)({ ...task, isLive }))
         return { tasks: tasks.filter(hasIndex(index)), isOver: !isLive }
       }
       const source = { client, terminal, list }
@@ -183,6 +209,29 @@ export const jobLogs = command({
 /** The latest first. */
 async function runsOf(client: ClusterClient, name: string): Promise<RunState[]> {
   return (await callScheduler(client, GetJob, { get_job: { name } })).get_job.runs
+}
+
+/** @throws CommandError NOT_FOUND unless one of the documents has it */
+function requirePart(
+  name: string,
+  part: string,
+  all: ReadonlyArray<{ readonly document: object }>,
+) {
+  const known = all.flatMap(({ document }) => partsOf(document).map((each) => each.name))
+  const names = [...new Set([MAIN_PART, ...known])]
+  if (!names.includes(part))
+    throw new CommandError(
+      'NOT_FOUND',
+      `${name} has no part ${part}`,
+      `Its parts: ${names.join(', ')}`,
+    )
+}
+
+function withPart(given: string) {
+  return <T extends ListedTask & Pick<IndexedTask, 'reason'>>(task: T): T => ({
+    ...task,
+    part: given === MAIN_PART ? undefined : given || failedPartOf(task.reason),
+  })
 }
 
 function hasIndex(index: string | undefined): (task: IndexedTask) => boolean {

@@ -2,6 +2,7 @@
 import { GetAgents, GetFrameworks, ListFiles } from '../../../protocol/operator.ts'
 import { GetScheduler } from '../../../protocol/scheduler-identity.ts'
 import { GetRunTasks, type RunState } from '../../../protocol/work.ts'
+import { failedPartOf, partTaskId } from '../../../protocol/work-names.ts'
 import {
   lastLines,
   type RecordedTask,
@@ -18,7 +19,8 @@ const knownFrameworks = new WeakMap<ClusterClient, Promise<readonly string[]>>()
 
 /** @throws CommandError NOT_FOUND with the reason */
 export async function findSandbox(client: ClusterClient, task: RecordedTask): Promise<Sandbox> {
-  const { task_id, hostname } = task
+  const { hostname, part } = task
+  const task_id = part === undefined ? task.task_id : partTaskId(task.task_id, part)
   const sandbox = await lookForSandbox(client, task).catch((error) => {
     if (codeOf(error) !== 'NO_RESPONDERS') throw error
     throw new CommandError(
@@ -81,14 +83,17 @@ export async function tasksOfRun(
   return (await callScheduler(client, GetRunTasks, { get_run_tasks })).get_run_tasks.tasks
 }
 
-/** The last lines of both streams; undefined if they cannot be read. */
+/** The last lines of both streams of the task that has failed; undefined if they cannot be read. */
 export async function lastOutput(
   client: ClusterClient,
-  task: RecordedTask,
+  task: RecordedTask & { readonly reason?: string | undefined },
   count: number,
 ): Promise<{ readonly stdout: string[]; readonly stderr: string[] } | undefined> {
   try {
-    const { agentId, path } = await findSandbox(client, task)
+    const { agentId, path } = await findSandbox(client, {
+      ...task,
+      part: failedPartOf(task.reason),
+    })
     const read = (name: string) =>
       lastLines(followCall({ client, agentId }), `${path}/${name}`, count)
     const [stdout, stderr] = await Promise.all([read('stdout'), read('stderr')])

@@ -1,6 +1,6 @@
 /** What agents are told of instances with a network of their own. */
 import type { TaskGroup } from '../../../actors/scheduler/placement/groups.ts'
-import { taskInfo } from '../../../actors/scheduler/placement/task-info.ts'
+import { taskInfoOf } from '../../../actors/scheduler/placement/task-info.ts'
 import { service as field } from '../../../src/workloads/spec.ts'
 import { assert, suite } from '../../support/suite.ts'
 
@@ -18,7 +18,8 @@ function infoOf(given: object, ports: Readonly<Record<string, number>>) {
   const ids = { id: { value: 'o' }, agent_id: { value: 'a' }, framework_id: { value: 'f' } }
   const offer = { ...ids, hostname: 'h' }
   const placed = { offer, resources: [], ports, places: {}, operations: [] }
-  const info = taskInfo(group, { index: 0, version: 1 }, 't', placed, {})
+  const pendingTask = { index: 0, version: 1 }
+  const info = taskInfoOf({ group, pendingTask, taskId: 't', placed, template, task: template }, {})
   const variables = info.command?.environment?.variables ?? []
   const port = variables.find(({ name }) => name === 'PORT')?.value
   return { port, networks: info.container?.network_infos, check: info.health_check?.http?.port }

@@ -1,11 +1,19 @@
 /** The document of a service or job as names and values. */
 import type { Fact } from '../../../../src/ui/fact.ts'
+import { partsOf, type WithParts } from '../../../../src/workloads/parts.ts'
 
 type Document = Readonly<Record<string, unknown>>
 
 /** Shown elsewhere on the page. */
 const elsewhere: ReadonlySet<string> = new Set(['count', 'description', 'schedule'])
-const titles: Readonly<Record<string, string>> = { cpus: 'CPUs', mem: 'Memory', env: 'Variables' }
+const titles: Readonly<Record<string, string>> = {
+  cpus: 'CPUs',
+  mem: 'Memory',
+  env: 'Variables',
+  args: 'Arguments',
+  cap_add: 'Added capabilities',
+  workdir: 'Working directory',
+}
 const seconds: ReadonlySet<string> = new Set([
   'deadline',
   'drain',
@@ -19,16 +27,28 @@ const seconds: ReadonlySet<string> = new Set([
 ])
 const megabytes: ReadonlySet<string> = new Set(['disk', 'mem'])
 
-/** Without empty fields. Variables may contain secrets, so only their names are shown. */
-export function factsOf({ command, env, ...document }: Document): Fact[] {
-  const shown = { command: commandText(command), ...document, env: Object.keys(env ?? {}) }
-  return Object.entries(shown)
+/** Without empty fields. Each init task and sidecar is one fact. */
+export function factsOf({ init, sidecar, ...document }: Document): Fact[] {
+  const parts = partsOf({ init, sidecar } as WithParts).map(({ kind, name, task }) => ({
+    name: `${kind === 'init' ? 'Init task' : 'Sidecar'} ${name}`,
+    value: textOf(shownOf(task), '', '\n'),
+  }))
+  const facts = Object.entries(shownOf(document))
     .filter(([name]) => !elsewhere.has(name))
     .map(([name, value]) => ({
       name: titles[name] ?? sentenceCase(wordsOf(name)),
       value: textOf(value, name, '\n'),
     }))
-    .filter(({ value }) => value !== '')
+  return [...facts, ...parts].filter(({ value }) => value !== '')
+}
+
+/** Variables and files may contain secrets, so only their names are shown. */
+function shownOf({ command, args, env, files, storage, ...task }: Document): Document {
+  const sizes = Object.entries(storage ?? {}).map(([path, size]) => `${path} ${size} MB`)
+  return {
+    ...{ command: commandText(command), args: commandText(args), ...task },
+    ...{ storage: sizes.join('\n'), files: Object.keys(files ?? {}), env: Object.keys(env ?? {}) },
+  }
 }
 
 /** A list is quoted as for a shell, so that its arguments are distinguishable. */

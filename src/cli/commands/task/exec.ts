@@ -17,10 +17,16 @@ export const execCommand = clusterCommand({
   examples: [
     ['meseta task exec -it web-3 -- bash', 'an interactive shell'],
     ['meseta task exec web-3 -- ps x', 'its processes'],
+    ['meseta task exec --part proxy web-3 -- ps x', 'those of its sidecar proxy'],
     ['meseta task exec -i web-3 -- tar x < files.tar', 'copy files into the sandbox'],
   ],
   passThrough: 'name',
   own: {
+    part: Type.String({
+      description: 'a sidecar or init task of the instance, in place of its main task',
+      default: '',
+      placeholder: 'NAME',
+    }),
     interactive: Type.Boolean({
       description: 'pass standard input to the command',
       default: false,
@@ -40,7 +46,7 @@ export const execCommand = clusterCommand({
     if (value === undefined) throw usage('the command is missing')
     if (input && tty && !process.stdin.isTTY)
       throw usage('-t: standard input is not a terminal', 'Omit -t to send data.')
-    const task = await findRunningTask(client, id)
+    const task = await findRunningTask(client, id, options.part)
     const containerId = { value: randomUUID(), parent: containerOf(task) }
     const { TERM = 'xterm' } = terminal.env
     const variables = tty ? [{ name: 'TERM', value: TERM }] : []
