@@ -12,6 +12,8 @@ export interface Version {
   readonly number: number
   readonly created_ms: number
   readonly author?: string
+  /** The secret whose new value has caused it. */
+  readonly secret?: string
   readonly template: Template
   /** Release 0.2.0 did not store them. Such a version runs with the present ones. */
   readonly settings?: Settings

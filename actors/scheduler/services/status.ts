@@ -177,12 +177,13 @@ export function recentFailures({ failed_tasks = [] }: Service): ServiceFailure[]
 }
 
 export function versionState(service: Service, version: Version): WorkVersion {
-  const { number, created_ms, author, outcome } = version
+  const { number, created_ms, author, secret, outcome } = version
   return {
     number,
     created: created_ms / 1000,
     document: { ...documentOfVersion(service, version) },
     ...(author !== undefined && { author }),
+    ...(secret !== undefined && { secret }),
     ...(outcome !== undefined && {
       outcome: {
         state: outcome.state,
