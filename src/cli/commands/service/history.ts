@@ -5,6 +5,7 @@ import { outputSettings } from '../../options/shared-settings.ts'
 import { type Listing, renderListing } from '../../output/listing.ts'
 import { timestamp } from '../../output/times.ts'
 import { callScheduler, roleSetting } from '../../workloads/client.ts'
+import { withFileChanges } from '../../workloads/file-changes.ts'
 import { resolveWorkload } from '../../workloads/names.ts'
 import { type FieldChange, fieldChanges, renderFieldChanges } from '../../workloads/planning.ts'
 import { describeService } from './info.ts'
@@ -27,16 +28,19 @@ export const history = clusterCommand({
     const { service } = await describeService(client, name)
     const { versions } = (await callScheduler(client, GetVersions, { get_versions: { name } }))
       .get_versions
-    const entries = versions.map((version, at): Entry => {
+    const differencesOf = (before: WorkVersion['document'], after: WorkVersion['document']) =>
+      withFileChanges(client, name, fieldChanges(before, after), { before, after })
+    const entries: Entry[] = []
+    for (const [at, version] of versions.entries()) {
       const previous = versions[at - 1]
-      return {
+      entries.push({
         ...version,
         current: version.number === service.version,
         ...(previous !== undefined && { previous: previous.number }),
         differences:
-          previous === undefined ? [] : fieldChanges(previous.document, version.document),
-      }
-    })
+          previous === undefined ? [] : await differencesOf(previous.document, version.document),
+      })
+    }
     terminal.out(renderListing(listing, entries, output, terminal))
     if (output === 'json' || output === 'name') return
     for (const { number, previous, differences } of entries) {
