@@ -6,6 +6,7 @@
 import type { Route } from '../../protocol/routes.ts'
 import type { Offer, TaskStatus } from '../../protocol/v1/index.ts'
 import { isTerminal } from '../../protocol/v1/status.ts'
+import { isPartTaskId } from '../../protocol/work-names.ts'
 import type { Driver } from '../../src/framework/index.ts'
 import { noLists, type OpenLists } from '../../src/paging/index.ts'
 import type { Context } from '../../src/runtime/index.ts'
@@ -224,8 +225,9 @@ export function onStatusUpdate(
   state: SchedulerState,
   status: TaskStatus,
 ): Promise<void> | undefined {
-  if (state.adoption?.onStatus(status)) return undefined
   const taskId = status.task_id.value
+  // The main task tells what becomes of its init tasks and sidecars.
+  if (isPartTaskId(taskId) || state.adoption?.onStatus(status)) return undefined
   const known = state.tasks.get(taskId)
   const nowMs = state.cx.now()
   // TASK_UNKNOWN: the master no longer knows the agent.
