@@ -43,8 +43,8 @@ export async function planWork(
   client: ClusterClient,
   given: WorkloadDocuments,
 ): Promise<readonly PlannedChange[]> {
-  const { documents } = packFiles(given)
-  return explainChanges(client, documents, await send(client, documents, true))
+  const { documents, files } = packFiles(given)
+  return explainChanges(client, documents, await send(client, documents, true), files)
 }
 
 async function send(client: ClusterClient, documents: Partial<WorkloadDocuments>, plan: boolean) {

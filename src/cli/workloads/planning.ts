@@ -3,7 +3,7 @@ import { GetAgents } from '../../../protocol/operator.ts'
 import type { AgentState } from '../../../protocol/v1/state.ts'
 import { GetInstances, GetJob, GetService, type WorkChange } from '../../../protocol/work.ts'
 import { qualifyName, shortName } from '../../../protocol/work-names.ts'
-import { type Difference, differencesOf } from '../../workloads/differences.ts'
+import { differencesOf } from '../../workloads/differences.ts'
 import { hasNoBreakSpace } from '../../workloads/no-break-space.ts'
 import {
   type JobDocument,
@@ -16,14 +16,16 @@ import { tomlKey, tomlValue } from '../../workloads/toml-text.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { CommandError } from '../errors.ts'
 import { callScheduler, roleOf } from './client.ts'
+import { type FileChange, renderFileChange, withFileChanges } from './file-changes.ts'
 import { findNoRoom, findUnplaceable } from './fitting.ts'
+import type { PackedWork } from './local-files.ts'
 import { namesWarning } from './service-names.ts'
 
 export interface PlannedChange extends WorkChange {
   readonly differences?: readonly FieldChange[]
 }
 
-export interface FieldChange extends Difference {
+export interface FieldChange extends FileChange {
   /** It replaces the instances of a service. */
   readonly restarts: boolean
 }
@@ -38,6 +40,8 @@ export async function explainChanges(
   client: ClusterClient,
   documents: Partial<WorkloadDocuments>,
   changes: readonly WorkChange[],
+  /** With these, the differences describe each file. */
+  local?: PackedWork['files'],
 ): Promise<PlannedChange[]> {
   const agents = await visibleAgents(client)
   const explained: PlannedChange[] = []
@@ -52,13 +56,20 @@ export async function explainChanges(
       excess ??
         (isRolling ? await noRoomFor(client, name, wanted as ServiceDocument, agents) : undefined),
       noBreakWarning(document),
-      kind === 'service' && change.change !== 'none' ? namesWarning(document as ServiceDocument, agents) : undefined,
+      kind === 'service' && change.change !== 'none'
+        ? namesWarning(document as ServiceDocument, agents)
+        : undefined,
       ...(change.warnings ?? []),
     ].filter((each) => each !== undefined)
     // The scheduler knows which fields count: for example, a missing count stays as it is.
-    const differences = fieldChanges(present, wanted, kind).filter(({ path: [field = ''] }) =>
+    const changed = fieldChanges(present, wanted, kind).filter(({ path: [field = ''] }) =>
       fields.includes(field),
     )
+    const sides = { before: present ?? {}, after: wanted }
+    const differences =
+      local === undefined
+        ? changed
+        : await withFileChanges(client, exactName(client, name), changed, sides, local)
     explained.push({
       ...change,
       ...(warnings.length > 0 && { warnings }),
@@ -145,6 +156,7 @@ export function renderFieldChanges(changes: readonly FieldChange[]): string {
         text(change.new),
       ]
       const effect = change.restarts ? '  (restarts instances)' : ''
+      if (change.lines !== undefined) return renderFileChange(change, effect)
       return before.length + after.length <= inlineMax
         ? `  ${field}: ${before} -> ${after}${effect}\n`
         : `  ${field}:${effect}\n    - ${before}\n    + ${after}\n`
