@@ -6,14 +6,18 @@
 import { fairWatch } from './fair-time.ts'
 
 // Saved, because simulations may replace the globals.
-const { setTimeout } = globalThis
+const { setTimeout, performance } = globalThis
+
+/** An expensive condition must leave the processors to what it waits for. */
+const pausePerAttempt = 2
+const longestPauseMs = 500
 
 export interface UntilOptions {
   /** What to wait for, as the end of "timed out waiting for ...". */
   readonly what: string
   /** Limit in milliseconds of fair time. Default 30,000, because machines may be slow. */
   readonly timeoutMs?: number
-  /** Pause between two attempts, ms. Default 10. */
+  /** Shortest pause between two attempts, ms. Default 10. */
   readonly intervalMs?: number
 }
 
@@ -31,6 +35,7 @@ export async function until<T>(
   const { what, timeoutMs = 30_000, intervalMs = 10 } = options
   const spent = fairWatch()
   for (;;) {
+    const begunMs = performance.now()
     let cause: unknown
     try {
       const value = await condition()
@@ -42,6 +47,7 @@ export async function until<T>(
       const why = cause instanceof Error ? `: ${cause.message}` : ''
       throw new Error(`timed out after ${timeoutMs} ms waiting for ${what}${why}`, { cause })
     }
-    await new Promise((resolve) => setTimeout(resolve, intervalMs))
+    const pauseMs = Math.min(pausePerAttempt * (performance.now() - begunMs), longestPauseMs)
+    await new Promise((resolve) => setTimeout(resolve, Math.max(intervalMs, pauseMs)))
   }
 }
