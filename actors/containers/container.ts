@@ -46,7 +46,7 @@ import {
   retryMs,
 } from './record.ts'
 import { type Program, recordedOutput, spawnOptions } from './spawn.ts'
-import { stopInImage, stopSignalOf } from './stop.ts'
+import { stopInImage, stopSignalOf, withStopSignal } from './stop.ts'
 import { runsAs } from './user.ts'
 
 export interface Container {
@@ -163,7 +163,7 @@ function start(
   container.networks = networks
   cx.job(
     async () => {
-      const options = spawnOptions(container.run, program, await userOf(program, ports))
+      const options = spawnOptions(container.run, withStopSignal(program), await userOf(program, ports))
       const plain = { ...options, ...added, env: { ...options.env, ...env } }
       if (docker !== undefined) {
         const { run } = container

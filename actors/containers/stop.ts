@@ -1,5 +1,5 @@
 /**
- * Asks a program in an image to end. It is process 1 of its namespace, where the kernel drops every
+ * Asks a program to end. In an image it is process 1 of its namespace, where the kernel drops every
  * signal that has no handler, and the runtime passes signals on to that process only.
  */
 import { signalNumber } from '../../src/containers/signals.ts'
@@ -7,6 +7,7 @@ import { type Disk, type Ports, processSignals } from '../../src/runtime/index.t
 import { writeText } from './host/cgroup-tree.ts'
 import { type ContainerPaths, setupPath } from './paths.ts'
 import { readText } from './record.ts'
+import type { Program } from './spawn.ts'
 
 export interface StopRequest {
   readonly signal: number
@@ -19,10 +20,24 @@ export function stopSignalOf(wanted = '', ofImage = ''): number {
   return signalNumber(wanted === 'image' ? ofImage : wanted) ?? processSignals.SIGTERM
 }
 
-/** As process 1, a shell would ignore the signal and go on with its next command. */
+/**
+ * Makes a shell wait for its current command after the signal, and then exit. As process 1 it would
+ * go on with the next one. Elsewhere it would exit at once, and the command would be killed.
+ */
 export function endingOn(signal: number, script: string): string {
-  const isSimple = !/[;&|(`\n]/.test(script)
-  return isSimple || signal === processSignals.SIGKILL ? script : `trap exit ${signal}; ${script}`
+  return signal === processSignals.SIGKILL ? script : `trap exit ${signal}; ${script}`
+}
+
+/** Some shells turn into such a command, which may rely on being process 1. */
+export function isSingleCommand(script: string): boolean {
+  return !/[;&|(`\n]/.test(script)
+}
+
+/** The program for a task without an image. */
+export function withStopSignal(program: Program): Program {
+  const { command: { shell = true, value = '' } = {}, container } = program.containerConfig
+  if (!shell || container?.stop_signal === undefined) return program
+  return { ...program, argv: ['/bin/sh', '-c', endingOn(stopSignalOf(container.stop_signal), value)] }
 }
 
 /** On disk, because the image is unknown after a restart of the agent. */

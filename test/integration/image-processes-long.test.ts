@@ -163,14 +163,14 @@ withImages('the signal reaches a program that a shell has started', slow, async 
   assert.is(await signalOf(await start(wrapper)), 'TERM')
 })
 
-withImages('a task without an image gets its stop signal too', slow, async () => {
+withImages('a task without an image gets its stop signal, and time to end', slow, async () => {
+  const file = join(temporaryDirectory('server'), 'server')
+  writeFileSync(file, server)
   for (const outputBytesMax of [0, 1e6]) {
     lab.outputBytesMax = outputBytesMax
     const container = { type: 'MESOS', stop_signal: 'SIGUSR2' }
-    assert.is(
-      await signalOf(await lab.run(`plain-${outputBytesMax}`, server, { container })),
-      'USR2',
-    )
+    const task = await lab.run(`plain-${outputBytesMax}`, `sh ${file}; echo went on`, { container })
+    assert.is(await signalOf(task), 'USR2')
   }
 })
 

@@ -13,13 +13,14 @@ import { imageArgv, imageVariables } from '../image-command.ts'
 import type { LaunchInfo } from '../isolator.ts'
 import { type ContainerPaths, setupPath } from '../paths.ts'
 import { holdStreams, type Program } from '../spawn.ts'
-import { endingOn, firstPidPath, recordStop, stopSignalOf } from '../stop.ts'
+import { endingOn, firstPidPath, isSingleCommand, recordStop, stopSignalOf } from '../stop.ts'
 import { bundleConfig, sandboxPath, terminalOf } from './oci-config.ts'
 import { withRelativeMounts, workingDirectory } from './working-directory.ts'
 
 const crun = `
 # It refuses a host that has both versions of control groups, though it is to leave them alone.
 [ ! -d /sys/fs/cgroup/unified ] || umount /sys/fs/cgroup/unified 2> /dev/null
+umask 022
 exec crun --root "$1/state" --cgroup-manager=disabled`
 
 /**
@@ -33,7 +34,6 @@ const script = `
 cd "$1" && ${mountLayers} rootfs || exit 126
 # The program may change to another user, who must be able to enter it.
 chmod go+rx "$5"
-umask 022
 [ -z "$6" ] || printf 'meseta: %s\\n' "$6" >&2
 ${crun} run --bundle "$1" --pid-file "$4" "$3"`
 
@@ -54,7 +54,7 @@ export async function ociLaunch(
   const image = { ...unpacked, directory }
   const { shell: isShell = true, value = '' } = command
   const signal = stopSignalOf(stop_signal, image.stopSignal)
-  const started = isShell ? { value: endingOn(signal, value) } : command
+  const started = isShell && !isSingleCommand(value) ? { value: endingOn(signal, value) } : command
   const argv = imageArgv(started, image, replace_cmd)
   if (!argv.ok) return err(argv.error)
   await recordStop(run, { signal, isShell }, disk)

@@ -30,7 +30,8 @@ export async function translate(
     const path = posix.join(folder, entry.name)
     // A mark applies to the layers below only, not to a new file of the same name.
     const isReplaced = hidden.delete(entry.name)
-    if (!entry.isDirectory()) continue
+    // A name that is not UTF-8 cannot be spelled here. Its directory stays as tar has made it.
+    if (!entry.isDirectory() || entry.name.includes('\uFFFD')) continue
     const below = (await lookUp(lower, entry.name)).filter(({ stat }) => stat.isDirectory())
     const inherited = below[0]?.stat
     // Tar has made it up as the parent of a file. It would close /tmp, for example.
