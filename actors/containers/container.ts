@@ -163,7 +163,11 @@ function start(
   container.networks = networks
   cx.job(
     async () => {
-      const options = spawnOptions(container.run, withStopSignal(program), await userOf(program, ports))
+      const options = spawnOptions(
+        container.run,
+        withStopSignal(program),
+        await userOf(program, ports),
+      )
       const plain = { ...options, ...added, env: { ...options.env, ...env } }
       if (docker !== undefined) {
         const { run } = container

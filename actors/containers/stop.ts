@@ -37,7 +37,10 @@ export function isSingleCommand(script: string): boolean {
 export function withStopSignal(program: Program): Program {
   const { command: { shell = true, value = '' } = {}, container } = program.containerConfig
   if (!shell || container?.stop_signal === undefined) return program
-  return { ...program, argv: ['/bin/sh', '-c', endingOn(stopSignalOf(container.stop_signal), value)] }
+  return {
+    ...program,
+    argv: ['/bin/sh', '-c', endingOn(stopSignalOf(container.stop_signal), value)],
+  }
 }
 
 /** On disk, because the image is unknown after a restart of the agent. */

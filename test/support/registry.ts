@@ -11,6 +11,8 @@ export interface Registry {
   readonly name: string
   readonly digest: string
   readonly requests: readonly string[]
+  /** Answers every further request with 503. */
+  fail(): void
   close(): void
 }
 
@@ -23,11 +25,13 @@ export async function registryWith(archive: string): Promise<Registry> {
     readFileSync(join(folder, 'index.json'), 'utf8'),
   ).manifests
   const requests: string[] = []
+  let isDown = false
   const server = createServer(({ url = '' }, response) => {
     requests.push(url)
     const [, kind, wanted = ''] = /^\/v2\/app\/(manifests|blobs)\/(.+)$/.exec(url) ?? []
     const path = blob(kind === 'manifests' && wanted === '1' ? digest : wanted)
-    if (url === '/v2/') response.end('{}')
+    if (isDown) response.writeHead(503).end()
+    else if (url === '/v2/') response.end('{}')
     else if (kind === undefined || !existsSync(path)) {
       response.writeHead(404, { 'content-type': 'application/json' })
       response.end('{"errors":[{"code":"MANIFEST_UNKNOWN","message":"manifest unknown"}]}')
@@ -43,6 +47,9 @@ export async function registryWith(archive: string): Promise<Registry> {
     name: `docker://127.0.0.1:${port}/app:1`,
     digest,
     requests,
+    fail() {
+      isDown = true
+    },
     close() {
       server.closeAllConnections()
       server.close()
