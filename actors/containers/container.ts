@@ -47,6 +47,7 @@ import {
 } from './record.ts'
 import { type Program, recordedOutput, spawnOptions } from './spawn.ts'
 import { stopInImage, stopSignalOf, withStopSignal } from './stop.ts'
+import { fillStorage } from './storage.ts'
 import { runsAs } from './user.ts'
 
 export interface Container {
@@ -127,9 +128,11 @@ export function launch(
       const user = await userOf(program, ports)
       const signal = AbortSignal.any([died, preparing.signal])
       const context = { run, containerConfig, user, support, ports, signal }
-      return withImageUser(context, () =>
+      const prepared = await withImageUser(context, () =>
         prepareIsolators(plan.value, { ...context, requestFile: files?.request }),
       )
+      await fillStorage(context, prepared)
+      return prepared
     },
     (outcome) => {
       files?.close()

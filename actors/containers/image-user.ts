@@ -5,6 +5,7 @@
 import { posix } from 'node:path'
 import { findImageUser } from '../../src/containers/images/index.ts'
 import { isPersistentVolume } from '../../src/resources/index.ts'
+import { isStorageInImage } from '../../src/resources/service-storage.ts'
 import type { Disk } from '../../src/runtime/index.ts'
 import type { IsolatorContext, LaunchInfo } from './isolator.ts'
 import { isImageVolume } from './isolators/image-volumes.ts'
@@ -67,8 +68,10 @@ function chosenUser(
 /** Paths on the host of the persistent volumes that no other task uses. */
 async function ownVolumes({ run, containerConfig, ports }: IsolatorContext): Promise<string[]> {
   const paths: string[] = []
-  for (const { disk, shared } of containerConfig.resources.filter(isPersistentVolume)) {
-    if (shared !== undefined) continue
+  for (const volume of containerConfig.resources.filter(isPersistentVolume)) {
+    const { disk, shared } = volume
+    // See storage.ts.
+    if (shared !== undefined || isStorageInImage(volume)) continue
     const link = posix.join(run.sandbox, disk?.volume?.container_path ?? '')
     paths.push(posix.resolve(posix.dirname(link), await ports.disk.readlink(link)))
   }
