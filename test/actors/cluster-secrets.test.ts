@@ -62,9 +62,13 @@ async function withWeb(update = {}, options = {}) {
 }
 
 test('a new value replaces the instances one by one, and the same value replaces none', async () => {
-  const { w, set, passwords, list } = await withWeb()
+  const { w, call, set, passwords, list } = await withWeb()
   assert.equal(await set('password', 'first'), { name: 'password', change: 'none', updates: [] })
+  const plan = await call('SET_SECRET', { name: 'password', value: 'eA==', plan: true })
+  assert.equal(plan.set_secret, { name: 'password', change: 'change', updates: ['web'] })
   assert.equal((await set('password', 'second')).updates, ['web'])
+  const { versions } = (await call('GET_VERSIONS', { name: 'web' })).get_versions
+  assert.is(versions.at(-1).secret, 'password')
   assert.equal((await list())[0].used_by, [{ kind: 'service', name: 'web', outdated: true }])
   const seen = new Set()
   await w.until(async () => {

@@ -3,6 +3,7 @@
  * same document. Its present instances hold the former value: if one is launched again beside
  * canaries, or after the update has failed, it gets the value that worked.
  */
+import { shortName } from '../../../protocol/work-names.ts'
 import type { Encrypted } from '../../../src/security/secrets/index.ts'
 import { reassignRoutes } from '../services/routing.ts'
 import { type Service, versionOf } from '../services/service.ts'
@@ -95,7 +96,7 @@ export function beginUpdates(
     // Unlike a restart, this must not bring another image with the same name.
     const fresh = versionOf(service)?.fresh === true
     restart(service, state.cx.now(), author)
-    amendVersion(service, service.target, { fresh })
+    amendVersion(service, service.target, { fresh, secret: shortName(name) })
     saveWorkload(state, workload)
   }
   whenSaved(state, outdated, () => {
