@@ -244,9 +244,7 @@ export class RunningServer implements Service, Copy {
   #command(part: Part): string[] {
     const name = nodeName(part, this.#server)
     const { nats_url: natsUrl, nats_credentials: admin } = this.#host.connection
-    // A replica that has lost its disk must not start a new log.
-    const joins = this.#server.stage === 'founding' ? '--no-join' : '--join'
-    const replica = [`--work-dir=${this.#path(part)}`, '--replicas=', joins]
+    const replica = [`--work-dir=${this.#path(part)}`, '--replicas=', ...this.#membership()]
     const credentials = this.#path('credentials', `${name}.creds`)
     // Agents may have to join it by hand, so they get the usual time.
     const isRestoring = this.#server.stage === 'founding' && this.shared.removed.length > 0
@@ -271,6 +269,15 @@ export class RunningServer implements Service, Copy {
     })
     const isUnprivileged = this.#user !== undefined && part !== 'authority'
     return isUnprivileged ? ['setpriv', ...asUser(this.#user), ...command] : command
+  }
+
+  /** Only a founding server starts new logs: a replica that has lost its disk must not. */
+  #membership(): string[] {
+    const { stage, id } = this.#server
+    if (stage === 'founding') return ['--no-join']
+    // A log stores its members only once they have changed. Until then, they are the first server.
+    const isFirst = stage === 'member' && this.shared.servers[0]?.id === id
+    return isFirst ? ['--no-join', '--no-log-auto-initialize'] : ['--join']
   }
 
   #path(...parts: string[]): string {
