@@ -1,12 +1,21 @@
-/** A cluster with logins whose name is not the default one. */
+/** A cluster with logins whose name is not the default one, with each kind of client and proxy. */
+import { readFileSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:net'
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
 import { connectScheduler } from '../../src/framework/index.ts'
-import { meseta, RunningUp } from '../support/meseta.ts'
+import { certificateAuthority } from '../support/certificates.ts'
+import { meseta, Running, RunningUp } from '../support/meseta.ts'
+import { bundleFor, fetchAt, portOf } from '../support/routes.ts'
 import { assert, suite } from '../support/suite.ts'
+import { temporaryDirectory } from '../support/temp.ts'
+import { hasTraefik, startTraefik } from '../support/traefik.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('a secured cluster of another name')
+const withTraefik = hasTraefik() ? test : test.skip
+const slow = { timeoutMs: 300_000 }
+const patiently = { timeoutMs: 120_000, intervalMs: 200 }
 const cluster = 'Prod_eu-1'
 let up: RunningUp
 const authority = () => join(up.directory, 'security')
@@ -105,6 +114,58 @@ test('a name that answers begin with is refused', async () => {
   ])
   assert.is(code, 2)
   assert.match(stderr, '_INBOX is reserved')
+})
+
+const operator = () => ({ MESETA_CONFIG: login('operator.toml') })
+const setSecret = (value: string) =>
+  new Running(['secret', 'set', 'cert'], operator(), Buffer.from(value)).ended
+
+test('the proxy serves HTTPS with a secret, and only a good value renews it', slow, async () => {
+  const program = `require('http').createServer((request, response) =>
+    response.end(request.headers['x-forwarded-proto'])).listen(process.env.PORT)`
+  const [first, second] = [1, 2].map(() => certificateAuthority(temporaryDirectory('authority')))
+  const taken = await portOf(createServer())
+  const routes = [{ host: 'shop.example', tls: 'cert' }, taken]
+  const shop = { command: [process.execPath, '-e', program], ports: ['http'], routes }
+  const path = join(up.directory, 'shop.json')
+  writeFileSync(path, JSON.stringify({ service: { shop } }))
+  await until(async () => (await meseta(['service', 'ls'], operator())).code === 0, {
+    what: 'the scheduler',
+    ...patiently,
+  })
+  const applied = await meseta(['apply', '-f', path], operator())
+  assert.match(applied.stdout + applied.stderr, /the secret cert is not set/)
+  await up.says(/^routes /m)
+  await up.says(new RegExp(`warning: shop is not served on port ${taken}: .*EADDRINUSE`))
+  const [, http, https] = /^routes +\S+:(\d+), \S+:(\d+)$/m.exec(up.stdout)!.map(Number)
+  const serves = ({ caFile }: { caFile: string }) => {
+    const options = { ca: readFileSync(caFile) }
+    const ask = () => fetchAt(['127.0.0.1', https!], 'https://shop.example', options)
+    return until(async () => (await ask()).text === 'https', { what: 'HTTPS', ...patiently })
+  }
+  await setSecret(bundleFor(first!, 'DNS:shop.example'))
+  await serves(first!)
+  const { headers } = await fetchAt(['127.0.0.1', http!], 'http://shop.example/a')
+  assert.is(headers.location, `https://shop.example:${https}/a`)
+
+  const wrong = await setSecret(bundleFor(second!, 'DNS:other.example'))
+  assert.is.not(wrong.code, 0)
+  assert.match(wrong.stderr, /certificate for other\.example, not for shop\.example/)
+  await serves(first!)
+  await setSecret(bundleFor(second!, 'DNS:*.example,DNS:shop.example'))
+  await serves(second!)
+  assert.match((await meseta(['service', 'routes'], operator())).stdout, /cert until \d{4}-/)
+})
+
+withTraefik('Traefik finds the service at the gateway', slow, async () => {
+  const [gateway] = /(?<=web pages.*)http:\/\/127\.0\.0\.1:\d+/.exec(up.stdout)!
+  const traefik = await startTraefik(`${gateway}/traefik`)
+  const options = { rejectUnauthorized: false }
+  const ask = () => fetchAt(traefik.at('websecure'), 'https://shop.example', options)
+  await until(async () => (await ask()).text === 'https', {
+    what: 'Traefik',
+    ...patiently,
+  }).finally(traefik.stop)
 })
 
 test.run()

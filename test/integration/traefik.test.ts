@@ -1,4 +1,4 @@
-/** What the real Traefik makes of routes. entrance-long.test.ts connects it to a gateway. */
+/** What the real Traefik makes of routes. cluster-name-long.test.ts connects it to a gateway. */
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2'

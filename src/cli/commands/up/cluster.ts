@@ -129,13 +129,16 @@ export class LocalCluster {
       const logs = join(workDirectory, 'logs')
       const listed = await awaitAgents(client, agents, logs, () => this.#stopped !== undefined)
       await gateway
-      // Nobody waits for it: commands that need it do so themselves.
-      if (this.#options.scheduler) void this.#startScheduler()
+      if (this.#options.scheduler && this.#stopped === undefined) {
+        this.#startProxyOnDemand(client)
+        // Nobody waits for it: commands that need it do so themselves.
+        void this.#startScheduler()
+      }
       this.#writeFile()
       this.#file = setInterval(() => this.#writeFile(), fileIntervalMs)
       return listed
     } finally {
-      await client.close()
+      if (client !== this.#watcher) await client.close()
     }
   }
 
@@ -174,7 +177,6 @@ export class LocalCluster {
 
   async #startScheduler(): Promise<void> {
     try {
-      await this.#startProxyOnDemand()
       await this.#startChild('scheduler', 'scheduler', [])
     } catch (error) {
       if (this.#stopped === undefined)
@@ -185,9 +187,7 @@ export class LocalCluster {
   }
 
   /** Most clusters never have a route. A scheduler publishes the stored ones when it starts. */
-  async #startProxyOnDemand(): Promise<void> {
-    const watcher = await this.connect()
-    if (this.#stopped !== undefined) return watcher.close()
+  #startProxyOnDemand(watcher: ClusterClient): void {
     this.#watcher = watcher
     const { connection, subjects } = watcher
     const subscription = connection.subscribe(subjects.workEvent, ({ data }) => {
@@ -236,6 +236,10 @@ export class LocalCluster {
     if (module === 'agent') assigned.push(`--names-dir=${join(workDirectory, 'names')}`)
     for (const [key, path] of Object.entries(this.#options.tls ?? {}))
       if (path !== '') assigned.push(`--${key.replace('_', '-')}=${path}`)
+    // Nothing else tells the user that the port of a route is taken.
+    const ofProxy =
+      module === 'proxy' ? warningsIn((line) => onChange(`warning: ${line}`)) : undefined
+    const onText = onOutput ? (text: string) => onOutput(name, text) : ofProxy
     const child = new SupervisedChild({
       name,
       command: () => [
@@ -250,7 +254,7 @@ export class LocalCluster {
       logPath: this.logPath(name),
       stopMs,
       onChange,
-      ...(onOutput && { onOutput: (text: string) => onOutput(name, text) }),
+      ...(onText && { onOutput: onText }),
     })
     this.#children.push(child)
     try {
@@ -327,6 +331,19 @@ export class LocalCluster {
     for (const child of this.#children) child.kill()
     killProcessesIn(this.#options.workDirectory)
     this.#brokers?.kill()
+  }
+}
+
+/** Takes the log of a node in pieces, and reports the message of each warning. */
+function warningsIn(report: (message: string) => void): (text: string) => void {
+  let rest = ''
+  return (text) => {
+    const lines = (rest + text).split('\n')
+    rest = lines.pop() ?? ''
+    for (const line of lines) {
+      const [, message] = /^\{"level":40,.*"msg":("(?:[^"\\]|\\.)*")\}$/.exec(line) ?? []
+      if (message !== undefined) report(JSON.parse(message))
+    }
   }
 }
 
