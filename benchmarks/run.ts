@@ -23,6 +23,7 @@ const benchmarks = [
   'services',
   'arrays',
   'traffic',
+  'names',
   'gateway',
   'output',
   'memory',

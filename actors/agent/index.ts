@@ -113,9 +113,10 @@ export default nodeModule({
   supervision: { intensity: 4, periodMs: 60_000 },
   // No other agent can use its name.
   vouched: 'sends',
-  async children(options, { ports }) {
-    const args = await prepareAgent(options, ports)
+  async children(options, context) {
+    const args = await prepareAgent(options, context.ports)
+    const names = await namesChildren(args.support.names, options, args.info.ip ?? '', context)
     // First, so that it stops last: tasks need their names until they have ended.
-    return [...namesChildren(args.support.names, options, args.info.ip ?? ''), agent(args)]
+    return [...names, agent(args)]
   },
 })

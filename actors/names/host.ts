@@ -1,4 +1,5 @@
 /** What an agent does on its host for names: it stores the table, and keeps the resolver running. */
+import { basename, dirname, resolve } from 'node:path'
 import type { NameTable } from '../../protocol/names.ts'
 import {
   documentOf,
@@ -70,7 +71,7 @@ export class NamesHost {
     processes.kill(status.pid, 'SIGTERM', false)
     const deadline = clock.monotonic() + STOP_MS
     while ((await this.#running()) !== undefined && clock.monotonic() < deadline)
-      await new Promise<void>((resolve) => clock.setTimeout(resolve, POLL_MS))
+      await new Promise<void>((done) => clock.setTimeout(done, POLL_MS))
   }
 
   async #running(): Promise<ResolverStatus | undefined> {
@@ -111,26 +112,27 @@ export class NamesHost {
   async #restoreMounts(): Promise<void> {
     const { disk, processes } = this.#ports
     const { users } = this.#files
-    const paths = [
-      '/etc/resolv.conf',
-      '/run/systemd/resolve/stub-resolv.conf',
-      '/etc/nsswitch.conf',
-    ]
-    const targets = await Promise.all(paths.map((path) => disk.stat(path)))
-    const stamp = `${targets.map((each) => each?.mtimeMs)} ${await textOf(paths[0] as string, disk)}`
+    const stamps = ['/etc/resolv.conf', '/etc/nsswitch.conf'].map(async (path) => {
+      const target = resolve('/etc', await disk.readlink(path).catch(() => path))
+      return `${target} ${(await disk.stat(target))?.mtimeMs}`
+    })
+    const stamp = String(await Promise.all(stamps))
     if (stamp === this.#stamp) return
     this.#stamp = stamp
     const own = await disk.readlink('/proc/self/ns/mnt')
     for (const name of await disk.list(users).catch(() => [])) {
       const pid = await processOfUser(`${users}/${name}`, disk)
       const mounts = await documentOf<Mount[]>(`${users}/${name}.mounts`, disk)
+      // A task that is just starting is still in the host's namespace.
       const namespace = pid && (await disk.readlink(`/proc/${pid}/ns/mnt`).catch(() => own))
       if (mounts === undefined || !namespace || namespace === own) continue
+      const present = await textOf(`/proc/${pid}/mountinfo`, disk)
       for (const { source, target } of mounts) {
-        const script = '[ "$0" -ef "$1" ] || mount --bind -o ro "$0" "$1"'
-        const args = [`--mount=/proc/${pid}/ns/mnt`, 'sh', '-c', script, source, target]
+        if (present.includes(`/${basename(dirname(source))}/${basename(source)} `)) continue
+        // Not nsenter, which would run a program from among the task's files as root.
+        const args = ['--namespace', String(pid), '--bind', '-o', 'ro', source, target]
         const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' }
-        const options = { command: 'nsenter', args, env, cwd: '/', detached: false }
+        const options = { command: 'mount', args, env, cwd: '/', detached: false }
         await (await processes.spawn(options)).exited
       }
     }

@@ -3,8 +3,13 @@
  * keeps the host's resolver (src/names) running, which does the rest. Supervised by the agent's node.
  */
 import type { NameTable } from '../../protocol/names.ts'
-import type { ResolverJob } from '../../src/names/index.ts'
-import { type ChildSpec, type Context, child, table } from '../../src/runtime/index.ts'
+import {
+  type ChildSpec,
+  type Context,
+  child,
+  type HostContext,
+  table,
+} from '../../src/runtime/index.ts'
 import { version } from '../../src/version.ts'
 import { followNames } from './following.ts'
 import { NamesHost } from './host.ts'
@@ -18,12 +23,10 @@ const CHECK_SOON_MS = 100
 
 interface Args {
   readonly names: HostNames
-  readonly job: ResolverJob
+  readonly host: NamesHost
 }
 
-interface State {
-  readonly names: HostNames
-  readonly host: NamesHost
+interface State extends Args {
   /** Returns a table that is not stored yet. */
   unstored: (() => NameTable) | undefined
   /** A table is on its way. */
@@ -37,9 +40,9 @@ interface State {
 const behaviour = table<State, [], Args>({
   label: 'names',
   messages: [],
-  init({ names, job }, cx) {
+  init({ names, host }, cx) {
     const state: State = {
-      ...{ names, host: new NamesHost(job, cx.node, cx.ports) },
+      ...{ names, host },
       ...{ unstored: undefined, problem: undefined },
       ...{ isExpected: false, isWorking: false, isStopping: false },
     }
@@ -107,14 +110,18 @@ function work(state: State, cx: Context): void {
  * None if the host cannot provide names.
  * @param address at which other hosts reach this one
  */
-export function namesChildren(
+export async function namesChildren(
   names: HostNames | undefined,
   options: NamesOptions,
   address: string,
-): ChildSpec[] {
+  { node, ports }: HostContext,
+): Promise<ChildSpec[]> {
   const range = chosenRange(options)
   if (names === undefined || !range.ok) return []
   const job = { directory: names.directory, range: range.value, address, version }
-  const args = { names, job }
+  const host = new NamesHost(job, node, ports)
+  // The actor starts only when the broker answers. It reports any problem then.
+  await host.maintain().catch(() => {})
+  const args = { names, host }
   return [child({ id: 'names', behaviour, args, restart: 'permanent', shutdownMs: 10_000 })]
 }

@@ -17,7 +17,7 @@ export function namesFiles(directory: string) {
     /** For each agent and task, a file or link with the line of /proc/PID/stat that identifies its process. */
     users: `${directory}/users`,
     /** The files that tasks see in /etc. */
-    configs: `${directory}/etc`,
+    configs: `${directory}/configs`,
   }
 }
 

@@ -98,6 +98,10 @@ table ip ${table} {
     ct original ip daddr ${range} oif lo snat to ip daddr
     ct original ip daddr ${range} masquerade
   }
+  chain local_instances {
+    type nat hook input priority 90
+    ct original ip daddr ${range} snat to ip daddr comment "else UDP answers come from the bridge"
+  }
   chain input {
     type filter hook input priority -10
     ip daddr ${range} ct state new meta l4proto tcp reject with tcp reset

@@ -49,7 +49,8 @@ export const names: Isolator<NamesConfig> = {
     // Other networks need not lead to this host, and may have name servers of their own.
     if (networks.some(({ name }) => name !== 'bridge')) return {}
     const files = new Map([[resolvConfFile(domain, networks.length > 0), resolvConf]])
-    if (containerConfig.container?.mesos?.image === undefined) {
+    const isPlain = containerConfig.container?.mesos?.image === undefined
+    if (isPlain) {
       // A mount needs a file to cover.
       if ((await ports.disk.readFile(resolvConf).catch(() => undefined)) === undefined) return {}
       const modules = await readText('/etc/nsswitch.conf', ports)
@@ -66,10 +67,9 @@ export const names: Isolator<NamesConfig> = {
       target,
       readOnly: true,
     }))
-    await ports.disk.writeFile(
-      `${userLink(directory, run)}.mounts`,
-      new TextEncoder().encode(JSON.stringify(mounts)),
-    )
+    // They cover files of the host, so the agent may have to restore them (actors/names/host.ts).
+    const listed = new TextEncoder().encode(JSON.stringify(mounts))
+    if (isPlain) await ports.disk.writeFile(`${userLink(directory, run)}.mounts`, listed)
     return { mounts }
   },
   async destroy({ directory }, run, { disk }) {

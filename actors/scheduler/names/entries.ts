@@ -5,20 +5,6 @@ import { isReady, type Service, versionOf } from '../services/service.ts'
 import { weightsOf } from '../services/traffic.ts'
 import type { TaskRecord } from '../task-records.ts'
 
-declare module '../services/service.ts' {
-  interface Service {
-    /** Positions in the range of addresses: its own, then one for each instance (addresses.ts). */
-    addresses?: readonly number[]
-  }
-}
-
-declare module '../task-records.ts' {
-  interface TaskRecord {
-    /** Its IP address in a network of its own, which only its host can reach. */
-    inner_address?: string
-  }
-}
-
 /** Whether a version that runs, or should run, has a port that clients can reach by name. */
 export function hasNamedPort(service: Service): boolean {
   const versions = new Set([service.target, ...service.members.map(({ version }) => version)])

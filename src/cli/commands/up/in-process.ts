@@ -51,7 +51,8 @@ export class InProcessCluster {
       const port = await freePort(0)
       listeners.push(agentListenerAddress(index, port))
       const flags = agentFlags(machine, index, agents, this.#options.resources, port)
-      await this.#host('agent', `agent-${index + 1}`, flags)
+      const shared = ['--names-dir', join(workDirectory, 'names')] as const
+      await this.#host('agent', `agent-${index + 1}`, [...flags, shared])
     }
     const listen = `127.0.0.1:${await freePort(this.#options.httpPort)}`
     await this.#host('gateway', 'gateway', [

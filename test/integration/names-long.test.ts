@@ -1,0 +1,187 @@
+/**
+ * Names across two test hosts with logins.
+ *
+ *     h1  server and agent
+ *     h2  agent
+ *
+ * The services `near` and `far` run on h2 and h1, in the host's network or behind a bridge. The
+ * clients on h2 are commands in the namespaces of their tasks, which is quicker than `task exec`.
+ */
+import { type Host, Hosts, hostsProblem } from '../support/hosts/index.ts'
+import { assert, suite } from '../support/suite.ts'
+import { until } from '../support/wait.ts'
+
+const test = suite('names across hosts')
+const onHosts = hostsProblem() === undefined ? test : test.skip
+const slow = { timeoutMs: 400_000 }
+const hosts = new Hosts()
+let h1: Host
+let h2: Host
+
+const soon = <T>(what: string, condition: () => Promise<T>) =>
+  until(condition, { what, timeoutMs: 180_000, intervalMs: 500 })
+
+/** Answers each line or datagram with its service and version. */
+const server = `
+import os, socket, threading
+own = f"{os.environ['MESETA_SERVICE']} {os.environ['MESETA_VERSION']}\\n".encode()
+def talk(client):
+    for line in client.makefile(): client.send(own)
+def datagrams():
+    udp = socket.socket(type=socket.SOCK_DGRAM)
+    udp.bind(('', int(os.environ['PORT_UDP'])))
+    while True: udp.sendto(own, udp.recvfrom(100)[1])
+threading.Thread(target=datagrams).start()
+tcp = socket.create_server(('', int(os.environ['PORT_TCP'])))
+while True: threading.Thread(target=talk, args=[tcp.accept()[0]]).start()
+`
+
+/** Sends a message to each `NAME[/udp]`, again for each line of its input, on the same sockets. */
+const client = `
+import socket, sys
+def connect(target):
+    name, _, udp = target.partition('/')
+    own = socket.socket(type=socket.SOCK_DGRAM if udp else socket.SOCK_STREAM)
+    own.settimeout(5)
+    own.connect((name, 7))
+    return own
+def ask(own):
+    try:
+        own.send(b'?\\n')
+        return own.recv(100).decode().strip()
+    except OSError as error: return type(error).__name__
+sockets = [connect(target) for target in sys.argv[1:]]
+while True:
+    print(','.join(map(ask, sockets)), flush=True)
+    if not sys.stdin.readline(): break
+`
+
+const small = { cpus: 0.1, mem: 32, update: { healthy_after: 0 } }
+function serviceOn(host: string, field: 'service' | 'to', more = {}) {
+  const ports = { tcp: { [field]: 7 }, udp: { [field]: 7, protocol: 'udp' } }
+  return { ...small, command: ['python3', '-c', server], ports, place: { on: { host } }, ...more }
+}
+const idle = (net: string) => ({
+  ...{ ...small, net, place: { on: { host: 'h2' } } },
+  command: `exec sleep ${net === 'host' ? 100_001 : 100_002}`,
+})
+
+async function apply(service: object, role = ''): Promise<void> {
+  await h1.write('/root/work.json', JSON.stringify({ service }))
+  await soon('the scheduler', () => h1.run(`meseta apply -f work.json ${role}`))
+}
+
+function inTask(net: 'host' | 'bridge', command: string): string {
+  const pid = `$(pgrep -fx 'sleep ${net === 'host' ? 100_001 : 100_002}')`
+  return `exec nsenter --target ${pid} --mount --net ${command}`
+}
+const asking = (net, targets: string) => inTask(net, `python3 /root/client.py ${targets}`)
+
+async function answers(net, targets: string, expected: string): Promise<void> {
+  await soon(`${targets} to answer from the network ${net}`, async () => {
+    assert.is((await h2.run(asking(net, targets))).trim(), expected)
+    return true
+  })
+}
+
+const traces = (host: Host) =>
+  host.run(
+    'nft list tables | grep meseta; ip route show table all | grep 240.; pgrep -f "names/[m]ain"; true',
+  )
+
+test.after(() => hosts.close())
+
+onHosts('hosts stay untouched until a service has a port with a number', slow, async () => {
+  ;[h1, h2] = (await hosts.add(2)) as [Host, Host]
+  const tokens = (await h1.run('meseta init')).match(/(?<=^ *meseta join )\S+/gm) ?? []
+  await h2.run(`meseta join ${tokens[1]} ${h1.address}`)
+  await h2.write('/root/client.py', client)
+  await apply({ plain: idle('host'), bridged: idle('bridge') })
+  await soon('both clients', async () => (await h2.run('pgrep -cf "^sleep 10000"')) === '2\n')
+  assert.is((await traces(h1)) + (await traces(h2)), '')
+})
+
+onHosts('nothing is left when the last such service is removed', slow, async () => {
+  await apply({ brief: serviceOn('h1', 'service', { count: 0 }) })
+  await soon('the name', () => h2.run(inTask('host', 'getent hosts brief')))
+  await h1.run('meseta service rm brief')
+  await soon('the rules to go', async () => (await traces(h1)) + (await traces(h2)) === '')
+  await soon(
+    "the host's resolv.conf",
+    async () => (await h2.run(inTask('host', 'cat /etc/resolv.conf'))) === '',
+  )
+})
+
+onHosts('running tasks reach services on any host and in any network', slow, async () => {
+  await apply({
+    near: serviceOn('h2', 'service'),
+    far: serviceOn('h1', 'service', { aliases: ['remote'] }),
+    near_bridge: serviceOn('h2', 'to'),
+    far_bridge: serviceOn('h1', 'to'),
+  })
+  const names = ['near', 'far', 'near_bridge', 'far_bridge']
+  const targets = [...names, ...names.map((name) => `${name}/udp`), 'remote', 'far-0']
+  const expected = [...names, ...names, 'far', 'far'].map((name) => `${name} 1`).join()
+  for (const net of ['host', 'bridge']) await answers(net, targets.join(' '), expected)
+  assert.match(
+    await h1.run('meseta service info far'),
+    /by name +far:7, far:7\/udp; also as remote/,
+  )
+})
+
+onHosts('an unhealthy instance has a name, but its service refuses', slow, async () => {
+  const health = { command: 'false', interval: '1m', failures: 0 }
+  await apply({ near: serviceOn('h1', 'service', { health }) }, '--role shop')
+  await answers('host', 'near-0.shop.meseta.internal near', 'shop/near 1,near 1')
+  const { stderr } = await h2.try(asking('bridge', 'near.shop.meseta.internal'))
+  assert.match(stderr, 'ConnectionRefusedError')
+})
+
+onHosts('other names go to the name server of the host, even after a change', slow, async () => {
+  const upstream = `
+    require('node:dgram').createSocket('udp4', function (data, { port, address }) {
+      const packets = require('/opt/meseta/node_modules/dns-packet')
+      const { id, questions, questions: [{ name }] } = packets.decode(data)
+      const answers = [{ name, type: 'A', data: '192.0.2.1' }]
+      this.send(packets.encode({ type: 'response', id, questions, answers }), port, address)
+    }).bind(53)`
+  const started = h2.start(['/opt/node', '-e', upstream])
+  // As a DHCP client does it.
+  await h2.run('echo nameserver 127.0.0.1 >/etc/resolv.new && mv /etc/resolv.new /etc/resolv.conf')
+  for (const net of ['host', 'bridge'] as const) {
+    await answers(net, 'far', 'far 1')
+    const found = await soon('an answer', () => h2.run(inTask(net, 'getent ahostsv4 example.test')))
+    assert.match(found, /^192\.0\.2\.1 /)
+  }
+  started.kill()
+})
+
+onHosts('a connection outlasts changes, and datagrams follow an update', slow, async () => {
+  const talk = h2.start(asking('bridge', 'far near/udp'))
+  await talk.says(/far 1,near 1/)
+  await apply({ near: serviceOn('h2', 'service', { env: { NEW: 'version' } }) })
+  await soon('the new version', async () => {
+    talk.child.stdin.write('\n')
+    return talk.stdout.includes('far 1,near 2')
+  })
+  talk.kill()
+})
+
+onHosts('names work without scheduler and agent, and survive a flush', slow, async () => {
+  await h1.run('systemctl stop meseta')
+  await h2.run('systemctl stop meseta && nft delete $(nft list tables | grep meseta)')
+  await answers('host', 'far near_bridge', 'far 1,near_bridge 1')
+})
+
+onHosts('a host has the last table after a power loss', slow, async () => {
+  const [address] = (await h2.run(inTask('host', 'getent hosts far'))).split(' ')
+  await h2.reboot()
+  await soon('the rules', async () => (await h2.run(`python3 client.py ${address}`)) === 'far 1\n')
+})
+
+onHosts('nothing is left when an agent without tasks stops', slow, async () => {
+  await h2.run('systemctl stop meseta')
+  await soon('the rules to go', async () => (await traces(h2)) === '')
+})
+
+test.run()
