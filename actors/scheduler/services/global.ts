@@ -87,6 +87,7 @@ export function explainHosts(service: Service): string | undefined {
     return `${host}${task ? `, which keeps version ${task.version}` : ''}: ${unfit.reason}`
   })
   if (all.length === 0) return undefined
+  all.sort()
   const more = all.length > LISTED_MAX ? [`${all.length - LISTED_MAX} more`] : []
   return `does not fit on ${[...all.slice(0, LISTED_MAX), ...more].join('; ')}`
 }
