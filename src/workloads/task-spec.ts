@@ -1,5 +1,5 @@
 /** The fields that the documents of services and jobs share (spec.ts). */
-import { ok } from '../../protocol/result.ts'
+import { err, ok } from '../../protocol/result.ts'
 import { sourceOf } from '../containers/fetcher/index.ts'
 import { imageAdvice, imageSource } from '../containers/images/index.ts'
 import { referenceProblem } from '../security/secrets/index.ts'
@@ -191,11 +191,15 @@ export const PATH_IN_IMAGE = /^(?:\/(?!\.\.?(?:\/|$))[^/\p{Cc}]+)+$/u
 /** Where the image of a task has the directory that the tasks of an instance share. */
 const shared = optional(text('a path in the image, as in /var/log/nginx', PATH_IN_IMAGE))
 
-const init = withRule(table({ ...taskFields, shared }), validateTask)
+const ofInstance: Field<undefined> = optional({
+  read: () => err([{ path: [], problem: 'belongs to the whole instance: move it to the main task' }]),
+})
+const partFields = { ...taskFields, shared, ports: ofInstance, storage: ofInstance }
+
+const init = withRule(table(partFields), validateTask)
 const sidecar = withRule(
   table({
-    ...taskFields,
-    shared,
+    ...partFields,
     health: optional(health),
     /** Starts before the init tasks, which need it. */
     before_init: optional(flag()),
