@@ -9174,6 +9174,8 @@ components:
           $ref: "#/components/schemas/DurationInfo"
         drain_delay:
           $ref: "#/components/schemas/DurationInfo"
+        drain_last:
+          type: "boolean"
     Label:
       type: "object"
       required:
@@ -10267,6 +10269,17 @@ components:
                   - type: "number"
                   - type: "string"
                     const: "Infinity"
+        lifecycle:
+          type: "object"
+          required:
+            - "type"
+          properties:
+            type:
+              enum:
+                - "INIT"
+                - "SIDECAR"
+            may_finish:
+              type: "boolean"
     TaskState:
       enum:
         - "TASK_STAGING"

@@ -192,7 +192,8 @@ export const PATH_IN_IMAGE = /^(?:\/(?!\.\.?(?:\/|$))[^/\p{Cc}]+)+$/u
 const shared = optional(text('a path in the image, as in /var/log/nginx', PATH_IN_IMAGE))
 
 const ofInstance: Field<undefined> = optional({
-  read: () => err([{ path: [], problem: 'belongs to the whole instance: move it to the main task' }]),
+  read: () =>
+    err([{ path: [], problem: 'belongs to the whole instance: move it to the main task' }]),
 })
 const partFields = { ...taskFields, shared, ports: ofInstance, storage: ofInstance }
 

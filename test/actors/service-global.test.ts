@@ -14,7 +14,10 @@ const filler = (host, cpus) => ({ command: 'sleep infinity', cpus, place: { on: 
 
 async function hostsOf(w) {
   const instances = await w.instances('logs')
-  return instances.map(({ hostname, version }) => `${hostname}:${version}`).sort().join(' ')
+  return instances
+    .map(({ hostname, version }) => `${hostname}:${version}`)
+    .sort()
+    .join(' ')
 }
 
 function runsOn(w, hosts) {
@@ -44,7 +47,10 @@ test('it runs on every matching host, also on those that join later', async () =
   await w.apply({ service: { logs: { ...logs, place: { not_on: { host: 'a1' } } } } })
   await runsOn(w, 'a2:2 a3:2')
   assert.is((await w.service('logs')).count, 2)
-  const { error } = await w.call({ type: 'SCALE_SERVICE', scale_service: { name: 'logs', count: 1 } })
+  const { error } = await w.call({
+    type: 'SCALE_SERVICE',
+    scale_service: { name: 'logs', count: 1 },
+  })
   assert.match(error.message, /is global/)
   await w.stop()
 })
@@ -69,7 +75,8 @@ test('hosts without room hold up no update, and follow when they have room', asy
   assert.is((await update(w, { cpus: 3 }))[0], 'done')
   const { reason } = await w.service('logs')
   assert.is(reason, 'does not fit on a1: lacks cpus; a2, which keeps version 1: lacks cpus')
-  for (const name of ['full', 'half']) await w.call({ type: 'REMOVE_SERVICE', remove_service: { name } })
+  for (const name of ['full', 'half'])
+    await w.call({ type: 'REMOVE_SERVICE', remove_service: { name } })
   await runsOn(w, 'a1:2 a2:2 a3:2')
 
   const [why, least] = await update(w, { cpus: 5 })
@@ -91,7 +98,10 @@ test('it ends last in a drain, and returns to its data with the agent', async ()
   await runsOn(w, 'a2:1')
   await w.request('meseta.master.call', { type: 'REACTIVATE_AGENT', reactivate_agent: agent })
   await runsOn(w, 'a1:1 a2:1')
-  assert.is((await w.instances('logs')).find(({ hostname }) => hostname === 'a1').index, before.index)
+  assert.is(
+    (await w.instances('logs')).find(({ hostname }) => hostname === 'a1').index,
+    before.index,
+  )
   await w.call({ type: 'REMOVE_SERVICE', remove_service: { name: 'logs' } })
   await w.until(async () => w.running().length === 2)
   await w.stop()

@@ -31,14 +31,18 @@ const web = {
   ports: ['http'],
   update: { healthy_after: 1 },
   init: { second: { command: 'one 5 0' }, first: { command: 'two 5 0' } },
-  sidecar: { logs: { command: 'logs stays' }, proxy: { command: 'proxy stays', before_init: true } },
+  sidecar: {
+    logs: { command: 'logs stays' },
+    proxy: { command: 'proxy stays', before_init: true },
+  },
 }
 const started = '+proxy +one -one +two -two +logs +web'
 
 test('they start in their order before the main task, and end in reverse after it', async () => {
   const { w, events } = await start()
   await w.apply({ service: { web } })
-  const isWaiting = async () => /waits for the init task web.first/.test((await w.service('web')).reason)
+  const isWaiting = async () =>
+    /waits for the init task web.first/.test((await w.service('web')).reason)
   await w.until(isWaiting)
   await w.reaches('web', 'running')
   assert.is(events.splice(0).join(' '), started)
@@ -99,7 +103,8 @@ test('a run ends with its main task, once its sidecars have been stopped', async
   const sidecar = { early: { command: 'early 1 0' }, logs: { command: 'logs stays' } }
   await w.apply({ job: { report: { command: 'report 5 0', sidecar } } })
   await w.call({ type: 'START_JOB', start_job: { name: 'report' } })
-  const run = async () => (await w.call({ type: 'GET_JOB', get_job: { name: 'report' } })).get_job.runs[0]
+  const run = async () =>
+    (await w.call({ type: 'GET_JOB', get_job: { name: 'report' } })).get_job.runs[0]
   await w.until(async () => (await run()).state === 'finished')
   assert.is(events.join(' '), '+early +logs +report -early -report -logs')
   await w.stop()

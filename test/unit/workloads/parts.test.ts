@@ -1,6 +1,7 @@
 /** The fields for init tasks, sidecars, global services, storage in images and UDP. */
-import { renderDocuments } from '../../../src/cli/workloads/exporting.ts'
+
 import { factsOf } from '../../../actors/gateway/ui/views/workload-facts.ts'
+import { renderDocuments } from '../../../src/cli/workloads/exporting.ts'
 import { service } from '../../../src/workloads/spec.ts'
 import { assert, suite } from '../../support/suite.ts'
 
@@ -33,7 +34,12 @@ test('combinations that cannot work are refused with what to do', () => {
 })
 
 test('values are read as people type them', () => {
-  const given = { image, stop_signal: 'quit', cap_add: 'cap_net_admin', storage: { '/data/': '1G' } }
+  const given = {
+    image,
+    stop_signal: 'quit',
+    cap_add: 'cap_net_admin',
+    storage: { '/data/': '1G' },
+  }
   const { stop_signal, cap_add, storage } = service.read(given).value
   assert.equal([stop_signal, cap_add, storage], ['SIGQUIT', ['NET_ADMIN'], { '/data': 1024 }])
 })
