@@ -49,6 +49,7 @@ test('a program gets its subjects and its context in the environment', async () 
   assert.equal(env, {
     MESETA_NATS_URL: 'nats://broker:4222',
     MESETA_CLUSTER: 'meseta',
+    MESETA_IP: '192.0.2.1',
     MESETA_EXECUTOR_CALL: `meseta.executor.A1.F1.e1.${container}.call`,
     MESETA_EXECUTOR_EVENT: `meseta.executor.A1.F1.e1.${container}.event`,
     MESOS_FRAMEWORK_ID: 'F1',
