@@ -6,6 +6,7 @@ import { promisify } from 'node:util'
 import { Hosts, hostsProblem } from '../support/hosts/index.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
+import { until } from '../support/wait.ts'
 
 const test = suite('packages')
 const run = promisify(execFile)
@@ -52,9 +53,20 @@ onHosts('on an empty host, the Debian package and one command make a cluster', s
   try {
     const host = (await hosts.add(1, { empty: true }))[0]!
     await host.copy(file('.deb'), '/root')
-    await host.run('dpkg -i /root/meseta_*.deb')
+    await host.run('dpkg -i /root/meseta_*.deb && sync -f /')
     await host.run('meseta init')
     assert.match(await host.run('meseta run -- hostname'), /^h1$/m)
+
+    // The only server leads again after a loss of power, with all its logs.
+    await host.run('meseta service run --count 0 kept true')
+    await host.reboot()
+    const patiently = { timeoutMs: 120_000, intervalMs: 1000 }
+    const services = () => host.run('meseta service ls')
+    assert.match(await until(services, { what: 'the scheduler', ...patiently }), /kept/)
+    await until(() => host.run('meseta join-token create agent'), {
+      what: 'the authority',
+      ...patiently,
+    })
 
     // The sandbox of the other units allows what their options ask for.
     const login = await host.run('meseta security issue node web --join')
