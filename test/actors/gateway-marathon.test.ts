@@ -89,7 +89,7 @@ const web = {
   env: { COLOUR: 'blue' },
   labels: { 'traefik.enable': 'true', TEAM: 'shop', note: '' },
   constraints: [['hostname', 'UNIQUE']],
-  portDefinitions: [{ port: 0, name: 'http', protocol: 'tcp' }],
+  portDefinitions: [{ port: 10_001, name: 'http', protocol: 'tcp', labels: { scrape: 'yes' } }],
   upgradeStrategy: { minimumHealthCapacity: 0.5, maximumOverCapacity: 0.5 },
 }
 
@@ -143,7 +143,10 @@ test('the ports of an app in its own network are kept when it is scaled', async 
   const w = await WorkWorld.start()
   const ask = client(w)
   const { portDefinitions: _, ...rest } = web
-  const portMappings = [{ containerPort: 80, hostPort: 0, name: 'http', protocol: 'tcp' }]
+  const portMappings = [
+    { containerPort: 80, name: 'http', protocol: 'tcp', labels: { VIP_0: '/shop:8080' } },
+    { containerPort: 53, name: 'dns', protocol: 'udp', labels: {} },
+  ].map((each, index) => ({ ...each, hostPort: 0, servicePort: 10_001 + index }))
   const own = { ...rest, networks: [{ mode: 'container/bridge' }], container: { portMappings } }
   assert.is((await ask('POST apps', own)).status, 201)
   const read = async () => (await ask('GET apps/shop/web')).body.app
@@ -180,19 +183,90 @@ test('killed tasks are replaced', async () => {
   await w.stop()
 })
 
+test('kill and scale removes the chosen task, and the others run on', async () => {
+  const w = await WorkWorld.start()
+  const ask = client(w)
+  await ask('POST apps', { ...web, instances: 3, constraints: [] })
+  await w.apply({ service: { shards: { command: 'sleep infinity', count: 2 } } })
+  await deployed(w, ask)
+  const ids = async (app = 'shop/web'): Promise<string[]> =>
+    (await ask(`GET apps/${app}/tasks`)).body.tasks.map(({ id }: { id: string }) => id).sort()
+  const [first, ...others] = await ids()
+  assert.is((await ask(`DELETE apps/shop/web/tasks/${first}?scale=true`)).status, 200)
+  await deployed(w, ask)
+  assert.equal(await ids(), others)
+  const [shard] = await ids('shards')
+  assert.is((await ask(`DELETE apps/shards/tasks/${shard}?scale=true`)).status, 422)
+  await w.stop()
+})
+
+test('tasks have the labels and the service ports of their app', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  const ask = client(w)
+  const app = { id: '/web', cmd: 'sleep infinity', cpus: 0.1, labels: { team: 'a' }, ports: [0, 0] }
+  const created = (await ask('POST apps', app)).body
+  const ports = created.portDefinitions.map(({ port }: { port: number }) => port)
+  assert.is(new Set(ports.filter((port: number) => port >= 10_000 && port < 20_000)).size, 2)
+  await deployed(w, ask)
+  const [task] = (await ask('GET tasks')).body.tasks
+  assert.equal([task.servicePorts, task.version], [ports, created.version])
+  assert.ok(task.startedAt >= task.stagedAt)
+  const { get_tasks } = await w.request(subjects('meseta').masterCall, { type: 'GET_TASKS' })
+  assert.equal(get_tasks.tasks[0].labels.labels[0], { key: 'team', value: 'a' })
+  for (const same of [app, created]) {
+    const answer = await ask('PUT apps/web?partialUpdate=false', same)
+    assert.is(answer.body.version, created.version, 'the same definition changes nothing')
+  }
+  await w.stop()
+})
+
+test('an app of the type DOCKER follows its image, and keeps its volume', async () => {
+  const w = await WorkWorld.start({ agents: 0 })
+  const ask = client(w)
+  const volumes = [
+    { containerPath: 'data', persistent: { size: 100 } },
+    { containerPath: '/var/lib/db', hostPath: 'data' },
+  ]
+  const container = { type: 'DOCKER', docker: { image: 'db:1' }, volumes }
+  const created = (await ask('POST apps', { id: '/db', args: ['-v'], container })).body
+  assert.equal([created.args, created.container.type], [['-v'], 'DOCKER'])
+  assert.is((await ask('PUT apps/db?partialUpdate=false', created)).body.version, created.version)
+  await ask('PUT apps/db', { container: { type: 'DOCKER', docker: { image: 'db:2' } } })
+  const answer = await w.call({ type: 'GET_SERVICE', get_service: { name: 'db' } })
+  const { args, image, image_user, stop_signal, storage } = answer.get_service.document
+  assert.equal(
+    [args, image, image_user, stop_signal, storage],
+    [['-v'], 'docker://db:2', true, 'image', { '/var/lib/db': 100 }],
+  )
+  await w.stop()
+})
+
 test('deleting a deployment undoes it', async () => {
   const w = await WorkWorld.start({ agents: 1 })
   const ask = client(w)
   await ask('POST apps', { ...web, instances: 1 })
   const [starting] = (await ask('GET deployments')).body
-  assert.is((await ask(`DELETE deployments/${starting.id}`)).status, 422)
+  assert.is((await ask(`DELETE deployments/${starting.id}`)).status, 200)
+  assert.is((await ask('GET apps/shop/web')).status, 404, 'the app did not exist before')
+  await ask('POST apps', { ...web, instances: 1 })
+  await deployed(w, ask)
+  const scaled = (await ask('PUT apps/shop/web', { instances: 5 })).body
+  assert.is((await ask(`DELETE deployments/${scaled.deploymentId}`)).status, 200)
+  assert.is((await ask('GET apps/shop/web')).body.app.instances, 1)
   await deployed(w, ask)
   const { deploymentId } = (await ask('PUT apps/shop/web', { cmd: 'sleep infinity; true' })).body
-  assert.is((await ask(`DELETE deployments/${deploymentId}?force=true`)).status, 422)
   assert.is((await ask(`DELETE deployments/${deploymentId}`)).status, 200)
   await deployed(w, ask)
   assert.is((await ask('GET apps/shop/web')).body.app.cmd, web.cmd)
   assert.is((await ask(`DELETE deployments/${deploymentId}`)).status, 404)
+
+  const { tasks } = (await ask('GET apps/shop/web')).body.app
+  const stuck = (await ask('PUT apps/shop/web', { cpus: 99 })).body
+  assert.is((await ask.open(`DELETE deployments/${stuck.deploymentId}?force=true`)).status, 202)
+  assert.equal((await ask('GET deployments')).body, [])
+  await w.world.advance(10_000)
+  const { app } = (await ask('GET apps/shop/web')).body
+  assert.equal([app.cpus, app.tasks], [99, tasks], 'with force, everything stays as it is')
   await w.stop()
 })
 
@@ -209,6 +283,16 @@ test('a service of the scheduler is an app, and keeps the fields that Marathon l
   await w.until(async () => /cpus/.test((await queue())[0].reason))
   const [waiting, ...others] = await queue()
   assert.equal([waiting.app.id, waiting.count, others], ['/big', 1, []])
+  assert.equal(waiting.delay, { timeLeftSeconds: 0, overdue: true })
+  assert.equal([waiting.since, waiting.role], [waiting.app.version, '*'])
+  const declined = async () =>
+    (await queue())[0].processedOffersSummary.rejectSummaryLastOffers.find(
+      (step: { declined: number }) => step.declined > 0,
+    )
+  await w.until(async () => (await declined()) !== undefined)
+  assert.equal(await declined(), { reason: 'InsufficientCpus', declined: 1, processed: 1 })
+  const [forPython] = (await ask('GET queue?compat=marathon-python')).body.queue
+  assert.equal(Object.keys(forPython), ['app', 'count', 'delay', 'since', 'processedOffersSummary'])
   const upgradeStrategy = { minimumHealthCapacity: 0, maximumOverCapacity: 0 }
   await ask('PATCH apps/my_db', { taskKillGracePeriodSeconds: 7, upgradeStrategy })
   const answer = await w.call({ type: 'GET_SERVICE', get_service: { name: 'my_db' } })
@@ -239,7 +323,7 @@ test('a field without a counterpart is refused by name, or listed in a header', 
     [{ ...web, container: { volumes: [{ containerPath: 'd' }] } }, 422, '/container/volumes(0)'],
     [{ ...web, args: ['true'] }, 422, '/cmd'],
     [{ ...web, constraints: ['a', 'b'].map((v) => ['rack', 'LIKE', v]) }, 422, '/constraints'],
-    [{ id: '/r', args: ['-v'], container: { docker: { image: 'redis' } } }, 422, '/args'],
+    [{ ...web, portDefinitions: [{ protocol: 'udp,tcp' }] }, 422, '/portDefinitions(0)/protocol'],
   ]
   for (const [body, status, path] of rows) {
     const answer = await ask('POST apps', body)
@@ -250,8 +334,8 @@ test('a field without a counterpart is refused by name, or listed in a header', 
   const told = await ask('POST apps', { ...web, backoffFactor: 2, colour: 'red' })
   assert.is(told.status, 201)
   assert.match(told.headers.get('meseta-left-out') ?? '', /\/backoffFactor .*; \/colour is unknown/)
-  const listed = await ask('GET apps?embed=apps.tasks&embed=apps.taskStats')
-  assert.is(listed.headers.get('meseta-left-out'), 'embed=taskStats')
+  const listed = await ask('GET apps?embed=apps.tasks&embed=apps.colour')
+  assert.is(listed.headers.get('meseta-left-out'), 'embed=colour')
   assert.is((await ask('DELETE apps')).headers.get('allow'), 'GET, POST, PUT, PATCH')
   await w.stop()
 })
@@ -307,8 +391,7 @@ test('a group is created with its apps, which wait for those that it depends on'
   assert.equal([created.status, created.headers.get('location')], [201, '/product'])
   const { deploymentId } = created.body
   const going = async () => (await ask('GET deployments')).body.map(({ id }: { id: string }) => id)
-  assert.ok((await going()).includes(deploymentId))
-  assert.is((await ask(`DELETE deployments/${deploymentId}`)).status, 422)
+  assert.equal(await going(), [deploymentId])
   await w.until(async () => !(await going()).includes(deploymentId))
   assert.equal(await going(), [])
 
@@ -333,7 +416,14 @@ test('a group is created with its apps, which wait for those that it depends on'
     'Group /product is already created. Use PUT to change this group.',
   ])
   assert.equal(await refusal('GET groups/none'), [404, "Group '/none' does not exist"])
-  assert.is((await ask('GET groups/product/versions')).status, 501)
+  assert.equal((await ask('GET groups/product/versions')).body, [created.body.version])
+
+  const added = { id: 'cache', cmd: 'sleep infinity', cpus: 0.1 }
+  const changed = await ask('PUT groups/product/database', { apps: [added] })
+  assert.is((await ask(`DELETE deployments/${changed.body.deploymentId}`)).status, 200)
+  const ids = async () => (await ask('GET apps')).body.apps.map(({ id }: { id: string }) => id)
+  const original = ['/product/database/mongo', '/product/service/play']
+  assert.equal(await ids(), original, 'cancelling brings back what the deployment removed')
   await w.stop()
 
   async function refusal(line: string, body?: object) {
@@ -368,13 +458,17 @@ test('a group is replaced by PUT, scaled, and deleted', async () => {
     ],
   )
   assert.equal(await tasks(), before)
-  assert.is((await ask('PUT groups/product', next)).status, 200)
+  const { version } = (await ask('PUT groups/product', next)).body
   await deployed(w, ask)
   await w.until(async () => (await tasks()).length === 2)
   assert.ok(before.includes((await tasks())[0] ?? ''), 'the app that stays was not restarted')
 
   assert.is((await ask('PUT groups/product', { scaleBy: 2 })).status, 200)
   await w.until(async () => (await tasks()).length === 4)
+  await ask('POST apps', { ...web, id: '/product/late', dependencies: [] })
+  assert.is((await ask('PUT groups/product', { version })).status, 200)
+  await w.until(async () => (await tasks()).length === 2)
+  assert.is((await ask('GET apps/product/late')).status, 404)
   assert.is((await ask('DELETE groups/product')).status, 200)
   assert.is((await ask('GET groups/product')).status, 404)
   await w.stop()
@@ -486,9 +580,19 @@ test('events report the beginning and the end of deployments', async () => {
   await hears(/^event: api_post_event\ndata: .*"appDefinition":\{"id":"\/shop\/web"/m)
   await hears(/^event: deployment_success/m)
   assert.ok(told.includes(`"id":"${headers.get('marathon-deployment-id')}"`))
+  const ids = new Set<string>()
+  const succeeds = async (line: string, body?: object) => {
+    const { deploymentId } = (await ask(line, body)).body
+    assert.not.ok(ids.has(deploymentId), line)
+    ids.add(deploymentId)
+    await hears(new RegExp(`^event: deployment_success\ndata: \\{"id":"${deploymentId}"`, 'm'))
+  }
+  await succeeds('PUT apps/shop/web', { instances: 1 })
+  await succeeds('PUT apps/shop/web', { instances: 1 })
+  await succeeds('PUT groups/shop', { scaleBy: 1 })
   await ask('PUT apps/shop/web', { cmd: 'exit 1' })
   await hears(/^event: deployment_failed\ndata: .*failed 3 times/m)
-  await ask('DELETE apps/shop/web')
+  await succeeds('DELETE apps/shop/web')
   await hears(/^event: app_terminated_event\ndata: \{"appId":"\/shop\/web"/m)
   await reader.cancel()
   await reading
@@ -501,7 +605,7 @@ test('several apps are sent at once, and an app goes back to one of its versions
   const db = { id: '/db', cmd: 'sleep infinity', cpus: 0.1, mem: 32 }
   assert.is((await ask('PUT apps', [{ ...db, cpus: 'many' }, web])).status, 400)
   assert.equal((await ask('GET apps')).body.apps, [])
-  assert.is((await ask('PUT apps', [db, { ...web, dependencies: ['/db'] }])).status, 201)
+  assert.is((await ask('PUT apps', [db, { ...web, dependencies: ['/db'] }])).status, 200)
   await deployed(w, ask)
   await ask('PUT apps', [{ id: '/db', cmd: 'sleep infinity; true' }])
   await deployed(w, ask)
@@ -518,7 +622,7 @@ test('several apps are sent at once, and an app goes back to one of its versions
   await w.stop()
 })
 
-test('a version of an app is all of its definition, and is listed once', async () => {
+test('every change is a version, which is all of the definition', async () => {
   const w = await WorkWorld.start()
   const ask = client(w)
   await ask('POST apps', { id: '/db', cmd: 'sleep infinity', cpus: 0.1, mem: 32 })
@@ -529,13 +633,26 @@ test('a version of an app is all of its definition, and is listed once', async (
   await ask('PUT apps/db', { cmd: 'sleep infinity; true', constraints: [], user: 'root' })
   await deployed(w, ask)
   const { versions } = (await ask('GET apps/db/versions')).body
-  assert.is(versions.length, 2)
+  assert.is(versions.length, 3)
   const first = (await ask(`GET apps/db/versions/${versions[1]}`)).body
   assert.equal([first.constraints, first.user], [unique, undefined])
   await ask('PUT apps/db', { version: versions[1] })
   await deployed(w, ask)
   const { app } = (await ask('GET apps/db')).body
-  assert.equal([app.cmd, app.constraints, app.version], ['sleep infinity', unique, versions[1]])
+  assert.equal([app.cmd, app.constraints], ['sleep infinity', unique])
+  assert.ok(app.version > versions[0], 'going back is a change, too')
+
+  const { version } = (await ask('PUT apps/db', { instances: 2 })).body
+  await deployed(w, ask)
+  const scaled = (await ask('GET apps/db')).body.app
+  assert.equal(scaled.versionInfo, { lastScalingAt: version, lastConfigChangeAt: app.version })
+  assert.equal(
+    [scaled.version, ...scaled.tasks.map((task: { version: string }) => task.version)],
+    [version, app.version, version],
+  )
+  assert.is((await ask(`GET apps/db/versions/${app.version}`)).body.instances, 1)
+  await ask('PUT apps/db', { version: app.version })
+  assert.is((await ask('GET apps/db')).body.app.instances, 1)
   await w.stop()
 })
 
@@ -546,6 +663,10 @@ test('the launch delay of a failing app can be reset', async () => {
   const [entry] = (await ask('GET queue')).body.queue
   assert.is(entry.count, 1)
   await w.until(async () => /failed 6 times/.test((await w.service('bad')).reason ?? ''))
+  const [{ delay }] = (await ask('GET queue')).body.queue
+  assert.ok(!delay.overdue && delay.timeLeftSeconds > 0)
+  const { lastTaskFailure, version } = (await ask('GET apps/bad')).body.app
+  assert.equal([lastTaskFailure.state, lastTaskFailure.version], ['TASK_FAILED', version])
   assert.is((await ask.open('DELETE queue/bad/delay')).status, 204)
   await w.until(async () => /failed once/.test((await w.service('bad')).reason ?? ''), 10_000)
   await w.stop()

@@ -3,25 +3,38 @@
  * labels, the time of its version) are kept in variables of its tasks, most of which Marathon sets
  * itself.
  */
-import type { ServiceState, WorkTask } from '../../../protocol/work.ts'
+import type {
+  ServiceDetails,
+  ServiceFailure,
+  ServiceState,
+  WorkDeployment,
+  WorkTask,
+} from '../../../protocol/work.ts'
+import type { Constraint } from '../../../src/workloads/import/constraints.ts'
 import { fromMarathon } from '../../../src/workloads/import/marathon.ts'
-import { hostPorts, networkOf } from '../../../src/workloads/network.ts'
+import type { MarathonApp } from '../../../src/workloads/import/marathon-app.ts'
+import { nameOf } from '../../../src/workloads/import/marathon-paths.ts'
+import { networkOf } from '../../../src/workloads/network.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
+import { containerOf, withoutScheme } from './containers.ts'
+import { versionFieldsOf } from './deployment-state.ts'
 import { isOwnVariable } from './fields.ts'
+import { portsOf, portVariable } from './ports.ts'
 
 /** The document as written by the user, after its check. */
-export interface App {
-  readonly id: string
-  readonly labels?: Readonly<Record<string, string>>
+export interface App extends MarathonApp {
   readonly env?: Readonly<Record<string, string>>
   readonly [field: string]: unknown
 }
 
 /** A service, as described by the scheduler. */
-export interface Service {
+export interface Service extends ServiceDetails {
   readonly state: ServiceState
   readonly document: ServiceDocument
   readonly instances: readonly WorkTask[]
+  /** Oldest first, and never empty. */
+  readonly deployments: WorkDeployment[]
+  readonly failures?: readonly ServiceFailure[]
 }
 
 const labelsVariable = 'MESETA_MARATHON_LABELS'
@@ -35,14 +48,19 @@ export function absoluteId(id: string): string {
   return `/${id.replace(/^\/+|\/+$/g, '')}`
 }
 
-export function versionOf({ document }: Pick<Service, 'document'>): string | undefined {
-  return document.env.MARATHON_APP_VERSION
+/** The time of the last change through this API that replaced instances. */
+export function stampOf({ env }: ServiceDocument): string | undefined {
+  return env.MARATHON_APP_VERSION
 }
 
-/** @param version time of the last change that replaced instances */
-export function documentOf(app: App, version: string | undefined): Record<string, unknown> {
-  const { document } = fromMarathon(app as unknown as Parameters<typeof fromMarathon>[0])
-  return { ...document, env: { ...variablesOf(app, document, version), ...app.env } }
+/** Without `after`. @param stamp see `stampOf` */
+export function documentOf(app: App, stamp: string | undefined): Record<string, unknown> {
+  // Marathon's default is DOCKER, but apps without a type must run as they did in release 0.2.0.
+  const container = { type: 'MESOS', ...app.container }
+  const found = { app: { ...app, container }, name: nameOf(app.id), after: [], notes: [] }
+  const { document } = fromMarathon(found)
+  const env = { ...variablesOf(app, document, stamp), ...portVariable(app, document), ...app.env }
+  return { ...document, env }
 }
 
 /** Variables that Marathon sets, according to its documentation. */
@@ -72,46 +90,25 @@ function variablesOf(
   }
 }
 
-function withoutScheme(image: string): string {
-  return image.replace(/^docker:\/\//, '')
-}
-
 /** @param idOfName returns the path of another service */
 export function appOf(service: Service, idOfName: (name: string) => string): App {
   const { document, state } = service
-  const { command, env, image, volumes = [], fetch = [], user, ports, kill_grace } = document
+  const { env, fetch = [], user, image_user, kill_grace } = document
   const { [labelsVariable]: labels } = env
-  const version = versionOf(service)
-  // With an image, args are added to the image's own command.
-  const hasArgs = typeof command === 'object' && image === undefined
   const network = networkOf(document)
-  const wanted = Object.entries(hostPorts(ports))
-  const container = {
-    type: 'MESOS',
-    ...(image !== undefined && { docker: { image: withoutScheme(image) } }),
-    volumes: volumes.map((volume) => {
-      const [hostPath, containerPath, mode = 'rw'] = volume.split(':')
-      return { hostPath, containerPath, mode: mode.toUpperCase() }
-    }),
-    ...(network !== undefined && {
-      portMappings: wanted.map(([name, hostPort]) => {
-        const port = ports[name]
-        const containerPort = typeof port === 'object' ? port.to : hostPort
-        return { containerPort, hostPort, name, protocol: 'tcp' }
-      }),
-    }),
-  }
+  const { portDefinitions, portMappings, requirePorts } = portsOf(document)
+  const container = containerOf(document, portMappings)
   return {
     id: idOf(service),
-    ...(hasArgs ? { args: command } : command !== undefined && { cmd: lineOf(command) }),
+    ...programOf(document),
     instances: state.count,
     cpus: document.cpus,
     mem: document.mem,
     disk: document.disk,
     gpus: document.gpus ?? 0,
-    ...(user !== undefined && { user }),
+    ...(user !== undefined && image_user !== true && { user }),
     env: Object.fromEntries(Object.entries(env).filter(([name]) => !isOwnVariable(name))),
-    labels: labels === undefined ? {} : JSON.parse(labels),
+    labels: labels === undefined ? { ...document.labels } : JSON.parse(labels),
     constraints: constraintsOf(document),
     dependencies: document.after.map(idOfName),
     networks: [
@@ -121,30 +118,49 @@ export function appOf(service: Service, idOfName: (name: string) => string): App
           ? { mode: 'container/bridge' }
           : { mode: 'container', name: network },
     ],
-    portDefinitions:
-      network === undefined ? wanted.map(([name, port]) => ({ port, name, protocol: 'tcp' })) : [],
-    requirePorts: wanted.some(([, port]) => port > 0),
-    ...((image !== undefined || volumes.length > 0 || network !== undefined) && { container }),
-    fetch: fetch.map((uri) => ({ uri })),
+    portDefinitions,
+    requirePorts,
+    ...(container !== undefined && { container }),
+    fetch: fetch.map((uri) => ({ uri, extract: true, executable: false, cache: false })),
     healthChecks: healthChecksOf(document),
     upgradeStrategy: upgradeStrategyOf(document, state.count),
     ...(kill_grace !== undefined && { taskKillGracePeriodSeconds: kill_grace }),
-    ...(version !== undefined && { version }),
+    ...schedulerPolicy,
+    ...versionFieldsOf(service.deployments),
   }
 }
 
-function constraintsOf({ place: { spread, on, not_on, max_per } }: ServiceDocument): string[][] {
+/** How the scheduler treats every service. */
+const schedulerPolicy = {
+  ...{ backoffSeconds: 1, backoffFactor: 2, maxLaunchDelaySeconds: 300 },
+  executor: '',
+  killSelection: 'YOUNGEST_FIRST',
+  unreachableStrategy: { inactiveAfterSeconds: 0, expungeAfterSeconds: 0 },
+}
+
+/** With an image, Marathon's `args` go to its entrypoint, so a list of words becomes a `cmd`. */
+function programOf({ command, args = [], image }: ServiceDocument) {
+  if (command === undefined) return args.length > 0 ? { args } : {}
+  if (typeof command === 'string') return { cmd: command }
+  const words = [...command, ...args]
+  return image === undefined ? { args: words } : { cmd: lineOf(words) }
+}
+
+function constraintsOf({ place: { spread, on, not_on, max_per } }: ServiceDocument): Constraint[] {
   const field = (name: string) => (name === 'host' ? 'hostname' : name)
   const each = (operator: string, values: Readonly<Record<string, unknown>>) =>
-    Object.entries(values).map(([name, value]) => [field(name), operator, String(value)])
+    Object.entries(values).map(
+      ([name, value]): Constraint => [field(name), operator, String(value)],
+    )
   return [
-    ...Object.entries(max_per).map(([name, most]) =>
-      most === 1 ? [field(name), 'UNIQUE'] : [field(name), 'MAX_PER', String(most)],
+    ...Object.entries(max_per).map(
+      ([name, most]): Constraint =>
+        most === 1 ? [field(name), 'UNIQUE'] : [field(name), 'MAX_PER', String(most)],
     ),
     ...each('LIKE', on),
     ...each('UNLIKE', not_on),
     // All services are spread over hosts.
-    ...(spread === 'host' ? [] : [[spread, 'GROUP_BY']]),
+    ...(spread === 'host' ? [] : [[spread, 'GROUP_BY'] as const]),
   ]
 }
 

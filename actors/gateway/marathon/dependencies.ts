@@ -3,11 +3,12 @@ import type { ClusterEvent } from '../../../protocol/events.ts'
 import type { Message, Payload, Reply } from '../../../protocol/message.ts'
 import { GetInstances, GetService, GetServices } from '../../../protocol/work.ts'
 import type { Clock } from '../../../src/runtime/ports.ts'
-import { nameOf } from '../../../src/workloads/import/marathon.ts'
+import { nameOf } from '../../../src/workloads/import/marathon-paths.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
-import { type App, appOf, idOf, type Service } from './app-definition.ts'
+import { type App, appOf, idOf, type Service, stampOf } from './app-definition.ts'
+import { presumedDeployment } from './deployment-state.ts'
 import type { GroupDeployments } from './group-deployments.ts'
-import { MarathonError, marathonResponse } from './responses.ts'
+import { MarathonError } from './responses.ts'
 
 export interface Dependencies {
   /**
@@ -50,8 +51,10 @@ export async function serviceNamed(
       ask(GetService, { get_service: { name } }),
       ask(GetInstances, { get_instances: { name } }),
     ])
-    const document = get_service.document as unknown as ServiceDocument
-    return { state: get_service.service, document, instances: get_instances.instances }
+    const { service: state, document: given, ...details } = get_service
+    const document = given as unknown as ServiceDocument
+    const { deployments = [presumedDeployment(state, stampOf(document))] } = details
+    return { ...details, state, document, deployments, instances: get_instances.instances }
   } catch (error) {
     if ((error as { code?: unknown }).code === 'NOT_FOUND') return undefined
     throw error
@@ -84,21 +87,6 @@ export async function appNamed(service: Service, deps: Dependencies): Promise<Ap
 export function pathsOf(services: readonly Service[]): (name: string) => string {
   const paths = new Map(services.map((service) => [service.state.name, idOf(service)]))
   return (name) => paths.get(name) ?? `/${name}`
-}
-
-/** Marathon's answer to all changes. */
-export function deploymentResponse(
-  deploymentId: string,
-  deps: Dependencies,
-  status = 200,
-  headers: Readonly<Record<string, string>> = {},
-): Response {
-  const deployment = { 'marathon-deployment-id': deploymentId }
-  return marathonResponse(
-    status,
-    { version: currentTime(deps), deploymentId },
-    { ...headers, ...deployment },
-  )
 }
 
 export function currentTime(deps: Dependencies): string {

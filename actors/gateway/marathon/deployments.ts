@@ -1,109 +1,71 @@
-/**
- * `/v2/deployments` and `/v2/queue`. The scheduler has no deployments, so there is one for each
- * service that is not yet in its wanted state.
- */
-import { RetryService, RevertService, type ServiceState } from '../../../protocol/work.ts'
-import { appOf, idOf, type Service, versionOf } from './app-definition.ts'
+/** `/v2/deployments` */
+import { CancelDeployment, RevertService } from '../../../protocol/work.ts'
+import type { Service } from './app-definition.ts'
+import { applyDocuments, removeAll } from './apply.ts'
+import { changeResponse, planOf } from './changes.ts'
+import { allServices, type Dependencies } from './dependencies.ts'
 import {
-  allServices,
-  deploymentResponse,
-  pathsOf,
-  requireService,
-  serviceNamed,
-} from './dependencies.ts'
-import { deploymentOf, isDeploying } from './deployment-state.ts'
+  deploymentId,
+  isDeploying,
+  lastDeployment,
+  oldDeploymentId,
+  planDocument,
+} from './deployment-state.ts'
 import type { RequestContext } from './request-context.ts'
 import { MarathonError, marathonResponse } from './responses.ts'
 import { validationError } from './validate-body.ts'
+import { revertTo, versionsOf } from './versions.ts'
 
 export async function listDeployments({ deps }: RequestContext): Promise<Response> {
-  const services = await allServices(deps)
-  const single = services.filter(({ state }) => isDeploying(state)).map(deploymentDocument)
-  const ofGroups = deps.groupDeployments.current(services.map(({ state }) => state)).map((each) => {
-    const steps = services
-      .filter((service) => each.parts.has(deploymentOf(service.state)))
-      .map((service) => ({ actions: [{ action: actionOf(service.state), app: idOf(service) }] }))
-    return documentFor(each, steps)
-  })
-  return marathonResponse(200, [...single, ...ofGroups])
+  const deploying = (await allServices(deps)).filter(isDeploying)
+  const open = new Set(deploying.map((each) => deploymentId(each)))
+  const groups = deps.groupDeployments.all.filter(({ parts }) =>
+    [...parts.values()].some((id) => open.has(id)),
+  )
+  const covered = new Set(groups.flatMap(({ parts }) => [...parts.values()]))
+  const single = deploying.map((each) => planOf(each)).filter(({ id }) => !covered.has(id))
+  return marathonResponse(200, [...single, ...groups].map(planDocument))
 }
 
-export function deploymentDocument(service: Service): object {
-  const { state } = service
-  const app = idOf(service)
-  const actions = [{ action: actionOf(state), app }]
-  const version = versionOf(service)
-  return documentFor({ id: deploymentOf(state), version, apps: [app] }, [{ actions }])
-}
-
-function documentFor(
-  { id, version, apps }: { id: string; version: string | undefined; apps: readonly string[] },
-  steps: ReadonlyArray<{ readonly actions: readonly object[] }>,
-): object {
-  return {
-    id,
-    ...(version !== undefined && { version }),
-    affectedApps: apps,
-    affectedPods: [],
-    steps,
-    currentActions: steps.flatMap(({ actions }) => actions),
-    currentStep: 1,
-    totalSteps: steps.length,
-  }
-}
-
-function actionOf({ state }: ServiceState): string {
-  return state === 'starting' ? 'ScaleApplication' : 'RestartApplication'
-}
-
-const cannot = (path: string, problem: string) => validationError([{ path, problem }])
-
-/** Reverts to the previous version. */
-export async function revertDeployment({
+/** Undoes a deployment with a new one. With `force`, it only ends, and its apps stay as they are. */
+export async function cancelDeployment({
   parts: [id],
   query,
   deps,
 }: RequestContext): Promise<Response> {
-  const services = await allServices(deps)
-  if (
-    deps.groupDeployments.current(services.map(({ state }) => state)).some((each) => each.id === id)
+  const group = deps.groupDeployments.all.find((each) => each.id === id)
+  const present = await allServices(deps)
+  // An app that has changed again since then is left alone.
+  const services = present.filter((each) =>
+    group === undefined
+      ? id === deploymentId(each) || id === oldDeploymentId(each)
+      : group.parts.get(each.state.name) === deploymentId(each),
   )
-    throw cannot('/id', 'it changes several apps: revert the deployment of each')
-  const service = services.find(({ state }) => isDeploying(state) && deploymentOf(state) === id)
-  if (service === undefined) throw new MarathonError(404, `DeploymentPlan ${id} does not exist`)
-  const { name, state } = service.state
+  if (!services.some(isDeploying))
+    throw new MarathonError(404, `DeploymentPlan ${id} does not exist`)
   if (query.flag('force')) {
-    throw cannot(
-      '/force',
-      'a deployment cannot be stopped halfway: revert it, or change the app again',
-    )
+    for (const { state } of services.filter(isDeploying))
+      await deps.ask(CancelDeployment, { cancel_deployment: { name: state.name } })
+    return new Response(null, { status: 202 })
   }
-  if (state === 'starting') throw cannot('/id', 'no version is replaced: scale or delete the app')
-  if (state === 'reverting') throw cannot('/id', 'the app is already being reverted')
-  await deps.ask(RevertService, { revert_service: { name } })
-  const after = await serviceNamed(name, deps)
-  return deploymentResponse(deploymentOf(after?.state ?? service.state), deps)
+  if (services.some(({ state }) => state.state === 'reverting'))
+    throw validationError([{ path: '/id', problem: 'the app is already being reverted' }])
+  const removed = services.filter((each) => lastDeployment(each).number === 1)
+  const before = services.filter((each) => !removed.includes(each))
+  for (const service of before) await undo(service, deps)
+  const restored = Object.entries(group?.removed ?? {}).filter(
+    ([name]) => !present.some(({ state }) => state.name === name),
+  )
+  await applyDocuments(Object.fromEntries(restored), deps)
+  await removeAll(removed, deps)
+  return changeResponse({ before, removed, created: restored.map(([name]) => name) }, deps)
 }
 
-/** Apps with missing instances, and the reasons. */
-export async function showQueue({ deps }: RequestContext): Promise<Response> {
-  const services = await allServices(deps)
-  const path = pathsOf(services)
-  const queue = services.flatMap((service) => {
-    const { count, reason } = service.state
-    const alive = service.instances.filter(
-      ({ state }) => !['ending', 'unreachable'].includes(state),
-    )
-    const missing = count - new Set(alive.map(({ index }) => index)).size
-    if (missing <= 0) return []
-    return [{ app: appOf(service, path), count: missing, ...(reason !== undefined && { reason }) }]
-  })
-  return marathonResponse(200, { queue })
-}
-
-/** Failed instances restart at once instead of after their pause. */
-export async function resetDelay({ parts: [id = ''], deps }: RequestContext): Promise<Response> {
-  const { state } = await requireService(id, deps)
-  await deps.ask(RetryService, { retry_service: { name: state.name } })
-  return new Response(null, { status: 204 })
+async function undo(service: Service, deps: Dependencies): Promise<void> {
+  const previous = service.deployments.at(-2)
+  const versions = await versionsOf(service, deps)
+  const earlier = versions.find((each) => lastDeployment(each).started === previous?.started)
+  if (earlier !== undefined) return revertTo(service, earlier, deps)
+  // The scheduler still knows the last version that worked.
+  await deps.ask(RevertService, { revert_service: { name: service.state.name } })
 }

@@ -7,11 +7,14 @@ import type { ClusterEvent } from '../../../protocol/events.ts'
 import { isTerminal } from '../../../protocol/v1/status.ts'
 import { idPrefixOf, shortName } from '../../../protocol/work-names.ts'
 import { streamResponse } from '../http/responses.ts'
-import { idOf, type Service, versionOf } from './app-definition.ts'
+import { idOf, type Service } from './app-definition.ts'
 import { allServices, currentTime, type Dependencies, serviceNamed } from './dependencies.ts'
 import { deploymentEvents, watchDeployments } from './deployment-events.ts'
+import { versionOfTask } from './deployment-state.ts'
+import { isForPython } from './python-client.ts'
 import type { RequestContext } from './request-context.ts'
 import { MarathonError } from './responses.ts'
+import { ipAddressOf } from './status.ts'
 
 /** Proxies and clients close connections that are silent for longer. */
 const heartbeatMs = 15_000
@@ -22,21 +25,18 @@ const types: readonly string[] = [
   'event_stream_attached',
   'status_update_event',
   'health_status_changed_event',
+  'instance_changed_event',
+  'instance_health_changed_event',
   ...deploymentEvents,
 ]
 
 /** Marathon's other events, which never occur here. Scripts may still request them. */
 const silent = [
   'add_health_check_event',
-  'deployment_step_failure',
-  'deployment_step_success',
   'event_stream_detached',
   'failed_health_check_event',
   'framework_message_event',
   'group_change_failed',
-  'group_change_success',
-  'instance_changed_event',
-  'instance_health_changed_event',
   'remove_health_check_event',
   'scheduler_disconnected_event',
   'scheduler_registered_event',
@@ -58,7 +58,7 @@ interface TaskFields {
   readonly ports: readonly number[]
   readonly slaveId: string
   readonly taskId: string
-  readonly version?: string
+  readonly version: string
 }
 
 export async function streamEvents({ query, deps }: RequestContext): Promise<Response> {
@@ -74,8 +74,11 @@ export async function streamEvents({ query, deps }: RequestContext): Promise<Res
     (event) => listener(event.type === 'LEADER_ELECTED' ? 'missed' : event),
     () => listener('missed'),
   )
+  const groups = deps.groupDeployments.all
+  let services: Service[]
   try {
-    for (const service of await allServices(deps)) recordTasks(service, tasks)
+    services = await allServices(deps)
+    for (const service of services) recordTasks(service, tasks)
   } catch (error) {
     stopListening()
     throw error
@@ -110,7 +113,9 @@ export async function streamEvents({ query, deps }: RequestContext): Promise<Res
         }
         const tellsDeployments =
           wanted.length === 0 || deploymentEvents.some((each) => wanted.includes(each))
-        const stopWatching = tellsDeployments ? watchDeployments(deps, tell) : () => {}
+        const stopWatching = tellsDeployments
+          ? watchDeployments({ services, groups }, deps, tell, isForPython(query))
+          : () => {}
         let beat: unknown
         const beatOn = () => {
           beat = deps.clock.setTimeout(() => {
@@ -125,7 +130,7 @@ export async function streamEvents({ query, deps }: RequestContext): Promise<Res
           deps.clock.clearTimeout(beat)
         }
         beatOn()
-        tell('event_stream_attached', {})
+        tell('event_stream_attached', { remoteAddress: '' })
         for (const event of early) listener(event)
       },
       cancel: () => stop(),
@@ -136,15 +141,15 @@ export async function streamEvents({ query, deps }: RequestContext): Promise<Res
 }
 
 function recordTasks(service: Service, tasks: Map<string, TaskFields>): void {
-  const version = versionOf(service)
-  for (const { task_id, hostname, agent_id, ports } of service.instances) {
+  for (const task of service.instances) {
+    const { task_id, hostname, agent_id, ports } = task
     tasks.set(task_id, {
       appId: idOf(service),
       host: hostname,
       ports: Object.values(ports),
       slaveId: agent_id,
       taskId: task_id,
-      ...(version !== undefined && { version }),
+      version: versionOfTask(service, task),
     })
   }
 }
@@ -165,14 +170,30 @@ async function onClusterEvent(
     const { status } = event.task_updated
     const task = tasks.get(status.task_id.value)
     if (task === undefined) return
+    const { appId, taskId, version, host, slaveId } = task
+    // An instance of an app is one task.
+    const instance = { instanceId: taskId, runSpecId: appId, runSpecVersion: version }
+    const { state: taskStatus, message = '', container_status } = status
     if (status.reason === 'REASON_TASK_HEALTH_CHECK_STATUS_UPDATED') {
-      const { appId, taskId, version } = task
       const alive = status.healthy === true
-      tell('health_status_changed_event', { appId, taskId, version, alive })
-      return
+      tell('health_status_changed_event', { appId, taskId, instanceId: taskId, version, alive })
+      tell('instance_health_changed_event', { ...instance, healthy: alive })
+      if (!isTerminal(taskStatus)) return
     }
-    const { state: taskStatus, message = '' } = status
-    tell('status_update_event', { ...task, taskStatus, message })
-    if (isTerminal(taskStatus)) tasks.delete(task.taskId)
+    const addresses = (container_status?.network_infos ?? []).flatMap(({ ip_addresses = [] }) =>
+      ip_addresses.flatMap(({ ip_address }) => ip_address ?? []),
+    )
+    const ipAddresses = addresses.map(ipAddressOf)
+    tell('status_update_event', { ...task, taskStatus, message, ipAddresses })
+    const condition = conditionOf(taskStatus)
+    tell('instance_changed_event', { ...instance, condition, agentId: slaveId, host })
+    if (isTerminal(taskStatus)) tasks.delete(taskId)
   }
+}
+
+/** `TASK_RUNNING` is `Running`. */
+function conditionOf(state: string): string {
+  if (state === 'TASK_LOST' || state === 'TASK_GONE_BY_OPERATOR') return 'Gone'
+  const word = state.slice('TASK_'.length)
+  return word.slice(0, 1) + word.slice(1).toLowerCase()
 }

@@ -1,5 +1,6 @@
 /** The fields of Marathon's app, and which of them services support. */
 import { type Constraint, placeFrom } from '../../../src/workloads/import/constraints.ts'
+import { convertedParameters, type Volume } from '../../../src/workloads/import/container.ts'
 import {
   flag,
   ignored,
@@ -19,8 +20,7 @@ const whole = where(
   'is not a whole number of at least 0',
 )
 const share = where(number, (value: number) => value >= 0 && value <= 1, 'is not between 0 and 1')
-const hostFolder = 'use a directory of the host with hostPath'
-const labels = refused('ports have no labels')
+const labels = map(text)
 const oneRole = refused('a request has one role for all of its apps: choose it with ?role=')
 const available = refused('an instance is available when it runs and its health check succeeds')
 const readOnly = ignored('is read-only')
@@ -32,13 +32,16 @@ const port = where(
   'is not a port',
 )
 
-const tcp = where(text, (value: string) => value === 'tcp', 'ports are for tcp')
+const protocol = where(
+  text,
+  (value: string) => ['tcp', 'udp'].includes(value),
+  'is not tcp or udp: define a port for each protocol',
+)
 
 /** For instances in a network of their own. */
 const portMappings = list(
   object({
-    ...{ containerPort: port, hostPort: port, name: text, protocol: tcp, labels },
-    servicePort: ignored('proxies reach a service by its route'),
+    ...{ containerPort: port, hostPort: port, servicePort: port, name: text, protocol, labels },
     networkNames: refused('an instance has one network'),
   }),
 )
@@ -53,10 +56,51 @@ const docker = object({
   portMappings,
   forcePullImage: ignored('agents decide when they pull an image'),
   privileged: refused('containers run without privileges'),
-  parameters: refused("images run without Docker's engine"),
+  parameters: list(
+    where(
+      object({ key: text, value: text }),
+      ({ key, value }: Record<string, string>) =>
+        convertedParameters.includes(key ?? '') && !!value,
+      `is not one of ${convertedParameters.join(', ')}: images run without Docker's engine`,
+    ),
+  ),
   credential: refused('agents have the credentials of registries'),
   pullConfig: refused('agents have the credentials of registries'),
 })
+
+const volumeList = list(
+  object({
+    containerPath: text,
+    hostPath: text,
+    mode: where(text, (value: string) => ['RO', 'RW'].includes(value), 'is not RO or RW'),
+    persistent: object({
+      size: whole,
+      type: where(text, (value: string) => value === 'root', "storage is on the agent's own disk"),
+      constraints: refused("storage is on the agent's own disk"),
+    }),
+    external: refused('use a persistent volume, or a directory of the host with hostPath'),
+    secret: refused('secrets are not supported here: use the field secrets of a service'),
+  }),
+)
+
+/** A relative `hostPath` must name one of the persistent volumes. */
+const volumes: Rule = (value, path) => {
+  const problems = volumeList(value, path)
+  if (problems.some(({ kind }) => kind !== 'left out')) return problems
+  const all = value as readonly Volume[]
+  const isPersistent = (name: string) =>
+    all.some(({ containerPath, persistent }) => containerPath === name && persistent?.size)
+  const usable = where(
+    () => [],
+    ({ containerPath, hostPath, persistent }: Volume) =>
+      !!containerPath &&
+      (hostPath
+        ? hostPath.startsWith('/') || (containerPath.startsWith('/') && isPersistent(hostPath))
+        : !!persistent?.size),
+    'needs a containerPath, and an absolute hostPath or a persistent volume with a size',
+  )
+  return [...problems, ...list(usable)(value, path)]
+}
 
 const container = object({
   type: where(
@@ -67,20 +111,7 @@ const container = object({
   docker,
   portMappings,
   linuxInfo: refused('containers have the standard namespaces and limits'),
-  volumes: list(
-    where(
-      object({
-        containerPath: text,
-        hostPath: where(text, (value: string) => value.startsWith('/'), 'is not an absolute path'),
-        mode: where(text, (value: string) => ['RO', 'RW'].includes(value), 'is not RO or RW'),
-        persistent: refused(hostFolder),
-        external: refused(hostFolder),
-        secret: refused('secrets are not supported'),
-      }),
-      ({ hostPath, containerPath }: Record<string, unknown>) => !!hostPath && !!containerPath,
-      'needs hostPath and containerPath',
-    ),
-  ),
+  volumes,
 })
 
 const protocols = ['HTTP', 'TCP', 'COMMAND', 'MESOS_HTTP', 'MESOS_TCP']
@@ -134,7 +165,7 @@ export const isOwnVariable = (name: string) => /^(?:MARATHON_APP_|MESETA_MARATHO
 const env: Rule = (value, path) => [
   ...map((each, place) =>
     typeof each === 'object'
-      ? refused('secrets are not supported: use the value')(each, place)
+      ? refused('secrets are not supported here: use the field secrets of a service')(each, place)
       : text(each, place),
   )(value, path),
   ...Object.keys(value ?? {})
@@ -177,7 +208,7 @@ export const appFields = object({
     object({
       port,
       name: text,
-      protocol: tcp,
+      protocol,
       labels,
     }),
   ),
@@ -218,9 +249,9 @@ export const appFields = object({
   ),
   executorResources: refused('the command runs without a custom executor'),
   resourceLimits: refused('an instance gets the resources that it requests'),
-  secrets: refused('secrets are not supported: use env'),
+  secrets: refused('secrets are not supported here: use the field secrets of a service'),
   storeUrls: refused('use fetch'),
-  residency: refused('use a directory of the host with container.volumes'),
+  residency: ignored('an instance with a persistent volume returns to it'),
   tty: refused('instances have no terminal'),
   check: available,
   readinessChecks: available,
@@ -237,4 +268,6 @@ export const appFields = object({
   tasksRunning: readOnly,
   tasksHealthy: readOnly,
   tasksUnhealthy: readOnly,
+  taskStats: readOnly,
+  lastTaskFailure: readOnly,
 })

@@ -1,25 +1,27 @@
 /**
- * Deployments that change several services at once. The scheduler does not know them: each lasts
- * as long as that of any of its services.
+ * Deployments that the scheduler does not know: those of several apps, of none, and removals. Each
+ * lasts as long as any of its parts.
  */
 import { LRUCache } from 'lru-cache'
-import type { ServiceState } from '../../../protocol/work.ts'
-import { deploymentOf, isDeploying } from './deployment-state.ts'
+import type { ServiceDocument } from '../../../src/workloads/spec.ts'
+import type { Plan } from './deployment-state.ts'
 
 /** The oldest are forgotten first. */
 const deploymentsMax = 1000
 const rolesMax = 100
 
-export interface GroupDeployment {
-  readonly id: string
-  readonly version: string
-  readonly apps: readonly string[]
-  /** The deployments of its services. */
-  readonly parts: ReadonlySet<string>
+export interface GroupDeployment extends Plan {
+  /** The path, if the request was about a group. */
+  readonly group?: string | undefined
+  /** Ids of the deployments of its services, by their names. */
+  readonly parts: ReadonlyMap<string, string>
+  /** The services that it removed, for the case that it is cancelled. */
+  readonly removed: Readonly<Record<string, ServiceDocument>>
 }
 
 export class GroupDeployments {
-  #all: GroupDeployment[] = []
+  #all: readonly GroupDeployment[] = []
+  #count = 0
   readonly #byRole = new LRUCache<string, GroupDeployments>({
     max: rolesMax,
     memoMethod: () => new GroupDeployments(),
@@ -30,14 +32,21 @@ export class GroupDeployments {
     return this.#byRole.memo(role)
   }
 
+  /** Oldest first, also those that have ended. The list does not change. */
+  get all(): readonly GroupDeployment[] {
+    return this.#all
+  }
+
+  newId(group: string, nowMs: number): string {
+    return `${group.slice(1).replaceAll('/', '-') || 'all'}.${nowMs}.${++this.#count}`
+  }
+
   add(deployment: GroupDeployment): void {
     this.#all = [...this.#all, deployment].slice(-deploymentsMax)
   }
 
-  /** Those that have not ended. */
-  current(services: readonly ServiceState[]): readonly GroupDeployment[] {
-    const inProgress = new Set(services.filter(isDeploying).map(deploymentOf))
-    this.#all = this.#all.filter(({ parts }) => [...parts].some((part) => inProgress.has(part)))
-    return this.#all
+  /** The last one that the deployment of a service is a part of. */
+  around(name: string, id: string): GroupDeployment | undefined {
+    return this.#all.findLast(({ parts }) => parts.get(name) === id)
   }
 }

@@ -1,9 +1,9 @@
 /** What a change of a group does to the apps below it. Pure. */
+import { fullPath, isBelow, parentOf } from '../../../src/workloads/import/marathon-paths.ts'
 import { type App, idOf, type Service } from './app-definition.ts'
 import { appFields } from './fields.ts'
-import { fullPath, isBelow, parentOf } from './paths.ts'
 import { flag, list, number, object, type Rule, refused, text, where } from './rules.ts'
-import { validationError, withoutNulls } from './validate-body.ts'
+import { validationError } from './validate-body.ts'
 
 export interface GroupUpdate {
   readonly id?: string
@@ -11,6 +11,7 @@ export interface GroupUpdate {
   readonly groups?: readonly GroupUpdate[]
   readonly dependencies?: readonly string[]
   readonly scaleBy?: number
+  readonly version?: string
 }
 
 export const groupFields: Rule = (value, path) => fields(value, path)
@@ -21,9 +22,7 @@ const fields = object({
   groups: list(groupFields),
   dependencies: list(text),
   scaleBy: where(number, (value: number) => value >= 0, 'is less than 0'),
-  version: refused(
-    'groups have no versions: revert their apps, with PUT /v2/apps and a list of {id, version}',
-  ),
+  version: text,
   pods: refused('there are no pods: give apps'),
   enforceRole: where(
     flag,
@@ -50,15 +49,14 @@ export function planGroup(
 ): GroupPlan {
   const own = (update.dependencies ?? []).map((each) => fullPath(each, id))
   const dependencies = [...inherited, ...own]
-  const apps = (update.apps ?? []).map((given) => {
-    const app = withoutNulls(given) as App
-    const after = (app.dependencies as readonly string[] | undefined) ?? []
+  const apps = (update.apps ?? []).map((app) => {
+    const after = app.dependencies ?? []
     const all = [...after.map((each) => fullPath(each, id)), ...dependencies]
     return { ...app, id: childOf(id, app.id, 'apps'), dependencies: [...new Set(all)] }
   })
   const groups = (update.groups ?? []).map((each) => {
     const path = childOf(id, each.id, 'groups')
-    return { path, plan: planGroup(withoutNulls(each), path, present, dependencies) }
+    return { path, plan: planGroup(each, path, present, dependencies) }
   })
   const isKept = (path: string) =>
     parentOf(path) === id

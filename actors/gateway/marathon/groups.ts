@@ -1,55 +1,53 @@
 /** `/v2/groups`: the tree that the paths of apps form. A group exists as long as it has an app. */
 import { ScaleService } from '../../../protocol/work.ts'
-import { absoluteId, appOf, idOf, type Service, versionOf } from './app-definition.ts'
-import { parseEmbed, statusFieldsOf } from './apps.ts'
-import {
-  allServices,
-  currentTime,
-  type Dependencies,
-  deploymentResponse,
-  pathsOf,
-} from './dependencies.ts'
-import { deploymentOf } from './deployment-state.ts'
-import { applyGroup, removeAll, stepsOf } from './group-apply.ts'
+import { fullPath, isBelow, parentOf } from '../../../src/workloads/import/marathon-paths.ts'
+import { absoluteId, appOf, idOf, type Service } from './app-definition.ts'
+import { applyApps, plannedActions, removeAll } from './apply.ts'
+import { changeResponse } from './changes.ts'
+import { allServices, type Dependencies, pathsOf } from './dependencies.ts'
+import { type Action, timeOf } from './deployment-state.ts'
 import { type GroupUpdate, groupFields, planGroup } from './group-plan.ts'
-import { fullPath, isBelow, parentOf } from './paths.ts'
+import { isForPython } from './python-client.ts'
 import type { RequestContext } from './request-context.ts'
 import { MarathonError, marathonResponse } from './responses.ts'
-import { tasksOf } from './tasks.ts'
+import { parseEmbed, statusFieldsOf, tasksOf } from './status.ts'
 import { validateBody, validationError } from './validate-body.ts'
+import { normalTime, revertTo, timeOfVersion, versionsOf } from './versions.ts'
 
-export async function showGroup({
-  parts: [path = '/'],
-  query,
-  deps,
-}: RequestContext): Promise<Response> {
-  const id = absoluteId(path)
-  const services = await allServices(deps)
-  if (id !== '/') servicesInGroup(id, services)
+export async function showGroup(request: RequestContext): Promise<Response> {
+  const { id, services, members } = await groupIn(request)
+  return groupResponse(id, members, services, request, true)
+}
+
+function groupResponse(
+  id: string,
+  members: readonly Service[],
+  services: readonly Service[],
+  { query, deps }: RequestContext,
+  withStatus: boolean,
+): Response {
   const requested = query.list('embed')
   const embeds = (what: string) =>
     requested.length === 0 || requested.some((each) => each === what || each.startsWith(`${what}.`))
-  const inApps = requested.flatMap((each) => /^group\.apps\.(.+)/.exec(each)?.[1] ?? [])
-  const { withTasks, headers } = parseEmbed(inApps)
+  const { embed, headers } = parseEmbed(requested.filter((each) => each.startsWith('group.apps.')))
   const pathOf = pathsOf(services)
+  const describe = (each: Service) => ({
+    ...appOf(each, pathOf),
+    ...(withStatus && statusFieldsOf(each, embed, deps)),
+  })
   const groupOf = (group: string): object => {
-    const all = services.filter((service) => isBelow(idOf(service), group))
+    const all = members.filter((service) => isBelow(idOf(service), group))
     const own = all.filter((service) => parentOf(idOf(service)) === group)
-    const [version] = all
-      .flatMap((service) => versionOf(service) ?? [])
-      .sort()
-      .reverse()
+    const version = all.map(timeOfVersion).sort().at(-1)
     return {
       id: group,
-      ...(embeds('group.apps') && {
-        apps: own.map((each) => ({ ...appOf(each, pathOf), ...statusFieldsOf(each, withTasks) })),
-      }),
+      ...(embeds('group.apps') && { apps: own.map(describe) }),
       ...(embeds('group.groups') && { groups: groupsIn(group, all).map(groupOf) }),
       ...(embeds('group.pods') && { pods: [] }),
       // Its apps keep them.
       dependencies: [],
       ...(version !== undefined && { version }),
-      enforceRole: false,
+      ...(!isForPython(query) && { enforceRole: false }),
     }
   }
   return marathonResponse(200, groupOf(id), headers)
@@ -67,42 +65,92 @@ function groupsIn(group: string, services: readonly Service[]): string[] {
 export async function listGroupApps({ parts: [path = '/'], query, deps }: RequestContext) {
   const services = await allServices(deps)
   const pathOf = pathsOf(services)
-  const { withTasks, headers } = parseEmbed(query.list('embed'))
+  const { embed, headers } = parseEmbed(query.list('embed'))
   const apps = services
     .filter((service) => isBelow(idOf(service), absoluteId(path)))
-    .map((service) => ({ ...appOf(service, pathOf), ...statusFieldsOf(service, withTasks) }))
+    .map((service) => ({ ...appOf(service, pathOf), ...statusFieldsOf(service, embed, deps) }))
   return marathonResponse(200, apps, headers)
 }
 
 /** `/v2/apps/ID/*` */
-export async function showAppsBelow({
-  parts: [path = '/'],
-  deps,
-}: RequestContext): Promise<Response> {
-  const services = await allServices(deps)
+export async function showAppsBelow(request: RequestContext): Promise<Response> {
+  const { services, members } = await groupIn(request)
   const pathOf = pathsOf(services)
-  const apps = servicesInGroup(absoluteId(path), services).map((service) => ({
+  const { embed, headers } = parseEmbed(request.query.list('embed'))
+  const apps = members.map((service) => ({
     ...appOf(service, pathOf),
-    ...statusFieldsOf(service, true),
+    ...statusFieldsOf(service, ['failures', ...embed], request.deps),
   }))
-  return marathonResponse(200, { '*': apps })
+  return marathonResponse(200, { '*': apps }, headers)
 }
 
 // The tasks of `/v2/apps/ID/*`.
-export async function listTasksBelow({
-  parts: [path = '/'],
-  deps,
-}: RequestContext): Promise<Response> {
-  const services = servicesInGroup(absoluteId(path), await allServices(deps))
-  return marathonResponse(200, { tasks: services.flatMap(tasksOf) })
+export async function listTasksBelow(request: RequestContext): Promise<Response> {
+  const { members } = await groupIn(request)
+  return marathonResponse(200, { tasks: members.flatMap((each) => tasksOf(each)) })
 }
 
-export async function listGroupVersions(): Promise<Response> {
-  const instead = 'PUT /v2/apps with a list of {id, version} reverts several apps.'
-  throw new MarathonError(
-    501,
-    `Groups have no versions. Each app has: /v2/apps/ID/versions. ${instead}`,
-  )
+/** The versions of a group are those of the apps that it has now. Newest first. */
+export async function listGroupVersions(request: RequestContext): Promise<Response> {
+  const { members } = await groupIn(request)
+  const times = new Set<string>()
+  for (const service of members)
+    for (const each of await versionsOf(service, request.deps)) times.add(timeOfVersion(each))
+  return marathonResponse(200, [...times].sort().reverse())
+}
+
+export async function showGroupVersion(request: RequestContext): Promise<Response> {
+  const { id, services, members } = await groupIn(request)
+  const then = await membersAt(id, members, request.parts[1] ?? '', request.deps)
+  return groupResponse(id, [...then.values()], services, request, false)
+}
+
+/** Not a route of Marathon, but marathon-python uses it. */
+export async function revertGroup(request: RequestContext): Promise<Response> {
+  const { id, members } = await groupIn(request)
+  return revert(id, members, request.parts[1] ?? '', request)
+}
+
+/** For each app that existed at that time, what it was like. */
+async function membersAt(
+  id: string,
+  members: readonly Service[],
+  text: string,
+  deps: Dependencies,
+) {
+  const time = normalTime(text)
+  const then = new Map<Service, Service>()
+  let isComplete = true
+  for (const service of members) {
+    const found = (await versionsOf(service, deps)).findLast((each) => timeOfVersion(each) <= time)
+    if (found !== undefined) then.set(service, found)
+    else isComplete &&= timeOf(service.created ?? 0) > time
+  }
+  if (isComplete && [...then.values()].some((each) => timeOfVersion(each) === time)) return then
+  throw new MarathonError(404, `Group '${id}' does not exist in version ${text}`)
+}
+
+async function revert(
+  group: string,
+  members: readonly Service[],
+  time: string,
+  { query, deps }: RequestContext,
+): Promise<Response> {
+  const then = await membersAt(group, members, time, deps)
+  const removed = members.filter((each) => !then.has(each))
+  if (query.isDryRun()) {
+    const changed = [...then].flatMap(([now, { state }]): Action[] => {
+      if (state.version !== now.state.version)
+        return [{ action: 'RestartApplication', app: idOf(now) }]
+      return state.count === now.state.count ? [] : [{ action: 'ScaleApplication', app: idOf(now) }]
+    })
+    const stopped = removed.map((each): Action => ({ action: 'StopApplication', app: idOf(each) }))
+    return stepsResponse([...changed, ...stopped])
+  }
+  for (const [service, earlier] of then) await revertTo(service, earlier, deps)
+  await removeAll(removed, deps)
+  const headers = { 'meseta-left-out': 'apps that were deleted since that version do not return' }
+  return changeResponse({ before: [...then.keys()], removed, group }, deps, 200, headers)
 }
 
 export async function createGroup(request: RequestContext): Promise<Response> {
@@ -118,61 +166,62 @@ export async function createGroup(request: RequestContext): Promise<Response> {
     throw validationError([
       { path: '/apps', problem: 'a group exists as long as it has apps: give one' },
     ])
-  const apps = await applyGroup(plan, services, deps)
-  return groupDeploymentResponse(id, apps, deps, 201, { ...headers, location: id })
+  const change = await applyApps({ ...plan, mode: 'group' }, services, deps)
+  return changeResponse({ ...change, group: id }, deps, 201, { ...headers, location: id })
 }
 
 export async function putGroup(request: RequestContext): Promise<Response> {
   const { query, deps } = request
   const { update, id, headers } = await updateIn(request)
   const services = await allServices(deps)
-  const { scaleBy, ...others } = update
-  if (scaleBy !== undefined) {
-    if (Object.keys(others).some((field) => field !== 'id'))
-      throw validationError([
-        { path: '/scaleBy', problem: 'changes the group alone: leave out the rest' },
-      ])
-    if (query.isDryRun())
-      return marathonResponse(200, { steps: scalingSteps(id, scaleBy, services) })
-    return scaleGroup(id, scaleBy, services, deps)
+  const { scaleBy, version } = update
+  if (scaleBy !== undefined || version !== undefined) {
+    const path = scaleBy === undefined ? '/version' : '/scaleBy'
+    if (Object.keys(update).filter((field) => field !== 'id').length > 1)
+      throw validationError([{ path, problem: 'changes the group alone: leave out the rest' }])
+    const members = servicesInGroup(id, services)
+    if (scaleBy !== undefined) return scaleGroup(id, members, scaleBy, request)
+    return revert(id, members, version as string, request)
   }
-  const plan = planGroup(update, id, services)
+  const definitions = { ...planGroup(update, id, services), mode: 'group' as const }
   if (query.isDryRun())
-    return marathonResponse(200, { steps: await stepsOf(plan, services, deps) }, headers)
-  return groupDeploymentResponse(id, await applyGroup(plan, services, deps), deps, 200, headers)
+    return stepsResponse(await plannedActions(definitions, services, deps), headers)
+  const change = await applyApps(definitions, services, deps)
+  return changeResponse({ ...change, group: id }, deps, 200, headers)
 }
 
-function scalingSteps(id: string, by: number, services: readonly Service[]): object[] {
-  return servicesInGroup(id, services)
-    .filter(({ state }) => Math.ceil(state.count * by) !== state.count)
-    .map((service) => ({ actions: [{ action: 'ScaleApplication', app: idOf(service) }] }))
+function stepsResponse(actions: readonly Action[], headers = {}): Response {
+  return marathonResponse(200, { steps: actions.map((each) => ({ actions: [each] })) }, headers)
 }
 
 async function scaleGroup(
-  id: string,
+  group: string,
+  members: readonly Service[],
   by: number,
-  services: readonly Service[],
-  deps: Dependencies,
+  { query, deps }: RequestContext,
 ) {
-  const all = servicesInGroup(id, services)
-  for (const { state } of all) {
-    const scale_service = { name: state.name, count: Math.ceil(state.count * by) }
-    await deps.ask(ScaleService, { scale_service })
-  }
-  return groupDeploymentResponse(id, all.map(idOf), deps)
+  const countOf = ({ state }: Service) => Math.ceil(state.count * by)
+  const changed = members.filter((each) => countOf(each) !== each.state.count)
+  if (query.isDryRun())
+    return stepsResponse(changed.map((each) => ({ action: 'ScaleApplication', app: idOf(each) })))
+  for (const each of changed)
+    await deps.ask(ScaleService, { scale_service: { name: each.state.name, count: countOf(each) } })
+  return changeResponse({ before: members, group }, deps)
 }
 
-export async function removeGroup({
-  parts: [path = '/'],
-  deps,
-}: RequestContext): Promise<Response> {
+export async function removeGroup(request: RequestContext): Promise<Response> {
+  const { id, members } = await groupIn(request)
+  await removeAll(members, request.deps)
+  return changeResponse({ removed: members, group: id }, request.deps)
+}
+
+/** The group that the address names, which must exist. */
+async function groupIn({ parts: [path = '/'], deps }: RequestContext) {
   const id = absoluteId(path)
-  const all = servicesInGroup(id, await allServices(deps))
-  await removeAll(all, deps)
-  return groupDeploymentResponse(id, all.map(idOf), deps)
+  const services = await allServices(deps)
+  return { id, services, members: servicesInGroup(id, services) }
 }
 
-/** The services of a group, which must exist. */
 function servicesInGroup(id: string, services: readonly Service[]): Service[] {
   const found = services.filter((service) => isBelow(idOf(service), id))
   if (found.length === 0 && id !== '/') throw new MarathonError(404, `Group '${id}' does not exist`)
@@ -183,20 +232,4 @@ async function updateIn({ parts: [path = '/'], body }: RequestContext) {
   const { fields, headers } = validateBody(await body(), groupFields)
   const update = fields as GroupUpdate
   return { update, id: fullPath(update.id ?? '', absoluteId(path)), headers }
-}
-
-/** Scripts wait until no deployment has the id of the answer. */
-async function groupDeploymentResponse(
-  group: string,
-  apps: readonly string[],
-  deps: Dependencies,
-  status = 200,
-  headers: Readonly<Record<string, string>> = {},
-): Promise<Response> {
-  const version = currentTime(deps)
-  const changed = (await allServices(deps)).filter((service) => apps.includes(idOf(service)))
-  const id = `${group.slice(1).replaceAll('/', '-') || 'all'}.${version}`
-  const parts = new Set(changed.map(({ state }) => deploymentOf(state)))
-  deps.groupDeployments.add({ id, version, apps, parts })
-  return deploymentResponse(id, deps, status, headers)
 }

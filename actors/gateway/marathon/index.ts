@@ -17,7 +17,7 @@ import {
   showApp,
 } from './apps.ts'
 import type { Dependencies } from './dependencies.ts'
-import { listDeployments, resetDelay, revertDeployment, showQueue } from './deployments.ts'
+import { cancelDeployment, listDeployments } from './deployments.ts'
 import { streamEvents } from './events.ts'
 import {
   createGroup,
@@ -26,9 +26,12 @@ import {
   listTasksBelow,
   putGroup,
   removeGroup,
+  revertGroup,
   showAppsBelow,
   showGroup,
+  showGroupVersion,
 } from './groups.ts'
+import { resetDelay, showQueue } from './queue.ts'
 import type { RequestContext } from './request-context.ts'
 import { errorResponse, MarathonError, marathonResponse } from './responses.ts'
 import { killAppTask, killAppTasks, killTasks, listAppTasks, listTasks } from './tasks.ts'
@@ -52,12 +55,13 @@ export const marathonRoutes: ReadonlyArray<
   [/^apps(\/.+)\/versions\/([^/]+)$/, { GET: showVersion }],
   [/^apps(\/.+)$/, { GET: showApp, PUT: putApp, PATCH: patchApp, DELETE: removeApp }],
   [/^groups(?:(\/.+))?\/apps$/, { GET: listGroupApps }],
-  [/^groups(?:\/.+)?\/versions(?:\/[^/]+)?$/, { GET: listGroupVersions }],
+  [/^groups(\/.+)?\/versions$/, { GET: listGroupVersions }],
+  [/^groups(\/.+)?\/versions\/([^/]+)$/, { GET: showGroupVersion, PUT: revertGroup }],
   [/^groups(\/.*)?$/, { GET: showGroup, POST: createGroup, PUT: putGroup, DELETE: removeGroup }],
   [/^tasks$/, { GET: listTasks }],
   [/^tasks\/delete$/, { POST: killTasks }],
   [/^deployments$/, { GET: listDeployments }],
-  [/^deployments\/([^/]+)$/, { DELETE: revertDeployment }],
+  [/^deployments\/([^/]+)$/, { DELETE: cancelDeployment }],
   [/^events$/, { GET: streamEvents }],
   [/^queue$/, { GET: showQueue }],
   [/^queue(\/.+)\/delay$/, { DELETE: resetDelay }],

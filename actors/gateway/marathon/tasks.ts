@@ -1,45 +1,13 @@
 /** Tasks of apps: `/v2/apps/ID/tasks` and `/v2/tasks`. */
 import { ScaleService, type WorkTask } from '../../../protocol/work.ts'
 import type { Query } from '../http/query.ts'
-import { idOf, type Service, versionOf } from './app-definition.ts'
-import {
-  allServices,
-  type Dependencies,
-  deploymentResponse,
-  requireService,
-} from './dependencies.ts'
-import { deploymentOf } from './deployment-state.ts'
+import { type Service, stampOf } from './app-definition.ts'
+import { changeResponse } from './changes.ts'
+import { allServices, type Dependencies, requireService } from './dependencies.ts'
 import type { RequestContext } from './request-context.ts'
 import { MarathonError, marathonResponse } from './responses.ts'
-
-const states: Readonly<Record<WorkTask['state'], string>> = {
-  starting: 'TASK_STAGING',
-  running: 'TASK_RUNNING',
-  available: 'TASK_RUNNING',
-  unreachable: 'TASK_UNREACHABLE',
-  ending: 'TASK_KILLING',
-}
-
-export function tasksOf(service: Service): object[] {
-  return service.instances.map((task) => taskOf(service, task))
-}
-
-function taskOf(service: Service, task: WorkTask): object {
-  const version = task.version === service.state.version ? versionOf(service) : undefined
-  const isChecked = service.document.health !== undefined && states[task.state] === 'TASK_RUNNING'
-  const alive = task.state === 'available'
-  return {
-    appId: idOf(service),
-    host: task.hostname,
-    id: task.task_id,
-    ports: Object.values(task.ports),
-    slaveId: task.agent_id,
-    stagedAt: new Date(task.launched * 1000).toISOString(),
-    state: states[task.state],
-    ...(version !== undefined && { version }),
-    ...(isChecked && { healthCheckResults: [{ alive, taskId: task.task_id }] }),
-  }
-}
+import { taskStates, tasksOf } from './status.ts'
+import { validationError } from './validate-body.ts'
 
 export async function listTasks({ query, deps }: RequestContext): Promise<Response> {
   const wanted = query.list('status').map((each) => each.toLowerCase())
@@ -48,9 +16,12 @@ export async function listTasks({ query, deps }: RequestContext): Promise<Respon
     throw new MarathonError(400, `status: ${strange} is not running or staging`)
   const names = wanted.map((each) => `TASK_${each.toUpperCase()}`)
   const tasks = (await allServices(deps)).flatMap((service) =>
-    service.instances
-      .filter(({ state }) => names.length === 0 || names.includes(states[state]))
-      .map((task) => taskOf(service, task)),
+    tasksOf(
+      service,
+      service.instances.filter(
+        ({ state }) => names.length === 0 || names.includes(taskStates[state]),
+      ),
+    ),
   )
   return marathonResponse(200, { tasks })
 }
@@ -66,15 +37,12 @@ export async function killAppTasks({
   deps,
 }: RequestContext): Promise<Response> {
   const service = await requireService(id, deps)
-  const host = query.text('host')
+  const host = query.text('host') ?? '*'
   const most = query.integer('killCount', 0) ?? Number.POSITIVE_INFINITY
-  const there = service.instances.filter(({ hostname }) => host === undefined || hostname === host)
+  const there = service.instances.filter(({ hostname }) => host === '*' || hostname === host)
   // The last tasks, which can be removed by scaling down.
   const tasks = there.slice(Math.max(there.length - most, 0))
-  return (
-    (await killed(service, tasks, query, deps)) ??
-    marathonResponse(200, { tasks: taskDocuments(service, tasks) })
-  )
+  return kill([[service, tasks]], query, deps, { tasks: tasksOf(service, tasks) })
 }
 
 export async function killAppTask(request: RequestContext): Promise<Response> {
@@ -83,8 +51,7 @@ export async function killAppTask(request: RequestContext): Promise<Response> {
   const service = await requireService(id, deps)
   const tasks = service.instances.filter(({ task_id }) => task_id === taskId)
   if (tasks.length === 0) throw new MarathonError(404, `Task '${taskId}' does not exist`)
-  const [task] = taskDocuments(service, tasks)
-  return (await killed(service, tasks, query, deps)) ?? marathonResponse(200, { task })
+  return kill([[service, tasks]], query, deps, { task: tasksOf(service, tasks)[0] })
 }
 
 /** Kills tasks of any apps by their ids. Unknown ids have ended. */
@@ -94,51 +61,53 @@ export async function killTasks({ body, query, deps }: RequestContext): Promise<
     const details = [{ path: '/ids', errors: ['error.expected.jsarray'] }]
     throw new MarathonError(400, 'Invalid JSON', details)
   }
-  const ended: object[] = []
-  let scaled: Response | undefined
-  for (const service of await allServices(deps)) {
-    const tasks = service.instances.filter(({ task_id }) => ids.includes(task_id))
-    if (tasks.length === 0) continue
-    scaled = (await killed(service, tasks, query, deps)) ?? scaled
-    ended.push(...taskDocuments(service, tasks))
-  }
-  return scaled ?? marathonResponse(200, { tasks: ended })
+  const chosen = (await allServices(deps))
+    .map((each): Chosen => [each, each.instances.filter(({ task_id }) => ids.includes(task_id))])
+    .filter(([, tasks]) => tasks.length > 0)
+  return kill(chosen, query, deps, { tasks: chosen.flatMap((each) => tasksOf(...each)) })
 }
 
-function taskDocuments(service: Service, tasks: readonly WorkTask[]): object[] {
-  return tasks.map((task) => taskOf(service, task))
-}
+type Chosen = readonly [service: Service, tasks: readonly WorkTask[]]
 
-/** The answer if the app was scaled. */
-async function killed(
-  { state: { name, version, count } }: Service,
-  tasks: readonly WorkTask[],
+/** @param answer for a request that does not scale */
+async function kill(
+  chosen: readonly Chosen[],
   query: Query,
   deps: Dependencies,
-): Promise<Response | undefined> {
-  if (query.isDryRun()) return undefined
-  if (!query.flag('scale')) {
-    const ends = tasks.map(({ task_id }) =>
+  answer: object,
+): Promise<Response> {
+  if (query.isDryRun()) return marathonResponse(200, answer)
+  if (query.flag('scale')) {
+    // All are checked before any is changed.
+    for (const scale_service of chosen.map(scalingOf))
+      await deps.ask(ScaleService, { scale_service })
+    return changeResponse({ before: chosen.map(([service]) => service) }, deps)
+  }
+  const ends = chosen
+    .flatMap(([, tasks]) => tasks)
+    .map(({ task_id }) =>
       deps.kill(task_id).catch((error) => {
         // The task has already ended.
         if (error.code !== 'NOT_FOUND') throw error
       }),
     )
-    await Promise.all(ends)
-    return undefined
-  }
-  const left = count - new Set(tasks.map(({ index }) => index)).size
-  // Instances are numbered, and a smaller service keeps the lowest numbers.
-  if (tasks.some(({ index }) => index < left)) {
-    throw new MarathonError(422, 'Object is not valid', [
-      {
-        path: '/scale',
-        errors: [
-          `scaling down removes only the last instances: scale to ${left}, or kill without scale`,
-        ],
-      },
-    ])
-  }
-  await deps.ask(ScaleService, { scale_service: { name, count: Math.max(left, 0) } })
-  return deploymentResponse(deploymentOf({ name, version }), deps)
+  await Promise.all(ends)
+  const keepsData =
+    query.text('wipe') && query.flag('wipe') && chosen.some(([{ document }]) => document.storage)
+  const leftOut = { 'meseta-left-out': 'wipe: delete the data with "meseta service wipe"' }
+  return marathonResponse(200, answer, keepsData ? leftOut : {})
+}
+
+function scalingOf([{ state, document, created }, tasks]: Chosen) {
+  // Those that are about to end have already been counted, as when a request is repeated.
+  const alive = tasks.filter((task) => task.state !== 'ending' && task.index < state.count)
+  const count = state.count - new Set(alive.map(({ index }) => index)).size
+  // Other instances would take the numbers of these. Only apps do not depend on their numbers, and
+  // a scheduler of release 0.2.0 cannot do it.
+  const mayRenumber =
+    stampOf(document) !== undefined && document.storage === undefined && created !== undefined
+  if (mayRenumber) return { name: state.name, count, remove: alive.map(({ task_id }) => task_id) }
+  if (alive.every(({ index }) => index >= count)) return { name: state.name, count }
+  const problem = `the instances of this service keep their numbers, so only the last ones can be removed: scale to ${count}, or kill without scale`
+  throw validationError([{ path: '/scale', problem }])
 }

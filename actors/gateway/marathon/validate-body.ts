@@ -1,6 +1,7 @@
 /** Checks the body of a request. */
 
 import { isObject } from '../../../protocol/is-object.ts'
+import { withoutNulls } from '../../../src/workloads/import/nulls.ts'
 import { absoluteId } from './app-definition.ts'
 import { MarathonError } from './responses.ts'
 import type { Problem, Rule } from './rules.ts'
@@ -27,10 +28,6 @@ export function validateBody(body: unknown, rule: Rule, id?: string): ValidatedB
   // A header value is one line of plain characters.
   const plain = summary.replaceAll(/[^\x20-\x7e]/g, '?').slice(0, 2000)
   return { fields: withoutNulls(body), headers: plain === '' ? {} : { 'meseta-left-out': plain } }
-}
-
-export function withoutNulls(fields: object): Readonly<Record<string, unknown>> {
-  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== null))
 }
 
 export function validationError(

@@ -1,73 +1,101 @@
 /** `/v2/apps/ID/versions`: earlier versions of an app, and how to return to them. */
-import { GetVersions, RevertService } from '../../../protocol/work.ts'
+import {
+  GetVersions,
+  RevertService,
+  ScaleService,
+  type WorkDeployment,
+} from '../../../protocol/work.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
-import { appOf, type Service, versionOf } from './app-definition.ts'
-import { type Dependencies, requireService } from './dependencies.ts'
+import { type Service, stampOf } from './app-definition.ts'
+import { appNamed, type Dependencies, requireService } from './dependencies.ts'
+import { lastDeployment, timeOf } from './deployment-state.ts'
 import type { RequestContext } from './request-context.ts'
 import { MarathonError, marathonResponse } from './responses.ts'
+import { validationError } from './validate-body.ts'
 
 /** Newest first, as scripts expect that look for the previous one. */
 export async function listVersions({ parts: [id = ''], deps }: RequestContext): Promise<Response> {
-  const service = await requireService(id, deps)
-  const versions = (await versionsOf(service, deps)).map(({ time }) => time)
-  return marathonResponse(200, { versions: versions.reverse() })
+  const versions = await versionsOf(await requireService(id, deps), deps)
+  return marathonResponse(200, { versions: versions.map(timeOfVersion).reverse() })
 }
 
 export async function showVersion({
-  parts: [id = '', time],
+  parts: [id = '', time = ''],
   deps,
 }: RequestContext): Promise<Response> {
-  const service = await requireService(id, deps)
-  const found = (await versionsOf(service, deps)).find((each) => each.time === time)
+  const versions = await versionsOf(await requireService(id, deps), deps)
+  const found = versions.find((each) => timeOfVersion(each) === normalTime(time))
   if (found === undefined)
-    throw new MarathonError(404, `App '${id}' does not have the version '${time}'`)
-  return marathonResponse(
-    200,
-    appOf(found.service, (name) => `/${name}`),
-  )
+    throw new MarathonError(404, `App '${id}' does not exist in version ${time}`)
+  return marathonResponse(200, await appNamed(found, deps))
 }
 
-/** Reverts to the version of that time. */
-export async function revertToVersion(
+export async function requireVersion(
   service: Service,
   time: string,
   deps: Dependencies,
-): Promise<void> {
-  const found = (await versionsOf(service, deps)).find((each) => each.time === time)
-  if (found === undefined) {
-    throw new MarathonError(422, 'Object is not valid', [
-      { path: '/version', errors: [`there is no version ${time} any more`] },
-    ])
-  }
-  const { name } = service.state
-  if (found.number !== service.state.version)
-    await deps.ask(RevertService, { revert_service: { name, version: found.number } })
+): Promise<Service> {
+  const versions = await versionsOf(service, deps)
+  const found = versions.find((each) => timeOfVersion(each) === normalTime(time))
+  if (found !== undefined) return found
+  throw validationError([{ path: '/version', problem: `there is no version ${time} any more` }])
 }
 
-interface StoredVersion {
-  readonly time: string
-  readonly number: number
-  readonly service: Service
+/** @param earlier one of `versionsOf` */
+export async function revertTo(
+  service: Service,
+  earlier: Service,
+  deps: Dependencies,
+): Promise<void> {
+  const { name, version, count } = earlier.state
+  if (version !== service.state.version)
+    await deps.ask(RevertService, { revert_service: { name, version, count } })
+  else if (count !== service.state.count && service.document.scale === undefined)
+    await deps.ask(ScaleService, { scale_service: { name, count } })
+}
+
+/** Clients that parse a version may write it back in another form. */
+export function normalTime(text: string): string {
+  const ms = Date.parse(text)
+  return Number.isNaN(ms) ? text : new Date(ms).toISOString()
+}
+
+export function timeOfVersion(service: Service): string {
+  return timeOf(lastDeployment(service).started)
 }
 
 /**
- * Oldest first. Versions that were not created through this API have the time of their creation.
- * Those that replaced no instances share the time of the one before, and the last of them counts.
+ * The service as it was after each deployment, oldest first. A stored version whose deployments are
+ * not known counts as one.
  */
-async function versionsOf(service: Service, { ask }: Dependencies): Promise<StoredVersion[]> {
-  const { state } = service
+export async function versionsOf(service: Service, { ask }: Dependencies): Promise<Service[]> {
+  const { state, deployments } = service
   const answer = await ask(GetVersions, { get_versions: { name: state.name } })
-  const byTime = new Map<string, StoredVersion>()
+  const byTime = new Map<string, Service>()
   for (const { number, created, document: stored } of answer.get_versions.versions) {
     // A scheduler of release 0.2.0 gives only the fields of the tasks.
     const document = {
       ...('place' in stored ? {} : service.document),
       ...stored,
     } as ServiceDocument
-    const then = { ...service, document, state: { ...state, count: document.count ?? state.count } }
-    const time = versionOf(then) ?? new Date(created * 1000).toISOString()
-    if (byTime.get(time)?.number !== state.version)
-      byTime.set(time, { time, number, service: then })
+    const add = (history: WorkDeployment[]) => {
+      const { count } = lastDeployment({ deployments: history })
+      const then = {
+        ...service,
+        document,
+        deployments: history,
+        state: { ...state, version: number, count },
+      }
+      byTime.set(timeOfVersion(then), then)
+    }
+    const stamp = Date.parse(stampOf(document) ?? '') / 1000 || created
+    const isKnown = deployments.some(
+      ({ version, started }) => version === number || started === stamp,
+    )
+    if (!isKnown)
+      add([{ number, version: number, count: document.count ?? state.count, started: stamp }])
+    for (const [index, { version }] of deployments.entries())
+      if (version === number) add(deployments.slice(0, index + 1))
   }
-  return [...byTime.values()]
+  return [...byTime].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, then]) => then)
 }

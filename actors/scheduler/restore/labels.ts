@@ -28,6 +28,7 @@ export function labelsOf(
   restoredMs: number | undefined,
 ): NonNullable<TaskInfo['labels']> {
   const values = {
+    ...template(version).labels,
     [WORKLOAD]: record,
     // Runs are never adopted, and may have very many tasks.
     ...(record.startsWith('service/') && {

@@ -24,6 +24,12 @@ export function trackDeployments(service: Service, nowMs: number): boolean {
   if (last === undefined) return false
   if (last.version === target && last.count === count)
     return isComplete(service, nowMs) && endDeployment(service, 'done')
+  const { scale, mode } = service.document
+  // A count that follows the load or the hosts does not interrupt a deployment.
+  if (last.version === target && last.outcome === undefined && (scale || mode === 'global')) {
+    service.deployments = deployments.with(-1, { ...last, count })
+    return true
+  }
   const hasFailed = outcome?.version === last.version && outcome.reason !== 'done'
   if (hasFailed) endDeployment(service, 'failed', outcome.reason)
   else endDeployment(service, 'replaced')

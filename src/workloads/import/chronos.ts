@@ -1,7 +1,9 @@
 /** Converts Chronos' jobs, and lists all differences. */
 import { type Constraint, placeFrom } from './constraints.ts'
+import { imageFields, type Parameter, type Volume, volumeFields } from './container.ts'
 import type { Imported } from './imported.ts'
-import { nameOf } from './marathon.ts'
+import { nameOf } from './marathon-paths.ts'
+import { withoutNulls } from './nulls.ts'
 import { type FieldMappings, unconvertedNotes } from './unconverted.ts'
 
 /** The used fields of a job in Chronos' API. */
@@ -26,6 +28,16 @@ export interface ChronosJob {
   readonly description?: string
   readonly constraints?: readonly Constraint[]
   readonly highPriority?: boolean
+  readonly uris?: readonly string[]
+  readonly fetch?: ReadonlyArray<{ readonly uri: string }>
+  readonly container?: {
+    readonly type?: string
+    readonly image?: string
+    readonly network?: string
+    readonly networkName?: string
+    readonly parameters?: readonly Parameter[]
+    readonly volumes?: readonly Volume[]
+  }
 }
 
 const fields: FieldMappings = {
@@ -33,9 +45,21 @@ const fields: FieldMappings = {
   ...{ schedule: true, scheduleTimeZone: true, parents: true, softError: true, disabled: true },
   ...{ cpus: true, mem: true, disk: true, retries: true, concurrent: true, highPriority: true },
   ...{ maxCompletionTime: true, runAsUser: true, environmentVariables: true, constraints: true },
-  container: 'the command runs on the host',
-  fetch: 'let the command fetch its files',
-  uris: 'let the command fetch its files',
+  container: {
+    ...{ type: true, image: true, network: true, networkName: true, parameters: true },
+    volumes: { containerPath: true, hostPath: true, mode: true, external: true },
+    networkInfos: 'name the network with net, and its ports with ports',
+    forcePullImage: 'agents decide when they pull an image',
+  },
+  uris: true,
+  fetch: {
+    uri: true,
+    extract: [true, 'archives are always unpacked'],
+    executable: 'make the file executable in the command',
+    output_file: 'files are fetched into the sandbox, under their own names',
+    destPath: 'files are fetched into the sandbox, under their own names',
+    cache: 'agents decide what they keep',
+  },
   owner: 'there are no e-mails, but "meseta job ls" shows failures',
   ownerName: 'write it into the description',
   executor: 'the command runs without a custom executor',
@@ -50,16 +74,19 @@ const fields: FieldMappings = {
 /** The jobs of a document: one, or a list as in an answer of `/v1/scheduler/jobs`. */
 export function chronosJobsOf(content: unknown): ChronosJob[] {
   const all = Array.isArray(content) ? content : [content]
-  return all.filter(
-    (each) =>
-      typeof each?.name === 'string' && (each.schedule !== undefined || each.parents !== undefined),
-  )
+  return all
+    .filter(
+      (each) =>
+        typeof each?.name === 'string' &&
+        (each.schedule !== undefined || each.parents !== undefined),
+    )
+    .map(withoutNulls)
 }
 
 /** @param all all jobs of the document, to determine how parents may end */
 export function fromChronos(job: ChronosJob, all: readonly ChronosJob[]): Imported {
   const notes = unconvertedNotes(job, fields)
-  const { name, command = '', arguments: words = [], shell = true, schedule, parents = [] } = job
+  const { name, command = '', schedule, parents = [], container = {} } = job
   if (job.disabled) notes.push(`it was disabled: "meseta job pause ${nameOf(name)}" does the same`)
   if (/CHRONOS_/.test(command))
     notes.push('the command uses CHRONOS_ variables: use MESETA_JOB and similar variables')
@@ -72,12 +99,18 @@ export function fromChronos(job: ChronosJob, all: readonly ChronosJob[]): Import
     const isSoft = all.find((each) => each.name === parent)?.softError === true
     return isSoft ? { job: nameOf(parent), on: 'end' } : nameOf(parent)
   })
+  const files = [...(job.fetch ?? []).map(({ uri }) => uri), ...(job.uris ?? [])]
+  const isOnHost = (container.network ?? 'HOST').toUpperCase() === 'HOST'
   const zone = job.scheduleTimeZone
   return {
     kind: 'job',
     name: nameOf(name),
     document: {
-      command: shell ? [command, ...words].join(' ') : [command, ...words],
+      ...programOf(job),
+      ...imageFields(container, job.runAsUser, notes),
+      ...volumeFields(container.volumes ?? [], notes),
+      ...(files.length > 0 && { fetch: files }),
+      ...(!isOnHost && { net: container.networkName || 'bridge' }),
       // A time zone replaces the offset; the local time stays the same.
       ...(schedule && {
         schedule: zone ? schedule.replace(/(T[\d:.]+)(?:Z|[+-]\d\d:?\d\d)\//i, '$1/') : schedule,
@@ -90,7 +123,6 @@ export function fromChronos(job: ChronosJob, all: readonly ChronosJob[]): Import
       retries: job.retries ?? 2,
       ...(job.concurrent && { overlap: 'allow' }),
       ...(job.maxCompletionTime && { time_limit: job.maxCompletionTime }),
-      ...(job.runAsUser && { user: job.runAsUser }),
       ...(job.highPriority && { class: 'preferred' }),
       ...(Object.keys(env).length > 0 && { env }),
       ...(job.description && { description: job.description }),
@@ -98,4 +130,10 @@ export function fromChronos(job: ChronosJob, all: readonly ChronosJob[]): Import
     },
     notes,
   }
+}
+
+/** Without a command, the arguments go to the entrypoint of the image. */
+function programOf({ command = '', arguments: words = [], shell = true, container }: ChronosJob) {
+  if (command === '' && container?.image) return words.length > 0 ? { args: words } : {}
+  return { command: shell ? [command, ...words].join(' ') : [command, ...words] }
 }

@@ -9,14 +9,12 @@ const unreachable = 'an unreachable instance is replaced at once'
 
 const port: FieldMappings = {
   ...{ port: true, hostPort: true, containerPort: true, servicePort: true, name: true },
-  protocol: ['tcp', 'ports are for TCP'],
-  labels: 'ports have no labels',
+  ...{ protocol: true, labels: true },
 }
 
 const docker: FieldMappings = {
-  ...{ image: true, portMappings: port, network: true },
+  ...{ image: true, portMappings: port, network: true, parameters: true },
   privileged: 'containers run without privileges',
-  parameters: "images run without Docker's engine",
   forcePullImage: 'agents decide when they pull an image',
   credential: registries,
   pullConfig: registries,
@@ -28,10 +26,9 @@ const volume: FieldMappings = {
 }
 
 const healthCheck: FieldMappings = {
-  ...{ protocol: true, path: true, portIndex: true, command: true },
+  ...{ protocol: true, path: true, portIndex: true, port: true, command: true },
   ...{ intervalSeconds: true, timeoutSeconds: true, gracePeriodSeconds: true },
   maxConsecutiveFailures: true,
-  port: 'health.port names one of the ports',
   delaySeconds: [15, 'checks begin at once, and failures count after health.grace'],
   ignoreHttp1xx: 'statuses from 200 to 399 are healthy',
   ipProtocol: ['IPv4', 'checks use IPv4'],
@@ -54,13 +51,13 @@ export const marathonFields: FieldMappings = {
     cache: 'agents decide what they keep',
   },
   networks: { mode: true, name: true, labels: 'networks have no labels' },
-  ipAddress: 'name the network with net',
+  ipAddress: { networkName: true, discovery: 'name the ports with ports' },
   acceptedResourceRoles: [['*'], oneRole],
   role: ['*', oneRole],
   executor: ['//cmd', 'the command runs without a custom executor'],
   executorResources: 'the command runs without a custom executor',
   resourceLimits: 'an instance gets the resources that it requests',
-  secrets: 'put the values into files on the agents',
+  secrets: true,
   storeUrls: 'use fetch',
   tty: 'instances have no terminal',
   residency: 'an instance with storage returns to its volume',

@@ -65,7 +65,7 @@ test('an app keeps its command, resources, ports and placement; other fields are
   )
   assert.equal(web?.env, { MODE: 'live' })
   assert.equal(web?.secrets, { KEY: 'key' })
-  assert.equal(web?.ports, { http: 0, port1: 0 })
+  assert.equal(web?.ports, { http: { host: 0, service: 10001 }, port1: 0 })
   assert.equal(web?.after, ['shop-db'])
   assert.equal(web?.place, {
     spread: 'zone',
@@ -90,6 +90,94 @@ test('apps are found in groups, and fixed ports stay fixed', () => {
   assert.equal(service['a-b']?.ports, { port0: 8080 })
 })
 
+test('paths are relative to their group, whose dependencies hold for all its apps', () => {
+  const app = (id: string, dependencies: string[] | null = null) => ({ id, cmd: 'x', dependencies })
+  const { service, notes } = imported({
+    id: 'shop',
+    apps: [app('live-web')],
+    groups: [
+      { id: 'data', apps: [app('db'), app('cache', ['db'])] },
+      { id: 'live', dependencies: ['../data'], apps: [app('web')], pods: [{ id: 'pod' }] },
+    ],
+  })
+  assert.equal(
+    Object.fromEntries(Object.entries(service).map(([name, { after }]) => [name, after])),
+    {
+      'shop-live-web': [],
+      'shop-data-db': [],
+      'shop-data-cache': ['shop-data-db'],
+      'shop-live-web-2': ['shop-data-db', 'shop-data-cache'],
+    },
+  )
+  assert.match(notes.join(), /^the pod .shop.live.pod is not converted.*another app has the name/)
+})
+
+test('an exported app has null and empty lists for what is not set', () => {
+  const container = { docker: { image: 'web', network: 'HOST', portMappings: [] }, volumes: null }
+  const app = { id: '/web', env: null, healthChecks: null, upgradeStrategy: null, container }
+  assert.equal(imported({ app }).service.web?.ports, { default: 0 })
+  assert.equal(imported({ ...app, ports: [] }).service.web?.ports, {})
+})
+
+test("an image runs as in Docker, unless it is for Mesos' containerizer", () => {
+  const of = (container: object) => {
+    const { command, args, user, image_user, stop_signal, workdir } =
+      imported({ id: '/a', args: ['-v'], container }).service.a ?? {}
+    return [command, args, user, image_user, stop_signal, workdir]
+  }
+  const docker = { image: 'web' }
+  assert.equal(of({ docker }), [undefined, ['-v'], undefined, true, 'image', 'image'])
+  assert.equal(of({ type: 'MESOS', docker }).filter(Boolean), [['-v']])
+  const parameters = Object.entries({ user: '33', 'stop-signal': 'QUIT', workdir: '/app' })
+  const own = { ...docker, parameters: parameters.map(([key, value]) => ({ key, value })) }
+  assert.equal(of({ docker: own }).slice(2), ['33', true, 'SIGQUIT', '/app'])
+})
+
+test('service ports and VIP labels become names, and volumes and secrets keep their paths', () => {
+  const portMappings = [
+    { name: 'sql', containerPort: 5432, servicePort: 10001, labels: { VIP_0: '/shop/pg:5433' } },
+    { name: 'dns', containerPort: 53, protocol: 'udp,tcp' },
+    { name: 'log', containerPort: 514, servicePort: 10002, protocol: 'udp' },
+  ]
+  const volumes = [
+    { containerPath: '/var/lib/db', hostPath: 'data', mode: 'RW' },
+    { containerPath: 'data', persistent: { size: 100 } },
+    { containerPath: 'key', secret: 'secret0' },
+  ]
+  const { service } = imported({
+    id: '/db',
+    networks: [{ mode: 'container/bridge' }],
+    container: { docker: { image: 'db' }, portMappings, volumes },
+    secrets: { secret0: { source: '/shop/key' } },
+  })
+  const { ports, aliases, storage, secrets } = service.db ?? {}
+  assert.equal(ports, {
+    sql: { host: 0, to: 5432, service: 5433 },
+    dns: { host: 0, to: 53 },
+    log: { host: 0, to: 514, service: 10002, protocol: 'udp' },
+    'dns-udp': { host: 0, to: 53, protocol: 'udp' },
+  })
+  assert.equal(aliases, ['shoppg', 'shoppg.marathon.l4lb.thisdcos.directory'])
+  assert.equal([storage, secrets], [{ '/var/lib/db': 100 }, { './key': 'shop-key' }])
+})
+
+test('a job keeps its image and its files', () => {
+  const { job, notes } = imported({
+    ...{ name: 'tidy', schedule: 'R//PT1H', command: '', arguments: ['--all'], parents: null },
+    uris: ['file:///srv/a.tgz'],
+    container: {
+      image: 'tidy',
+      network: 'BRIDGE',
+      volumes: [{ hostPath: '/a', containerPath: '/b' }],
+    },
+  })
+  const { image, args, fetch, net, volumes } = job.tidy ?? {}
+  assert.equal(
+    [image, args, fetch, net, volumes, notes],
+    ['docker://tidy', ['--all'], ['file:///srv/a.tgz'], 'bridge', ['/a:/b'], []],
+  )
+})
+
 test('what Marathon-lb published becomes a route', () => {
   const { service, notes } = imported({
     id: '/web',
@@ -105,7 +193,7 @@ test('what Marathon-lb published becomes a route', () => {
   const { hosts, path, port } = service.web?.route ?? {}
   assert.equal([hosts, path, port], [['shop.example.com', 'www.example.com'], '/shop', 'port0'])
   assert.match(notes[0] ?? '', /HAPROXY_0_MODE is left out/)
-  assert.match(notes[1] ?? '', /\(team\)$/)
+  assert.is(service.web?.labels?.team, 'a')
   assert.equal(service.web?.ports, { port0: { host: 0, to: 8080 } })
 })
 
@@ -177,7 +265,7 @@ test('no field that is left out goes unmentioned, unless it has its default', ()
     ...usual,
     container: { docker: { image: 'web:1', privileged: true, parameters } },
     fetch: [{ uri: 'https://example.com/a', extract: false, executable: true, destPath: 'b' }],
-    portDefinitions: [{ port: 0 }, { port: 0, protocol: 'udp' }],
+    portDefinitions: [{ port: 0 }, { port: 0, labels: { scrape: 'yes' } }],
     healthChecks: [{ protocol: 'HTTP', port: 8080 }],
     unreachableStrategy: { inactiveAfterSeconds: 300, expungeAfterSeconds: 600 },
     brandNew: 1,
@@ -185,9 +273,9 @@ test('no field that is left out goes unmentioned, unless it has its default', ()
   assert.equal(
     notes.map((note) => note.replace(/ is not converted: .+/, '')),
     [
-      ...['unreachableStrategy', 'container.docker.privileged', 'container.docker.parameters'],
-      ...['fetch.extract', 'fetch.executable', 'fetch.destPath', 'portDefinitions.protocol'],
-      ...['healthChecks.port', 'brandNew'],
+      ...['unreachableStrategy', 'container.docker.privileged'],
+      ...['fetch.extract', 'fetch.executable', 'fetch.destPath', 'brandNew'],
+      ...['the parameter shm-size', 'the label scrape of the port port1', 'healthChecks.port'],
     ],
   )
   const chronos = { name: 'dump', command: 'dump', schedule: 'R//P1D', successCount: 3 }

@@ -21,3 +21,17 @@ export function parentOf(path: string): string {
 export function isBelow(path: string, group: string): boolean {
   return path !== group && path.startsWith(group === '/' ? '/' : `${group}/`)
 }
+
+/** The apps that dependencies stand for: a group stands for all of its apps. Unknown paths stay. */
+export function appsAt(paths: readonly string[], apps: readonly string[]): string[] {
+  const found = paths.flatMap((path) => {
+    const below = apps.filter((id) => id === path || isBelow(id, path))
+    return below.length > 0 ? below : [path]
+  })
+  return [...new Set(found)]
+}
+
+/** `/shop/web` becomes `shop-web`. */
+export function nameOf(id: string): string {
+  return id.replace(/^\/+|\/+$/g, '').replaceAll(/[^A-Za-z0-9-]+/g, '-')
+}

@@ -1,0 +1,44 @@
+/** The field `container` of a service's app. */
+import type { AppPort } from '../../../src/workloads/import/marathon-app.ts'
+import type { ServiceDocument } from '../../../src/workloads/spec.ts'
+
+/** Undefined if there is nothing to say. */
+export function containerOf(document: ServiceDocument, portMappings?: readonly AppPort[]) {
+  const { image, image_user, user, workdir, stop_signal, cap_add = [] } = document
+  const volumes = volumesOf(document)
+  if (image === undefined && volumes.length === 0 && portMappings === undefined) return undefined
+  const parameters = [
+    ...Object.entries({ workdir, 'stop-signal': stop_signal }).filter(([, own]) => own !== 'image'),
+    ['user', image_user === true ? user : undefined] as const,
+    ...cap_add.map((name) => ['cap-add', name] as const),
+  ].flatMap(([key, value]) => (value === undefined ? [] : [{ key, value }]))
+  const followsImage = image_user === true || [workdir, stop_signal].includes('image')
+  return {
+    type: followsImage ? 'DOCKER' : 'MESOS',
+    ...(image !== undefined && {
+      docker: { image: withoutScheme(image), parameters, forcePullImage: false, privileged: false },
+    }),
+    volumes,
+    ...(portMappings !== undefined && { portMappings }),
+  }
+}
+
+export function withoutScheme(image: string): string {
+  return image.replace(/^docker:\/\//, '')
+}
+
+/** Storage at a path of the image takes two volumes in Marathon. */
+function volumesOf({ volumes = [], storage = {} }: ServiceDocument) {
+  return [
+    ...volumes.map((volume) => {
+      const [hostPath = '', containerPath = '', mode = 'rw'] = volume.split(':')
+      return { hostPath, containerPath, mode: mode.toUpperCase() }
+    }),
+    ...Object.entries(storage).flatMap(([path, size]) => {
+      const name = path.replace(/^\//, '').replaceAll('/', '-')
+      const mount = { hostPath: name, containerPath: path, mode: 'RW' }
+      const persistent = { containerPath: name, mode: 'RW', persistent: { type: 'root', size } }
+      return name === path ? [persistent] : [persistent, mount]
+    }),
+  ]
+}
