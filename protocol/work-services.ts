@@ -105,6 +105,8 @@ const version = Type.Object({
   /** The service's whole document. Schedulers of 0.2.0 give only the fields of its tasks. */
   document: Table,
   author: Type.Optional(Type.String()),
+  /** The secret whose new value has caused it. */
+  secret: Type.Optional(Type.String()),
   /** Absent until its update has ended, and if a newer one came first. */
   outcome: Type.Optional(
     Type.Object({

@@ -7,6 +7,7 @@ import { removeWorkload, type SchedulerState } from '../state.ts'
 import { onRestored } from './context.ts'
 import { findDependencyCycle } from './dependencies.ts'
 import { endDeployment, trackDeployments } from './deployments.ts'
+import { isGlobal } from './global.ts'
 import { askAgents } from './hosts.ts'
 import { rebalance } from './rebalance.ts'
 import { forgetRoute, reassignRoutes } from './routing.ts'
@@ -92,6 +93,10 @@ export const serviceCalls: Handlers<Types> = {
   SCALE_SERVICE(state, { scale_service: { name, count, remove } }, answer) {
     changeService(state, name, answer, (service) => {
       const { scale } = service.document
+      if (isGlobal(service))
+        return refusal(
+          `${name} is global, so its hosts decide its count: change place in its document`,
+        )
       if (scale !== undefined && (count < scale.min || count > scale.max)) {
         return refusal(
           `${name} is scaled by its load, from ${scale.min} to ${scale.max} instances: change scale in its document`,
@@ -166,6 +171,8 @@ export const serviceCalls: Handlers<Types> = {
         const { document: service } = workload
         if (hasStorage(service))
           return answer.refused(refusal(`${name} has storage, so its instances cannot move`))
+        if (isGlobal(service))
+          return answer.refused(refusal(`${name} is global, so its instances cannot move`))
         if (service.update !== undefined)
           return answer.refused(refusal(`${name} is being updated: try again afterwards`))
         if (!agents.ok) return answer.refused(agents.error)

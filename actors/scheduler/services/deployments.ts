@@ -2,6 +2,7 @@
  * The deployments of a service. One begins whenever its version or its count changes, and is done
  * when the instances match. They only report what happens: no decision depends on them. Pure.
  */
+import { isGlobal, neededCount } from './global.ts'
 import { availableCount, type Deployment, type Service, versionOf } from './service.ts'
 
 const DEPLOYMENTS_MAX = 25
@@ -62,7 +63,7 @@ function isComplete(service: Service, nowMs: number): boolean {
   const onlyScales = update?.paused !== undefined && deployments.at(-2)?.version === service.target
   if (update !== undefined && count > 0 && !onlyScales) return false
   const isLeft = members.some(({ index, state }) => index >= count && state !== 'unreachable')
-  return !isLeft && availableCount(service, nowMs) >= count
+  return (!isLeft || isGlobal(service)) && availableCount(service, nowMs) >= neededCount(service)
 }
 
 /** The tasks of a Marathon app are told the time of their version, and the API must show the same. */
