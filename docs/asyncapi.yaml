@@ -11389,6 +11389,8 @@ components:
           additionalProperties: true
         author:
           type: "string"
+        secret:
+          type: "string"
         outcome:
           type: "object"
           required:

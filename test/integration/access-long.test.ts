@@ -197,6 +197,9 @@ async function restoreWork(): Promise<void> {
   const apply = (work: object) => asAdmin(of.workCall, 'APPLY_WORK', { work })
   await apply({ service: { [name]: { ...unplaceable, count: 0 } }, job: { [name]: unplaceable } })
   await apply({ service: { [name]: { ...unplaceable, count: 1, mem: 48 } } })
+  // Going back to this version of the group removes the next app.
+  const env = { MARATHON_APP_ID: '/books/first', MARATHON_APP_VERSION: '2020-01-01T00:00:00.000Z' }
+  await apply({ service: { 'books-first': { command: 'true', count: 0, env } } })
   await overHttp('operator', 'POST /v2/apps', { id: '/books/old', cmd: 'true', instances: 0 })
 }
 
