@@ -293,6 +293,8 @@ channels:
         $ref: "#/components/messages/workCall.GET_VERSIONS"
       GET_INSTANCES:
         $ref: "#/components/messages/workCall.GET_INSTANCES"
+      GET_INSTANCE_PORTS:
+        $ref: "#/components/messages/workCall.GET_INSTANCE_PORTS"
       RETRY_SERVICE:
         $ref: "#/components/messages/workCall.RETRY_SERVICE"
       SCALE_SERVICE:
@@ -617,6 +619,8 @@ channels:
         $ref: "#/components/messages/workCall.GET_VERSIONS.reply"
       workCall.GET_INSTANCES.reply:
         $ref: "#/components/messages/workCall.GET_INSTANCES.reply"
+      workCall.GET_INSTANCE_PORTS.reply:
+        $ref: "#/components/messages/workCall.GET_INSTANCE_PORTS.reply"
       workCall.RETRY_SERVICE.reply:
         $ref: "#/components/messages/workCall.RETRY_SERVICE.reply"
       workCall.SCALE_SERVICE.reply:
@@ -2029,6 +2033,19 @@ operations:
         $ref: "#/channels/replies"
       messages:
         - $ref: "#/channels/replies/messages/workCall.GET_INSTANCES.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.GET_INSTANCE_PORTS:
+    action: "receive"
+    summary: "The ports of the instances of all services."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/GET_INSTANCE_PORTS"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.GET_INSTANCE_PORTS.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
   workCall.RETRY_SERVICE:
     action: "receive"
@@ -6366,6 +6383,46 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Work.Task"
+          next_page_token:
+            type: "string"
+    workCall.GET_INSTANCE_PORTS:
+      name: "GET_INSTANCE_PORTS"
+      summary: "The ports of the instances of all services."
+      payload:
+        type: "object"
+        required:
+          - "type"
+        properties:
+          type:
+            type: "string"
+            const: "GET_INSTANCE_PORTS"
+          page_size:
+            type: "integer"
+            minimum: 1
+            maximum: 9007199254740991
+          page_token:
+            type: "string"
+    workCall.GET_INSTANCE_PORTS.reply:
+      name: "GET_INSTANCE_PORTS reply"
+      summary: "Answers GET_INSTANCE_PORTS."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_instance_ports"
+        properties:
+          type:
+            type: "string"
+            const: "GET_INSTANCE_PORTS"
+          get_instance_ports:
+            type: "object"
+            required:
+              - "ports"
+            properties:
+              ports:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.InstancePort"
           next_page_token:
             type: "string"
     workCall.RETRY_SERVICE:
@@ -10761,6 +10818,35 @@ components:
             type: "number"
         used:
           type: "boolean"
+    Work.InstancePort:
+      type: "object"
+      required:
+        - "service"
+        - "role"
+        - "instance"
+        - "name"
+        - "address"
+        - "port"
+        - "protocol"
+      properties:
+        service:
+          type: "string"
+        role:
+          type: "string"
+        instance:
+          $ref: "#/components/schemas/Work.Task"
+        name:
+          type: "string"
+        address:
+          type: "string"
+        port:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        protocol:
+          enum:
+            - "tcp"
+            - "udp"
     Work.Job:
       type: "object"
       required:

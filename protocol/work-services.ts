@@ -6,6 +6,7 @@ import { Route, ShadowedRoute } from './routes.ts'
 import { Double, mapOf, named, Uint32 } from './schema.ts'
 import { author } from './work-apply.ts'
 import { answered, identified, name, Table, WorkTask } from './work-fields.ts'
+import { GetInstancePorts } from './work-ports.ts'
 
 const deployment = Type.Object({
   /** From 1. */
@@ -265,6 +266,7 @@ export const workServiceCalls = [
   GetService,
   GetVersions,
   GetInstances,
+  GetInstancePorts,
   RetryService,
   ScaleService,
   PromoteService,

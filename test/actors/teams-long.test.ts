@@ -357,4 +357,34 @@ test("nor over HTTP: in Mesos' routes, in Marathon's and in the web UI", async (
   await w.stop()
 })
 
+test('Prometheus finds the TCP ports of the instances that its login may see', async () => {
+  const { w, apply } = await cluster({ agents: 1 })
+  const credentials = ['ann', 'ops'].map((principal) => ({ principal, secret: principal }))
+  const gateway = await gatewayWorld(w, { http_credentials: JSON.stringify({ credentials }) })
+  const get = (login: string, query = '') =>
+    gateway.get(`/prometheus/targets${query}`, { authorization: `Bearer ${login}` })
+  const found = async (login: string, query = '') =>
+    (await get(login, query)).body.map(
+      ({ labels }) => `${labels.__meta_meseta_service}:${labels.__meta_meseta_port_name}`,
+    )
+  const web = { ...db, ports: { http: 0, metrics: 0, log: { protocol: 'udp' } } }
+  for (const login of ['ann', 'bob']) assert.is(await apply(login, { service: { web } }), undefined)
+  await w.until(async () => (await found('ops')).length === 4)
+
+  assert.equal(await found('ann'), ['red/web:http', 'red/web:metrics'])
+  assert.equal(await found('ann', '?role=blue'), [])
+  assert.equal(await found('ops', '?port=metrics&service=web'), [
+    'blue/web:metrics',
+    'red/web:metrics',
+  ])
+  const [{ targets, labels }] = (await get('ops', '?port=http&service=red/web')).body
+  const [instance] = (await w.call({ type: 'GET_INSTANCES', get_instances: { name: 'red/web' } }))
+    .get_instances.instances
+  assert.match(targets[0], new RegExp(`^[\\w.-]+:${instance.ports.http}$`))
+  assert.equal([labels.__meta_meseta_role, labels.__meta_meseta_task_id], ['red', instance.task_id])
+  assert.is((await get('ops', '?prot=metrics')).status, 400)
+  assert.is((await get('nobody')).status, 401)
+  await w.stop()
+})
+
 test.run()

@@ -133,7 +133,7 @@ test.before(async () => {
   await http.says(/serving http:/)
   gateway = /serving (http:[^"]+)/.exec(http.stderr)?.[1] ?? ''
   const work = {
-    service: { [confidential]: { command: 'exec sleep 600' } },
+    service: { [confidential]: { command: 'exec sleep 600', ports: ['http'] } },
     job: { [confidential]: unplaceable },
   }
   const isApplied = () => asAdmin(of.workCall, 'APPLY_WORK', { work }).catch(() => undefined)

@@ -8,6 +8,7 @@ import { Query, refuseParametersInBody } from '../http/query.ts'
 import { CallRefused, refusal, text } from '../http/responses.ts'
 import { agentStatus } from '../http/status-codes.ts'
 import { handlePrometheus, handleSnapshot } from '../metrics/handlers.ts'
+import { handleTargets } from '../metrics/targets.ts'
 import { leadingPid, toggleLogging } from '../v1/logging-level.ts'
 import { applyChange, masterFiles } from '../v1/operator.ts'
 import { readBody } from '../v1/requests.ts'
@@ -27,6 +28,7 @@ const others: Readonly<Record<string, Handler>> = {
   '/agents': handleAgentRequest,
   '/metrics': (_request, _route, context) => handlePrometheus(context),
   '/metrics/snapshot': (request, _route, context) => handleSnapshot(request, context),
+  '/prometheus/targets': (request, _route, context) => handleTargets(request, context),
 }
 
 /** The paths of all endpoints. */

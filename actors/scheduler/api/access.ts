@@ -258,6 +258,7 @@ function needsOfCall(state: SchedulerState, caller: Caller, call: WorkCall): Sub
     }
     case 'GET_SCHEDULER':
     case 'GET_SERVICES':
+    case 'GET_INSTANCE_PORTS':
     case 'GET_JOBS':
     case 'GET_QUEUE':
     case 'GET_ROUTES':

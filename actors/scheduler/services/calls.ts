@@ -1,7 +1,7 @@
 /** Calls about services. */
 import { type Failure, failure } from '../../../protocol/errors.ts'
 import { entries } from '../../../src/paging/index.ts'
-import { existingService, maySee } from '../api/access.ts'
+import { type Caller, existingService, maySee } from '../api/access.ts'
 import type { Answer, Handlers } from '../api/handlers.ts'
 import { removeWorkload, type SchedulerState } from '../state.ts'
 import { onRestored } from './context.ts'
@@ -9,6 +9,7 @@ import { findDependencyCycle } from './dependencies.ts'
 import { endDeployment, trackDeployments } from './deployments.ts'
 import { isGlobal } from './global.ts'
 import { askAgents } from './hosts.ts'
+import { instancePorts } from './instance-ports.ts'
 import { rebalance } from './rebalance.ts'
 import { forgetRoute, reassignRoutes } from './routing.ts'
 import { removeInstances } from './scale-down.ts'
@@ -31,6 +32,7 @@ type Types =
   | 'GET_SERVICE'
   | 'GET_VERSIONS'
   | 'GET_INSTANCES'
+  | 'GET_INSTANCE_PORTS'
   | 'RETRY_SERVICE'
   | 'SCALE_SERVICE'
   | 'PROMOTE_SERVICE'
@@ -42,10 +44,7 @@ type Types =
 
 export const serviceCalls: Handlers<Types> = {
   GET_SERVICES(state, _call, answer, caller) {
-    const all = [...state.workloads.values()]
-      .filter((workload) => workload instanceof ServiceWorkload)
-      .filter((workload) => maySee(caller, existingService(workload)))
-      .sort((a, b) => (a.record < b.record ? -1 : 1))
+    const all = visibleServices(state, caller)
     answer.listed({
       get_services: { services: entries(all, (workload) => serviceState(state, workload)) },
     })
@@ -88,6 +87,13 @@ export const serviceCalls: Handlers<Types> = {
     withService(state, name, answer, ({ document }) =>
       answer.listed({ get_instances: { instances: instances(document, state.cx.now()) } }),
     )
+  },
+
+  GET_INSTANCE_PORTS(state, _call, answer, caller) {
+    const all = visibleServices(state, caller).flatMap(({ document }) =>
+      instancePorts(state, document),
+    )
+    answer.listed({ get_instance_ports: { ports: entries(all, (port) => port) } })
   },
 
   SCALE_SERVICE(state, { scale_service: { name, count, remove } }, answer) {
@@ -224,4 +230,11 @@ export function changeService(
     trackDeployments(workload.document, state.cx.now())
     answer.save(workload)
   })
+}
+
+function visibleServices(state: SchedulerState, caller: Caller | undefined): ServiceWorkload[] {
+  return [...state.workloads.values()]
+    .filter((workload) => workload instanceof ServiceWorkload)
+    .filter((workload) => maySee(caller, existingService(workload)))
+    .sort((a, b) => (a.record < b.record ? -1 : 1))
 }
