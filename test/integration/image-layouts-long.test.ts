@@ -117,12 +117,13 @@ withImages(
     try {
       for (const name of [pinned, registry.name])
         assert.equal((await unpacked(name, store)).command, ['pulled'])
+      registry.fail()
+      const { command, warning } = await unpacked(registry.name, store, { fresh: true })
+      assert.equal(command, ['pulled'])
+      assert.match(warning, /^using the stored image: cannot fetch the image docker:/)
     } finally {
       registry.close()
     }
-    const { command, warning } = await unpacked(registry.name, store, { fresh: true })
-    assert.equal(command, ['pulled'])
-    assert.match(warning, /^using the stored image: cannot fetch the image docker:/)
   },
 )
 
