@@ -3,7 +3,12 @@
  * volume first gets the files, the owner and the mode that the image has at that path.
  */
 import { posix } from 'node:path'
-import { isStorageInImage, linkOfVolume } from '../../src/resources/service-storage.ts'
+import type { Resource } from '../../protocol/v1/resources.ts'
+import {
+  isStorageInImage,
+  linkOfVolume,
+  serviceReservation,
+} from '../../src/resources/service-storage.ts'
 import type { Disk, Ports } from '../../src/runtime/index.ts'
 import type { IsolatorContext, LaunchInfo } from './isolator.ts'
 import { type ContainerPaths, setupPath } from './paths.ts'
@@ -62,6 +67,12 @@ export async function fillStorage(
   const { run, containerConfig, user, ports } = context
   const { disk } = ports
   if (image === undefined) return
+  // Of an init task. The main task becomes the owner only when it starts, if its image has its user.
+  for (const resource of containerConfig.resources.filter(isStorageOfPart)) {
+    const volume = `${posix.join(run.sandbox, linkOfVolume(resource))}/.`
+    const isNew = (await disk.stat(volume))?.uid === 0 && (await disk.list(volume)).length === 0
+    if (isNew && uid !== undefined && gid !== undefined) await disk.giveTo(volume, { uid, gid })
+  }
   for (const resource of containerConfig.resources.filter(isStorageInImage)) {
     const path = resource.disk?.volume?.container_path ?? ''
     const volume = posix.join(run.sandbox, linkOfVolume(resource))
@@ -80,6 +91,12 @@ export async function fillStorage(
       },
     )
   }
+}
+
+/** Storage in the sandbox, as the executor of a group gives it to init tasks and sidecars. */
+function isStorageOfPart(resource: Resource): boolean {
+  const isStorage = serviceReservation(resource) !== undefined && !isStorageInImage(resource)
+  return isStorage && resource.shared !== undefined
 }
 
 export function stopFilling(run: ContainerPaths, ports: Ports): Promise<void> {

@@ -7,6 +7,7 @@
  */
 import { isTerminal, type TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
+import type { TaskRecord } from './group-sandboxes.ts'
 
 /** What the executor says about a task that has no command executor to do so. */
 export type Report = Pick<TaskStatus, 'state'> & Partial<TaskStatus>
@@ -22,6 +23,20 @@ interface Entry {
 
 export function isOrdered(tasks: readonly TaskInfo[]): boolean {
   return tasks.some(({ lifecycle }) => lifecycle !== undefined)
+}
+
+/** Why a group with an order cannot go on with these tasks, which have survived a restart. */
+export function interruptionOf(
+  members: ReadonlyArray<{ readonly task: TaskInfo; readonly record: TaskRecord }>,
+): Report | undefined {
+  const { group = [], order } = members[0]?.record ?? {}
+  const live = members.map(({ task }) => task.task_id.value)
+  const waiting = members.find(({ record }) => record.order?.waits)
+  // Nobody knows any more whether the task before it has succeeded.
+  const before = waiting && group[group.indexOf(waiting.task.task_id.value) - 1]
+  const lost = [...(order?.needed ?? []), before].find((id) => id && !live.includes(id))
+  const message = `the task ${lost} of its group ended while the agent restarted`
+  return lost ? { state: 'TASK_FAILED', reason: 'REASON_AGENT_RESTARTED', message } : undefined
 }
 
 export class GroupOrder {

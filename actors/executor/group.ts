@@ -38,7 +38,7 @@ import {
 import { commandExecutor } from './command.ts'
 import type { CommandArgs } from './command-state.ts'
 import { durationMs, type ExecutorContext } from './environment.ts'
-import { GroupOrder, isOrdered, type Report, type Step } from './group-order.ts'
+import { GroupOrder, interruptionOf, isOrdered, type Report, type Step } from './group-order.ts'
 import {
   findTaskRecord,
   makeTaskSandbox,
@@ -289,18 +289,6 @@ function recover(state: State, cx: Context): void {
       proceed(state, order, ordered, interruptionOf(ordered), cx)
     },
   )
-}
-
-/** Why a group with an order cannot go on with these tasks, which have survived a restart. */
-function interruptionOf(members: readonly Member[]): Report | undefined {
-  const { group = [], order } = members[0]?.record ?? {}
-  const live = members.map(({ task }) => task.task_id.value)
-  const waiting = members.find(({ record }) => record.order?.waits)
-  // Nobody knows any more whether the task before it has succeeded.
-  const before = waiting && group[group.indexOf(waiting.task.task_id.value) - 1]
-  const lost = [...(order?.needed ?? []), before].find((id) => id && !live.includes(id))
-  const message = `the task ${lost} of its group ended while the agent restarted`
-  return lost ? { state: 'TASK_FAILED', reason: 'REASON_AGENT_RESTARTED', message } : undefined
 }
 
 function start(

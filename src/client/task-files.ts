@@ -33,6 +33,11 @@ export interface SandboxSearch {
 /** Output without line breaks must not make a summary arbitrarily long. */
 const lastBytesMax = 16 * 1024
 
+/** Of the main task, or of its part. */
+export function idOf({ task_id, part }: Pick<RecordedTask, 'task_id' | 'part'>): string {
+  return part === undefined ? task_id : partTaskId(task_id, part)
+}
+
 export function sandboxIn(frameworkId: string, taskId: string): string {
   return `/frameworks/${frameworkId}/executors/${taskId}/runs/latest`
 }
@@ -55,8 +60,7 @@ export async function searchSandbox(
       try {
         const listed = (await search.list(sandbox)) as Listed
         if (part === undefined && !isOfGroup(listed)) return sandbox
-        const id = part === undefined ? task_id : partTaskId(task_id, part)
-        const nested = { agentId, path: `${sandbox.path}/tasks/${id}` }
+        const nested = { agentId, path: `${sandbox.path}/tasks/${idOf({ task_id, part })}` }
         await search.list(nested)
         return nested
       } catch (error) {

@@ -2,8 +2,13 @@
 
 import { GetScheduler } from '../../../protocol/scheduler-identity.ts'
 import { onBehalfOf } from '../../../protocol/speaker.ts'
-import { partTaskId, splitTaskId } from '../../../protocol/work-names.ts'
-import { type RecordedTask, type Sandbox, searchSandbox } from '../../../src/client/task-files.ts'
+import { splitTaskId } from '../../../protocol/work-names.ts'
+import {
+  idOf,
+  type RecordedTask,
+  type Sandbox,
+  searchSandbox,
+} from '../../../src/client/task-files.ts'
 import type { MissingView, SandboxView, TaskView } from '../../../src/ui/view-models.ts'
 import { askScheduler } from '../cluster/ask-scheduler.ts'
 import { CallRefused } from '../http/responses.ts'
@@ -16,9 +21,8 @@ import { taskView } from './views/tasks.ts'
 const anyAgent = '-'
 
 /** The address of a task's output, which works for as long as its sandbox exists. */
-export function outputLink({ task_id, agent_id, hostname, part }: RecordedTask): string {
-  const id = part === undefined ? task_id : partTaskId(task_id, part)
-  return link('sandboxes', `${agent_id ?? anyAgent}@${hostname}`, id, 'output')
+export function outputLink(task: RecordedTask): string {
+  return link('sandboxes', `${task.agent_id ?? anyAgent}@${task.hostname}`, idOf(task), 'output')
 }
 
 /** Undefined if the sandbox does not exist, or cannot be reached. */

@@ -4,6 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import { isReordered } from '../../../src/workloads/differences.ts'
+import { tasksOf } from '../../../src/workloads/parts.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
 import { awaitedIndexes, isGlobal } from './global.ts'
 import { isAvailable, type Service, type Update, type Version, versionOf } from './service.ts'
@@ -71,7 +72,7 @@ export function restart(service: Service, nowMs: number, author?: string): void 
   const { template } = versionOf(service) as Version
   const { number } = addVersion(service, {
     ...{ ...stamp(nowMs, author), template, settings: settingsOf(document, count) },
-    ...(template.image !== undefined && { fresh: true }),
+    ...(tasksOf(template).some(({ image }) => image !== undefined) && { fresh: true }),
   })
   putInEffect(service, document, count)
   moveTo(service, number, nowMs, true)

@@ -3,7 +3,7 @@ import { GetTasks } from '../../../protocol/operator.ts'
 import type { ContainerId } from '../../../protocol/v1/ids.ts'
 import { isTerminal } from '../../../protocol/v1/status.ts'
 import type { Task } from '../../../protocol/v1/task.ts'
-import { isPartTaskId, partTaskId } from '../../../protocol/work-names.ts'
+import { partTaskId, splitTaskId } from '../../../protocol/work-names.ts'
 import { MAIN_PART } from '../../workloads/spec.ts'
 import { CommandError } from '../errors.ts'
 import type { ClusterClient } from './connection.ts'
@@ -20,11 +20,8 @@ export async function findTask(client: ClusterClient, given: string): Promise<Ta
   return resolveTask(await allTasks(client), given)
 }
 
-/** The id of an init task or sidecar begins with that of its main task, which is the one meant. */
 function resolveTask(tasks: readonly Task[], given: string): Task {
-  const isHidden = ({ task_id: { value } }: Task) =>
-    isPartTaskId(value) && !given.includes(value.slice(0, value.lastIndexOf('.') + 1))
-  return resolveId('task', given, candidatesOf(tasks.filter((task) => !isHidden(task)))).task
+  return resolveId('task', given, candidatesOf(tasks, [given])).task
 }
 
 /** The same for commands that need a running task: those that have ended count only without one. */
@@ -51,8 +48,13 @@ export async function findRunningTask(
   throw new CommandError('NOT_FOUND', `${main.task_id.value} has no part ${part}`, next)
 }
 
-export function candidatesOf(tasks: readonly Task[]) {
-  return tasks.map((task) => {
+/** An init task or sidecar counts only if it is named, because its id begins with its main task's. */
+export function candidatesOf(tasks: readonly Task[], given: readonly string[]) {
+  const mayBeMeant = (task: Task) => {
+    const { task_id, part } = splitTaskId(task.task_id.value)
+    return part === undefined || given.some((each) => each.includes(partTaskId(task_id, '')))
+  }
+  return tasks.filter(mayBeMeant).map((task) => {
     const label = `${task.framework_id.value}/${task.task_id.value}`
     return { id: task.task_id.value, names: [label], label, task }
   })

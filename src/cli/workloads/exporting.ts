@@ -8,6 +8,7 @@ import { isTable } from '../../workloads/literal.ts'
 import { partsOf } from '../../workloads/parts.ts'
 import { job, service } from '../../workloads/spec.ts'
 import { tomlTable } from '../../workloads/toml-text.ts'
+import { route } from '../../workloads/traffic.ts'
 import { clusterCommand } from '../cluster/cluster-command.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { notFound } from '../cluster/ids.ts'
@@ -110,7 +111,10 @@ export function renderDocuments(
   const field: Field<unknown> = kind === 'job' ? job : service
   const short = [...documents].map(([name, document]) => {
     const { command, image, ...rest } = withoutDefaults(field, withRolesInAfter(name, document))
-    return [name, { command, image, ...rest }] as const
+    const routes = Array.isArray(rest.routes) && {
+      routes: rest.routes.map((each) => withoutDefaults(route, each)),
+    }
+    return [name, { command, image, ...rest, ...routes }] as const
   })
   if (output === 'json') return renderJson({ [kind]: Object.fromEntries(short) })
   return short.flatMap(([name, document]) => tablesOf([kind, name], document)).join('\n')

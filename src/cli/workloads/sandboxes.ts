@@ -2,8 +2,9 @@
 import { GetAgents, GetFrameworks, ListFiles } from '../../../protocol/operator.ts'
 import { GetScheduler } from '../../../protocol/scheduler-identity.ts'
 import { GetRunTasks, type RunState } from '../../../protocol/work.ts'
-import { failedPartOf, partTaskId } from '../../../protocol/work-names.ts'
+import { failedPartOf } from '../../../protocol/work-names.ts'
 import {
+  idOf,
   lastLines,
   type RecordedTask,
   type Sandbox,
@@ -19,8 +20,7 @@ const knownFrameworks = new WeakMap<ClusterClient, Promise<readonly string[]>>()
 
 /** @throws CommandError NOT_FOUND with the reason */
 export async function findSandbox(client: ClusterClient, task: RecordedTask): Promise<Sandbox> {
-  const { hostname, part } = task
-  const task_id = part === undefined ? task.task_id : partTaskId(task.task_id, part)
+  const [task_id, hostname] = [idOf(task), task.hostname]
   const sandbox = await lookForSandbox(client, task).catch((error) => {
     if (codeOf(error) !== 'NO_RESPONDERS') throw error
     throw new CommandError(

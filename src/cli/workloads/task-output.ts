@@ -1,7 +1,7 @@
 /** Prints and follows the output of the tasks that a service or a run lists. */
 import { setTimeout as pause } from 'node:timers/promises'
 import { offsetOfLast } from '../../client/sandbox-file.ts'
-import type { RecordedTask, Sandbox } from '../../client/task-files.ts'
+import { idOf, type RecordedTask, type Sandbox } from '../../client/task-files.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { followCall, followFile } from '../cluster/sandbox.ts'
 import { CommandError, codeOf, exitCodes } from '../errors.ts'
@@ -86,14 +86,14 @@ export async function printTasks(
 ): Promise<number> {
   const { client, terminal } = source
   const names = stderr ? (['stderr'] as const) : (['stdout', 'stderr'] as const)
-  const width = shown.reduce((most, { task_id }) => Math.max(most, task_id.length), 0)
+  const width = shown.reduce((most, task) => Math.max(most, idOf(task).length), 0)
   let live = follow ? liveIn(first) : new Set<string>()
   let code: number = exitCodes.ok
   const print = async (task: ListedTask, lines: number) => {
     const ended = () => !live.has(task.task_id)
     const sandbox = await sandboxOf(client, task, ended)
     const streams = names.map(async (name) => {
-      const prefix = `${task.task_id.padEnd(width)} ${name} | `
+      const prefix = `${idOf(task).padEnd(width)} ${name} | `
       const paint = name === 'stderr' ? terminal.color.yellow : terminal.color.dim
       const prefixed = new PrefixedLines(paint(prefix))
       const write = (data: Uint8Array) => terminal.out(prefixed.add(data))

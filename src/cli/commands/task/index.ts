@@ -165,7 +165,7 @@ const kill = clusterCommand({
   },
   async run({ client, options, operands, terminal }) {
     const policy = { grace_period: { nanoseconds: options.grace_ms * 1e6 } }
-    const candidates = candidatesOf(await allTasks(client))
+    const candidates = candidatesOf(await allTasks(client), operands)
     const caution = { yes: options.yes, terminal }
     for (const { task } of await resolveAllToEnd('task', operands, candidates, caution)) {
       const { framework_id, task_id, state } = task

@@ -63,7 +63,7 @@ export const logsCommand = command({
       sinceMs: since === '' ? 0 : Date.now() - parseDuration(since, '--since'),
     }
     return withCluster(options, async (client) => {
-      const candidates = candidatesOf(await allTasks(client))
+      const candidates = candidatesOf(await allTasks(client), operands)
       const tasks = idsIn(operands, candidates).map((id) => resolveId('task', id, candidates).task)
       const [only, ...more] = tasks
       if (only !== undefined && more.length === 0)
