@@ -1,18 +1,11 @@
 /** PostgreSQL in an image, with storage, in a cluster with logins, while a client keeps writing. */
-import { execFile, execFileSync } from 'node:child_process'
-import {
-  chmodSync,
-  cpSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs'
+import { execFile } from 'node:child_process'
+import { chmodSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { GetAgents } from '../../protocol/operator.ts'
 import { clusterFor } from '../support/cluster.ts'
+import { layerOf, postgresql } from '../support/debian-images.ts'
 import { dockerArchive, hasImages } from '../support/image.ts'
 import { meseta, Running } from '../support/meseta.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -25,21 +18,12 @@ const password = 'open sesame'
 writeFileSync(join(directory, 'postgres-password'), password)
 const cluster = clusterFor(test, { secured: true, agentFlags: { 'secrets-dir': directory } })
 
-const versions = '/usr/lib/postgresql'
-const version = existsSync(versions) ? readdirSync(versions).at(-1) : undefined
-const bin = `${versions}/${version}/bin`
+const { bin } = postgresql
 const patient = { timeoutMs: 120_000, intervalMs: 200 }
 
 /** The host's server and its libraries, with a working directory and a stop signal of its own. */
 function image(): string {
-  const layer = join(directory, 'layer')
-  const copy = (path: string) =>
-    cpSync(path, join(layer, path), { recursive: true, dereference: true })
-  const plugins = ['plpgsql', 'dict_snowball'].map((name) => `${dirname(bin)}/lib/${name}.so`)
-  const programs = [`${bin}/initdb`, `${bin}/postgres`, ...plugins]
-  const libraries = execFileSync('ldd', programs, { encoding: 'utf8' }).match(/\/\S+(?= \()/g) ?? []
-  const shared = [`/usr/share/postgresql/${version}`, '/usr/share/zoneinfo/UTC', '/etc/passwd']
-  for (const path of new Set([...programs, ...libraries, ...shared])) copy(path)
+  const layer = layerOf(postgresql.programs, [...postgresql.files, '/etc/passwd'])
   mkdirSync(join(layer, 'var/lib/postgresql'), { recursive: true })
   const Env = [`PATH=${bin}:/bin`]
   return dockerArchive({ Env, WorkingDir: '/var/lib/postgresql', StopSignal: 'SIGINT' }, layer)
@@ -100,7 +84,7 @@ test.after(async () => {
   await scheduler?.ended
 })
 
-const withServer = hasImages && version !== undefined ? test : test.skip
+const withServer = hasImages && existsSync(bin) ? test : test.skip
 
 withServer(
   'every committed row survives an update, maintenance and a restored registry',

@@ -55,9 +55,9 @@ test('a master accepts every JSON call in the guides', () => {
 })
 
 test('the TypeScript of the guide to frameworks comes from a tested example', () => {
-  const examples = readdirSync(join(root, 'examples')).map((name) =>
-    readFileSync(join(root, 'examples', name), 'utf8'),
-  )
+  const examples = readdirSync(join(root, 'examples'))
+    .filter((name) => name.endsWith('.mts'))
+    .map((name) => readFileSync(join(root, 'examples', name), 'utf8'))
   const shown = blocks('docs/frameworks.md', 'ts')
   assert.ok(shown.length >= 2, 'the guide shows code')
   for (const text of shown) {
