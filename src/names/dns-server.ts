@@ -23,6 +23,8 @@ export interface DnsOptions {
   answer(query: Packet): Buffer | undefined
   /** In the order in which to try them. */
   upstreams(): readonly Upstream[]
+  /** How long to wait for each of them. */
+  readonly upstreamMs?: number
 }
 
 export interface DnsServer {
@@ -46,7 +48,7 @@ export async function serveDns(options: DnsOptions): Promise<DnsServer> {
     for (const upstream of options
       .upstreams()
       .toSorted((a, b) => isPreferred(b) - isPreferred(a))) {
-      const answer = await ask(data, upstream, exchange)
+      const answer = await ask(data, upstream, exchange, options.upstreamMs)
       if (answer === undefined) continue
       const code = answer.readUInt8(3) & 15
       if (code === responseCodes.ok || code === responseCodes.noSuchName) {
@@ -113,7 +115,12 @@ export async function serveDns(options: DnsOptions): Promise<DnsServer> {
   return { ports: { udp: udp.address().port, tcp: (tcp.address() as AddressInfo).port }, close }
 }
 
-function ask(query: Buffer, upstream: Upstream, exchange: Exchange): Promise<Buffer | undefined> {
+function ask(
+  query: Buffer,
+  upstream: Upstream,
+  exchange: Exchange,
+  timeoutMs = UPSTREAM_MS,
+): Promise<Buffer | undefined> {
   return new Promise((resolve) => {
     let isOver = false
     const end = (answer?: Buffer) => {
@@ -124,7 +131,7 @@ function ask(query: Buffer, upstream: Upstream, exchange: Exchange): Promise<Buf
       cancel()
       resolve(answer)
     }
-    const timer = setTimeout(end, UPSTREAM_MS)
+    const timer = setTimeout(end, timeoutMs)
     const cancel = exchange(query, upstream, end)
   })
 }

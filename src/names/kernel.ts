@@ -21,8 +21,12 @@ export async function loadRules(rules: string): Promise<void> {
   await run('sh', ['-c', 'cat | nft -f -'], rules)
 }
 
-export async function hasTable(table: string): Promise<boolean> {
-  return (await run('nft', ['list', 'tables', 'ip'])).includes(` ${table}\n`)
+/** Tries a change without making it, because even a list of tables reads all their elements. */
+export function hasTable(table: string): Promise<boolean> {
+  return run('nft', ['--check', 'add', 'chain', 'ip', table, 'probe']).then(
+    () => true,
+    (error: Error) => !error.message.includes('No such file or directory'),
+  )
 }
 
 /**

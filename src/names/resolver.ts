@@ -87,7 +87,7 @@ export class Resolver {
 
   /** Notices if another program has removed the rules, as a restart of nftables.service does. */
   async verify(): Promise<void> {
-    if (this.#loaded === undefined || (await hasTable(this.#tableName).catch(() => true))) return
+    if (this.#loaded === undefined || (await hasTable(this.#tableName))) return
     this.#log('another program has removed the rules; loading them again')
     this.#loaded = undefined
   }

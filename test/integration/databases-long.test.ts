@@ -19,10 +19,11 @@ async function start(name: string, secret?: string): Promise<void> {
   await host().run(`meseta apply -f ${name}.toml`)
 }
 
-/** The output of a client that runs as a task, and tries until the server answers. */
+/** The output of a client that runs as a task, once it succeeds. */
 async function ask(client: string): Promise<string> {
-  const script = `until answer=$(${client}); do sleep 1; done; echo "$answer"`
-  return (await host().run(['meseta', 'run', '--', 'sh', '-c', script])).trim()
+  const attempt = `answer=$(${client}) && exec echo "$answer"`
+  const script = `for _ in $(seq 20); do ${attempt}; sleep 1; done; exit 1`
+  return (await soon(client, () => host().run(['meseta', 'run', '--', 'sh', '-c', script]))).trim()
 }
 
 async function restart(name: string): Promise<void> {
@@ -65,13 +66,10 @@ withProgram('/usr/bin/etcd')('a lost member of etcd is replaced, with all data',
   const agent = instances.find(({ index }) => index === 2).hostname
 
   await host().run(`meseta agent drain ${agent} --wait`)
-  // Each may have to wait until etcd trusts its remaining members, and must not be repeated after that.
-  await etcd(
-    `member remove ${members.split(',')[0]} || ! etcdctl --endpoints etcd-0:2379 member list | grep etcd-2`,
-  )
-  await etcd(
-    'member add etcd-2 --peer-urls http://etcd-2:2380 || etcdctl --endpoints etcd-0:2379 member list | grep etcd-2',
-  )
+  // A change may take effect although its answer is lost, so the list decides.
+  const list = 'etcdctl --endpoints etcd-0:2379 member list'
+  await etcd(`member remove ${members.split(',')[0]}; test $(${list} | wc -l) = 2`)
+  await etcd(`member add etcd-2 --peer-urls http://etcd-2:2380; ${list} | grep etcd-2`)
   await soon('the instance to end', () => host().run('meseta service wipe etcd 2 --yes'))
   await host().run(`meseta agent activate ${agent}`)
   assert.is(await etcd('get greeting --print-value-only', 'etcd-2'), 'hello')

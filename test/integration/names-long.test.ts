@@ -42,7 +42,7 @@ import socket, sys
 def connect(target):
     name, _, udp = target.partition('/')
     own = socket.socket(type=socket.SOCK_DGRAM if udp else socket.SOCK_STREAM)
-    own.settimeout(5)
+    own.settimeout(15)
     own.connect((name, 7))
     return own
 def ask(own):
@@ -86,7 +86,7 @@ async function answers(net, targets: string, expected: string): Promise<void> {
 
 const traces = (host: Host) =>
   host.run(
-    'nft list tables | grep meseta; ip route show table all | grep 240.; pgrep -f "names/[m]ain"; true',
+    'nft list tables | grep meseta; ip -4 route show table all | grep -F 240.86; pgrep -f "names/[m]ain"; true',
   )
 
 test.after(() => hosts.close())
@@ -104,7 +104,9 @@ onHosts('hosts stay untouched until a service has a port with a number', slow, a
 onHosts('nothing is left when the last such service is removed', slow, async () => {
   await apply({ brief: serviceOn('h1', 'service', { count: 0 }) })
   await soon('the name', () => h2.run(inTask('host', 'getent hosts brief')))
-  await h1.run('meseta service rm brief')
+  await soon('the scheduler', () =>
+    h1.run('{ meseta service rm brief || test $? = 3; } && echo removed'),
+  )
   await soon('the rules to go', async () => (await traces(h1)) + (await traces(h2)) === '')
   await soon(
     "the host's resolv.conf",
@@ -124,7 +126,7 @@ onHosts('running tasks reach services on any host and in any network', slow, asy
   const expected = [...names, ...names, 'far', 'far'].map((name) => `${name} 1`).join()
   for (const net of ['host', 'bridge']) await answers(net, targets.join(' '), expected)
   assert.match(
-    await h1.run('meseta service info far'),
+    await soon('the scheduler', () => h1.run('meseta service info far')),
     /by name +far:7, far:7\/udp; also as remote/,
   )
 })
@@ -158,12 +160,14 @@ onHosts('other names go to the name server of the host, even after a change', sl
 
 onHosts('a connection outlasts changes, and datagrams follow an update', slow, async () => {
   const talk = h2.start(asking('bridge', 'far near/udp'))
-  await talk.says(/far 1,near 1/)
+  const hears = (line: string) =>
+    soon(line, async () => {
+      talk.child.stdin.write('\n')
+      return talk.stdout.includes(line)
+    })
+  await hears('far 1,near 1')
   await apply({ near: serviceOn('h2', 'service', { env: { NEW: 'version' } }) })
-  await soon('the new version', async () => {
-    talk.child.stdin.write('\n')
-    return talk.stdout.includes('far 1,near 2')
-  })
+  await hears('far 1,near 2')
   talk.kill()
 })
 
@@ -174,7 +178,9 @@ onHosts('names work without scheduler and agent, and survive a flush', slow, asy
 })
 
 onHosts('a host has the last table after a power loss', slow, async () => {
-  const [address] = (await h2.run(inTask('host', 'getent hosts far'))).split(' ')
+  const [address] = (
+    await soon('the name', () => h2.run(inTask('host', 'getent hosts far')))
+  ).split(' ')
   await h2.reboot()
   await soon('the rules', async () => (await h2.run(`python3 client.py ${address}`)) === 'far 1\n')
 })

@@ -62,7 +62,7 @@ test('a known name has no data of other types, and addresses resolve back', () =
 async function withServers(protocol, run) {
   const record = ({ questions: [{ name }] }) => [{ name, type: 'A', ttl: 1, data: '192.0.2.1' }]
   const serve = (answer, upstreams = []) =>
-    serveDns({ address: '127.0.0.1', answer, upstreams: () => upstreams })
+    serveDns({ address: '127.0.0.1', answer, upstreams: () => upstreams, upstreamMs: 30_000 })
   const failing = await serve((query) => response(query, 2))
   const working = await serve((query) => response(query, 0, record(query)))
   const upstreams = [failing, working].map(({ ports }) => ({

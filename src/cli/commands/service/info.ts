@@ -6,7 +6,8 @@ import {
   type ServiceFailure,
   type WorkTask,
 } from '../../../../protocol/work.ts'
-import { roleOfName } from '../../../../protocol/work-names.ts'
+import { failedPartOf, roleOfName } from '../../../../protocol/work-names.ts'
+import { idOf } from '../../../client/task-files.ts'
 import type { ServiceDocument } from '../../../workloads/spec.ts'
 import { clusterCommand } from '../../cluster/cluster-command.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
@@ -24,6 +25,7 @@ import type { Terminal } from '../../output/terminal.ts'
 import { age, timestamp } from '../../output/times.ts'
 import { callScheduler, roleSetting } from '../../workloads/client.ts'
 import { resolveWorkload } from '../../workloads/names.ts'
+import { partFacts } from '../../workloads/parts.ts'
 import { lastOutput } from '../../workloads/sandboxes.ts'
 import { nameFacts } from '../../workloads/service-names.ts'
 
@@ -74,6 +76,7 @@ async function renderInfo(
       `${version}${reverts_to === undefined ? '' : `; a revert returns to ${reverts_to}`}`,
     ],
     ['last update', ended ?? '-'],
+    ...partFacts(described.document as ServiceDocument),
     ...(await nameFacts(client, name, described.document as ServiceDocument)),
   ] as const
   return [
@@ -117,10 +120,11 @@ function renderFailures(
   const last = failures.at(-1)
   if (last === undefined) return []
   const newestFirst = failures.toReversed()
-  const outputs = newestFirst.flatMap(({ task_id, output }) =>
+  const outputs = newestFirst.flatMap(({ task_id, reason, output }) =>
     (['stdout', 'stderr'] as const).flatMap((stream) => {
       const lines = (output?.[stream] ?? []).map((line) => `  ${printable(line)}\n`)
-      return lines.length === 0 ? [] : `Last lines of ${stream} of ${task_id}:\n${lines.join('')}`
+      const id = idOf({ task_id, part: failedPartOf(reason) })
+      return lines.length === 0 ? [] : `Last lines of ${stream} of ${id}:\n${lines.join('')}`
     }),
   )
   return [
