@@ -114,8 +114,9 @@ test('a service can become global, and replicated again', async () => {
   await w.reaches('logs', 'running')
   await w.apply({ service: { logs: { ...logs, ports: {} } } })
   await runsOn(w, 'a1:2 a2:2')
-  await w.apply({ service: { logs: { ...replicated, count: 1 } } })
-  await w.until(async () => w.running().length === 1)
+  await w.call({ type: 'REVERT_SERVICE', revert_service: { name: 'logs', version: 1 } })
+  await w.until(async () => (await w.service('logs')).available === 3)
+  assert.is((await w.service('logs')).count, 3)
   await w.stop()
 })
 

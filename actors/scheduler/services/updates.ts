@@ -109,7 +109,8 @@ function restore(service: Service, { settings, template }: Version): void {
   const document = { ...(settings ?? settingsOf(service.document, service.count)), ...template }
   // A count that an operator or the load has set since the last version reflects today's needs.
   const isScaled =
-    document.scale !== undefined || versionOf(service)?.settings?.count !== service.count
+    document.scale !== undefined ||
+    (!isGlobal(service) && versionOf(service)?.settings?.count !== service.count)
   const count = isScaled ? service.count : (document.count ?? service.count)
   putInEffect(service, document, within(document.scale, count))
 }
