@@ -120,6 +120,13 @@ withImages('that user can use its sandbox, downloads, secrets and checks', slow,
   await task.ended()
 })
 
+withImages('the image that has the user may be one of the downloads', slow, async () => {
+  const mesos = { image: { type: 'DOCKER', docker: { name: 'image.tar' } } }
+  const uris = [{ value: image, extract: false }]
+  const value = 'id -u && test -O image.tar'
+  assert.is(await outcome({ value, user: 'imageonly', uris }, { mesos }), '23456')
+})
+
 withImages('a program may start as root and change to another user', slow, async () => {
   const value = `touch /data && chown imageonly /data && exec setpriv --reuid 23456 --regid 23457 \
     --clear-groups sh -c 'echo row > /data && cd $MESOS_SANDBOX && cat /data > /log/access'`

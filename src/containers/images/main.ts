@@ -4,7 +4,7 @@
  */
 import { openSync } from 'node:fs'
 import { mkdir, open, rm, stat, writeFile } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import { systemDisk } from '../../adapters/storage/disk.ts'
 import { findCachedImage } from './cache.ts'
 import { digestOf, ImageError } from './digests.ts'
@@ -19,17 +19,19 @@ import { remote } from './source.ts'
 import { unpackLayers } from './store.ts'
 
 const job = JSON.parse(process.argv[2] ?? '') as UnpackJob
-const { path, user } = job
+const { path, user, sandbox } = job
 
 /** Opens a file with the rights of the task's user. */
 const opener: Opener = async (file) => {
   if (user === undefined) return open(file, 'r')
+  const isDownload = sandbox !== undefined && file.startsWith(`${sandbox}/`)
+  if (isDownload) process.chdir(sandbox)
   const own = process.getgroups?.() ?? []
   process.setgroups?.([...user.groups])
   process.setegid?.(user.gid)
   process.seteuid?.(user.uid)
   try {
-    return await open(file, 'r')
+    return await open(isDownload ? relative(sandbox, file) : file, 'r')
   } catch (error) {
     throw new ImageError(`cannot read the image: ${(error as Error).message}`, { cause: error })
   } finally {
