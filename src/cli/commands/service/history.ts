@@ -43,9 +43,10 @@ export const history = clusterCommand({
     }
     terminal.out(renderListing(listing, entries, output, terminal))
     if (output === 'json' || output === 'name') return
-    for (const { number, previous, differences } of entries) {
+    for (const { number, previous, differences, secret } of entries) {
       if (previous === undefined) continue
-      const lines = renderFieldChanges(differences) || '  the same document\n'
+      const cause = secret === undefined ? '' : `  a new value of the secret ${secret}\n`
+      const lines = renderFieldChanges(differences) + cause || '  the same document\n'
       terminal.out(`\nversion ${previous} -> ${number}\n${lines}`)
     }
   },
