@@ -195,7 +195,9 @@ async function restoreWork(): Promise<void> {
     await asAdmin(of.workCall, 'REMOVE_SERVICE', { name: service.name })
   await asAdmin(of.workCall, 'REMOVE_JOB', { name: 'fresh' })
   const apply = (work: object) => asAdmin(of.workCall, 'APPLY_WORK', { work })
-  await apply({ service: { [name]: { ...unplaceable, count: 0 } }, job: { [name]: unplaceable } })
+  // Whoever sets this secret changes the job.
+  const job = { ...unplaceable, secrets: { KEY: name } }
+  await apply({ service: { [name]: { ...unplaceable, count: 0 } }, job: { [name]: job } })
   await apply({ service: { [name]: { ...unplaceable, count: 1, mem: 48 } } })
   // Going back to this version of the group removes the next app.
   const env = { MARATHON_APP_ID: '/books/first', MARATHON_APP_VERSION: '2020-01-01T00:00:00.000Z' }
