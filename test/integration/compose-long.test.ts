@@ -45,8 +45,8 @@ onHost(
   },
 )
 
-/** Its `db` is not the guestbook's, and only its image declares the port. */
-const blog = (check: string) => `
+/** Its `db` is not the guestbook's, and the file does not declare the port. */
+const blog = (check: string, restart = 'no') => `
 name: blog
 services:
   db:
@@ -56,6 +56,7 @@ services:
   migrate:
     image: guestbook-web:1
     command: [python3, -c, "import redis; assert ${check}"]
+    restart: "${restart}"
     depends_on: [db]
   web:
     image: nginx:1.27
@@ -72,7 +73,7 @@ onHost('a service is applied only when the job that it waits for has succeeded',
     /job blog\/migrate did not succeed, so these were not applied: blog\/web/,
   )
   assert.is(await names(), 'blog/db\n')
-  await host.run('meseta apply -f -', blog("redis.Redis('db').ping()"))
+  await host.run('meseta apply -f -', blog("redis.Redis('db').ping()", 'on-failure'))
   assert.is(await names(), 'blog/db\nblog/web\n')
   assert.is((await host.run('meseta remove -f -', blog('True'))).match(/is removed/g).length, 3)
 })
@@ -83,7 +84,7 @@ onHost('a removal keeps the data, unless it is told otherwise', slow, async () =
     await guestbook.run('meseta remove -f compose.yaml'),
     /data of guestbook\/db is kept/,
   )
-  const rows = () => host.run('find /var/lib/meseta/up -name PG_VERSION')
+  const rows = () => host.run('find /var/lib/meseta/up/agent-1/volumes -name PG_VERSION')
   assert.is.not(await rows(), '')
   const refused = await host.try('meseta remove -f guestbook/compose.yaml --volumes')
   assert.match(refused.stderr, /this deletes the data of guestbook\/db/)

@@ -133,7 +133,7 @@ export function roleOfProject({ name }: Project, parent: string | undefined): st
   return role
 }
 
-const INSPECT_MS = 15_000
+const INSPECT_MS = 30_000
 
 /** Reads only the configuration of the image, with the user's own logins. */
 async function exposedBy(image: string): Promise<readonly Port[] | undefined> {

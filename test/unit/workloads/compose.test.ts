@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { roleOfProject } from '../../../src/cli/workloads/compose.ts'
-import { openFiles } from '../../../src/cli/workloads/reading.ts'
+import { openFiles, readWork } from '../../../src/cli/workloads/reading.ts'
 import {
   convertProject,
   findingText,
@@ -11,6 +11,8 @@ import {
   parsePorts,
 } from '../../../src/workloads/import/compose/index.ts'
 import { interpolate, parseEnvFile } from '../../../src/workloads/import/compose/variables.ts'
+import { dockerArchive, hasImages } from '../../support/image.ts'
+import { meseta } from '../../support/meseta.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
 
@@ -187,11 +189,35 @@ test('ports that the file does not declare come from its texts and from the imag
   assert.match(warnings.at(-1), /^compose.yaml:11: services.unknown declares no port.*expose/)
 })
 
+const withSkopeo = hasImages ? test : test.skip
+
+withSkopeo(
+  'the import prints a document, with the ports that an image exposes',
+  { timeoutMs: 120_000 },
+  async () => {
+    const image = dockerArchive({ ExposedPorts: { '4000/tcp': {}, '53/udp': {} } })
+    const yaml = `name: shop\nservices: { web: { image: nginx }, api: { image: "${image}" } }`
+    const { directory } = load({ 'compose.yaml': yaml })
+    const { stdout, stderr } = await meseta(['service', 'import', join(directory, 'compose.yaml')])
+    assert.is(stderr, '')
+    writeFileSync(join(directory, 'shop.toml'), stdout)
+    const { service } = readWork([join(directory, 'shop.toml')])
+    assert.equal(Object.keys(service), ['shop/web', 'shop/api'])
+    assert.equal(Object.keys(service['shop/api'].ports), ['tcp4000', 'udp53'])
+  },
+)
+
 test('volumes become storage, copies or directories of the host', async () => {
   const { storage, files, volumes } = await web(
     `volumes: ["data:/var/data/", /cache, "./empty:/uploads", "/srv:/srv:ro,z", "./app:/app",
       /app/node_modules, { type: bind, source: a.conf, target: /etc/a.conf }, "nas:/nas"]`,
-    { 'a.conf': '', 'empty/.gitkeep': '', 'app/main.js': '', 'app/node_modules/x.js': '' },
+    {
+      'a.conf': '',
+      'empty/.gitkeep': '',
+      'app/main.js': '',
+      'app/.git/HEAD': '',
+      'app/node_modules/x.js': '',
+    },
     `volumes:
   data: { x-meseta: { size: 2G } }
   nas: { driver_opts: { type: none, o: bind, device: /mnt/nas } }`,

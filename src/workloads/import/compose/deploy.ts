@@ -114,7 +114,12 @@ export function placeOf(service: Value, findings: Findings): Fields | undefined 
 const monitorDefault = { unchecked: 5, checked: 1 }
 
 /** @param isExclusive an old and a new instance would use the same port or files of a host */
-export function updateOf(service: Value, isChecked: boolean, isExclusive: boolean): Fields {
+export function updateOf(
+  service: Value,
+  isChecked: boolean,
+  isExclusive: boolean,
+  findings: Findings,
+): Fields {
   const config = service.get('deploy', 'update_config')
   const count = countOf(service)
   // 0 means all at once.
@@ -122,6 +127,8 @@ export function updateOf(service: Value, isChecked: boolean, isExclusive: boolea
   const order = config?.get('order')?.as(oneOf('start-first', 'stop-first'))
   const stopsFirst = order === undefined ? isExclusive : order === 'stop-first'
   const action = config?.get('failure_action')?.as(oneOf('rollback', 'pause', 'continue'))
+  if (action === 'continue')
+    findings.warn(config!.get('failure_action')!.at, 'is not converted: a failed update pauses')
   return {
     healthy_after:
       config?.get('monitor')?.as(duration()) ?? monitorDefault[isChecked ? 'checked' : 'unchecked'],

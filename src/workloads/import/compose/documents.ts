@@ -168,7 +168,7 @@ function serviceFields(group: Group, { after, aliases, ports }: Links, findings:
     ...(storage.length > 0 && {
       storage: Object.fromEntries(storage.map(({ target, megabytes }) => [target, megabytes])),
     }),
-    update: updateOf(value, health !== undefined, writesToHost || net === 'host'),
+    update: updateOf(value, health !== undefined, writesToHost || net === 'host', findings),
   }
 }
 

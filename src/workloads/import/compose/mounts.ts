@@ -1,5 +1,5 @@
 /** The volumes, configs and secrets of a service of Compose. */
-import { readdirSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join, posix, relative } from 'node:path'
 import { FILES_BYTES_MAX, FILES_COUNT_MAX } from '../../../../protocol/work-task-files.ts'
 import { oneOf } from '../../fields.ts'
@@ -74,8 +74,6 @@ export class Mounts {
     const driver = volume.get('driver')?.text() ?? 'local'
     const options = volume.get('driver_opts')
     const device = options?.get('device')
-    // Storage is named after its service.
-    volume.get('name')
     if (device !== undefined && /\br?bind\b/.test(options?.get('o')?.text() ?? '')) {
       options?.plain()
       this.#ofHost(mount, pathOf(device))
@@ -110,6 +108,8 @@ export class Mounts {
     if (found === undefined && (isReadOnly || posix.extname(target) !== ''))
       throw at.error(`names ${shownPath(path)}, which does not exist`)
     const holes = all.filter(({ source }) => source === undefined).map((each) => each.target)
+    // It is large, and changes with every commit.
+    if (existsSync(join(path, '.git'))) holes.push(`${target}/.git`)
     try {
       const isEmpty =
         found?.isFile() !== true && filesAt(path, /^\.(?:git)?(?:keep|ignore)$/).next().done

@@ -38,8 +38,8 @@ function partsOf(entry: Value) {
     return { address, published, target, isHttp: false }
   }
   const text = (key: string) => entry.get(key)?.text()
-  // Proxies serve a port on all their hosts, and a name is only a comment.
-  for (const key of ['mode', 'name']) entry.get(key)
+  // It is only a comment.
+  entry.get('name')
   return {
     address: text('host_ip'),
     published: text('published'),
@@ -70,6 +70,12 @@ export function portsOf(service: Value, findings: Findings): { ports: Port[]; ro
     const outer = portsIn(entry, published)
     if (inner.length > 1 && outer.length !== inner.length)
       throw entry.error('has ranges of different lengths')
+    const mode = entry.isTable ? entry.get('mode') : undefined
+    if (mode?.text() === 'host')
+      findings.warn(
+        mode.at,
+        "is not converted: the port is open on proxies, not on the instance's host",
+      )
     if (address && !/^(?:0\.0\.0\.0|\[?::\]?)$/.test(address))
       findings.warn(
         entry.at,

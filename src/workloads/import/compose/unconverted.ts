@@ -16,7 +16,6 @@ const advice: Readonly<Record<string, string>> = {
   ipv6_address: 'use the name, because addresses are not fixed',
   labels: 'only Docker reads them',
   logging: 'read the output with "meseta service logs"',
-  mode: 'every user of the container can read the file',
   privileged: 'name the capabilities that it needs in cap_add',
   pull_policy: '"meseta service restart" looks for a newer image',
   read_only: 'the instance can write to its own copy of the image',
