@@ -130,9 +130,10 @@ export async function provisionImage(
     // Otherwise many tasks would wait for a silent registry, one after the other.
     if (isRemote && end === 'done') mustAsk = false
   }
-  const own = user.ids && { user: user.ids, sandbox: context.run.sandbox }
+  const own = user.ids && { user: user.ids }
+  const { sandbox } = context.run
   const { stallMs } = support.fetcher
-  const job = { path, known, fresh, ...support.images, stallMs, container, ...own }
+  const job = { path, known, fresh, ...support.images, stallMs, container, sandbox, ...own }
   const pull = runProgram(name, unpackCommand(job, ports.host.env()), context).finally(() =>
     pendingPulls.delete(known),
   )

@@ -31,11 +31,7 @@ export const mountLayers = `chmod 755 upper && LIBMOUNT_FORCE_MOUNT2=always \\
   mount -t overlay overlay -o "lowerdir=$2,upperdir=upper,workdir=work"`
 
 const script = `
-cd "$1" && ${mountLayers} rootfs || {
-  [ "$(stat -f -c %T .)" != overlayfs ] ||
-    echo "meseta: images cannot run on overlayfs: move the agent's work directory with --work-dir" >&2
-  exit 126
-}
+cd "$1" && ${mountLayers} rootfs || exit 126
 # The program may change to another user, who must be able to enter it.
 chmod go+rx "$5"
 [ -z "$6" ] || printf 'meseta: %s\\n' "$6" >&2

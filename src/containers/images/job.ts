@@ -21,7 +21,7 @@ export interface UnpackJob {
   readonly bytesMax: number
   /** Id of the container. Its layers stay in the store while its `filesOf` exist. */
   readonly container: string
-  /** The task's user can read an image in it, even if the directories above it are closed. */
+  /** Of the container. Its user can read an image in it, even if the directories above it are closed. */
   readonly sandbox?: string
   /** The user that must be allowed to read the image, if not the one that starts it. */
   readonly user?: { readonly uid: number; readonly gid: number; readonly groups: readonly number[] }
