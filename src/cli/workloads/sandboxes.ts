@@ -71,14 +71,16 @@ async function frameworksOf(client: ClusterClient): Promise<readonly string[]> {
   return frameworks.flatMap(({ framework_info }) => framework_info.id?.value ?? [])
 }
 
-/** The last task of each index of a run. The filter only shortens the lists of large runs. */
+/** The last task of each index of a run. The filter may be ignored. */
 export async function tasksOfRun(
   client: ClusterClient,
   name: string,
   run: RunState,
   filter: { readonly index?: number; readonly state?: 'running' },
 ): Promise<RunState['tasks']> {
-  if (run.tasks_omitted !== true) return run.tasks
+  // Only the full list tells why a task has failed. Release 0.2.0 has neither it nor `progress`.
+  const hasReasons = run.failures > 0 && run.progress !== undefined
+  if (run.tasks_omitted !== true && !hasReasons) return run.tasks
   const get_run_tasks = { name, run: run.number, ...filter }
   return (await callScheduler(client, GetRunTasks, { get_run_tasks })).get_run_tasks.tasks
 }
