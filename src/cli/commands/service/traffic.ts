@@ -23,14 +23,16 @@ export const routes = viewCommand({
   async render({ client, options, terminal }) {
     const { get_routes } = await callScheduler(client, GetRoutes, {})
     const { routes, shadowed = [] } = get_routes
-    const lines = shadowed.map(
+    const warnings = shadowed.map(
       ({ service, at, by }) =>
         `warning: ${service} gets no traffic at ${at}: it is shadowed by ${by}`,
     )
     const rules = routes.flatMap(splitRoute)
     for (const { service, tls } of rules)
       for (const warning of certificateWarnings(tls, Date.now()))
-        lines.push(`warning: ${service}: ${warning}`)
+        warnings.push(`warning: ${service}: ${warning}`)
+    // Routes may share a secret.
+    const lines = [...new Set(warnings)]
     const isTable = ['table', 'wide'].includes(options.output)
     const table = renderListing(listing, isTable ? rules : routes, options.output, terminal)
     if (isTable) return table + lines.map((line) => `${line}\n`).join('')
