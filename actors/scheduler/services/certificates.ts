@@ -78,7 +78,9 @@ export function checkCertificate(
         (host) => works(present, host) && !works(read, host),
       )
       if (!read.ok || isWorse)
-        return err(`a route of ${service.name} would not work with this value: ${found.join('; ')}`)
+        return err(
+          `${present?.ok ? 'The old certificate stays in use. ' : ''}A route of ${service.name} would not work with this value: ${found.join('; ')}.`,
+        )
       for (const warning of found) warnings.add(warning)
     }
   }
