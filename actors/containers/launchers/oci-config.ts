@@ -21,6 +21,8 @@ export interface BundleOptions {
   readonly network?: string
   /** In a network of its own, any user may listen on ports below 1024, as in docker. */
   readonly hasOpenPorts?: boolean
+  /** False if the host has mounted no control groups. */
+  readonly hasCgroups?: boolean
   readonly rights?: Rights
   readonly linux?: Pick<LinuxInfo, 'share_pid_namespace' | 'ipc_mode' | 'shm_size'>
   readonly hostname?: string
@@ -79,7 +81,16 @@ export function bundleConfig(options: BundleOptions): object {
       // Not the host's /sys, because the mounts below it would stay writable.
       { destination: '/sys', type: 'sysfs', source: 'sysfs', options: onlyToRead },
       // In the container's cgroup namespace, its own groups are the roots of these trees.
-      { destination: '/sys/fs/cgroup', type: 'cgroup', source: 'cgroup', options: onlyToRead },
+      ...(options.hasCgroups === false
+        ? []
+        : [
+            {
+              destination: '/sys/fs/cgroup',
+              type: 'cgroup',
+              source: 'cgroup',
+              options: onlyToRead,
+            },
+          ]),
       bind('/etc/resolv.conf', '/etc/resolv.conf', true),
       bind('/etc/hosts', '/etc/hosts', true),
       bind(sandbox, sandboxPath, false),

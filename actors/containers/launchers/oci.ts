@@ -20,6 +20,9 @@ import { withRelativeMounts, workingDirectory } from './working-directory.ts'
 const crun = `
 # It refuses a host that has both versions of control groups, though it is to leave them alone.
 [ ! -d /sys/fs/cgroup/unified ] || umount /sys/fs/cgroup/unified 2> /dev/null
+# It also refuses a host that has none, but takes an empty tmpfs for version 1.
+[ -e /sys/fs/cgroup/cgroup.procs ] || [ "$(stat -f -c %T /sys/fs/cgroup)" != sysfs ] ||
+  mount -t tmpfs tmpfs /sys/fs/cgroup
 umask 022
 exec crun --root "$1/state" --cgroup-manager=disabled`
 
@@ -90,6 +93,7 @@ export async function ociLaunch(
     mounts: [...allMounts.value, ...(hostname === undefined ? [] : [await ownNames(hostname)])],
     window: program.streams?.window,
     ...(namespaces?.net !== undefined && { network: namespaces.net }),
+    hasCgroups: (await disk.list('/sys/fs/cgroup').catch(() => [])).length > 0,
     hasOpenPorts: image_user === true,
     ...{ rights, linux: linux_info ?? {} },
     ...(hostname !== undefined && { hostname }),
