@@ -11,7 +11,7 @@ import { readJsonSetting } from '../../input/json-setting.ts'
 import type { Context, Disk } from '../../runtime/index.ts'
 import { serverUser } from '../servers/server.ts'
 import { type Action, actions } from './actions.ts'
-import { type Acls, decide, isNumber, noAcls, parseAcls } from './rules.ts'
+import { type Acls, decide, followedActions, isNumber, noAcls, parseAcls } from './rules.ts'
 import { isWithin, rolesOfFramework } from './teams.ts'
 
 /**
@@ -58,7 +58,12 @@ export function mayDo(
   if (team !== undefined && actions.get(action) === 'roles' && !isWithin(team, object)) return false
   const decision = decide(acls, principal, action, object)
   if (decision !== undefined) return decision.allowed
-  if (team !== undefined) return acls.permissive !== false && isOfTeam(acls, team, action, object)
+  if (team !== undefined) {
+    // Whoever may run tasks as root by a rule may also enter them.
+    const followed = followedActions.get(action)
+    const isGranted = followed !== undefined && decide(acls, principal, followed, object)?.allowed
+    return acls.permissive !== false && (isGranted || isOfTeam(acls, team, action, object))
+  }
   // Documents that were written for Mesos cannot allow this action, so they do not deny it.
   if (action === 'mount_host_paths') return acls.permissive !== false || !acls.rules.has(action)
   if (acls.permissive !== undefined) return acls.permissive

@@ -146,6 +146,15 @@ test('the confined login of the guide may do its own work, and nothing else', ()
   }
 })
 
+test('a team enters tasks of root only if a rule lets it run them', () => {
+  const rule = { principals: { values: ['bob'] }, users: { values: ['root'] } }
+  const acls = aclsOf({ teams: { lab: ['bob'], shop: ['ann'] }, run_tasks: [rule] })
+  const enter = ['launch_nested_container_sessions_under_parent_with_user', 'root']
+  const may = (principal) =>
+    mayDo({ acls, authenticate: true }, { principal, kind: 'operator' }, enter)
+  assert.equal(['bob', 'ann'].map(may), [true, false])
+})
+
 test('the rules in the guide do what it says', () => {
   const acls = aclsOf(JSON.parse(/```jsonc\n(.*?)```/s.exec(guide)?.[1] ?? ''))
   assert.ok(decide(acls, 'shop', 'register_frameworks', 'eng/web')?.allowed)
