@@ -114,6 +114,7 @@ function installForTests() {
     openssl: 'openssl',
     perl: 'perl',
     zip: 'zip',
+    setcap: 'libcap2-bin',
     nginx: 'nginx',
     systemctl: 'systemd',
     cc: 'gcc',
