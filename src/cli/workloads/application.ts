@@ -1,14 +1,15 @@
 /** What `plan` and `apply` work on: the contents of our own documents, or of a Compose project. */
-import { GetService, GetServices } from '../../../protocol/work.ts'
+import { ApplyWork, GetService, GetServices } from '../../../protocol/work.ts'
 import { type Namespaces, qualifyName } from '../../../protocol/work-names.ts'
 import type { Converted, Project } from '../../workloads/import/compose/index.ts'
 import { type WorkloadDocuments, work } from '../../workloads/spec.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
-import { usage } from '../errors.ts'
+import { codeOf, usage } from '../errors.ts'
 import type { Terminal } from '../output/terminal.ts'
 import { callScheduler, roleOf } from './client.ts'
 import { type ComposeOptions, convert, projectIn, roleOfProject } from './compose.ts'
-import { withSourcesFrom } from './local-files.ts'
+import { withoutRoot } from './compose-users.ts'
+import { packFiles, withSourcesFrom } from './local-files.ts'
 import { namesInRole } from './names.ts'
 import { openFiles, workIn } from './reading.ts'
 
@@ -57,8 +58,11 @@ export async function readApplication(
           `warning: service ${full(name)} is not in the file, and stays: meseta service rm ${full(name)}`,
         )
     }
+    const documents = withSourcesFrom(read.value, project.directory)
     return {
-      documents: withSourcesFrom(read.value, project.directory),
+      documents: (await mayUseRoot(client, documents))
+        ? documents
+        : withoutRoot(documents, converted, role, terminal),
       secrets: new Map(secrets.map(({ name, bytes }) => [full(name), bytes])),
       needs: new Map(converted.map(({ name, needs }) => [full(name), needs.map(full)])),
     }
@@ -69,6 +73,15 @@ export async function projectRole(client: ClusterClient, project: Project): Prom
   const ofLogin = async () =>
     ((await callScheduler(client, GetServices, {})) as Namespaces).login_role
   return roleOfProject(project, roleOf(client) ?? (await ofLogin()))
+}
+
+/** Only the scheduler knows the rules. Any other refusal is reported later. */
+function mayUseRoot(client: ClusterClient, documents: WorkloadDocuments): Promise<boolean> {
+  const apply_work = { work: { ...packFiles(documents).documents }, plan: true }
+  return callScheduler(client, ApplyWork, { apply_work }).then(
+    () => true,
+    (error) => !(codeOf(error) === 'DENIED' && /\bimage_user\b/.test(error.message)),
+  )
 }
 
 /** A registry that is down for a moment must not take ports away from a service. */

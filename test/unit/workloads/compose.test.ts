@@ -2,6 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { roleOfProject } from '../../../src/cli/workloads/compose.ts'
+import { withoutRoot } from '../../../src/cli/workloads/compose-users.ts'
 import { openFiles, readWork } from '../../../src/cli/workloads/reading.ts'
 import {
   convertProject,
@@ -142,6 +143,22 @@ test('a project has a name, and a role of its own below that of the login', () =
     roleOfProject(load(named), role),
   )
   assert.equal(roles, ['blog', 'blog', 'lab/blog', 'blog', 'lab/blog'])
+})
+
+test('a login that may not use root runs the users that the file names', async () => {
+  const restricted = async (side) => {
+    const { work, web } = await convert(`services:
+  web: { image: app, user: "999:999" }
+  side: { image: app, network_mode: "service:web", ${side} }`)
+    const documents = { service: { 'shop/web': web }, job: {} }
+    return withoutRoot(documents, work, 'shop', { note() {} }).service['shop/web']
+  }
+  const { user, image_user, sidecar } = await restricted('user: redis')
+  assert.equal([user, image_user, sidecar.side.image_user], ['999:999', undefined, undefined])
+  assert.match(
+    await restricted('').catch(String),
+    /compose.yaml:2: services.web needs a user for side/,
+  )
 })
 
 test('published ports become routes, in the short and the long form', async () => {

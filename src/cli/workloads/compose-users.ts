@@ -1,0 +1,38 @@
+/**
+ * Compose projects of a login that may not run tasks as root. It cannot have `image_user`, because an
+ * image may give any id to any name. A plain `user` is checked by its name, and never becomes root.
+ */
+import { qualifyName } from '../../../protocol/work-names.ts'
+import { type Converted, findingText } from '../../workloads/import/compose/index.ts'
+import { partsOf } from '../../workloads/parts.ts'
+import type { TaskDocument, WorkloadDocuments } from '../../workloads/spec.ts'
+import { CommandError } from '../errors.ts'
+import type { Terminal } from '../output/terminal.ts'
+
+/** @throws CommandError DENIED with a line for each service without a user */
+export function withoutRoot(
+  documents: WorkloadDocuments,
+  converted: readonly Converted[],
+  role: string,
+  terminal: Pick<Terminal, 'note'>,
+): WorkloadDocuments {
+  const result = structuredClone(documents)
+  const missing: string[] = []
+  for (const { kind, name, at } of converted) {
+    const document = result[kind][qualifyName(name, role)]!
+    for (const { name: part, task } of [{ name: '', task: document }, ...partsOf(document)]) {
+      const problem = part === '' ? 'needs a user' : `needs a user for ${part}`
+      if (task.user === undefined) missing.push(findingText({ ...at.at, problem, isError: true }))
+      delete (task as { -readonly [K in keyof TaskDocument]?: unknown }).image_user
+    }
+  }
+  if (missing.length > 0) {
+    throw new CommandError(
+      'DENIED',
+      ['your login may not run tasks as root, as an image may ask', ...missing].join('\n'),
+      'Name a user that you may use, as in user: "1000:1000", or ask an operator for run_tasks root.',
+    )
+  }
+  terminal.note('Your login may not use root, so a user that a host knows gets its ids from there.')
+  return result
+}
