@@ -37,7 +37,8 @@ onHost(
 
     const again = await guestbook.run('SIGNING_KEY=sesame meseta apply -f compose.yaml')
     assert.match(again, /signing-key changes, which replaces the instances of guestbook\/web\n/)
-    assert.is(again.match(/ stays /g).length, 4, again)
+    assert.match(again, /guestbook\/web +changes, and its tasks are replaced +secrets/)
+    assert.is(again.match(/ stays /g).length, 3, again)
     await soon('the new key', async () => {
       const answer = JSON.parse(await guestbook.run('curl -fsS --data second 127.0.0.1:8080'))
       return isSignedWith('sesame', { text: 'second', ...answer })

@@ -23,13 +23,13 @@ export async function planApplication(
   terminal: Terminal,
 ): Promise<readonly PlannedChange[]> {
   const changes = await planWork(client, application.documents)
-  await setSecrets(client, application, { plan: true }, terminal)
+  const updated = await setSecrets(client, application, { plan: true }, terminal)
   for (const job of await dueJobs(client, application, changes))
     terminal.note(`job ${job} would run`)
   const supplied = [...application.secrets.keys()].map((name) =>
     missingSecretWarning(shortName(name)),
   )
-  return changes.map(({ warnings = [], ...change }) => {
+  return withUpdates(changes, updated).map(({ warnings = [], ...change }) => {
     const left = warnings.filter((each) => !supplied.includes(each))
     return left.length === 0 ? change : { ...change, warnings: left }
   })
@@ -48,7 +48,7 @@ export async function applyApplication(
   if (needs.size === 0) return applyWork(client, documents)
   // The scheduler may still refuse the documents, and then nothing should have changed.
   const due = await dueJobs(client, application, await planWork(client, documents))
-  await setSecrets(client, application, { plan: false }, terminal)
+  const updated = await setSecrets(client, application, { plan: false }, terminal)
   const changes: WorkChange[] = []
   const left = new Set(needs.keys())
   const apply = async (names: readonly string[]) => {
@@ -65,15 +65,29 @@ export async function applyApplication(
     await runJob(client, job, waiting, terminal)
   }
   await apply([...left])
-  return changes
+  return withUpdates(changes, updated)
 }
 
+/** A new value of a secret replaces instances, although their document stays. */
+function withUpdates<T extends WorkChange>(
+  changes: readonly T[],
+  services: readonly string[],
+): T[] {
+  return changes.map((each) =>
+    each.kind === 'service' && services.includes(each.name)
+      ? { ...each, change: 'replace', fields: [...new Set([...each.fields, 'secrets'])] }
+      : each,
+  )
+}
+
+/** Resolves with the services that get new instances for it. */
 async function setSecrets(
   client: ClusterClient,
   { secrets }: Application,
   { plan }: { readonly plan: boolean },
   terminal: Terminal,
-): Promise<void> {
+): Promise<string[]> {
+  const updated: string[] = []
   for (const [full, value] of secrets) {
     const { name, change, updates, warnings = [] } = await setSecret(client, full, value, { plan })
     for (const warning of warnings) terminal.note(`warning: secret ${name} ${warning}`)
@@ -81,7 +95,9 @@ async function setSecrets(
       updates.length > 0 ? `, which replaces the instances of ${updates.join(', ')}` : ''
     if (change !== 'none')
       terminal.note(`secret ${name} ${change === 'create' ? 'is new' : 'changes'}${effect}`)
+    updated.push(...updates)
   }
+  return updated
 }
 
 function only(documents: WorkloadDocuments, names: readonly string[]): WorkloadDocuments {

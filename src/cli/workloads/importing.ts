@@ -73,8 +73,16 @@ async function importProject(
     terminal.note(`warning: ${findingText({ ...at, problem, isError: false })}`)
   for (const { at, name } of secrets)
     note(at.at, `is not in the document: meseta secret set ${role}/${name}`)
-  for (const { at, name } of work.filter(({ kind }) => kind === 'job'))
-    note(at.at, `becomes a job, for which no service waits: meseta job run ${role}/${name}`)
+  for (const { kind, at, name, needs } of work) {
+    if (kind === 'job')
+      note(at.at, `becomes a job, which you start: meseta job start ${role}/${name}`)
+    const jobs = work.filter((each) => each.kind === 'job' && needs.includes(each.name))
+    for (const job of jobs)
+      note(
+        (at.get('depends_on') ?? at).at,
+        `waits for ${job.name} only if you apply the Compose file itself`,
+      )
+  }
   const folder = relative('.', project.directory)
   if (folder !== '' && /"files":/.test(JSON.stringify(work.map(({ document }) => document))))
     terminal.note(`Save the document in ${folder}, where the paths of its files begin.`)

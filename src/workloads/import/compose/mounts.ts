@@ -105,7 +105,8 @@ export class Mounts {
   /** A folder without files is meant for data. Anything else is copied. */
   #relative({ at, target, isReadOnly }: Mount, path: string, all: readonly Mount[]): void {
     const found = statSync(path, { throwIfNoEntry: false })
-    if (found === undefined && (isReadOnly || posix.extname(target) !== ''))
+    const isFileName = [path, target].some((each) => posix.extname(each) !== '')
+    if (found === undefined && (isReadOnly || isFileName))
       throw at.error(`names ${shownPath(path)}, which does not exist`)
     const holes = all.filter(({ source }) => source === undefined).map((each) => each.target)
     // It is large, and changes with every commit.
@@ -115,7 +116,8 @@ export class Mounts {
         found?.isFile() !== true && filesAt(path, /^\.(?:git)?(?:keep|ignore)$/).next().done
       if (isEmpty && !isReadOnly) {
         this.storage.push({ at, target, source: shownPath(path), megabytes: STORAGE_DEFAULT })
-        this.#warn(at, `becomes storage on the instance's host: ${shownPath(path)} stays empty`)
+        const why = `${shownPath(path)} ${found === undefined ? 'does not exist' : 'is empty'}`
+        this.#warn(at, `becomes storage on the instance's host, because ${why}`)
         return
       }
       this.#copy(at, around(holes, target, path))
