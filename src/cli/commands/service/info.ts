@@ -127,10 +127,11 @@ function renderFailures(
       return lines.length === 0 ? [] : `Last lines of ${stream} of ${id}:\n${lines.join('')}`
     }),
   )
+  const stream = last.output?.stdout.length && !last.output.stderr.length ? '' : ' --stderr'
   return [
     `Recent failures:\n${renderListing(failureListing, newestFirst, format, terminal)}`,
     ...outputs,
-    `For the whole output: meseta service logs ${name} --task ${last.task_id} --stderr\n`,
+    `For the whole output: meseta service logs ${name} --task ${last.task_id}${stream}\n`,
   ]
 }
 
