@@ -73,13 +73,15 @@ test(
       '#!/bin/sh\ncat app/greeting login; od -An -tx1 app/logo; exec sleep 1000\n',
       0o755,
     )
+    write('run/copy', '\u0024{PASSWORD}')
+    write('run/key', 'the secret takes its place')
     write('app/logo', Buffer.from('00ff0d0a', 'hex'))
     write('app/greeting', 'hello $USER\n')
     write('check', `test "$(cat private)" = "$PASSWORD" && test "$PASSWORD" = "$(cat run/key)"`)
     const document = write(
       'web.toml',
       `[service.web]
-command = "sh check && test \${#PASSWORD} = ${password.length} && app/bin/start"
+command = "sh check && cmp run/copy run/key && test \${#PASSWORD} = ${password.length} && app/bin/start"
 env = { NAME = "ann" }
 secrets = { PASSWORD = "password", "run/key" = "password" }
 health = { command = "test -n \\"$PASSWORD\\"", interval = "1s", failures = 0 }
@@ -92,6 +94,7 @@ files = { check = "check", private = { content = "\${PASSWORD}", substitute = tr
 
 [service.web.files]
 app = "./app"
+run = { source = "./run", substitute = true }
 check = "check"
 login = { content = "\${NAME}-\${MESETA_INDEX}\\n", substitute = true }
 private = { content = "\${PASSWORD}", substitute = true }

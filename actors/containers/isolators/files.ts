@@ -5,7 +5,7 @@
  * | --- | --- |
  * | relative | in the sandbox |
  * | absolute | in the setup directory, from where it is mounted into the image |
- * | any, if a secret was substituted | in memory (secrets.ts), from where it is linked or mounted |
+ * | any, if a secret was substituted | in memory (secrets.ts), from where it is mounted, or those files are linked |
  */
 import { createHash } from 'node:crypto'
 import { posix } from 'node:path'
@@ -20,13 +20,13 @@ import type { Mount } from '../../../src/runtime/index.ts'
 import { substituteAll } from '../../../src/workloads/substitution.ts'
 import type { ContainerConfig } from '../config.ts'
 import { readSentFile } from '../file-requests.ts'
-import { type SandboxFolders, statInSandbox } from '../folders.ts'
+import { makeInSandbox, type SandboxFolders } from '../folders.ts'
 import type { Isolator, IsolatorContext } from '../isolator.ts'
 import { sandboxPath } from '../launchers/oci-config.ts'
 import type { RelativeMount } from '../launchers/working-directory.ts'
 import { setupPath } from '../paths.ts'
 import { readSecretVariables, secretsPath } from './secrets.ts'
-import { makeTarget, targetOf } from './volumes.ts'
+import { linksOf, makeTarget, targetOf } from './volumes.ts'
 
 export const files: Isolator<{ readonly volumes: number }> = {
   name: 'files',
@@ -45,27 +45,34 @@ export const files: Isolator<{ readonly volumes: number }> = {
     const { run, containerConfig, user, ports } = context
     const { disk } = ports
     const sandbox = { disk, sandbox: run.sandbox, owner: user.ids }
+    const links = linksOf(containerConfig, run)
     const mounts: Mount[] = []
     const relativeMounts: RelativeMount[] = []
     for (const { volume, content, number } of volumesOf(containerConfig)) {
       const path = posix.normalize(volume.container_path).replace(/(?<=.)\/$/, '')
       const given = await entriesOf(content, path, context)
-      const { entries, hasSecret } = content.substitute
+      const { entries, withSecret } = content.substitute
         ? await substituted(given, path, context)
-        : { entries: given, hasSecret: false }
+        : { entries: given, withSecret: new Set<string>() }
       const isAbsolute = posix.isAbsolute(path)
       const target = isAbsolute ? path : posix.join(run.sandbox, path)
       let source = target
-      if (hasSecret || isAbsolute) {
-        const folder = `${hasSecret ? secretsPath(run) : setupPath(run)}/files`
+      if (withSecret.size > 0 || isAbsolute) {
+        const folder = `${withSecret.size > 0 ? secretsPath(run) : setupPath(run)}/files`
         source = `${folder}/${number}`
         await disk.makeDirectory(folder, 0o700)
         await write(entries, source, { ...sandbox, sandbox: folder })
-      } else await write(entries, target, sandbox)
-      if (!hasImage(containerConfig)) {
-        if (source !== target) await link(source, target, sandbox)
-        continue
       }
+      if (source === target || !hasImage(containerConfig)) {
+        // A volume or a secret takes the place of what a folder has at its path.
+        const isFree = (below: string) =>
+          !links.some((link) => `${posix.join(target, below)}/`.startsWith(`${link}/`))
+        const own = entries.filter((each) => each.path === '' || isFree(each.path))
+        await write(own, target, sandbox, (below) =>
+          withSecret.has(below) ? posix.join(source, below) : undefined,
+        )
+      }
+      if (!hasImage(containerConfig)) continue
       if (source !== target) {
         await makeTarget(target, entries[0]?.data === undefined, sandbox, true)
         mounts.push({ source, target, readOnly: false })
@@ -128,34 +135,36 @@ async function substituted(given: readonly PackedEntry[], path: string, context:
     },
   }
   const entries = substituteAll(given, variables)
-  if (entries.ok) return { entries: entries.value, hasSecret }
-  throw new Error(`${path}${entries.error}`)
+  if (!entries.ok) throw new Error(`${path}${entries.error}`)
+  const withSecret = given.filter((entry) => {
+    hasSecret = false
+    substituteAll([entry], variables)
+    return hasSecret
+  })
+  return { entries: entries.value, withSecret: new Set(withSecret.map((each) => each.path)) }
 }
 
-/** An archive that was fetched before may have put anything there, also links. */
+/**
+ * An archive that was fetched before may have put anything there, also links.
+ * @param linkOf where an entry leads, if it is to be a link
+ */
 async function write(
   entries: readonly PackedEntry[],
   root: string,
   folders: SandboxFolders,
+  linkOf: (below: string) => string | undefined = () => undefined,
 ): Promise<void> {
   const { disk, owner } = folders
   for (const { path: below, data, executable } of entries) {
     const path = posix.join(root, below)
-    const found = await statInSandbox(folders, path)
+    await makeInSandbox(folders, posix.dirname(path))
+    const found = await disk.stat(path)
     if (found?.kind === 'directory' && data === undefined) continue
     if (found !== undefined) await disk.removeTree(path)
-    if (data === undefined) await disk.makeDirectory(path, 0o755)
+    const link = linkOf(below)
+    if (link !== undefined) await disk.symlink(link, path)
+    else if (data === undefined) await disk.makeDirectory(path, 0o755)
     else await disk.writeFile(path, data, executable ? 0o755 : 0o644)
     if (owner !== undefined) await disk.giveTo(path, owner)
   }
-}
-
-async function link(source: string, target: string, folders: SandboxFolders): Promise<void> {
-  const found = await statInSandbox(folders, target)
-  if (found?.kind === 'directory')
-    throw new Error(
-      `the files at ${posix.relative(folders.sandbox, target)} contain a secret, so nothing else can be in their folder`,
-    )
-  if (found !== undefined) await folders.disk.unlink(target)
-  await folders.disk.symlink(source, target)
 }

@@ -8,7 +8,7 @@ import {
   SetSecret,
 } from '../../../protocol/work-secrets.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
-import { usage } from '../errors.ts'
+import { CommandError, usage } from '../errors.ts'
 import { localAuthor } from './applying.ts'
 import { callScheduler } from './client.ts'
 
@@ -24,7 +24,12 @@ export async function setSecret(
   if (value.length > SECRET_BYTES_MAX)
     throw usage(`the secret ${name} is larger than the limit of ${SECRET_BYTES_MAX / 1024} KiB`, '')
   const set_secret = { name, value, plan, author: localAuthor() }
-  return (await callScheduler(client, SetSecret, { set_secret })).set_secret
+  try {
+    return (await callScheduler(client, SetSecret, { set_secret })).set_secret
+  } catch (error) {
+    if (!(error instanceof CommandError) || error.code !== 'INVALID_MESSAGE') throw error
+    throw new CommandError(error.code, error.message, 'The secret was not changed.')
+  }
 }
 
 /** @throws CommandError NOT_FOUND, or CONFLICT while it is used */
