@@ -51,7 +51,7 @@ export const secretCalls: Handlers<'GET_SECRETS' | 'SET_SECRET' | 'REMOVE_SECRET
     const problem = problemOfName(name) ?? problemOfSize(state, name, value)
     if (problem !== undefined) return answer.refused(failure('INVALID_MESSAGE', { problem }))
     const checked = checkCertificate(state, servicesOf(state).values(), name, value)
-    if (!checked.ok) return answer.refused(failure('INVALID_MESSAGE', { problem: checked.error }))
+    if (!checked.ok) return answer.refused(failure('CONFLICT', { problem: checked.error }))
     const { cx, records, secrets } = state
     const author = caller?.principal ?? given
     const done = (change: string, updates: string[]) =>

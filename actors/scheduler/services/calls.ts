@@ -135,6 +135,11 @@ export const serviceCalls: Handlers<Types> = {
     changeService(state, name, answer, (service) => {
       const { update, versions, target, document: before } = service
       const wanted = revertTarget(service, version)
+      const { secret } = versions.find(({ number }) => number === target) ?? {}
+      if (wanted === undefined && version === undefined && secret !== undefined)
+        return refusal(
+          `only the secret ${secret} of ${name} has changed: to go back, set its former value with "meseta secret set"`,
+        )
       if (wanted === undefined) {
         const numbers = versions.map(({ number }) => number).join(', ')
         const lack =

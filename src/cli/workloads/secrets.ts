@@ -14,6 +14,8 @@ import { callScheduler } from './client.ts'
 
 export type SecretChange = Reply<typeof SetSecret>['set_secret']
 
+const refusals = ['INVALID_MESSAGE', 'CONFLICT']
+
 /** @throws CommandError */
 export async function setSecret(
   client: ClusterClient,
@@ -27,7 +29,7 @@ export async function setSecret(
   try {
     return (await callScheduler(client, SetSecret, { set_secret })).set_secret
   } catch (error) {
-    if (!(error instanceof CommandError) || error.code !== 'INVALID_MESSAGE') throw error
+    if (!(error instanceof CommandError) || !refusals.includes(error.code)) throw error
     throw new CommandError(error.code, error.message, 'The secret was not changed.')
   }
 }
