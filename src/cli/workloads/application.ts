@@ -1,7 +1,7 @@
 /** What `plan` and `apply` work on: the contents of our own documents, or of a Compose project. */
 import { ApplyWork, GetService, GetServices } from '../../../protocol/work.ts'
 import { type Namespaces, qualifyName } from '../../../protocol/work-names.ts'
-import type { Converted, Project } from '../../workloads/import/compose/index.ts'
+import { type Converted, type Project, withPortsOf } from '../../workloads/import/compose/index.ts'
 import { type WorkloadDocuments, work } from '../../workloads/spec.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { codeOf, usage } from '../errors.ts'
@@ -84,12 +84,7 @@ function mayUseRoot(client: ClusterClient, documents: WorkloadDocuments): Promis
   )
 }
 
-/** A registry that is down for a moment must not take ports away from a service. */
-async function withKnownPorts(client: ClusterClient, name: string, converted: Converted) {
-  const { document, mayLackPorts } = converted
-  if (!mayLackPorts) return document
-  const present = (await callScheduler(client, GetService, { get_service: { name } })).get_service
-  const { image, ports } = present.document
-  if (image !== document.image) return document
-  return { ...document, ports: { ...(ports as object), ...(document.ports as object) } }
+async function withKnownPorts(client: ClusterClient, name: string, { document }: Converted) {
+  const { get_service } = await callScheduler(client, GetService, { get_service: { name } })
+  return withPortsOf(get_service.document, document)
 }

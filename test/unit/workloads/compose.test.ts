@@ -10,6 +10,7 @@ import {
   loadProject,
   namesIn,
   parsePorts,
+  withPortsOf,
 } from '../../../src/workloads/import/compose/index.ts'
 import { interpolate, parseEnvFile } from '../../../src/workloads/import/compose/variables.ts'
 import { dockerArchive, hasImages } from '../../support/image.ts'
@@ -204,6 +205,16 @@ test('ports that the file does not declare come from its texts and from the imag
     },
   )
   assert.match(warnings.at(-1), /^compose.yaml:11: services.unknown declares no port.*expose/)
+})
+
+test('a service keeps the ports of its running version', async () => {
+  const [present, edited] = [await web('expose: [5000]'), await web('')]
+  assert.equal(withPortsOf(present, edited), present)
+  assert.equal(Object.keys(withPortsOf(present, await web('expose: [1]')).ports), [
+    'tcp5000',
+    'tcp1',
+  ])
+  assert.is(withPortsOf(present, await web('network_mode: host')).ports, undefined)
 })
 
 const withSkopeo = hasImages ? test : test.skip

@@ -19,7 +19,7 @@ import { reportUnread } from './unconverted.ts'
 import type { Findings, Value } from './value.ts'
 
 export type { SecretSource } from './mounts.ts'
-export { type Port, parsePorts } from './ports.ts'
+export { type Port, parsePorts, withPortsOf } from './ports.ts'
 export { type ComposeFile, isCompose, loadProject, type Project } from './project.ts'
 export { ComposeError, findingText, type Location } from './value.ts'
 
@@ -27,8 +27,6 @@ export interface Converted extends Omit<Imported, 'notes'> {
   readonly at: Value
   /** The services that must be available before it starts, and the jobs that must have succeeded. */
   readonly needs: readonly string[]
-  /** Its image could not be read, so it may lack ports. */
-  readonly mayLackPorts: boolean
 }
 
 export interface Conversion {
@@ -65,11 +63,11 @@ export async function convertProject(
     const namesOf = (all: readonly Group[]) => all.map((each) => nameOf(each.main.key))
     const after = namesOf(needed.filter((each) => each.kind === 'service'))
     const aliases = findings.attempt(() => aliasesOf(main, members, project)) ?? []
-    const { ports, isIncomplete } = await finder.portsOf(group, aliases)
+    const ports = await finder.portsOf(group, aliases)
     const document = findings.attempt(() => documentOf(group, { after, aliases, ports }, findings))
     if (document === undefined) return []
     const [name, at, needs] = [nameOf(main.key), main.value, namesOf(needed)]
-    return [{ kind, name, document, at, needs, mayLackPorts: isIncomplete }]
+    return [{ kind, name, document, at, needs }]
   }
   const work = (await Promise.all(groups.map(convert))).flat()
   // What an error has cut short would be reported twice.

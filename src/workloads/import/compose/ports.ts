@@ -108,3 +108,13 @@ export function portFields(ports: readonly Port[]): Fields {
     ]),
   )
 }
+
+/**
+ * The document with the ports of the version that runs. A port may be known only from the files of
+ * another service, which can return to an earlier version, or from a registry, which can be down.
+ */
+export function withPortsOf(present: Fields, document: Fields): Fields {
+  if (document.net !== 'bridge') return document
+  const kept = Object.entries(present.ports ?? {}).filter(([name]) => /^(?:tcp|udp)\d+$/.test(name))
+  return { ...document, ports: { ...Object.fromEntries(kept), ...(document.ports as Fields) } }
+}

@@ -17,12 +17,6 @@ import {
 /** The ports in the EXPOSE of an image; undefined if it cannot be read. */
 export type ExposedPorts = (image: string) => Promise<readonly Port[] | undefined>
 
-export interface FoundPorts {
-  readonly ports: readonly Port[]
-  /** The image could not be read, so there may be more. */
-  readonly isIncomplete: boolean
-}
-
 export class PortFinder {
   readonly #project: Project
   readonly #exposedBy: ExposedPorts
@@ -36,12 +30,11 @@ export class PortFinder {
     this.#wordings = new Map(all.map((each) => [each, wordingOf(each, project)]))
   }
 
-  async portsOf(group: Group, aliases: readonly string[]): Promise<FoundPorts> {
+  async portsOf(group: Group, aliases: readonly string[]): Promise<Port[]> {
     const { main, sidecars, kind } = group
     const declared = [main, ...sidecars].flatMap(({ ports }) => ports)
     const others = [...this.#wordings].filter(([each]) => !membersOf(group).includes(each))
-    if (kind === 'job' || main.net !== 'bridge' || others.length === 0)
-      return { ports: declared, isIncomplete: false }
+    if (kind === 'job' || main.net !== 'bridge' || others.length === 0) return declared
     const names = [nameOf(main.key), ...aliases]
     const mentions = [...this.#wordings.values()].map((wording) => mentionsOf(names, wording))
     const isUsed = others.some(
@@ -71,7 +64,7 @@ export class PortFinder {
         `declares no port, and ${why}: if other services connect to it, list the port in expose`,
       )
     }
-    return { ports, isIncomplete: exposed === undefined }
+    return ports
   }
 }
 
