@@ -30,6 +30,7 @@ export default nodeModule({
       description:
         'directory for the keys that encrypt secrets (default: keys in the work directory)',
       default: '',
+      path: true,
     }),
     ...logSettings,
     lease_ms: Type.Integer({

@@ -12,7 +12,13 @@ const stored = readFileSync(
   new URL('../../data/release-0.2.0/services.json', import.meta.url),
   'utf8',
 )
-const context = { isServed: () => true, fitsNowhere: () => false, onRestored() {}, save() {} }
+const context = {
+  isServed: () => true,
+  fitsNowhere: () => false,
+  followHosts: () => false,
+  onRestored() {},
+  save() {},
+}
 
 function open(name: string) {
   const { now_ms, records } = JSON.parse(stored)
