@@ -126,7 +126,8 @@ test('a second master with its own log does not take over the cluster', slow, as
   const own = ['--work-dir', temporaryDirectory('second')]
   const { code, stderr } = await run('start', '--name', 'second', 'master', ...own)
   assert.match(stderr, /is led by \S+, which does not know a master called second/)
-  assert.is(code, 1)
+  // With 78 if the leader answers only after the start.
+  assert.ok(code === 1 || code === 78, stderr)
 })
 
 test('impossible changes are refused, and irreversible ones need --yes', slow, async () => {

@@ -316,6 +316,8 @@ test('a custom executor runs several tasks in one process and outlives its agent
   assert.equal([...new Set(master.statusesOf('four'))], ['TASK_RUNNING', 'TASK_KILLED'])
 })
 
+const patiently = { timeout: 30_000 }
+
 test('operators list and read the files of a sandbox, in JSON', async () => {
   const { start, run, ends, workDir } = await world()
   await start()
@@ -323,7 +325,9 @@ test('operators list and read the files of a sandbox, in JSON', async () => {
   await ends('files')
   const client = await connect({ servers: broker().url })
   const ask = async (call: object) =>
-    (await client.request('meseta.agent.A1.call', JSON.stringify(call))).json() as Record<
+    (
+      await client.request('meseta.agent.A1.call', JSON.stringify(call), patiently)
+    ).json() as Record<
       string,
       // biome-ignore lint/suspicious/noExplicitAny: the test looks into documents as a script would
       any
@@ -341,8 +345,8 @@ test('operators list and read the files of a sandbox, in JSON', async () => {
   assert.is(Buffer.from(part.read_file.data, 'base64').toString(), '3456')
   assert.is((await read('out')).error.code, 'NOT_FOUND')
   assert.is((await read('../../../../../../../../../../etc/passwd')).error.code, 'NOT_FOUND')
-  const state = await ask({ type: 'GET_STATE' })
-  assert.is(state.get_state.get_tasks.completed_tasks.length, 1)
+  const tasks = async () => (await ask({ type: 'GET_STATE' })).get_state.get_tasks
+  await until(async () => (await tasks()).completed_tasks.length === 1, { what: 'its record' })
   await client.close()
 })
 
@@ -354,7 +358,7 @@ test('operators see the resource usage of a task and all of its processes', asyn
   const client = await connect({ servers: broker().url })
   const use = async () => {
     const call = JSON.stringify({ type: 'GET_CONTAINERS' })
-    const answer = (await client.request('meseta.agent.A1.call', call)).json() as {
+    const answer = (await client.request('meseta.agent.A1.call', call, patiently)).json() as {
       get_containers: { containers: [{ resource_statistics: Record<string, number> }] }
     }
     return answer.get_containers.containers[0].resource_statistics

@@ -62,6 +62,10 @@ function processesOf(directory: string): number[] {
     })
 }
 
+/** A killed process takes a moment to go. */
+const allEnded = (directory: string) =>
+  until(() => processesOf(directory).length === 0, { what: 'the end of all processes' })
+
 const withNetworks = networkProblem() === undefined ? test : test.skip
 
 withNetworks(
@@ -93,7 +97,7 @@ withNetworks(
     assert.ok((states.TASK_FINISHED ?? 0) > 0.7 * result.launched, JSON.stringify(states))
     assert.ok(result.epochs.epochs.length > 1)
     assert.ok(result.log.compared > 0)
-    assert.equal(processesOf(directory), [])
+    await allEnded(directory)
   },
 )
 
@@ -129,7 +133,7 @@ test('Ctrl-C ends it early, and leaves nothing behind', { timeoutMs: 180_000 }, 
   assert.ok(processesOf(directory).length > 10)
   process.kill(-child.pid!, 'SIGINT')
   assert.is(await code, 130, `${output.err}${output.out}`)
-  assert.equal(processesOf(directory), [])
+  await allEnded(directory)
 })
 
 test('invalid usage is reported', async () => {

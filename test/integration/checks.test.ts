@@ -1,8 +1,9 @@
 /** Health checks and checks of tasks, on real processes and ports. */
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
+import { processesIn } from '../../src/cli/commands/up/leftovers.ts'
 import { ContainerLab } from '../support/container-lab.ts'
 import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'
@@ -39,13 +40,13 @@ test('a task whose health command fails too often is killed with the reason', sl
   const health_check = {
     ...strict,
     type: 'COMMAND',
-    command: { value: 'echo "$MESOS_TASK_ID" > seen; test -e well' },
+    command: { value: 'test -s seen || echo "$MESOS_TASK_ID" > seen; test ! -e ill' },
   } as const
-  const task = await lab.run('t', 'touch well; exec sleep 600', { health_check })
+  const task = await lab.run('t', 'exec sleep 600', { health_check })
   await until(() => task.statuses.at(-1)?.healthy, { what: 'its health' })
   assert.is(task.statuses.at(-1)?.reason, 'REASON_TASK_HEALTH_CHECK_STATUS_UPDATED')
   assert.is(readFileSync(join(task.sandbox, 'seen'), 'utf8'), 't\n')
-  rmSync(join(task.sandbox, 'well'))
+  writeFileSync(join(task.sandbox, 'ill'), '')
   const { state, healthy, reason, message } = await task.ended()
   assert.equal([state, healthy], ['TASK_KILLED', false])
   assert.is(reason, 'REASON_TASK_HEALTH_CHECK_STATUS_UPDATED')
@@ -58,13 +59,11 @@ test('a command that takes too long has failed, and is killed', slow, async () =
   const health_check = {
     ...{ ...strict, consecutive_failures: 1, timeout_seconds: 0.2 },
     type: 'COMMAND',
-    command: { value: 'echo $$ > pid; exec sleep 600' },
+    command: { value: 'exec sleep 600' },
   } as const
   const task = await lab.run('t', 'exec sleep 600', { health_check })
   assert.is((await task.ended()).healthy, false)
-  const pid = readFileSync(join(task.sandbox, 'pid'), 'utf8').trim()
-  const command = () => readFileSync(`/proc/${pid}/cmdline`, 'utf8')
-  await until(() => !existsSync(`/proc/${pid}`) || command() === '', { what: 'its end' })
+  await until(() => processesIn(lab.directory).length === 0, { what: 'its end' })
 })
 
 test('HTTP answers from 200 to 399 are healthy, others kill', slow, async () => {

@@ -146,6 +146,8 @@ test('a unique prefix of its id lists, shows, follows and kills a task', slow, a
   const line = `echo begun; ${waiting('listed')}`
   const running = up.begin('run', '--name', 'listed', '--', 'sh', '-c', line)
   const pid = await pidIn('listed')
+  // It prints the output once the master knows that the task runs.
+  await running.says(/begun/)
   const [listed, info, logs, top] = await Promise.all([
     up.run('task', 'ls'),
     up.run('task', 'info', 'listed', '-o', 'json'),

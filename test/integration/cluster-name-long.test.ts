@@ -116,7 +116,10 @@ test('a name that answers begin with is refused', async () => {
   assert.match(stderr, '_INBOX is reserved')
 })
 
-const operator = () => ({ MESETA_CONFIG: login('operator.toml') })
+const operator = () => ({
+  MESETA_CONFIG: login('operator.toml'),
+  MESETA_REQUEST_TIMEOUT_MS: '60000',
+})
 const setSecret = (value: string) =>
   new Running(['secret', 'set', 'cert'], operator(), Buffer.from(value)).ended
 

@@ -18,11 +18,13 @@ onHost(
   async () => {
     const [host] = await hosts.add(1)
     guestbook = await Guestbook.install([host])
+    await host.makeCommandsPatient()
     await host
       .start(
         'meseta up --work-dir /var/lib/meseta/up --agents 1 --resources "cpus:4;mem:4096;disk:4096"',
       )
       .says(/is running/)
+    await soon('the scheduler', () => host.run('meseta service ls && echo'))
     await guestbook.run("sed -i 's/replicas: 2/replicas: 1/' compose.yaml")
     const planned = await guestbook.run('meseta plan -f compose.yaml')
     const applied = await guestbook.run('meseta apply -f compose.yaml')

@@ -33,7 +33,14 @@ const inImage = (archive: string): Partial<TaskInfo> => ({
     mesos: { image: { type: 'DOCKER', docker: { name: archive } } },
   },
 })
-const read = (path: string) => (existsSync(path) ? readFileSync(path, 'utf8') : '')
+/** Empty if the file is missing, as are those of a process that has just ended. */
+function read(path: string): string {
+  try {
+    return readFileSync(path, 'utf8')
+  } catch {
+    return ''
+  }
+}
 const output = ({ sandbox }: LabTask) => read(join(sandbox, 'stdout'))
 
 /** Mounts, control groups and files of a task that has ended. */

@@ -20,7 +20,7 @@ test.after(async () => {
   await scheduler?.ended
 })
 const cluster = clusterFor(test, { logLevel: 'trace' })
-const env = () => ({ MESETA_NATS_URL: cluster().natsUrl })
+const env = () => ({ MESETA_NATS_URL: cluster().natsUrl, MESETA_REQUEST_TIMEOUT_MS: '60000' })
 
 test.before(async () => {
   const { directory, client } = cluster()

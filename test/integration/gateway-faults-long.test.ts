@@ -12,7 +12,7 @@ type Json = ReturnType<typeof JSON.parse>
 
 const test = suite('gateway, faults')
 const slow = { timeoutMs: 180_000 }
-const cluster = clusterFor(test, { masters: 3, masterFlags: { 'lease-ms': 2000 } })
+const cluster = clusterFor(test, { masters: 3, masterFlags: { 'lease-ms': 8000 } })
 const gateway = gatewayFor(test, cluster)
 
 const subscriptions = 100

@@ -58,10 +58,11 @@ onHosts('on an empty host, the Debian package and one command make a cluster', s
     assert.match(await host.run('meseta run -- hostname'), /^h1$/m)
 
     // The only server leads again after a loss of power, with all its logs.
-    await host.run('meseta service run --count 0 kept true')
-    await host.reboot()
     const patiently = { timeoutMs: 120_000, intervalMs: 1000 }
-    const services = () => host.run('meseta service ls')
+    const services = () => host.run('meseta service ls && echo')
+    await until(services, { what: 'the scheduler', ...patiently })
+    await host.run('MESETA_REQUEST_TIMEOUT_MS=60000 meseta service run --count 0 kept true')
+    await host.reboot()
     assert.match(await until(services, { what: 'the scheduler', ...patiently }), /kept/)
     await until(() => host.run('meseta join-token create agent'), {
       what: 'the authority',

@@ -13,7 +13,8 @@ const withImages = hasImages ? test : test.skip
 
 const directory = temporaryDirectory('parts')
 const cluster = clusterFor(test, { agents: 1 })
-const begin = (...args) => new Running(args, { MESETA_NATS_URL: cluster().natsUrl })
+const begin = (...args) =>
+  new Running(args, { MESETA_NATS_URL: cluster().natsUrl, MESETA_REQUEST_TIMEOUT_MS: '60000' })
 
 async function meseta(...args) {
   const { code, stdout, stderr } = await begin(...args).ended
@@ -38,7 +39,14 @@ withImages(
   'storage starts as in the image, and all parts use it',
   { timeoutMs: 400_000 },
   async () => {
-    const scheduler = begin('start', 'scheduler', '--work-dir', join(directory, 'scheduler'))
+    const scheduler = begin(
+      'start',
+      'scheduler',
+      '--work-dir',
+      join(directory, 'scheduler'),
+      '--lease-ms',
+      '30000',
+    )
     try {
       await scheduler.says(/became the leading scheduler/)
       const inImage = { image: databaseImage(), image_user: true }

@@ -17,7 +17,7 @@ let revision = 0
 
 test.before(async () => {
   proxy = new ProxyServer({
-    ...{ clock: systemClock, host: '127.0.0.1', port: 0, connectionsMax: 100, answerMs: 5000 },
+    ...{ clock: systemClock, host: '127.0.0.1', port: 0, connectionsMax: 100, answerMs: 60_000 },
     log: () => {},
   })
   port = await proxy.start()
@@ -213,7 +213,7 @@ test('other protocols pass: those that begin as HTTP, and those over TCP', async
       client.on('data', (data) => resolve(String(data)))
     }
     attempt()
-    setTimeout(() => reject(new Error('no answer')), 5000).unref()
+    setTimeout(() => reject(new Error('no answer')), 60_000).unref()
   })
   assert.is(text, 'bytes')
 })

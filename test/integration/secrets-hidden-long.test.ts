@@ -88,8 +88,9 @@ test('a search finds them nowhere', { timeoutMs: 120_000 }, async () => {
   assert.not(holds(execFileSync('tar', ['xzOf', archive], { encoding: 'latin1' })))
   assert.match(events, 'plain')
   assert.not(holds(events))
-  const leaks = filesIn(directory).filter((path) => holds(readFileSync(path, 'latin1')))
-  assert.equal(leaks, [])
+  // Again if a file is renamed meanwhile.
+  const leaks = () => filesIn(directory).filter((path) => holds(readFileSync(path, 'latin1')))
+  assert.equal(await until(leaks, { what: 'a search of all files' }), [])
   driver.teardown()
   await close()
 })

@@ -123,7 +123,7 @@ test(
   slow,
   async () => {
     const screen = new Screen('task', 'exec', '-it', 'web', '--', 'sh')
-    await screen.type('stty size; echo $((6 * 7)); sleep 600\r', /[#$] $/)
+    await screen.type("stty size; sh -c 'echo $((6 * 7)); read x'\r", /[#$] $/)
     await screen.type('\u0003', /33 77\s+42\s+$/)
     await screen.type('exit 4\r', /\^C\s+[#$] $/)
     assert.is(await screen.ended(), 4)
@@ -142,8 +142,8 @@ withImages('a shell in an image has the same terminal', slow, async () => {
   await second.type('\u0010', /49\s+[#$] $/)
   setTimeout(() => second.type('\u0011', /^/), 100)
   assert.is(await second.ended(), 0)
-  await screen.type('sleep 600\r', /49\s+[#$] $/)
-  await screen.type('\u0003', /sleep 600\s+$/)
+  await screen.type("sh -c 'echo $((8 * 8)); read x'\r", /49\s+[#$] $/)
+  await screen.type('\u0003', /64\s+$/)
   await screen.type('exit 4\r', /\^C\s+[#$] $/)
   assert.is(await screen.ended(), 4)
 })

@@ -71,6 +71,11 @@ export function browserFor(
     const context = await browser!.newContext({ reducedMotion: 'reduce', ...options })
     // Compiled functions that tests run in the page contain calls of it.
     await context.addInitScript('globalThis.__name = (value) => value')
+    // Questions and notices go after five seconds, which a browser on a busy machine may miss.
+    await context.addInitScript(`{
+      const set = setTimeout
+      globalThis.setTimeout = (run, ms, ...rest) => set(run, ms === 5000 ? 120000 : ms, ...rest)
+    }`)
     const page = await context.newPage()
     const faults: string[] = []
     const { host } = new URL(address)

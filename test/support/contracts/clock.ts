@@ -13,20 +13,20 @@ export function clockContract(test: Suite, make: () => ClockSubject): void {
     const { clock, pass } = make()
     const started = clock.monotonic()
     const fired: number[] = []
-    clock.setTimeout(() => fired.push(clock.monotonic() - started), 20.5)
+    clock.setTimeout(() => fired.push(clock.monotonic() - started), 500.5)
     await pass(1)
     assert.equal(fired, [])
-    await pass(60)
+    await pass(550)
     assert.is(fired.length, 1)
-    assert.ok(fired[0]! >= 20.5, `fired after ${fired[0]} ms`)
+    assert.ok(fired[0]! >= 500.5, `fired after ${fired[0]} ms`)
   })
 
   test('timers of different delays fire in the order of their due times', async () => {
     const { clock, pass } = make()
     const fired: string[] = []
-    for (const delay of [30, 10, 20]) clock.setTimeout(() => fired.push(`${delay}`), delay)
-    await pass(80)
-    assert.equal(fired, ['10', '20', '30'])
+    for (const delay of [900, 300, 600]) clock.setTimeout(() => fired.push(`${delay}`), delay)
+    await pass(950)
+    assert.equal(fired, ['300', '600', '900'])
   })
 
   test('timers of one delay fire in the order in which they were set', async () => {
@@ -60,7 +60,7 @@ export function clockContract(test: Suite, make: () => ClockSubject): void {
       fired = true
     }, -5)
     assert.not(fired)
-    await pass(20)
+    await pass(500)
     assert.ok(fired)
   })
 
@@ -91,7 +91,7 @@ export function clockContract(test: Suite, make: () => ClockSubject): void {
     clock.defer(() => seen.push('second'))
     seen.push('current')
     void Promise.resolve().then(() => seen.push('promise of current'))
-    await pass(20)
+    await pass(500)
     assert.equal(seen, [
       'current',
       'promise of current',

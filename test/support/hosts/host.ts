@@ -230,6 +230,11 @@ export class Host {
       sync -f /`)
   }
 
+  /** Lets its commands wait long for each answer, because other tests share the processors. */
+  async makeCommandsPatient(): Promise<void> {
+    await this.run("sed -i '1a export MESETA_REQUEST_TIMEOUT_MS=60000' /usr/bin/meseta")
+  }
+
   get #pid(): number {
     if (this.#init === undefined) throw new Error(`${this.name} is off`)
     return this.#init

@@ -11,6 +11,7 @@ export function upOnHost(test: Suite, options: string): () => Host {
   const hosts = new Hosts()
   test.before(async () => {
     const [host] = await hosts.add(1)
+    await host!.makeCommandsPatient()
     host!.start(`exec meseta up --work-dir /var/tmp/up ${options}`)
     await until(() => host!.run('meseta service ls && echo'), {
       what: 'the scheduler',
