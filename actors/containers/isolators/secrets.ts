@@ -63,7 +63,9 @@ export const secrets: Isolator<SecretsConfig> = {
       await disk.writeFile(file, await contentOf(name, secret, context), 0o644)
       if (user.ids !== undefined) await disk.giveTo(file, user.ids)
     }
-    if (user.ids !== undefined) await disk.giveTo(`${privateDirectory}/files`, user.ids)
+    // In an image the files are mounted, and other tasks may run as its provisional user.
+    if (user.ids !== undefined && user.inImage === undefined)
+      await disk.giveTo(`${privateDirectory}/files`, user.ids)
     const env: Record<string, string> = {}
     for (const [name, secret] of variablesOf(containerConfig))
       env[name] = await variableOf(name, secret, context)

@@ -70,9 +70,13 @@ export function mayDo(
   return !authenticate || kind === 'operator' || isOwn(principal ?? '', action, object)
 }
 
-/** Without a user, a program runs as the agent's, which is root wherever agents switch users. */
+/**
+ * Without a user, a program runs as the agent's, which is root wherever agents switch users. In an
+ * image, root may also be written with a group.
+ */
 function objectOf(action: Asked, given: string | undefined): string | undefined {
-  return given === '' && actions.get(action) === 'users' ? 'root' : given
+  const isRoot = given === '' || /^(?:root|0):/.test(given ?? '')
+  return isRoot && actions.get(action) === 'users' ? 'root' : given
 }
 
 /** The default permissions of a framework. */
