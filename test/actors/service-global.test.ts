@@ -55,6 +55,14 @@ test('it runs on every matching host, also on those that join later', async () =
   await w.stop()
 })
 
+test('a mode that cannot be made text is refused', async () => {
+  const w = await WorkWorld.start()
+  const work = { service: { logs: { ...logs, mode: { toString: 1 } } } }
+  const { error } = await w.call({ type: 'APPLY_WORK', apply_work: { work } })
+  assert.match(error.message, /cannot be read/)
+  await w.stop()
+})
+
 test('it is replaced one host at a time, and a bad version reaches only one', async () => {
   const w = await WorkWorld.start({ agents: 3 })
   await w.apply({ service: { logs } })

@@ -1,6 +1,6 @@
 /** Resolves the names in a call (protocol/work-names.ts), so that handlers get only full names. */
 import { type Failure, fail } from '../../../protocol/errors.ts'
-import { ok, type Result } from '../../../protocol/result.ts'
+import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { WorkCall } from '../../../protocol/work.ts'
 import {
   inRole,
@@ -22,6 +22,15 @@ export function namespacesFor({ roles }: SchedulerState, caller: Caller | undefi
   return { default_role: roles.main, ...(login_role !== undefined && { login_role }) }
 }
 
+/** Any login can send any value, so one that the parser does not expect must not end the scheduler. */
+function readWork(given: unknown): ReturnType<typeof work.read> {
+  try {
+    return work.read(given)
+  } catch (error) {
+    return err([{ path: ['work'], problem: `cannot be read: ${(error as Error).message}` }])
+  }
+}
+
 /** The documents of APPLY_WORK are parsed, too. */
 export function resolveNames(given: WorkCall, namespaces: Namespaces): Result<WorkCall, Failure> {
   const call = inRole(given, namespaces.login_role)
@@ -30,7 +39,7 @@ export function resolveNames(given: WorkCall, namespaces: Namespaces): Result<Wo
     return role === undefined ? name : qualifyName(shortName(name), namespaceOf(role, namespaces))
   }
   if (call.type !== 'APPLY_WORK') return ok(withName(call, canonical))
-  const read = work.read(call.apply_work.work)
+  const read = readWork(call.apply_work.work)
   if (!read.ok)
     return invalid(read.error.map(({ path, problem }) => `${path.join('.')} ${problem}`))
   const documents = renamed(read.value, canonical)

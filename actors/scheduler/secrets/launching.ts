@@ -6,6 +6,7 @@
 import type { TaskInfo } from '../../../protocol/v1/index.ts'
 import type { Secret } from '../../../protocol/v1/resources.ts'
 import type { Encrypted } from '../../../src/security/secrets/index.ts'
+import { tasksOf } from '../../../src/workloads/parts.ts'
 import type { Launch } from '../placement/assign.ts'
 import type { TaskGroup } from '../placement/groups.ts'
 import { ServiceWorkload } from '../services/workload.ts'
@@ -70,18 +71,30 @@ export function withSecretValues(
   }
 }
 
+/** An instance gets the names and addresses of up to 256 peers, and so does its health check. */
+const PEERS_MAX = 256
+const PEER_BYTES = 48
+
 /**
- * The launches on one offer whose secrets fit into one message of the broker. The others wait for the
- * rest of the offer to come back. A gang cannot be split.
+ * The launches on one offer that fit into one message of the broker, with their secrets, files and
+ * peers. The others wait for the rest of the offer to come back. A gang cannot be split.
  */
 export function withinOneMessage(state: SchedulerState, launches: readonly Launch[]): Launch[] {
+  const limit = state.cx.maxPayload / 4
   let bytes = 0
-  return launches.filter(({ group, pendingTask }, index) => {
-    const values = [...valuesFor(state, group, pendingTask.version).values()]
-    for (const { data } of values) bytes += data.length
-    if (index === 0 || values.length === 0 || group.together) return true
-    if (bytes <= state.cx.maxPayload / 4) return true
-    state.dirty.add(group.record)
+  return launches.filter((launch, index) => {
+    if (bytes <= limit) bytes += bytesOf(state, launch, index)
+    if (index === 0 || launch.group.together || bytes <= limit) return true
+    state.dirty.add(launch.group.record)
     return false
   })
+}
+
+/** An estimate. `index`: the number of launches before it, which may be its peers. */
+function bytesOf(state: SchedulerState, { group, pendingTask }: Launch, index: number): number {
+  const template = group.template(pendingTask.version)
+  const peers = group.run === undefined ? Math.min(group.members.length + index, PEERS_MAX) : 0
+  const values = [...valuesFor(state, group, pendingTask.version).values()]
+  const each = values.reduce((sum, { data }) => sum + data.length, peers * PEER_BYTES)
+  return each * tasksOf(template).length + JSON.stringify(template).length
 }

@@ -43,7 +43,12 @@ export function followHosts(state: SchedulerState, service: Service, record: str
   const { surveyor, cx } = state
   const survey = surveyor.last
   const pauseMs = (survey?.agents.length ?? 0) <= QUICK_AGENTS_MAX ? QUICK_MS : FRESH_MS
-  if (!surveyor.isFresh(pauseMs)) surveyor.refresh(() => state.dirty.add(record))
+  if (!surveyor.isFresh(pauseMs)) {
+    surveyor.refresh(() => {
+      // Nothing would ever evaluate a service that was removed meanwhile.
+      if (state.workloads.has(record)) state.dirty.add(record)
+    })
+  }
   const given = [survey, service.document, versionToLaunch(service)]
   const isKnown =
     service.hosts !== undefined && inputs.get(service)?.every((each, at) => each === given[at])
