@@ -57,11 +57,13 @@ export function folderFiles(path: string, opener: Opener): ImageFiles {
 /** A line of tar's listing: the name, and the target of a symbolic or hard link. */
 const listed = /^[^"\n]*"([^"\n]*)"(?: (->|link to) "([^"\n]*)")?$/gm
 const linksMax = 40
+/** Not /dev/stdin, which a host without udev lacks. With a name, tar can seek in the file. */
+const standardInput = '/proc/self/fd/0'
 
 async function archiveFiles(path: string, file: FileHandle): Promise<ImageFiles> {
   // A function, so that the handle lives as long as the result: garbage collection would close it.
   const input = () => ({ stdin: file.fd })
-  const list = ['-tvf', '/dev/stdin', '--numeric-owner', '--quoting-style=c']
+  const list = ['-tvf', standardInput, '--numeric-owner', '--quoting-style=c']
   const listing = await run('tar', list, input()).catch((error: Error) => {
     if (/Unexpected EOF/.test(error.message))
       throw new ImageError(`the image is damaged: ${path} is cut off; copy it again`)
@@ -78,7 +80,7 @@ async function archiveFiles(path: string, file: FileHandle): Promise<ImageFiles>
     const { name, target } = members.get(plain(wanted)) ?? {}
     if (name === undefined || links > linksMax) return undefined
     if (target !== undefined) return extracting(target, links + 1)
-    return ['-xOf', '/dev/stdin', '--occurrence', '--', name]
+    return ['-xOf', standardInput, '--occurrence', '--', name]
   }
   return {
     path,

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process'
 import { open } from 'node:fs/promises'
 
 interface Options {
-  /** An open file that the program reads as its standard input, and can open as /dev/stdin. */
+  /** An open file that the program reads as its standard input, and can open again by name. */
   readonly stdin?: number
   /** Kills the program, which then fails with the signal's reason. */
   readonly signal?: AbortSignal
