@@ -54,23 +54,24 @@ export async function withNames(
 ): Promise<Result<HostSupport>> {
   const range = chosenRange(given)
   if (!range.ok) return err(`names_range: ${range.error}`)
+  const without = (problem: string) =>
+    ok({ ...support, missing: { ...support.missing, names: problem } })
+  // Separate networks need root, mounts and the program ip, too.
+  if (support.missing.network !== undefined) return without(support.missing.network)
   const directory = resolve(given.names_dir || `${given.work_dir}/names`)
   const { table } = namesFiles(directory)
   const isActive = (await ports.disk.stat(table).catch(() => undefined)) !== undefined
-  const problem =
-    given.names === false ? 'start it with --names' : await hostProblem(support, ports)
+  const problem = given.names === false ? 'start it with --names' : await hostProblem(ports)
   if (problem === undefined) return ok({ ...support, names: { directory, isActive } })
   if (isActive) {
     // The resolver of its last run then ends, and running tasks return to the host's name servers.
     await ports.disk.removeTree(table)
     await writeTaskFiles(directory, ports)
   }
-  return ok({ ...support, missing: { ...support.missing, names: problem } })
+  return without(problem)
 }
 
-async function hostProblem({ missing }: HostSupport, ports: Ports): Promise<string | undefined> {
-  // Separate networks need root, mounts and the program ip, too.
-  if (missing.network !== undefined) return missing.network
+async function hostProblem(ports: Ports): Promise<string | undefined> {
   const [, rights = '0'] =
     /^CapEff:\s*(\w+)/m.exec(await textOf('/proc/self/status', ports.disk)) ?? []
   if (!((BigInt(`0x${rights}`) >> CAP_NET_ADMIN) & 1n)) return 'it lacks the capability NET_ADMIN'
