@@ -60,11 +60,14 @@ const linksMax = 40
 /** Not /dev/stdin, which a host without udev lacks. With a name, tar can seek in the file. */
 const standardInput = '/proc/self/fd/0'
 
+/** They stay open until the program ends. Garbage collection would close them, with a warning. */
+const archives: FileHandle[] = []
+
 async function archiveFiles(path: string, file: FileHandle): Promise<ImageFiles> {
-  // A function, so that the handle lives as long as the result: garbage collection would close it.
-  const input = () => ({ stdin: file.fd })
+  archives.push(file)
+  const input = { stdin: file.fd }
   const list = ['-tvf', standardInput, '--numeric-owner', '--quoting-style=c']
-  const listing = await run('tar', list, input()).catch((error: Error) => {
+  const listing = await run('tar', list, input).catch((error: Error) => {
     if (/Unexpected EOF/.test(error.message))
       throw new ImageError(`the image is damaged: ${path} is cut off; copy it again`)
     return ''
@@ -87,11 +90,11 @@ async function archiveFiles(path: string, file: FileHandle): Promise<ImageFiles>
     isArchive: true,
     async read(name) {
       const args = extracting(name)
-      return args && bytesOf('tar', args, input())
+      return args && bytesOf('tar', args, input)
     },
     async copy(name, to) {
       const args = extracting(name)
-      if (args) await runInto(to, 'tar', args, input())
+      if (args) await runInto(to, 'tar', args, input)
       return Boolean(args)
     },
   }

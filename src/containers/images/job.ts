@@ -55,7 +55,8 @@ export function unpackCommand(job: UnpackJob, env: Readonly<Record<string, strin
   const loader = program.endsWith('.ts') ? process.execArgv : []
   return {
     command: process.execPath,
-    args: [...loader, program, JSON.stringify(job)],
+    // A warning of Node would be read as a part of the result.
+    args: [...loader, '--no-warnings', program, JSON.stringify(job)],
     env: proxyVariables(env),
     isDownload: job.path.startsWith(remote),
     cwd: loader.length === 0 ? '/' : process.cwd(),
