@@ -12,13 +12,13 @@
  * cannot be installed is a failure.
  */
 import { spawnSync } from 'node:child_process'
-import { accessSync, constants, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { delimiter, join, resolve } from 'node:path'
+import { join, resolve } from 'node:path'
+import { find, fromConda, fromDebian, hasPackage, inTurn, isProgram, say } from './installers.mjs'
 
 const NODE_MIN = [20, 19]
 const TRAEFIK = 'traefik==3.7.1'
-const RATTLER = 'py-rattler==0.30.0'
 const root = resolve(import.meta.dirname, '..')
 const isCi = process.env.CI === 'true'
 const isForTests =
@@ -135,48 +135,23 @@ function installForTests() {
   if (!hasTraefik) report('traefik', tryToInstallTraefik())
 }
 
-/**
- * Debian has no Traefik, so it comes from conda-forge. The conda project's own library fetches it,
- * and needs only Python. Returns why it failed, if it did.
- */
+/** Debian has no Traefik. Returns why it failed, if it did. */
 function tryToInstallTraefik() {
   if (process.getuid?.() !== 0) return 'that needs root on Debian or Ubuntu'
   say(`installing ${TRAEFIK}`)
-  const directory = mkdtempSync(join(tmpdir(), 'meseta-traefik-'))
-  const [python, prefix] = [join(directory, 'bin', 'python'), join(directory, 'conda')]
-  const program = `
-import asyncio, sys, rattler
-async def main(spec, prefix):
-    system = rattler.VirtualPackage.detect()
-    records = await rattler.solve(['conda-forge'], [spec], virtual_packages=system)
-    await rattler.install(records, prefix, show_progress=False)
-asyncio.run(main(*sys.argv[1:]))`
-  const steps = [
-    ['/usr/bin/python3', '-m', 'venv', directory],
-    [python, '-m', 'pip', 'install', '--disable-pip-version-check', '--only-binary=:all:', RATTLER],
-    [python, '-c', program, TRAEFIK, prefix],
-    ['install', join(prefix, 'bin', 'traefik'), '/usr/local/bin'],
-  ]
-  const env = { ...process.env, RATTLER_CACHE_DIR: join(directory, 'cache') }
+  const prefix = mkdtempSync(join(tmpdir(), 'meseta-traefik-'))
   try {
-    for (const [command, ...args] of steps) {
-      const { status, stderr, error } = spawnSync(command, args, { encoding: 'utf8', env })
-      if (status !== 0) return error?.message ?? stderr.trim()
-    }
-    return undefined
+    return (
+      fromConda([TRAEFIK], prefix) ??
+      inTurn([['install', join(prefix, 'bin', 'traefik'), '/usr/local/bin']])
+    )
   } finally {
-    rmSync(directory, { recursive: true, force: true })
+    rmSync(prefix, { recursive: true, force: true })
   }
 }
 
-/** For packages without a program. */
-function hasPackage(name) {
-  const status = spawnSync('dpkg-query', ['--status', name], { encoding: 'utf8' })
-  return /^Status: install ok installed$/m.test(status.stdout ?? '')
-}
-
 function installPackage(...names) {
-  report(names.join(', '), tryToInstall(names))
+  report(names.join(', '), fromDebian(names))
 }
 
 function report(what, problem) {
@@ -186,52 +161,15 @@ function report(what, problem) {
   say(text)
 }
 
-/** Returns why it failed, if it did. */
-function tryToInstall(names) {
-  const apt = find('apt-get')
-  if (!apt || process.getuid?.() !== 0) return 'that needs root on Debian or Ubuntu'
-  say(`installing ${names.join(', ')}`)
-  const aptGet = (...args) =>
-    spawnSync(apt, ['-o', 'DPkg::Lock::Timeout=300', ...args], {
-      stdio: ['ignore', 'ignore', 'pipe'],
-      encoding: 'utf8',
-      env: { ...process.env, DEBIAN_FRONTEND: 'noninteractive' },
-    })
-  const install = () => aptGet('install', '-y', '--no-install-recommends', ...names)
-  if (install().status === 0) return undefined
-  // The lists of packages may be missing or old.
-  aptGet('update')
-  const { status, stderr, error } = install()
-  return status === 0 ? undefined : (error?.message ?? stderr.trim())
-}
-
 function findBroker() {
   const { NATS_SERVER_BIN } = process.env
   return NATS_SERVER_BIN ? isProgram(NATS_SERVER_BIN) && NATS_SERVER_BIN : find('nats-server')
-}
-
-function find(name) {
-  const folders = [...(process.env.PATH ?? '').split(delimiter), '/usr/sbin', '/usr/bin']
-  return folders.map((folder) => join(folder, name)).find(isProgram)
-}
-
-function isProgram(path) {
-  try {
-    accessSync(path, constants.X_OK)
-    return true
-  } catch {
-    return false
-  }
 }
 
 function run(command, args, failure) {
   // The tools' output belongs to the set-up, not to the command that follows.
   const { status, error } = spawnSync(command, args, { cwd: root, stdio: ['ignore', 2, 2] })
   if (status !== 0) fail(`${failure}${error ? `: ${error.message}` : ''}`)
-}
-
-function say(text) {
-  process.stderr.write(`meseta: ${text}\n`)
 }
 
 function fail(text) {

@@ -7,6 +7,9 @@
  * core, since many tests wait for processes), `--timeout SECONDS` of fair time for one file (or
  * MESETA_TEST_TIMEOUT; default 600), and `--in DIRECTORY` to search another directory than `test`.
  *
+ * The tests in `test/engines/` install large programs, so they are a suite of their own: `--engines` runs
+ * them instead of the others, and `--with PATTERN` adds those that match to the others.
+ *
  * The files are compiled first, because loading them from the sources takes several times longer
  * than most of the tests.
  *
@@ -32,8 +35,9 @@ import { fairTimeout } from './support/fair-time.ts'
 import { type Report, reportVariable } from './support/report.ts'
 
 const isLong = (path: string) => path.endsWith('-long.test.ts')
+const isEngine = (path: string) => path.startsWith(join('test', 'engines'))
 /** The slowest files start first, so that none of them runs alone at the end. */
-const slowness = [/^test.simulation.*-long/, /-long/, /^test.integration/]
+const slowness = [/^test.engines/, /^test.simulation.*-long/, /-long/, /^test.integration/]
 /** How much of the end of a file's output is kept, in characters. */
 const outputKept = 1_000_000
 /**
@@ -66,7 +70,7 @@ process.on('exit', () => {
 process.once('SIGINT', () => process.exit(130))
 process.once('SIGTERM', () => process.exit(143))
 
-const { jobs, timeoutMs, directory, long, all, patterns } = readArguments()
+const { jobs, timeoutMs, directory, long, all, engines, added, patterns } = readArguments()
 const files = testFiles()
 compile()
 const results = await runAll(files)
@@ -90,6 +94,8 @@ function readArguments() {
         in: { type: 'string', default: 'test' },
         long: { type: 'boolean', default: false },
         all: { type: 'boolean', default: false },
+        engines: { type: 'boolean', default: false },
+        with: { type: 'string', multiple: true, default: [] },
       },
     })
     const { MESETA_TEST_JOBS, MESETA_TEST_TIMEOUT } = process.env
@@ -99,6 +105,8 @@ function readArguments() {
       directory: values.in,
       long: values.long,
       all: values.all,
+      engines: values.engines,
+      added: values.with,
       patterns: positionals,
     }
   } catch (error) {
@@ -120,11 +128,18 @@ function testFiles(): readonly string[] {
     .sort((a, b) => rank(a) - rank(b) || (a < b ? -1 : 1))
   const matches = (file: string, pattern: string) =>
     file.includes(pattern) || resolve(project, file) === resolve(pattern)
-  for (const pattern of patterns) {
-    if (!found.some((file) => matches(file, pattern))) refuse(`no test file matches "${pattern}"`)
+  const select = (files: readonly string[], wanted: readonly string[]) => {
+    for (const pattern of wanted) {
+      if (!files.some((file) => matches(file, pattern))) refuse(`no test file matches "${pattern}"`)
+    }
+    return files.filter((file) => wanted.some((pattern) => matches(file, pattern)))
   }
-  if (patterns.length === 0) return found.filter((file) => all || isLong(file) === long)
-  return found.filter((file) => patterns.some((pattern) => matches(file, pattern)))
+  const suite = found.filter((file) => isEngine(file) === engines)
+  const chosen =
+    patterns.length > 0
+      ? select(suite, patterns)
+      : suite.filter((file) => all || engines || isLong(file) === long)
+  return [...new Set([...select(found.filter(isEngine), added), ...chosen])]
 }
 
 /** Its place among the kinds of slow files; others come after them. */

@@ -1,0 +1,77 @@
+/**
+ * Installs the pinned programs of the engine tests: `node --import tsx test/engines/install.ts NAME...`.
+ *
+ * The files in `programs/` say what a name consists of, and each is optional:
+ *
+ * | file | lists | goes to |
+ * | --- | --- | --- |
+ * | `NAME.debian.txt` | Debian's packages | the machine |
+ * | `NAME.conda.txt` | packages of conda-forge | the prefix, as an environment |
+ * | `NAME.requirements.txt` | packages of PyPI | the prefix, as a virtual environment |
+ * | `NAME.pom.xml` | jars of Maven Central | `jars/` in the prefix |
+ */
+import { createHash } from 'node:crypto'
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import {
+  fromConda,
+  fromDebian,
+  fromMaven,
+  fromPyPI,
+  hasPackage,
+  say,
+} from '../../src/installers.mjs'
+import { prefixOf } from './programs.ts'
+
+const lists = join(import.meta.dirname, 'programs')
+const linesOf = (path: string) => readFileSync(path, 'utf8').match(/^[^#\n].*/gm) ?? []
+
+const sources = {
+  'debian.txt': (path: string) => packages(linesOf(path)),
+  'conda.txt': (path: string, prefix: string) =>
+    packages(['python3-venv']) ?? fromConda(linesOf(path), prefix),
+  'requirements.txt': (path: string, prefix: string) =>
+    packages(['python3-venv']) ?? fromPyPI(['--requirement', path], prefix),
+  'pom.xml': (path: string, prefix: string) =>
+    packages(['maven']) ?? fromMaven(path, join(prefix, 'jars')),
+}
+
+for (const name of process.argv.slice(2)) {
+  const problem = install(name)
+  if (problem === undefined) continue
+  say(`could not install ${name}: ${problem}`)
+  process.exit(1)
+}
+
+/** Returns why it failed, if it did. */
+function install(name: string): string | undefined {
+  const steps = Object.entries(sources)
+    .map(([ending, step]) => ({ path: join(lists, `${name}.${ending}`), step }))
+    .filter(({ path }) => existsSync(path))
+  if (steps.length === 0) {
+    const names = new Set(readdirSync(lists).map((file) => file.split('.')[0]))
+    return `the programs are ${[...names].join(', ')}`
+  }
+  const prefix = prefixOf(name)
+  const stamp = join(prefix, '.installed')
+  const hash = createHash('sha256')
+  for (const { path } of steps) hash.update(readFileSync(path))
+  const digest = hash.digest('hex')
+  if (existsSync(stamp) && readFileSync(stamp, 'utf8') === digest) return undefined
+
+  if (process.getuid?.() !== 0) return 'that needs root on Debian or Ubuntu'
+  say(`installing ${name} into ${prefix}`)
+  rmSync(prefix, { recursive: true, force: true })
+  mkdirSync(prefix, { recursive: true })
+  for (const { path, step } of steps) {
+    const problem = step(path, prefix)
+    if (problem !== undefined) return problem
+  }
+  writeFileSync(stamp, digest)
+  return undefined
+}
+
+function packages(names: readonly string[]): string | undefined {
+  const missing = names.filter((name) => !hasPackage(name))
+  return missing.length > 0 ? fromDebian(missing) : undefined
+}
