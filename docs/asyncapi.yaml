@@ -9224,6 +9224,18 @@ components:
           type: "array"
           items:
             $ref: "#/components/schemas/Resource"
+        preemption:
+          type: "object"
+          required:
+            - "role"
+            - "task_ids"
+          properties:
+            role:
+              type: "string"
+            task_ids:
+              type: "array"
+              items:
+                $ref: "#/components/schemas/TaskID"
     KillPolicy:
       type: "object"
       properties:

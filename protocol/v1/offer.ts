@@ -9,6 +9,7 @@ import {
   FrameworkId,
   OfferId,
   OperationId,
+  TaskId,
   Unavailability,
   Url,
   Uuid,
@@ -83,14 +84,25 @@ const offer = Type.Object({
 export interface Offer extends Static<typeof offer> {}
 export const Offer = named<Offer>('Offer', offer)
 
-/** A request to give back an agent before its maintenance. */
+/** A request to give back an agent before its maintenance, or resources that a role waits for. */
 const inverseOffer = Type.Object({
   id: OfferId,
   url: Type.Optional(Url),
   framework_id: FrameworkId,
   agent_id: Type.Optional(AgentId),
+  /** With `preemption`, its `start` is the time at which the tasks are killed. */
   unavailability: Unavailability,
+  /** The resources that are wanted back. Absent: the whole agent. */
   resources: Type.Optional(Type.Array(Resource)),
+  /** Meseta only. Present if the resources are taken by force, whatever the answer. */
+  preemption: Type.Optional(
+    Type.Object({
+      /** The role that waits for the resources. */
+      role: Type.String(),
+      /** The tasks that are killed, unless as much has become free on the agent by then. */
+      task_ids: Type.Array(TaskId),
+    }),
+  ),
 })
 export interface InverseOffer extends Static<typeof inverseOffer> {}
 export const InverseOffer = named<InverseOffer>('InverseOffer', inverseOffer)
