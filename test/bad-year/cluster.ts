@@ -30,7 +30,11 @@ export class Cluster {
   }
 
   async create(servers: number, agents: number): Promise<void> {
-    const [first, ...others] = await this.#hosts.add(servers + agents)
+    await this.form(servers, await this.#hosts.add(servers + agents))
+  }
+
+  /** Makes servers of the first hosts, and agents of the others. */
+  async form(servers: number, [first, ...others]: readonly Host[]): Promise<void> {
     await this.#init(first!)
     // All at once, as a tool that provisions hosts would do.
     const roleOf = (index: number) => (index < servers - 1 ? 'server' : 'agent')
