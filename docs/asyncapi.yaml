@@ -3134,6 +3134,8 @@ components:
                   $ref: "#/components/schemas/Request"
               dry_run:
                 type: "boolean"
+              waiting:
+                type: "boolean"
     frameworkCall.REQUEST.reply:
       name: "REQUEST reply"
       summary: "Answers REQUEST."

@@ -228,6 +228,11 @@ export const RequestCall = member(
       requests: Type.Optional(Type.Array(Request)),
       /** Only checks the requests. The previous ones stay in effect. */
       dry_run: Type.Optional(Type.Boolean()),
+      /**
+       * Whether these tasks wait, so that the master may preempt others for them. Default: true,
+       * except with `dry_run`. With both, the tasks wait and offers are not restricted.
+       */
+      waiting: Type.Optional(Type.Boolean()),
     }),
   },
   RequestReply,
