@@ -7,7 +7,7 @@
  * The code is bundled, because a command that reads a thousand small files takes a second to start.
  * Code shared by several entry points is in files of its own, so that a program and the node that
  * hosts it have one instance of everything. Packages are not bundled, except TypeBox, which has
- * most of those files.
+ * most of those files. The command also gets bundles of its own; see `bundle.mjs`.
  */
 import { spawnSync } from 'node:child_process'
 import {
@@ -22,6 +22,7 @@ import {
 } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
+import { bundleCommand } from './bundle.mjs'
 
 const root = resolve(import.meta.dirname, '..')
 const forDevelopment = process.argv.includes('--development')
@@ -29,6 +30,9 @@ const out = join(root, forDevelopment ? 'build' : 'dist')
 const drivers = forDevelopment ? ['benchmarks', 'test'] : []
 const sources = ['src', 'actors', 'protocol', ...drivers]
 const stamp = join(out, '.built')
+const components = ['agent', 'authority', 'gateway', 'master', 'proxy', 'scheduler', 'state'].map(
+  (name) => `actors/${name}/index`,
+)
 
 if (existsSync(join(root, 'node_modules', 'esbuild'))) {
   if (!isFresh()) await build()
@@ -67,6 +71,7 @@ async function build() {
 /** Writes the code and resolves with the paths of its files. */
 async function bundle() {
   const esbuild = await import('esbuild')
+  const define = { BUILD_TIME: String(buildTime()) }
   const { metafile } = await esbuild.build({
     absWorkingDir: root,
     entryPoints: entryPoints(),
@@ -79,7 +84,7 @@ async function bundle() {
     format: 'esm',
     platform: 'node',
     target: 'node20.19',
-    define: { BUILD_TIME: String(buildTime()) },
+    define,
     packages: 'external',
     plugins: [
       { name: 'typebox', setup: bundleTypebox },
@@ -93,7 +98,9 @@ async function bundle() {
   const license = join(out, 'src', 'chunks', 'typebox.license')
   copyFileSync(join(root, 'node_modules', 'typebox', 'license'), license)
   const written = Object.keys(metafile.outputs).map((path) => join(root, path))
-  return new Set([license, ...written, ...(await bundlePages(esbuild))])
+  const directory = join(out, 'src', 'cli', 'bundles')
+  const command = await bundleCommand(esbuild, { root, directory, components, define })
+  return new Set([license, ...written, ...command, ...(await bundlePages(esbuild))])
 }
 
 /**
@@ -164,9 +171,8 @@ function entryPoints() {
   const offered = [bin.meseta, ...Object.values(exports).map((entry) => entry.default)]
   return [
     ...offered.filter(Boolean).map((path) => path.replace(/^(\.\/)?dist\/(.*)\.js$/, '$2.ts')),
-    ...['agent', 'authority', 'gateway', 'master', 'proxy', 'scheduler', 'state'].map(
-      (component) => `actors/${component}/index.ts`,
-    ),
+    ...components.map((component) => `${component}.ts`),
+    'src/cli/load.ts',
     'src/containers/fetcher/main.ts',
     'src/containers/images/main.ts',
     'src/names/main.ts',

@@ -1,25 +1,30 @@
 /** Runs one command line, from its arguments to its exit code. */
 import { CommanderError } from 'commander'
+import type { Catalog } from './catalog.ts'
 import { CommandError, codeOf, describeError, exitCodeFor, exitCodes } from './errors.ts'
 import { systemTerminal, type Terminal } from './output/terminal.ts'
-import { buildProgram, commandsFor } from './program.ts'
+import { buildProgram, catalogOf, commandsFor } from './program.ts'
 
 /** Runs it, and resolves with the exit code once all output has been written. */
-export async function runCommandLine(argv: readonly string[]): Promise<number> {
+export async function runCommandLine(argv: readonly string[], catalog?: Catalog): Promise<number> {
   const terminal = systemTerminal()
-  const exitCode = await run(argv, terminal)
+  const exitCode = await run(argv, terminal, catalog)
   await Promise.all([drained(process.stdout), drained(process.stderr)])
   return exitCode
 }
 
 /** Runs it on another terminal; tests run many commands this way in one process. */
-export async function run(argv: readonly string[], terminal: Terminal): Promise<number> {
+export async function run(
+  argv: readonly string[],
+  terminal: Terminal,
+  catalog?: Catalog,
+): Promise<number> {
   let exitCode: number = exitCodes.ok
   const exit = (code: number) => {
     exitCode = code
   }
   try {
-    const program = buildProgram({ terminal, exit }, await commandsFor(argv, terminal.env))
+    const program = buildProgram({ terminal, exit }, await commandsFor(argv, catalog), catalog)
     await program.parseAsync([...argv], { from: 'user' })
     return exitCode
   } catch (error) {
@@ -29,6 +34,11 @@ export async function run(argv: readonly string[], terminal: Terminal): Promise<
     terminal.note(describeError(await advised(error, argv, terminal)))
     return error instanceof CommandError ? exitCodeFor(error.code) : exitCodeFor(codeOf(error))
   }
+}
+
+/** For the build. */
+export function catalog(): Promise<Catalog> {
+  return catalogOf(systemTerminal())
 }
 
 /** Loads the code about servers only for errors that they may explain. */

@@ -1,8 +1,8 @@
 /** The program: its commands and its help. */
 import { type Argument, Command } from 'commander'
 import { version } from '../version.ts'
+import type { Catalog } from './catalog.ts'
 import { type CliCommand, type Host, takeSharedOptions } from './options/command.ts'
-import { type Environment, hasConfigFile } from './options/config-file.ts'
 
 /** In the order of the help. Loading all of them takes longer than most of them run. */
 const commands: Readonly<Record<string, () => Promise<CliCommand>>> = {
@@ -56,20 +56,46 @@ export function allCommands(): Promise<readonly CliCommand[]> {
 }
 
 /**
- * The command that a line begins with. All are loaded for help, completion, errors, and to check a
- * configuration file.
+ * The command that a line begins with. All are loaded for completion and errors. Without a catalog, they are also
+ * needed for help, and to check a configuration file.
  */
 export async function commandsFor(
   argv: readonly string[],
-  env: Environment,
+  catalog: Catalog | undefined,
 ): Promise<readonly CliCommand[]> {
   const [name = ''] = argv
-  const isAlone =
-    Object.hasOwn(commands, name) &&
-    name !== 'completion' &&
-    !argv.some((word) => word.startsWith('--config')) &&
-    !hasConfigFile(env)
-  return isAlone ? [await commands[name]!()] : allCommands()
+  if (catalog === undefined) return allCommands()
+  if (argv.length === 1 && ['--help', '-h', 'help', '--version', '-V'].includes(name))
+    return catalog.commands.map(listedOnly)
+  return Object.hasOwn(commands, name) && name !== 'completion'
+    ? [await commands[name]!()]
+    : allCommands()
+}
+
+function listedOnly({ term, summary }: Catalog['commands'][number]): CliCommand {
+  return { name: term, sections: [], attach: (parent) => parent.command(term).summary(summary) }
+}
+
+export async function catalogOf(terminal: Host['terminal']): Promise<Catalog> {
+  const all = await allCommands()
+  const program = buildProgram({ terminal, exit() {} }, all)
+  const help = program.createHelp()
+  const shown = new Set(help.visibleCommands(program))
+  // Many commands declare the same shared settings.
+  const settings = new Map<string | undefined, Map<string, string>>()
+  for (const section of all.flatMap(({ sections }) => sections)) {
+    const flags = section.settings.map(({ key, flag }) => [key, flag] as const)
+    settings.set(section.name, new Map([...(settings.get(section.name) ?? []), ...flags]))
+  }
+  return {
+    commands: program.commands
+      .filter((each) => shown.has(each))
+      .map((each) => ({ term: termOf(each), summary: help.subcommandDescription(each) })),
+    sections: [...settings].map(([name, flags]) => ({
+      name,
+      settings: [...flags].map(([key, flag]) => ({ key, flag })),
+    })),
+  }
 }
 
 /** Longer lines are hard to read. */
@@ -79,6 +105,7 @@ const helpWidthMax = 100
 export function buildProgram(
   host: Pick<Host, 'terminal' | 'exit'>,
   commands: readonly CliCommand[],
+  catalog?: Catalog,
 ): Command {
   const program = new Command('meseta')
     .description(
@@ -100,7 +127,9 @@ export function buildProgram(
       'after',
       '\nEvery option can also be set by an environment variable or in the configuration file.\nExit codes: 0 ok, 1 failure, 2 usage, 3 not found, 4 no leader, 5 denied; `run` exits with the exit code of its task.',
     )
-  const whole: Host = { ...host, sections: () => commands.flatMap(({ sections }) => sections) }
+  const sections = commands.flatMap((each) => each.sections)
+  const allSections = catalog?.sections ?? sections
+  const whole: Host = { ...host, sections: () => sections, allSections }
   takeSharedOptions(program, whole)
   for (const each of commands) each.attach(program, whole)
   return program

@@ -4,7 +4,8 @@
 import { existsSync, statSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join, resolve } from 'node:path'
-import { fileURLToPath, pathToFileURL } from 'node:url'
+import { fileURLToPath } from 'node:url'
+import { importFile, importModule } from '../bundled.ts'
 
 /** Files that represent a directory, in order of preference. */
 const indexNames = ['index.js', 'index.mjs', 'index.ts']
@@ -27,7 +28,7 @@ export function findModuleFile(name: string, workingDirectory = process.cwd()): 
  */
 export async function importDefault(name: string, workingDirectory?: string): Promise<unknown> {
   const file = findModuleFile(name, workingDirectory)
-  const loaded = (await import(file === undefined ? name : pathToFileURL(file).href)) as {
+  const loaded = (await (file === undefined ? importModule(name) : importFile(file))) as {
     readonly default?: unknown
   }
   return loaded.default

@@ -17,7 +17,9 @@ import { isDynamicallyReserved, isPersistentVolume, isRevocable } from './resour
 import { validateResource } from './validation.ts'
 import { formatValue, parseResourceValue } from './value-text.ts'
 
-const documentList = Compile(Type.Array(Resource))
+const compileList = () => Compile(Type.Array(Resource))
+/** Compiled at its first use, because every command loads this module. */
+let documentList: ReturnType<typeof compileList> | undefined
 
 /**
  * Parses `--resources`: `cpus:4;mem(eng):8192;ports:[31000-32000]`, or a JSON array of Mesos v1 `Resource`
@@ -64,6 +66,7 @@ function parseJson(text: string): Checked<Resource[]> {
   } catch (error) {
     return err(fault('PARSE', '', `not a JSON array: ${(error as Error).message}`))
   }
+  documentList ??= compileList()
   if (documentList.Check(document)) return ok(document)
   const [first] = documentList.Errors(document)
   const place = (first?.instancePath ?? '').replace(/^\//, '').replaceAll('/', '.')

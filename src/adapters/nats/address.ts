@@ -85,7 +85,9 @@ function isHostAndPort(text: string): boolean {
 }
 
 function urlOf(hostAndPort: string): URL {
-  return new URL(`http://${isIPv6(hostAndPort) ? `[${hostAndPort}]` : hostAndPort}`)
+  // Compiling the expression behind `isIPv6` would delay every command by milliseconds.
+  const isBare = /:.*:/.test(hostAndPort) && isIPv6(hostAndPort)
+  return new URL(`http://${isBare ? `[${hostAndPort}]` : hostAndPort}`)
 }
 
 /** The text in place of the port may be part of a password. */

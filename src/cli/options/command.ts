@@ -7,7 +7,7 @@ import Type, { type Static, type TObject, type TProperties } from 'typebox'
 import { builtInModules } from '../commands/start/modules.ts'
 import { exitCodes, usage } from '../errors.ts'
 import type { Terminal } from '../output/terminal.ts'
-import { checkKeys, readConfigFile } from './config-file.ts'
+import { checkKeys, readConfigFile, type SectionKeys } from './config-file.ts'
 import type { Section, Setting } from './setting-types.ts'
 import { resolveSettings, type Sources, section } from './settings.ts'
 import { configSetting } from './shared-settings.ts'
@@ -24,7 +24,7 @@ export interface Invocation<Options> {
   /** Options that are known only at run time, such as those of a module. */
   readonly sources: Sources
   /** All sections of all commands, used to check the keys of the file. */
-  readonly sections: readonly Section[]
+  readonly sections: readonly SectionKeys[]
   /** A copy with additional flags, found among the operands. */
   withFlags(flags: ReadonlyMap<string, unknown>): Invocation<Options>
 }
@@ -63,8 +63,10 @@ export type NoSettings = Record<never, never>
 /** The environment of one run of the program. */
 export interface Host {
   readonly terminal: Terminal
-  /** All sections of all commands, used to check the keys of the file. */
+  /** The sections of the commands that are loaded. */
   sections(): readonly Section[]
+  /** All sections of all commands, used to check the keys of the file. */
+  readonly allSections: readonly SectionKeys[]
   /** Receives the exit code. */
   exit(code: number): void
 }
@@ -116,7 +118,7 @@ export function command<
           operands: built.args,
           terminal: host.terminal,
           sources,
-          sections: host.sections(),
+          sections: host.allSections,
           program: rootOf(built),
           withFlags: (more) => invocation(new Map([...flags, ...more])),
         }
@@ -271,6 +273,6 @@ function sourcesOf(
 ): Sources {
   const { env } = host.terminal
   const file = readConfigFile(flags.get('--config') as string | undefined, env, warn)
-  if (file !== undefined) checkKeys(file, host.sections(), builtInModules)
+  if (file !== undefined) checkKeys(file, host.allSections, builtInModules)
   return { flags, env, file }
 }

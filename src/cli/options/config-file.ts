@@ -7,18 +7,24 @@
  * Names may be written with `_`, `-` or `.` between their words: `[task.ls]`, `[task-ls]` and
  * `[task_ls]` are the same section, and `work-dir` is `work_dir`.
  */
-import { existsSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parse, TomlError } from 'smol-toml'
 import { decodeText } from '../../input/file-text.ts'
 import { nearest } from '../../input/suggestions.ts'
 import { usage } from '../errors.ts'
-import type { Section, Setting } from './setting-types.ts'
+import type { Setting } from './setting-types.ts'
 
 export interface ConfigFile {
   readonly path: string
   readonly content: Readonly<Record<string, unknown>>
+}
+
+/** The part of a section that checking a file needs. */
+export interface SectionKeys {
+  readonly name: string | undefined
+  readonly settings: ReadonlyArray<Pick<Setting, 'key' | 'flag'>>
 }
 
 export type Environment = Readonly<Record<string, string | undefined>>
@@ -68,11 +74,6 @@ export function readConfigFile(
 function defaultPaths(env: Environment): string[] {
   const directories = [userConfigDirectory(env), systemConfigDirectory]
   return ['meseta.toml', ...directories.map((each) => join(each, 'config.toml'))]
-}
-
-/** Whether a file may be used without `--config`. */
-export function hasConfigFile(env: Environment): boolean {
-  return Boolean(env.MESETA_CONFIG) || defaultPaths(env).some((path) => existsSync(path))
 }
 
 /** Undefined if there is no such file, or if it is unreadable and `unreadable` does not throw. */
@@ -169,7 +170,7 @@ export function valueIn(
  */
 export function checkKeys(
   file: ConfigFile,
-  sections: readonly Section[],
+  sections: readonly SectionKeys[],
   modules: readonly string[] = [],
 ): void {
   const names = [...sections.flatMap(({ name }) => name ?? []), ...modules]
@@ -197,7 +198,7 @@ function checkName(
   name: string,
   entries: Table['entries'],
   names: readonly string[],
-  sections: readonly Section[],
+  sections: readonly SectionKeys[],
 ): void {
   if (names.some((each) => isSameName(each, name))) return
   const [first = '', ...rest] = name.split('.')
@@ -220,8 +221,8 @@ function checkName(
 function adviceFor(
   section: string | undefined,
   key: string,
-  settings: readonly Setting[],
-  sections: readonly Section[],
+  settings: SectionKeys['settings'],
+  sections: readonly SectionKeys[],
   names: readonly string[],
 ): string {
   const keyPaths = settings.map((setting) => qualifiedKey(section, setting.key))

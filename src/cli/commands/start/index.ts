@@ -6,6 +6,7 @@ import { Command, CommanderError } from 'commander'
 import Type, { type Static, type TObject } from 'typebox'
 import { systemPorts } from '../../../adapters/index.ts'
 import { pinoLog } from '../../../adapters/system/pino-log.ts'
+import { bundle } from '../../../bundled.ts'
 import { isToken, type LogLevel, type NodeModule, type Transport } from '../../../runtime/index.ts'
 import { canIssueRuns } from '../../../security/broker/runs.ts'
 import { isIssued } from '../../../security/broker/tokens.ts'
@@ -42,7 +43,7 @@ import {
   requireDirectories,
   retryingTransport,
 } from './host.ts'
-import { builtInModules, loadModule } from './modules.ts'
+import { builtInModules, findModule, loadModule } from './modules.ts'
 import { serviceManager } from './systemd.ts'
 
 /** How long `connect` waits for the broker: practically for ever. */
@@ -83,6 +84,8 @@ export const startCommand: CliCommand = command({
   },
   async run(invocation) {
     const [moduleName, ...rest] = invocation.operands
+    // A user's module and the node that hosts it need one instance of the library.
+    if (bundle?.components.has(findModule(moduleName!)) === false) return bundle.runUnbundled()
     const module = await loadModule(moduleName!)
     const parser = moduleParser(module, moduleName!, invocation.terminal)
     const flags = flagsAfter(parser, rest)

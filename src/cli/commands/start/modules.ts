@@ -2,7 +2,7 @@
  * Modules that `meseta start` hosts. Built-in modules and those of users are found and loaded in
  * the same way, so the command imports no component.
  */
-import { pathToFileURL } from 'node:url'
+import { importFile } from '../../../bundled.ts'
 import { findModuleFile } from '../../../input/module-file.ts'
 import { nearest } from '../../../input/suggestions.ts'
 import { installedFile } from '../../../installed.ts'
@@ -41,7 +41,7 @@ export async function loadModule(name: string, workingDirectory?: string): Promi
   const file = findModule(name, workingDirectory)
   let loaded: { readonly default?: unknown }
   try {
-    loaded = await import(pathToFileURL(file).href)
+    loaded = (await importFile(file)) as typeof loaded
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     if (code === 'ERR_UNKNOWN_FILE_EXTENSION') {

@@ -1,0 +1,55 @@
+import { spawnSync } from 'node:child_process'
+import { cpSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { loadBundle } from '../../src/cli/load.ts'
+import { allCommands, buildProgram } from '../../src/cli/program.ts'
+import { userEnvironment } from '../support/cluster.ts'
+import { assert, suite } from '../support/suite.ts'
+import { temporaryDirectory } from '../support/temp.ts'
+
+const test = suite('the bundles of the command')
+const root = resolve(import.meta.dirname, '..', '..')
+const bundles = 'dist/src/cli/bundles'
+
+function meseta(args, { project = root } = {}) {
+  const main = join(project, 'dist/src/cli/main.js')
+  return spawnSync(process.execPath, [main, ...args], { encoding: 'utf8', env: userEnvironment() })
+}
+
+test('V8 accepts the compiled code of both', () => {
+  const directory = pathToFileURL(`${join(root, bundles)}/`)
+  for (const name of ['commands', 'nodes'])
+    assert.is(loadBundle(directory, name).script.cachedDataRejected, false)
+})
+
+test('the help that loads no command is the help of all commands', async () => {
+  let expected = ''
+  const terminal = { out: (text) => (expected += text), columns: () => 100 }
+  buildProgram({ terminal, exit() {} }, await allCommands()).outputHelp()
+  const words = (text) => text.split(/\s+/)
+  assert.equal(words(meseta(['--help']).stdout), words(expected))
+})
+
+test('a command checks the keys of other commands in the configuration file', () => {
+  const config = join(temporaryDirectory(), 'meseta.toml')
+  writeFileSync(config, '[task.ls]\nalll = true\n')
+  const { status, stderr } = meseta(['status', '--config', config])
+  assert.is(status, 2)
+  assert.match(stderr, 'Did you mean task.ls.all?')
+})
+
+test('the command runs under a Node that has no compiled code', () => {
+  const project = temporaryDirectory()
+  cpSync(join(root, 'dist/src'), join(project, 'dist/src'), {
+    recursive: true,
+    filter: (path) => !/\.(map|ts)$/.test(path),
+  })
+  for (const name of ['node_modules', 'package.json'])
+    symlinkSync(join(root, name), join(project, name))
+  for (const name of readdirSync(join(project, bundles)))
+    if (name.endsWith('.cache')) rmSync(join(project, bundles, name))
+  assert.match(meseta(['start', 'master', '--help'], { project }).stdout, '--work-dir')
+})
+
+test.run()
