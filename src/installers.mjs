@@ -64,8 +64,10 @@ export function inTurn(commands, env = process.env) {
   for (const [command, ...args] of commands) {
     const options = { encoding: 'utf8', env, stdio: ['ignore', 'pipe', 'pipe'], maxBuffer: 2 ** 26 }
     const { status, stdout, stderr, error } = spawnSync(command, args, options)
-    // Maven reports its errors on the standard output.
-    if (status !== 0) return error?.message ?? (stderr.trim() || stdout.trim())
+    if (status === 0) continue
+    // Maven reports its errors on the standard output, and prints only colour codes on the other.
+    const output = command === 'mvn' ? `${stdout}${stderr}` : stderr
+    return error?.message ?? (output.trim() || stdout.trim())
   }
   return undefined
 }
