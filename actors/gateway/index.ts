@@ -89,7 +89,6 @@ function listen(state: State, detectorPid: Pid, cx: Context): void {
   cx.spawn(mirrorFeed({ mirror, timeoutMs: options.call_timeout_ms, detector: detectorPid }))
   const deps = { cluster, subjects: subjects(cx.cluster) }
   const history = new History()
-  cx.spawn(recorder({ history }))
   const { rules, permissive } = options.rules
   const hasAcls = options.acls.trim() !== '' || rules.size > 0 || permissive !== undefined
   const ofMasters = hasAcls ? undefined : masterAcls(deps)
@@ -112,6 +111,7 @@ function listen(state: State, detectorPid: Pid, cx: Context): void {
     pause: () => new Promise((resolve) => cx.ports.clock.defer(resolve)),
     fault: (error) => cx.log('error', 'a request failed', { error: String(error) }),
   }
+  cx.spawn(recorder({ history, reads: context.reads }))
   const handle = gatewayApp(context, webUiOf(context, history, cx))
   const scheme = options.tls_cert === '' ? 'http' : 'https'
   serve(address, handle, context, cx, (listener, tls) => {
@@ -142,9 +142,12 @@ function webUiOf(context: GatewayContext, history: History, cx: Context): Handle
 }
 
 function historyFor({ mirror }: GatewayContext, whole: History): History {
-  return new History(
-    mirror instanceof FilteredMirror ? { whole, seen: (event) => mirror.seen(event) } : undefined,
-  )
+  if (!(mirror instanceof FilteredMirror)) return new History()
+  return new History({
+    whole,
+    seen: (event) => mirror.seen(event),
+    seesRole: (role) => mirror.seesRole(role),
+  })
 }
 
 function serve(

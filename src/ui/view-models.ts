@@ -5,6 +5,7 @@
 
 import type { Fact } from './fact.ts'
 import type { QueueView } from './queue-view-model.ts'
+import type { ShareChart } from './share-view-model.ts'
 import type { JobsView, JobView, ServicesView, ServiceView } from './workload-view-models.ts'
 
 /** The same as in the protocol, whose modules do not work in browsers. */
@@ -385,6 +386,7 @@ export interface RoleRow {
 export interface RolesView {
   readonly page: 'roles'
   readonly rows: readonly RoleRow[]
+  readonly shares: ShareChart
 }
 
 export interface MaintenanceView {

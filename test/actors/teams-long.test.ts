@@ -338,8 +338,8 @@ test("nor over HTTP: in Mesos' routes, in Marathon's and in the web UI", async (
   assert.is((await open('ann', '/v2/apps/hidden', { method: 'DELETE' })).status, 404)
   assert.is((await open('ann', '/v2/apps/hidden?role=blue', { method: 'DELETE' })).status, 403)
 
-  const page = async (at: string) => {
-    const reader = (await open('ann', `/ui/live?at=${at}`)).body!.getReader()
+  const page = async (at: string, login = 'ann') => {
+    const reader = (await open(login, `/ui/live?at=${at}`)).body!.getReader()
     const { value } = await w.world.run(reader.read())
     await reader.cancel()
     return new TextDecoder().decode(value)
@@ -353,6 +353,14 @@ test("nor over HTTP: in Mesos' routes, in Marathon's and in the web UI", async (
     assert.not.match(text, /hidden|blue\/big/)
   }
   assert.match(await page('/services/blue%252Fhidden'), 'You may not see this page')
+
+  await w.world.advance(6000)
+  const drawnRoles = async (login: string) =>
+    JSON.parse(/^data: (.*)/m.exec(await page('/roles', login))![1]!).view.shares.series.map(
+      ({ name }) => name,
+    )
+  assert.equal(await drawnRoles('ann'), ['red'])
+  assert.equal(await drawnRoles('ops'), ['blue', 'red'])
   await w.world.advance(5000)
   await w.stop()
 })

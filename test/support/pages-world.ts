@@ -15,6 +15,7 @@ import type {
   AgentState,
   FrameworkState,
   Resource,
+  Role,
   Task,
   TaskState,
   TaskStatus,
@@ -178,7 +179,7 @@ export async function servePages(options: WorldOptions, port = 0): Promise<Pages
   const contents = new Contents()
   contents.add(state, new Contents())
   mirror.show(contents, true)
-  const history = historyOf(state, nowMs)
+  const history = historyOf(state, options.name ?? '', nowMs)
   const calls: PagesWorld['calls'] = []
   let output = Buffer.from(
     Array.from({ length: 2000 }, (_, line) => `${line} GET /cart 200 ${line % 47} ms\n`).join(''),
@@ -318,8 +319,26 @@ export async function servePages(options: WorldOptions, port = 0): Promise<Pages
   }
 }
 
+/** `ml` takes what the others leave, and `eng` ends with 40 % of the CPUs. */
+function rolesAt(sample: number, prefix: string): Role[] {
+  const web = 10 + 5 * (Math.floor(sample / 50) % 3)
+  const eng = sample < 500 ? web + 5 : 40
+  const small = Array.from({ length: 9 }, (_, index) => [`team-${index}`, 2, 10] as const)
+  const ml = sample % 200 < 130 ? 82 - eng : 10
+  return [
+    ['eng', eng, 500] as const,
+    ['eng/web', web, 100] as const,
+    ['ml', ml, 200] as const,
+    ...small,
+  ].map(([name, cpus, mem]) => ({
+    name: `${prefix}${name}`,
+    weight: 1,
+    allocated: { cpus: { value: cpus }, mem: { value: mem } },
+  }))
+}
+
 /** An hour of samples, and the latest changes of tasks as events. */
-function historyOf(state: MasterState, nowMs: number): History {
+function historyOf(state: MasterState, prefix: string, nowMs: number): History {
   const history = new History()
   const random = stream('history')
   let [made, updates, finished] = [0, 0, 0]
@@ -335,7 +354,11 @@ function historyOf(state: MasterState, nowMs: number): History {
       ['master/tasks_running', state.get_tasks.tasks.length + random.int(9)],
       ['allocator/mesos/allocation_run_ms', 4 + random.int(5)],
     ])
-    history.sample(values, nowMs - (720 - index) * 5000)
+    const at = nowMs - (720 - index) * 5000
+    history.sample(values, at)
+    // No master led for five minutes.
+    if (index >= 300 && index < 360) continue
+    history.shares.sample(rolesAt(index, prefix), { cpus: 100, mem: 1000 }, at)
   }
   const tasks = [
     ...state.get_tasks.tasks.slice(0, 20),

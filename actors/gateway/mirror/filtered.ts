@@ -65,6 +65,10 @@ export class FilteredMirror extends Mirror {
     return this.#sees(event) ? this.#shown(event) : undefined
   }
 
+  seesRole(role: string): boolean {
+    return this.#may('view_roles', role)
+  }
+
   override outdated(): void {
     this.#whole.outdated()
   }

@@ -1,9 +1,10 @@
 /**
- * The gateway's memory for its pages: the latest events, and an hour of metrics. The cluster itself
- * keeps neither, so both start empty.
+ * The gateway's memory for its pages: the latest events, and an hour of metrics and of the roles'
+ * shares. The cluster itself keeps none of them, so they start empty.
  */
 import { decode } from '../../../protocol/codec.ts'
 import type { ClusterEvent } from '../../../protocol/events.ts'
+import { ShareHistory } from './share-history.ts'
 
 const eventsMax = 10_000
 /** Number of samples, and the time between two. */
@@ -34,14 +35,15 @@ export interface LostAgent {
   readonly at: number
 }
 
-/** The events of another history, as one login sees them. */
-interface EventFilter {
+/** The events and shares of another history, as one login sees them. */
+interface Filter {
   readonly whole: History
   seen(event: ClusterEvent): ClusterEvent | undefined
+  seesRole(role: string): boolean
 }
 
 export class History {
-  readonly #filter: EventFilter | undefined
+  readonly #filter: Filter | undefined
   /** Stored encoded, because most of them are never shown. */
   #events: StoredEvent[] = []
   #nextId = 1
@@ -49,13 +51,20 @@ export class History {
   /** Hosts of agents by id, to name those that have left. */
   readonly #hosts = new Map<string, string>()
   readonly #samples: Array<{ at: number; values: ReadonlyMap<string, number> }> = []
+  /** Of all roles: show only those that pass `seesRole`. */
+  readonly shares: ShareHistory
   /** Nodes of all masters, according to the last leader. */
   masters: readonly string[] = []
   /** When the cluster lost its leader; undefined while it has one. */
   lostAt: number | undefined
 
-  constructor(filter?: EventFilter) {
+  constructor(filter?: Filter) {
     this.#filter = filter
+    this.shares = filter?.whole.shares ?? new ShareHistory(samplesMax)
+  }
+
+  seesRole(role: string): boolean {
+    return this.#filter?.seesRole(role) ?? true
   }
 
   get eventCount(): number {
@@ -96,7 +105,7 @@ export class History {
   }
 
   sample(values: ReadonlyMap<string, number>, nowMs: number): void {
-    const kept = values.size <= metricsMax ? values : new Map([...values].slice(0, metricsMax))
+    const kept = values.size <= metricsMax ? values : mostUseful(values)
     this.#samples.push({ at: nowMs, values: kept })
     if (this.#samples.length > samplesMax) this.#samples.shift()
   }
@@ -170,6 +179,11 @@ export class History {
   readonly noteHost = (id: string, host: string): void => {
     this.#hosts.set(id, host)
   }
+}
+
+/** Thousands of roles must not crowd out the metrics of the cluster. */
+function mostUseful(values: ReadonlyMap<string, number>): Map<string, number> {
+  return new Map([...values].filter(([name]) => !name.includes('/roles/')).slice(0, metricsMax))
 }
 
 function eventOf(data: Uint8Array): ClusterEvent | undefined {

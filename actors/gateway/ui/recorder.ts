@@ -1,15 +1,18 @@
 /**
- * Records the cluster's events for the history of the pages. A child of the gateway, which starts
- * anew after a crash.
+ * Records the cluster's events, metrics and shares for the history of the pages. A child of the
+ * gateway, which starts anew after a crash.
  */
 import { decode, encode } from '../../../protocol/codec.ts'
+import { GetRoles } from '../../../protocol/operator.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import type { Metric } from '../../../protocol/v1/state.ts'
 import { type ChildSpec, type Context, table } from '../../../src/runtime/index.ts'
+import type { ReadCache } from '../cluster/read-cache.ts'
 import { type History, sampleMs } from './history.ts'
 
 export interface RecorderArgs {
   readonly history: History
+  readonly reads: ReadCache
 }
 
 const behaviour = table<RecorderArgs, [], RecorderArgs>({
@@ -34,10 +37,29 @@ function sample(args: RecorderArgs, cx: Context): void {
     const metrics = answer?.get_metrics?.metrics
     if (metrics !== undefined) {
       args.history.sample(new Map(metrics.map(({ name, value = 0 }) => [name, value])), cx.now())
+      sampleShares(args, cx)
     }
     // There may be no leader yet.
     cx.after('sample', metrics === undefined ? 1000 : sampleMs, () => sample(args, cx))
   })
+}
+
+/** The allocator's metrics of roles include offers, so they would show idle frameworks as busy. */
+function sampleShares({ history, reads }: RecorderArgs, cx: Context): void {
+  const totals = Object.fromEntries(
+    ['cpus', 'mem', 'disk', 'gpus'].map((name) => [
+      name,
+      history.latest.get(`master/${name}_total`) ?? 0,
+    ]),
+  )
+  // A new leader does not know the shares until agents have registered.
+  if (!Object.values(totals).some(Boolean)) return
+  cx.job(
+    () => reads.read(GetRoles),
+    (outcome) => {
+      if (outcome.ok) history.shares.sample(outcome.value.get_roles.roles ?? [], totals, cx.now())
+    },
+  )
 }
 
 interface Answer {

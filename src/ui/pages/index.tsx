@@ -64,7 +64,7 @@ export function Page({ view, location, frame }: PageProps) {
     case 'offers':
       return <OffersPage view={view} location={location} />
     case 'roles':
-      return <RolesPage view={view} />
+      return <RolesPage view={view} location={location} />
     case 'maintenance':
       return <MaintenancePage view={view} />
     case 'log':

@@ -1,9 +1,11 @@
 import { useState } from 'hono/jsx/dom'
 import { Count, EmptyState, PageHeader } from '../components.tsx'
 import { count, memory, memoryUnit, plural } from '../format.ts'
+import { hrefWith, type PageLocation } from '../location.ts'
 import { RoleForm } from '../role-form.tsx'
 import { type Column, Table } from '../table.tsx'
 import type { RoleRow, RolesView } from '../view-models.ts'
+import { RoleShares } from './role-shares.tsx'
 
 type Amount = RoleRow['amounts'][number]
 
@@ -45,7 +47,7 @@ const lesser = [
   ['gpus', 'GPUs'],
 ] as const
 
-export function RolesPage({ view }: { view: RolesView }) {
+export function RolesPage({ view, location }: { view: RolesView; location: PageLocation }) {
   const [edited, setEdited] = useState<string>()
   const of = (row: RoleRow, name: string) => row.amounts.find((each) => each.name === name)
   const limited = view.rows.filter(({ amounts }) =>
@@ -57,7 +59,9 @@ export function RolesPage({ view }: { view: RolesView }) {
       look: 'cell',
       cell: ({ name, depth }) => (
         <b class="tree" style={{ '--depth': String(depth) }}>
-          {name.slice(name.lastIndexOf('/') + 1)}
+          <a href={hrefWith(location, { role: name })} onClick={() => scrollTo(0, 0)}>
+            {name.slice(name.lastIndexOf('/') + 1)}
+          </a>
         </b>
       ),
     },
@@ -102,6 +106,7 @@ export function RolesPage({ view }: { view: RolesView }) {
         with a limit
       </PageHeader>
       {chosen && <RoleForm key={edited} role={chosen} close={() => setEdited(undefined)} />}
+      <RoleShares chart={view.shares} location={location} />
       {view.rows.length > 0 ? (
         <Table label="Roles" columns={columns} rows={view.rows} keyOf={({ name }) => name} />
       ) : (

@@ -170,6 +170,24 @@ if (chromium === undefined) {
     assert.equal(sent(), [{ type: 'TEARDOWN', teardown: { framework_id: { value: 'f-1' } } }])
   })
 
+  test("the roles' shares of the last hour can be read with the keyboard", slow, async () => {
+    const { page, faults } = await open(at('/roles'))
+    const chart = page.getByRole('slider')
+    const says = (words: string) =>
+      chart.and(page.locator(`[aria-valuetext*="${words}"]`)).waitFor()
+    const legend = page.getByRole('table', { name: 'Legend' })
+    await chart.press('Home')
+    await says('eng 15.0 %')
+    await says('3 other roles 6.0 %')
+    await page.getByText('no data from the master').waitFor()
+
+    await legend.getByRole('link', { name: /eng$/ }).press('Enter')
+    await legend.getByRole('rowheader', { name: /eng itself$/ }).waitFor()
+    await page.getByRole('link', { name: 'Dominant share' }).press('Enter')
+    await legend.getByRole('row', { name: /eng .* 50.0 %$/ }).waitFor()
+    assert.equal(faults, [])
+  })
+
   test("a role's weight changes alone, without its quota", slow, async () => {
     const { page } = await open(at('/roles'))
     for (const row of [0, 1]) {

@@ -18,6 +18,7 @@ import type { PageLocation } from '../location.ts'
 import { byText, countedValues, increment, offsetOf, pageSize, textFilter } from '../pagination.ts'
 import { clusterSums, frameworkName, rounded, sumsOf, withoutUndefined } from '../rows.ts'
 import { downsample } from './overview.ts'
+import { shareChart } from './shares.ts'
 import type { ViewSources } from './sources.ts'
 
 export async function offersView(
@@ -83,9 +84,9 @@ export async function offersView(
 type Scalars = Readonly<Record<string, ValueScalar>> | undefined
 
 export async function rolesView(
-  _: PageLocation,
+  location: PageLocation,
   contents: Contents,
-  { context }: ViewSources,
+  { context, history, now }: ViewSources,
 ): Promise<RolesView> {
   const { get_roles } = await context.reads.read(GetRoles)
   const { total } = clusterSums(contents)
@@ -114,7 +115,11 @@ export async function rolesView(
       quota: { guarantees: values(quota?.guarantees), limits: values(quota?.limits) },
     }
   })
-  return { page: 'roles', rows: rows.sort((left, right) => byText(left.name, right.name)) }
+  return {
+    page: 'roles',
+    rows: rows.sort((left, right) => byText(left.name, right.name)),
+    shares: shareChart(location, history, now()),
+  }
 }
 
 export async function maintenanceView(
