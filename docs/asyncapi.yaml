@@ -2650,6 +2650,8 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Request"
+              reuse_id:
+                type: "boolean"
     frameworkCall.SUBSCRIBE.reply:
       name: "SUBSCRIBE reply"
       summary: "Answers SUBSCRIBE."

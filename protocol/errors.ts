@@ -89,7 +89,8 @@ export const errors = {
   },
   FRAMEWORK_REMOVED: {
     message: 'Framework has been removed',
-    advice: 'Its tasks were killed. Subscribe without an id to start as a new framework.',
+    advice:
+      'Its tasks were killed. To start as a new framework, subscribe without an id, or with reuse_id.',
   },
   FRAMEWORK_FAILED_OVER: {
     message: 'Framework failed over',

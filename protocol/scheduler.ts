@@ -95,6 +95,11 @@ export const SubscribeCall = member(
       ...subscription,
       /** As in REQUEST, for the first offers. */
       requests: Type.Optional(Type.Array(Request)),
+      /**
+       * Meseta only: if the framework with this id was removed, start a new one with the id. A
+       * framework's login allows no other id. Set it only until the first SUBSCRIBE has succeeded.
+       */
+      reuse_id: Type.Optional(Type.Boolean()),
     }),
   },
   SubscribeReply,

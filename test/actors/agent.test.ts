@@ -329,7 +329,6 @@ test('the tasks of a removed framework end without status updates', async () => 
   await lab.run([forever('pending')])
   const { length } = lab.master.updates
   lab.master.send(lab.node, ShutdownFramework, { epoch: 1, framework_id: { value: 'F1' } })
-  await lab.run([forever('late')])
   await lab.world.advance(60_000)
   assert.equal(lab.alive, [])
   assert.is(lab.master.updates.length, length)
@@ -341,6 +340,21 @@ test('the tasks of a removed framework end without status updates', async () => 
   await lab.run([forever('t1')])
   await lab.world.advance(1000)
   assert.equal(lab.alive, ['sleep infinity; t1'])
+  await lab.world.stop()
+})
+
+test('a launch under the id of a removed framework is dropped while its former tasks end', async () => {
+  const lab = await AgentLab.start()
+  slowSandboxes(lab, 1000)
+  await lab.run([forever('same')])
+  lab.master.send(lab.node, ShutdownFramework, { epoch: 1, framework_id: { value: 'F1' } })
+  await lab.run([forever('same'), forever('other')])
+  await lab.world.advance(60_000)
+  for (const id of ['same', 'other']) {
+    assert.match(lab.master.lastStatus(id)?.state ?? '', /^TASK_(DROPPED|LOST)$/)
+    assert.match(lab.master.lastStatus(id)?.message ?? '', /former tasks are ending/)
+  }
+  assert.equal(lab.alive, [])
   await lab.world.stop()
 })
 

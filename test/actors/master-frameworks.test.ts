@@ -110,6 +110,21 @@ test('a framework is removed when its failover time-out ends, and its id is refu
   await m.stop()
 })
 
+test('with reuse_id, the id of a removed framework starts a new one', async () => {
+  const m = await masterWorld()
+  await m.agent('a1')
+  const first = await m.framework({ id: { value: 'shop' } })
+  await first.call('TEARDOWN')
+  const second = await m.framework({ id: { value: 'shop' } })
+  assert.is(second.answer.error.code, 'FRAMEWORK_REMOVED')
+  assert.is((await second.subscribe({ reuse_id: true })).framework_id.value, 'shop')
+  assert.ok(await second.offer())
+  assert.equal(await states(m), ['connected active'])
+  const { get_frameworks } = await m.operate({ type: 'GET_FRAMEWORKS' })
+  assert.equal(get_frameworks.completed_frameworks, [])
+  await m.stop()
+})
+
 test('without a failover time-out a framework ends with its connection', async () => {
   const m = await masterWorld()
   const framework = await m.framework({ failover_timeout: 0 })

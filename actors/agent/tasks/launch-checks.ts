@@ -26,15 +26,15 @@ export type Refusal = Pick<TaskStatus, 'state' | 'reason' | 'message'>
 
 /**
  * Whether the launch is silently ignored, so that the master learns of it by reconciliation (rows
- * 2, 3, 6).
+ * 2, 3).
  */
 export function isSilent(state: AgentState, launch: Launch): string | undefined {
   const framework = state.frameworks.get(launch.framework_info.id?.value ?? '')
   if (launch.framework_info.id === undefined) return 'the framework id is missing'
-  if (framework?.terminating) return 'its framework is terminating'
   if (state.stop === 'CLOSING') return 'the agent is stopping'
   const id = agentId(state)
   if (launch.tasks.some(({ agent_id }) => agent_id.value !== id)) return 'it is for another agent'
+  if (framework?.terminating) return undefined
   // Never twice, since a broker's messages might be repeated.
   if (launch.tasks.some(({ task_id }) => framework?.tasks.has(task_id.value))) {
     return 'a task with this id already exists'
@@ -65,6 +65,9 @@ export function refusalOf(
   if (problem !== undefined) return invalid(`the id of the task or its executor ${problem}`)
   if (state.drain !== undefined) return drop('REASON_AGENT_DRAINING', 'the agent is draining')
   if (state.stop !== undefined) return drop('REASON_AGENT_DRAINING', 'the agent is stopping')
+  if (framework?.terminating) {
+    return drop('REASON_EXECUTOR_TERMINATED', "the framework's former tasks are ending; try again")
+  }
   if (state.taskCount >= tasksMax) {
     return drop('REASON_GC_ERROR', `the agent is at its limit of ${tasksMax} tasks`)
   }

@@ -82,7 +82,7 @@ function refuse(state: AgentState, launch: Launch, cx: Context): readonly TaskIn
   })
   const wanted = launch.launch_executor ? launch.executor?.executor_id : undefined
   if (accepted.length > 0 || wanted === undefined) return accepted
-  const known = framework?.executors.get(wanted.value)
+  const known = framework?.terminating ? undefined : framework?.executors.get(wanted.value)
   // The master has allocated resources for an executor that will not exist.
   if (known === undefined || !isLive(known)) reportExited(state, id, wanted, -1, cx)
   // Master and agent disagree on which executor runs. The live one is ended, so that both agree

@@ -31,7 +31,7 @@ export const statuses = {
   FORWARD_UPDATE(state: AgentState, body: Payload<typeof ForwardUpdate>, cx: Context): void {
     const { framework_id, status } = body
     if (state.phase !== 'RUNNING' || state.leader === undefined) return
-    const task = state.frameworks.get(framework_id.value)?.tasks.get(status.task_id.value)
+    const task = taskOfStream(state, framework_id.value, status.task_id.value)
     if (task !== undefined) task.forwarded = status
     const latest_state = task?.state ?? status.state
     cx.send(state.leader.pid as Pid, StatusUpdate, { framework_id, status, latest_state })
@@ -40,7 +40,7 @@ export const statuses = {
     state: AgentState,
     { framework_id, task_id, closed }: Payload<typeof StreamAcknowledged>,
   ): void {
-    const task = state.frameworks.get(framework_id.value)?.tasks.get(task_id.value)
+    const task = taskOfStream(state, framework_id.value, task_id.value)
     if (closed && task !== undefined) removeTask(state, task)
     state.moved = true
   },
@@ -53,6 +53,12 @@ export const statuses = {
       cx.send(state.updates, AcknowledgeStream, { framework_id, task_id, uuid })
     }
   },
+}
+
+/** The tasks of a terminating framework have no streams, but a refused task may have the id of one. */
+function taskOfStream(state: AgentState, frameworkId: string, id: string): AgentTask | undefined {
+  const framework = state.frameworks.get(frameworkId)
+  return framework?.terminating ? undefined : framework?.tasks.get(id)
 }
 
 /** Handles a status from an executor. One that need not be stored is still answered. */
@@ -143,9 +149,9 @@ export function storeStatus(
   framework: string,
   status: Pick<TaskStatus, 'task_id' | 'state'> & Partial<TaskStatus>,
   cx: Context,
+  task = taskOfStream(state, framework, status.task_id.value),
 ): void {
   const known = state.frameworks.get(framework)
-  const task = known?.tasks.get(status.task_id.value)
   const full: TaskStatus = {
     ...whileDraining(state, known?.info, status),
     ...(task !== undefined && {
@@ -170,7 +176,7 @@ export function endTask(
   if (!isTerminal(status.state)) throw new Error(`${status.state} ends no task`)
   const { framework, info } = task.executor
   const ids = { task_id: task.info.task_id, executor_id: info.executor_id }
-  storeStatus(state, framework.id, { ...ids, ...status }, cx)
+  storeStatus(state, framework.id, { ...ids, ...status }, cx, task)
 }
 
 function send(state: AgentState, framework: string, status: TaskStatus, cx: Context): void {

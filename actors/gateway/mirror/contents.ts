@@ -129,6 +129,7 @@ export class Contents {
         return
       }
       case 'FRAMEWORK_ADDED':
+        this.completedFrameworks.delete(idOf(event.framework_added.framework))
         this.#changeFramework(event.framework_added.framework)
         return
       case 'FRAMEWORK_UPDATED':

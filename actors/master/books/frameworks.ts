@@ -56,6 +56,7 @@ function newFramework(state: MasterState, info: FrameworkInfo): Framework {
     reconciliations: [],
   }
   open(state).frameworks.set(id, framework)
+  open(state).completedFrameworks.delete(id)
   return framework
 }
 

@@ -46,7 +46,8 @@ export function subscribe(
   const id = info.id?.value ?? ''
   const refusal = refusalOf(state, askerOf({ id, info }), permissionsForSubscription(info), cx)
   if (refusal !== undefined) return err(refusal)
-  if (state.completedFrameworks.has(id)) return fail('FRAMEWORK_REMOVED')
+  const isRefused = state.completedFrameworks.has(id) && subscription.reuse_id !== true
+  if (isRefused) return fail('FRAMEWORK_REMOVED')
   const known = state.frameworks.get(id)
   if (known !== undefined) {
     const change = changeProblem(known.info, info)
