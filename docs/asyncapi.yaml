@@ -353,7 +353,7 @@ channels:
         $ref: "#/components/messages/workCall.GET_SCHEDULER"
   workEvent:
     address: "{cluster}.work.event"
-    description: "Changes of the routes to services, for proxies."
+    description: "Changes of the routes to services, for proxies, and scaling by demand."
     parameters:
       cluster: {}
     messages:
@@ -361,6 +361,12 @@ channels:
         $ref: "#/components/messages/workEvent.ROUTE_CHANGED"
       ROUTE_REMOVED:
         $ref: "#/components/messages/workEvent.ROUTE_REMOVED"
+      SERVICE_SCALED:
+        $ref: "#/components/messages/workEvent.SERVICE_SCALED"
+      SCALING_FAILED:
+        $ref: "#/components/messages/workEvent.SCALING_FAILED"
+      SCALING_RESUMED:
+        $ref: "#/components/messages/workEvent.SCALING_RESUMED"
   workFile:
     address: "{cluster}.work.file"
     description: "Requests of agents for files that were sent with a job."
@@ -2425,6 +2431,27 @@ operations:
       $ref: "#/channels/workEvent"
     messages:
       - $ref: "#/channels/workEvent/messages/ROUTE_REMOVED"
+  workEvent.SERVICE_SCALED:
+    action: "send"
+    summary: "The demand has changed the count of a service."
+    channel:
+      $ref: "#/channels/workEvent"
+    messages:
+      - $ref: "#/channels/workEvent/messages/SERVICE_SCALED"
+  workEvent.SCALING_FAILED:
+    action: "send"
+    summary: "The command `demand` or `retire` of a service has begun to fail, so its count stays."
+    channel:
+      $ref: "#/channels/workEvent"
+    messages:
+      - $ref: "#/channels/workEvent/messages/SCALING_FAILED"
+  workEvent.SCALING_RESUMED:
+    action: "send"
+    summary: "Those commands work again."
+    channel:
+      $ref: "#/channels/workEvent"
+    messages:
+      - $ref: "#/channels/workEvent/messages/SCALING_RESUMED"
   workFile.GET_SENT_FILE:
     action: "receive"
     summary: "A chunk of a sent file, counted from 0, for a task that runs on resources of `role`."
@@ -5778,6 +5805,8 @@ components:
                 type: "integer"
                 minimum: 0
                 maximum: 10000
+              forget:
+                type: "boolean"
     agentCall.READ_SESSION.reply:
       name: "READ_SESSION reply"
       summary: "Answers READ_SESSION."
@@ -7685,6 +7714,76 @@ components:
                 type: "string"
               revision:
                 type: "number"
+    workEvent.SERVICE_SCALED:
+      name: "SERVICE_SCALED"
+      summary: "The demand has changed the count of a service."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "service_scaled"
+        properties:
+          type:
+            type: "string"
+            const: "SERVICE_SCALED"
+          service_scaled:
+            type: "object"
+            required:
+              - "service"
+              - "from"
+              - "to"
+            properties:
+              service:
+                type: "string"
+              from:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+              to:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+    workEvent.SCALING_FAILED:
+      name: "SCALING_FAILED"
+      summary: "The command `demand` or `retire` of a service has begun to fail, so its count stays."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "scaling_failed"
+        properties:
+          type:
+            type: "string"
+            const: "SCALING_FAILED"
+          scaling_failed:
+            type: "object"
+            required:
+              - "service"
+              - "reason"
+            properties:
+              service:
+                type: "string"
+              reason:
+                type: "string"
+    workEvent.SCALING_RESUMED:
+      name: "SCALING_RESUMED"
+      summary: "Those commands work again."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "scaling_resumed"
+        properties:
+          type:
+            type: "string"
+            const: "SCALING_RESUMED"
+          scaling_resumed:
+            type: "object"
+            required:
+              - "service"
+            properties:
+              service:
+                type: "string"
     workFile.GET_SENT_FILE:
       name: "GET_SENT_FILE"
       summary: "A chunk of a sent file, counted from 0, for a task that runs on resources of `role`."
@@ -11393,6 +11492,12 @@ components:
           type: "integer"
           minimum: 0
           maximum: 4294967295
+        demand:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        scaling_problem:
+          type: "string"
         deployment:
           $ref: "#/components/schemas/Work.Deployment"
         outcome:

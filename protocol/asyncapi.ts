@@ -16,6 +16,7 @@ import { defaultCluster, type ExecutorAddress, subjects } from './subjects.ts'
 import * as documents from './v1/index.ts'
 import { workCalls } from './work.ts'
 import { GetSentFile } from './work-files.ts'
+import { scalingEvents } from './work-scaling.ts'
 
 /** Version of the messages, not of the program. Within 1.x fields are only added. */
 const protocolVersion = '1.0.0'
@@ -110,9 +111,9 @@ function channels(): Channel[] {
     {
       name: 'workEvent',
       address: of.workEvent,
-      description: 'Changes of the routes to services, for proxies.',
+      description: 'Changes of the routes to services, for proxies, and scaling by demand.',
       action: 'send',
-      messages: workEvents,
+      messages: [...workEvents, ...scalingEvents],
     },
     {
       name: 'workFile',

@@ -44,6 +44,8 @@ export const ReadSession = member(
       stderr: Uint64,
       /** How long to wait if there is no output; default 0. */
       wait_ms: Type.Optional(Type.Integer({ minimum: 0, maximum: readSessionWaitMsMax })),
+      /** The agent forgets the session as soon as it returns the exit code, and not a minute later. */
+      forget: Type.Optional(Type.Boolean()),
     }),
   },
   Type.Object({

@@ -40,6 +40,10 @@ const serviceState = Type.Object({
   failing: Type.Optional(Uint32),
   /** Number of instances that have yet to move after REBALANCE_SERVICE. */
   moving: Type.Optional(Uint32),
+  /** The last answer of `scale.demand`, before `min` and `max` are applied. */
+  demand: Type.Optional(Uint32),
+  /** Why `scale.demand` or `scale.retire` fails. */
+  scaling_problem: Type.Optional(Type.String()),
   /** The last one. */
   deployment: Type.Optional(WorkDeployment),
   /** Result of the last update. */

@@ -11,6 +11,7 @@ import { MesetaError } from '../../protocol/errors.ts'
 import { joinPages } from '../../protocol/paging.ts'
 import { type Route, validateWorkEvent } from '../../protocol/routes.ts'
 import { subjects } from '../../protocol/subjects.ts'
+import { validateScalingEvent } from '../../protocol/work-scaling.ts'
 import { exposition, expositionType } from '../../src/exposition.ts'
 import { ProxyServer } from '../../src/proxy/server.ts'
 import { trustedProxies } from '../../src/proxy/trusted.ts'
@@ -120,6 +121,7 @@ const behaviour = table<State, [], State>({
 
 function onRouteEvent(server: Routes, data: Uint8Array, cx: Context): void {
   const decoded = decode(data)
+  if (decoded.ok && validateScalingEvent(decoded.value.value).ok) return
   const event = decoded.ok ? validateWorkEvent(decoded.value.value) : decoded
   if (!event.ok) {
     cx.log('warn', 'dropped a malformed event', { reason: event.error })

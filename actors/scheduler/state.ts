@@ -4,6 +4,7 @@
  */
 
 import type { Route } from '../../protocol/routes.ts'
+import type { ContainerId } from '../../protocol/v1/ids.ts'
 import type { Offer, TaskStatus } from '../../protocol/v1/index.ts'
 import { isTerminal } from '../../protocol/v1/status.ts'
 import { isPartTaskId } from '../../protocol/work-names.ts'
@@ -48,6 +49,8 @@ export interface SchedulerState {
   readonly feasibility: Feasibility
   /** By task id. */
   readonly tasks: Map<string, { readonly workload: Workload; readonly task: TaskRecord }>
+  /** Not stored, because a new leader gets the status of each task again. */
+  readonly containers: WeakMap<TaskRecord, ContainerId>
   /** The region of the master, if it has one. */
   region?: string | undefined
   /** Unanswered offers. */
@@ -129,6 +132,7 @@ export function createState(
     placementFailures: new Map(),
     feasibility: { reasons: new Map(), nextCheckMs: 0 },
     tasks: new Map(),
+    containers: new WeakMap(),
     offers: new Map(),
     agents: new Map(),
     preemptedAgents: new Map(),
@@ -238,6 +242,8 @@ export function onStatusUpdate(
     return undefined
   }
   const { workload, task } = known
+  const container = status.container_status?.container_id
+  if (container !== undefined) state.containers.set(task, container)
   const [network] = status.container_status?.network_infos ?? []
   const address = network?.ip_addresses?.[0]?.ip_address
   const field = task.mapped ? 'inner_address' : 'address'

@@ -21,6 +21,7 @@ import {
 import { validateSize } from './limits.ts'
 import { isTable } from './literal.ts'
 import { partsOf } from './parts.ts'
+import { scale } from './scale.ts'
 import {
   handling,
   NAME_TAKES,
@@ -29,7 +30,7 @@ import {
   template,
   validateTemplate,
 } from './task-spec.ts'
-import { type Routed, route, routes, scale, validateRoutes, withShortForm } from './traffic.ts'
+import { type Routed, route, routes, validateRoutes, withShortForm } from './traffic.ts'
 
 /**
  * Data that outlives its instance: size in MB by directory in the instance's sandbox, or by path in
@@ -122,7 +123,7 @@ export const service = withRule(
     mode: optional(oneOf('replicated', 'global')),
     /** More names by which the tasks of its role reach it. */
     aliases: optional(list(text(`a name: ${NAME_TAKES}, or several joined by "."`, ALIAS))),
-    /** Adjusts the count to the load. */
+    /** Adjusts the count to the load, or to the demand of an engine. */
     scale: optional(scale),
     /** How clients reach it through proxies. */
     route: optional(route),

@@ -43,7 +43,7 @@ export const FULL_NAME = new RegExp(`^(?:${ROLE_SOURCE}/)?${NAME_SOURCE}$`)
 export const name = text(`a name: ${NAME_TAKES}`, FULL_NAME)
 
 /** A shell command, or a program and its arguments. */
-const command: Field<string | readonly string[]> = {
+export const command: Field<string | readonly string[]> = {
   isText: true,
   read(value) {
     return Array.isArray(value) && value.length > 0

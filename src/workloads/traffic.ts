@@ -1,4 +1,4 @@
-/** How clients reach a service, and how its number of instances follows the load. */
+/** How clients reach a service. */
 import { compilePattern } from '../input/regex.ts'
 import { normalizedPath } from '../input/url-path.ts'
 import {
@@ -10,7 +10,6 @@ import {
   mapOf,
   oneOf,
   optional,
-  percent,
   type Read,
   table,
   text,
@@ -151,26 +150,3 @@ export function claimsOf(route: RouteDocument): string[] {
   const shared = new Set(names.map((host) => hostClaim(host, path)))
   return [...(listen === undefined ? [] : [portClaim(route)]), ...shared]
 }
-
-/** A bare percentage is the target for cpus. */
-const target = withRule(
-  withShortForm(table({ cpu: optional(percent()), mem: optional(percent()) }), (value) =>
-    typeof value === 'object' ? value : { cpu: value },
-  ),
-  ({ cpu, mem }) => {
-    if (cpu === undefined && mem === undefined) return 'needs cpu or mem'
-    return [cpu, mem].includes(0) ? 'must be above 0 %' : undefined
-  },
-)
-
-export const scale = withRule(
-  table({
-    min: withDefault(integer(1, 10_000), 1),
-    max: integer(1, 10_000),
-    /** Target for the average usage, relative to the instances' requests. */
-    target: withDefault(target, { cpu: 70, mem: undefined }),
-  }),
-  ({ min, max }) =>
-    min > max ? `has a min of ${min}, which is above its max of ${max}` : undefined,
-)
-export type ScaleDocument = Read<typeof scale>

@@ -51,6 +51,7 @@ export interface TrackedSession {
   exitCode: number | undefined
   /** Checks the outputs at once if a reader is waiting, because the user has typed something. */
   wake: () => void
+  readonly forget: () => void
 }
 
 export interface Sessions {
@@ -180,17 +181,18 @@ function trackSession(
   session: Session,
   cx: Context,
 ): TrackedSession {
-  const entered: TrackedSession = { session, exitCode: undefined, wake: () => undefined }
+  const forget = () => {
+    cx.cancel(`session ${key}`)
+    if (sessions.open.delete(key)) cx.job(() => forgetSession(session, cx.ports))
+  }
+  const entered: TrackedSession = { session, exitCode: undefined, wake: () => undefined, forget }
   sessions.open.set(key, entered)
   cx.job(
     () => exitCodeOf(session, cx.ports),
     (outcome) => {
       entered.exitCode = outcome.ok ? outcome.value : -1
       entered.wake()
-      cx.after(`session ${key}`, keptMs, () => {
-        sessions.open.delete(key)
-        cx.job(() => forgetSession(session, cx.ports))
-      })
+      cx.after(`session ${key}`, keptMs, forget)
     },
   )
   return entered
@@ -226,6 +228,7 @@ function read(
         const end = isEmpty && exit_code !== undefined && { exit_code }
         const read_session = { stdout, stderr, ...end }
         respond(ok({ type: 'READ_SESSION', read_session }))
+        if (end && request.forget) found.forget()
       },
     )
   }

@@ -24,6 +24,7 @@ import {
   refusalOf,
 } from '../../../src/security/acl/index.ts'
 import { partsOf, tasksOf } from '../../../src/workloads/parts.ts'
+import { serviceToRunIn } from '../../../src/workloads/scale.ts'
 import type { JobDocument, ServiceDocument } from '../../../src/workloads/spec.ts'
 import type { Routed } from '../../../src/workloads/traffic.ts'
 import { otherDocumentOf } from '../jobs/changes.ts'
@@ -238,6 +239,15 @@ function needsOfCall(state: SchedulerState, caller: Caller, call: WorkCall): Sub
         replace(present).map(([permission]) => [permission, 'route']),
       ),
     )
+  // The commands of `scale` can do whatever the tasks can in which they run.
+  const runsIn = (name: string, { scale }: Pick<ServiceDocument, 'scale'>) =>
+    scale?.run_in === undefined
+      ? []
+      : service({ name: serviceToRunIn(name, scale) }, (present) =>
+          [...replace(present), ...toRun(name, ...present.tasks)].map(([permission]) => [
+            permission,
+          ]),
+        )
   switch (call.type) {
     case 'APPLY_WORK': {
       const given = documentsOf(call)
@@ -253,7 +263,10 @@ function needsOfCall(state: SchedulerState, caller: Caller, call: WorkCall): Sub
       )
       return [
         ...own,
-        ...Object.entries(given.service).flatMap(([name, document]) => holders(name, document)),
+        ...Object.entries(given.service).flatMap(([name, document]) => [
+          ...holders(name, document),
+          ...runsIn(name, document),
+        ]),
       ]
     }
     case 'GET_SCHEDULER':
@@ -310,6 +323,7 @@ function needsOfCall(state: SchedulerState, caller: Caller, call: WorkCall): Sub
       return [
         ...service({ name }, (present) => [...stop(present), ...toRun(name, tasks)]),
         ...holders(name, settings),
+        ...runsIn(name, settings),
       ]
     }
     case 'CANCEL_DEPLOYMENT':

@@ -185,7 +185,7 @@ export function networkInfo(
   return { name, ...(port_mappings.length > 0 && { port_mappings }) }
 }
 
-function commandOf(command: Template['command'], args?: readonly string[]): CommandInfo {
+export function commandOf(command: Template['command'], args?: readonly string[]): CommandInfo {
   if (command === undefined) return { shell: false, ...(args && { arguments: [...args] }) }
   return typeof command === 'string'
     ? { shell: true, value: command }

@@ -12,6 +12,7 @@ import { type NewerTask, type RestoreRecord, restoreRecord } from '../../../prot
 import { isTerminal, type TaskStatus } from '../../../protocol/v1/status.ts'
 import { JobWorkload, jobPrefix } from '../jobs/workload.ts'
 import { isGlobal } from '../services/global.ts'
+import { includeIndex, indexesOf } from '../services/indexes.ts'
 import { ServiceWorkload, servicePrefix } from '../services/workload.ts'
 import {
   onStatusUpdate,
@@ -191,8 +192,7 @@ export class Adoption {
     // The time without a scheduler does not count against the deadline of an update.
     if (service.update !== undefined) service.update.progress_ms = this.#state.cx.now()
     // It was scaled up after the backup.
-    for (const { origin } of this.#orphansOf(workload))
-      service.count = Math.max(service.count, origin.index + 1 || 0)
+    for (const { origin } of this.#orphansOf(workload)) includeIndex(service, origin.index)
     saveWorkload(this.#state, workload)
   }
 
@@ -210,8 +210,9 @@ export class Adoption {
   #adopt(workload: ServiceWorkload): boolean {
     const state = this.#state
     const { document: service } = workload
-    const orphans = this.#orphansOf(workload).filter(
-      ({ origin }) => origin.index < (isGlobal(service) ? Number.POSITIVE_INFINITY : service.count),
+    const indexes = new Set(indexesOf(service))
+    const orphans = this.#orphansOf(workload).filter(({ origin: { index } }) =>
+      isGlobal(service) ? !Number.isNaN(index) : indexes.has(index),
     )
     for (const running of orphans) this.#addInstance(workload, running)
     let hasChanged = orphans.length > 0

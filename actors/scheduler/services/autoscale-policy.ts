@@ -1,5 +1,5 @@
 /** How many instances a service needs for its load. Pure. */
-import type { ScaleDocument } from '../../../src/workloads/traffic.ts'
+import { type ScaleDocument, timesOf } from '../../../src/workloads/scale.ts'
 import type { Service } from './service.ts'
 
 /** Usage of one instance, in percent of its request. */
@@ -13,8 +13,6 @@ export interface Estimate {
   readonly count: number
 }
 
-/** Fewer instances must have been enough for this long before any is removed. */
-export const STABILIZATION_MS = 300_000
 /** Smaller differences from the target are ignored, as a fraction. */
 const TOLERANCE = 0.1
 
@@ -31,10 +29,7 @@ export function estimate({ min, max, target }: ScaleDocument, usages: readonly U
   return Math.min(max, Math.max(min, ...needs))
 }
 
-/**
- * The new count. Instances are added at once, but removed only if all estimates of the last minutes
- * agree. Keeps `estimates` up to date.
- */
+/** The new count of a service with this usage. Keeps `estimates` up to date. */
 export function scaledCount(
   service: Service,
   usages: readonly Usage[],
@@ -49,13 +44,27 @@ export function scaledCount(
     return count
   }
   if (usages.length === 0) return count
-  const needed = estimate(scale, usages)
-  estimates.push({ atMs: nowMs, count: needed })
-  if (needed > count) return needed
-  const isLong = nowMs - (estimates[0]?.atMs ?? nowMs) >= STABILIZATION_MS
-  while (estimates.length > 1 && nowMs - (estimates[1]?.atMs ?? nowMs) >= STABILIZATION_MS)
-    estimates.shift()
+  const { downAfterMs } = timesOf(scale)
+  const wanted = stabilized(estimates, estimate(scale, usages), count, nowMs, downAfterMs)
   // Instances that were not measured may carry load, too.
-  if (!isLong || usages.length < count) return count
-  return Math.min(count, Math.max(...estimates.map((each) => each.count)))
+  return usages.length < count ? Math.max(count, wanted) : wanted
+}
+
+/**
+ * Adds an estimate, and returns the new count. Instances are added at once, but removed only if all
+ * estimates of the last `downAfterMs` agree.
+ */
+export function stabilized(
+  estimates: Estimate[],
+  needed: number,
+  count: number,
+  nowMs: number,
+  downAfterMs: number,
+): number {
+  const isOld = (each?: Estimate) => each !== undefined && nowMs - each.atMs >= downAfterMs
+  estimates.push({ atMs: nowMs, count: needed })
+  while (isOld(estimates[1])) estimates.shift()
+  if (needed > count) return needed
+  const most = estimates.reduce((high, each) => Math.max(high, each.count), 0)
+  return isOld(estimates[0]) ? Math.min(count, most) : count
 }

@@ -6,6 +6,7 @@ import type { ContainerState } from '../../../protocol/v1/state.ts'
 import { lastingAmounts } from '../../../src/workloads/parts.ts'
 import { type SchedulerState, saveWorkload } from '../state.ts'
 import { type Estimate, scaledCount, type Usage } from './autoscale-policy.ts'
+import { setCount } from './indexes.ts'
 import { ServiceWorkload } from './workload.ts'
 
 const POLL_MS = 15_000
@@ -25,8 +26,7 @@ export function startAutoscaler(state: SchedulerState): void {
   let before = new Map<string, Reading>()
   const poll = () => {
     const workloads = [...state.workloads.values()].filter(
-      (workload) =>
-        workload instanceof ServiceWorkload && workload.document.document.scale !== undefined,
+      (workload) => workload instanceof ServiceWorkload && followsLoad(workload),
     ) as ServiceWorkload[]
     for (const record of estimates.keys())
       if (!workloads.some((workload) => workload.record === record)) estimates.delete(record)
@@ -52,14 +52,19 @@ export function startAutoscaler(state: SchedulerState): void {
   cx.after('scale', POLL_MS, poll)
 }
 
+function followsLoad({ document: service }: ServiceWorkload): boolean {
+  const { scale } = service.document
+  return scale !== undefined && scale.demand === undefined
+}
+
 function scale(
   state: SchedulerState,
   workload: ServiceWorkload,
   usages: ReadonlyMap<string, Usage>,
   estimates: Map<string, Estimate[]>,
 ): void {
-  // It was removed while the agents were asked.
-  if (state.workloads.get(workload.record) !== workload) return
+  // It was removed or changed while the agents were asked.
+  if (state.workloads.get(workload.record) !== workload || !followsLoad(workload)) return
   const { document: service } = workload
   const own = estimates.get(workload.record) ?? []
   estimates.set(workload.record, own)
@@ -69,7 +74,7 @@ function scale(
   const count = scaledCount(service, known, own, state.cx.now())
   if (count === service.count) return
   state.cx.log('info', `${service.name} is scaled by its load`, { from: service.count, to: count })
-  service.count = count
+  setCount(service, count)
   saveWorkload(state, workload)
 }
 

@@ -9,6 +9,7 @@ import { findDependencyCycle } from './dependencies.ts'
 import { endDeployment, trackDeployments } from './deployments.ts'
 import { isGlobal } from './global.ts'
 import { askAgents } from './hosts.ts'
+import { setCount } from './indexes.ts'
 import { instancePorts } from './instance-ports.ts'
 import { rebalance } from './rebalance.ts'
 import { forgetRoute, reassignRoutes } from './routing.ts'
@@ -97,7 +98,7 @@ export const serviceCalls: Handlers<Types> = {
   },
 
   SCALE_SERVICE(state, { scale_service: { name, count, remove } }, answer) {
-    changeService(state, name, answer, (service) => {
+    changeService(state, name, answer, (service, { demand }) => {
       const { scale } = service.document
       if (isGlobal(service))
         return refusal(
@@ -105,15 +106,23 @@ export const serviceCalls: Handlers<Types> = {
         )
       if (scale !== undefined && (count < scale.min || count > scale.max)) {
         return refusal(
-          `${name} is scaled by its load, from ${scale.min} to ${scale.max} instances: change scale in its document`,
+          `${name} is scaled by ${scale.demand === undefined ? 'its load' : 'demand'}, from ${scale.min} to ${scale.max} instances: change scale in its document`,
         )
       }
+      if (scale?.retire !== undefined && remove === undefined && count < service.count)
+        return refusal(
+          `${name} is scaled by demand, and its instances may be busy: lower scale.max in its document, and they end when they are idle`,
+        )
       if (remove !== undefined && count < service.count) {
         if (hasStorage(service))
           return refusal(`${name} has storage, so only its last instances can be removed`)
         removeInstances(service, remove, count)
       }
-      service.count = count
+      // The time without instances does not count against the deadline of an update.
+      if (service.count === 0 && service.update) service.update.progress_ms = state.cx.now()
+      // The new count lasts for `down_after` at least.
+      if (demand !== undefined) demand.estimates.length = 0
+      setCount(service, count)
       return undefined
     })
   },
@@ -154,7 +163,7 @@ export const serviceCalls: Handlers<Types> = {
           return refusal(`each of these services would wait for the next one: ${cycle}`)
         revertTo(service, wanted, nowMs, by)
       }
-      if (count !== undefined && service.document.scale === undefined) service.count = count
+      if (count !== undefined && service.document.scale === undefined) setCount(service, count)
       onRestored(state, service, before)
       return undefined
     })
@@ -227,10 +236,10 @@ export function changeService(
   state: SchedulerState,
   name: string,
   answer: Answer,
-  apply: (service: Service) => Failure | undefined,
+  apply: (service: Service, workload: ServiceWorkload) => Failure | undefined,
 ): void {
   withService(state, name, answer, (workload) => {
-    const problem = apply(workload.document)
+    const problem = apply(workload.document, workload)
     if (problem !== undefined) return answer.refused(problem)
     trackDeployments(workload.document, state.cx.now())
     answer.save(workload)

@@ -1,4 +1,5 @@
 /** Finds out what documents change in services. */
+import { serviceToRunIn } from '../../../src/workloads/scale.ts'
 import type { ServiceDocument, WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import { routesOf } from '../../../src/workloads/traffic.ts'
 import { type Change, warned } from '../api/change.ts'
@@ -40,6 +41,11 @@ export function serviceChanges(
       (other) => !Object.hasOwn(services, other) && !state.workloads.has(servicePrefix + other),
     )
     const warnings = missing.map((other) => `waits for the service ${other}, which does not exist`)
+    const runsIn = serviceToRunIn(name, document.scale)
+    if (!all.has(runsIn))
+      warnings.push(`runs its demand in the service ${runsIn}, which does not exist`)
+    if (runsIn === name && document.scale?.min === 0)
+      warnings.push('runs its demand in its own instances, so it cannot return from 0')
     for (const { at, by } of shadowedClaims(name, document, holders))
       warnings.push(
         `gets no traffic at ${at}: it is shadowed by the service ${by}, which had that route first`,

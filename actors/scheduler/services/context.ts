@@ -1,11 +1,12 @@
 /** Connects a service with the rest of the scheduler. */
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
 import type { SchedulerState } from '../state.ts'
+import { followDemand } from './demand.ts'
 import { findDependencyCycle } from './dependencies.ts'
 import { followHosts } from './global-hosts.ts'
 import { recordClaims } from './route-claims.ts'
 import { reassignRoutes, servicesOf } from './routing.ts'
-import { availableCount, type Service } from './service.ts'
+import { availableCount, isScaledToZero, type Service } from './service.ts'
 import { renumberInstances } from './versions.ts'
 import { type ServiceContext, ServiceWorkload, servicePrefix } from './workload.ts'
 
@@ -13,12 +14,14 @@ export function serviceContext(state: SchedulerState): ServiceContext {
   return {
     isServed(name) {
       const workload = state.workloads.get(servicePrefix + name)
-      return (
-        workload instanceof ServiceWorkload && availableCount(workload.document, state.cx.now()) > 0
-      )
+      if (!(workload instanceof ServiceWorkload)) return false
+      const { document: service } = workload
+      // The demand may come from the service that waits.
+      return isScaledToZero(service) || availableCount(service, state.cx.now()) > 0
     },
     fitsNowhere: (name) => state.feasibility.reasons.has(name),
     followHosts: ({ document, record }) => followHosts(state, document, record),
+    followDemand: (workload) => followDemand(state, workload),
     save: ({ record, document }) => state.records.put(record, document),
     onRestored: (service, before) => onRestored(state, service, before),
   }

@@ -3,6 +3,7 @@
  * when the instances match. They only report what happens: no decision depends on them. Pure.
  */
 import { isGlobal, neededCount } from './global.ts'
+import { indexesOf } from './indexes.ts'
 import { availableCount, type Deployment, type Service, versionOf } from './service.ts'
 
 const DEPLOYMENTS_MAX = 25
@@ -62,7 +63,8 @@ function isComplete(service: Service, nowMs: number): boolean {
   // Scaling does not resume a paused update, so it cannot wait for that.
   const onlyScales = update?.paused !== undefined && deployments.at(-2)?.version === service.target
   if (update !== undefined && count > 0 && !onlyScales) return false
-  const isLeft = members.some(({ index, state }) => index >= count && state !== 'unreachable')
+  const indexes = new Set(indexesOf(service))
+  const isLeft = members.some(({ index, state }) => !indexes.has(index) && state !== 'unreachable')
   return (!isLeft || isGlobal(service)) && availableCount(service, nowMs) >= neededCount(service)
 }
 

@@ -14,6 +14,7 @@ import type { PendingTask } from '../placement/groups.ts'
 import type { TaskRecord } from '../task-records.ts'
 import type { EvaluationContext } from '../workload.ts'
 import { decideGlobal, isGlobal } from './global.ts'
+import { indexesOf } from './indexes.ts'
 import {
   availableMs,
   hasStorage,
@@ -86,8 +87,9 @@ function decideReplicated(service: Service, conditions: Conditions): Decision {
   const surge = isStateful ? 0 : budgetOf(document.update, count).surge
   const normal = versionToLaunch(service)
   const isOnTrial = normal !== target && update?.paused === undefined
-  const canaries = isOnTrial ? Math.min(document.update.canary, count) : 0
-  const isCanary = ({ version }: TaskRecord) => canaries > 0 && version === target
+  const indexes = indexesOf(service)
+  const canaries = isOnTrial ? indexes.slice(0, document.update.canary) : []
+  const isCanary = ({ version }: TaskRecord) => canaries.length > 0 && version === target
   const present = service.members.filter((task) => !isCanary(task))
   const decided = new Set([service.turn?.task_id, ...(service.ending ?? [])])
   const kills = service.members.filter((task) => task.ending !== true && decided.has(task.task_id))
@@ -122,21 +124,21 @@ function decideReplicated(service: Service, conditions: Conditions): Decision {
   }
 
   // Fewer canaries are wanted than before. One that is still needed counts as an instance.
-  for (const task of service.members.filter((each) => isCanary(each) && each.index >= canaries)) {
-    if (isEnding(task)) continue
+  for (const task of service.members.filter(isCanary)) {
+    if (isEnding(task) || canaries.includes(task.index)) continue
     if (spare >= 0 || !available(task)) kills.push(task)
     else capacity--
   }
+  const slots = new Map(indexes.map((index): [number, TaskRecord[]] => [index, []]))
   // Scaling down: the highest numbers end first.
   for (const task of alive
-    .filter(({ index }) => index >= count)
+    .filter(({ index }) => !slots.has(index))
     .sort((a, b) => b.index - a.index)) {
     end(task)
   }
-  const slots: TaskRecord[][] = Array.from({ length: count }, () => [])
-  for (const task of alive) slots[task.index]?.push(task)
+  for (const task of alive) slots.get(task.index)?.push(task)
   const outdated: Array<readonly [index: number, members: TaskRecord[]]> = []
-  for (const [index, members] of slots.entries()) {
+  for (const [index, members] of slots) {
     const reachable = members.filter(({ state }) => state !== 'unreachable')
     const upToDate = reachable
       .filter(isUpToDate)
@@ -164,7 +166,7 @@ function decideReplicated(service: Service, conditions: Conditions): Decision {
     }
     if (!isBlocked) for (const task of members) end(task)
   }
-  for (let index = 0; index < canaries; index++) {
+  for (const index of canaries) {
     const there = service.members.some((task) => isCanary(task) && task.index === index)
     // Without spare capacity, canaries of an earlier update have to end first.
     if (!there && capacity >= 0) launch(index, target)

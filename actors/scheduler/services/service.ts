@@ -82,6 +82,8 @@ export interface Service extends HasIdempotencyRecords {
   /** Has the settings in effect. The count and the template may have changed since. */
   document: ServiceDocument
   count: number
+  /** Indexes below the highest that have no instance, in ascending order (indexes.ts). */
+  gaps?: readonly number[]
   /** Of a global service, once the master has listed the agents (global-hosts.ts). */
   hosts?: readonly GlobalHost[]
   /** Oldest first. */
@@ -136,6 +138,11 @@ export function versionOf(service: Service, wanted = service.target): Version | 
 
 export function hasStorage(service: Service): boolean {
   return versionOf(service)?.template.storage !== undefined
+}
+
+/** Whether it has no instances only because nothing demands any. */
+export function isScaledToZero({ count, document }: Service): boolean {
+  return count === 0 && document.scale?.demand !== undefined && document.scale.max > 0
 }
 
 /** Whether it can serve requests. */

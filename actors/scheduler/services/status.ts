@@ -18,6 +18,7 @@ import {
   hasStorage,
   isAvailable,
   isReady,
+  isScaledToZero,
   type Service,
   type Version,
 } from './service.ts'
@@ -29,7 +30,8 @@ export function serviceState(state: SchedulerState, workload: ServiceWorkload): 
   const nowMs = state.cx.now()
   const service = workload.document
   const { name, owner, document, count, members, target, outcome } = service
-  const reason = reasonOf(state, workload)
+  const demand = document.scale?.demand === undefined ? undefined : workload.demand
+  const reason = reasonOf(state, workload) ?? demand?.problem ?? idlenessOf(service)
   const [failing] = failureOf(service.failures, target, nowMs) ?? []
   const moving = movingCount(service)
   const deployment = service.deployments?.at(-1)
@@ -45,11 +47,17 @@ export function serviceState(state: SchedulerState, workload: ServiceWorkload): 
     ...(reason !== undefined && { reason }),
     ...(failing !== undefined && { failing: Number(failing) }),
     ...(moving > 0 && { moving }),
+    ...(demand?.wanted !== undefined && { demand: demand.wanted }),
+    ...(demand?.problem !== undefined && { scaling_problem: demand.problem }),
     ...(deployment !== undefined && { deployment: deploymentState(deployment) }),
     ...(outcome !== undefined && {
       outcome: { version: outcome.version, ended: outcome.ended_ms / 1000, reason: outcome.reason },
     }),
   }
+}
+
+function idlenessOf(service: Service): string | undefined {
+  return isScaledToZero(service) ? 'starts on demand' : undefined
 }
 
 function deploymentState({ started_ms, ...rest }: Deployment): WorkDeployment {

@@ -6,6 +6,7 @@
  */
 import { minimumAvailable } from '../../../src/workloads/budget.ts'
 import type { TaskRecord } from '../task-records.ts'
+import { indexesOf } from './indexes.ts'
 import { hasStorage, hasWantedVersion, isAvailable, type Service, versionOf } from './service.ts'
 
 /** Chooses the next instance to end, if the last one is back. Returns whether it did. */
@@ -14,7 +15,8 @@ export function advanceTurn(service: Service, nowMs: number): boolean {
   if (service.update === undefined || !hasStorage(service)) return false
   const members = service.members.filter(({ state }) => state !== 'unreachable')
   const ending = new Set([turn?.task_id, ...(service.ending ?? [])])
-  if (members.some(({ task_id, index }) => ending.has(task_id) || index >= count)) return false
+  const indexes = new Set(indexesOf(service))
+  if (members.some(({ task_id, index }) => ending.has(task_id) || !indexes.has(index))) return false
   const available = (task: TaskRecord) => isAvailable(service, task, nowMs)
   // Those that are of the least use go first.
   const use = (task: TaskRecord) =>
@@ -36,7 +38,7 @@ export function advanceTurn(service: Service, nowMs: number): boolean {
   const isLastBack =
     turn === undefined ||
     turn.index === next.index ||
-    turn.index >= count ||
+    !indexes.has(turn.index) ||
     (last !== undefined && isUp(last) && (available(last) || hasStarted(last))) ||
     // Its host may be lost. From now on, only the budget counts.
     nowMs >= turn.started_ms + document.update.deadline * 1000

@@ -7,6 +7,7 @@ import { isReordered } from '../../../src/workloads/differences.ts'
 import { tasksOf } from '../../../src/workloads/parts.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
 import { awaitedIndexes, isGlobal } from './global.ts'
+import { indexesOf, setCount } from './indexes.ts'
 import { isAvailable, type Service, type Update, type Version, versionOf } from './service.ts'
 import {
   addVersion,
@@ -36,7 +37,8 @@ export function applyDocument(
 ): Applied {
   // A service that scales with its load keeps its current count.
   const wanted = document.scale === undefined || present === undefined ? document.count : undefined
-  const count = within(document.scale, wanted ?? present?.count ?? (isGlobal({ document }) ? 0 : 1))
+  const least = document.scale?.min ?? (isGlobal({ document }) ? 0 : 1)
+  const count = within(document.scale, wanted ?? present?.count ?? least, present)
   const template = templateOf(document)
   const content = { ...stamp(nowMs, author), template, settings: settingsOf(document, count) }
   if (present === undefined) {
@@ -102,7 +104,7 @@ export function cancelUpdate(service: Service, nowMs: number, by?: string): void
 function putInEffect(service: Service, document: ServiceDocument, count: number): void {
   amendVersion(service, service.target, { settings: settingsOf(service.document, service.count) })
   service.document = document
-  service.count = count
+  setCount(service, count)
 }
 
 function restore(service: Service, { settings, template }: Version): void {
@@ -112,7 +114,7 @@ function restore(service: Service, { settings, template }: Version): void {
     document.scale !== undefined ||
     (!isGlobal(service) && versionOf(service)?.settings?.count !== service.count)
   const count = isScaled ? service.count : (document.count ?? service.count)
-  putInEffect(service, document, within(document.scale, count))
+  putInEffect(service, document, within(document.scale, count, service))
 }
 
 /** @param resumes whether a paused update of the same instances starts again */
@@ -190,7 +192,7 @@ export function advanceUpdate(service: Service, nowMs: number): boolean {
       .filter((task) => task.version === target && isAvailable(service, task, nowMs))
       .map(({ index }) => index),
   )
-  const awaited = isGlobal(service) ? awaitedIndexes(service) : [...Array(count).keys()]
+  const awaited = isGlobal(service) ? awaitedIndexes(service) : indexesOf(service)
   const isComplete = available.size > 0 && awaited.every((index) => available.has(index))
   if (update === undefined) {
     if (!isComplete || service.stable === target) return false
@@ -251,8 +253,11 @@ function failUpdate(service: Service, update: Update, reason: string, nowMs: num
   else undoUpdate(service, nowMs)
 }
 
-function within(scale: ServiceDocument['scale'], count: number): number {
-  return scale === undefined ? count : Math.min(scale.max, Math.max(scale.min, count))
+function within(scale: ServiceDocument['scale'], count: number, present?: Service): number {
+  if (scale === undefined) return count
+  // Instances above a lower max may be busy, so they stay until their engine retires them.
+  const max = Math.max(scale.max, scale.retire === undefined ? 0 : (present?.count ?? 0))
+  return Math.min(max, Math.max(scale.min, count))
 }
 
 /** Names of the fields that differ, sorted. */

@@ -7,6 +7,7 @@ import type { TaskGroup } from '../placement/groups.ts'
 import { priorityOf } from '../placement/victims.ts'
 import { backoffMs, type TaskRecord } from '../task-records.ts'
 import type { EvaluationContext, Plan, Workload } from '../workload.ts'
+import type { Estimate } from './autoscale-policy.ts'
 import { initDeployments, trackDeployments } from './deployments.ts'
 import { isGlobal } from './global.ts'
 import { decide, settle } from './reconciler.ts'
@@ -28,21 +29,35 @@ export const servicePrefix = 'service/'
 
 /** What a service needs from the rest of the scheduler. */
 export interface ServiceContext {
-  /** Whether a service has an available instance. */
+  /** Whether a service has an available instance, or its demand needs none. */
   isServed(name: string): boolean
   /** Whether no agent could run a new instance, even if it were idle. */
   fitsNowhere(name: string): boolean
   /** Brings the hosts of a global service up to date. Returns whether they changed. */
   followHosts(workload: ServiceWorkload): boolean
+  /** Begins to scale it by demand, if its document says so. */
+  followDemand(workload: ServiceWorkload): void
   /** Writes the record. Kills wait for that. */
   save(workload: ServiceWorkload): void
   /** A revert has replaced the document of the service. */
   onRestored(service: Service, before: ServiceDocument): void
 }
 
+/** What the scheduler knows of the demand for a service (demand.ts). It is not stored. */
+export interface Demand {
+  readonly estimates: Estimate[]
+  /** The last answer. */
+  wanted?: number
+  /** Why the last round failed. */
+  problem?: string | undefined
+  /** The command `retire` runs. */
+  isRetiring: boolean
+}
+
 export class ServiceWorkload implements Workload {
   readonly record: string
   document: Service
+  demand: Demand | undefined
   readonly #context: ServiceContext
   /** By instance: since when its replacement has waited for room beside it. */
   #waitingSinceMs = new Map<number, number>()
@@ -65,6 +80,7 @@ export class ServiceWorkload implements Workload {
 
   decide(context: EvaluationContext): Plan {
     const { nowMs } = context
+    this.#context.followDemand(this)
     const isBlocked = this.#isBlocked()
     const crowded = new Set(this.crowded(nowMs))
     const decision = decide(this.document, { ...context, isBlocked, crowded })
@@ -80,14 +96,17 @@ export class ServiceWorkload implements Workload {
     )
     const times = [...this.#waitingSinceMs.values()].map((sinceMs) => sinceMs + ROOM_MS)
     if (isBlocked || isGlobal(this.document)) times.push(nowMs + POLL_MS)
+    // An instance that exits because it is being retired must not be replaced.
+    const waits = this.awaited().length > 0 || this.demand?.isRetiring === true
     return {
-      groups: [this.#group(this.awaited().length > 0 ? [] : pending)],
+      groups: [this.#group(waits ? [] : pending)],
       kills,
       nextEvaluationMs: Math.min(decision.nextEvaluationMs, ...times.filter((ms) => ms > nowMs)),
     }
   }
 
   #isBlocked(): boolean {
+    if (this.demand?.isRetiring) return true
     return this.awaited().length > 0 || this.#context.fitsNowhere(this.document.name)
   }
 

@@ -3,12 +3,15 @@ import Type from 'typebox'
 import { decode } from '../../../protocol/codec.ts'
 import { type ClusterEvent, validateClusterEvent } from '../../../protocol/events.ts'
 import { toJson } from '../../../protocol/json.ts'
+import { type ScalingEvent, validateScalingEvent } from '../../../protocol/work-scaling.ts'
 import { withCluster } from '../cluster/connection.ts'
 import { command } from '../options/command.ts'
 import { connectionSettings, outputSettings } from '../options/shared-settings.ts'
 import { paintState } from '../output/states.ts'
 import type { Terminal } from '../output/terminal.ts'
 import { timestamp } from '../output/times.ts'
+
+type Event = ClusterEvent | (ScalingEvent & { readonly timestamp?: undefined })
 
 export const eventsCommand = command({
   name: 'events',
@@ -20,7 +23,7 @@ export const eventsCommand = command({
   ],
   shared: { ...connectionSettings, ...outputSettings },
   own: {
-    kind: Type.Enum(['all', 'task', 'agent', 'framework', 'leader'], {
+    kind: Type.Enum(['all', 'task', 'agent', 'framework', 'leader', 'service'], {
       description: 'only events of this kind',
       default: 'all',
     }),
@@ -40,17 +43,28 @@ export const eventsCommand = command({
         enough = resolve
       })
       for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, enough)
-      connection.subscribe(subjects.events(kind === 'all' ? undefined : kind), ({ data }) => {
+      const show = (event: Event) => {
         if (left <= 0) return
-        const decoded = decode(data)
-        const event = decoded.ok ? validateClusterEvent(decoded.value.value) : decoded
-        if (!event.ok) return terminal.note(`skipped a malformed event: ${problemOf(event.error)}`)
         terminal.out(
-          `${output === 'json' ? JSON.stringify(toJson(event.value)) : line(event.value, terminal)}\n`,
+          `${output === 'json' ? JSON.stringify(toJson(event)) : line(event, terminal)}\n`,
         )
         left--
         if (left === 0) enough()
-      })
+      }
+      if (kind !== 'service')
+        connection.subscribe(subjects.events(kind === 'all' ? undefined : kind), ({ data }) => {
+          const decoded = decode(data)
+          const event = decoded.ok ? validateClusterEvent(decoded.value.value) : decoded
+          if (event.ok) show(event.value)
+          else terminal.note(`skipped a malformed event: ${problemOf(event.error)}`)
+        })
+      if (kind === 'service' || kind === 'all')
+        connection.subscribe(subjects.workEvent, ({ data }) => {
+          const decoded = decode(data)
+          // The others are for proxies.
+          const event = decoded.ok ? validateScalingEvent(decoded.value.value) : decoded
+          if (event.ok) show(event.value)
+        })
       connection.onStatus(({ type }) => {
         if (type === 'reconnected')
           terminal.note('the connection to the broker was interrupted: events may be missing')
@@ -64,13 +78,13 @@ function problemOf(error: string | { readonly message: string }): string {
   return typeof error === 'string' ? error : error.message
 }
 
-function line(event: ClusterEvent, terminal: Terminal): string {
+function line(event: Event, terminal: Terminal): string {
   const { color } = terminal
   const at = event.timestamp === undefined ? Date.now() : event.timestamp * 1000
   return `${color.dim(timestamp(at))}  ${event.type.padEnd(22)}  ${about(event, terminal)}`
 }
 
-function about(event: ClusterEvent, terminal: Terminal): string {
+function about(event: Event, terminal: Terminal): string {
   switch (event.type) {
     case 'TASK_ADDED': {
       const { task } = event.task_added
@@ -118,6 +132,14 @@ function about(event: ClusterEvent, terminal: Terminal): string {
       return event.framework_disconnected.framework_id.value
     case 'FRAMEWORK_REMOVED':
       return frameworkText(event.framework_removed.framework_info)
+    case 'SERVICE_SCALED': {
+      const { service, from, to } = event.service_scaled
+      return `${service}  from ${from} to ${to} instances`
+    }
+    case 'SCALING_FAILED':
+      return `${event.scaling_failed.service}  ${event.scaling_failed.reason}`
+    case 'SCALING_RESUMED':
+      return event.scaling_resumed.service
     case 'LEADER_ELECTED': {
       const { id, hostname } = event.leader_elected.master_info
       return `${id}  ${hostname ?? ''}`

@@ -1,7 +1,6 @@
 import {
   type Estimate,
   estimate,
-  STABILIZATION_MS,
   scaledCount,
 } from '../../../actors/scheduler/services/autoscale-policy.ts'
 import { measure } from '../../../actors/scheduler/services/autoscaler.ts'
@@ -40,7 +39,7 @@ test('more instances come at once, and they leave when less has been enough for 
     // A peak at 60 s counts for five minutes.
     const cpu = atMs === 60_000 ? 40 : 25
     const count = scaledCount(service, usages(4, cpu), estimates, atMs)
-    assert.is(count, atMs <= 60_000 + STABILIZATION_MS ? 4 : 2, `at ${atMs} ms`)
+    assert.is(count, atMs <= 60_000 + 300_000 ? 4 : 2, `at ${atMs} ms`)
   }
 })
 
@@ -50,10 +49,7 @@ test('services are not scaled during an update or without measurements', () => {
   const update = { promoted: true, started_ms: 0, progress_ms: 0, available: 0 }
   assert.is(scaledCount({ ...service, update }, usages(2, 100), [], 0), 2)
   const estimates = [{ atMs: 0, count: 2 }]
-  assert.is(
-    scaledCount({ ...service, count: 6 }, usages(3, 10), estimates, 2 * STABILIZATION_MS),
-    6,
-  )
+  assert.is(scaledCount({ ...service, count: 6 }, usages(3, 10), estimates, 600_000), 6)
 })
 
 test('usage is relative to what a task requested, whether a service or a job runs it', () => {

@@ -4,6 +4,7 @@ import {
   GetInstances,
   GetService,
   type ServiceFailure,
+  type ServiceState,
   type WorkTask,
 } from '../../../../protocol/work.ts'
 import { failedPartOf, roleOfName } from '../../../../protocol/work-names.ts'
@@ -71,6 +72,7 @@ async function renderInfo(
     ['owner', owner ?? '-'],
     ['state', reason === undefined ? state : `${state}: ${reason}`],
     ['instances', `${count} wanted, ${running} running, ${available} available${doubt}`],
+    ...scaleFacts(service, described.document as ServiceDocument),
     [
       'version',
       `${version}${reverts_to === undefined ? '' : `; a revert returns to ${reverts_to}`}`,
@@ -84,6 +86,14 @@ async function renderInfo(
     renderListing(instanceListing(isUnknown), instances, output, terminal),
     ...renderFailures(name, failures, output, terminal),
   ].join('\n')
+}
+
+function scaleFacts({ demand, scaling_problem }: ServiceState, { scale }: ServiceDocument) {
+  if (scale === undefined) return []
+  const range = `${scale.min} to ${scale.max} instances`
+  const last = scaling_problem ?? (demand === undefined ? 'no answer yet' : `${demand} demanded`)
+  const text = scale.demand === undefined ? `by load, ${range}` : `by demand, ${range}: ${last}`
+  return [['scaling', text] as const]
 }
 
 interface FailureWithOutput extends ServiceFailure {

@@ -1,0 +1,101 @@
+/** Runs a command inside a running instance, as `meseta task exec` does (protocol/sessions.ts). */
+import { decode, encode } from '../../../protocol/codec.ts'
+import type { Failure } from '../../../protocol/errors.ts'
+import type { Message, Payload, Reply } from '../../../protocol/message.ts'
+import { err, ok, type Result } from '../../../protocol/result.ts'
+import {
+  OpenSession,
+  ReadSession,
+  WriteSession,
+  writeSessionBytesMax,
+} from '../../../protocol/sessions.ts'
+import { onBehalfOf } from '../../../protocol/speaker.ts'
+import { subjects } from '../../../protocol/subjects.ts'
+import type { CommandInfo } from '../../../protocol/v1/command.ts'
+import type { ContainerId } from '../../../protocol/v1/ids.ts'
+import type { Context } from '../../../src/runtime/index.ts'
+
+export interface Exec {
+  readonly agentId: string
+  readonly container: ContainerId
+  /** The login whose rights the agent checks. */
+  readonly principal: string | undefined
+  readonly command: CommandInfo
+  readonly input: string
+  readonly timeoutMs: number
+}
+
+const REQUEST_MS = 15_000
+const WAIT_MS = 5000
+/** Until input that was not taken is sent again. */
+const PAUSE_MS = 50
+const OUTPUT_BYTES_MAX = 2 * 1024 * 1024
+const SHOWN_MAX = 200
+
+/** Calls `then` with the standard output, or with the end of a sentence about the command. */
+export function exec(cx: Context, given: Exec, then: (output: Result<string>) => void): void {
+  const { agentId, container, principal, command, input, timeoutMs } = given
+  const container_id = { value: cx.newId(), parent: container }
+  const name = `exec ${container_id.value}`
+  const subject = subjects(cx.cluster).agentCall(agentId)
+  let isOver = false
+
+  const finish = (output: Result<string>) => {
+    isOver = true
+    cx.cancel(name)
+    then(output)
+  }
+  const abort = (problem: string) => {
+    ask(WriteSession, { write_session: { container_id, end: true } }, () => {})
+    finish(err(problem))
+  }
+  function ask<M extends Message>(
+    message: M,
+    payload: Omit<Payload<M>, 'type'>,
+    next: (reply: Reply<M>) => void,
+  ) {
+    const call = encode(onBehalfOf({ type: message.name, ...(payload as object) }, principal))
+    cx.request(subject, call, { timeoutMs: REQUEST_MS }, (outcome) => {
+      if (isOver) return
+      const decoded = outcome.ok ? decode(outcome.value) : undefined
+      if (!decoded?.ok) return abort('could not run: the agent does not answer')
+      const { error } = decoded.value.value as { readonly error?: Failure }
+      if (error === undefined) next(decoded.value.value as Reply<M>)
+      else finish(err(`could not run: ${error.message}`))
+    })
+  }
+
+  const write = (rest: Uint8Array): void => {
+    const data = rest.subarray(0, writeSessionBytesMax)
+    const piece = data.length > 0 ? { data } : { close: true }
+    ask(WriteSession, { write_session: { container_id, ...piece } }, ({ write_session }) => {
+      if (!write_session.taken) cx.after(`${name} input`, PAUSE_MS, () => isOver || write(rest))
+      else if (data.length > 0) write(rest.subarray(data.length))
+      else read(Buffer.alloc(0), Buffer.alloc(0))
+    })
+  }
+  const read = (stdout: Buffer, stderr: Buffer): void => {
+    const offsets = { stdout: stdout.length, stderr: stderr.length }
+    const request = { container_id, ...offsets, wait_ms: WAIT_MS, forget: true }
+    if (stdout.length + stderr.length > OUTPUT_BYTES_MAX) abort('printed more than 2 MB')
+    else
+      ask(ReadSession, { read_session: request }, ({ read_session: more }) => {
+        if (more.exit_code === undefined)
+          read(Buffer.concat([stdout, more.stdout]), Buffer.concat([stderr, more.stderr]))
+        else if (more.exit_code === 0) finish(ok(stdout.toString()))
+        else {
+          const last = excerptOf(stderr.toString().trim().split('\n').at(-1) ?? '')
+          finish(err(`exited with status ${more.exit_code}${last && `: ${last}`}`))
+        }
+      })
+  }
+
+  cx.after(name, timeoutMs, () => abort(`did not end within ${timeoutMs / 1000} s`))
+  ask(OpenSession, { open_session: { container_id, command } }, () => write(Buffer.from(input)))
+}
+
+/** Output that is short and harmless enough for a log or a terminal. */
+export function excerptOf(output: string): string {
+  const text = output.replaceAll(/\p{Cc}+/gu, ' ').trim()
+  return text.length > SHOWN_MAX ? `${text.slice(0, SHOWN_MAX)}...` : text
+}
