@@ -19,6 +19,7 @@ const groups = [
   },
   { name: 'services', title: 'Services', commands: ['service', 'apply', 'plan', 'remove'] },
   { name: 'jobs', title: 'Jobs', commands: ['job', 'queue'] },
+  { name: 'spark', title: 'Spark', commands: ['spark'] },
   { name: 'tasks', title: 'Tasks and containers', commands: ['run', 'mpi', 'task', 'container'] },
   { name: 'agents', title: 'Agents and maintenance', commands: ['agent', 'maintenance'] },
   { name: 'frameworks', title: 'Frameworks and offers', commands: ['framework', 'offer'] },

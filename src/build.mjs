@@ -12,6 +12,7 @@
 import { spawnSync } from 'node:child_process'
 import {
   copyFileSync,
+  cpSync,
   existsSync,
   readdirSync,
   readFileSync,
@@ -100,7 +101,17 @@ async function bundle() {
   const written = Object.keys(metafile.outputs).map((path) => join(root, path))
   const directory = join(out, 'src', 'cli', 'bundles')
   const command = await bundleCommand(esbuild, { root, directory, components, define })
-  return new Set([license, ...written, ...command, ...(await bundlePages(esbuild))])
+  return new Set([license, ...written, ...command, ...copyScala(), ...(await bundlePages(esbuild))])
+}
+
+/** `meseta spark` compiles it against the user's Spark. Returns the paths of the copies. */
+function copyScala() {
+  const files = below(join(root, 'src')).filter((path) => path.endsWith('.scala'))
+  return files.map((path) => {
+    const copy = join(out, relative(root, path))
+    cpSync(path, copy)
+    return copy
+  })
 }
 
 /**

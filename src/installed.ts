@@ -17,6 +17,11 @@ export function installedFile(module: string): string {
   return join(base, `${module}${extname(here)}`)
 }
 
+/** A source file in another language, which the build copies. */
+export function installedData(path: string): string {
+  return join(base, path)
+}
+
 /**
  * A file that the build creates for programs other than Node. It is below `dist` even when running
  * from the sources.

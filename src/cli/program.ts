@@ -18,6 +18,7 @@ const commands: Readonly<Record<string, () => Promise<CliCommand>>> = {
   job: async () => (await import('./commands/job.ts')).jobCommand,
   queue: async () => (await import('./commands/queue.ts')).queueCommand,
   mpi: async () => (await import('./commands/mpi/index.ts')).mpiCommand,
+  spark: async () => (await import('./commands/spark/index.ts')).sparkCommand,
   apply: async () => (await import('./commands/apply.ts')).applyCommand,
   plan: async () => (await import('./commands/apply.ts')).planCommand,
   secret: async () => (await import('./commands/secret.ts')).secretCommand,

@@ -1,0 +1,166 @@
+/** Runs one of Spark's commands on this machine, and a framework for each SparkContext that it makes. */
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { constants, tmpdir } from 'node:os'
+import { delimiter, join } from 'node:path'
+import type { ClusterClient } from '../../cluster/connection.ts'
+import { exitCodes } from '../../errors.ts'
+import type { Terminal } from '../../output/terminal.ts'
+import { containerOf } from '../run/container.ts'
+import { readClusterSnapshot } from '../run/feasibility.ts'
+import { runApplication } from './application.ts'
+import { listenForDriver } from './channel.ts'
+import { addressTowards, defaultsFor } from './defaults.ts'
+import {
+  clusterManagerFor,
+  defaultCacheDirectory,
+  environmentOf,
+  requireSpark,
+} from './installation.ts'
+import { placementOf, type SparkOptions, sparkArguments } from './options.ts'
+
+export interface SparkCommand {
+  /** In Spark's `bin`. */
+  readonly script: string
+  /** They follow the options that all scripts share. */
+  readonly words: readonly string[]
+  /** Ctrl-C is then for the shell, which cancels the running job. */
+  readonly isInteractive: boolean
+}
+
+/** How long the driver has to stop before it is killed. */
+const GRACE_MS = 15_000
+
+/** Resolves with the exit code. @throws CommandError */
+export async function runLocalDriver(
+  client: ClusterClient,
+  options: SparkOptions,
+  terminal: Terminal,
+  command: SparkCommand,
+): Promise<number> {
+  const placement = placementOf(options, { cpus: 0, mem: 0, gpus: 0 })
+  // These report a wrong image or role, or a missing leader, before Java takes its time.
+  containerOf(placement)
+  const { agents } = await readClusterSnapshot(client, placement)
+  const spark = await requireSpark(terminal.env)
+  const env = await environmentOf(spark, terminal.env)
+  const note = (line: string) => terminal.note(`meseta: ${line}`)
+  const address = env.SPARK_LOCAL_IP || env.MESETA_IP || (await addressTowards(agents))
+  const words = [...sparkArguments(options), ...command.words]
+  const hasOwnLog =
+    existsSync(join(env.SPARK_CONF_DIR ?? '', 'log4j2.properties')) ||
+    words.some((word) => word.includes('-Dlog4j'))
+  const defaults = defaultsFor(agents, {
+    address: env.SPARK_LOCAL_HOSTNAME || address,
+    isQuiet: command.script === 'spark-submit' && !options.verbose && !hasOwnLog,
+  })
+
+  const applications: Promise<void>[] = []
+  let failure: unknown
+  let driver: DriverProcess | undefined
+  const listener = await listenForDriver((channel) => {
+    const running = runApplication({ client, options, terminal, spark, agents }, channel)
+    applications.push(
+      running.catch((error) => {
+        failure ??= error
+        driver?.stop()
+      }),
+    )
+  })
+  const scratch = mkdtempSync(join(tmpdir(), 'meseta-spark-'))
+  const signals = onSignals(() => driver?.stop())
+  try {
+    const cache = options.cache_dir || defaultCacheDirectory()
+    const classes = await clusterManagerFor(spark, env, cache ? [cache, scratch] : [scratch], note)
+    if (signals.count > 0) return exitCodes.interrupted
+    // System properties rank below all other settings. A file keeps the secret out of `ps`.
+    const properties = join(scratch, 'java-options')
+    const lines = Object.entries(defaults).map(([key, value]) => `-D${key}=${value}\n`)
+    writeFileSync(properties, lines.join(''), { mode: 0o600 })
+    signals.ignoresCtrlC = command.isInteractive
+    driver = new DriverProcess(
+      join(spark.home, 'bin', command.script),
+      // spark-submit accepts only masters that begin like one that it knows.
+      ['--master', `spark+meseta://${options.cluster}`, '--deploy-mode', 'client', ...words],
+      {
+        ...env,
+        ...listener.variables,
+        ...(address && { SPARK_LOCAL_IP: address }),
+        SPARK_DIST_CLASSPATH: [env.SPARK_DIST_CLASSPATH, classes].filter(Boolean).join(delimiter),
+        SPARK_SUBMIT_OPTS: `"@${properties}" ${env.SPARK_SUBMIT_OPTS ?? ''}`,
+      },
+      command.isInteractive,
+    )
+    const code = await driver.ended
+    listener.close()
+    await Promise.all(applications)
+    if (failure !== undefined) throw failure
+    if (signals.count > 0) return exitCodes.interrupted
+    if (code === 0 && applications.length === 0)
+      note('warning: the program did not use the cluster. If it sets a master, remove that.')
+    return code
+  } catch (error) {
+    // Ctrl-C also ends the compiler.
+    if (signals.count > 0 && driver === undefined) return exitCodes.interrupted
+    throw error
+  } finally {
+    signals.forget()
+    listener.close()
+    rmSync(scratch, { recursive: true, force: true })
+  }
+}
+
+function onSignals(stop: () => void) {
+  const names = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
+  const handle = (name: string) => {
+    if (name === 'SIGINT' && signals.ignoresCtrlC) return
+    signals.count++
+    stop()
+  }
+  const signals = {
+    count: 0,
+    ignoresCtrlC: false,
+    forget() {
+      for (const name of names) process.off(name, handle)
+    },
+  }
+  for (const name of names) process.on(name, handle)
+  return signals
+}
+
+/** The driver with its children, such as Python. */
+class DriverProcess {
+  /** Resolves with the exit code, which is 128 + n for signal n. */
+  readonly ended: Promise<number>
+  readonly #child: ChildProcess
+  readonly #isGroup: boolean
+  #timer: NodeJS.Timeout | undefined
+
+  /** A shell stays in the terminal's process group. */
+  constructor(script: string, words: readonly string[], env: NodeJS.ProcessEnv, isShell: boolean) {
+    this.#isGroup = !isShell
+    this.#child = spawn('bash', [script, ...words], { env, stdio: 'inherit', detached: !isShell })
+    this.ended = once(this.#child, 'exit').then(([code, signal]) => {
+      clearTimeout(this.#timer)
+      this.#signal('SIGKILL')
+      return code ?? 128 + constants.signals[signal as NodeJS.Signals]
+    })
+  }
+
+  /** The second call kills it at once. */
+  stop(): void {
+    this.#signal(this.#timer === undefined ? 'SIGTERM' : 'SIGKILL')
+    this.#timer ??= setTimeout(() => this.#signal('SIGKILL'), GRACE_MS).unref()
+  }
+
+  #signal(signal: NodeJS.Signals): void {
+    const { pid } = this.#child
+    try {
+      if (this.#isGroup && pid !== undefined) process.kill(-pid, signal)
+      else this.#child.kill(signal)
+    } catch {
+      // All have ended.
+    }
+  }
+}
