@@ -9,8 +9,8 @@ const whole = 0xffff
 export type Totals = Readonly<Record<string, number>>
 
 interface Track {
-  /** By slot, then by kind. */
-  readonly shares: Uint16Array
+  /** By slot. */
+  readonly shares: Readonly<Record<ShareKind, Uint16Array>>
   /** The largest dominant share so far. */
   peak: number
   /** The number of the last sample in which the role had anything. */
@@ -39,21 +39,31 @@ export class ShareHistory {
     return this.#times
   }
 
-  /** Returns a function from a slot to the role's share, between 0 and 1. */
-  reader(role: string, kind: ShareKind): (slot: number) => number {
-    const shares = this.#tracks.get(role)?.shares
-    const offset = shareKinds.indexOf(kind)
-    return (slot) => (shares?.[slot * shareKinds.length + offset] ?? 0) / whole
+  /** The sum of these roles' shares in each slot. The whole cluster is 1. */
+  bySlot(roles: readonly string[], kind: ShareKind): Float64Array {
+    const sums = new Float64Array(this.#times.length)
+    for (const role of roles) {
+      const shares = this.#sharesOf(role, kind)
+      for (let slot = 0; slot < sums.length; slot++) sums[slot]! += (shares[slot] ?? 0) / whole
+    }
+    return sums
+  }
+
+  /** The sum of a role's shares in these slots. */
+  totalIn(slots: readonly number[], role: string, kind: ShareKind): number {
+    const shares = this.#sharesOf(role, kind)
+    let total = 0
+    for (const slot of slots) total += shares[slot] ?? 0
+    return total / whole
   }
 
   sample(roles: readonly Role[], totals: Totals, nowMs: number): void {
     const number = this.#count++
     const slot = number % this.#samplesMax
-    const from = slot * shareKinds.length
     this.#times[slot] = nowMs
     for (const [name, { shares, lastHeld }] of this.#tracks) {
       if (number - lastHeld >= this.#samplesMax) this.#tracks.delete(name)
-      else shares.fill(0, from, from + shareKinds.length)
+      else for (const kind of shareKinds) shares[kind][slot] = 0
     }
     const held = new Map<string, Shares>()
     for (const role of roles) {
@@ -63,17 +73,19 @@ export class ShareHistory {
     this.#makeRoom(held)
     for (const [name, shares] of held) {
       const track = this.#tracks.get(name) ?? this.#add(name)
-      for (const [offset, kind] of shareKinds.entries()) {
-        track.shares[from + offset] = Math.ceil(shares[kind] * whole)
-      }
+      for (const kind of shareKinds) track.shares[kind][slot] = Math.ceil(shares[kind] * whole)
       track.peak = Math.max(track.peak, shares.dominant)
       track.lastHeld = number
     }
   }
 
+  #sharesOf(role: string, kind: ShareKind): Uint16Array {
+    return this.#tracks.get(role)?.shares[kind] ?? new Uint16Array()
+  }
+
   #add(name: string): Track {
-    const shares = new Uint16Array(this.#samplesMax * shareKinds.length)
-    const track = { shares, peak: 0, lastHeld: 0 }
+    const ring = () => new Uint16Array(this.#samplesMax)
+    const track = { shares: { cpus: ring(), mem: ring(), dominant: ring() }, peak: 0, lastHeld: 0 }
     this.#tracks.set(name, track)
     return track
   }

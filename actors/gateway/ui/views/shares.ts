@@ -21,36 +21,34 @@ export function shareChart({ query }: PageLocation, history: History, nowMs: num
   const { shares } = history
   const { from, stepMs, steps } = stepsOf(shares.times, spanMs, nowMs)
   const seen = new Set(shares.roles.filter((name) => history.seesRole(name)))
-  const readerOf = (name: string) => shares.reader(name, kind)
   const slots = steps.flat()
   const ranked = rolesBelow(role, seen)
-    .map((name) => ({ name, size: sum(slots, readerOf(name)) }))
+    .map((name) => ({ name, size: shares.totalIn(slots, name, kind) }))
     .filter(({ size }) => size > 0)
     .sort((left, right) => right.size - left.size)
     .map(({ name }) => name)
-  const totalOf = (names: readonly string[]) => {
-    const readers = names.map(readerOf)
-    return (slot: number) => sum(readers, (read) => read(slot))
-  }
-  const seriesOf = (name: string, of: ShareSeries['of'], read: (slot: number) => number) => ({
+  const sumOf = (names: readonly string[]) => shares.bySlot(names, kind)
+  const seriesOf = (name: string, of: ShareSeries['of'], bySlot: Float64Array) => ({
     name,
     of,
-    values: steps.map((step) =>
-      step.length === 0 ? null : Math.round((sum(step, read) / step.length) * 1e4) / 1e4,
-    ),
+    values: steps.map((step) => averageOf(step.map((slot) => bySlot[slot] ?? 0))),
   })
 
   const drawn = ranked.slice(0, rolesMax).sort(byText)
   const omitted = ranked.slice(rolesMax)
-  const series: ShareSeries[] = drawn.map((name) => seriesOf(name, 'role', readerOf(name)))
+  const series: ShareSeries[] = drawn.map((name) => seriesOf(name, 'role', sumOf([name])))
   // Dominant shares may be those of different resources, so they have no sum and no difference.
   const adds = kind !== 'dominant'
-  if (adds && omitted.length > 0) series.push(seriesOf('', 'others', totalOf(omitted)))
+  if (adds && omitted.length > 0) series.push(seriesOf('', 'others', sumOf(omitted)))
   if (role !== undefined && seen.has(role)) {
-    const [all, below] = [readerOf(role), totalOf(ranked)]
+    const [all, below] = [sumOf([role]), sumOf(ranked)]
     const own =
       adds && ranked.length > 0
-        ? seriesOf(role, 'own', (slot) => Math.max(0, all(slot) - below(slot)))
+        ? seriesOf(
+            role,
+            'own',
+            all.map((share, slot) => Math.max(0, share - (below[slot] ?? 0))),
+          )
         : seriesOf(role, 'role', all)
     if (own.values.some(Boolean)) series.unshift(own)
   }
@@ -83,8 +81,7 @@ function stepsOf(times: readonly number[], spanMs: number, nowMs: number) {
   return { from, stepMs, steps }
 }
 
-function sum<T>(items: readonly T[], valueIn: (item: T) => number): number {
-  let total = 0
-  for (const item of items) total += valueIn(item)
-  return total
+function averageOf(shares: readonly number[]): number | null {
+  if (shares.length === 0) return null
+  return Math.round((shares.reduce((sum, share) => sum + share) / shares.length) * 1e4) / 1e4
 }
