@@ -1,4 +1,5 @@
 /** examples/engines/ray.toml: the workers follow Ray's demand. */
+import { randomUUID } from 'node:crypto'
 import { assert, suite } from '../support/suite.ts'
 import { program } from './programs.ts'
 import { Cluster, soon } from './support/cluster.ts'
@@ -41,6 +42,7 @@ const workers = (indexes: string) =>
 
 cluster.test('workers go from 0 to 2 to 0, and one with an actor stays', async () => {
   await cluster.link('/opt/ray', program('ray'))
+  await cluster.meseta('secret set ray-token', randomUUID())
   await cluster.apply('ray', {
     edit: ({ service }) =>
       Object.assign(service['ray-worker']!.scale as object, { max: 2, down_after: '10s' }),
