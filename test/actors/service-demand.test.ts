@@ -209,6 +209,20 @@ test('instances that wait for room go without asking, and without retire the hig
   await w.stop()
 })
 
+test('an update at zero is done when the instances that find room work', async () => {
+  const { w, engine } = await withWorkers(1)
+  engine.demand = '0'
+  engine.idle = ['worker-0']
+  await w.reaches('worker', 'stopped')
+  await w.apply({ service: { worker: { ...worker, cpus: 3, update: { ...update, deadline: 15 } } } })
+  await w.world.advance(14_000)
+  engine.demand = '4'
+  await w.until(async () => (await w.service('worker')).outcome !== undefined)
+  const { outcome, count, version } = await w.service('worker')
+  assert.equal([outcome.reason, count, version], ['done', 4, 2])
+  await w.stop()
+})
+
 test('a login cannot run its commands in an instance that it could not enter', async () => {
   const rule = (name: string, users: object) => ({ principals: { values: [name] }, users })
   const run_tasks = [rule('ann', { values: ['nobody'] }), rule('ann', { type: 'NONE' })]

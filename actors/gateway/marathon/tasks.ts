@@ -99,6 +99,10 @@ async function kill(
 }
 
 function scalingOf([{ state, document, created }, tasks]: Chosen) {
+  if (document.scale?.demand !== undefined) {
+    const problem = 'this service is scaled by demand: kill without scale'
+    throw validationError([{ path: '/scale', problem }])
+  }
   // Those that are about to end have already been counted, as when a request is repeated.
   const alive = tasks.filter((task) => task.state !== 'ending' && task.index < state.count)
   const count = state.count - new Set(alive.map(({ index }) => index)).size

@@ -6,6 +6,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { isReordered } from '../../../src/workloads/differences.ts'
 import { tasksOf } from '../../../src/workloads/parts.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
+import { vacantIndexes } from './demand-policy.ts'
 import { awaitedIndexes, isGlobal } from './global.ts'
 import { indexesOf, setCount } from './indexes.ts'
 import { isAvailable, type Service, type Update, type Version, versionOf } from './service.ts'
@@ -192,7 +193,7 @@ export function advanceUpdate(service: Service, nowMs: number): boolean {
       .filter((task) => task.version === target && isAvailable(service, task, nowMs))
       .map(({ index }) => index),
   )
-  const awaited = isGlobal(service) ? awaitedIndexes(service) : indexesOf(service)
+  const awaited = isGlobal(service) ? awaitedIndexes(service) : indexesToAwait(service)
   const isComplete = available.size > 0 && awaited.every((index) => available.has(index))
   if (update === undefined) {
     if (!isComplete || service.stable === target) return false
@@ -215,6 +216,13 @@ export function advanceUpdate(service: Service, nowMs: number): boolean {
   const reason = failureOf(service, update, nowMs)
   if (reason !== undefined) failUpdate(service, update, reason, nowMs)
   return advances || reason !== undefined
+}
+
+/** An engine often demands more than the cluster has room for, which says nothing about the version. */
+function indexesToAwait(service: Service): number[] {
+  const { document, failures, target } = service
+  const vacant = new Set(document.scale?.demand === undefined ? [] : vacantIndexes(service))
+  return indexesOf(service).filter((index) => !vacant.has(index) || failures[index]?.version === target)
 }
 
 function markWorked(service: Service, nowMs: number): void {

@@ -16,6 +16,7 @@ const titles: Readonly<Record<string, string>> = {
 }
 const seconds: ReadonlySet<string> = new Set([
   'deadline',
+  'down_after',
   'drain',
   'grace',
   'healthy_after',
@@ -77,7 +78,8 @@ function textOf(value: unknown, name: string, between = ', '): string {
       .map(([inner, text]) => `${inner} ${text}`)
       .join(between)
   }
-  if (!value) return ''
+  // Elsewhere, 0 means that there is none.
+  if (!value && !(value === 0 && name === 'min')) return ''
   if (typeof value !== 'number') return String(value)
   if (seconds.has(name)) return durationText(value)
   return megabytes.has(name) ? `${value} MB` : String(value)
