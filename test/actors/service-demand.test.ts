@@ -214,7 +214,9 @@ test('an update at zero is done when the instances that find room work', async (
   engine.demand = '0'
   engine.idle = ['worker-0']
   await w.reaches('worker', 'stopped')
-  await w.apply({ service: { worker: { ...worker, cpus: 3, update: { ...update, deadline: 15 } } } })
+  await w.apply({
+    service: { worker: { ...worker, cpus: 3, update: { ...update, deadline: 15 } } },
+  })
   await w.world.advance(14_000)
   engine.demand = '4'
   await w.until(async () => (await w.service('worker')).outcome !== undefined)

@@ -222,7 +222,9 @@ export function advanceUpdate(service: Service, nowMs: number): boolean {
 function indexesToAwait(service: Service): number[] {
   const { document, failures, target } = service
   const vacant = new Set(document.scale?.demand === undefined ? [] : vacantIndexes(service))
-  return indexesOf(service).filter((index) => !vacant.has(index) || failures[index]?.version === target)
+  return indexesOf(service).filter(
+    (index) => !vacant.has(index) || failures[index]?.version === target,
+  )
 }
 
 function markWorked(service: Service, nowMs: number): void {
