@@ -227,6 +227,8 @@ export const KillTask = message(
     framework_id: FrameworkId,
     task_id: TaskId,
     kill_policy: Type.Optional(KillPolicy),
+    /** The role for which the task is preempted. Its last status says so. */
+    preempted_for: Type.Optional(Type.String()),
   }),
 )
 

@@ -249,6 +249,8 @@ export const RequestResources = message(
     requests: Type.Array(Request),
     /** Only checks the requests. */
     dry_run: Type.Optional(Type.Boolean()),
+    /** Whether these tasks wait, so that others may be preempted. Default: true, except with `dry_run`. */
+    waiting: Type.Optional(Type.Boolean()),
   }),
   Type.Object({ unsatisfiable: Type.Array(UnsatisfiableRequest) }),
 )
@@ -312,6 +314,12 @@ export const OfferReason = Type.Enum([
   'NOT_REQUESTED',
   /** The framework declined it, and the filter is still active. */
   'REFUSED',
+  /** Tasks of other roles are being preempted for the framework. */
+  'PREEMPTING',
+  /** The framework is asked to give resources back, or its tasks are killed. */
+  'PREEMPTED',
+  /** The free resources are kept for the tasks that a preemption makes room for. */
+  'CLAIMED',
 ])
 export type OfferReason = Static<typeof OfferReason>
 
@@ -321,7 +329,7 @@ const explanation = Type.Object({
   reason: OfferReason,
   /** The reason as a sentence, with details. */
   message: Type.String(),
-  /** REFUSED: the time left of the filter. RECOVERING: the maximum time left. */
+  /** REFUSED: the time left of the filter. RECOVERING: the maximum time left. PREEMPTING, PREEMPTED: the rest of the grace period. */
   seconds: Type.Optional(Type.Number()),
 })
 /** Why one agent is or is not currently offered to a framework in one role. */
@@ -383,6 +391,65 @@ export const InverseAllocation = message(
   }),
 )
 
+/** A command task, or an executor with all of its tasks: what a preemption ends as a whole. */
+export const ListedOccupant = Type.Object({
+  framework_id: Type.String(),
+  framework_name: Type.String(),
+  role: Type.String(),
+  executor_id: Type.Optional(Type.String()),
+  tasks: Type.Array(
+    Type.Object({ id: Type.String(), name: Type.String(), labels: mapOf(Type.String()) }),
+  ),
+  resources: Type.Array(Resource),
+  /** Time since its oldest task started. */
+  seconds: Type.Number(),
+  /** ENDING: it is being killed. PROTECTED: it has a persistent volume, and is never preempted. */
+  state: Type.Enum(['RUNNING', 'ENDING', 'PROTECTED']),
+})
+export type ListedOccupant = Static<typeof ListedOccupant>
+
+export const ListOccupants = message(
+  'LIST_OCCUPANTS',
+  'Asks for the tasks and executors on agents, to choose victims among them.',
+  Type.Object({
+    agent_ids: Type.Array(Type.String()),
+    /** The master lists as many of these as it has time for, in order. */
+    optional_agent_ids: Type.Array(Type.String()),
+  }),
+  Type.Object({
+    agents: Type.Array(
+      Type.Object({ agent_id: Type.String(), occupants: Type.Array(ListedOccupant) }),
+    ),
+    /** Number of agents that have not returned since the failover. */
+    awaited: Type.Integer(),
+  }),
+)
+
+export const Preempt = message(
+  'PREEMPT',
+  'All present victims of preemption. Their frameworks get inverse offers, and those of former victims are rescinded.',
+  Type.Object({
+    victims: Type.Array(
+      Type.Object({
+        agent_id: Type.String(),
+        framework_id: Type.String(),
+        executor_id: Type.Optional(Type.String()),
+        task_ids: Type.Array(Type.String()),
+        /** The role that waits. */
+        for_role: Type.String(),
+        /** End of the grace period, on the monotonic clock of the node. */
+        deadline_ms: Type.Number(),
+        /** It is to be killed now. */
+        kill: Type.Boolean(),
+      }),
+    ),
+    /** Offers that are in the way: all of an agent, or those of one framework. */
+    rescind: Type.Array(
+      Type.Object({ agent_id: Type.String(), framework_id: Type.Optional(Type.String()) }),
+    ),
+  }),
+)
+
 /** Messages that an allocator accepts from its master. */
 export const masterToAllocator = [
   AddFramework,
@@ -413,4 +480,4 @@ export const masterToAllocator = [
 ] as const
 
 /** Messages that a master accepts from its allocator. */
-export const allocatorToMaster = [Allocation, InverseAllocation] as const
+export const allocatorToMaster = [Allocation, InverseAllocation, ListOccupants, Preempt] as const

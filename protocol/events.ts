@@ -12,7 +12,7 @@ import { type AnyOf, member, validator } from './family.ts'
 import { Double, Uint64 } from './schema.ts'
 import { AgentInfo, DrainInfo, MasterInfo } from './v1/agent.ts'
 import { FrameworkInfo } from './v1/framework.ts'
-import { AgentId, FrameworkId, TimeInfo } from './v1/ids.ts'
+import { AgentId, FrameworkId, TaskId, TimeInfo } from './v1/ids.ts'
 import { AgentState, FrameworkState } from './v1/state.ts'
 import { TaskState, TaskStatus } from './v1/status.ts'
 import { Task } from './v1/task.ts'
@@ -123,6 +123,31 @@ export const FrameworkRemoved = event('FRAMEWORK_REMOVED', 'A framework ended.',
   framework_removed: Type.Object({ framework_info: FrameworkInfo }),
 })
 
+const preemption = {
+  /** The framework that loses resources. */
+  framework_id: FrameworkId,
+  agent_id: AgentId,
+  /** The role that waits for them. */
+  role: Type.String(),
+  task_ids: Type.Array(TaskId),
+}
+
+/** Meseta only. */
+export const PreemptionStarted = event(
+  'PREEMPTION_STARTED',
+  'A framework was asked to give resources back. Otherwise these tasks are killed at the deadline.',
+  { preemption_started: Type.Object({ ...preemption, deadline: TimeInfo }) },
+)
+
+/** Meseta only. */
+export const PreemptionEnded = event('PREEMPTION_ENDED', 'A preemption is over.', {
+  preemption_ended: Type.Object({
+    ...preemption,
+    /** RELEASED: the tasks ended in time. WITHDRAWN: they need not end any more. */
+    outcome: Type.Enum(['KILLED', 'RELEASED', 'WITHDRAWN']),
+  }),
+})
+
 // --- Kind `leader` ---
 
 /** Meseta only. The id in the subject is that of the master. */
@@ -150,6 +175,8 @@ export const clusterEvents = [
   FrameworkUpdated,
   FrameworkDisconnected,
   FrameworkRemoved,
+  PreemptionStarted,
+  PreemptionEnded,
   LeaderElected,
 ] as const
 

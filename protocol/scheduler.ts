@@ -360,6 +360,8 @@ export const SubscribedEvent = event('SUBSCRIBED', 'The framework is subscribed.
     framework_id: FrameworkId,
     heartbeat_interval_seconds: Type.Optional(Double),
     master_info: Type.Optional(MasterInfo),
+    /** Meseta only. What the master preempts for; absent if it does not. */
+    preemption: Type.Optional(Type.Enum(['guarantees', 'shares'])),
   }),
 })
 

@@ -53,6 +53,8 @@ export interface AgentTask {
   readonly applied: Set<string>
   /** The last status sent to the master. */
   forwarded: TaskStatus | undefined
+  /** The role for which the master has preempted it. */
+  preemptedFor?: string
 }
 
 export interface Executor {

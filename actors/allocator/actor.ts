@@ -106,7 +106,9 @@ const handlers: Handlers<AllocatorState, typeof messages> = {
     frameworks.reviveOffers(state.cluster, framework_id, roles)
     trigger(state, 'all', cx)
   },
-  REQUEST_RESOURCES(state, { framework_id, requests, dry_run }, cx) {
+  REQUEST_RESOURCES(state, { framework_id, requests, dry_run, waiting }, cx) {
+    if (waiting === true || !dry_run)
+      frameworks.setWaiting(state.cluster, framework_id, waiting === false ? [] : requests)
     if (!dry_run && frameworks.requestResources(state.cluster, framework_id, requests))
       trigger(state, 'all', cx)
     cx.reply({ unsatisfiable: unsatisfiable(state.cluster, framework_id, requests) })

@@ -18,6 +18,7 @@ import { refresh, requireClient, requireFramework } from './frameworks.ts'
 import { hold, release, releaseAll, use } from './ledger.ts'
 import { planMaintenance } from './maintenance.ts'
 import { type Agent, NEVER } from './model.ts'
+import { forgetOffers, noteReturn, noteUse } from './preemption/demand.ts'
 import { countTotal, setInService } from './quota-accounts.ts'
 import { clearOffered, removeOffered } from './requests.ts'
 
@@ -78,6 +79,7 @@ export function removeAgent(cluster: Cluster, id: string): void {
   for (const { client } of [...agent.holdings]) {
     releaseAll(cluster, agent, client)
     clearOffered(cluster, client, agent)
+    forgetOffers(cluster, client, agent)
     refresh(cluster, client)
   }
   forgetFilters(cluster, agent)
@@ -139,6 +141,7 @@ export function useShare(cluster: Cluster, share: Share): void {
   if (agent === undefined || client === undefined) return
   use(agent, client)
   removeOffered(cluster, client, agent, share.resources)
+  noteUse(cluster, client, agent, share.resources)
 }
 
 /**
@@ -157,7 +160,10 @@ export function recoverShare(
   const client = cluster.frameworks.get(share.framework_id)?.clients.get(share.role)
   if (agent === undefined || client === undefined) return
   const held = release(cluster, agent, client, share.resources)
-  if (!used) removeOffered(cluster, client, agent, share.resources)
+  if (!used) {
+    removeOffered(cluster, client, agent, share.resources)
+    noteReturn(cluster, client, agent, share.resources, nowMs)
+  }
   const durationMs = refuseSeconds === undefined ? 0 : refusalMs(refuseSeconds)
   if (durationMs > 0 && held !== EMPTY && client.subscribed && client.framework.active) {
     const lastsMs = Math.max(durationMs, cluster.settings.allocationIntervalMs)

@@ -7,6 +7,7 @@ import type { Resource } from '../../protocol/v1/resources.ts'
 import type { Random } from '../../src/runtime/ports.ts'
 import type { Bundle, ResourceNames } from './bundle.ts'
 import { type Agent, type Client, type Framework, NEVER, type Settings } from './model.ts'
+import { newPreemption, type Preemption } from './preemption/state.ts'
 import { Quotas } from './quota.ts'
 import { Roles } from './roles.ts'
 import { ShareTree } from './share-tree.ts'
@@ -28,6 +29,8 @@ export interface Cluster {
   whitelist: ReadonlySet<string> | undefined
   /** Agents with planned maintenance. */
   readonly inMaintenance: Set<Agent>
+  /** Undefined: it is off. */
+  readonly preemption: Preemption | undefined
   /** Number of events that made a client eligible for more resources. */
   openings: number
   /** The value of `openings` when all clients last became eligible. */
@@ -56,6 +59,7 @@ export function newCluster(settings: Settings, names: ResourceNames, random: Ran
     clients: [],
     whitelist: undefined,
     inMaintenance: new Set(),
+    preemption: settings.preemption && newPreemption(settings.preemption),
     openings: 0,
     openedToAll: 0,
     ownMinimums: 0,

@@ -34,6 +34,8 @@ import { addFramework, removeFramework } from './frameworks.ts'
 import { availableOf, holdingOf } from './ledger.ts'
 import type { Agent, Client, Holding, Requests } from './model.ts'
 import { formatNeed } from './need.ts'
+import { explainClaims, explainWaiting, explainWithheld } from './preemption/explain.ts'
+import { unclaimed } from './preemption/rooms.ts'
 import { ALL, type Allowance, NOTHING } from './quota.ts'
 import { requestedOf } from './requests.ts'
 import type { Awaited } from './state.ts'
@@ -89,11 +91,39 @@ function explainKnown(
       return ok({ explanations, next: at - 1 })
     }
     for (const client of clients) {
-      const verdict = verdictOn(state, client, agent, nowMs)
+      const verdict = verdictWithPreemption(state, client, agent, nowMs)
       explanations.push({ agent_id: agent.id, role: client.role, ...verdict })
     }
   }
   return ok({ explanations })
+}
+
+/** Reasons that a preemption could remove. */
+const SHORTAGES: ReadonlySet<OfferReason> = new Set<OfferReason>([
+  'NOTHING_FREE',
+  'NOT_REQUESTED',
+  'BELOW_MINIMUM',
+  'HELD',
+])
+
+function verdictWithPreemption(
+  state: Subject,
+  client: Client,
+  agent: Agent,
+  nowMs: number,
+): Verdict {
+  const { cluster } = state
+  const { preemption } = cluster
+  const verdict = verdictOn(state, client, agent, nowMs)
+  if (preemption === undefined) return verdict
+  const part = explainClaims(preemption, client, agent, nowMs)
+  if (part !== undefined) return part
+  if (verdict.reason === 'OFFERABLE' && preemption.rooms.has(agent)) {
+    const obstacle = obstacleOf(cluster, client, agent, unclaimed(cluster, agent), nowMs)
+    if (obstacle !== undefined) return explainWithheld(preemption, agent)
+  }
+  const why = SHORTAGES.has(verdict.reason) ? explainWaiting(preemption, client) : undefined
+  return why === undefined ? verdict : { ...verdict, message: `${verdict.message}; ${why}` }
 }
 
 function verdictOn(state: Subject, client: Client, agent: Agent, nowMs: number): Verdict {

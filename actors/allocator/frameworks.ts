@@ -11,6 +11,7 @@ import { capabilityMask, minimumsOf } from './eligibility.ts'
 import { hold, holdingOf, releaseAll } from './ledger.ts'
 import { forgetInverseOffers, forgetInverseRefusals } from './maintenance.ts'
 import type { Client, Framework } from './model.ts'
+import { forgetOffers, setDemands } from './preemption/demand.ts'
 import { setRequests } from './requests.ts'
 import { NOWHERE } from './share-tree.ts'
 
@@ -65,7 +66,10 @@ export function removeFramework(cluster: Cluster, id: string): void {
   const framework = cluster.frameworks.get(id)
   if (framework === undefined) return
   for (const client of framework.clients.values()) {
-    for (const agent of client.agents) releaseAll(cluster, agent, client)
+    for (const agent of client.agents) {
+      releaseAll(cluster, agent, client)
+      forgetOffers(cluster, client, agent)
+    }
     client.subscribed = false
     client.filters.clear()
     refresh(cluster, client)
@@ -117,10 +121,21 @@ export function requestResources(
 ): boolean {
   let isMore = false
   for (const client of clientsOf(cluster, id, [])) {
-    const own = requests.filter(({ role = client.role }) => role === client.role)
-    if (setRequests(cluster, client, own)) isMore = true
+    if (setRequests(cluster, client, requestsOf(client, requests))) isMore = true
   }
   return isMore
+}
+
+/** Replaces the tasks for which others may be preempted, in all roles. */
+export function setWaiting(cluster: Cluster, id: string, requests: readonly Request[]): void {
+  if (cluster.preemption === undefined) return
+  for (const client of clientsOf(cluster, id, [])) {
+    setDemands(cluster, client, requestsOf(client, requests))
+  }
+}
+
+function requestsOf(client: Client, requests: readonly Request[]): Request[] {
+  return requests.filter(({ role = client.role }) => role === client.role)
 }
 
 /**

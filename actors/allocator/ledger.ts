@@ -13,7 +13,7 @@ import {
   subtract,
   sum,
 } from '../../src/resources/index.ts'
-import { type Bundle, bundleOf, EMPTY, Trait } from './bundle.ts'
+import { type Bundle, bundleOf, EMPTY, type ResourceNames, Trait } from './bundle.ts'
 import { type Cluster, touch } from './cluster.ts'
 import type { Agent, Client, Holding } from './model.ts'
 import { charge } from './quota-accounts.ts'
@@ -110,7 +110,11 @@ export function availableOf(cluster: Cluster, agent: Agent): Bundle {
 
 function computeAvailable({ names }: Cluster, { total, holdings }: Agent): Bundle {
   if (holdings.length === 0) return total
-  const held = sum(holdings.map(({ bundle }) => bundle.resources))
+  return remainderOf(total, sum(holdings.map(({ bundle }) => bundle.resources)), names)
+}
+
+/** What is left of an agent's total beside the held resources. */
+export function remainderOf(total: Bundle, held: Resources, names: ResourceNames): Bundle {
   if ((total.traits & Trait.SHARED) === 0) return bundleOf(subtract(total.resources, held), names)
   // Shared volumes may be offered while they are in use.
   const shared = filter(total.resources, isShared)

@@ -2,6 +2,7 @@
 import type { Metric } from '../../protocol/v1/index.ts'
 import type { Durations } from '../../src/durations.ts'
 import type { Cluster } from './cluster.ts'
+import { waitingTasks } from './preemption/demand.ts'
 import type { Quota } from './quota.ts'
 import { ROOT } from './share-tree.ts'
 
@@ -21,6 +22,7 @@ export function measure(cluster: Cluster, { run, latency }: Timings): Metric[] {
     ...latency.gauges('allocator/mesos/allocation_run_latency_ms'),
     ...resourceGauges(cluster),
     ...roleGauges(cluster),
+    ...waitingGauges(cluster),
   }
   for (const quota of cluster.quotas) Object.assign(all, quotaGauges(cluster, quota))
   return Object.entries(all)
@@ -49,6 +51,16 @@ function roleGauges({ roles, tree, frameworks }: Cluster): Record<string, number
       const name = `allocator/mesos/offer_filters/roles/${role}/active`
       gauges[name] = (gauges[name] ?? 0) + filters.size
     }
+  }
+  return gauges
+}
+
+/** Only with preemption, which is what frameworks announce waiting tasks for. */
+function waitingGauges({ preemption }: Cluster): Record<string, number> {
+  const gauges: Record<string, number> = {}
+  for (const [{ role }, demands] of preemption?.demands ?? []) {
+    const name = `allocator/mesos/roles/${role}/tasks_waiting`
+    for (const demand of demands.values()) gauges[name] = (gauges[name] ?? 0) + waitingTasks(demand)
   }
   return gauges
 }

@@ -5,7 +5,7 @@ import type { Unavailability } from '../../protocol/v1/ids.ts'
 import type { Attribute, Resource } from '../../protocol/v1/resources.ts'
 import type { Chain, ChainLink } from '../../src/chain.ts'
 import type { Bundle, Minimum } from './bundle.ts'
-import type { Policy } from './policies.ts'
+import type { Policy, PreemptionCost } from './policies.ts'
 import type { Quota } from './quota.ts'
 
 /** The operator's settings for allocation. */
@@ -27,6 +27,17 @@ export interface Settings {
    * REGION_AWARE.
    */
   readonly region: string | undefined
+  /** Absent: it is off. */
+  readonly preemption?: PreemptionSettings
+}
+
+export interface PreemptionSettings {
+  /** `shares` includes `guarantees`. */
+  readonly mode: 'guarantees' | 'shares'
+  /** Time between an inverse offer and the kill, ms. */
+  readonly graceMs: number
+  /** Undefined: each task costs 1. */
+  readonly cost: PreemptionCost | undefined
 }
 
 export interface Agent {

@@ -36,6 +36,10 @@ export interface AllocationOptions {
    * REGION_AWARE.
    */
   readonly region?: string
+  /** For which waiting roles tasks of others are killed. Default `off`. */
+  readonly preemption?: 'off' | 'guarantees' | 'shares'
+  /** Time that frameworks have to give resources back. Default 30 s. */
+  readonly preemptionGraceMs?: number
 }
 
 /**
@@ -46,13 +50,16 @@ export function settingsOf(options: AllocationOptions): (names: ResourceNames) =
   const intervalMs = options.allocationIntervalMs ?? 1000
   if (!(intervalMs > 0)) throw new Error(`allocationIntervalMs must be above 0, not ${intervalMs}`)
   const minimums = parseMinimums(options.minAllocatableResources ?? 'cpus:0.01|mem:32')
+  const { policy = drf, preemption: mode = 'off', preemptionGraceMs: graceMs = 30_000 } = options
+  if (!(graceMs >= 0)) throw new Error(`preemptionGraceMs must not be below 0, as ${graceMs} is`)
   return (names) => ({
-    policy: options.policy ?? drf,
+    policy,
     allocationIntervalMs: intervalMs,
     minAllocatable: minimums.map((quantities): Minimum => minimumOf(quantities, names)),
     filterGpuResources: options.filterGpuResources ?? true,
     fairSharingExcluded: options.fairSharingExcludedResourceNames ?? [],
     region: options.region,
+    ...(mode !== 'off' && { preemption: { mode, graceMs, cost: policy.preemptionCost } }),
   })
 }
 

@@ -5,6 +5,31 @@
 import { MesetaError } from '../../protocol/errors.ts'
 import { importDefault } from '../../src/input/module-file.ts'
 
+/** What a preemption could end: a command task, or an executor with all of its tasks. */
+interface Victim {
+  readonly framework: { readonly id: string; readonly name: string }
+  readonly role: string
+  readonly hostname: string
+  readonly tasks: ReadonlyArray<{
+    readonly id: string
+    readonly name: string
+    readonly labels: Readonly<Record<string, string>>
+  }>
+  /** Amounts by name, such as `{ cpus: 2, mem: 512 }`. */
+  readonly resources: Readonly<Record<string, number>>
+  /** Time since its oldest task started. */
+  readonly seconds: number
+}
+
+/** What the end of a victim costs, above 0. Infinity protects it. */
+export type PreemptionCost = (victim: Victim) => number
+
+interface NamedPolicy {
+  readonly name: string
+  /** The victims with the lowest total cost are chosen. Default: the number of tasks. */
+  readonly preemptionCost?: PreemptionCost
+}
+
 /**
  * The lowest rank comes first. Ties are broken by the lower `tie`, then by fewer allocations, then
  * by name.
@@ -13,8 +38,7 @@ import { importDefault } from '../../src/input/module-file.ts'
  *     export default { name: 'coarse', order: 'ranked',
  *       rank: (share, weight) => Math.floor((share / weight) * 10) }
  */
-interface RankedPolicy {
-  readonly name: string
+interface RankedPolicy extends NamedPolicy {
   readonly order: 'ranked'
   /**
    * `share` is the dominant share: the largest fraction of any resource of the cluster that the
@@ -27,8 +51,7 @@ interface RankedPolicy {
 }
 
 /** The order is drawn for each agent, with probabilities proportional to the weights. */
-interface DrawnPolicy {
-  readonly name: string
+interface DrawnPolicy extends NamedPolicy {
   readonly order: 'drawn'
 }
 
@@ -58,14 +81,20 @@ const builtIn: ReadonlyMap<string, Policy> = new Map(
 export async function loadPolicy(name: string): Promise<Policy> {
   const known = builtIn.get(name)
   if (known !== undefined) return known
-  const loaded = await importPolicy(name)
+  const loaded = withDefaultOrder(await importPolicy(name))
   if (!isPolicy(loaded)) {
     throw wrong(
       name,
-      "the default export must be {name, order: 'ranked', rank} or {name, order: 'drawn'}",
+      "the default export must be {name, order: 'ranked', rank} or {name, order: 'drawn'}, or have a function preemptionCost",
     )
   }
   return loaded
+}
+
+/** A module that only chooses victims serves by `drf`. */
+function withDefaultOrder(loaded: unknown): unknown {
+  if (typeof loaded !== 'object' || loaded === null) return loaded
+  return 'preemptionCost' in loaded && !('order' in loaded) ? { ...drf, ...loaded } : loaded
 }
 
 async function importPolicy(name: string): Promise<unknown> {
@@ -82,8 +111,11 @@ function wrong(name: string, why: string, options?: ErrorOptions): MesetaError {
 
 function isPolicy(value: unknown): value is Policy {
   if (typeof value !== 'object' || value === null) return false
-  const { name, order, rank, tie } = value as Partial<Record<keyof RankedPolicy, unknown>>
+  const { name, order, rank, tie, preemptionCost } = value as Partial<
+    Record<keyof RankedPolicy, unknown>
+  >
   if (typeof name !== 'string') return false
+  if (preemptionCost !== undefined && typeof preemptionCost !== 'function') return false
   if (order === 'drawn') return true
   const ties = tie === undefined || typeof tie === 'function'
   return order === 'ranked' && typeof rank === 'function' && ties

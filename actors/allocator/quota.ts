@@ -158,6 +158,11 @@ export class Quotas {
     return all ? ALL : some ? SOME : NOTHING
   }
 
+  /** The amount that unmet guarantees still require. */
+  required(name: number): number {
+    return this.#required[name] ?? 0
+  }
+
   /** Free resources beyond the headroom. */
   surplus(name: number): number {
     return (this.#free[name] ?? 0) - (this.#required[name] ?? 0)

@@ -58,17 +58,27 @@ export function requestedOf(
 ): Bundle {
   if (left.every((count) => count <= 0)) return EMPTY
   const stock = stockOf(bundle, names)
-  const wanted = new Float64Array(bundle.millis.length)
-  const whole = new Set<Resource>()
-  let fits = false
+  const fitting: Array<[Need, number]> = []
   for (const [index, need] of needs.entries()) {
     const tasks = admits(need, agent) ? tasksIn(stock, need, left[index]!) : 0
-    if (tasks <= 0) continue
-    fits = true
+    if (tasks > 0) fitting.push([need, tasks])
+  }
+  return fitting.length > 0 ? partFor(fitting, bundle, names) : EMPTY
+}
+
+/** The part of a bundle for these numbers of tasks, or as much of it as there is. */
+export function partFor(
+  counts: ReadonlyArray<readonly [Need, number]>,
+  bundle: Bundle,
+  names: ResourceNames,
+): Bundle {
+  const wanted = new Float64Array(bundle.millis.length)
+  const whole = new Set<Resource>()
+  for (const [need, tasks] of counts) {
     for (const { number, millis } of need.amounts) wanted[number]! += tasks * millis
     for (const resource of bundle.resources) if (isWhole(need, resource)) whole.add(resource)
   }
-  return fits ? cut(bundle, wanted, whole, names) : EMPTY
+  return cut(bundle, wanted, whole, names)
 }
 
 /** Whether the resource is indivisible and tasks of this kind may need it. */

@@ -18,6 +18,8 @@ import {
 import { refusedUntil } from './filters.ts'
 import { availableOf, enter } from './ledger.ts'
 import { type Agent, type Client, NEVER } from './model.ts'
+import { changeOffers } from './preemption/demand.ts'
+import { unclaimed } from './preemption/rooms.ts'
 import { ALL, helpsGuarantee, NOTHING, type Quota } from './quota.ts'
 import { charge } from './quota-accounts.ts'
 import { addOffered, requestedOf } from './requests.ts'
@@ -89,6 +91,13 @@ export class Run implements Visitor {
     return this.#cluster.quotas.pending
   }
 
+  /** Before both stages: gives a client the room that a preemption has made for it. */
+  grant(agent: Agent, client: Client, bundle: Bundle): void {
+    agent.run = this.#number
+    charge(this.#cluster, agent, client, bundle, 1)
+    this.#allot(agent, client, bundle)
+  }
+
   /** The first stage: gives the free resources of one agent to clients with unmet guarantees. */
   guarantee(agent: Agent): void {
     if (this.#cluster.quotas.pending) this.#walk(agent, true)
@@ -104,7 +113,8 @@ export class Run implements Visitor {
     if (!agent.active || !agent.listed || agent.gone || cluster.tree.idle) return
     const lasts = this.#queuedMs <= agent.passedByUntilMs
     if (lasts && agent.passedBy === cluster.openings) return
-    const free = availableOf(cluster, agent)
+    const isClaimed = cluster.preemption?.rooms.has(agent) === true
+    const free = isClaimed ? unclaimed(cluster, agent) : availableOf(cluster, agent)
     const shared = this.#offeredShared.get(agent)
     const available =
       shared === undefined ? free : bundleOf(subtract(free.resources, shared), cluster.names)
@@ -119,8 +129,8 @@ export class Run implements Visitor {
     if (toGuarantee && this.#untilMs < Number.POSITIVE_INFINITY) {
       this.#guaranteeUntilMs.set(agent, this.#untilMs)
     }
-    if (this.#takers.length > 0) this.#book(agent)
-    else if (!toGuarantee && shared === undefined) {
+    if (this.#takers.length > 0) this.#book(agent, isClaimed)
+    else if (!toGuarantee && shared === undefined && !isClaimed) {
       agent.passedBy = this.#openings
       agent.passedByUntilMs = Math.min(
         this.#untilMs,
@@ -265,31 +275,33 @@ export class Run implements Visitor {
     return this.#chopped
   }
 
-  #book(agent: Agent): void {
+  #book(agent: Agent, isClaimed: boolean): void {
     const takers = this.#takers
     const { passedBy } = agent
-    for (let i = 0; i < takers.length; i++) {
-      const { framework, role } = takers[i]!
-      const bundle = this.#taken[i]!
-      enter(this.#cluster, agent, takers[i]!, bundle, this.#number)
-      addOffered(takers[i]!, agent, bundle)
-      if ((bundle.traits & Trait.SHARED) !== 0) this.#addOfferedShared(agent, bundle)
-      this.#shares.push({
-        framework_id: framework.id,
-        role,
-        agent_id: agent.id,
-        // Frozen, so messages carry it without a copy.
-        resources: bundle.resources as Resources & Share['resources'],
-      })
-    }
+    for (let i = 0; i < takers.length; i++) this.#allot(agent, takers[i]!, this.#taken[i]!)
     // No need to recompute this, except for shared volumes, which stay available.
-    if (this.#left === EMPTY && (agent.total.traits & Trait.SHARED) === 0) {
+    if (this.#left === EMPTY && !isClaimed && (agent.total.traits & Trait.SHARED) === 0) {
       agent.available = EMPTY
       agent.emptied = takers.length === 1 ? this.#taken[0] : undefined
       agent.emptiedPassedBy = passedBy
     }
     // Setting the length would free their memory, which the next agent needs again.
     while (takers.pop() !== undefined) this.#taken.pop()
+  }
+
+  #allot(agent: Agent, client: Client, bundle: Bundle): void {
+    const { preemption } = this.#cluster
+    enter(this.#cluster, agent, client, bundle, this.#number)
+    addOffered(client, agent, bundle)
+    if (preemption !== undefined) changeOffers(preemption, client, agent, bundle, 1)
+    if ((bundle.traits & Trait.SHARED) !== 0) this.#addOfferedShared(agent, bundle)
+    this.#shares.push({
+      framework_id: client.framework.id,
+      role: client.role,
+      agent_id: agent.id,
+      // Frozen, so messages carry it without a copy.
+      resources: bundle.resources as Resources & Share['resources'],
+    })
   }
 
   #addOfferedShared(agent: Agent, { resources }: Bundle): void {

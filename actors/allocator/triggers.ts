@@ -11,6 +11,8 @@ import type { Context } from '../../src/runtime/index.ts'
 import { shuffle } from './draw.ts'
 import { requestInverseOffers } from './maintenance.ts'
 import type { Agent } from './model.ts'
+import { startReview } from './preemption/review.ts'
+import { grantRooms } from './preemption/rooms.ts'
 import { Run } from './run.ts'
 import type { AllocatorState, RunUnderWay } from './state.ts'
 
@@ -59,6 +61,8 @@ export function beginRun(state: AllocatorState, cx: Context): void {
   const agents = [...(candidates === 'all' ? cluster.agents.values() : candidates)]
   shuffle(agents, cx.random)
   const run = new Run(cluster, queuedMs)
+  if (cluster.preemption !== undefined)
+    grantRooms(cluster, cluster.preemption, beganMs, run.grant.bind(run))
   const stage = run.guarantees ? 'guarantees' : 'shares'
   state.current = { run, agents, stage, done: 0, ms: 0, ofInterval: state.intervalDue }
   state.timings.latency.add(beganMs - queuedMs)
@@ -112,6 +116,9 @@ function endRun(state: AllocatorState, current: RunUnderWay, cx: Context): void 
   state.timings.run.add(ms)
   const inverse_offers = requestInverseOffers(state.cluster, agents, cx.monotonic())
   if (inverse_offers.length > 0) cx.send(state.master, InverseAllocation, { inverse_offers })
-  if (ofInterval) awaitInterval(state, cx)
+  if (ofInterval) {
+    awaitInterval(state, cx)
+    startReview(state, cx)
+  }
   if (state.queuedMs !== undefined) cx.send(cx.self, RunAllocation, {})
 }

@@ -12,6 +12,7 @@ import { agentToMaster } from '../../protocol/agent.ts'
 import { allocatorToMaster } from '../../protocol/allocator.ts'
 import { Elected } from '../../protocol/election.ts'
 import { Members } from '../../protocol/log.ts'
+import { defaultGraceMs } from '../../protocol/preemption.ts'
 import {
   type ChildSpec,
   type Context,
@@ -46,6 +47,7 @@ import { readRateLimits } from './intake/rate-limits.ts'
 import { lifecycle } from './machine.ts'
 import { makeInverseOffers } from './offers/inverse-offers.ts'
 import { makeOffers } from './offers/making.ts'
+import { listOccupants, preempt } from './offers/preemption.ts'
 import { settleDrains } from './operator/drain.ts'
 import { configuredWeights } from './operator/weights.ts'
 import { domainOf, MasterOptions } from './options.ts'
@@ -112,6 +114,8 @@ const behaviour = statechart<MasterState, typeof messages, MasterArgs>({
     PONG: ofAgent(pong),
     ALLOCATION: makeOffers,
     INVERSE_ALLOCATION: makeInverseOffers,
+    LIST_OCCUPANTS: listOccupants,
+    PREEMPT: preempt,
     CALLS(state, { calls }, cx) {
       for (const call of calls) serveCall(state, call, cx)
       cx.reply({})
@@ -170,6 +174,8 @@ export default nodeModule({
       fairSharingExcludedResourceNames: options.fair_sharing_excluded_resource_names,
       recoveryFactor: options.allocator_agent_recovery_factor,
       recoveryTimeoutMs: options.allocator_recovery_timeout_ms,
+      preemption: options.preemption ?? 'off',
+      preemptionGraceMs: options.preemption_grace_ms ?? defaultGraceMs,
       ...regionOf(options),
     })
     const args = {

@@ -1,6 +1,7 @@
 /** Options of a master. Defaults are those of Mesos. */
 import Type, { type Static } from 'typebox'
 import { MesetaError } from '../../protocol/errors.ts'
+import { preemptionSettings } from '../../protocol/preemption.ts'
 import type { DomainInfo } from '../../protocol/v1/agent.ts'
 import { formatFault, parseFaultDomain } from '../../src/resources/index.ts'
 import { logSettings } from '../log/index.ts'
@@ -76,6 +77,7 @@ export const MasterOptions = Type.Object({
   }),
   allocator_recovery_timeout_ms: milliseconds('maximum time to wait for these agents', 600_000),
   weights: Type.Array(Type.String(), { description: 'ROLE=WEIGHT, ...', default: [] }),
+  ...preemptionSettings,
   agent_ping_timeout_ms: milliseconds('time an agent has to answer a ping', 15_000),
   max_agent_ping_timeouts: count('unanswered pings before an agent is marked unreachable', 5),
   agent_reregister_timeout_ms: milliseconds(

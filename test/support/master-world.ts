@@ -168,7 +168,7 @@ function documentOf(data: Uint8Array): Document {
   return decoded.value.value
 }
 
-interface UpdateOptions extends Partial<Pick<TaskStatus, 'reason' | 'message'>> {
+interface UpdateOptions extends Partial<Pick<TaskStatus, 'reason' | 'message' | 'timestamp'>> {
   readonly latest?: TaskState
   /** Completes the status with a uuid. */
   readonly uuid?: number

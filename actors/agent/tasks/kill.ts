@@ -26,7 +26,7 @@ const killAgainMs = 10_000
 
 export const ending = {
   KILL_TASK(state: AgentState, body: Payload<typeof KillTask>, cx: Context): void {
-    const { framework_id, task_id, kill_policy } = body
+    const { framework_id, task_id, kill_policy, preempted_for } = body
     const framework = state.frameworks.get(framework_id.value)
     if (framework?.terminating) return
     const task = framework?.tasks.get(task_id.value)
@@ -34,6 +34,7 @@ export const ending = {
       killUnknown(state, body, cx)
       return
     }
+    if (preempted_for !== undefined) task.preemptedFor = preempted_for
     killTask(state, task, kill_policy, cx)
   },
   SHUTDOWN_EXECUTOR(state: AgentState, body: Payload<typeof ShutdownExecutor>, cx: Context): void {

@@ -5,8 +5,8 @@
 import type { ExecutorEnded } from '../../../protocol/container.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import type { FrameworkCapabilityType, FrameworkInfo } from '../../../protocol/v1/framework.ts'
-import type { TaskState, TaskStatus } from '../../../protocol/v1/status.ts'
-import type { AgentState, Executor } from '../state.ts'
+import { isTerminal, type TaskState, type TaskStatus } from '../../../protocol/v1/status.ts'
+import type { AgentState, AgentTask, Executor } from '../state.ts'
 
 type Outcome = Pick<TaskStatus, 'state' | 'reason' | 'message'>
 
@@ -39,6 +39,21 @@ export function endedWith(
     state: forFramework(executor.framework.info, cause?.state ?? 'TASK_FAILED'),
     reason: cause?.reason ?? 'REASON_EXECUTOR_TERMINATED',
     message: cause?.message ?? `the executor exited with status ${status}`,
+  }
+}
+
+/** The status of a task that the master has preempted says for whom, however its executor ends it. */
+export function whilePreempted(
+  task: AgentTask | undefined,
+  { state }: Pick<TaskStatus, 'state'>,
+): Outcome | undefined {
+  const role = task?.preemptedFor
+  const isEnd = isTerminal(state) && state !== 'TASK_FINISHED'
+  if (role === undefined || !(isEnd || state === 'TASK_KILLING')) return undefined
+  return {
+    state: isEnd ? 'TASK_KILLED' : state,
+    reason: 'REASON_CONTAINER_PREEMPTED',
+    message: `preempted for role '${role}'`,
   }
 }
 

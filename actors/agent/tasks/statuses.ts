@@ -20,7 +20,7 @@ import { countEnd } from '../counts.ts'
 import { isLive, isUndelivered } from '../phases.ts'
 import { type AgentState, type AgentTask, agentId, type Executor } from '../state.ts'
 import { event } from './orders.ts'
-import { preemption, whileDraining } from './outcomes.ts'
+import { preemption, whileDraining, whilePreempted } from './outcomes.ts'
 
 export const statuses = {
   UPDATE_STORED(state: AgentState, body: Payload<typeof UpdateStored>, cx: Context): void {
@@ -85,6 +85,7 @@ export function onStatusReported(
   }
   const full: TaskStatus = {
     ...whileDraining(state, framework.info, status),
+    ...whilePreempted(task, status),
     ...(executor.preempted && isTerminal(status.state) && preemption(executor)),
     source: 'SOURCE_EXECUTOR',
     container_status: withAgentAddress(state, {
@@ -154,6 +155,7 @@ export function storeStatus(
   const known = state.frameworks.get(framework)
   const full: TaskStatus = {
     ...whileDraining(state, known?.info, status),
+    ...whilePreempted(task, status),
     ...(task !== undefined && {
       container_status: withAgentAddress(state, status.container_status ?? {}),
     }),

@@ -100,6 +100,20 @@ function words(event: ClusterEvent, contents: Contents, history: History): Words
       const { id, name } = event.framework_removed.framework_info
       return framework(id?.value ?? '', name, 'ended', 'ended')
     }
+    case 'PREEMPTION_STARTED': {
+      const { framework_id, agent_id, role } = event.preemption_started
+      const text = `must give resources on ${host(agent_id.value)} back to role ${role}`
+      return framework(framework_id.value, undefined, 'active', text)
+    }
+    case 'PREEMPTION_ENDED': {
+      const { framework_id, agent_id, role, outcome } = event.preemption_ended
+      const text = {
+        KILLED: `loses tasks on ${host(agent_id.value)} to role ${role}`,
+        RELEASED: `gave resources on ${host(agent_id.value)} back to role ${role}`,
+        WITHDRAWN: `may keep its tasks on ${host(agent_id.value)}`,
+      }[outcome]
+      return framework(framework_id.value, undefined, 'active', text)
+    }
     case 'LEADER_ELECTED': {
       const { id, pid = '' } = event.leader_elected.master_info
       return {

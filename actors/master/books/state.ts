@@ -111,6 +111,20 @@ export interface InverseOffer {
   readonly createdMs: number
 }
 
+/** An announced preemption of a framework's tasks on one agent. */
+export interface Notice {
+  readonly framework: Framework
+  readonly agent: Agent
+  /** The role that waits. */
+  readonly role: string
+  readonly taskIds: readonly string[]
+  readonly resources: Resource[]
+  /** In ms since the Unix epoch. */
+  readonly deadlineMs: number
+  /** Its inverse offer, and the subscription that got it. */
+  readonly sent: { readonly id: string; readonly streamId: string } | undefined
+}
+
 /**
  * - subscribing: it has subscribed, but has not proved yet that it listens
  * - connected: it listens, and gets offers and events
@@ -202,6 +216,8 @@ export interface MasterState {
   readonly offers: Offers
   /** Oldest first. */
   readonly inverseOffers: ReadonlyMap<string, InverseOffer>
+  /** By framework, agent, waiting role and deadline. */
+  readonly notices: ReadonlyMap<string, Notice>
   readonly counters: ReadonlyMap<string, number>
   /** Time that changes of the registry take to become durable. */
   readonly registryWrites: Durations
@@ -224,8 +240,10 @@ export interface MasterState {
    * agents/health.ts: time of the next ping of each agent, on the monotonic clock, soonest first.
    */
   readonly pings: Map<Agent, number>
-  /** tasks/kill.ts: tasks to kill, until they have ended, with the given policy. */
-  readonly kills: WeakMap<Task, KillPolicy | undefined>
+  /** tasks/kill.ts: tasks to kill, until they have ended. */
+  readonly kills: WeakMap<Task, { kill_policy?: KillPolicy; preempted_for?: string }>
+  /** tasks/kill.ts: executors to shut down, until they have ended. */
+  readonly preemptedExecutors: WeakSet<ExecutorInfo>
   /** operator/drain.ts: when agents were last told to drain, in ms since the Unix epoch. */
   readonly drainStarts: WeakMap<Agent, number>
   /** Ids of recently accepted offers. */

@@ -17,6 +17,7 @@ import type {
   Framework,
   InverseOffer,
   MasterState,
+  Notice,
   Offer,
   Operation,
   Task,
@@ -50,6 +51,7 @@ export interface OpenState extends Writable<MasterState> {
   completedFrameworks: LRUCache<string, CompletedFramework>
   offers: OfferTable
   inverseOffers: Map<string, InverseOffer>
+  notices: Map<string, Notice>
   counters: Map<string, number>
   nextAgent: number
   nextFramework: number

@@ -53,14 +53,21 @@ export function awaitListener(state: MasterState, framework: Framework, cx: Cont
   probe(state, framework, { number: 1, waitMs: PROBE_MS_MIN, deadlineMs }, cx)
 }
 
+/** The body of the event SUBSCRIBED. */
+export function subscribedOf({ options, info }: MasterState, framework: Framework) {
+  const { heartbeat_interval_ms, preemption = 'off' } = options
+  return {
+    framework_id: { value: framework.id },
+    heartbeat_interval_seconds: heartbeat_interval_ms / 1000,
+    master_info: info,
+    ...(preemption !== 'off' && { preemption }),
+  }
+}
+
 function probe(state: MasterState, framework: Framework, next: Probe, cx: Context): void {
   framework.probe = next
   const subject = silenceSubject(state, framework, next.number)
-  const subscribed = {
-    framework_id: { value: framework.id },
-    heartbeat_interval_seconds: state.options.heartbeat_interval_ms / 1000,
-    master_info: state.info,
-  }
+  const subscribed = subscribedOf(state, framework)
   sendEvent(state, framework, { type: 'SUBSCRIBED', subscribed }, cx, subject)
   cx.publish(subject, new Uint8Array(0))
 }

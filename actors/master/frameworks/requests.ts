@@ -18,7 +18,7 @@ const REQUESTS_MAX = 100
 export function requestResources(
   state: MasterState,
   framework: Framework,
-  { request: { requests: given = [], dry_run = false } }: CallOf<'REQUEST'>,
+  { request: { requests: given = [], dry_run = false, waiting } }: CallOf<'REQUEST'>,
   answer: Answer,
   cx: Context,
 ): undefined {
@@ -27,7 +27,12 @@ export function requestResources(
   if (problem !== undefined) {
     return answer(fail('INVALID_MESSAGE', { problem: `request.${problem}` }))
   }
-  const body = { framework_id: framework.id, requests, dry_run }
+  const body = {
+    framework_id: framework.id,
+    requests,
+    dry_run,
+    ...(waiting !== undefined && { waiting }),
+  }
   cx.ask(state.allocator, RequestResources, body, {}, (outcome) => {
     if (!outcome.ok) return answer(fail('INTERNAL', { reason: outcome.error.message }))
     const { unsatisfiable } = outcome.value

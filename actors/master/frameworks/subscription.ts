@@ -23,7 +23,7 @@ import { endInverseOffersOf } from '../books/inverse-offers.ts'
 import { endOffers } from '../books/offers.ts'
 import type { Framework, MasterState } from '../books/state.ts'
 import { noteFramework } from '../intake/intake.ts'
-import { awaitListener } from './liveness.ts'
+import { awaitListener, subscribedOf } from './liveness.ts'
 import { requestsProblem } from './requests.ts'
 import { stopTimers } from './timers.ts'
 import { changeProblem, rolesOf, subscriptionProblem } from './validation.ts'
@@ -103,11 +103,7 @@ function answer(state: MasterState, framework: Framework): Subscribed {
   const framework_id = { value: framework.id }
   return {
     type: 'SUBSCRIBED',
-    subscribed: {
-      framework_id,
-      heartbeat_interval_seconds: state.options.heartbeat_interval_ms / 1000,
-      master_info: state.info,
-    },
+    subscribed: subscribedOf(state, framework),
     framework_id,
     stream_id: framework.streamId,
     call_subject: state.subjects.frameworkCall(framework.id),

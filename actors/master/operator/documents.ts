@@ -6,18 +6,19 @@ import type {
   FrameworkState,
   Resource,
 } from '../../../protocol/v1/index.ts'
+import type { InverseOffer } from '../../../protocol/v1/offer.ts'
 import { entries } from '../../../src/paging/index.ts'
 import { none, type Resources } from '../../../src/resources/index.ts'
 import { allocatedRole, type May, seenAgent, seenInfo, seesFramework } from '../access/index.ts'
 import { reservedRolesOf } from '../access/service-storage.ts'
 import { agentDocument, frameworkDocument } from '../books/documents.ts'
 import { offerDocument } from '../books/encoding.ts'
+import { inverseOfferOf } from '../books/preemptions.ts'
 import { addTimes, documents } from '../books/shares.ts'
 import {
   awaitedAgents,
   type CompletedFramework,
   type Framework,
-  type InverseOffer,
   type MasterState,
   type Offer,
   type Operation,
@@ -65,18 +66,20 @@ export function* frameworksDocument(state: MasterState, usage: Usage, paged: boo
     holdings.set(id, { allocated_resources, offered_resources })
   }
   const inverse = new Map<Framework, InverseOffer[]>()
-  for (const offer of state.inverseOffers.values()) {
-    const known = inverse.get(offer.framework)
-    if (known === undefined) inverse.set(offer.framework, [offer])
-    else known.push(offer)
+  const addInverse = (framework: Framework, offer: InverseOffer | undefined) => {
+    if (!inverse.has(framework)) inverse.set(framework, [])
+    if (offer !== undefined) inverse.get(framework)!.push(offer)
   }
+  for (const offer of state.inverseOffers.values())
+    addInverse(offer.framework, inverseOfferDocument(offer))
+  for (const notice of state.notices.values()) addInverse(notice.framework, inverseOfferOf(notice))
   return {
     frameworks: entries([...state.frameworks.values()].filter(sees), (framework) => ({
       ...frameworkDocument(framework),
       ...(holdings.get(framework.id) ?? NOTHING),
       ...(!paged && {
         offers: seenOffers(framework.offers, may).map(offerDocument),
-        inverse_offers: (inverse.get(framework) ?? []).map(inverseOfferDocument),
+        inverse_offers: inverse.get(framework) ?? [],
       }),
     })),
     completed_frameworks: entries(

@@ -2,9 +2,9 @@
  * Kills tasks. The master repeats a kill whenever the agent of the task returns, until the task has
  * ended.
  */
-import { KillTask } from '../../../protocol/agent.ts'
+import { KillTask, ShutdownExecutor } from '../../../protocol/agent.ts'
 import type { CallOf } from '../../../protocol/scheduler.ts'
-import { isTerminal, type KillPolicy } from '../../../protocol/v1/index.ts'
+import { type ExecutorInfo, isTerminal, type KillPolicy } from '../../../protocol/v1/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import type { Agent, Framework, MasterState, Task } from '../books/state.ts'
 import { reconcileTask } from './reconcile.ts'
@@ -31,9 +31,30 @@ export function killTask(
   policy: KillPolicy | undefined,
   cx: Context,
 ): void {
-  state.kills.set(task, policy)
+  const { kill_policy: _, ...order } = state.kills.get(task) ?? {}
+  state.kills.set(task, policy === undefined ? order : { ...order, kill_policy: policy })
   const agent = state.agents.get(task.agent_id.value)
   if (agent?.connected) sendKill(state, agent, task, cx)
+}
+
+/** Kills a task for a waiting role, unless it is being killed already. */
+export function preemptTask(state: MasterState, task: Task, role: string, cx: Context): void {
+  if (state.kills.has(task)) return
+  state.kills.set(task, { preempted_for: role })
+  killTask(state, task, undefined, cx)
+}
+
+/** Shuts an executor down for a waiting role. */
+export function preemptExecutor(
+  state: MasterState,
+  agent: Agent,
+  frameworkId: string,
+  executor: ExecutorInfo,
+  cx: Context,
+): void {
+  state.preemptedExecutors.add(executor)
+  const ids = { framework_id: { value: frameworkId }, executor_id: executor.executor_id }
+  cx.send(agent.pid, ShutdownExecutor, { epoch: state.epoch, ...ids })
 }
 
 /** Repeats kills that a returning agent may have missed. */
@@ -41,20 +62,22 @@ export function repeatKills(state: MasterState, agent: Agent, cx: Context): void
   for (const task of agent.tasks) {
     if (!isTerminal(task.state) && state.kills.has(task)) sendKill(state, agent, task, cx)
   }
+  for (const [frameworkId, executors] of agent.executors) {
+    for (const executor of executors.values()) {
+      if (state.preemptedExecutors.has(executor))
+        preemptExecutor(state, agent, frameworkId, executor, cx)
+    }
+  }
 }
 
 /** If the previous entry of a returning task was to be killed, so is the new one. */
 export function inheritKill({ kills }: MasterState, task: Task, former: Task | undefined): void {
-  if (former !== undefined && kills.has(former)) kills.set(task, kills.get(former))
+  const order = former && kills.get(former)
+  if (order !== undefined) kills.set(task, order)
 }
 
 function sendKill(state: MasterState, agent: Agent, task: Task, cx: Context): void {
   const { framework_id, task_id } = task
-  const kill_policy = state.kills.get(task)
-  cx.send(agent.pid, KillTask, {
-    epoch: state.epoch,
-    framework_id,
-    task_id,
-    ...(kill_policy !== undefined && { kill_policy }),
-  })
+  const order = state.kills.get(task)
+  cx.send(agent.pid, KillTask, { epoch: state.epoch, framework_id, task_id, ...order })
 }

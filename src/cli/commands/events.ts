@@ -1,7 +1,11 @@
 /** `meseta events`: events of the cluster, live. */
 import Type from 'typebox'
 import { decode } from '../../../protocol/codec.ts'
-import { type ClusterEvent, validateClusterEvent } from '../../../protocol/events.ts'
+import {
+  type ClusterEvent,
+  type ClusterEventOf,
+  validateClusterEvent,
+} from '../../../protocol/events.ts'
 import { toJson } from '../../../protocol/json.ts'
 import { type ScalingEvent, validateScalingEvent } from '../../../protocol/work-scaling.ts'
 import { withCluster } from '../cluster/connection.ts'
@@ -140,11 +144,23 @@ function about(event: Event, terminal: Terminal): string {
       return `${event.scaling_failed.service}  ${event.scaling_failed.reason}`
     case 'SCALING_RESUMED':
       return event.scaling_resumed.service
+    case 'PREEMPTION_STARTED':
+      return preemptionText(event.preemption_started)
+    case 'PREEMPTION_ENDED':
+      return `${preemptionText(event.preemption_ended)}  ${event.preemption_ended.outcome}`
     case 'LEADER_ELECTED': {
       const { id, hostname } = event.leader_elected.master_info
       return `${id}  ${hostname ?? ''}`
     }
   }
+}
+
+function preemptionText({
+  framework_id,
+  role,
+  task_ids,
+}: Omit<ClusterEventOf<'PREEMPTION_ENDED'>['preemption_ended'], 'outcome'>): string {
+  return `${framework_id.value}  ${task_ids.map(({ value }) => value).join(', ')}  for role ${role}`
 }
 
 function frameworkText({ id, name }: { id?: { value: string }; name: string }): string {

@@ -69,6 +69,7 @@ const passing: ReadonlySet<OfferReason> = new Set<OfferReason>([
   'RESERVED',
   'QUOTA_LIMIT',
   'BELOW_MINIMUM',
+  'CLAIMED',
 ])
 
 /** One result for each agent. */

@@ -45,6 +45,8 @@ export interface ClusterOptions {
   readonly httpPort: number
   /** Resources of each agent. Empty: shares of the machine. */
   readonly resources: string
+  /** Further flags of each master, with their values. */
+  readonly masterFlags?: ReadonlyArray<readonly [string, string]>
   /** With a scheduler of services and jobs. */
   readonly scheduler: boolean
   readonly workDirectory: string
@@ -114,7 +116,8 @@ export class LocalCluster {
       ports.map((port, index) => agentListenerAddress(index, port)),
     )
     const names = masterNames(masters)
-    await Promise.all(names.map((name) => this.#startChild(name, 'master', masterFlags(names))))
+    const flags = [...masterFlags(names), ...(this.#options.masterFlags ?? [])]
+    await Promise.all(names.map((name) => this.#startChild(name, 'master', flags)))
     this.#resolving = await resolving(agentNames(agents), workDirectory)
     const machine = { cpus: systemHost.cpus(), memoryMb: systemHost.memory() / 2 ** 20 }
     await Promise.all(

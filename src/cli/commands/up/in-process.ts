@@ -44,7 +44,8 @@ export class InProcessCluster {
     mkdirSync(join(workDirectory, 'logs'), { recursive: true })
     this.#logFile = openSync(join(workDirectory, 'logs', 'nodes.log'), 'a')
     const names = masterNames(masters)
-    await Promise.all(names.map((name) => this.#host('master', name, masterFlags(names))))
+    const flags = [...masterFlags(names), ...(this.#options.masterFlags ?? [])]
+    await Promise.all(names.map((name) => this.#host('master', name, flags)))
     const machine = { cpus: systemHost.cpus(), memoryMb: systemHost.memory() / 2 ** 20 }
     const listeners: string[] = []
     for (let index = 0; index < agents; index++) {

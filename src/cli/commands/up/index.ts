@@ -3,6 +3,7 @@ import { chmodSync, mkdtempSync, realpathSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import Type, { type Static } from 'typebox'
+import { preemptionFlags, preemptionOverrides } from '../../../../protocol/preemption.ts'
 import { defaultCluster } from '../../../../protocol/subjects.ts'
 import { systemPorts } from '../../../adapters/index.ts'
 import { findNatsServer } from '../../../adapters/nats/nats-server.ts'
@@ -65,6 +66,7 @@ const own = {
     default: '',
     placeholder: 'TEXT',
   }),
+  ...preemptionOverrides,
   secure: Type.Boolean({
     description:
       'use TLS, and credentials with minimal permissions for each node; requires openssl',
@@ -232,6 +234,7 @@ function makeCluster(options: UpOptions, path: string, terminal: Terminal): Clus
     masters: options.masters,
     agents: options.agents,
     resources: options.resources,
+    masterFlags: preemptionFlags(options),
     // With `--once` there is no time to use it.
     scheduler: !options.once,
     workDirectory: path,

@@ -1,0 +1,144 @@
+/**
+ * Reviews follow the periodic runs while tasks wait. A review searches the agents, asks the master
+ * for the tasks on the promising ones, decides, and tells the master whom to warn and whom to kill.
+ * So the allocator stores no tasks, and a review costs nothing if nobody waits.
+ */
+import { ListOccupants, Preempt } from '../../../protocol/allocator.ts'
+import { type Context, inSlices } from '../../../src/runtime/index.ts'
+import type { Cluster } from '../cluster.ts'
+import { shuffle } from '../draw.ts'
+import type { Agent, Client } from '../model.ts'
+import type { PreemptionCost } from '../policies.ts'
+import type { AllocatorState } from '../state.ts'
+import { Decision } from './decision.ts'
+import { currentDemands, setGrants } from './demand.ts'
+import { removeClaim } from './rooms.ts'
+import { donorsOf, type Search, search } from './search.ts'
+import { Standing } from './standing.ts'
+import type { Demand, Preemption } from './state.ts'
+
+/** The pause after a review, for each agent and request that it looked at. It keeps reviews of a large cluster to a few percent of the time. */
+const REST_MS_PER_AGENT = 0.05
+/** Requests without a claim for which one review searches. The others take turns. */
+const SEARCHES_MAX = 16
+
+export function startReview({ cluster, master }: AllocatorState, cx: Context): void {
+  const { preemption } = cluster
+  if (preemption === undefined || cx.monotonic() < preemption.nextReviewMs) return
+  const waiting = currentDemands(preemption, cx.monotonic())
+  for (const [agent, grants] of preemption.grants) {
+    const lasting = grants.filter(({ untilMs }) => cx.monotonic() < untilMs)
+    setGrants(preemption, agent, lasting)
+  }
+  if (waiting.length === 0 && preemption.claims.size === 0 && !preemption.hasAnnounced) return
+  preemption.nextReviewMs = Number.POSITIVE_INFINITY
+  inSlices(searchAll(cluster, preemption, waiting, cx), cx, (searches) => {
+    const finish = (orders: ReturnType<Decision['conclude']>) => {
+      const { victims, rescind } = orders
+      if (victims.length + rescind.length > 0 || preemption.hasAnnounced)
+        cx.send(master, Preempt, orders)
+      preemption.hasAnnounced = victims.length > 0
+      const restMs = searches.length * cluster.agents.size * REST_MS_PER_AGENT
+      preemption.nextReviewMs = cx.monotonic() + restMs
+    }
+    const abandon = (obstacle: string) => {
+      for (const claim of [...preemption.claims]) removeClaim(preemption, claim)
+      for (const { demand } of searches) demand.obstacle = obstacle
+      finish({ victims: [], rescind: [] })
+    }
+    for (const agent of preemption.clearing) if (agent.gone) preemption.clearing.delete(agent)
+    const required = new Set([...preemption.rooms.keys(), ...preemption.clearing])
+    const optional = interleaved(searches).filter((agent) => !required.has(agent))
+    if (preemption.claims.size + optional.length === 0) return finish({ victims: [], rescind: [] })
+    const question = { agent_ids: idsOf(required), optional_agent_ids: idsOf(optional) }
+    cx.ask(master, ListOccupants, question, {}, (outcome) => {
+      if (!outcome.ok) return abandon('the master is too busy')
+      // Until then it is unknown what each role uses.
+      if (outcome.value.awaited > 0) return abandon('agents have yet to return after a failover')
+      const listed = new Map(
+        outcome.value.agents.flatMap(({ agent_id, occupants }) => {
+          const agent = cluster.agents.get(agent_id)
+          return agent === undefined ? [] : [[agent, occupants] as const]
+        }),
+      )
+      const cost = preemption.cost && guarded(preemption.cost, cx)
+      const decision = new Decision(cluster, preemption, waiting, searches, listed, cost)
+      inSlices(decision.steps(cx.monotonic()), cx, () => finish(decision.conclude(cx.monotonic())))
+    })
+  })
+}
+
+/** Searches for the demands that have a claim or may get one: guarantees first, then small shares. */
+function* searchAll(
+  cluster: Cluster,
+  preemption: Preemption,
+  waiting: readonly Demand[],
+  cx: Context,
+): Generator<void, Search[]> {
+  const claimed = new Set([...preemption.claims].map(({ demand }) => demand))
+  const standing = new Standing(cluster, preemption, waiting)
+  const turns = [...waiting]
+  shuffle(turns, cx.random)
+  const chosen = new Map<Demand, ReadonlySet<Client>>()
+  for (const demand of turns) {
+    if (!claimed.has(demand) && chosen.size >= claimed.size + SEARCHES_MAX) continue
+    const donors =
+      cx.monotonic() < demand.pausedUntilMs
+        ? 'it did not use the room that was last made for it'
+        : donorsOf(preemption, standing, demand)
+    if (typeof donors !== 'string') chosen.set(demand, donors)
+    else {
+      demand.obstacle = donors
+      if (claimed.has(demand)) chosen.set(demand, new Set())
+    }
+    yield
+  }
+  if (chosen.size === 0) return []
+  const agents = [...cluster.agents.values()]
+  shuffle(agents, cx.random)
+  const rank = (demand: Demand) =>
+    standing.withinGuarantee(demand) > 0 ? -1 : standing.weightedShare(demand.client)
+  const searches: Search[] = []
+  for (const [demand, donors] of [...chosen].sort(([a], [b]) => rank(a) - rank(b))) {
+    const found = yield* search(cluster, standing, demand, donors, agents, cx.monotonic())
+    if (donors.size > 0 && found.candidates.length === 0) {
+      demand.obstacle =
+        found.freePlaces > 0
+          ? 'there is room for its tasks'
+          : 'no agent that suits its tasks runs tasks of a role that could give way'
+    }
+    searches.push(found)
+  }
+  return searches
+}
+
+/** The candidates of all searches in turn, so that each gets some if the master cuts the list. */
+function interleaved(searches: readonly Search[]): Agent[] {
+  const agents = new Set<Agent>()
+  const longest = Math.max(0, ...searches.map(({ candidates }) => candidates.length))
+  for (let i = 0; i < longest; i++) {
+    for (const { candidates } of searches) if (i < candidates.length) agents.add(candidates[i]!)
+  }
+  return [...agents]
+}
+
+function idsOf(agents: Iterable<Agent>): string[] {
+  return [...agents].map(({ id }) => id)
+}
+
+/** A policy that fails protects the task. Logs the first failure of a review. */
+function guarded(cost: PreemptionCost, cx: Context): PreemptionCost {
+  let hasFailed = false
+  return (victim) => {
+    try {
+      const result = cost(victim)
+      if (typeof result === 'number' && result > 0) return result
+      throw new Error(`it returned ${String(result)} instead of a number above 0`)
+    } catch (error) {
+      const reason = error instanceof Error ? error.message : String(error)
+      if (!hasFailed) cx.log('error', 'preemptionCost of the policy failed', { reason })
+      hasFailed = true
+      return Number.POSITIVE_INFINITY
+    }
+  }
+}

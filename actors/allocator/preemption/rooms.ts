@@ -1,0 +1,157 @@
+/**
+ * Rooms. While a claim lasts, runs offer nobody the free resources that its rooms need. Once they
+ * are all free, they go straight to the waiting client.
+ */
+import type { Resource } from '../../../protocol/v1/resources.ts'
+import { merge, subtract } from '../../../src/resources/index.ts'
+import { type Bundle, bundleOf, EMPTY, type ResourceNames } from '../bundle.ts'
+import type { Cluster } from '../cluster.ts'
+import { missingCapability, portionOf, stripIncapableResources } from '../eligibility.ts'
+import { availableOf } from '../ledger.ts'
+import type { Agent, Client, Need } from '../model.ts'
+import { admits, type Stock, stockOf, tasksIn } from '../need.ts'
+import { partFor } from '../requests.ts'
+import { setGrants, waitingTasks } from './demand.ts'
+import type { Claim, Demand, Preemption, Room } from './state.ts'
+
+/** How long the offer of a room is safe from other claims. */
+const GRANT_MS = 30_000
+
+/** Waiting tasks that have a place on an agent. */
+export type Placed = Pick<Room, 'demand' | 'tasks'>
+
+export function addClaim({ claims, rooms }: Preemption, claim: Claim): void {
+  claims.add(claim)
+  for (const room of claim.rooms) rooms.set(room.agent, [...(rooms.get(room.agent) ?? []), room])
+}
+
+export function removeClaim({ claims, rooms }: Preemption, claim: Claim): void {
+  claims.delete(claim)
+  for (const room of claim.rooms) {
+    const others = rooms.get(room.agent)?.filter((other) => other !== room) ?? []
+    if (others.length > 0) rooms.set(room.agent, others)
+    else rooms.delete(room.agent)
+  }
+}
+
+/** Whether the waiting tasks could be launched on the agent, if it had room. */
+export function isEligible({ client, need }: Demand, agent: Agent): boolean {
+  return (
+    agent.active &&
+    agent.listed &&
+    !agent.gone &&
+    admits(need, agent) &&
+    client.admits?.(agent) !== false &&
+    missingCapability(agent, client) === undefined
+  )
+}
+
+/** The part of a bundle that the client can be offered. */
+export function usableBy(client: Client, bundle: Bundle, names: ResourceNames): Bundle {
+  return stripIncapableResources(client, portionOf(bundle, client.role, false, names), names)
+}
+
+/** The stock that remains when these tasks have taken theirs. Amounts may be negative. */
+export function stockAfter(stock: Stock, placed: readonly Placed[]): Stock {
+  const own = stock.own.slice()
+  let { ports, resources } = stock
+  for (const { demand, tasks } of placed) {
+    const { need } = demand
+    for (const { number, millis } of need.amounts) if (number in own) own[number]! -= tasks * millis
+    ports -= tasks * need.ports
+    const taken = new Set(need.unique.map(({ name }) => name))
+    if (taken.size > 0) resources = resources.filter(({ name }) => !taken.has(name))
+  }
+  return { ...stock, own, ports, resources }
+}
+
+/** The free resources of the agent that its rooms do not need. */
+export function unclaimed(cluster: Cluster, agent: Agent): Bundle {
+  let free = availableOf(cluster, agent)
+  for (const room of cluster.preemption?.rooms.get(agent) ?? []) {
+    const { resources } = partOf(free, room, false, cluster.names)
+    free = bundleOf(subtract(free.resources, resources), cluster.names)
+  }
+  return free
+}
+
+/** Passes the rooms of each complete claim to `give`, which offers them whatever the client's filters. */
+export function grantRooms(
+  cluster: Cluster,
+  preemption: Preemption,
+  nowMs: number,
+  give: (agent: Agent, client: Client, bundle: Bundle) => void,
+): void {
+  for (const claim of [...preemption.claims]) {
+    if (!isComplete(cluster, preemption, claim)) continue
+    removeClaim(preemption, claim)
+    const { demand, rooms, hadVictims } = claim
+    const byAgent = new Map<Agent, number>()
+    for (const { agent, tasks } of rooms) byAgent.set(agent, (byAgent.get(agent) ?? 0) + tasks)
+    for (const [agent, tasks] of byAgent) {
+      const isLast = !preemption.rooms.has(agent)
+      const free = availableOf(cluster, agent)
+      give(agent, demand.client, partOf(free, { demand, tasks }, isLast, cluster.names))
+      const grant = { demand, tasks, hadVictims, untilMs: nowMs + GRANT_MS }
+      setGrants(preemption, agent, [...(preemption.grants.get(agent) ?? []), grant])
+    }
+  }
+}
+
+function isComplete(cluster: Cluster, preemption: Preemption, claim: Claim): boolean {
+  const { demand, rooms } = claim
+  if (hasVictims(claim)) return false
+  const { client, need } = demand
+  const { quota } = client
+  const all = tasksOf(claim)
+  const exceedsLimit = need.amounts.some(
+    ({ number, millis }) =>
+      quota !== undefined && quota.consumed[number]! + all * millis > quota.limits[number]!,
+  )
+  if (exceedsLimit || waitingTasks(demand) < all) return false
+  return rooms.every((room) => {
+    const { agent, tasks } = room
+    const queue = preemption.rooms.get(agent) ?? []
+    const free = usableBy(client, availableOf(cluster, agent), cluster.names)
+    const stock = stockAfter(stockOf(free, cluster.names), queue.slice(0, queue.indexOf(room)))
+    return isEligible(demand, agent) && tasksIn(stock, need, tasks) === tasks
+  })
+}
+
+export function hasVictims({ rooms }: Pick<Claim, 'rooms'>): boolean {
+  return rooms.some(({ victims }) => victims.length > 0)
+}
+
+export function tasksOf({ rooms }: Pick<Claim, 'rooms'>): number {
+  return rooms.reduce((sum, { tasks }) => sum + tasks, 0)
+}
+
+/** The part of the free resources for these tasks, or as much of it as there is. */
+function partOf(
+  free: Bundle,
+  { demand: { client, need }, tasks }: Placed,
+  allPorts: boolean,
+  names: ResourceNames,
+): Bundle {
+  const part = partFor([[need, tasks]], usableBy(client, free, names), names)
+  if (allPorts || part === EMPTY || !takesAnyPorts(need)) return part
+  return bundleOf(merge(firstPorts(part.resources, tasks * need.ports)), names)
+}
+
+function takesAnyPorts({ ports, unique }: Need): boolean {
+  return ports > 0 && !unique.some(({ name }) => name === 'ports')
+}
+
+/** The resources with only their first `count` ports. */
+function firstPorts(resources: readonly Resource[], count: number): Resource[] {
+  let left = Math.ceil(count)
+  return resources.flatMap((resource) => {
+    if (resource.name !== 'ports') return [resource]
+    const range = (resource.ranges?.range ?? []).flatMap(({ begin, end }) => {
+      const taken = Math.min(left, end - begin + 1)
+      left -= taken
+      return taken > 0 ? [{ begin, end: begin + taken - 1 }] : []
+    })
+    return range.length > 0 ? [{ ...resource, ranges: { range } }] : []
+  })
+}

@@ -1,0 +1,119 @@
+/**
+ * The first part of a review, which needs only the allocator's own model: which waiting tasks may
+ * take resources from others, and on which agents.
+ */
+import type { Cluster } from '../cluster.ts'
+import { refusedUntil } from '../filters.ts'
+import type { Agent, Client } from '../model.ts'
+import { stockOf, tasksIn } from '../need.ts'
+import { partFor } from '../requests.ts'
+import { waitingTasks } from './demand.ts'
+import { isEligible, unclaimed, usableBy } from './rooms.ts'
+import type { Basis, Standing } from './standing.ts'
+import type { Demand, Preemption } from './state.ts'
+
+/** Agents on which victims are looked for. A large cluster has more than it is worth comparing. */
+const CANDIDATES_MAX = 200
+
+export interface Search {
+  readonly demand: Demand
+  /** Number of the waiting tasks that fit into free resources. */
+  readonly freePlaces: number
+  readonly candidates: readonly Agent[]
+}
+
+/** On what basis, and for how many further tasks, the role may take resources from others. */
+export interface Entitlement {
+  readonly basis: Basis
+  readonly tasks: number
+}
+
+/** @returns a sentence if there is no entitlement, or for a gang none to all of `wanted` */
+export function entitlementOf(
+  { mode }: Preemption,
+  standing: Standing,
+  demand: Demand,
+  wanted: number,
+): Entitlement | string {
+  const { quota, role } = demand.client
+  const least = demand.together ? wanted : 1
+  const allowed = Math.min(wanted, standing.withinLimit(demand))
+  if (allowed < least) return `its tasks would exceed the limit of role '${quota?.role}'`
+  const guaranteed = standing.withinGuarantee(demand)
+  if (guaranteed >= least) return { basis: 'guarantee', tasks: Math.min(allowed, guaranteed) }
+  if (mode === 'shares') return { basis: 'share', tasks: allowed }
+  return quota?.guarantees.some((amount) => amount > 0)
+    ? `its tasks do not fit into the guarantee of role '${quota.role}'`
+    : `role '${role}' has no guarantee`
+}
+
+/** The clients whose tasks may have to go for the first of the waiting tasks, or why there are none. */
+export function donorsOf(
+  preemption: Preemption,
+  standing: Standing,
+  demand: Demand,
+): ReadonlySet<Client> | string {
+  const first = demand.together ? demand.count : 1
+  const entitlement = entitlementOf(preemption, standing, demand, first)
+  if (typeof entitlement === 'string') return entitlement
+  standing.promise(demand, first)
+  const donors = standing.donorsFor(demand.client, entitlement.basis)
+  standing.promise(demand, -first)
+  if (donors.size > 0) return donors
+  return entitlement.basis === 'guarantee'
+    ? 'no other role is above its guarantee'
+    : 'with its tasks, its role would be ahead of all others'
+}
+
+/** Looks at the agents, one per step. Free room counts even if the framework has declined it. */
+export function* search(
+  cluster: Cluster,
+  standing: Standing,
+  demand: Demand,
+  donors: ReadonlySet<Client>,
+  agents: readonly Agent[],
+  nowMs: number,
+): Generator<void, Search> {
+  const { names } = cluster
+  const { client, need, together } = demand
+  const wanted = waitingTasks(demand)
+  const most = CANDIDATES_MAX + (together ? wanted : 0)
+  const usable = usablePlaces(standing, demand)
+  const candidates: Agent[] = []
+  let freePlaces = 0
+  for (const agent of agents) {
+    yield
+    if (freePlaces >= wanted) break
+    if (!isEligible(demand, agent)) continue
+    const free = usableBy(client, unclaimed(cluster, agent), names)
+    const places = tasksIn(stockOf(free, names), need, Math.min(wanted, usable - freePlaces))
+    freePlaces += places
+    if (candidates.length >= most || agent.maintenance !== undefined) continue
+    // A gang needs all of its rooms at once, also those that are free or on offer to it.
+    const isUseful = together
+      ? places > 0 ||
+        agent.holdings.some((each) => each.client === client || donors.has(each.client))
+      : places === 0 && agent.holdings.some((each) => donors.has(each.client))
+    if (!isUseful) continue
+    const whole = usableBy(client, agent.total, names)
+    if (tasksIn(stockOf(whole, names), need, 1) === 0) continue
+    // A gang declines room that is not enough. For single tasks, that means that the agent is of no use.
+    const one = partFor([[need, 1]], whole, names)
+    if (together || refusedUntil(client.filters, agent, one, nowMs) === undefined)
+      candidates.push(agent)
+  }
+  return { demand, freePlaces, candidates }
+}
+
+/** For how many of the tasks the free resources are not held back for the guarantees of others. */
+function usablePlaces(standing: Standing, demand: Demand): number {
+  const { client, need } = demand
+  const guaranteed = standing.withinGuarantee(demand)
+  const places = (basis: Basis) =>
+    Math.min(
+      ...need.amounts.map(({ number, millis }) =>
+        Math.floor(standing.allowance(client, basis, number) / millis),
+      ),
+    )
+  return Math.min(places('guarantee'), guaranteed + places('share'))
+}

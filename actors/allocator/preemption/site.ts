@@ -1,0 +1,140 @@
+/** An agent as a review sees it: its tasks, and the rooms that have been planned on it so far. */
+import type { ListedOccupant } from '../../../protocol/allocator.ts'
+import { add, merge, quantitiesOf, type Resources, sum } from '../../../src/resources/index.ts'
+import { type Bundle, bundleOf } from '../bundle.ts'
+import type { Cluster } from '../cluster.ts'
+import { availableOf, remainderOf } from '../ledger.ts'
+import type { Agent, Client } from '../model.ts'
+import { type Stock, stockOf } from '../need.ts'
+import type { PreemptionCost } from '../policies.ts'
+import { type Placed, stockAfter, usableBy } from './rooms.ts'
+import type { Standing } from './standing.ts'
+import type { Occupant, Room } from './state.ts'
+
+export class Site {
+  readonly agent: Agent
+  /** The rooms that this review has confirmed or planned, in order. */
+  readonly rooms: Room[] = []
+  readonly #cluster: Cluster
+  readonly #grants: readonly Placed[]
+  /** Those that may be killed, youngest first. */
+  readonly #occupants: readonly Occupant[]
+  /** Resources of tasks that are being killed. */
+  readonly #ending: Resources
+  /** Resources that are free, on offer, or about to be free. */
+  readonly #unused: Bundle
+  readonly #stocks = new Map<Client, Map<Bundle, Stock>>()
+
+  /** Enters the tasks that are being killed in the standing. */
+  constructor(
+    cluster: Cluster,
+    standing: Standing,
+    agent: Agent,
+    listed: readonly ListedOccupant[],
+    grants: readonly Placed[],
+    cost: PreemptionCost | undefined,
+  ) {
+    const ending: Resources[] = []
+    const staying: Resources[] = []
+    const occupants: Occupant[] = []
+    for (const each of listed) {
+      const bundle = bundleOf(merge(each.resources), cluster.names)
+      const client = cluster.frameworks.get(each.framework_id)?.clients.get(each.role)
+      if (each.state === 'ENDING') ending.push(bundle.resources)
+      else staying.push(bundle.resources)
+      if (client === undefined || each.state === 'PROTECTED') continue
+      if (each.state === 'ENDING') standing.lose(client, bundle, 1)
+      else occupants.push(occupantOf(each, client, bundle, agent, cost))
+    }
+    this.agent = agent
+    this.#cluster = cluster
+    this.#grants = grants
+    this.#occupants = occupants
+      .filter(({ cost }) => Number.isFinite(cost))
+      .sort((a, b) => a.age - b.age)
+    this.#ending = sum(ending)
+    this.#unused = remainderOf(agent.total, sum(staying), cluster.names)
+  }
+
+  get hasEndingTasks(): boolean {
+    return this.#ending.length > 0
+  }
+
+  get hasGrants(): boolean {
+    return this.#grants.length > 0
+  }
+
+  /** The occupants that may be killed and are no victims yet, youngest first. */
+  get candidates(): Occupant[] {
+    const taken = new Set(this.#victims)
+    return this.#occupants.filter((occupant) => !taken.has(occupant))
+  }
+
+  /** What a further room of the client could have without further victims, if offers were rescinded. */
+  stockFor(client: Client): Stock {
+    const stock = this.stockWith(client, this.#stockOf(client, this.#unused), this.#victims)
+    return stockAfter(stock, [...this.#grants, ...this.rooms])
+  }
+
+  /** The same without resources that are on offer. */
+  unofferedStockFor(client: Client): Stock {
+    const { resources } = availableOf(this.#cluster, this.agent)
+    const free = bundleOf(add(resources, this.#ending), this.#cluster.names)
+    return stockAfter(
+      this.stockWith(client, this.#stockOf(client, free), this.#victims),
+      this.rooms,
+    )
+  }
+
+  /** The stock with what the client could use of the victims' resources. */
+  stockWith(client: Client, stock: Stock, victims: readonly Occupant[]): Stock {
+    const own = new Float64Array(this.#cluster.names.size)
+    own.set(stock.own)
+    const resources = [...stock.resources]
+    let { ports } = stock
+    for (const { bundle } of victims) {
+      const freed = this.#stockOf(client, bundle)
+      for (let i = 0; i < freed.own.length; i++) own[i]! += freed.own[i]!
+      resources.push(...freed.resources)
+      ports += freed.ports
+    }
+    return { ...stock, own, ports, resources }
+  }
+
+  get #victims(): Occupant[] {
+    return this.rooms.flatMap(({ victims }) => victims)
+  }
+
+  #stockOf(client: Client, bundle: Bundle): Stock {
+    const { names } = this.#cluster
+    const known = this.#stocks.get(client) ?? new Map<Bundle, Stock>()
+    const stock = known.get(bundle) ?? stockOf(usableBy(client, bundle, names), names)
+    this.#stocks.set(client, known.set(bundle, stock))
+    return stock
+  }
+}
+
+function occupantOf(
+  listed: ListedOccupant,
+  client: Client,
+  bundle: Bundle,
+  { hostname }: Agent,
+  cost: PreemptionCost | undefined,
+): Occupant {
+  const { framework_id, framework_name, role, executor_id, tasks, seconds } = listed
+  const taskIds = tasks.map(({ id }) => id)
+  const amounts = () =>
+    Object.fromEntries([...quantitiesOf(bundle.resources)].map(([name, n]) => [name, n / 1000]))
+  const framework = { id: framework_id, name: framework_name }
+  return {
+    key: JSON.stringify([framework_id, executor_id, executor_id === undefined && taskIds[0]]),
+    client,
+    executorId: executor_id,
+    taskIds,
+    bundle,
+    age: seconds,
+    cost:
+      cost?.({ framework, role, hostname, tasks, seconds, resources: amounts() }) ??
+      Math.max(1, tasks.length),
+  }
+}

@@ -1,0 +1,105 @@
+/** What the allocator keeps for preemption. It exists only if preemption is on. */
+import type { Bundle } from '../bundle.ts'
+import type { Agent, Client, Need, PreemptionSettings } from '../model.ts'
+
+export interface Preemption extends PreemptionSettings {
+  /** By client, then by the kind of the need. */
+  readonly demands: Map<Client, Map<string, Demand>>
+  /** Oldest first. */
+  readonly claims: Set<Claim>
+  /** The rooms of all claims, oldest first. */
+  readonly rooms: Map<Agent, Room[]>
+  readonly grants: Map<Agent, Grant[]>
+  /** Pending offers. They are part of the holdings, but no task uses them. */
+  readonly offers: Map<Client, PendingOffers>
+  /** Agents whose killed tasks have not ended yet. */
+  readonly clearing: Set<Agent>
+  /** Monotonic ms before which no review starts. Infinity while one is in progress. */
+  nextReviewMs: number
+  /** Whether the last message to the master named victims. */
+  hasAnnounced: boolean
+}
+
+/** Waiting tasks of one kind. */
+export interface Demand {
+  readonly client: Client
+  readonly need: Need
+  /** 0 once the framework has withdrawn them. */
+  count: number
+  /** They are of use only all at once. */
+  readonly together: boolean
+  /** No review has looked for victims for them yet. */
+  isNew: boolean
+  /** How often in a row the framework did not use room that was made for them. */
+  refusals: number
+  /** Monotonic ms until which nothing is preempted for them. */
+  pausedUntilMs: number
+  /** Why the last review preempted nothing for them. */
+  obstacle: string | undefined
+}
+
+/** Room that is being made for waiting tasks. It is offered as a whole. */
+export interface Claim {
+  readonly demand: Demand
+  readonly rooms: readonly Room[]
+  /** Monotonic ms at which the victims are killed. */
+  deadlineMs: number
+  /** The last review found fewer waiting tasks than it has room for. */
+  isInDoubt: boolean
+  /** Other tasks had to end for it, or will. */
+  readonly hadVictims: boolean
+}
+
+/** The part of a claim on one agent. It may depend on the victims of earlier rooms there. */
+export interface Room {
+  readonly demand: Demand
+  readonly agent: Agent
+  tasks: number
+  /** Those that have not been killed or given back yet. */
+  victims: readonly Occupant[]
+}
+
+/** Room that is on offer to the client that it was made for. */
+export interface Grant {
+  readonly demand: Demand
+  readonly tasks: number
+  readonly hadVictims: boolean
+  /** Monotonic ms after which it is an offer like any other. */
+  readonly untilMs: number
+}
+
+/** A command task, or an executor with all of its tasks. */
+export interface Occupant {
+  /** Unique on its agent. */
+  readonly key: string
+  readonly client: Client
+  readonly executorId: string | undefined
+  readonly taskIds: readonly string[]
+  readonly bundle: Bundle
+  /** Seconds since its oldest task started. */
+  readonly age: number
+  /** What its end costs. Infinity: it is never killed. */
+  readonly cost: number
+}
+
+/** Thousandths, indexed by the number of the name. */
+export type Amounts = Pick<Bundle, 'millis' | 'plain'>
+
+export interface PendingOffers {
+  readonly byAgent: Map<Agent, Amounts>
+  total: Amounts
+}
+
+export function newPreemption(settings: PreemptionSettings): Preemption {
+  return {
+    ...settings,
+    demands: new Map(),
+    claims: new Set(),
+    rooms: new Map(),
+    grants: new Map(),
+    offers: new Map(),
+    clearing: new Set(),
+    nextReviewMs: 0,
+    hasAnnounced: false,
+  }
+}
