@@ -427,6 +427,10 @@ channels:
         $ref: "#/components/messages/clusterEvent.FRAMEWORK_DISCONNECTED"
       FRAMEWORK_REMOVED:
         $ref: "#/components/messages/clusterEvent.FRAMEWORK_REMOVED"
+      PREEMPTION_STARTED:
+        $ref: "#/components/messages/clusterEvent.PREEMPTION_STARTED"
+      PREEMPTION_ENDED:
+        $ref: "#/components/messages/clusterEvent.PREEMPTION_ENDED"
       LEADER_ELECTED:
         $ref: "#/components/messages/clusterEvent.LEADER_ELECTED"
   leader:
@@ -2583,6 +2587,20 @@ operations:
       $ref: "#/channels/clusterEvent"
     messages:
       - $ref: "#/channels/clusterEvent/messages/FRAMEWORK_REMOVED"
+  clusterEvent.PREEMPTION_STARTED:
+    action: "send"
+    summary: "A framework was asked to give resources back. Otherwise these tasks are killed at the deadline."
+    channel:
+      $ref: "#/channels/clusterEvent"
+    messages:
+      - $ref: "#/channels/clusterEvent/messages/PREEMPTION_STARTED"
+  clusterEvent.PREEMPTION_ENDED:
+    action: "send"
+    summary: "A preemption is over."
+    channel:
+      $ref: "#/channels/clusterEvent"
+    messages:
+      - $ref: "#/channels/clusterEvent/messages/PREEMPTION_ENDED"
   clusterEvent.LEADER_ELECTED:
     action: "send"
     summary: "A master leads. Repeated after events may have been lost."
@@ -3256,6 +3274,10 @@ components:
                 type: "number"
               master_info:
                 $ref: "#/components/schemas/MasterInfo"
+              preemption:
+                enum:
+                  - "guarantees"
+                  - "shares"
     frameworkEvent.OFFERS:
       name: "OFFERS"
       summary: "Offers resources to the framework."
@@ -8335,6 +8357,95 @@ components:
             properties:
               framework_info:
                 $ref: "#/components/schemas/FrameworkInfo"
+    clusterEvent.PREEMPTION_STARTED:
+      name: "PREEMPTION_STARTED"
+      summary: "A framework was asked to give resources back. Otherwise these tasks are killed at the deadline."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "preemption_started"
+        properties:
+          type:
+            type: "string"
+            const: "PREEMPTION_STARTED"
+          epoch:
+            type: "integer"
+            minimum: 0
+            maximum: 9007199254740991
+          sequence:
+            type: "integer"
+            minimum: 0
+            maximum: 9007199254740991
+          timestamp:
+            type: "number"
+          preemption_started:
+            type: "object"
+            required:
+              - "framework_id"
+              - "agent_id"
+              - "role"
+              - "task_ids"
+              - "deadline"
+            properties:
+              framework_id:
+                $ref: "#/components/schemas/FrameworkID"
+              agent_id:
+                $ref: "#/components/schemas/AgentID"
+              role:
+                type: "string"
+              task_ids:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/TaskID"
+              deadline:
+                $ref: "#/components/schemas/TimeInfo"
+    clusterEvent.PREEMPTION_ENDED:
+      name: "PREEMPTION_ENDED"
+      summary: "A preemption is over."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "preemption_ended"
+        properties:
+          type:
+            type: "string"
+            const: "PREEMPTION_ENDED"
+          epoch:
+            type: "integer"
+            minimum: 0
+            maximum: 9007199254740991
+          sequence:
+            type: "integer"
+            minimum: 0
+            maximum: 9007199254740991
+          timestamp:
+            type: "number"
+          preemption_ended:
+            type: "object"
+            required:
+              - "framework_id"
+              - "agent_id"
+              - "role"
+              - "task_ids"
+              - "outcome"
+            properties:
+              framework_id:
+                $ref: "#/components/schemas/FrameworkID"
+              agent_id:
+                $ref: "#/components/schemas/AgentID"
+              role:
+                type: "string"
+              task_ids:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/TaskID"
+              outcome:
+                enum:
+                  - "KILLED"
+                  - "RELEASED"
+                  - "WITHDRAWN"
     clusterEvent.LEADER_ELECTED:
       name: "LEADER_ELECTED"
       summary: "A master leads. Repeated after events may have been lost."
@@ -9801,6 +9912,9 @@ components:
             - "BELOW_MINIMUM"
             - "NOT_REQUESTED"
             - "REFUSED"
+            - "PREEMPTING"
+            - "PREEMPTED"
+            - "CLAIMED"
         message:
           type: "string"
         until:
