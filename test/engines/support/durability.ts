@@ -58,6 +58,11 @@ export function keepsAcknowledgedWrites(cluster: Cluster, system: System): void 
     const host = await cluster.hostOf(service, index)
     await fault(host)
     await takesWrites()
+    await soon('the other members to be healthy', async () =>
+      (await cluster.instances(service)).every(
+        (each) => each.index === index || each.state === 'available',
+      ),
+    )
     cluster.say(`${service} takes writes without member ${index}`)
     return host
   }
