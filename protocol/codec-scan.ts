@@ -15,7 +15,7 @@ export function scanMessagePack(bytes: Uint8Array, limits: DecodeLimits): void {
 }
 
 /** Each method returns the offset after what it has checked, which may be beyond the payload. */
-class Scanner {
+export class Scanner {
   readonly #bytes: Uint8Array
   readonly #limits: DecodeLimits
   /** Number of values that were passed or announced by a container. */
@@ -32,6 +32,11 @@ class Scanner {
     if (type < 0x90) return this.#map(at + 1, type & 0x0f, depth + 1)
     if (type < 0xa0) return this.#array(at + 1, type & 0x0f, depth + 1)
     return type < 0xc0 ? at + 1 + (type & 0x1f) : this.#tagged(type, at + 1, depth)
+  }
+
+  /** A key and its value. */
+  field(at: number, depth: number): number {
+    return this.value(this.#key(at), depth)
   }
 
   /** A value whose first byte is only its type. In each group of types, the size doubles. */
@@ -61,7 +66,7 @@ class Scanner {
   #map(start: number, count: number, depth: number): number {
     this.#admit(2 * count, depth)
     let at = start
-    for (let i = 0; i < count; i++) at = this.value(this.#key(at), depth)
+    for (let i = 0; i < count; i++) at = this.field(at, depth)
     return at
   }
 

@@ -82,6 +82,11 @@ export class AgentAddresses {
     if (event.type === 'AGENT_REREGISTERED') this.#take(event.agent_reregistered.agent_info)
   }
 
+  /** The same object for as long as the address stays the same. */
+  ofId(id: string): AgentAddress | undefined {
+    return this.#known.get(id)
+  }
+
   /** The form in Mesos' documents; `ip` only if it is known. */
   ofOffer({ agent_id, hostname }: { agent_id?: { value: string }; hostname?: string }): object {
     const known =

@@ -23,12 +23,13 @@ export function encodeRecord(wire: Wire, message: TopMessage, event: object): Ui
  * number of characters.
  */
 export function jsonRecord(text: string): Uint8Array {
-  const ascii = beyondAscii.test(text) ? escaped(text) : text
+  const ascii = asciiJson(text)
   return textEncoder.encode(`${ascii.length}\n${ascii}`)
 }
 
 /** Characters beyond the basic plane become two escapes, as in JSON. */
-function escaped(text: string): string {
+export function asciiJson(text: string): string {
+  if (!beyondAscii.test(text)) return text
   return text.replaceAll(/[\u0080-\uffff]/g, (character) => {
     return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
   })

@@ -34,6 +34,9 @@ export function schedulerEvent(
 
 /** Some clients read the agent's address from here without checking whether it exists. */
 function withUrl(offer: Document, agents: AgentAddresses): Document {
-  if (offer.url !== undefined) return offer
-  return { ...offer, url: { scheme: 'http', address: agents.ofOffer(offer), path: '/slave(1)' } }
+  return offer.url === undefined ? { ...offer, url: urlOf(offer, agents) } : offer
+}
+
+export function urlOf(offer: Document, agents: AgentAddresses): Document {
+  return { scheme: 'http', address: agents.ofOffer(offer), path: '/slave(1)' }
 }

@@ -13,6 +13,7 @@ import { encodeRecord } from '../http/recordio.ts'
 import type { ResponseStream } from '../http/response-stream.ts'
 import { CallRefused } from '../http/responses.ts'
 import type { MasterAddress } from './documents.ts'
+import { offersRecord } from './offer-records.ts'
 import type { Wire } from './protobuf/index.ts'
 import { schedulerEvent } from './scheduler-events.ts'
 
@@ -34,7 +35,7 @@ export interface SchedulerStreamArgs {
 interface State extends SchedulerStreamArgs {
   readonly subjects: Subjects
   /** Events that arrived before the answer to SUBSCRIBE. */
-  early: Event[]
+  early: Uint8Array[]
   stream: SubscribeReply | undefined
   silenceMs: number
   /** The master knows that the client listens, and no longer repeats SUBSCRIBED. */
@@ -75,10 +76,8 @@ const behaviour = table<State, [], SchedulerStreamArgs>({
 
 function listen(state: State, framework: string, cx: Context): void {
   cx.subscribe(state.subjects.frameworkEvent(framework), ({ data }) => {
-    const event = read<Event>(data)
-    if (event === undefined) return
-    if (state.stream === undefined) state.early.push(event)
-    else forward(state, state.stream, event, cx)
+    if (state.stream === undefined) state.early.push(Uint8Array.from(data))
+    else forward(state, state.stream, data, cx)
   })
   cx.whenReconnected(() => cx.stop())
   cx.subscribe(state.subjects.event('framework', framework), ({ data }) => {
@@ -107,12 +106,15 @@ function onAnswer(state: State, data: Uint8Array, cx: Context): void {
   state.silenceMs = (subscribed.heartbeat_interval_seconds ?? 15) * 1000 * heartbeatsMissedMax
   awaitEvents(state, cx)
   state.begun(stream_id)
-  write(state, { type, subscribed }, cx)
-  for (const event of state.early) forward(state, answer, event, cx)
+  write(state, recordOf(state, { type, subscribed }), cx)
+  for (const early of state.early) forward(state, answer, early, cx)
   state.early = []
 }
 
-function forward(state: State, stream: SubscribeReply, event: Event, cx: Context): void {
+function forward(state: State, stream: SubscribeReply, data: Uint8Array, cx: Context): void {
+  const offers = offersRecord(state.wire, data, state.agents)
+  const event = (offers?.event as Event | undefined) ?? read<Event>(data)
+  if (event === undefined) return
   const { epoch = 0, stream_id } = event
   if (epoch > (stream.epoch ?? 0)) {
     cx.stop()
@@ -126,21 +128,16 @@ function forward(state: State, stream: SubscribeReply, event: Event, cx: Context
   }
   state.heard = true
   awaitEvents(state, cx)
-  write(state, event, cx)
+  write(state, offers?.record ?? recordOf(state, event), cx)
   if (event.type === 'ERROR') cx.stop()
 }
 
-function write(state: State, event: Event, cx: Context): void {
-  if (
-    state.output.write(
-      encodeRecord(
-        state.wire,
-        'scheduler.Event',
-        schedulerEvent(event, state.master, state.agents),
-      ),
-    )
-  )
-    return
+function recordOf({ wire, master, agents }: State, event: Event): Uint8Array {
+  return encodeRecord(wire, 'scheduler.Event', schedulerEvent(event, master, agents))
+}
+
+function write(state: State, record: Uint8Array, cx: Context): void {
+  if (state.output.write(record)) return
   cx.log('warn', 'cut the stream of a scheduler that does not read', {
     framework: state.stream?.framework_id.value,
   })

@@ -50,7 +50,7 @@ export function messageTypes(): ReadonlyMap<string, MessageType> {
   return parsed
 }
 
-export function toProtobuf(name: TopMessage, document: object): Uint8Array {
+export function toProtobuf(name: TopMessage | 'Offer', document: object): Uint8Array {
   const writer = new BinaryWriter()
   writeMessage(writer, typeOf(name), document as Document)
   return writer.finish()
@@ -60,8 +60,10 @@ export function toProtobuf(name: TopMessage, document: object): Uint8Array {
 export function fromProtobuf(name: TopMessage, bytes: Uint8Array): Result<Document> {
   try {
     const reader = new BinaryReader(bytes)
-    return ok(readMessage(reader, bytes.length, typeOf(name), '', 0))
+    return ok(readMessage(reader, bytes.length, typeOf(name), 0))
   } catch (error) {
+    if (error instanceof Fault)
+      return err(`${error.path.join('.') || error.typeName}: ${error.message}`)
     // The reader throws a RangeError at the end of the bytes.
     return err(error instanceof RangeError ? 'it is truncated' : (error as Error).message)
   }
@@ -140,29 +142,42 @@ function writeInteger(writer: BinaryWriter, value: number): void {
   else writer.uint64(BigInt.asUintN(64, BigInt(whole)))
 }
 
+/** The fields on the way out add their names, so that a correct message costs no paths. */
+class Fault extends Error {
+  readonly path: string[] = []
+  /** Stands for the path at the top. */
+  readonly typeName: string
+
+  constructor(problem: string, typeName = '') {
+    super(problem)
+    this.typeName = typeName
+  }
+}
+
 function readMessage(
   reader: BinaryReader,
   end: number,
   type: MessageType,
-  place: string,
   depth: number,
 ): Document {
-  if (depth > depthMax) throw new Error(`${place}: nested too deeply`)
+  if (depth > depthMax) throw new Fault('nested too deeply')
   const document: Record<string, unknown> = {}
-  while (reader.pos < end) {
-    const [number, kind] = reader.tag()
-    const field = type.byNumber.get(number)
-    if (field === undefined) {
-      reader.skip(kind, number)
-      continue
+  let field: Field | undefined
+  try {
+    while (reader.pos < end) {
+      const [number, kind] = reader.tag()
+      field = type.byNumber.get(number)
+      if (field === undefined) reader.skip(kind, number)
+      else readField(reader, kind, field, document, depth)
     }
-    const own = place === '' ? field.name : `${place}.${field.name}`
-    readField(reader, kind, field, document, own, depth)
-  }
-  if (reader.pos > end) throw new Error(`${place || type.name}: longer than its declared length`)
-  for (const { name, label } of type.byNumber.values()) {
-    if (label === 'required' && document[name] === undefined)
-      throw new Error(`${place === '' ? name : `${place}.${name}`}: is missing`)
+    field = undefined
+    if (reader.pos > end) throw new Fault('longer than its declared length', type.name)
+    for (field of type.required) {
+      if (document[field.name] === undefined) throw new Fault('is missing')
+    }
+  } catch (error) {
+    if (error instanceof Fault && field !== undefined) error.path.unshift(field.name)
+    throw error
   }
   return document
 }
@@ -172,27 +187,28 @@ function readField(
   kind: WireType,
   { name, type, label }: Field,
   document: Record<string, unknown>,
-  place: string,
   depth: number,
 ): void {
-  const expected = kindOf(type)
   if (label === 'map') {
-    const entry = readEntry(reader, type, place, depth)
+    const entry = readEntry(reader, type, depth)
     document[name] = { ...(document[name] as object), [entry.key]: entry.value }
     return
   }
-  const isPacked = kind === WireType.LengthDelimited && expected !== kind
-  if (kind !== expected && !(isPacked && label === 'repeated'))
-    throw new Error(`${place}: has the wrong type`)
+  const isPacked = kind !== kindOf(type)
+  if (isPacked && (kind !== WireType.LengthDelimited || label !== 'repeated'))
+    throw new Fault('has the wrong type')
+  if (label !== 'repeated') {
+    const value = readValue(reader, type, depth)
+    if (value !== undefined) document[name] = value
+    return
+  }
+  const list = (document[name] ?? []) as unknown[]
+  document[name] = list
   const end = isPacked ? reader.uint32() + reader.pos : reader.pos + 1
-  const values: unknown[] = []
-  while (reader.pos < end) values.push(readValue(reader, type, place, depth))
-  const known = values.filter((value) => value !== undefined)
-  if (label === 'repeated') {
-    const list = (document[name] ?? []) as unknown[]
-    for (const each of known) list.push(each)
-    document[name] = list
-  } else if (known.length > 0) document[name] = known[0]
+  while (reader.pos < end) {
+    const value = readValue(reader, type, depth)
+    if (value !== undefined) list.push(value)
+  }
 }
 
 function kindOf(type: FieldType): WireType {
@@ -200,24 +216,24 @@ function kindOf(type: FieldType): WireType {
   return type.kind === 'message' ? WireType.LengthDelimited : WireType.Varint
 }
 
-function readEntry(reader: BinaryReader, type: FieldType, place: string, depth: number) {
+function readEntry(reader: BinaryReader, type: FieldType, depth: number) {
   const end = reader.uint32() + reader.pos
   let key = ''
   let value: unknown
   while (reader.pos < end) {
     const [field, kind] = reader.tag()
     if (field === 1) key = reader.string()
-    else if (field === 2) value = readValue(reader, type, place, depth)
+    else if (field === 2) value = readValue(reader, type, depth)
     else reader.skip(kind, field)
   }
   return { key, value }
 }
 
 /** Undefined for an unknown enum name, which counts as not set. */
-function readValue(reader: BinaryReader, type: FieldType, place: string, depth: number): unknown {
+function readValue(reader: BinaryReader, type: FieldType, depth: number): unknown {
   if (type.kind === 'message') {
     const length = reader.uint32()
-    return readMessage(reader, reader.pos + length, type.message, place, depth + 1)
+    return readMessage(reader, reader.pos + length, type.message, depth + 1)
   }
   if (type.kind === 'enum') return type.values.names.get(reader.int32())
   return readScalar(reader, type.scalar)

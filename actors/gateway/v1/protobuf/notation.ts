@@ -27,6 +27,7 @@ export interface MessageType {
   readonly name: string
   readonly byNumber: ReadonlyMap<number, Field>
   readonly byName: ReadonlyMap<string, Field>
+  readonly required: readonly Field[]
   /** Fields with a declared default. */
   readonly standards: readonly Field[]
 }
@@ -42,6 +43,7 @@ export type Scalar = (typeof scalars)[number]
 interface Declared extends MessageType {
   readonly byNumber: Map<number, Field>
   readonly byName: Map<string, Field>
+  readonly required: Field[]
   readonly standards: Field[]
   readonly text: string
 }
@@ -65,6 +67,7 @@ export function parseMessages(
           name: full,
           byNumber: new Map(),
           byName: new Map(),
+          required: [],
           standards: [],
           text: body,
         })
@@ -89,6 +92,7 @@ export function parseMessages(
       const field = parseField(text, (name) => find(message.name, name))
       message.byNumber.set(field.number, field)
       message.byName.set(field.name, field)
+      if (field.label === 'required') message.required.push(field)
       if (field.standard !== undefined) message.standards.push(field)
     }
   }
