@@ -42,9 +42,9 @@ function measure(url: string): Line[] {
   const status = [meseta, 'status', '--nats', url, '--cluster', 'bench']
   const programs = [
     { what: 'node -e 0', args: ['-e', '0'], target: '' },
-    { what: 'meseta version', args: [meseta, 'version'], target: '250 ms' },
-    { what: 'meseta --help', args: [meseta, '--help'], target: '250 ms' },
-    { what: 'meseta status', args: status, target: '400 ms' },
+    { what: 'meseta version', args: [meseta, 'version'], target: '2 times' },
+    { what: 'meseta --help', args: [meseta, '--help'], target: '2 times' },
+    { what: 'meseta status', args: status, target: '2.5 times' },
   ]
   const times = programs.map((): number[] => [])
   for (let run = 0; run <= runs; run++) {

@@ -10,13 +10,13 @@
  */
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
-import { ApplyWork, GetServices, ScaleService } from '../protocol/work.ts'
-import { type ClusterClient, connectCluster } from '../src/cli/cluster/connection.ts'
+import { ApplyWork, ScaleService } from '../protocol/work.ts'
 import { callScheduler } from '../src/cli/workloads/client.ts'
 import { agentsAdded, simulatedAgentsModule, startBenchCluster } from './support/bench-cluster.ts'
 import { lightScheduler } from './support/light-scheduler.ts'
 import { median } from './support/statistics.ts'
 import { TaskStream } from './support/task-stream.ts'
+import { applyWork, schedulerClient, untilRunning } from './support/work.ts'
 
 const { values: flags } = parseArgs({
   options: {
@@ -64,19 +64,15 @@ async function run(): Promise<Report> {
     )
     const plainSeconds = await plainLaunch(bench)
     const scheduler = await bench.start('scheduler', ['--work-dir', bench.directory()])
-    const client = await connectCluster({
-      ...{ nats_url: bench.url, nats_credentials: '' },
-      ...{ cluster: bench.cluster, request_timeout_ms: 60_000 },
-    })
+    const client = await schedulerClient(bench)
     try {
-      await elected(client)
       const names = Array.from({ length: services }, (_, index) => `service-${index}`)
       const work = {
         service: Object.fromEntries(names.map((name) => [name, document(instances)])),
       }
       const [begin, before] = [performance.now(), scheduler.usage().cpuMs]
-      await callScheduler(client, ApplyWork, { apply_work: { work } })
-      await until(client, services * instances)
+      await applyWork(client, work)
+      await untilRunning(client, services * instances)
       const runningSeconds = (performance.now() - begin) / 1000
       const { cpuMs, rssBytes } = scheduler.usage()
       const plans: number[] = []
@@ -90,7 +86,7 @@ async function run(): Promise<Report> {
         plans.push(scaleBegin - planBegin)
         const scale_service = { name, count: instances + 1 }
         await callScheduler(client, ScaleService, { scale_service })
-        await until(client, services * instances + change)
+        await untilRunning(client, services * instances + change)
         scales.push(performance.now() - scaleBegin)
       }
       return {
@@ -105,29 +101,6 @@ async function run(): Promise<Report> {
     }
   } finally {
     await bench.stop()
-  }
-}
-
-/** Resolves when the scheduler leads. */
-async function elected(client: ClusterClient): Promise<void> {
-  for (;;) {
-    try {
-      await callScheduler(client, GetServices, {})
-      return
-    } catch (error) {
-      if ((error as { code?: unknown }).code !== 'NO_SCHEDULER') throw error
-      await new Promise((resolve) => setTimeout(resolve, pollMs))
-    }
-  }
-}
-
-/** Resolves when this many instances run. */
-async function until(client: ClusterClient, count: number): Promise<void> {
-  for (;;) {
-    const { get_services } = await callScheduler(client, GetServices, {})
-    const running = get_services.services.reduce((sum, service) => sum + service.running, 0)
-    if (running >= count) return
-    await new Promise((resolve) => setTimeout(resolve, pollMs))
   }
 }
 

@@ -222,7 +222,7 @@ export function ownUsage(): Pick<Usage, 'cpuMs'> {
 /**
  * Clock ticks of 10 ms and pages of 4 KiB, which Linux reports to programs. NaN on other systems.
  */
-function usageOf(pid: number): Usage {
+export function usageOf(pid: number): Usage {
   try {
     const text = readFileSync(`/proc/${pid}/stat`, 'latin1')
     // The program's name in parentheses may contain any character.

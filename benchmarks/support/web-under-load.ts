@@ -266,7 +266,8 @@ async function underLoad(
   return { step, ...figuresIn(text) }
 }
 
-function figuresIn(text: string): Omit<StepLoad, 'step'> {
+/** Reads the output of wrk. */
+export function figuresIn(text: string): Omit<StepLoad, 'step'> {
   const number = (pattern: RegExp) => Number(pattern.exec(text)?.[1] ?? 0)
   const errors = /Socket errors: connect (\d+), read (\d+), write (\d+), timeout (\d+)/.exec(text)
   const broken = (errors?.slice(1) ?? []).reduce((sum, each) => sum + Number(each), 0)

@@ -11,6 +11,8 @@ import type { ReadCache } from './read-cache.ts'
 const agentPort = 5051
 /** Number of cached addresses. Beyond that, agents that have left are forgotten. */
 const knownMax = 100_000
+/** With `max`, a cache takes all of its memory at once. */
+const growing = { maxSize: knownMax, sizeCalculation: () => 1 }
 
 export interface AgentAddress {
   readonly hostname: string
@@ -26,9 +28,9 @@ export function agentAddress(info: AgentInfo & { readonly ip?: string }): AgentA
 
 /** For offers, which name only their agent and its host. */
 export class AgentAddresses {
-  readonly #known = new LRUCache<string, AgentAddress>({ max: knownMax })
+  readonly #known = new LRUCache<string, AgentAddress>(growing)
   /** The latest agent on each host. */
-  readonly #ids = new LRUCache<string, string>({ max: knownMax })
+  readonly #ids = new LRUCache<string, string>(growing)
   #loaded: Promise<void> | undefined
 
   /** Resolves when the current agents are known. Rejects with CallRefused. */

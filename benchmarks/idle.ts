@@ -1,0 +1,79 @@
+/**
+ * Memory and CPU time of an idle `meseta up --agents 1`, with all of its processes.
+ *
+ * node build/benchmarks/idle.js [--quick] [--json]
+ *
+ * Memory is the proportional set size, in which a shared page counts once. So that other programs take no share of
+ * Node's own pages, each side runs a copy of its file. The reference is a Node process that only waits.
+ */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { parseArgs } from 'node:util'
+import Table from 'cli-table3'
+import { installedFile } from '../src/installed.ts'
+import { usageOf } from './support/bench-cluster.ts'
+
+const { values: flags } = parseArgs({
+  options: {
+    quick: { type: 'boolean', default: false },
+    json: { type: 'boolean', default: false },
+  },
+})
+/** V8 returns the memory that starting took within about a minute. */
+const settleMs = flags.quick ? 5000 : 60_000
+const windowMs = flags.quick ? 1000 : 30_000
+
+const up = [installedFile('src/cli/main'), 'up', '--agents=1', '--port=0', '--http-port=0']
+const programs = {
+  'meseta up --agents 1': up,
+  'a Node process that waits': ['-e', 'setInterval(() => {}, 1e6)'],
+}
+
+/** The process and its descendants. */
+function family(pid: number): number[] {
+  const children = readdirSync(`/proc/${pid}/task`).flatMap(
+    (thread) => readFileSync(`/proc/${pid}/task/${thread}/children`, 'utf8').match(/\d+/g) ?? [],
+  )
+  return [pid, ...children.map(Number).flatMap(family)]
+}
+
+function pssMiB(pid: number): number {
+  return Number(/^Pss: +(\d+)/m.exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8'))![1]) / 1024
+}
+
+async function measure(what: string, args: readonly string[]) {
+  const directory = mkdtempSync(join(tmpdir(), 'meseta-bench-'))
+  const node = join(directory, 'node')
+  copyFileSync(process.execPath, node)
+  const child = spawn(node, args, { stdio: ['ignore', 'ignore', 'inherit'] })
+  const ended = once(child, 'exit')
+  try {
+    await sleep(settleMs)
+    const pids = family(child.pid!)
+    const sum = (of: (pid: number) => number) => pids.reduce((total, pid) => total + of(pid), 0)
+    const cpuMs = () => sum((pid) => usageOf(pid).cpuMs)
+    const before = cpuMs()
+    await sleep(windowMs)
+    return { what, processes: pids.length, pssMiB: sum(pssMiB), cpu: (cpuMs() - before) / windowMs }
+  } finally {
+    child.kill()
+    await ended
+    rmSync(directory, { recursive: true, force: true })
+  }
+}
+
+const figures = await Promise.all(Object.entries(programs).map((each) => measure(...each)))
+if (flags.json) process.stdout.write(`${JSON.stringify({ benchmark: 'idle', figures })}\n`)
+else {
+  const table = new Table({
+    head: ['', 'processes', 'PSS MiB', 'CPU'],
+    style: { head: [], border: [] },
+  })
+  for (const { what, processes, pssMiB, cpu } of figures)
+    table.push([what, processes, pssMiB.toFixed(0), `${(cpu * 100).toFixed(1)} %`])
+  process.stdout.write(`${table}\n`)
+}
