@@ -5,12 +5,18 @@ import type { InverseOffer, Offer } from '../../protocol/v1/offer.ts'
 import type { OperationStatus, TaskStatus } from '../../protocol/v1/status.ts'
 import type { CallError, Driver } from './driver.ts'
 import type { Need, Unsatisfiable } from './needs.ts'
+import type { Preemption } from './preemptions.ts'
 
 /** The callbacks of a framework. An exception in one ends the framework with that error. */
 export interface SchedulerCallbacks {
   /** Subscribed, for the first time or again. Earlier offers are void. */
   subscribed?(
-    info: { frameworkId: string; masterInfo?: MasterInfo | undefined },
+    info: {
+      frameworkId: string
+      masterInfo?: MasterInfo | undefined
+      /** Whether the master ends tasks for roles that wait. */
+      preempts?: boolean
+    },
     driver: Driver,
   ): void
   /** Accept or decline every offer; otherwise it is held until it is rescinded. */
@@ -26,6 +32,11 @@ export interface SchedulerCallbacks {
    * or decline, which the operator sees. Without this callback it does not answer.
    */
   inverseOffers?(offers: readonly InverseOffer[], driver: Driver): void
+  /**
+   * The master is going to kill tasks for a role that waits. The framework may end them first, or
+   * others of the same size on that agent. Without this callback, `inverseOffers` gets the notice.
+   */
+  preemption?(preemption: Preemption, driver: Driver): void
   inverseOfferRescinded?(offerId: string, driver: Driver): void
   /**
    * A task's status. It is acknowledged when this returns, or when the returned promise resolves.

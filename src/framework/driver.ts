@@ -46,6 +46,7 @@ export class Driver {
   readonly #tasks: KnownTasks
   readonly #operations: KnownOperations
   #needs: readonly Need[] | undefined
+  #wantsWholeOffers = false
   #turn = false
   #enter: RunInTurn | undefined
   #ended = false
@@ -124,9 +125,18 @@ export class Driver {
    * and no more than all of them can use. Call it again after changes, such as a launch. `[]`
    * returns to offers of everything that is free. The callback `unsatisfiable` gets needs that no
    * agent can ever satisfy. With `dryRun` that is the only effect, and offers do not change.
+   *
+   * A master that preempts makes room for the needs of a role below its share. With `wholeOffers`
+   * it does so, too, but keeps offering everything that is free.
    */
-  request(needs: readonly Need[], { dryRun = false } = {}): void {
-    if (!dryRun) this.#needs = needs
+  request(needs: readonly Need[], { dryRun = false, wholeOffers = false } = {}): void {
+    if (!dryRun) {
+      // Nothing else would lift the restriction of the last needs.
+      const isRestricted = this.streamId !== undefined && this.requests.length > 0
+      if (wholeOffers && isRestricted) this.request([])
+      this.#needs = needs
+      this.#wantsWholeOffers = wholeOffers
+    }
     if (this.streamId !== undefined) this.#request(needs, dryRun)
   }
 
@@ -203,7 +213,7 @@ export class Driver {
 
   /** The last needs, for the next subscription. */
   get requests(): Request[] {
-    return (this.#needs ?? []).map(documentOf)
+    return this.#wantsWholeOffers ? [] : (this.#needs ?? []).map(documentOf)
   }
 
   /**
@@ -216,7 +226,10 @@ export class Driver {
 
   #request(needs: readonly Need[], dryRun: boolean): void {
     if (this.#ended) return
-    const request = { requests: needs.map(documentOf), ...(dryRun && { dry_run: true }) }
+    const request = {
+      requests: needs.map(documentOf),
+      ...(dryRun ? { dry_run: true } : this.#wantsWholeOffers && { dry_run: true, waiting: true }),
+    }
     this.inTurn(() => {
       const data = this.#encode({ ...this.#call('REQUEST'), request })
       this.#cx.request(this.#callSubject, data, { timeoutMs: REQUEST_TIMEOUT_MS }, (outcome) => {

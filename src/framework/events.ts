@@ -5,6 +5,7 @@ import type { Offer } from '../../protocol/v1/offer.ts'
 import type { Context } from '../runtime/index.ts'
 import type { SchedulerCallbacks } from './callbacks.ts'
 import { CallError, type Driver } from './driver.ts'
+import { takePreemptions } from './preemptions.ts'
 import type { SchedulerState } from './scheduler-state.ts'
 import { takeOperationStatus, takeStatus } from './statuses.ts'
 import { watchHeartbeat } from './upkeep.ts'
@@ -24,7 +25,8 @@ export function handle(state: SchedulerState, event: Event, cx: Context): void {
       const { heartbeat_interval_seconds: seconds, master_info: masterInfo } = event.subscribed
       if (seconds !== undefined && seconds > 0) state.heartbeatMs = seconds * 1000
       watchHeartbeat(state, cx)
-      callbacks.subscribed?.({ frameworkId: state.frameworkId, masterInfo }, driver)
+      const preempts = event.subscribed.preemption !== undefined
+      callbacks.subscribed?.({ frameworkId: state.frameworkId, masterInfo, preempts }, driver)
       break
     }
     case 'OFFERS': {
@@ -37,9 +39,14 @@ export function handle(state: SchedulerState, event: Event, cx: Context): void {
       if (state.oldTasks?.drop(id) !== true) callbacks.rescinded?.(id, driver)
       break
     }
-    case 'INVERSE_OFFERS':
-      callbacks.inverseOffers?.(event.inverse_offers.inverse_offers ?? [], driver)
+    case 'INVERSE_OFFERS': {
+      const all = event.inverse_offers.inverse_offers ?? []
+      const others = callbacks.preemption
+        ? takePreemptions(all, driver, (each) => callbacks.preemption?.(each, driver))
+        : all
+      if (others.length > 0) callbacks.inverseOffers?.(others, driver)
       break
+    }
     case 'RESCIND_INVERSE_OFFER':
       callbacks.inverseOfferRescinded?.(event.rescind_inverse_offer.inverse_offer_id.value, driver)
       break

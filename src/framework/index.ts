@@ -18,6 +18,7 @@ export {
   type OperatorConnectOptions,
 } from './operator.ts'
 export { type PortRequest, type Request, Room, type VolumeRequest } from './placement.ts'
+export type { Preemption } from './preemptions.ts'
 export {
   type RunTasksOptions,
   type TaskGroup,

@@ -14,6 +14,8 @@ export interface Need extends Request {
    * 'r7' }`.
    */
   readonly on?: Readonly<Record<string, string>>
+  /** No agents with an attribute that matches one of its patterns: `{ host: ['db.*'] }`. */
+  readonly notOn?: Readonly<Record<string, readonly string[]>>
   /** Only on this agent. */
   readonly agentId?: string
   /** They are useful only if all run at the same time. */
@@ -30,8 +32,13 @@ export interface Unsatisfiable {
 }
 
 export function documentOf(need: Need): Document {
-  const { count, on = {}, agentId, together, role } = need
-  const constraints = Object.entries(on).map(([name, pattern]) => constraintOf(name, pattern))
+  const { count, on = {}, notOn = {}, agentId, together, role } = need
+  const constraints = [
+    ...Object.entries(on).map(([name, regex]) => constraintOf(name, { text_matches: { regex } })),
+    ...Object.entries(notOn).flatMap(([name, patterns]) =>
+      patterns.map((regex) => constraintOf(name, { text_not_matches: { regex } })),
+    ),
+  ]
   return {
     resources: resourcesOf(need),
     ...(count !== undefined && { count }),
@@ -66,9 +73,12 @@ function scalar(name: string, value: number) {
   return { name, type: 'SCALAR' as const, scalar: { value } }
 }
 
-function constraintOf(name: string, regex: string): AttributeConstraint {
+function constraintOf(
+  name: string,
+  predicate: AttributeConstraint['predicate'],
+): AttributeConstraint {
   return {
     selector: name === 'host' ? { pseudoattribute_type: 'HOSTNAME' } : { attribute_name: name },
-    predicate: { text_matches: { regex } },
+    predicate,
   }
 }

@@ -20,6 +20,7 @@ import { Ring } from '../runtime/actor/ring.ts'
 import type { Driver } from './driver.ts'
 import type { Need, Unsatisfiable } from './needs.ts'
 import { type Request, Room } from './placement.ts'
+import type { Preemption } from './preemptions.ts'
 import type { SchedulerCallbacks } from './scheduler.ts'
 
 /** One command to run. */
@@ -78,8 +79,12 @@ export interface RunTasksOptions {
   readonly onDone?: (all: readonly TaskProgress[]) => void
   /** No agent can ever run some of them. They keep waiting, because a suitable agent may join. */
   readonly onUnsatisfiable?: (all: readonly Unsatisfiable[]) => void
+  /** The master is going to kill some of them for another role. They do not run again. */
+  readonly onPreemption?: (preemption: Preemption) => void
   /** Selects usable offers. Default: all. */
   readonly accepts?: (offer: Offer) => boolean
+  /** The agents that `accepts` selects, as in a need. A master that preempts makes room only there. */
+  readonly on?: Need['on']
 }
 
 type Entry = { -readonly [K in keyof TaskProgress]: TaskProgress[K] } & {
@@ -116,6 +121,7 @@ export class TaskRun {
   #left: number
   #suppressed = false
   #stopping = false
+  #isMasterPreempting = false
 
   constructor(options: RunTasksOptions) {
     this.#options = options
@@ -133,12 +139,15 @@ export class TaskRun {
     for (const entry of this.#all) this.#await(entry)
     this.#left = this.#all.length
     this.callbacks = {
-      subscribed: (_info, driver) => {
+      subscribed: ({ preempts = false }, driver) => {
+        if (preempts !== this.#isMasterPreempting) this.#requested = 0
+        this.#isMasterPreempting = preempts
         this.#suppressed = false
         this.#restOrWork(driver)
       },
       offers: (offers, driver) => this.#offers(offers, driver),
       unsatisfiable: (all) => options.onUnsatisfiable?.(all),
+      preemption: (preemption) => options.onPreemption?.(preemption),
       update: (status, driver) => this.#update(status, driver),
     }
   }
@@ -148,13 +157,16 @@ export class TaskRun {
    * offers.
    */
   get needs(): Need[] {
+    // Selecting offers requires seeing all agents.
+    return this.#needs(this.#options.accepts === undefined)
+  }
+
+  #needs(isCounted: boolean): Need[] {
     if (this.#options.group !== undefined)
       return this.#waiting.size === 0 ? [] : [{ ...sumOf(this.#groupRequests()), count: 1 }]
     const kinds = [...this.#kinds.values()].filter(({ waiting }) => waiting > 0)
     if (kinds.length > NEEDS_MAX) return []
-    // Selecting offers requires seeing all agents.
-    const isChoosy = this.#options.accepts !== undefined
-    return kinds.map(({ need, waiting }) => ({ ...need, ...(!isChoosy && { count: waiting }) }))
+    return kinds.map(({ need, waiting }) => ({ ...need, ...(isCounted && { count: waiting }) }))
   }
 
   #kindOf({ cpus, mem, disk, gpus, revocable, volumes, publish }: TaskSpec): Kind {
@@ -328,7 +340,12 @@ export class TaskRun {
     const rest = this.#waiting.size === 0
     if (!rest && this.#waiting.size !== this.#requested) {
       this.#requested = this.#waiting.size
-      driver.request(this.needs)
+      const on = this.#isMasterPreempting ? this.#options.on : undefined
+      if (on === undefined) driver.request(this.needs)
+      else {
+        const needs = this.#needs(true).map((need) => ({ ...need, on }))
+        driver.request(needs, { wholeOffers: true })
+      }
     }
     if (rest === this.#suppressed) return
     this.#suppressed = rest

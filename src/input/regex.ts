@@ -37,3 +37,8 @@ export function compilePattern(source: string): Result<Pattern, string> {
     return err((error as Error).message.replace('error parsing regexp: ', ''))
   }
 }
+
+/** The pattern that matches only this text. */
+export function literalPattern(text: string): string {
+  return RE2JS.quote(text)
+}

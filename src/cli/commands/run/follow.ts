@@ -25,7 +25,7 @@ import { frameworkOf } from './framework.ts'
 import { hintFor } from './hints.ts'
 import { linesOf } from './lines.ts'
 import type { RunOptions } from './options.ts'
-import { hasAttribute } from './plan.ts'
+import { attributePatterns, hasAttribute } from './plan.ts'
 import { countingProgress, quietProgress } from './progress.ts'
 import { singleWork, type Work } from './specs.ts'
 import { checkVolumes, explainWaiting } from './waiting.ts'
@@ -75,7 +75,13 @@ export async function follow(run: FollowRun): Promise<number> {
         !unable.has(offer.agent_id.value) &&
         options.attribute.every((wanted) => hasAttribute(offer.attributes ?? [], wanted)),
     }),
+    ...(options.attribute.length > 0 && { on: attributePatterns(options.attribute) }),
     onUnsatisfiable: () => void explanation.tell(),
+    onPreemption({ role, taskIds, deadlineMs }) {
+      const seconds = Math.max(0, Math.round((deadlineMs - Date.now()) / 1000))
+      const who = taskIds.length > 3 ? `${taskIds.length} tasks` : taskIds.join(', ')
+      terminal.note(`the role ${role} waits for resources: ${who} will be killed in ${seconds} s`)
+    },
     onProgress(task) {
       progress.changed(task)
       if (group !== undefined) {

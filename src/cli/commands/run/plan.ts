@@ -3,6 +3,7 @@
 import type { Attribute } from '../../../../protocol/v1/resources.ts'
 import type { AgentState } from '../../../../protocol/v1/state.ts'
 import type { Request } from '../../../framework/index.ts'
+import { literalPattern } from '../../../input/regex.ts'
 import { equalAttributes, parseAttributes } from '../../../resources/index.ts'
 import { amountsOf, amountText, revocableAmountsOf } from '../../output/amounts.ts'
 
@@ -75,5 +76,15 @@ export function hasAttribute(attributes: readonly Attribute[], wanted: string): 
     parsed.value.every((each) =>
       attributes.some((attribute) => equalAttributes([attribute], [each])),
     )
+  )
+}
+
+/** The wanted attributes as patterns for the master, which compares only text and takes `host` for the host name. */
+export function attributePatterns(wanted: readonly string[]): Record<string, string> {
+  const parsed = parseAttributes(wanted.join(';'))
+  return Object.fromEntries(
+    (parsed.ok ? parsed.value : []).flatMap(({ name, text }) =>
+      text === undefined || name === 'host' ? [] : [[name, literalPattern(text.value)]],
+    ),
   )
 }
