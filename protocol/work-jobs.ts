@@ -22,7 +22,7 @@ const runTask = Type.Object({
   state: Type.Enum(taskStates),
   /** Number of its attempts that failed. */
   failures: Uint32,
-  /** Of its last attempt, if that failed. */
+  /** Of its last attempt, if that failed or was preempted. */
   reason: Type.Optional(Type.String()),
   exit_code: Type.Optional(Uint32),
   /** Its line of the run's list. */
@@ -45,6 +45,8 @@ const runState = Type.Object({
   reason: Type.Optional(Type.String()),
   /** Number of failed tasks. Each was retried if attempts were left. */
   failures: Uint32,
+  /** How often it lost a task to another role. That is no failure. Absent: never. */
+  preemptions: Type.Optional(Uint32),
   /** Number of its tasks, in all and by state. Those of an ended run do not wait. */
   progress: Type.Optional(
     Type.Object({

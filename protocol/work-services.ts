@@ -40,6 +40,10 @@ const serviceState = Type.Object({
   failing: Type.Optional(Uint32),
   /** Number of instances that have yet to move after REBALANCE_SERVICE. */
   moving: Type.Optional(Uint32),
+  /** How many instances it has given back to other roles, and when and for which the last one. */
+  preemptions: Type.Optional(
+    Type.Object({ count: Uint32, last: Double, role: Type.Optional(Type.String()) }),
+  ),
   /** The last answer of `scale.demand`, before `min` and `max` are applied. */
   demand: Type.Optional(Uint32),
   /** Why `scale.demand` or `scale.retire` fails. */

@@ -1,5 +1,6 @@
 /** Evaluates the workloads that have changed, and carries out their plans. */
 
+import { stateDemand } from './placement/demand.ts'
 import { checkFeasibility } from './placement/feasibility.ts'
 import type { TaskGroup } from './placement/groups.ts'
 import { launchAll } from './placement/launch.ts'
@@ -29,6 +30,7 @@ export function evaluate(state: SchedulerState): void {
   const groups = waiters.map(({ group }) => group)
   const isRevived = reviveOrSuppress(state, rolesNeedingOffers(state, groups), isNew)
   checkFeasibility(state, groups, isNew || isRevived)
+  stateDemand(state, waiters)
   const gatherMs = waiters.length > 0 ? state.gatherMs - state.cx.monotonic() : 0
   const launchMs = gatherMs > 0 ? gatherMs : launchAll(state, waiters, nowMs)
   const preemptMs = preemptForAll(state, groups)

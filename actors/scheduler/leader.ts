@@ -47,6 +47,7 @@ import {
   addWorkload,
   createState,
   maintenanceMs,
+  onPreemption,
   onStatusUpdate,
   type SchedulerState,
   scheduleEvaluation,
@@ -276,7 +277,8 @@ function subscribe(
 
 function callbacks(state: () => SchedulerState): SchedulerCallbacks {
   return {
-    subscribed({ masterInfo }) {
+    subscribed({ masterInfo, preempts }) {
+      state().isMasterPreempting = preempts
       state().region = masterInfo?.domain?.fault_domain?.region.name
       // It may have been cut off while another scheduler started.
       state().exclusive.check()
@@ -301,6 +303,7 @@ function callbacks(state: () => SchedulerState): SchedulerCallbacks {
       if (executorId === undefined) state().agents.delete(agentId)
     },
     update: (status) => onStatusUpdate(state(), status),
+    preemption: (preemption) => onPreemption(state(), preemption),
     inverseOffers(offers, driver) {
       driver.acceptInverse(offers)
       for (const { agent_id, unavailability } of offers) {

@@ -8,7 +8,7 @@ import type { ContainerId } from '../../protocol/v1/ids.ts'
 import type { Offer, TaskStatus } from '../../protocol/v1/index.ts'
 import { isTerminal } from '../../protocol/v1/status.ts'
 import { isPartTaskId } from '../../protocol/work-names.ts'
-import type { Driver } from '../../src/framework/index.ts'
+import type { Driver, Preemption } from '../../src/framework/index.ts'
 import { noLists, type OpenLists } from '../../src/paging/index.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import type { Exclusive } from './exclusive.ts'
@@ -53,6 +53,10 @@ export interface SchedulerState {
   readonly containers: WeakMap<TaskRecord, ContainerId>
   /** The region of the master, if it has one. */
   region?: string | undefined
+  /** Whether the master ends tasks for roles that wait. */
+  isMasterPreempting?: boolean | undefined
+  /** The waiting tasks as that master was last told them (placement/demand.ts). */
+  demand?: string
   /** Unanswered offers. */
   readonly offers: Map<string, Offer>
   /** The last offer of each agent, and when it came (monotonic). */
@@ -268,6 +272,18 @@ export function onStatusUpdate(
   state.tasks.delete(taskId)
   workload.ended(task, status, nowMs)
   return new Promise((resolve) => saveWorkload(state, workload, resolve))
+}
+
+/** Unlike maintenance, it concerns only the named tasks, and others may start on their agent. */
+export function onPreemption(state: SchedulerState, preemption: Preemption): void {
+  const { role, taskIds, deadlineMs } = preemption
+  for (const { workload, task } of taskIds.flatMap((id) => state.tasks.get(id) ?? [])) {
+    if (task.ending === true) continue
+    state.cx.log('info', `the master wants ${task.task_id} back for the role ${role}`)
+    task.preempted_for = role
+    workload.giveBack(task, state.cx.now(), deadlineMs)
+    saveWorkload(state, workload)
+  }
 }
 
 /** The answer to a change that removes a record. */

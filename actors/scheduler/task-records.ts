@@ -39,6 +39,8 @@ export interface TaskRecord {
   moves_until_ms?: number
   /** Its agent drains. */
   leaving?: boolean
+  /** The role for which the master last wanted it back. */
+  preempted_for?: string
   /** It is about to end. */
   ending?: boolean
 }

@@ -36,6 +36,8 @@ export interface Workload {
   settle(nowMs: number): boolean
   decide(context: EvaluationContext): Plan
   ended(task: TaskRecord, status: TaskStatus, nowMs: number): void
+  /** The master is going to kill the task for another role. It may end the task sooner. */
+  giveBack(task: TaskRecord, nowMs: number, deadlineMs: number): void
   members(): Iterable<TaskRecord>
   /** Priority of its class; the highest goes first. */
   readonly rank: number

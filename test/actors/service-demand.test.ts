@@ -260,4 +260,21 @@ test('mistakes in scale are refused with their cause', async () => {
   await w.stop()
 })
 
+test('a preempted instance ends when its engine retires it, or else just before the deadline', async () => {
+  const master = { preemption: 'shares', preemption_grace_ms: 60_000 }
+  const resources = 'cpus:0.5;mem:4096;disk:1000;ports:[31000-31099]'
+  const { w, engine, indexes } = await withWorkers(4, { agents: 1, resources, master })
+  const count = async () => (await indexes()).length
+  await w.apply({ service: { 'shop/db': { command, cpus: 0.2 } } })
+  await w.world.advance(20_000)
+  assert.is(await count(), 4)
+  const asked = engine.runs.findLast(({ lines }) => lines.length > 0)?.lines ?? []
+  assert.is(asked.length, 2)
+  engine.idle = [asked[0].split(' ')[1]]
+  await w.until(async () => (await count()) === 3, 5000)
+  await w.until(async () => (await count()) === 2, 38_000)
+  await w.reaches('shop/db', 'running')
+  await w.stop()
+})
+
 test.run()

@@ -49,6 +49,10 @@ function queueOf(state: SchedulerState, caller: Caller | undefined): QueueEntry[
     const { group, workload, wait } = waiter
     if (!isSeen(workload)) return []
     const startMs = state.hold?.waiter.wait === wait ? state.hold.forecast.startMs : undefined
+    const reason =
+      explainQuota(state, group, shares) ??
+      explainPlacementFailure(state, group.name) ??
+      'waits for free resources'
     const entry = {
       position: index + 1,
       ...about(workload, group.run, wait.submittedMs),
@@ -56,10 +60,7 @@ function queueOf(state: SchedulerState, caller: Caller | undefined): QueueEntry[
       running: group.members.length,
       ...(group.together && { together: true }),
       ...(startMs !== undefined && { starts_by: startMs / 1000 }),
-      reason:
-        explainQuota(state, group, shares) ??
-        explainPlacementFailure(state, group.name) ??
-        'waits for free resources',
+      reason: group.preempted === undefined ? reason : `${group.preempted}; ${reason}`,
     }
     return [entry]
   })

@@ -1,5 +1,6 @@
 /** A job and its runs in memory. records.ts has their stored form. */
 import type { JobDocument } from '../../../src/workloads/spec.ts'
+import type { Preemptions } from '../preemptions.ts'
 import type { TaskRecord } from '../task-records.ts'
 import type { HasIdempotencyRecords } from '../workload.ts'
 import type { Elements } from './elements.ts'
@@ -31,6 +32,11 @@ export interface Run {
   reason?: string
   /** Number of failed tasks, including repeated ones. */
   failures: number
+  preemptions?: Preemptions
+  /** Of a gang or a single task: it was preempted, and has not started again. */
+  requeued?: boolean
+  /** When it started again after that. Its time limit counts from here. */
+  restarted_ms?: number
   /** Number of times that an operator had it retried. */
   retried: number
   /** Its tasks that have not ended. */

@@ -59,6 +59,11 @@ function continueRuns(job: Job, nowMs: number): boolean {
       run.begun_ms ??= nowMs
       isChanged = true
     }
+    if (run.requeued && !run.clearing && run.members.length > 0) {
+      delete run.requeued
+      run.restarted_ms = nowMs
+      isChanged = true
+    }
     if (run.clearing && run.members.length === 0) {
       delete run.clearing
       run.elements.reset(({ state }) => state !== 'waiting')
@@ -89,9 +94,11 @@ function canContinue({ members, elements }: Run, nowMs: number): boolean {
 }
 
 /** When the time of a run is up; Infinity if never. */
-export function limitMs({ state, document, by_hand, due_ms, turn_ms, begun_ms = 0 }: Run): number {
+export function limitMs(run: Run): number {
+  const { state, document, by_hand, due_ms, turn_ms, begun_ms = 0, restarted_ms = begun_ms } = run
   const { schedule, start_within, time_limit = Number.POSITIVE_INFINITY } = document
-  if (state !== 'waiting') return begun_ms + time_limit * 1000
+  if (run.requeued) return Number.POSITIVE_INFINITY
+  if (state !== 'waiting') return restarted_ms + time_limit * 1000
   if (!by_hand) return due_ms + start_within * 1000
   // In a job without a schedule, a chosen limit can only be meant for runs like this one.
   const isChosen = schedule === undefined && start_within !== START_WITHIN_DEFAULT

@@ -1,5 +1,6 @@
 /** The life of a run: its request, the ends of its tasks, a retry, and its removal from the list. */
 import type { JobDocument } from '../../../src/workloads/spec.ts'
+import { preemptionText, withPreemption } from '../preemptions.ts'
 import type { TaskRecord } from '../task-records.ts'
 import { type Element, Elements } from './elements.ts'
 import { isActive, type Job, type Round, type Run } from './job.ts'
@@ -101,12 +102,21 @@ export function retryRun(run: Run): void {
   if (run.document.together) Object.assign(run, { clearing: true, forgiven: run.failures })
   Object.assign(run, { state: 'waiting', by_hand: true, retried: run.retried + 1 })
   const past = ['turn_ms', 'passed_ms', 'begun_ms', 'ended_ms', 'resume_ms', 'reason'] as const
-  for (const field of past) delete run[field]
+  for (const field of [...past, 'requeued', 'restarted_ms'] as const) delete run[field]
+}
+
+/** Records that the run loses a task to another role. A gang then ends and starts again whole. */
+export function preemptRun(run: Run, { preempted_for }: TaskRecord, nowMs: number): void {
+  if (!isActive(run) || run.clearing) return
+  const { together, count } = run.document
+  run.preemptions = withPreemption(run.preemptions, preempted_for, nowMs)
+  if (together) run.clearing = true
+  if (together || count === 1) run.requeued = true
 }
 
 export interface TaskEnd {
   /** `lost`: nobody knows whether it did its work. */
-  readonly outcome: 'finished' | 'never ran' | 'moved' | 'failed' | 'lost'
+  readonly outcome: 'finished' | 'never ran' | 'moved' | 'preempted' | 'failed' | 'lost'
   readonly reason: string
   readonly exitCode?: number | undefined
 }
@@ -123,7 +133,10 @@ export function taskEnded(run: Run, task: TaskRecord, end: TaskEnd, nowMs: numbe
   const isInnocent = task.ending === true || (run.clearing === true && outcome !== 'lost')
   if (outcome === 'never ran') elements.requeue(index)
   else if (outcome === 'finished') elements.set({ ...element, state: 'finished' })
-  else if (outcome === 'moved' || isInnocent || !isActive(run))
+  else if (outcome === 'preempted') {
+    preemptRun(run, task, nowMs)
+    elements.set({ ...element, state: 'waiting', reason: preemptionText(task.preempted_for) })
+  } else if (outcome === 'moved' || isInnocent || !isActive(run))
     elements.set({ ...element, state: 'waiting' })
   else elementFailed(run, { ...element, state: 'failed', failures: failures + 1 }, end, nowMs)
   if (!isActive(run)) return

@@ -1,6 +1,7 @@
 /** Describes runs and their tasks to operators. */
 import type { RunState, RunTask } from '../../../protocol/work.ts'
 import { explainPlacementFailure } from '../placement/failures.ts'
+import { preemptionText } from '../preemptions.ts'
 import type { SchedulerState } from '../state.ts'
 import type { TaskRecord } from '../task-records.ts'
 import type { HeldWork } from '../workload.ts'
@@ -24,6 +25,10 @@ export function progressOf(run: Run): NonNullable<RunState['progress']> {
   return { count, finished, failed, running, waiting }
 }
 
+export function preemptionsOf({ preemptions }: Run): string | undefined {
+  return preemptions && preemptionText(preemptions.role, preemptions.count)
+}
+
 /** Describes the runs of one answer. Those that come first get their tasks listed. */
 export class RunDescriber {
   readonly #state: SchedulerState
@@ -37,7 +42,11 @@ export class RunDescriber {
 
   describe(job: Job, run: Run): RunState {
     const { number, due_ms, cause, begun_ms, ended_ms, failures, elements } = run
-    const reason = this.#waitReason(job, run) ?? run.reason
+    const own = this.#waitReason(job, run) ?? run.reason
+    const preempted = preemptionsOf(run)
+    // Why it failed or was stopped matters more.
+    const reasons = isActive(run) ? [preempted, own] : [own ?? preempted]
+    const reason = reasons.filter((each) => each !== undefined).join('; ')
     const fits = elements.count <= Math.max(this.#room, FIRST_TASKS)
     const tasks = [...tasksOf(run, fits ? elements.count : FIRST_TASKS)]
     this.#room -= tasks.length
@@ -48,8 +57,9 @@ export class RunDescriber {
       state: run.state,
       ...(begun_ms !== undefined && { begun: begun_ms / 1000 }),
       ...(ended_ms !== undefined && { ended: ended_ms / 1000 }),
-      ...(reason !== undefined && { reason }),
+      ...(reason !== '' && { reason }),
       failures,
+      ...(run.preemptions !== undefined && { preemptions: run.preemptions.count }),
       progress: progressOf(run),
       tasks: tasks.map(({ index, task_id, agent_id, hostname }) => ({
         ...{ index, task_id, hostname },
@@ -116,6 +126,7 @@ export function heldWork(job: Job, lookUp: JobLookup, nowMs: number): HeldWork[]
 function pauseReason(run: Run, nowMs: number): string | undefined {
   const { members, document, elements, clearing, resume_ms = 0 } = run
   const { parallelism = Number.POSITIVE_INFINITY } = document
+  if (clearing && run.requeued) return `${preemptionsOf(run)}; waits for its tasks to end`
   if (clearing) return 'waits for its other tasks to end'
   if (members.length >= parallelism) return `may run ${parallelism} of its tasks at a time`
   const { pending, nextMs } = elements.startable(members, 1, nowMs)

@@ -8,6 +8,7 @@ import { readSchedule, type Schedule } from '../../../src/workloads/schedule.ts'
 import type { JobDocument, Template } from '../../../src/workloads/spec.ts'
 import type { PendingTask, TaskGroup } from '../placement/groups.ts'
 import { priorityOf } from '../placement/victims.ts'
+import { isPreempted } from '../preemptions.ts'
 import type { SchedulerState } from '../state.ts'
 import type { TaskRecord } from '../task-records.ts'
 import type { EvaluationContext, HeldWork, Plan, Workload } from '../workload.ts'
@@ -16,8 +17,8 @@ import { type JobLookup, unseenResults } from './graph.ts'
 import { isActive, type Job, type Run } from './job.ts'
 import { decide, type JobEvaluationContext, limitMs, settle } from './reconciler.ts'
 import { markRestored, type RestoreTimes } from './restore.ts'
-import { type TaskEnd, taskEnded } from './runs.ts'
-import { groupName, heldWork, progressOf } from './status.ts'
+import { preemptRun, type TaskEnd, taskEnded } from './runs.ts'
+import { groupName, heldWork, preemptionsOf, progressOf } from './status.ts'
 
 export const jobPrefix = 'job/'
 
@@ -127,6 +128,15 @@ export class JobWorkload implements Workload {
     if (wasActive && !isActive(run)) this.wakeChildren()
   }
 
+  /**
+   * A single task keeps running, because it may finish in time. A gang ends now, or its other tasks
+   * would fail when the master kills this one.
+   */
+  giveBack(task: TaskRecord, nowMs: number): void {
+    const run = this.#runOf(task)
+    if (run?.document.together) preemptRun(run, task, nowMs)
+  }
+
   /** Marks the jobs that run after this one for evaluation. */
   wakeChildren(): void {
     for (const { record } of this.#children()) this.#state.dirty.add(record)
@@ -165,6 +175,7 @@ export class JobWorkload implements Workload {
       together: document.together,
       submittedMs: run.due_ms,
       timeLimit: document.time_limit,
+      preempted: preemptionsOf(run),
       template: () => template,
       variables: ({ index, version }) => ({
         MESETA_JOB: name,
@@ -189,8 +200,10 @@ function endOf(task: TaskRecord, status: TaskStatus): TaskEnd {
   }
 }
 
-function outcomeOf(task: TaskRecord, { state, reason, message }: TaskStatus): TaskEnd['outcome'] {
+function outcomeOf(task: TaskRecord, status: TaskStatus): TaskEnd['outcome'] {
+  const { state, reason, message } = status
   if (state === 'TASK_FINISHED') return 'finished'
+  if (isPreempted(status)) return 'preempted'
   const isUnknown = state === 'TASK_GONE' && reason === 'REASON_RECONCILIATION'
   // Agents forget a task only after they have reported its end. One that was never heard of has not
   // arrived.

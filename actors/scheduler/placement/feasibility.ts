@@ -5,20 +5,16 @@
  */
 
 import type { Need, Unsatisfiable } from '../../../src/framework/index.ts'
-import { wantedPorts } from '../../../src/workloads/network.ts'
-import { launchAmounts } from '../../../src/workloads/parts.ts'
-import type { Place } from '../../../src/workloads/spec.ts'
 import { rolesOfName } from '../roles.ts'
 import type { SchedulerState } from '../state.ts'
 import type { TaskGroup } from './groups.ts'
+import { NEEDS_MAX, needOf } from './needs.ts'
 
 interface GroupNeed extends Need {
   readonly group: string
 }
 
 const AGAIN_MS = 10_000
-/** In one request. */
-const NEEDS_MAX = 100
 
 /** @param isNew something is wanted that was not wanted before */
 export function checkFeasibility(
@@ -41,7 +37,9 @@ export function onUnsatisfiable(
   { feasibility }: SchedulerState,
   all: readonly Unsatisfiable[],
 ): void {
-  for (const { need, reason } of all) feasibility.reasons.set((need as GroupNeed).group, reason)
+  // The needs of demand.ts belong to no single group.
+  for (const { need, reason } of all)
+    if ('group' in need) feasibility.reasons.set((need as GroupNeed).group, reason)
 }
 
 /** One for each wanted version. Storage is left out, because it ties a task to one agent. */
@@ -50,23 +48,14 @@ function needsOf({ roles, workloads }: SchedulerState, group: TaskGroup): GroupN
   if (!roles.has(role)) return []
   const versions = [...new Set(group.pending.map(({ version }) => version))]
   return versions.flatMap((version) => {
-    const { ports, storage } = group.template(version)
-    const { cpus, mem, disk, gpus = 0 } = launchAmounts(group.template(version))
-    if (storage !== undefined) return []
-    const numbers = wantedPorts(ports)
+    const template = group.template(version)
+    if (template.storage !== undefined) return []
     const need: GroupNeed = {
       group: group.name,
-      ...{ cpus, mem, disk, gpus, role, on: attributesIn(group.place.on) },
-      ports: numbers.filter((number) => number === 0).length,
-      publish: numbers.filter((number) => number > 0).map((host) => ({ host, container: host })),
+      ...needOf(template, group.place, role),
       ...(workloads.get(group.record)?.rank === 0 && { revocable: true }),
       ...(group.together && { together: true, count: group.pending.length }),
     }
     return [need]
   })
-}
-
-/** The master compares attributes only, and a region or zone need not be one. */
-function attributesIn({ region: _, zone: __, ...attributes }: Place['on']): Place['on'] {
-  return attributes
 }

@@ -30,6 +30,8 @@ export interface TaskGroup {
   readonly timeLimit?: number | undefined
   /** Number of all its tasks that wait, if `pending` has only the first ones. */
   readonly waiting?: number
+  /** Says that it has lost tasks to another role, if it has. */
+  readonly preempted?: string | undefined
   template(version: number): Template
   /** Whether its image must not come from the agent's store. */
   isFresh?(version: number): boolean

@@ -1,7 +1,7 @@
 /** Connects a service with the rest of the scheduler. */
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
 import type { SchedulerState } from '../state.ts'
-import { followDemand } from './demand.ts'
+import { followDemand, retirePreempted } from './demand.ts'
 import { findDependencyCycle } from './dependencies.ts'
 import { followHosts } from './global-hosts.ts'
 import { recordClaims } from './route-claims.ts'
@@ -22,6 +22,7 @@ export function serviceContext(state: SchedulerState): ServiceContext {
     fitsNowhere: (name) => state.feasibility.reasons.has(name),
     followHosts: ({ document, record }) => followHosts(state, document, record),
     followDemand: (workload) => followDemand(state, workload),
+    retirePreempted: (workload) => retirePreempted(state, workload),
     save: ({ record, document }) => state.records.put(record, document),
     onRestored: (service, before) => onRestored(state, service, before),
   }

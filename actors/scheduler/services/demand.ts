@@ -22,6 +22,7 @@ import {
 } from './demand-policy.ts'
 import { excerptOf, exec } from './exec.ts'
 import { setCount } from './indexes.ts'
+import { preemptInstance, preemptionOf } from './preemption.ts'
 import { isReady, type Service } from './service.ts'
 import { type Demand, ServiceWorkload, servicePrefix } from './workload.ts'
 
@@ -112,8 +113,32 @@ function shrink(
   })
 }
 
+/** Ends each preempted instance as soon as the engine lets it go. When its time is up, it ends anyway. */
+export function retirePreempted(
+  state: SchedulerState,
+  workload: ServiceWorkload,
+  pauseMs = 0,
+): void {
+  state.cx.after(`retire preempted ${workload.record}`, pauseMs, () => {
+    const { document: service } = workload
+    const scale = scaleOf(state, workload)
+    const asked = service.members.filter(
+      ({ task_id, ending }) => ending !== true && preemptionOf(service, task_id) !== undefined,
+    )
+    if (scale?.retire === undefined || asked.length === 0) return
+    askToRetire(state, workload, asked, asked.length, (retired, problem) => {
+      if (problem !== undefined)
+        state.cx.log('warn', `${service.name} cannot retire what is preempted`, { reason: problem })
+      const left = retired.filter(({ task_id }) => state.tasks.has(task_id))
+      for (const task of left) preemptInstance(workload.document, task, state.cx.now())
+      if (left.length > 0) saveWorkload(state, workload)
+      retirePreempted(state, workload, timesOf(scale).intervalMs)
+    })
+  })
+}
+
 /** Lets the engine move its work off up to `surplus` of these tasks, and tells which ones may end. */
-export function askToRetire(
+function askToRetire(
   state: SchedulerState,
   { document: service }: ServiceWorkload,
   asked: readonly TaskRecord[],

@@ -1,5 +1,6 @@
 /** The stored record of a service, and what can be read from it. */
 import type { ServiceDocument, Template } from '../../../src/workloads/spec.ts'
+import type { Preemptions } from '../preemptions.ts'
 import type { TaskRecord } from '../task-records.ts'
 import type { HasIdempotencyRecords } from '../workload.ts'
 import type { VolumeBinding } from './storage.ts'
@@ -106,6 +107,9 @@ export interface Service extends HasIdempotencyRecords {
   members: TaskRecord[]
   /** Ids of those that are to end. They may have their SIGTERM, so a new leader keeps the decision. */
   ending?: readonly string[]
+  /** Instances that end or have ended for another role, until they are replaced (preemption.ts). */
+  preempted?: readonly PreemptedInstance[]
+  preemptions?: Preemptions
   /** Where its instances keep their data. */
   homes?: Record<string, VolumeBinding>
   /** Positions in the range of addresses: its own, then one for each instance (names/addresses.ts). */
@@ -114,6 +118,14 @@ export interface Service extends HasIdempotencyRecords {
   shares?: Readonly<Record<string, number>>
   /** When it claimed each part of its route (route-claims.ts). Default: `created_ms`. */
   claimed_ms?: Readonly<Record<string, number>>
+}
+
+export interface PreemptedInstance {
+  readonly task_id: string
+  readonly index: number
+  readonly noticed_ms: number
+  /** When it begins to drain. Until then, its engine may retire it. */
+  end_ms: number
 }
 
 /** Failures in a row. */

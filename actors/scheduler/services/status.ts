@@ -8,10 +8,12 @@ import type {
   WorkVersion,
 } from '../../../protocol/work.ts'
 import { explainPlacementFailure, explainQuota } from '../placement/failures.ts'
+import type { Preemptions } from '../preemptions.ts'
 import { rolesOfName } from '../roles.ts'
 import type { SchedulerState } from '../state.ts'
 import type { TaskRecord } from '../task-records.ts'
 import { explainHosts, isGlobal, neededCount } from './global.ts'
+import { explainPreempted } from './preemption.ts'
 import {
   availableCount,
   type Deployment,
@@ -31,7 +33,11 @@ export function serviceState(state: SchedulerState, workload: ServiceWorkload): 
   const service = workload.document
   const { name, owner, document, count, members, target, outcome } = service
   const demand = document.scale?.demand === undefined ? undefined : workload.demand
-  const reason = reasonOf(state, workload) ?? demand?.problem ?? idlenessOf(service)
+  const reasons = [
+    explainPreempted(service),
+    reasonOf(state, workload) ?? demand?.problem ?? idlenessOf(service),
+  ]
+  const reason = reasons.filter((each) => each !== undefined).join('; ')
   const [failing] = failureOf(service.failures, target, nowMs) ?? []
   const moving = movingCount(service)
   const deployment = service.deployments?.at(-1)
@@ -44,9 +50,12 @@ export function serviceState(state: SchedulerState, workload: ServiceWorkload): 
     available: availableCount(service, nowMs),
     version: target,
     state: stateOf(service, nowMs),
-    ...(reason !== undefined && { reason }),
+    ...(reason !== '' && { reason }),
     ...(failing !== undefined && { failing: Number(failing) }),
     ...(moving > 0 && { moving }),
+    ...(service.preemptions !== undefined && {
+      preemptions: preemptionsState(service.preemptions),
+    }),
     ...(demand?.wanted !== undefined && { demand: demand.wanted }),
     ...(demand?.problem !== undefined && { scaling_problem: demand.problem }),
     ...(deployment !== undefined && { deployment: deploymentState(deployment) }),
@@ -58,6 +67,13 @@ export function serviceState(state: SchedulerState, workload: ServiceWorkload): 
 
 function idlenessOf(service: Service): string | undefined {
   return isScaledToZero(service) ? 'starts on demand' : undefined
+}
+
+function preemptionsState({
+  last_ms,
+  ...rest
+}: Preemptions): NonNullable<ServiceState['preemptions']> {
+  return { ...rest, last: last_ms / 1000 }
 }
 
 function deploymentState({ started_ms, ...rest }: Deployment): WorkDeployment {

@@ -5,11 +5,13 @@ import type { ServiceDocument, Template } from '../../../src/workloads/spec.ts'
 import { routesOf } from '../../../src/workloads/traffic.ts'
 import type { TaskGroup } from '../placement/groups.ts'
 import { priorityOf } from '../placement/victims.ts'
+import { isPreempted } from '../preemptions.ts'
 import { backoffMs, type TaskRecord } from '../task-records.ts'
 import type { EvaluationContext, Plan, Workload } from '../workload.ts'
 import type { Estimate } from './autoscale-policy.ts'
 import { initDeployments, trackDeployments } from './deployments.ts'
 import { isGlobal } from './global.ts'
+import { explainPreempted, preemptInstance, preemptionOf, settlePreempted } from './preemption.ts'
 import { decide, settle } from './reconciler.ts'
 import { hasStorage, isReady, type Service, type Version, versionOf } from './service.ts'
 import type { VolumeBinding } from './storage.ts'
@@ -37,6 +39,8 @@ export interface ServiceContext {
   followHosts(workload: ServiceWorkload): boolean
   /** Begins to scale it by demand, if its document says so. */
   followDemand(workload: ServiceWorkload): void
+  /** Asks its engine to move the work off preempted instances. */
+  retirePreempted(workload: ServiceWorkload): void
   /** Writes the record. Kills wait for that. */
   save(workload: ServiceWorkload): void
   /** A revert has replaced the document of the service. */
@@ -73,7 +77,10 @@ export class ServiceWorkload implements Workload {
   settle(nowMs: number): boolean {
     const service = this.document
     const before = service.document
-    const hasChanged = this.#context.followHosts(this) || settle(service, nowMs, this.#isBlocked())
+    const hasChanged =
+      this.#context.followHosts(this) ||
+      settlePreempted(service, nowMs) ||
+      settle(service, nowMs, this.#isBlocked())
     if (service.document !== before) this.#context.onRestored(service, before)
     return trackDeployments(service, nowMs) || hasChanged
   }
@@ -95,6 +102,7 @@ export class ServiceWorkload implements Workload {
       waiting.map((index) => [index, this.#waitingSinceMs.get(index) ?? nowMs]),
     )
     const times = [...this.#waitingSinceMs.values()].map((sinceMs) => sinceMs + ROOM_MS)
+    times.push(...(this.document.preempted ?? []).map(({ end_ms }) => end_ms))
     if (isBlocked || isGlobal(this.document)) times.push(nowMs + POLL_MS)
     // An instance that exits because it is being retired must not be replaced.
     const waits = this.awaited().length > 0 || this.demand?.isRetiring === true
@@ -131,6 +139,8 @@ export class ServiceWorkload implements Workload {
     // Unless the task never arrived, it may have written data.
     if (binding !== undefined && !['TASK_DROPPED', 'TASK_ERROR'].includes(status.state))
       binding.used = true
+    if (isPreempted(status)) preemptInstance(this.document, task, nowMs)
+    if (preemptionOf(this.document, task.task_id) !== undefined) return
     const reason = failureOf(task, status, this.templateOf(task))
     if (reason === undefined) return
     const before = failures[task.index]
@@ -146,6 +156,13 @@ export class ServiceWorkload implements Workload {
     }
     const { failed_tasks = [] } = this.document
     this.document.failed_tasks = [...failed_tasks, failed].slice(-FAILED_TASKS_MAX)
+  }
+
+  giveBack(task: TaskRecord, nowMs: number, deadlineMs: number): void {
+    const retires = this.document.document.scale?.retire !== undefined && task.state === 'running'
+    const latestMs = deadlineMs - this.drainMs(task) - NOTICE_SECONDS * 1000
+    preemptInstance(this.document, task, nowMs, retires ? latestMs : nowMs)
+    if (retires) this.#context.retirePreempted(this)
   }
 
   onBound({ index }: TaskRecord, binding: VolumeBinding): void {
@@ -178,6 +195,7 @@ export class ServiceWorkload implements Workload {
       killGrace: document.kill_grace,
       ...drainingOf(this.document),
       together: false,
+      preempted: explainPreempted(this.document),
       template: (number) => version(number).template,
       isFresh: (number) => version(number).fresh === true,
       variables: ({ index, version }) => ({

@@ -12,7 +12,7 @@ import { exitCodes, usage } from '../../errors.ts'
 import { command } from '../../options/command.ts'
 import { connectionSettings } from '../../options/shared-settings.ts'
 import { applyWork } from '../../workloads/applying.ts'
-import { callScheduler } from '../../workloads/client.ts'
+import { callScheduler, roleSetting } from '../../workloads/client.ts'
 import { followTask } from '../../workloads/output.ts'
 import { variablesOf } from '../../workloads/variables.ts'
 import { exitStatusOf } from '../run/exit-status.ts'
@@ -35,8 +35,15 @@ export const mpiCommand = command({
     ['meseta mpi -n 16 ./solver input.dat', '16 ranks on any agents'],
     ['meseta mpi -n 16 --cpus 0.5 ./solver', 'two ranks per cpu'],
     ['meseta mpi -n 16 --per-task 4 ./solver', 'in groups of four on one host'],
+    ['meseta mpi -n 16 --role lab ./solver', 'within the share of the role lab'],
   ],
-  shared: connectionSettings,
+  shared: {
+    ...connectionSettings,
+    role: {
+      ...roleSetting.role,
+      description: "role to run in (default: that of your team, else the scheduler's)",
+    },
+  },
   own: {
     ranks: Type.Integer({ description: 'number of ranks', default: 1, minimum: 1, short: 'n' }),
     per_task: Type.Integer({
@@ -113,23 +120,33 @@ export const mpiCommand = command({
 
 type Terminal = Parameters<typeof followTask>[3]
 
-/** Prints the output of task 0, and resolves with its exit code. */
+/** Prints the output of task 0, also after a preemption or a drain, and resolves with its exit code. */
 async function follow(client: ClusterClient, name: string, terminal: Terminal): Promise<number> {
   let said: string | undefined
-  const begun = await runWith(client, name, (run) => {
-    if (run.reason !== undefined && run.reason !== said) terminal.note(`${name}: ${run.reason}`)
-    said = run.reason
-    return run.tasks.length > 0 || run.ended !== undefined
-  })
-  const [first] = begun.tasks
-  if (first !== undefined) {
-    const errors = { ...terminal, out: terminal.err }
-    await Promise.all([
-      followTask(client, first.task_id, { follow: true, stderr: false }, terminal),
-      followTask(client, first.task_id, { follow: true, stderr: true }, errors),
-    ])
+  let first: RunState['tasks'][number] | undefined
+  let ended: RunState | undefined
+  while (ended === undefined) {
+    const nextIn = ({ tasks }: RunState) =>
+      tasks.find(({ index, task_id }) => index === 0 && task_id !== first?.task_id)
+    const run = await runWith(client, name, (run) => {
+      const isWaiting = first === undefined || (run.ended === undefined && run.failures === 0)
+      if (isWaiting && run.reason !== undefined && run.reason !== said)
+        terminal.note(`${name}: ${run.reason}`)
+      said = run.reason
+      return nextIn(run) !== undefined || run.ended !== undefined
+    })
+    const task = nextIn(run)
+    if (task === undefined) ended = run
+    else {
+      if (first !== undefined) terminal.note(`${name} starts again from the beginning`)
+      first = task
+      const errors = { ...terminal, out: terminal.err }
+      await Promise.all([
+        followTask(client, task.task_id, { follow: true, stderr: false }, terminal),
+        followTask(client, task.task_id, { follow: true, stderr: true }, errors),
+      ])
+    }
   }
-  const ended = await runWith(client, name, (run) => run.ended !== undefined)
   if (ended.state === 'finished') return exitCodes.ok
   terminal.note(`${name} ${ended.state}${ended.reason === undefined ? '' : `: ${ended.reason}`}`)
   const { get_tasks } = await client.master(GetTasks)

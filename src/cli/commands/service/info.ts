@@ -78,6 +78,7 @@ async function renderInfo(
       `${version}${reverts_to === undefined ? '' : `; a revert returns to ${reverts_to}`}`,
     ],
     ['last update', ended ?? '-'],
+    ...preemptionFacts(service),
     ...partFacts(described.document as ServiceDocument),
     ...(await nameFacts(client, name, described.document as ServiceDocument)),
   ] as const
@@ -94,6 +95,14 @@ function scaleFacts({ demand, scaling_problem }: ServiceState, { scale }: Servic
   const last = scaling_problem ?? (demand === undefined ? 'no answer yet' : `${demand} demanded`)
   const text = scale.demand === undefined ? `by load, ${range}` : `by demand, ${range}: ${last}`
   return [['scaling', text] as const]
+}
+
+function preemptionFacts({ preemptions }: ServiceState): Array<readonly [string, string]> {
+  if (preemptions === undefined) return []
+  const { count, last, role } = preemptions
+  const many = count === 1 ? 'once,' : `${count} times, last`
+  const whom = role === undefined ? '' : ` for the role ${role}`
+  return [['preempted', `${many} ${age(last * 1000)} ago${whom}`]]
 }
 
 interface FailureWithOutput extends ServiceFailure {

@@ -1,0 +1,94 @@
+/**
+ * Tells a master that preempts which tasks wait, in each role. The master ends tasks of other roles
+ * for them, so the demand has only those that would use the room.
+ */
+import type { Need } from '../../../src/framework/index.ts'
+import { literalPattern } from '../../../src/input/regex.ts'
+import { rolesOfName } from '../roles.ts'
+import type { SchedulerState } from '../state.ts'
+import { SpreadCounts } from './constraints.ts'
+import type { TaskGroup } from './groups.ts'
+import { NEEDS_MAX, needOf } from './needs.ts'
+import type { Waiter } from './waiting.ts'
+
+export function stateDemand(state: SchedulerState, waiters: readonly Waiter[]): void {
+  if (!state.isMasterPreempting) return
+  const needs = inTurns(joined(waiters.flatMap((each) => needsOf(state, each)))).slice(0, NEEDS_MAX)
+  const demand = JSON.stringify(needs)
+  if (demand === state.demand) return
+  state.demand = demand
+  // Good placement has to see all agents.
+  state.driver.request(needs, { wholeOffers: true })
+}
+
+function needsOf({ roles }: SchedulerState, { group, workload, wait }: Waiter): Need[] {
+  // The class "spare" takes only what nobody wants, and work behind a gang must not start.
+  if (workload.rank === 0 || wait.isBehind || !canDescribePlace(group)) return []
+  const { main, storage } = rolesOfName(roles, group.name)
+  // An instance with data waits for its own reservation.
+  const pending = group.pending.filter(({ binding }) => binding?.used !== true)
+  // Each launch may rule out further agents.
+  const isLimited = Object.keys(group.place.max_per).length > 0
+  const kinds = new Map<string, Need & { count: number }>()
+  for (const { version, agentId } of isLimited ? pending.slice(0, 1) : pending) {
+    const key = `${version} ${agentId}`
+    const known = kinds.get(key)
+    if (known !== undefined) {
+      known.count++
+      continue
+    }
+    const template = group.template(version)
+    const role = template.storage === undefined ? main : storage
+    const need = needOf(template, group.place, role)
+    kinds.set(key, {
+      ...need,
+      disk: Object.values(template.storage ?? {}).reduce((sum, mb) => sum + mb, need.disk ?? 0),
+      notOn: excludedFor(group),
+      ...(agentId !== undefined && { agentId }),
+      ...(group.together && { together: true }),
+      count: 1,
+    })
+  }
+  return [...kinds.values()].filter(({ role = '' }) => roles.has(role))
+}
+
+/** A request cannot spread a gang, and knows neither regions nor zones. */
+function canDescribePlace({ place: { on, not_on, max_per }, together }: TaskGroup): boolean {
+  const named = Object.keys({ ...on, ...not_on, ...max_per })
+  if (named.includes('region') || named.includes('zone')) return false
+  return !together || Object.keys(max_per).length === 0
+}
+
+/** Patterns by attribute: those of `not_on`, and the values that have reached `max_per`. */
+function excludedFor({ place: { not_on, max_per }, members }: TaskGroup): Record<string, string[]> {
+  const excluded = new Map(Object.entries(not_on).map(([name, pattern]) => [name, [pattern]]))
+  for (const [name, most] of Object.entries(max_per)) {
+    const counts = SpreadCounts.ofTasks(members)
+    const full = [...new Set(members.map(({ places }) => places[name] ?? ''))]
+      .filter((value) => counts.withEnding(name, value) >= most)
+      .map(literalPattern)
+    excluded.set(name, [...(excluded.get(name) ?? []), ...full])
+  }
+  return Object.fromEntries(excluded)
+}
+
+/** Equal tasks of different groups are one need. Each gang stays its own. */
+function joined(needs: readonly Need[]): Need[] {
+  const kinds = new Map<string | number, Need>()
+  for (const [at, { count = 1, ...kind }] of needs.entries()) {
+    const key = kind.together ? at : JSON.stringify(kind)
+    kinds.set(key, { ...kind, count: count + (kinds.get(key)?.count ?? 0) })
+  }
+  return [...kinds.values()]
+}
+
+/** The first need of each role, then the second, so that no role fills the whole request. */
+function inTurns(needs: readonly Need[]): Need[] {
+  const counts = new Map<string | undefined, number>()
+  const numbered = needs.map((need) => {
+    const turn = counts.get(need.role) ?? 0
+    counts.set(need.role, turn + 1)
+    return { need, turn }
+  })
+  return numbered.sort((a, b) => a.turn - b.turn).map(({ need }) => need)
+}
