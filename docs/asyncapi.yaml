@@ -11417,6 +11417,10 @@ components:
           type: "integer"
           minimum: 0
           maximum: 4294967295
+        preemptions:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
         progress:
           type: "object"
           required:
@@ -11606,6 +11610,20 @@ components:
           type: "integer"
           minimum: 0
           maximum: 4294967295
+        preemptions:
+          type: "object"
+          required:
+            - "count"
+            - "last"
+          properties:
+            count:
+              type: "integer"
+              minimum: 0
+              maximum: 4294967295
+            last:
+              type: "number"
+            role:
+              type: "string"
         demand:
           type: "integer"
           minimum: 0
