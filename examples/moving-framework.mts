@@ -5,7 +5,7 @@
  *
  *     npx tsx examples/moving-framework.mts [nats://127.0.0.1:4222]
  */
-import { connectScheduler, type Driver, Room } from 'meseta'
+import { connectScheduler, type Driver, type Preemption, Room } from 'meseta'
 import type { InverseOffer, Offer } from 'meseta/protocol'
 
 const servers = process.argv[2]?.split(',')
@@ -39,12 +39,19 @@ function inverseOffers(all: readonly InverseOffer[], driver: Driver): void {
   }
 }
 
+/** Another role waits. Only the named tasks must go, not all on their agent. */
+function preemption({ role, taskIds }: Preemption, driver: Driver): void {
+  console.log(`giving ${taskIds.join(', ')} back to the role ${role}`)
+  for (const taskId of taskIds) driver.kill(taskId)
+}
+
 const { ended } = await connectScheduler({
   ...(servers && { servers }),
   framework: { name: 'moving', user: 'nobody', failover_timeout: 60 },
   callbacks: {
     offers,
     inverseOffers,
+    preemption,
     update({ task_id, state }, driver) {
       console.log(`${task_id.value} ${state} on ${home?.hostname}`)
       if (state === 'TASK_KILLED') home = undefined
