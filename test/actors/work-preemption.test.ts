@@ -42,7 +42,7 @@ test('a service gives back only the named instances, before the deadline, and ge
   const before = await idsOf(w, 'lab/web')
   await w.apply({ service: { 'shop/db': sleeping } })
   await w.until(async () => (await w.service('shop/db')).running === 1, GRACE_MS / 2)
-  await w.world.advance(300_000)
+  await w.world.advance(120_000)
   const after = await idsOf(w, 'lab/web')
   assert.is(after.filter((id) => before.includes(id)).length, 3)
   const { service, failures } = (
@@ -89,7 +89,7 @@ test('an update waits for preempted instances instead of failing', async () => {
   await w.until(async () => (await w.instances('lab/web')).some(({ version }) => version === 2))
   await w.apply({ service: { 'shop/db': { ...sleeping, count: 2 } } })
   await w.reaches('shop/db', 'running')
-  await w.world.advance(600_000)
+  await w.world.advance(150_000)
   assert.is((await w.service('lab/web')).state, 'updating')
   await remove(w, 'shop/db')
   await w.reaches('lab/web', 'running', 300_000)
@@ -135,7 +135,7 @@ test('a gang ends whole and starts again, with its whole time limit', async () =
   await w.world.advance(50_000)
   await w.apply({ service: { 'shop/db': sleeping } })
   await w.reaches('shop/db', 'running')
-  await w.world.advance(300_000)
+  await w.world.advance(120_000)
   const waiting = await runOf(w, 'lab/train')
   assert.equal([waiting.progress.running, (await w.service('shop/db')).running], [0, 1])
   assert.match(waiting.reason, /^preempted for the role shop/)
@@ -152,7 +152,7 @@ test('waiting gangs and arrays get their share', async () => {
   await w.reaches('lab/web', 'running')
   await startJob(w, 'mpi/solve', { ...sleeping, count: 4, together: true }, 4)
   await startJob(w, 'batch/fit', { ...sleeping, count: 100 }, 4)
-  await w.world.advance(300_000)
+  await w.world.advance(120_000)
   const { running, preemptions } = await w.service('lab/web')
   assert.equal([running, preemptions.count], [4, 8])
   await remove(w, 'lab/web')
@@ -166,7 +166,7 @@ test('room is made only where the waiting instances may run', async () => {
   await w.reaches('lab/web', 'running')
   const place = { not_on: { host: 'a1' }, max_per: { host: 1 } }
   await w.apply({ service: { 'shop/db': { ...sleeping, count: 3, place } } })
-  await w.world.advance(600_000)
+  await w.world.advance(150_000)
   const hosts = (await w.instances('shop/db')).map(({ hostname }) => hostname)
   assert.equal(hosts.sort(), ['a2', 'a3'])
   assert.is((await w.service('lab/web')).preemptions.count, 2)
@@ -182,6 +182,20 @@ test('a new instance with storage gets room, and the class "spare" does not', as
   assert.is((await w.service('lab/web')).preemptions, undefined)
   await w.apply({ service: { 'shop/db': { ...sleeping, storage: '100MB' } } })
   await w.reaches('shop/db', 'running')
+  await w.stop()
+})
+
+test('an agent on which the master has killed a task can be preempted again', async () => {
+  const w = await start()
+  await startJob(w, 'lab/fit', { command: 'sleep 1000', count: 4 }, 4)
+  for (const name of ['shop/first', 'shop/second']) {
+    await w.apply({ service: { [name]: sleeping } })
+    await w.reaches(name, 'running')
+    await remove(w, name)
+    await w.until(async () => (await runOf(w, 'lab/fit')).progress.running === 4)
+  }
+  assert.is((await runOf(w, 'lab/fit')).preemptions, 2)
+  await w.removeJobs()
   await w.stop()
 })
 

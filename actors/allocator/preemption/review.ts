@@ -49,7 +49,7 @@ export function startReview({ cluster, master }: AllocatorState, cx: Context): v
     for (const agent of preemption.clearing) if (agent.gone) preemption.clearing.delete(agent)
     const required = new Set([...preemption.rooms.keys(), ...preemption.clearing])
     const optional = interleaved(searches).filter((agent) => !required.has(agent))
-    if (preemption.claims.size + optional.length === 0) return finish({ victims: [], rescind: [] })
+    if (required.size + optional.length === 0) return finish({ victims: [], rescind: [] })
     const question = { agent_ids: idsOf(required), optional_agent_ids: idsOf(optional) }
     cx.ask(master, ListOccupants, question, {}, (outcome) => {
       if (!outcome.ok) return abandon('the master is too busy')
