@@ -7,7 +7,7 @@
  */
 package org.apache.spark.scheduler.cluster.meseta
 
-import java.io.{BufferedReader, InputStreamReader, IOException}
+import java.io.{BufferedReader, File, InputStreamReader, IOException}
 import java.net.{InetAddress, Socket}
 import java.nio.charset.StandardCharsets.UTF_8
 
@@ -181,6 +181,7 @@ private class MesetaBackend(scheduler: MesetaScheduler, sc: SparkContext)
       System.err.println("meseta has ended, so the driver ends too")
       // A Python program is a child of this process.
       ProcessHandle.current.descendants.forEach(child => child.destroy())
+      Try(Utils.deleteRecursively(new File(sys.props("meseta.options"))))
       System.exit(1)
     }
   }

@@ -88,7 +88,9 @@ export async function runApplication(submission: Submission, channel: Channel): 
     send: channel.send,
     note,
     async startFailed(hostname, status, isHopeless) {
-      const output = await endOfOutput(client, frameworkId, status)
+      // Java reports on standard output that it cannot start.
+      const ends = ['stderr', 'stdout'].map((file) => endOf(file, client, frameworkId, status))
+      const output = (await Promise.all(ends)).flat()
       const what = [`${hostname}: ${status.message ?? status.state}`, ...output].join('\n    ')
       if (!isHopeless) return note(`an executor did not start on ${what}`)
       if (status.reason?.endsWith('_UNAUTHORIZED')) return fail(new CommandError('DENIED', what))
@@ -148,13 +150,14 @@ function addressesOf(agents: readonly AgentState[]): Record<string, string> {
   )
 }
 
-/** The last lines of a task's standard error, without the frames of Java's stack traces. */
-async function endOfOutput(
+/** The last lines of a task's output, without the frames of Java's stack traces. */
+async function endOf(
+  file: string,
   client: ClusterClient,
   frameworkId: string,
   { task_id, agent_id }: TaskStatus,
 ): Promise<string[]> {
-  const path = `${sandboxPath({ framework_id: { value: frameworkId }, task_id })}/stderr`
+  const path = `${sandboxPath({ framework_id: { value: frameworkId }, task_id })}/${file}`
   const read = async (offset: number, length: number) =>
     (await client.agent(agent_id?.value ?? '', ReadFile, { read_file: { path, offset, length } }))
       .read_file

@@ -27,6 +27,7 @@ import { addressTowards, heapThatFits, isLoopback } from './defaults.ts'
 import { type DriverJob, driverJob, loginSecrets } from './driver-job.ts'
 import { findSpark } from './installation.ts'
 import type { SubmitOptions } from './options.ts'
+import { onStopSignals } from './signals.ts'
 
 const LOOK_MS = 500
 /** Errors that pass when another scheduler or master has taken over. */
@@ -59,8 +60,10 @@ export async function runClusterDriver(
   }
   if (archive !== undefined) await sendFile(client, name, archive)
   const interrupted = new Promise<number>((resolve) => {
-    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
-      process.once(signal, () => resolve(exitCodes.interrupted))
+    const forget = onStopSignals(() => {
+      forget()
+      resolve(exitCodes.interrupted)
+    })
     terminal.onClosed(() => resolve(exitCodes.ok))
   })
   await applyWork(client, { job: { [name]: job } })

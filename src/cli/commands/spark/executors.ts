@@ -2,6 +2,7 @@
  * The scheduler of one Spark application: keeps as many executors running as its driver wants. It has
  * no connections of its own, so tests can play both the driver and the master.
  */
+import { isDeepStrictEqual } from 'node:util'
 import type { InverseOffer, Offer } from '../../../../protocol/v1/offer.ts'
 import { isTerminal, type TaskStatus } from '../../../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../../../protocol/v1/task.ts'
@@ -60,6 +61,8 @@ interface Failures {
 }
 
 const REFUSE_SECONDS = 5
+/** How long to decline an agent that is of no use for now. */
+const AVOID_MS = 60_000
 /** Failures on one agent that end an application that has never had an executor. */
 const FAILURES_MAX = 3
 const PAUSE_MS = { first: 2000, max: 300_000 }
@@ -82,6 +85,8 @@ export class Executors {
   #localUntilMs: number | undefined
   /** The needs that the master has, as text. */
   #requested: string | undefined
+  /** Until when it has declined offers of suitable agents. */
+  #avoidsUntilMs = -Infinity
   #hasWorked = false
   #isStopping = false
 
@@ -97,7 +102,8 @@ export class Executors {
 
   /** Whether the driver has no executor only because no offer comes. */
   get isWaiting(): boolean {
-    const isChoosy = this.#localShares().size > 0 || this.#failures.size > 0
+    const isChoosy =
+      this.#localShares().size > 0 || this.#options.clock.monotonic() < this.#avoidsUntilMs
     return this.#wanted > 0 && this.#staying().length === 0 && !isChoosy
   }
 
@@ -105,6 +111,8 @@ export class Executors {
     if (message.type === 'stop') this.#stop()
     else if (message.type === 'want') {
       this.#wanted = this.#isStopping ? 0 : message.count
+      // Each stage gets its own wait.
+      if (!isDeepStrictEqual(message.localTasks, this.#localTasks)) this.#localUntilMs = undefined
       this.#localTasks = message.localTasks
     } else this.#heardOf(message.id, message.type)
     this.#request()
@@ -248,11 +256,19 @@ export class Executors {
 
   /** For how long no executor should start on the agent of an offer; 0: it may. */
   #avoidMs(offer: Offer): number {
-    const { attributes, clock } = this.#options
-    const suits = attributes.every((each) => hasAttribute(offer.attributes ?? [], each))
-    if (!suits || this.#untilMaintenanceMs(offer) === 0) return 60_000
-    const untilMs = this.#failures.get(offer.agent_id.value)?.untilMs
-    return untilMs === undefined ? 0 : Math.max(0, untilMs - clock.monotonic())
+    const { attributes, clock, note } = this.#options
+    if (!attributes.every((each) => hasAttribute(offer.attributes ?? [], each))) return AVOID_MS
+    const now = clock.monotonic()
+    const isInMaintenance = this.#untilMaintenanceMs(offer) === 0
+    const untilMs = isInMaintenance
+      ? now + AVOID_MS
+      : (this.#failures.get(offer.agent_id.value)?.untilMs ?? now)
+    if (untilMs <= now) return 0
+    if (isInMaintenance && this.isWaiting)
+      note(`no executor starts on ${offer.hostname}, because its maintenance is due`)
+    this.#avoidsUntilMs = Math.max(this.#avoidsUntilMs, untilMs)
+    this.#after(untilMs - now)
+    return untilMs - now
   }
 
   /** The time until executors must leave; infinite without maintenance, or after it. */
@@ -291,8 +307,7 @@ export class Executors {
     if (this.#missing() === 0) this.#localUntilMs = undefined
     else if (this.#localUntilMs === undefined && Object.keys(this.#localTasks).length > 0) {
       this.#localUntilMs = clock.monotonic() + localityWaitMs
-      // A millisecond more, because timers may fire that much early.
-      this.#after(localityWaitMs + 1, () => {})
+      this.#after(localityWaitMs)
     }
     const needs = this.#needs()
     const text = JSON.stringify(needs)
@@ -352,14 +367,16 @@ export class Executors {
     return [...this.#executors.values()].filter(matches)
   }
 
-  #after(delayMs: number, run: () => void): void {
+  /** Looks at its needs again after that time. */
+  #after(delayMs: number, run = () => {}): void {
     const timer = this.#options.clock.setTimeout(
       () => {
         this.#timers.delete(timer)
         run()
         this.#request()
       },
-      Math.max(0, delayMs),
+      // Timers may fire a millisecond early.
+      Math.max(0, delayMs) + 1,
     )
     this.#timers.add(timer)
   }

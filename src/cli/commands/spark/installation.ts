@@ -182,7 +182,7 @@ const javaAdvice =
 
 function newFolderIn([directory = '', ...others]: readonly string[]): string {
   try {
-    mkdirSync(directory, { recursive: true })
+    mkdirSync(directory, { recursive: true, mode: 0o700 })
     return mkdtempSync(join(directory, 'draft-'))
   } catch (error) {
     if (others.length === 0) throw error

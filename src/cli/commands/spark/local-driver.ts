@@ -1,7 +1,8 @@
 /** Runs one of Spark's commands on this machine, and a framework for each SparkContext that it makes. */
 import { type ChildProcess, spawn } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { constants, tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import type { ClusterClient } from '../../cluster/connection.ts'
@@ -19,6 +20,7 @@ import {
   requireSpark,
 } from './installation.ts'
 import { placementOf, type SparkOptions, sparkArguments } from './options.ts'
+import { onStopSignals } from './signals.ts'
 
 export interface SparkCommand {
   /** In Spark's `bin`. */
@@ -68,17 +70,23 @@ export async function runLocalDriver(
       }),
     )
   })
-  const scratch = mkdtempSync(join(tmpdir(), 'meseta-spark-'))
-  const signals = onSignals(() => driver?.stop())
+  const scratch = join(tmpdir(), `meseta-spark-${randomUUID()}`)
+  const optionsFile = `${scratch}.options`
+  let isInterrupted = false
+  const forgetSignals = onStopSignals((signal) => {
+    if (signal === 'SIGINT' && command.isInteractive && driver !== undefined) return
+    isInterrupted = true
+    driver?.stop()
+  })
   try {
     const cache = options.cache_dir || defaultCacheDirectory()
     const classes = await clusterManagerFor(spark, env, cache ? [cache, scratch] : [scratch], note)
-    if (signals.count > 0) return exitCodes.interrupted
+    if (isInterrupted) return exitCodes.interrupted
     // System properties rank below all other settings. A file keeps the secret out of `ps`.
-    const properties = join(scratch, 'java-options')
-    const lines = Object.entries(defaults).map(([key, value]) => `-D${key}=${value}\n`)
-    writeFileSync(properties, lines.join(''), { mode: 0o600 })
-    signals.ignoresCtrlC = command.isInteractive
+    // The driver deletes it if this process is killed.
+    const properties = Object.entries({ ...defaults, 'meseta.options': optionsFile })
+    const lines = properties.map(([key, value]) => JSON.stringify(`-D${key}=${value}`))
+    writeFileSync(optionsFile, lines.join('\n'), { mode: 0o600, flag: 'wx' })
     driver = new DriverProcess(
       join(spark.home, 'bin', command.script),
       // spark-submit accepts only masters that begin like one that it knows.
@@ -88,7 +96,7 @@ export async function runLocalDriver(
         ...listener.variables,
         ...(address && { SPARK_LOCAL_IP: address }),
         SPARK_DIST_CLASSPATH: [env.SPARK_DIST_CLASSPATH, classes].filter(Boolean).join(delimiter),
-        SPARK_SUBMIT_OPTS: `"@${properties}" ${env.SPARK_SUBMIT_OPTS ?? ''}`,
+        SPARK_SUBMIT_OPTS: `"@${optionsFile}" ${env.SPARK_SUBMIT_OPTS ?? ''}`,
       },
       command.isInteractive,
     )
@@ -96,37 +104,19 @@ export async function runLocalDriver(
     listener.close()
     await Promise.all(applications)
     if (failure !== undefined) throw failure
-    if (signals.count > 0) return exitCodes.interrupted
+    if (isInterrupted) return exitCodes.interrupted
     if (code === 0 && applications.length === 0)
       note('warning: the program did not use the cluster. If it sets a master, remove that.')
     return code
   } catch (error) {
     // Ctrl-C also ends the compiler.
-    if (signals.count > 0 && driver === undefined) return exitCodes.interrupted
+    if (isInterrupted && driver === undefined) return exitCodes.interrupted
     throw error
   } finally {
-    signals.forget()
+    forgetSignals()
     listener.close()
-    rmSync(scratch, { recursive: true, force: true })
+    for (const path of [scratch, optionsFile]) rmSync(path, { recursive: true, force: true })
   }
-}
-
-function onSignals(stop: () => void) {
-  const names = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
-  const handle = (name: string) => {
-    if (name === 'SIGINT' && signals.ignoresCtrlC) return
-    signals.count++
-    stop()
-  }
-  const signals = {
-    count: 0,
-    ignoresCtrlC: false,
-    forget() {
-      for (const name of names) process.off(name, handle)
-    },
-  }
-  for (const name of names) process.on(name, handle)
-  return signals
 }
 
 /** The driver with its children, such as Python. */

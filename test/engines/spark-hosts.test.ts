@@ -1,0 +1,125 @@
+/** Spark on several hosts with TLS and logins, under faults. It takes too long for CI. */
+import type { Host, Started } from '../support/hosts/index.ts'
+import { assert, suite } from '../support/suite.ts'
+import { Cluster, soon } from './support/cluster.ts'
+import { Spark, says, sparkProcesses, sparkPrograms } from './support/spark.ts'
+
+const test = suite('Spark on several hosts')
+const spark = new Spark()
+const cluster = new Cluster(test, {
+  agents: 3,
+  cpus: 1,
+  secure: true,
+  master: { max_agent_ping_timeouts: 3, preemption: 'guarantees', preemption_grace_ms: 10_000 },
+})
+
+/** One application goes through all faults. A single failed task would end it. */
+let steps: Started
+
+async function step(line: string): Promise<string> {
+  steps.child.stdin.write(`${line}\n`)
+  return (await says(steps, new RegExp(`^${line}: (.*)\n`, 'm')))[1]!
+}
+
+/** Starts a task that runs until it is released, and finds its host. */
+async function hold(name: string) {
+  const result = step(`hold ${name}`)
+  result.catch(() => {})
+  const hosts = () => cluster.agents.filter(({ isOn }) => isOn)
+  const host = await soon(`the task ${name}`, async () => {
+    for (const each of hosts()) if (!(await each.try(`ls /tmp/${name}.begun`)).code) return each
+    return undefined
+  })
+  const release = (where: readonly Host[]) =>
+    Promise.all(where.map((each) => each.run(`touch /tmp/${name}.end`)))
+  return { host: host!, others: hosts().filter((each) => each !== host), result, release }
+}
+
+const tasks = async () => (await cluster.meseta('task ls -o name')).trim()
+
+cluster.test('an executor starts on the host with the data', async () => {
+  await spark.buildSteps(cluster.server)
+  steps = spark.start(
+    cluster.server,
+    'submit',
+    ...['--role', 'lab', '--locality-wait-ms', '5m', '--failover-timeout-ms', '1m'],
+    ...['--conf', 'spark.dynamicAllocation.executorIdleTimeout=1h'],
+    ...['--conf', 'spark.dynamicAllocation.shuffleTracking.timeout=1h'],
+    ...['--conf', 'spark.task.maxFailures=1', 'steps.jar'],
+  )
+  assert.is(await step('near h3'), 'h3')
+})
+
+cluster.test('the executor survives a restart of the master and the broker', async () => {
+  const before = await tasks()
+  await cluster.server.run('systemctl restart meseta')
+  assert.is(await step('sum'), '10')
+  await soon('the same executor', async () => (await tasks()) === before)
+})
+
+cluster.test('before maintenance, an executor finishes its task and is replaced', async () => {
+  const { host, result, release } = await hold('maintenance')
+  await cluster.meseta(`maintenance schedule ${host.name} --in 5m`)
+  await says(steps, new RegExp(`giving back executor 1 on ${host.name}: maintenance`))
+  await release([host])
+  assert.is(await result, `attempt 1 on ${host.name}`)
+  await soon('the executor to exit', async () =>
+    /-1 +TASK_FINISHED/.test(await cluster.meseta('task ls --all')),
+  )
+  await cluster.meseta(`maintenance cancel ${host.name}`)
+})
+
+cluster.test('a preempted task starts again, and does not count as failed', async () => {
+  const { host, others, result, release } = await hold('preemption')
+  await release(others)
+  await cluster.meseta('quota set prod --guarantee cpus:1')
+  await cluster.run('true', { on: host, options: '--role prod --cpus 1' })
+  await says(steps, /giving back executor \d on h\d: role prod needs its resources/)
+  await release([host])
+  assert.match(await result, /^attempt 2 /)
+  await cluster.meseta('quota rm prod')
+})
+
+cluster.test('the task of a host that loses power starts again elsewhere', async () => {
+  const { host, others, result, release } = await hold('power')
+  await release(others)
+  await host.powerOff()
+  assert.match(await result, /^attempt 2 /)
+})
+
+cluster.test('nothing is left after kill -9 of the command', async () => {
+  steps.kill('SIGKILL')
+  for (const host of cluster.hosts.all.filter(({ isOn }) => isOn))
+    await soon(`the processes on ${host.name}`, async () => (await sparkProcesses(host)) === '')
+  await soon('the framework to end', async () => !/spark/.test(await cluster.meseta('framework ls')))
+  assert.is(await tasks(), '')
+})
+
+cluster.test('a driver in the cluster gets its files and a login of its own', async () => {
+  const { server } = cluster
+  await server.write('/root/my data/sales.txt', '5\n37\n')
+  await server.write('/root/prices.py', 'def parse(line):\n    return (int(line),)\n')
+  const submit = () =>
+    spark.start(
+      server,
+      'submit',
+      ...['--deploy-mode', 'cluster', '--role', 'lab', '--py-files', 'prices.py'],
+      ...['--files', 'my data/sales.txt', `${sparkPrograms}/report.py`, '$HOME {}', ''],
+    ).ended
+  assert.match((await submit()).stderr, /needs a login of its own.*secret set --exact --role lab/s)
+
+  await server.run(`meseta security issue operator spark-lab &&
+    meseta secret set --exact --role lab spark-credentials <$(find /var/lib/meseta -name spark-lab.creds)`)
+  const { code, stdout, stderr } = await submit()
+  assert.equal({ code, stdout }, { code: 7, stdout: "total: 42 ['$HOME {}', '']\n" }, stderr)
+  assert.is(await cluster.meseta('job ls -o name'), '')
+})
+
+cluster.test('meseta spark sql prints the result of a statement', async () => {
+  const options = ['--conf', 'spark.sql.catalogImplementation=in-memory']
+  const sql = spark.start(cluster.server, 'sql', ...options, '-e', 'SELECT sum(id) FROM range(100)')
+  const { code, stdout, stderr } = await sql.ended
+  assert.equal({ code, stdout }, { code: 0, stdout: '4950\n' }, stderr)
+})
+
+test.run()
