@@ -207,7 +207,7 @@ private class MesetaBackend(scheduler: MesetaScheduler, sc: SparkContext)
       conf.get(EXECUTOR_JAVA_OPTIONS).toSeq.flatMap(Utils.splitCommandString)
     Map(
       "cores" -> cores,
-      "slots" -> math.max(1, cores / conf.get(CPUS_PER_TASK)),
+      "slots" -> math.max(1, (cores / conf.get(CPUS_PER_TASK.key, "1").toDouble).toInt),
       "heap" -> sc.executorMemory,
       "mem" -> (sc.executorMemory + memoryBesideHeap),
       "gpus" -> conf.getInt("spark.executor.resource.gpu.amount", 0),

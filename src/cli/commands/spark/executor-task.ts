@@ -10,6 +10,8 @@ const script = `
 fail() { echo "$1" >&2; exit 127; }
 core=$1 home=$2 java=$3/bin/java python=$4 class_path=$5
 shift 5
+[ -z "$JAVA_HOME" ] || java=$JAVA_HOME/bin/java
+[ -x "$java" ] || java=$(command -v java) || fail "this agent lacks Java: there is none at the driver's path, in JAVA_HOME or on the PATH"
 [ -z "$python" ] || export PATH="$python:$PATH"
 has_spark() { [ -f "$1/jars/$core" ] && SPARK_HOME=$(cd "$1" && pwd); }
 find_spark() {
@@ -17,8 +19,6 @@ find_spark() {
   has_spark "$(python3 -c 'import importlib.util as u; print(u.find_spec("pyspark").submodule_search_locations[0])' 2>/dev/null)"
 }
 find_spark || fail "this agent lacks Spark: there is no jars/$core in $home, in /opt/spark or in Python's packages"
-[ -z "$JAVA_HOME" ] || java=$JAVA_HOME/bin/java
-[ -x "$java" ] || java=$(command -v java) || fail "this agent lacks Java: there is none at the driver's path, in JAVA_HOME or on the PATH"
 host=\${SPARK_LOCAL_IP:-\${MESETA_IP:-$(hostname)}}
 export SPARK_HOME SPARK_LOCAL_IP="$host" SPARK_LOCAL_DIRS="\${SPARK_LOCAL_DIRS:-$MESOS_SANDBOX}"
 case $host in *:*) host=[$host] ;; esac

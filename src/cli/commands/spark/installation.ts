@@ -57,8 +57,8 @@ export async function findSpark(env: Environment): Promise<Installation | undefi
   const unpacked = submit && at(dirname(dirname(realpathSync(submit))))
   if (unpacked) return unpacked
   for (const python of new Set(pythons)) {
-    const folder = await folderOfPySpark(python, env)
-    const found = folder && (at(join(folder, 'spark-distribution'), python) ?? at(folder, python))
+    const [folder, real] = await findPySpark(python, env)
+    const found = folder && (at(join(folder, 'spark-distribution'), real) ?? at(folder, real))
     if (found) return found
   }
   return at('/opt/spark')
@@ -75,11 +75,13 @@ export async function requireSpark(env: Environment): Promise<Installation> {
   )
 }
 
-async function folderOfPySpark(python: string, env: Environment): Promise<string | undefined> {
-  const program = 'import importlib.util; print(importlib.util.find_spec("pyspark").origin)'
+/** The folder of the package, and the Python behind a wrapper such as pyenv's. Empty: there is none. */
+async function findPySpark(python: string, env: Environment): Promise<string[]> {
+  const program = `import importlib.util, sys
+print(importlib.util.find_spec("pyspark").submodule_search_locations[0], sys.executable, sep="\\n")`
   return run(python, ['-c', program], { env }).then(
-    ({ stdout }) => dirname(stdout.trim()),
-    () => undefined,
+    ({ stdout }) => stdout.trim().split('\n'),
+    () => [],
   )
 }
 
@@ -94,7 +96,9 @@ function onPath(program: string | undefined, env: Environment): string | undefin
  * what is added to them.
  */
 export async function environmentOf(spark: Installation, env: Environment): Promise<Environment> {
-  const PATH = [spark.pythonFolder, env.PATH].filter(Boolean).join(delimiter)
+  // Only if needed, because the folder may also have another Java.
+  const isFirst = onPath('python3', env) === join(spark.pythonFolder, 'python3')
+  const PATH = [isFirst ? '' : spark.pythonFolder, env.PATH].filter(Boolean).join(delimiter)
   const script = '. "$SPARK_HOME/bin/load-spark-env.sh" >&2; env -0'
   const { stdout } = await run('bash', ['-c', script], {
     env: { ...env, PATH, SPARK_HOME: spark.home },

@@ -98,10 +98,11 @@ const driverSettings = {
 }
 
 export const submitSettings = {
-  deploy_mode: Type.Enum(['client', 'cluster'], {
-    description: 'where the driver runs: here (client), or as a job on an agent (cluster)',
-    default: 'client',
-  }),
+  deploy_mode: Type.Optional(
+    Type.Enum(['client', 'cluster'], {
+      description: 'where the driver runs: here (client, the default), or on an agent (cluster)',
+    }),
+  ),
   class: text("main class of a jar (default: that of the jar's manifest)", 'CLASS'),
   ...commonSettings,
   ...driverSettings,
@@ -150,7 +151,8 @@ export function placementOf(
 
 /** Whether the driver runs on an agent. @throws CommandError USAGE */
 export function isClusterMode(options: SubmitOptions): boolean {
-  if (options.deploy_mode === 'cluster' || options.conf.includes('spark.submit.deployMode=cluster'))
+  const isInConf = options.conf.includes('spark.submit.deployMode=cluster')
+  if (options.deploy_mode === 'cluster' || (options.deploy_mode === undefined && isInConf))
     return true
   // spark-submit ignores --driver-cores and --supervise, so scripts may have them.
   const [given] = argumentsOf(options, ['driver_env', 'driver_secret', 'driver_nats'])

@@ -61,9 +61,10 @@ test('an executor finds a fetched Spark, and options reach Java as they are', ()
 })
 
 test('an executor says what its agent lacks', () => {
-  const otherRelease = folderWith({ 'spark/jars/spark-core_2.13-0.0.2.jar': '' })
-  assert.match(runExecutor(otherRelease, {}).stderr, `lacks Spark: there is no jars/${coreJar}`)
-  assert.match(runExecutor(folderWith({ [`s/jars/${coreJar}`]: '' }), {}).stderr, /lacks Java/)
+  const sandbox = folderWith({ 'spark/jars/spark-core_2.13-0.0.2.jar': '', 'bin/java': '' })
+  assert.match(runExecutor(sandbox, {}).stderr, /lacks Java/)
+  const { stderr } = runExecutor(sandbox, { javaHome: sandbox })
+  assert.match(stderr, `lacks Spark: there is no jars/${coreJar}`)
 })
 
 test("an executor's variables are secrets", () => {
@@ -79,7 +80,7 @@ test('Spark is found through a link on the PATH, or in the packages of Python', 
   const folder = folderWith({
     [`spark/jars/${coreJar}`]: '',
     'spark/bin/spark-submit': '',
-    'venv/python3': '#!/bin/sh\nwith=$0; echo "${with%/*}/../spark/__init__.py"',
+    'venv/python3': '#!/bin/sh\necho "$0/../../spark"; echo "$0"',
     'links/other': '',
   })
   symlinkSync(join(folder, 'spark/bin/spark-submit'), join(folder, 'links/spark-submit'))
