@@ -1,11 +1,13 @@
 /** Spark on several hosts with TLS and logins, under faults. It takes too long for CI. */
 import type { Host, Started } from '../support/hosts/index.ts'
 import { assert, suite } from '../support/suite.ts'
+import { prefixOf } from './programs.ts'
 import { Cluster, soon } from './support/cluster.ts'
 import { Spark, says, sparkProcesses, sparkPrograms } from './support/spark.ts'
 
 const test = suite('Spark on several hosts')
 const spark = new Spark()
+const words = `${sparkPrograms}/words.py`
 const cluster = new Cluster(test, {
   agents: 3,
   cpus: 1,
@@ -115,11 +117,33 @@ cluster.test('a driver in the cluster gets its files and a login of its own', as
   assert.is(await cluster.meseta('job ls -o name'), '')
 })
 
+cluster.test('a detached driver runs as another user, and ends with its job', async () => {
+  const { server } = cluster
+  const options = ['--deploy-mode', 'cluster', '--no-wait', '--role', 'lab', '--user', 'nobody']
+  const { stdout } = await spark.start(server, 'submit', ...options, words, 'a').ended
+  await soon('its output', async () => /words: \['a'\]/.test(await cluster.meseta(`job logs ${stdout}`)))
+  await cluster.meseta(`job rm ${stdout}`)
+  await soon('the tasks to end', async () => (await tasks()) === '')
+  assert.not.match(await cluster.meseta('framework ls'), /spark/)
+})
+
 cluster.test('meseta spark sql prints the result of a statement', async () => {
   const options = ['--conf', 'spark.sql.catalogImplementation=in-memory']
   const sql = spark.start(cluster.server, 'sql', ...options, '-e', 'SELECT sum(id) FROM range(100)')
   const { code, stdout, stderr } = await sql.ended
   assert.equal({ code, stdout }, { code: 0, stdout: '4950\n' }, stderr)
+})
+
+cluster.test('agents without Spark say so, and can fetch it', async () => {
+  const pack = 'tar -cf /var/tmp/spark.tar -C "$0"/lib/*/site-packages pyspark/jars pyspark/python/lib'
+  for (const host of cluster.agents.filter(({ isOn }) => isOn))
+    await host.run(['sh', '-c', `${pack} && mount -t tmpfs empty "$0"`, prefixOf('spark')])
+  const { code, stderr } = await spark.start(cluster.server, 'submit', words, 'a').ended
+  assert.match(stderr, /executors do not start.*this agent lacks Spark/s, stderr)
+  assert.is(code, 1)
+
+  const submit = spark.start(cluster.server, 'submit', '--fetch', '/var/tmp/spark.tar', words, 'a')
+  await says(submit, /words: \['a'\]/)
 })
 
 test.run()
