@@ -72,14 +72,15 @@ cluster.test('before maintenance, an executor finishes its task and is replaced'
 })
 
 cluster.test('a preempted task starts again, and does not count as failed', async () => {
-  const { host, others, result, release } = await hold('preemption')
-  await release(others)
-  await cluster.meseta('quota set prod --guarantee cpus:1')
-  await cluster.run('true', { on: host, options: '--role prod --cpus 1' })
+  const { result, release } = await hold('preemption')
+  await cluster.meseta('quota set prod --guarantee cpus:3')
+  const run = cluster.start('sleep infinity', { options: '--role prod --cpus 1 --instances 3' })
   await says(steps, /giving back executor \d on h\d: role prod needs its resources/)
-  await release([host])
-  assert.match(await result, /^attempt 2 /)
+  await soon('the executor to be killed', async () => !/spark/.test(await tasks()))
+  await release(cluster.agents)
+  run.kill()
   await cluster.meseta('quota rm prod')
+  assert.match(await result, /^attempt 2 /)
 })
 
 cluster.test('the task of a host that loses power starts again elsewhere', async () => {
@@ -93,7 +94,10 @@ cluster.test('nothing is left after kill -9 of the command', async () => {
   steps.kill('SIGKILL')
   for (const host of cluster.hosts.all.filter(({ isOn }) => isOn))
     await soon(`the processes on ${host.name}`, async () => (await sparkProcesses(host)) === '')
-  await soon('the framework to end', async () => !/spark/.test(await cluster.meseta('framework ls')))
+  await soon(
+    'the framework to end',
+    async () => !/spark/.test(await cluster.meseta('framework ls')),
+  )
   assert.is(await tasks(), '')
 })
 
@@ -121,7 +125,9 @@ cluster.test('a detached driver runs as another user, and ends with its job', as
   const { server } = cluster
   const options = ['--deploy-mode', 'cluster', '--no-wait', '--role', 'lab', '--user', 'nobody']
   const { stdout } = await spark.start(server, 'submit', ...options, words, 'a').ended
-  await soon('its output', async () => /words: \['a'\]/.test(await cluster.meseta(`job logs ${stdout}`)))
+  await soon('its output', async () =>
+    /words: \['a'\]/.test(await cluster.meseta(`job logs ${stdout}`)),
+  )
   await cluster.meseta(`job rm ${stdout}`)
   await soon('the tasks to end', async () => (await tasks()) === '')
   assert.not.match(await cluster.meseta('framework ls'), /spark/)
@@ -135,7 +141,8 @@ cluster.test('meseta spark sql prints the result of a statement', async () => {
 })
 
 cluster.test('agents without Spark say so, and can fetch it', async () => {
-  const pack = 'tar -cf /var/tmp/spark.tar -C "$0"/lib/*/site-packages pyspark/jars pyspark/python/lib'
+  const pack =
+    'tar -cf /var/tmp/spark.tar -C "$0"/lib/*/site-packages pyspark/jars pyspark/python/lib'
   for (const host of cluster.agents.filter(({ isOn }) => isOn))
     await host.run(['sh', '-c', `${pack} && mount -t tmpfs empty "$0"`, prefixOf('spark')])
   const { code, stderr } = await spark.start(cluster.server, 'submit', words, 'a').ended

@@ -46,5 +46,6 @@ export async function says(command: Started, pattern: RegExp): Promise<RegExpExe
 
 /** The command lines of Spark's processes on a host, of Java and of Python. */
 export async function sparkProcesses(host: Host): Promise<string> {
-  return (await host.try(['pgrep', '--list-full', '--full', 'org.apache.spark|pyspark|\\.py'])).stdout
+  return (await host.try(['pgrep', '--list-full', '--full', 'org.apache.spark|pyspark|\\.py']))
+    .stdout
 }

@@ -111,7 +111,15 @@ export function driverJob(
       spark?.pythonFolder ?? '',
     ],
     // The settings of the agent's host are those of its nodes.
-    ...['spark', 'submit', '--config', '/dev/null', '--deploy-mode', 'client', ...argumentsOf(there, keys)],
+    ...[
+      'spark',
+      'submit',
+      '--config',
+      '/dev/null',
+      '--deploy-mode',
+      'client',
+      ...argumentsOf(there, keys),
+    ],
     ...[sendLocal(program), ...programArguments],
   ]
   const fields = commandFields(words, {

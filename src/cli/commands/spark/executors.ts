@@ -70,6 +70,8 @@ const PAUSE_MS = { first: 2000, max: 300_000 }
 const REASON_WAIT_MS = 10_000
 /** How long before maintenance the executors leave an agent. */
 const MAINTENANCE_LEAD_MS = 300_000
+/** How long after the deadline of a preemption an executor may still be leaving. */
+const PREEMPTION_LATE_MS = 60_000
 
 export class Executors {
   readonly #options: ExecutorsOptions
@@ -167,8 +169,10 @@ export class Executors {
       const reason = preemption ? `role ${preemption.role} needs its resources` : 'maintenance'
       for (const executor of this.#staying().filter(isAsked)) {
         this.#giveBack(executor, reason)
-        // Nobody else enforces the start of maintenance.
-        if (!preemption) this.#after(this.#untilStartMs(offer), () => this.#kill(executor))
+        // The master does not enforce the start of maintenance, nor a preemption that it has called
+        // off. An executor cannot resume its work, and might wait for ever for a peer to take its data.
+        const lateMs = preemption ? PREEMPTION_LATE_MS : 0
+        this.#after(this.#untilStartMs(offer) + lateMs, () => this.#kill(executor))
       }
     }
     this.#request()

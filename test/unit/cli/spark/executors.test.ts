@@ -40,7 +40,9 @@ function application() {
         seen.needs = []
       },
       launch: ([offer], tasks) =>
-        seen.launched.push(...tasks.map((task) => `${idOf(task.task_id.value)} ${offer?.hostname}`)),
+        seen.launched.push(
+          ...tasks.map((task) => `${idOf(task.task_id.value)} ${offer?.hostname}`),
+        ),
       decline: ([offer], filters) =>
         seen.declined.push(`${offer?.hostname} ${filters?.refuse_seconds} s`),
       kill: (taskId) => seen.killed.push(idOf(taskId)),
@@ -165,6 +167,15 @@ test('a preemption retires just the named executor, whose end is no failure', ()
   assert.equal([told(), seen.killed, seen.needs], [['2 decommission'], [], ['1 on any']])
   end('2', 'TASK_FAILED')
   assert.equal(told(), ['2 decommission', '2 ended'])
+})
+
+test('an executor that is still leaving long after a preemption was called off is killed', async () => {
+  const { askBack, clock, seen } = working()
+  askBack('a', 30_000, { preemption: { role: 'prod', task_ids: [{ value: 'spark-app-2' }] } })
+  await clock.advance(MINUTE)
+  assert.equal(seen.killed, [])
+  await clock.advance(MINUTE)
+  assert.equal(seen.killed, ['2'])
 })
 
 test('executors leave five minutes before maintenance, and are killed at its start', async () => {

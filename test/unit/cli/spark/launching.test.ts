@@ -85,10 +85,17 @@ test('Spark is found through a link on the PATH, or in the packages of Python', 
   })
   symlinkSync(join(folder, 'spark/bin/spark-submit'), join(folder, 'links/spark-submit'))
   const home = join(folder, 'spark')
-  assert.equal(await findSpark({ PATH: join(folder, 'links') }), { home, coreJar, pythonFolder: '' })
+  assert.equal(await findSpark({ PATH: join(folder, 'links') }), {
+    home,
+    coreJar,
+    pythonFolder: '',
+  })
   const pythonFolder = join(folder, 'venv')
   assert.equal(await findSpark({ PATH: pythonFolder }), { home, coreJar, pythonFolder })
-  assert.match(await findSpark({ SPARK_HOME: folder }).catch(String), /SPARK_HOME is .* has no jars/)
+  assert.match(
+    await findSpark({ SPARK_HOME: folder }).catch(String),
+    /SPARK_HOME is .* has no jars/,
+  )
 })
 
 test('the variables of spark-env.sh count', async () => {
@@ -133,7 +140,7 @@ const surroundings = {
   heap: 1024,
 } as const
 
-function valueOf(command: unknown, flag: string): string | undefined {
+function valueAfter(command: unknown, flag: string): string | undefined {
   return (command as string[])[(command as string[]).indexOf(flag) + 1]
 }
 
@@ -142,8 +149,11 @@ test('a driver in the cluster gets local files in its sandbox, and fetches the o
   const options = optionsOf({ jars, archives: '/env.tgz#env', conf: ['spark.driver.memory=8g'] })
   const { document, files } = driverJob(options, ['/my app.py', '--jars', 'x'], surroundings)
   assert.equal(files, ['/lib/a.jar', '/lib/d.jar', '/env.tgz', '/my app.py'])
-  assert.is(valueOf(document.command, '--jars'), './a.jar,local:/srv/b.jar,hdfs://name/c.jar,./d.jar')
-  assert.is(valueOf(document.command, '--archives'), './env.tgz#env')
+  assert.is(
+    valueAfter(document.command, '--jars'),
+    './a.jar,local:/srv/b.jar,hdfs://name/c.jar,./d.jar',
+  )
+  assert.is(valueAfter(document.command, '--archives'), './env.tgz#env')
   assert.equal(document.command?.slice(-3), ['./my app.py', '--jars', 'x'])
   assert.equal([document.cpus, document.mem, document.retries], [1, 8192 + 820, 0])
 })
@@ -153,7 +163,10 @@ test("a driver in the cluster logs in with a stored secret, and never gets the c
   const { document, files } = driverJob(optionsOf(login), ['local:/app.jar'], surroundings)
   assert.equal(files, ['/ca.pem'])
   assert.not.match(JSON.stringify(document), /admin/)
-  assert.is(document.secrets?.[valueOf(document.command, '--nats-credentials')!], 'spark-credentials')
+  assert.is(
+    document.secrets?.[valueAfter(document.command, '--nats-credentials')!],
+    'spark-credentials',
+  )
 })
 
 test('only a program that knows the token is taken for the driver', async () => {
