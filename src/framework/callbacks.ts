@@ -60,6 +60,11 @@ export interface SchedulerCallbacks {
 export interface SchedulerOptions {
   /** Set `id` to take over an existing framework. */
   readonly framework: FrameworkInfo
+  /**
+   * Starts a new framework if the one with `framework.id` was removed, instead of failing. A
+   * framework's login allows no other id.
+   */
+  readonly reuseId?: boolean
   readonly suppressedRoles?: readonly string[]
   /**
    * Needs of the first tasks, so that the first offers have the right size. Use `driver.request`

@@ -249,6 +249,8 @@ function subscribe(state: SchedulerState, cx: Context): void {
       framework_info: { ...state.options.framework, id },
       suppressed_roles: [...(state.options.suppressedRoles ?? [])],
       ...(requests.length > 0 && { requests }),
+      // Later, it would undo a teardown by an operator.
+      ...(state.options.reuseId === true && state.epoch === 0 && { reuse_id: true }),
     },
   }
   const options = { timeoutMs: SUBSCRIBE_TIMEOUT_MS }

@@ -154,6 +154,21 @@ test('after TEARDOWN the framework has ended, and nothing keeps its process aliv
   await m.stop()
 })
 
+test('with reuseId a framework starts again after a teardown, but does not undo one', async () => {
+  const m = await masterWorld()
+  await m.agent('a1')
+  const framework = { name: 'shop', user: 'nobody', id: { value: 'shop' } }
+  for (let run = 0; run < 2; run++) {
+    const { said, ended } = await program(m, { framework, reuseId: true })
+    const outcome = ended.catch(({ code }) => code)
+    await m.world.until(() => said.includes('offered 1'), 60_000)
+    await m.operate({ type: 'TEARDOWN', teardown: { framework_id: framework.id } })
+    await m.world.advance(60_000)
+    assert.is(await m.world.run(outcome), 'FRAMEWORK_REMOVED')
+  }
+  await m.stop()
+})
+
 test('an exception in a callback ends the framework and rejects `ended`', async () => {
   for (const name of ['subscribed', 'offers'] as const) {
     const m = await masterWorld()

@@ -50,7 +50,8 @@ export function natsConf(broker: Broker, topology: BrokerTopology, present: stri
   const { brokers, former, directory } = topology
   const brokerDirectory = broker.directory ?? directory
   const file = (name: string) => JSON.stringify(join(brokerDirectory, name))
-  const certificate = `cert_file: ${file('cert.pem')}, key_file: ${file('key.pem')}`
+  // The default of 2 s for a handshake is too short for a JVM that has just started on a busy host.
+  const certificate = `cert_file: ${file('cert.pem')}, key_file: ${file('key.pem')}, timeout: 10`
   const before = former.find(({ name }) => name === broker.name)
   const text =
     present === ''

@@ -67,6 +67,6 @@ export function makeSecurity(
   return {
     credentials: join(directory, 'credentials'),
     configuration: authority.configurationPath('admin'),
-    config: `tls { cert_file: ${certificate}, key_file: ${key} }\n${accounts}`,
+    config: `tls { cert_file: ${certificate}, key_file: ${key}, timeout: 10 }\n${accounts}`,
   }
 }
