@@ -1,0 +1,181 @@
+// The connection to the cluster's NATS brokers: login, TLS and JSON.
+#pragma once
+
+#include <nats/nats.h>
+
+#include <chrono>
+#include <condition_variable>
+#include <cstdlib>
+#include <fstream>
+#include <iterator>
+#include <memory>
+#include <mutex>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <queue>
+#include <sstream>
+#include <stdexcept>
+#include <string>
+#include <vector>
+
+using nlohmann::json;
+
+// Ends the program with a message.
+struct Failure : std::runtime_error {
+  using runtime_error::runtime_error;
+};
+
+// Sends the calls of one framework, and puts its events into one queue.
+class Broker {
+ public:
+  explicit Broker(const std::string& name)
+      : name_(name), call_subject_(cluster_ + ".framework." + name + ".call") {}
+
+  ~Broker() {
+    for (auto* subscription : subscriptions_) natsSubscription_Destroy(subscription);
+    natsConnection_Destroy(client_);
+    natsOptions_Destroy(options_);
+    // The library's threads must not call this object any more.
+    nats_CloseAndWait(0);
+  }
+
+  void connect() {
+    auto url = variable("MESETA_NATS_URL", "nats://127.0.0.1:4222");
+    auto credentials = variable("MESETA_NATS_CREDENTIALS", "");
+    try {
+      check(natsOptions_Create(&options_));
+      auto urls = split(url);
+      std::vector<const char*> servers;
+      for (const auto& each : urls) servers.push_back(each.c_str());
+      check(natsOptions_SetServers(options_, servers.data(), servers.size()));
+      check(natsOptions_SetTimeout(options_, 10000));
+      check(natsOptions_SetMaxReconnect(options_, -1));
+      check(natsOptions_SetReconnectedCB(options_, on_reconnected, this));
+      check(natsOptions_SetErrorHandler(options_, [](auto...) {}, nullptr));
+      if (!credentials.empty()) {
+        trust_authority_in(credentials);
+        check(natsOptions_SetUserCredentialsFromFiles(options_, credentials.c_str(), nullptr));
+      }
+      // libnats 3.4 fails one valid login in 256: it omits a signature that starts with a zero byte.
+      auto status = NATS_ERR;
+      for (int attempt = 0; attempt < 3 && status != NATS_OK; ++attempt) {
+        status = natsConnection_Connect(&client_, options_);
+      }
+      check(status);
+      listen(cluster_ + ".framework." + name_ + ".event");
+      listen(cluster_ + ".events.leader.*");
+      // A broker reports a forbidden subject only later. The round trip waits for that.
+      check(natsConnection_Flush(client_));
+    } catch (const Failure& error) {
+      throw Failure("cannot log in at " + url + ": " + error.what() +
+                    "\nCheck MESETA_NATS_URL and MESETA_NATS_CREDENTIALS.");
+    }
+    if (last_error().find("Permissions Violation") != std::string::npos) {
+      throw Failure("the login is not for the framework " + name_ + " of " + cluster_);
+    }
+  }
+
+  void send(const json& call) {
+    check(natsConnection_PublishString(client_, call_subject_.c_str(), call.dump().c_str()));
+  }
+
+  // Returns the master's answer, or an error in the same form.
+  json request(const json& call) {
+    natsMsg* answer = nullptr;
+    auto status = natsConnection_RequestString(&answer, client_, call_subject_.c_str(),
+                                               call.dump().c_str(), kTimeoutMs);
+    if (status == NATS_OK) return parse(answer);
+    return {{"error", {{"code", "NO_LEADER"}, {"message", "no master answers"}}}};
+  }
+
+  // Returns nothing after a second without events.
+  std::optional<json> next_event() {
+    if (natsConnection_IsClosed(client_)) {
+      throw Failure("the broker closed the connection: " + last_error());
+    }
+    std::unique_lock lock(mutex_);
+    if (!arrived_.wait_for(lock, std::chrono::seconds(1), [this] { return !events_.empty(); })) {
+      return std::nullopt;
+    }
+    std::optional<json> event(std::in_place, std::move(events_.front()));
+    events_.pop();
+    return event;
+  }
+
+ private:
+  static constexpr int kTimeoutMs = 5000;
+
+  // A credentials file ends with the certificate of the cluster's authority.
+  void trust_authority_in(const std::string& credentials) {
+    std::ifstream file(credentials);
+    if (!file) throw Failure("cannot read " + credentials);
+    std::string text(std::istreambuf_iterator<char>(file), {});
+    if (text.find("BEGIN NATS USER JWT") == std::string::npos) {
+      throw Failure(credentials + " is not a credentials file");
+    }
+    auto start = text.find("-----BEGIN CERTIFICATE-----");
+    if (start == std::string::npos) return;
+    check(natsOptions_SetSecure(options_, true));
+    check(natsOptions_SetCATrustedCertificates(options_, text.c_str() + start));
+  }
+
+  void listen(const std::string& subject) {
+    auto& subscription = subscriptions_.emplace_back();
+    check(natsConnection_Subscribe(&subscription, client_, subject.c_str(), on_message, this));
+  }
+
+  // The library calls these two on its own threads.
+  static void on_message(natsConnection*, natsSubscription*, natsMsg* message, void* self) {
+    static_cast<Broker*>(self)->push(parse(message));
+  }
+
+  static void on_reconnected(natsConnection*, void* self) {
+    static_cast<Broker*>(self)->push({{"type", "RECONNECTED"}});
+  }
+
+  void push(json event) {
+    std::lock_guard lock(mutex_);
+    events_.push(std::move(event));
+    arrived_.notify_one();
+  }
+
+  std::string last_error() {
+    const char* text = nullptr;
+    natsConnection_GetLastError(client_, &text);
+    return text != nullptr ? text : "";
+  }
+
+  static json parse(natsMsg* message) {
+    std::unique_ptr<natsMsg, decltype(&natsMsg_Destroy)> owner(message, natsMsg_Destroy);
+    const char* data = natsMsg_GetData(message);
+    return json::parse(data, data + natsMsg_GetDataLength(message));
+  }
+
+  static void check(natsStatus status) {
+    if (status == NATS_OK) return;
+    const char* details = nats_GetLastError(nullptr);
+    throw Failure(details != nullptr ? details : natsStatus_GetText(status));
+  }
+
+  static std::string variable(const char* name, const char* otherwise) {
+    const char* value = std::getenv(name);
+    return value != nullptr && *value != '\0' ? value : otherwise;
+  }
+
+  static std::vector<std::string> split(const std::string& list) {
+    std::vector<std::string> items;
+    std::istringstream stream(list);
+    for (std::string item; std::getline(stream, item, ',');) items.push_back(item);
+    return items;
+  }
+
+  const std::string name_;
+  const std::string cluster_ = variable("MESETA_CLUSTER", "meseta");
+  const std::string call_subject_;
+  natsOptions* options_ = nullptr;
+  natsConnection* client_ = nullptr;
+  std::vector<natsSubscription*> subscriptions_;
+  std::mutex mutex_;
+  std::condition_variable arrived_;
+  std::queue<json> events_;
+};
