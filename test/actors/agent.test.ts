@@ -237,6 +237,17 @@ test('a group member killed before its executor subscribes takes its group and t
   await lab.world.stop()
 })
 
+test('the last status of a preempted task names the role that waits', async () => {
+  const lab = await AgentLab.start()
+  await lab.run([forever('t1')])
+  const ids = { framework_id: { value: 'F1' }, task_id: { value: 't1' } }
+  lab.master.send(lab.node, KillTask, { epoch: 1, ...ids, preempted_for: 'prod' })
+  await lab.world.advance(10_000)
+  assert.equal(lab.outcome('t1'), ['TASK_KILLED', 'REASON_CONTAINER_PREEMPTED'])
+  assert.is(lab.master.lastStatus('t1')?.message, "preempted for role 'prod'")
+  await lab.world.stop()
+})
+
 test('the agent repeats a kill until the executor has ended the task', async () => {
   const lab = await AgentLab.start()
   const executor = executorInfo('e1')

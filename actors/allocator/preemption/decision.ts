@@ -138,15 +138,15 @@ export class Decision {
     const standing = this.#standing
     if (hasVictims(claim) && nowMs < demand.pausedUntilMs) return false
     if (!this.#fitToDemand(claim)) return false
+    const basis = this.#fitToEntitlement(claim)
+    if (basis === undefined) return false
     const tasks = tasksOf(claim)
-    const entitlement = entitlementOf(this.#preemption, standing, demand, tasks)
-    if (typeof entitlement === 'string' || entitlement.tasks < tasks) return false
     standing.promise(demand, tasks)
     const entered: Site[] = []
     let canKill = !claim.isInDoubt
     for (const room of rooms) {
       const site = this.#siteOf(room.agent)
-      if (site === undefined || !this.#confirmRoom(site, room, entitlement.basis)) {
+      if (site === undefined || !this.#confirmRoom(site, room, basis)) {
         for (const each of entered) dropRoom(standing, each)
         standing.promise(demand, -tasks)
         return false
@@ -176,6 +176,19 @@ export class Decision {
     if (demand.together || unplaced === 0) return false
     rooms[0]!.tasks = unplaced
     return true
+  }
+
+  /** Shrinks a claim to what its role is entitled to, and returns the basis; undefined if nothing remains. */
+  #fitToEntitlement(claim: Claim): Basis | undefined {
+    const { demand, rooms, hadVictims } = claim
+    const tasks = tasksOf(claim)
+    // Its victims are gone, so nobody gains if it is dropped.
+    if (hadVictims && !hasVictims(claim) && this.#standing.withinLimit(demand) >= tasks)
+      return 'share'
+    const entitlement = entitlementOf(this.#preemption, this.#standing, demand, tasks)
+    if (typeof entitlement === 'string') return undefined
+    if (!demand.together) rooms[0]!.tasks = entitlement.tasks
+    return entitlement.basis
   }
 
   #confirmRoom(site: Site, room: Room, basis: Basis): boolean {

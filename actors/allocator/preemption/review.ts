@@ -17,8 +17,13 @@ import { donorsOf, type Search, search } from './search.ts'
 import { Standing } from './standing.ts'
 import type { Demand, Preemption } from './state.ts'
 
-/** The pause after a review, for each agent and request that it looked at. It keeps reviews of a large cluster to a few percent of the time. */
-const REST_MS_PER_AGENT = 0.05
+/**
+ * The pause after a review, as a multiple of its duration, so that a large cluster with a role that
+ * waits for ever spends little time on it. It is shorter while claims have deadlines to meet.
+ */
+const REST_FACTOR = 20
+const REST_FACTOR_WITH_CLAIMS = 2
+const REST_MS_MAX = 10_000
 /** Requests without a claim for which one review searches. The others take turns. */
 const SEARCHES_MAX = 16
 
@@ -31,6 +36,7 @@ export function startReview({ cluster, master }: AllocatorState, cx: Context): v
     setGrants(preemption, agent, lasting)
   }
   if (waiting.length === 0 && preemption.claims.size === 0 && !preemption.hasAnnounced) return
+  const beganMs = cx.monotonic()
   preemption.nextReviewMs = Number.POSITIVE_INFINITY
   inSlices(searchAll(cluster, preemption, waiting, cx), cx, (searches) => {
     const finish = (orders: ReturnType<Decision['conclude']>) => {
@@ -38,7 +44,8 @@ export function startReview({ cluster, master }: AllocatorState, cx: Context): v
       if (victims.length + rescind.length > 0 || preemption.hasAnnounced)
         cx.send(master, Preempt, orders)
       preemption.hasAnnounced = victims.length > 0
-      const restMs = searches.length * cluster.agents.size * REST_MS_PER_AGENT
+      const factor = preemption.claims.size > 0 ? REST_FACTOR_WITH_CLAIMS : REST_FACTOR
+      const restMs = Math.min(REST_MS_MAX, factor * (cx.monotonic() - beganMs))
       preemption.nextReviewMs = cx.monotonic() + restMs
     }
     const abandon = (obstacle: string) => {

@@ -84,11 +84,12 @@ export function* search(
   for (const agent of agents) {
     yield
     if (freePlaces >= wanted) break
-    if (!isEligible(demand, agent)) continue
+    // Frameworks avoid agents with planned maintenance.
+    if (!isEligible(demand, agent) || agent.maintenance !== undefined) continue
     const free = usableBy(client, unclaimed(cluster, agent), names)
     const places = tasksIn(stockOf(free, names), need, Math.min(wanted, usable - freePlaces))
     freePlaces += places
-    if (candidates.length >= most || agent.maintenance !== undefined) continue
+    if (candidates.length >= most) continue
     // A gang needs all of its rooms at once, also those that are free or on offer to it.
     const isUseful = together
       ? places > 0 ||

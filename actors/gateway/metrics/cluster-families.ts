@@ -84,6 +84,23 @@ export function clusterFamilies(values: MetricValues): Family[] {
       declined: master('offers_declined'),
       rescinded: master('offers_rescinded'),
     }),
+    single(
+      'gauge',
+      'meseta_preemptions_pending',
+      'Preemptions in their grace period.',
+      master('preemptions_pending'),
+    ),
+    byLabel('counter', 'meseta_preemptions_total', 'Ended preemptions.', 'outcome', {
+      killed: master('preemptions_killed'),
+      released: master('preemptions_released'),
+      withdrawn: master('preemptions_withdrawn'),
+    }),
+    single(
+      'counter',
+      'meseta_tasks_preempted_total',
+      'Tasks killed for a waiting role.',
+      master('tasks_preempted'),
+    ),
     ...callFamilies(below),
     byLabel(
       'counter',
