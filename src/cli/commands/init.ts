@@ -1,5 +1,6 @@
 /** `meseta init`: makes this host the first server of a secure cluster. */
 import Type from 'typebox'
+import { preemptionFlags } from '../../../protocol/preemption.ts'
 import { authorityVariable } from '../../../protocol/servers.ts'
 import { defaultCluster } from '../../../protocol/subjects.ts'
 import { reservedClusterNames } from '../../security/broker/roles.ts'
@@ -27,6 +28,7 @@ import {
   ownAddress,
   refuseChanges,
   saveHost,
+  savePreemption,
   setupSettings,
 } from '../daemon/setup.ts'
 import { CommandError, usage } from '../errors.ts'
@@ -76,8 +78,10 @@ export const initCommand = command({
     else {
       if (saved !== undefined) refuseOldServer(host, saved)
       refuseChanges(server, options)
-      terminal.note(`This host already is the server ${server.name}. Its settings stay.`)
+      const stay = preemptionFlags(options).length > 0 ? 'other settings' : 'settings'
+      terminal.note(`This host already is the server ${server.name}. Its ${stay} stay.`)
     }
+    savePreemption(host, options, server !== undefined, terminal)
     await launch(host, options, terminal, async () => {
       if (backup !== undefined)
         await restoreBackup(host.connection, backup, terminal, { skipAbsent: true })

@@ -1,5 +1,6 @@
 /** `meseta join-token`: the tokens with which hosts join. */
 import Type from 'typebox'
+import { preemptionFlags } from '../../../protocol/preemption.ts'
 import {
   type HostRole,
   hostRoles,
@@ -13,6 +14,7 @@ import { addressText } from '../../security/servers/server.ts'
 import { certificateOf } from '../../security/servers/shared-authority.ts'
 import { changeShared } from '../daemon/changes.ts'
 import { Host, hostDirectorySetting } from '../daemon/host.ts'
+import { configured } from '../daemon/programs.ts'
 import { CommandError, usage } from '../errors.ts'
 import { command, noun } from '../options/command.ts'
 import { outputSettings } from '../options/shared-settings.ts'
@@ -42,7 +44,15 @@ export async function createJoinLines(
     },
     note,
   )
-  return tokens.map(({ text }) => `meseta join ${text} ${shared.servers.map(addressText).join()}`)
+  // A new master must preempt like this one, because it may become the leader.
+  const flags = preemptionFlags({
+    preemption: configured(host, 'master', 'preemption'),
+    preemption_grace_ms: configured(host, 'master', 'preemption_grace_ms'),
+  }).flat()
+  const servers = shared.servers.map(addressText).join()
+  return tokens.map(({ text, record }) =>
+    ['meseta join', text, servers, ...(record.role === 'server' ? flags : [])].join(' '),
+  )
 }
 
 const create = command({

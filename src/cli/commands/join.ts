@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { isIPv6 } from 'node:net'
 import Type from 'typebox'
+import { type PreemptionOptions, preemptionFlags } from '../../../protocol/preemption.ts'
 import {
   type Admission,
   hostAddressPattern,
@@ -24,6 +25,7 @@ import {
   nameOf,
   refuseChanges,
   saveHost,
+  savePreemption,
   setupSettings,
 } from '../daemon/setup.ts'
 import { CommandError, codeOf, usage } from '../errors.ts'
@@ -69,7 +71,9 @@ export const joinCommand = command({
     const isLogin = servers === '' ? !text.startsWith(joinTokenPrefix) : text.startsWith('meseta1.')
     if (isLogin) return joinWithCredentials(text, options.dir, terminal)
     const host = new Host(options.dir, terminal.env)
+    const wasServer = host.server !== undefined
     await enrol(host, text, servers, options)
+    savePreemption(host, options, wasServer, terminal)
     await launch(host, options, terminal, async () => {
       const { file, server } = host
       const role = server === undefined ? 'an agent' : 'a server'
@@ -85,7 +89,7 @@ function readInput(): string {
   return text.value
 }
 
-interface Joining {
+interface Joining extends PreemptionOptions {
   readonly name: string
   readonly address: string
   readonly port: number
@@ -106,6 +110,8 @@ async function enrol(host: Host, text: string, servers: string, options: Joining
   const name = nameOf(host, options.name)
   if (role === 'agent' && (!options.agent || options.replace !== '' || options.address !== ''))
     throw usage('--address, --no-agent and --replace need the token of a server')
+  if (role === 'agent' && preemptionFlags(options).length > 0)
+    throw usage('--preemption and --preemption-grace-ms need the token of a server')
   checkHost(host, pin, options)
   const { file, server: present } = host
   if (present !== undefined) {

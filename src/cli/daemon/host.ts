@@ -144,6 +144,14 @@ export class Host {
     mkdirSync(dirname(this.config), { recursive: true })
     rewrite(this.config, withSettings(present, { cluster, nats_credentials, nats_url }))
   }
+
+  /** Stores options of its master. Returns whether that has changed any. */
+  configureMaster(settings: Readonly<Record<string, string | number>>): boolean {
+    const present = readConfiguration(this.config)
+    const next = withSettings(present, settings, 'master')
+    if (next !== present) rewrite(this.config, next)
+    return next !== present
+  }
 }
 
 /** A host behind NAT may not reach itself by its public address. */

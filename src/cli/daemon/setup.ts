@@ -4,6 +4,7 @@ import { mkdirSync, readFileSync } from 'node:fs'
 import { hostname, networkInterfaces } from 'node:os'
 import { dirname, sep } from 'node:path'
 import Type from 'typebox'
+import { preemptionOverrides } from '../../../protocol/preemption.ts'
 import {
   type Admission,
   hostAddressPattern,
@@ -20,6 +21,7 @@ import { makeWritable } from '../commands/start/host.ts'
 import { portTaken } from '../commands/up/occupied.ts'
 import { CommandError, usage } from '../errors.ts'
 import { confirmed } from '../options/shared-settings.ts'
+import type { Terminal } from '../output/terminal.ts'
 import { socketOf } from './control.ts'
 import type { Host, ServerFile } from './host.ts'
 
@@ -43,6 +45,25 @@ export const setupSettings = {
     placeholder: 'PORT',
   }),
   agent: Type.Boolean({ description: 'run an agent on this server, too', default: true }),
+  ...preemptionOverrides,
+}
+
+/**
+ * Stores the given options of preemption for the host's master.
+ * @param wasServer its master may be running with the former ones
+ */
+export function savePreemption(
+  host: Host,
+  { preemption, preemption_grace_ms }: { preemption?: string; preemption_grace_ms?: number },
+  wasServer: boolean,
+  { note }: Terminal,
+): void {
+  const isChanged = host.configureMaster({
+    ...(preemption !== undefined && { preemption }),
+    ...(preemption_grace_ms !== undefined && { preemption_grace_ms }),
+  })
+  if (isChanged && wasServer)
+    note(`The options of preemption are now in ${host.config}. Restart this server to apply them.`)
 }
 
 /** @throws CommandError USAGE */

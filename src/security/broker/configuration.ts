@@ -16,7 +16,7 @@ export interface Member {
 }
 
 type Table = Record<string, unknown>
-type Setting = readonly [section: string | undefined, key: string, value: string | boolean]
+type Setting = readonly [section: string | undefined, key: string, value: string | number | boolean]
 
 /**
  * The text of a configuration file; empty if there is none.
@@ -61,10 +61,14 @@ export function configurationOf(member: Member, credentials: string, present = '
   return settings.reduce(withSetting, present)
 }
 
-/** Sets settings at the top level, and keeps all others and the comments. */
-export function withSettings(text: string, settings: Readonly<Record<string, string>>): string {
+/** Sets settings of a section or of the top level, and keeps all others and the comments. */
+export function withSettings(
+  text: string,
+  settings: Readonly<Record<string, string | number>>,
+  section?: string,
+): string {
   return Object.entries(settings).reduce(
-    (edited, [key, value]) => withSetting(edited, [undefined, key, value]),
+    (edited, [key, value]) => withSetting(edited, [section, key, value]),
     text,
   )
 }
