@@ -1,10 +1,12 @@
 /** Watches messages between masters and their allocators for the rules about refusals. */
+import type { AllocatorState } from '../../actors/allocator/state.ts'
 import type {
   AddAgents,
   Allocation,
   FrameworkOptions,
   RecoverResources,
   RequestResources,
+  Share,
   SuppressOffers,
   UpdateUnavailability,
 } from '../../protocol/allocator.ts'
@@ -13,6 +15,14 @@ import type { SimulatedHost } from './host.ts'
 import type { Watcher } from './message-log.ts'
 import { Refusals } from './refusal-rules.ts'
 import { Wishes } from './request-rules.ts'
+import { stateOf } from './views.ts'
+
+/** Room that a preemption has made is offered whatever the filters. */
+function isGranted(host: SimulatedHost, { agent_id, framework_id }: Share): boolean {
+  const { agents, preemption } = stateOf<AllocatorState>(host, 'allocator')?.cluster ?? {}
+  const grants = preemption?.grants.get(agents!.get(agent_id)!) ?? []
+  return grants.some(({ demand }) => demand.client.framework.id === framework_id)
+}
 
 export function allocationWatchers(): Array<[string, Watcher]> {
   const known = new Map<SimulatedHost, Refusals>()
@@ -93,7 +103,7 @@ export function allocationWatchers(): Array<[string, Watcher]> {
       (host, { body }) => {
         const nowMs = host.clock.monotonic()
         for (const share of (body as Payload<typeof Allocation>).shares) {
-          of(host).allocated(share, nowMs)
+          if (!isGranted(host, share)) of(host).allocated(share, nowMs)
           wishes(host).allocated(share, nowMs)
         }
       },

@@ -3,7 +3,7 @@
  * next. They share nothing.
  */
 import type { ChildProcess } from 'node:child_process'
-import { calmSeed, membersSeed, stormSeed } from './draw.ts'
+import { calmSeed, membersSeed, preemptionSeed, stormSeed } from './draw.ts'
 import { interruptedCode } from './interruption.ts'
 import { Progress } from './progress.ts'
 import { Summary } from './report.ts'
@@ -27,6 +27,8 @@ export interface CampaignOptions {
   readonly storm: boolean
   /** Only simulations in which members change. */
   readonly members?: boolean
+  /** Only simulations with preemption. */
+  readonly preemption?: boolean
   /** Number of processes. */
   readonly jobs: number
   /** Ends the campaign when it is aborted. Unfinished simulations do not count. */
@@ -52,7 +54,15 @@ export async function campaign(
   options: CampaignOptions,
 ): Promise<{ readonly summary: Summary; readonly code: number }> {
   const { from, minutes, hours, until, calm, storm, members, jobs, signal } = options
-  const prefix = storm ? stormSeed : calm ? calmSeed : members ? membersSeed : ''
+  const prefix = storm
+    ? stormSeed
+    : calm
+      ? calmSeed
+      : members
+        ? membersSeed
+        : options.preemption
+          ? preemptionSeed
+          : ''
   const isOpen = minutes !== undefined || hours !== undefined
   const end = from + (options.seeds ?? (isOpen ? Number.POSITIVE_INFINITY : 100))
   const started = performance.now()

@@ -256,6 +256,10 @@ export function buildCluster(plan: Plan, print?: (line: string) => void): Cluste
           ...logs,
           lease_ms: plan.leaseMs,
           allocation_interval_ms: plan.allocationMs,
+          ...(plan.preemption && {
+            preemption: plan.preemption.mode,
+            preemption_grace_ms: plan.preemption.graceMs,
+          }),
         }
         return [
           ...(await childrenOf(masterModule, given, name, ports)),

@@ -7,6 +7,7 @@ import type { Random } from '../../src/runtime/ports.ts'
 import { pick, someOf, spread } from './chance.ts'
 import { drawFaults, drawVictims } from './draw-faults.ts'
 import { drawMembership } from './draw-members.ts'
+import { withPreemption } from './draw-preemption.ts'
 import { type Pace, settingsOf } from './pace.ts'
 import {
   type AgentPlan,
@@ -30,6 +31,8 @@ export const stormSeed = 'storm:'
 /** Seeds with this prefix draw a simulation in which members change. So does one in this many others. */
 export const membersSeed = 'members:'
 const membersOf = 5
+/** Seeds with this prefix draw a simulation with preemption. */
+export const preemptionSeed = 'preemption:'
 
 /** Parameters for one kind of simulation. */
 interface Kind {
@@ -73,6 +76,13 @@ const changing: Kind = {
   agents: [2, [2]],
   frameworks: [1, [2]],
 }
+const contested: Kind = {
+  ...brisk,
+  chaosMs: [60_000, 120_000],
+  masters: [1, 1, 3],
+  agents: [2, [3]],
+  frameworks: [3, [3]],
+}
 const calm: Kind = {
   ...brisk,
   pace: 'real',
@@ -89,6 +99,7 @@ export function drawPlan(seed: string): Plan {
   if (seed.startsWith(calmSeed)) return drawWorld(seed, calm)
   if (seed.startsWith(stormSeed)) return drawWorld(seed, storm)
   if (seed.startsWith(membersSeed)) return drawWorld(seed, changing)
+  if (seed.startsWith(preemptionSeed)) return withPreemption(drawWorld(seed, contested))
   // A long simulation is kept shorter when it runs among others.
   if (stream(seed, 'pace').int(calmOf) === 0)
     return drawWorld(seed, { ...calm, chaosMs: [hourMs, 2 * hourMs] })

@@ -127,6 +127,8 @@ function isComparable(master: MasterState): boolean {
     quotas.size === 0 &&
     agents.size > 1 &&
     rivalsIn(master).length > 1 &&
+    // Subroles compete only for the share of their parent.
+    [...master.frameworks.values()].every(({ roles }) => !roles.join().includes('/')) &&
     [...agents.values()].every(
       (agent) => agentShares(agent).length === 0 && agent.total.every(isFree),
     )

@@ -17,7 +17,7 @@ import { run } from './run.ts'
 import { shrink } from './shrink.ts'
 
 const usage = `npm run simulate -- --seed S [--until SECONDS] [--trace full] [--no-shrink]
-npm run simulate -- [--seeds N | --minutes M | --hours H] [--calm | --storm | --members]
+npm run simulate -- [--seeds N | --minutes M | --hours H] [--calm | --storm | --members | --preemption]
                     [--until SECONDS] [--from SEED] [--jobs N] [--json]
 npm run simulate -- --plan NAME|FILE [--until SECONDS] [--trace full] [--no-shrink]
 npm run simulate -- --mutant NAME (--seed S | --plan NAME|FILE) ...
@@ -82,6 +82,7 @@ function readSettings() {
         calm: flag,
         storm: flag,
         members: flag,
+        preemption: flag,
         from: text,
         until: text,
         trace: text,
@@ -100,6 +101,8 @@ function readSettings() {
     if (values.calm && values.storm) return '--calm and --storm ask for different worlds'
     if (values.members && (values.calm || values.storm))
       return '--members asks for worlds of its own'
+    if (values.preemption && (values.calm || values.storm || values.members))
+      return '--preemption asks for worlds of its own'
     if (values.trace !== undefined && values.trace !== 'full') return '--trace can only be full'
     return {
       ...values,

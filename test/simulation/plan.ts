@@ -20,7 +20,13 @@ export const habits = [
   'hostile',
 ] as const
 /** Plans are drawn from these. Frameworks that are `requesting` say what they need (world-long.test.ts). */
-export type Habit = (typeof habits)[number] | 'requesting'
+export type Habit = (typeof habits)[number] | 'requesting' | PreemptionHabit
+
+/**
+ * For worlds with preemption. `waiting` keeps its requests true, `ganging` also launches its tasks in
+ * threes or not at all, and `storing` gives each task a persistent volume.
+ */
+type PreemptionHabit = 'waiting' | 'ganging' | 'storing'
 
 export interface FrameworkPlan {
   readonly name: string
@@ -33,6 +39,11 @@ export interface FrameworkPlan {
   readonly runMsMax: number
   /** Fraction of its tasks that it kills early. */
   readonly killed: number
+  /** Shortest run time of a task, and the time before it wants the first, ms. Default 0. */
+  readonly runMsMin?: number
+  readonly startMs?: number
+  /** Of each task, if its habit is to launch equal ones. */
+  readonly size?: { readonly cpus: number; readonly mem: number }
 }
 
 export interface AgentPlan {
@@ -175,6 +186,13 @@ export interface Plan {
   readonly first?: readonly string[]
   readonly leaseMs: number
   readonly allocationMs: number
+  /** Absent: it is off. */
+  readonly preemption?: {
+    readonly mode: 'guarantees' | 'shares'
+    readonly graceMs: number
+    /** A time at which nothing has failed or ended yet, and everybody must have what they are owed, ms. */
+    readonly settledMs?: number
+  }
   readonly agents: readonly AgentPlan[]
   readonly frameworks: readonly FrameworkPlan[]
   readonly weather: Weather

@@ -47,5 +47,5 @@ function isRoomFor([request]: readonly Request[], offered: Shown['resources']): 
     ([name, millis]) => (amounts.get(name) ?? 0) / millis,
   )
   const least = Math.min(...tasks)
-  return least >= 1 && least <= (request.count ?? Number.POSITIVE_INFINITY)
+  return least >= 1 && (request.together === true || least <= (request.count ?? least))
 }

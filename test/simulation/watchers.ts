@@ -22,6 +22,7 @@ import { memberWatchers } from './member-rules.ts'
 import { MessageLog, type Watcher } from './message-log.ts'
 import { RoleLimits } from './offer-rules.ts'
 import { type Settings, settingsOf } from './pace.ts'
+import { preemptionWatchers } from './preemption-rules.ts'
 import { RegistryHistory } from './registry-rules.ts'
 import { ReignHistory } from './reign-rules.ts'
 import { UpdateHistory } from './update-rules.ts'
@@ -60,6 +61,7 @@ export function watch(cluster: Cluster): Watched {
     ...logWatchers(cluster),
     ...memberWatchers(cluster),
     ...allocationWatchers(),
+    ...preemptionWatchers(cluster),
   ])
   known.set(cluster, histories)
   return histories
@@ -191,8 +193,8 @@ function callWatchers(calls: CallHistory, { failoverSeconds }: Settings): Array<
     [
       'KILL_TASK',
       (_, { body }) => {
-        const { framework_id, task_id } = body as Payload<typeof KillTask>
-        calls.killed(framework_id.value, task_id.value)
+        const { framework_id, task_id, preempted_for } = body as Payload<typeof KillTask>
+        if (preempted_for === undefined) calls.killed(framework_id.value, task_id.value)
       },
     ],
     [

@@ -2,11 +2,17 @@
  * Frameworks with different habits. They launch tasks on their offers through the SDK, and record
  * their actions and all answers, like the database of a real framework.
  */
-import type { Offer } from '../../protocol/v1/offer.ts'
+import type { Offer, OfferOperation } from '../../protocol/v1/offer.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { stream } from '../../src/adapters/index.ts'
 import type { RunInTurn } from '../../src/framework/driver.ts'
-import { type Driver, Room, type SchedulerCallbacks, scheduler } from '../../src/framework/index.ts'
+import {
+  type Driver,
+  operations,
+  Room,
+  type SchedulerCallbacks,
+  scheduler,
+} from '../../src/framework/index.ts'
 import type { ChildSpec } from '../../src/runtime/index.ts'
 import type { Clock, Random, TimerHandle } from '../../src/runtime/ports.ts'
 import { Abuser } from './abuse.ts'
@@ -25,6 +31,15 @@ const wantsKilling: ReadonlySet<Habit> = new Set<Habit>(['bursty', 'slow', 'fail
 
 /** A task of those who always launch the same. */
 const sized = { cpus: 1, mem: 64 }
+const launchesEqualTasks: ReadonlySet<Habit> = new Set<Habit>([
+  'greedy',
+  'requesting',
+  'waiting',
+  'ganging',
+  'storing',
+])
+const gangSize = 3
+const volumeMb = 8
 
 export interface FrameworkOptions {
   readonly seed: string
@@ -95,7 +110,8 @@ export class Framework {
       if (isReviving && this.#wanted > 0) this.driver?.revive()
       this.#later(everyMs, want)
     }
-    want()
+    if (this.plan.startMs) this.#later(this.plan.startMs, want)
+    else want()
   }
 
   /** Calls `act` from time to time, until it must be quiet. */
@@ -110,8 +126,21 @@ export class Framework {
 
   /** Says what it needs, if it is its habit. */
   #request(driver: Driver): void {
-    if (this.plan.habit !== 'requesting' || this.#wanted === 0) return
-    driver.request([{ ...sized, count: this.#wanted }])
+    const { habit, size = sized } = this.plan
+    if (habit === 'requesting' && this.#wanted > 0)
+      driver.request([{ ...size, count: this.#wanted }])
+    if (!this.#isExact) return
+    const together = habit === 'ganging'
+    if (this.#wanted < (together ? gangSize : 1)) driver.suppress()
+    else {
+      driver.request([{ ...size, count: together ? gangSize : this.#wanted, together }])
+      driver.revive()
+    }
+  }
+
+  /** Whether it keeps its requests true. */
+  get #isExact(): boolean {
+    return this.plan.habit === 'waiting' || this.plan.habit === 'ganging'
   }
 
   /** Does something later, unless it must be quiet by then. */
@@ -151,7 +180,7 @@ export class Framework {
   collect(): void {
     this.#isCollecting = true
     this.#enter(() => {
-      if (this.plan.habit === 'requesting') this.driver?.request([])
+      if (this.plan.habit === 'requesting' || this.#isExact) this.driver?.request([])
       this.driver?.revive()
     })
   }
@@ -282,6 +311,10 @@ export class Framework {
   }
 
   #use(offers: readonly Offer[], driver: Driver): void {
+    if (this.plan.habit === 'ganging') {
+      this.#useForGang(offers, driver)
+      return
+    }
     for (const offer of offers) {
       const operation =
         this.plan.habit === 'keeping' && !this.#quiet ? this.keeper.operationFor(offer) : undefined
@@ -292,7 +325,10 @@ export class Framework {
       const tasks = this.#tasksFor(offer)
       const { wanting, sated } = this.#options.settings.refuseSeconds
       const refuse_seconds = this.#wanted > 0 ? wanting : sated
+      if (this.#isExact && tasks.length > 0) this.#request(driver)
       if (tasks.length === 0) this.#declineAll(offer, driver, refuse_seconds)
+      else if (this.plan.habit === 'storing')
+        driver.accept([offer], this.#withVolumes(tasks), { refuse_seconds })
       else if (this.plan.habit === 'executing')
         driver.accept([offer], [this.#executors.launch(offer, tasks)], { refuse_seconds })
       else driver.launch([offer], tasks, { refuse_seconds })
@@ -300,12 +336,42 @@ export class Framework {
     }
   }
 
+  #useForGang(offers: readonly Offer[], driver: Driver): void {
+    const { size = sized } = this.plan
+    let places = 0
+    for (const room of offers.map((offer) => new Room(offer)))
+      for (; room.lacks(size).length === 0; places++) room.take(size)
+    let left = Math.min(places, this.#wanted) >= gangSize ? gangSize : 0
+    const refuse_seconds = this.#options.settings.refuseSeconds.wanting
+    for (const offer of offers) {
+      const tasks = this.#tasksFor(offer, left)
+      left -= tasks.length
+      if (tasks.length === 0) driver.decline([offer], { refuse_seconds })
+      else driver.launch([offer], tasks, { refuse_seconds })
+      if (tasks.length > 0 && left === 0) this.#request(driver)
+    }
+  }
+
+  #withVolumes(tasks: readonly TaskInfo[]): OfferOperation[] {
+    const { role } = this.plan
+    const volumes = tasks.map(({ name }) => operations.volume(name, volumeMb, role, 'data'))
+    const task_infos = tasks.map((task, index) => ({
+      ...task,
+      resources: [...(task.resources ?? []), volumes[index]!],
+    }))
+    return [
+      operations.reserve([operations.reserved('disk', volumeMb * tasks.length, role)]),
+      operations.create(volumes),
+      { type: 'LAUNCH', launch: { task_infos } },
+    ]
+  }
+
   #declineAll(offer: Offer, driver: Driver, refuse_seconds: number): void {
     driver.decline([offer], { refuse_seconds })
     if (this.plan.habit === 'steady' && this.#wanted === 0) driver.suppress()
   }
 
-  #tasksFor(offer: Offer): TaskInfo[] {
+  #tasksFor(offer: Offer, most = Number.POSITIVE_INFINITY): TaskInfo[] {
     const room = new Room(offer)
     const ports = (offer.resources ?? []).find(({ name }) => name === 'ports')?.ranges?.range ?? []
     const free = ports.flatMap(({ begin, end }) =>
@@ -316,10 +382,11 @@ export class Framework {
       if (room.lacks(executorShare).length > 0) return []
       room.take(executorShare)
     }
-    while (this.#wanted > 0) {
-      const greedy = ['greedy', 'requesting'].includes(this.plan.habit)
-      const cpus = greedy ? sized.cpus : (1 + this.#draw.int(10)) / 10
-      const mem = greedy ? sized.mem : 16 * (1 + this.#draw.int(4))
+    const { size = sized } = this.plan
+    while (this.#wanted > 0 && tasks.length < most) {
+      const greedy = launchesEqualTasks.has(this.plan.habit)
+      const cpus = greedy ? size.cpus : (1 + this.#draw.int(10)) / 10
+      const mem = greedy ? size.mem : 16 * (1 + this.#draw.int(4))
       if (room.lacks({ cpus, mem }).length > 0) break
       const port = this.#draw.int(3) === 0 ? free.shift() : undefined
       tasks.push(this.#task(offer, room.take({ cpus, mem }), { cpus, mem, port }))
@@ -393,7 +460,8 @@ export class Framework {
    * Run time in ms, exit code, whether it obeys SIGTERM, and how many processes it leaves behind.
    */
   #script(): string {
-    const runMs = Math.round(this.#draw.next() ** 2 * this.plan.runMsMax)
+    const { runMsMin = 0, runMsMax } = this.plan
+    const runMs = runMsMin + Math.round(this.#draw.next() ** 2 * (runMsMax - runMsMin))
     const code = this.#draw.int(5) === 0 ? 1 + this.#draw.int(100) : 0
     const manners = ['end', 'end', 'ignore', 'slow'][this.#draw.int(4)]
     const forks = this.#draw.int(4) === 0 ? 1 + this.#draw.int(2) : 0
