@@ -85,6 +85,16 @@ test('a framework that ends other tasks in time keeps the announced ones', async
   await c.master.stop()
 })
 
+test('tasks are preempted on the same agent again after a time without waiting tasks', async () => {
+  const { c, prod } = await contested()
+  await c.pass(2 * ROUND_MS)
+  await c.quota('prod', 3)
+  await prod.want(1)
+  await c.pass(ROUND_MS)
+  assert.equal([c.kills.length, prod.cpus], [3, 3])
+  await c.master.stop()
+})
+
 test('victims that end by themselves count as released', async () => {
   const { c, batch, prod } = await contested()
   for (const id of ['batch-3', 'batch-4']) await c.end(batch, id, 'TASK_FINISHED')
