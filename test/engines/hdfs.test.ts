@@ -15,6 +15,7 @@ const files = filesWith('hdfs-site.xml', {
 const client = `HADOOP_USER_NAME=hdfs exec ${hadoopJava} /opt/meseta/test/engines/clients/HdfsClient.java`
 
 let writer: Started
+let nameFolder: string
 /** Each has a data node. The first has the name node too, and the clients run on the last. */
 let hosts: { ofNameNode: Host; ofDataNode: Host; ofClients: Host }
 
@@ -125,19 +126,25 @@ cluster.test('no acknowledged write is lost when the name node loses power', asy
 
 cluster.test('a name node without its data does not format beside the blocks', async () => {
   const find = 'find /var/lib/meseta/agent/volumes -name name'
-  const folder = (await hosts.ofNameNode.run(find)).trim()
+  nameFolder = (await hosts.ofNameNode.run(find)).trim()
   await cluster.meseta('service scale namenode 0')
   await soon('its end', async () => (await cluster.instances('namenode')).length === 0)
-  await hosts.ofNameNode.run(['mv', folder, '/root/name'])
+  await hosts.ofNameNode.run(['mv', nameFolder, '/root/name'])
   await cluster.meseta('service scale namenode 1')
   await soon('the refusal', async () =>
     /Not formatting: .* datanode-0 belongs/.test(await cluster.meseta('service info namenode')),
   )
-
-  await hosts.ofNameNode.run(['mv', '-T', '/root/name', folder])
-  await cluster.healthy('namenode')
-  const shell = 'task exec datanode-0 -- conf/java.sh org.apache.hadoop.fs.FsShell'
-  assert.is(await cluster.meseta(`${shell} -cat /numbers/0`), '0\n'.repeat(1000))
 })
+
+cluster.test(
+  'it starts when the data is back, even if a power cut has emptied its last image',
+  async () => {
+    await hosts.ofNameNode.run(': >$(ls /root/name/current/fsimage_*[0-9][0-9] | tail -n 1)')
+    await hosts.ofNameNode.run(['mv', '-T', '/root/name', nameFolder])
+    await cluster.healthy('namenode')
+    const shell = 'task exec datanode-0 -- conf/java.sh org.apache.hadoop.fs.FsShell'
+    assert.is(await cluster.meseta(`${shell} -cat /numbers/0`), '0\n'.repeat(1000))
+  },
+)
 
 test.run()

@@ -6,7 +6,7 @@ set -eu
 # Prints the cluster that a data node found on its disk, and the one that it has joined since.
 clusters_of() {
   curl -fsS -m 30 "$1:9864/conf?name=meseta.cluster-on-disk" &&
-    curl -fsS -m 30 "$1:9864/jmx?get=Hadoop:service=DataNode,name=DataNodeInfo::ClusterId"
+    curl -fsS -m 30 "$1:9864/jmx?qry=Hadoop:service=DataNode,name=DataNodeInfo"
 }
 
 index=0
@@ -15,7 +15,9 @@ while node=datanode-$index; [ "$index" = 0 ] || getent hosts "$node" >/dev/null;
     echo "There is no file system yet. Waiting for $node to confirm that it has no blocks." >&2
     sleep 5
   done
-  case $answer in *CID-*)
+  case $answer in
+  *'<value>none</value>'*'"ClusterId" : null'*) ;;
+  *)
     echo "Not formatting: this name node has no data, but $node belongs to an existing file system." >&2
     echo "Restore data/name on the name node's volume, or wipe the data nodes to start again." >&2
     exit 1
