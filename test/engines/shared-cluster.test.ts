@@ -33,7 +33,7 @@ const numbersOf = (word: string) =>
 cluster.test('HDFS, Kafka and an MPI program run side by side', async () => {
   program('mpi')
   await installHadoop(cluster)
-  await applySmallHdfs(cluster, 'storage')
+  await applySmallHdfs(cluster, { role: 'storage' })
   await cluster.link('/opt/kafka/libs', `${program('kafka')}/jars`)
   await cluster.apply('kafka', {
     role: 'streams',

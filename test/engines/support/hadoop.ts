@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { program } from '../programs.ts'
-import type { Cluster } from './cluster.ts'
+import type { ApplyOptions, Cluster } from './cluster.ts'
 
 const share = '/opt/hadoop/share/hadoop'
 const settings = 'examples/engines/hadoop'
@@ -35,9 +35,9 @@ export function becomesAvailableAtOnce(service: Record<string, unknown>): void {
 }
 
 /** Applies HDFS with one data node and no secondary name node, for tests of what runs on it. */
-export function applySmallHdfs(cluster: Cluster, role?: string): Promise<void> {
+export function applySmallHdfs(cluster: Cluster, options: ApplyOptions = {}): Promise<void> {
   return cluster.apply('hdfs', {
-    role,
+    ...options,
     edit: ({ service }) => {
       service.datanode!.count = 1
       delete service.secondarynamenode
