@@ -177,7 +177,7 @@ if (chromium === undefined) {
       chart.and(page.locator(`[aria-valuetext*="${words}"]`)).waitFor()
     const legend = page.getByRole('table', { name: 'Legend' })
     await chart.press('Home')
-    await says('eng 15.0 %')
+    await says('team-0 2.0 %')
     await says('3 other roles 6.0 %')
     await page.getByText('no data from the master').waitFor()
 
