@@ -1,6 +1,7 @@
 /** The job that runs a driver on an agent, and the local files that it needs. */
 import { existsSync, readFileSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
+import { parseAddress, splitAddresses } from '../../../adapters/nats/address.ts'
 import { type JobDocument, job as jobField } from '../../../workloads/spec.ts'
 import { usage } from '../../errors.ts'
 import { commandFields } from '../../workloads/variables.ts'
@@ -43,15 +44,17 @@ export interface DriverJob {
 
 const loginFiles = { credentials: 'login/credentials', certificate: 'login/certificate' }
 
-/** The secrets with which the driver logs in, by their files. */
-export function loginSecrets({
-  nats_credentials,
-  nats_cert,
-}: SubmitOptions): Record<string, string> {
+/** The secrets with which the driver logs in, by their files or variables. */
+export function loginSecrets(options: SubmitOptions): Record<string, string> {
   return {
-    ...(nats_credentials && { [loginFiles.credentials]: 'spark-credentials' }),
-    ...(nats_cert && { [loginFiles.certificate]: 'spark-certificate' }),
+    ...(options.nats_credentials && { [loginFiles.credentials]: 'spark-credentials' }),
+    ...(options.nats_cert && { [loginFiles.certificate]: 'spark-certificate' }),
+    ...(hasLogin(options.nats_url) && { MESETA_NATS_URL: 'spark-nats-url' }),
   }
+}
+
+function hasLogin(natsUrl: string): boolean {
+  return splitAddresses(natsUrl).some((each) => parseAddress(each).address !== each)
 }
 
 /** @throws CommandError USAGE */
@@ -60,6 +63,12 @@ export function driverJob(
   [program = '', ...programArguments]: readonly string[],
   { spark, meseta, natsUrl, heap: defaultHeap }: Surroundings,
 ): DriverJob {
+  if (hasLogin(options.driver_nats)) {
+    throw usage(
+      '--driver-nats: must not contain a login, because others can see the arguments of a job',
+      'Store the addresses with the login as the secret spark-nats-url. See docs/spark.md.',
+    )
+  }
   const files: string[] = []
   const send = (path: string) => {
     if (path === '') return ''
@@ -87,7 +96,7 @@ export function driverJob(
     py_files: sendAll(options.py_files || setting('spark.submit.pyFiles')),
     properties_file: send(properties),
     driver_memory: `${heap}m`,
-    nats: natsUrl,
+    nats: hasLogin(options.nats_url) ? '' : natsUrl,
     nats_ca: send(options.nats_ca ?? ''),
     nats_credentials: options.nats_credentials && loginFiles.credentials,
     nats_cert: options.nats_cert ? loginFiles.certificate : '',
@@ -100,27 +109,12 @@ export function driverJob(
     'class',
     ...Object.keys(commonSettings),
   ]
+  const paths = [...meseta, spark?.home ?? '', spark?.pythonFolder ?? '']
+  // The configuration file of the agent's host is that of its nodes.
+  const submit = ['spark', 'submit', '--config', '/dev/null', '--deploy-mode', 'client']
   const words = [
-    ...[
-      'sh',
-      '-c',
-      script,
-      'spark-driver',
-      ...meseta,
-      spark?.home ?? '',
-      spark?.pythonFolder ?? '',
-    ],
-    // The settings of the agent's host are those of its nodes.
-    ...[
-      'spark',
-      'submit',
-      '--config',
-      '/dev/null',
-      '--deploy-mode',
-      'client',
-      ...argumentsOf(there, keys),
-    ],
-    ...[sendLocal(program), ...programArguments],
+    ...['sh', '-c', script, 'spark-driver', ...paths],
+    ...[...submit, ...argumentsOf(there, keys), sendLocal(program), ...programArguments],
   ]
   const fields = commandFields(words, {
     user: options.user || callerName(),

@@ -169,6 +169,17 @@ test("a driver in the cluster logs in with a stored secret, and never gets the c
   )
 })
 
+test("a login in the address of a broker stays out of the driver's job", () => {
+  for (const natsUrl of ['nats://ann:hunter2@one', 'nats://one,hunter2@two']) {
+    const options = optionsOf({ nats_url: natsUrl })
+    const { document } = driverJob(options, ['local:/app.jar'], { ...surroundings, natsUrl })
+    assert.not.match(JSON.stringify(document), /hunter2|"--nats"/)
+    assert.equal({ ...document.secrets }, { MESETA_NATS_URL: 'spark-nats-url' })
+    const own = optionsOf({ driver_nats: natsUrl })
+    assert.throws(() => driverJob(own, ['app.py'], surroundings), /must not contain a login/)
+  }
+})
+
 test('only a program that knows the token is taken for the driver', async () => {
   let accept: (channel: Channel) => void = () => {}
   const accepted = new Promise<Channel>((resolve) => {
