@@ -7,7 +7,7 @@
  * | --- | --- | --- |
  * | `NAME.debian.txt` | Debian's packages | the machine |
  * | `NAME.conda.txt` | packages of conda-forge | the prefix, as an environment |
- * | `NAME.requirements.txt` | packages of PyPI | the prefix, as a virtual environment |
+ * | `NAME.requirements.txt` | packages of PyPI | a virtual environment in the prefix; or that of conda if it has pip, then without dependencies |
  * | `NAME.pom.xml` | jars of Maven Central | `jars/` in the prefix |
  */
 import { createHash } from 'node:crypto'
@@ -19,6 +19,7 @@ import {
   fromMaven,
   fromPyPI,
   hasPackage,
+  inTurn,
   say,
 } from '../../src/installers.mjs'
 import { prefixOf } from './programs.ts'
@@ -31,7 +32,9 @@ const sources = {
   'conda.txt': (path: string, prefix: string) =>
     packages(['python3-venv']) ?? fromConda(linesOf(path), prefix),
   'requirements.txt': (path: string, prefix: string) =>
-    packages(['python3-venv']) ?? fromPyPI(['--requirement', path], prefix),
+    existsSync(join(prefix, 'bin', 'pip'))
+      ? inTurn([[join(prefix, 'bin', 'pip'), 'install', '--no-deps', '--requirement', path]])
+      : (packages(['python3-venv']) ?? fromPyPI(['--requirement', path], prefix)),
   'pom.xml': (path: string, prefix: string) =>
     packages(['maven']) ?? fromMaven(path, join(prefix, 'jars')),
 }
