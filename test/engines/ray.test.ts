@@ -34,6 +34,17 @@ sys.stdin.readline()
 print("sum", ray.get(by_index["1"].add.remote(0)))
 `
 
+/** Python loads it into each process of Ray. */
+const audit = `
+import sys
+def note(event, arguments):
+    if event in ("socket.getaddrinfo", "socket.connect"):
+        target = arguments[0] if event == "socket.getaddrinfo" else arguments[1][0]
+        with open("/opt/audit/hosts", "a") as file:
+            print(target, file=file)
+sys.addaudithook(note)
+`
+
 const workers = (indexes: string) =>
   soon(`the workers [${indexes}]`, async () => {
     const instances = await cluster.instances('ray-worker')
@@ -43,7 +54,10 @@ const workers = (indexes: string) =>
 cluster.test('workers go from 0 to 2 to 0, and one with an actor stays', async () => {
   await cluster.link('/opt/ray', program('ray'))
   await cluster.meseta('secret set ray-token', randomUUID())
+  const write = 'mkdir /opt/audit && touch /opt/audit/hosts && cat > /opt/audit/sitecustomize.py'
+  for (const host of cluster.agents) await host.run(write, audit)
   await cluster.apply('ray', {
+    env: { PYTHONPATH: '/opt/audit' },
     edit: ({ service }) =>
       Object.assign(service['ray-worker']!.scale as object, { max: 2, down_after: '10s' }),
   })
@@ -58,6 +72,16 @@ cluster.test('workers go from 0 to 2 to 0, and one with an actor stays', async (
   task.child.stdin.end('\n')
   assert.match((await task.ended).stdout, /^sum 20540$/m)
   await workers('')
+})
+
+cluster.test('it contacts no host outside the cluster', async () => {
+  const lists = await Promise.all(cluster.agents.map((host) => host.run('cat /opt/audit/hosts')))
+  const contacted = new Set(lists.join('').trim().split('\n'))
+  const own = cluster.agents.map(({ address }) => address)
+  assert.ok(own.some((address) => contacted.has(address)))
+  const isOutside = (host: string) =>
+    !own.includes(host) && !/^(?:ray-head|127\.|localhost$)/.test(host)
+  assert.equal([...contacted].filter(isOutside), [])
 })
 
 test.run()
