@@ -29,6 +29,8 @@ def share_of_worker(request):
 
 def demand():
     state = get_cluster_resource_state(gcs)
+    if not state.node_states:
+        raise RuntimeError("the head is still starting")
     # A node that holds the only copy of an object is not idle.
     busy = sum(node.status != NodeStatus.IDLE for node in workers_in(state).values())
     tasks = sum(each.count * share_of_worker(each.request) for each in state.pending_resource_requests)

@@ -232,6 +232,8 @@ test('a login cannot run its commands in an instance that it could not enter', a
   const { w, engine } = await cluster({ master: guarded, agent: guarded })
   const apply = (service: object) =>
     w.call({ type: 'APPLY_WORK', apply_work: { work: { service } } }, 'ann')
+  // The service of an admin has no owner, but a login may be allowed to change it.
+  await w.apply({ service: { worker: { ...worker, scale: { max: 1 } } } })
   await w.until(async () => (await apply({ worker })).error === undefined)
   await w.apply({ service: { head: { ...head, user: 'root' } } })
   await w.until(async () => /demand could not run: .*ann/.test((await w.service('worker')).reason))

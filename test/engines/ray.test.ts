@@ -45,6 +45,9 @@ def note(event, arguments):
 sys.addaudithook(note)
 `
 
+/** On a busy machine, Ray's processes would give up waiting for each other. */
+const patient = { RAY_raylet_start_wait_time_s: '300', RAY_agent_register_timeout_ms: '300000' }
+
 const workers = (indexes: string) =>
   soon(`the workers [${indexes}]`, async () => {
     const instances = await cluster.instances('ray-worker')
@@ -57,7 +60,7 @@ cluster.test('workers go from 0 to 2 to 0, and one with an actor stays', async (
   const write = 'mkdir /opt/audit && touch /opt/audit/hosts && cat > /opt/audit/sitecustomize.py'
   for (const host of cluster.agents) await host.run(write, audit)
   await cluster.apply('ray', {
-    env: { PYTHONPATH: '/opt/audit' },
+    env: { PYTHONPATH: '/opt/audit', ...patient },
     edit: ({ service }) =>
       Object.assign(service['ray-worker']!.scale as object, { max: 2, down_after: '10s' }),
   })

@@ -58,6 +58,8 @@ export function serviceChanges(
       apply() {
         if (change === 'none') return
         workload.document = service
+        if (owned.owner !== undefined && document.scale?.demand !== undefined)
+          service.scaled_by = owned.owner
         renumberInstances(service)
         trackDeployments(service, nowMs)
         if (present === undefined) adoptRetainedVolumes(state, workload)

@@ -1,6 +1,6 @@
 /**
  * Scales a service by the demand of an engine. Its commands `demand` and `retire` run inside an
- * instance, with the rights of the service's owner, and never on the host of the scheduler.
+ * instance, with the rights of the login that applied them, and never on the host of the scheduler.
  */
 import { encode } from '../../../protocol/codec.ts'
 import { err, type Result } from '../../../protocol/result.ts'
@@ -157,7 +157,7 @@ function askToRetire(
 
 function run(
   state: SchedulerState,
-  { name, owner, count, document: { scale } }: Service,
+  { name, owner, scaled_by = owner, count, document: { scale } }: Service,
   which: 'demand' | 'retire',
   more: Readonly<Record<string, string>>,
   input: string,
@@ -177,7 +177,7 @@ function run(
   const values = { MESETA_SCALE_SERVICE: name, MESETA_SCALE_COUNT: String(count), ...more }
   const variables = Object.entries(values).map(([name, value]) => ({ name, value }))
   const command = { ...commandOf(scale[which]), environment: { variables } }
-  const where = { agentId: task.agent_id, container, principal: owner }
+  const where = { agentId: task.agent_id, container, principal: scaled_by }
   exec(state.cx, { ...where, command, input, timeoutMs: timesOf(scale).timeoutMs }, then)
 }
 

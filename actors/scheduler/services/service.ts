@@ -80,6 +80,8 @@ export interface Service extends HasIdempotencyRecords {
   readonly created_ms: number
   /** The login that created it. Absent: an admin, a cluster without logins, or release 0.2.0. */
   readonly owner?: string
+  /** The last login that applied a document with `scale.demand`. The commands run with its rights. */
+  scaled_by?: string
   /** Has the settings in effect. The count and the template may have changed since. */
   document: ServiceDocument
   count: number
