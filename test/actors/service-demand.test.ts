@@ -209,7 +209,7 @@ test('instances that wait for room go without asking, and without retire the hig
   await w.stop()
 })
 
-test('an update at zero is done when the instances that find room work', async () => {
+test('an update is done when the instances that find room work, also one that began at zero', async () => {
   const { w, engine } = await withWorkers(1)
   engine.demand = '0'
   engine.idle = ['worker-0']
@@ -222,6 +222,11 @@ test('an update at zero is done when the instances that find room work', async (
   await w.until(async () => (await w.service('worker')).outcome !== undefined)
   const { outcome, count, version } = await w.service('worker')
   assert.equal([outcome.reason, count, version], ['done', 4, 2])
+
+  const free = { ...update, surge: '100%', min_available: 0 }
+  await w.apply({ service: { worker: { ...worker, cpus: 2.5, update: free } } })
+  await w.until(async () => (await w.service('worker')).outcome?.version === 3)
+  assert.is((await w.service('worker')).outcome.reason, 'done')
   await w.stop()
 })
 

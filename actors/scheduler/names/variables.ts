@@ -33,18 +33,21 @@ export function peerVariables(
   task: TaskRecord,
 ): Variables {
   if (!(workload instanceof ServiceWorkload)) return {}
-  const { name, count, members, document } = workload.document
+  const { name, count, gaps, members, document } = workload.document
   const others = members.filter(({ index, ending }) => index !== task.index && ending !== true)
-  const length = Math.min(namedInstances(workload.document), LISTED_MAX)
+  const skipped = new Set(gaps)
+  const named = [...Array(namedInstances(workload.document)).keys()]
+    .filter((index) => !skipped.has(index))
+    .slice(0, LISTED_MAX)
   const after = document.after.map((other) => {
     const found = workloads.get(servicePrefix + other)
     return found instanceof ServiceWorkload ? afterVariables(found.document) : {}
   })
   return {
     MESETA_COUNT: String(count),
-    ...(length > 0 && {
+    ...(named.length > 0 && {
       MESETA_INSTANCE: hostNameOf(name, task.index),
-      MESETA_INSTANCES: Array.from({ length }, (_, index) => hostNameOf(name, index)).join(','),
+      MESETA_INSTANCES: named.map((index) => hostNameOf(name, index)).join(','),
     }),
     MESETA_PEERS: addressesOf(others),
     ...Object.assign({}, ...after),
