@@ -45,9 +45,6 @@ def note(event, arguments):
 sys.addaudithook(note)
 `
 
-/** On a busy machine, Ray's processes would give up waiting for each other. */
-const patient = { RAY_raylet_start_wait_time_s: '300', RAY_agent_register_timeout_ms: '300000' }
-
 const workers = (indexes: string) =>
   soon(`the workers [${indexes}]`, async () => {
     const instances = await cluster.instances('ray-worker')
@@ -57,10 +54,10 @@ const workers = (indexes: string) =>
 cluster.test('workers go from 0 to 2 to 0, and one with an actor stays', async () => {
   await cluster.link('/opt/ray', program('ray'))
   await cluster.meseta('secret set ray-token', randomUUID())
-  const write = 'mkdir /opt/audit && touch /opt/audit/hosts && cat > /opt/audit/sitecustomize.py'
+  const write = 'install -Dm666 /dev/null /opt/audit/hosts && cat > /opt/audit/sitecustomize.py'
   for (const host of cluster.agents) await host.run(write, audit)
   await cluster.apply('ray', {
-    env: { PYTHONPATH: '/opt/audit', ...patient },
+    env: { PYTHONPATH: '/opt/audit' },
     edit: ({ service }) =>
       Object.assign(service['ray-worker']!.scale as object, { max: 2, down_after: '10s' }),
   })
