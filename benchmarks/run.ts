@@ -1,10 +1,11 @@
 /**
  * Runs benchmarks, each in a fresh process on compiled code, and summarises the results.
  *
- * npm run bench -- [names] [--quick] [--json FILE]
+ * npm run bench -- [names] [--quick] [--json FILE] [--chart FILE] [--small] [--repeats N]
  *
- * Without names all are run. `--quick` only checks that they work; its figures mean little.
- * `--json` writes all figures to one file, with the commit and the machine.
+ * Without names all are run, except `sharing`. `--quick` only checks that they work; its figures mean
+ * little. `--json` writes all figures to one file, with the commit and the machine. The other options
+ * go to the one benchmark that is named.
  */
 import { spawn, spawnSync } from 'node:child_process'
 import { existsSync, writeFileSync } from 'node:fs'
@@ -36,11 +37,16 @@ const benchmarks = [
   'commands',
   'security',
   'pages',
+  'sharing',
 ]
+/** It installs engines and takes long, so it runs only if it is named. */
+const onRequest = 'sharing'
+/** The options that are passed on, and the benchmarks that have them. */
+const ownOptions = { chart: ['gateway', 'sharing'], small: ['sharing'], repeats: ['sharing'] }
 /** Quick runs, whose figures mean nothing, share the machine. */
 const jobs = { quick: 3, full: 1 }
 /** Maximum duration of a benchmark, ms of fair time, after which it counts as hanging. */
-const limitMs = { quick: 60_000, full: 15 * 60_000 }
+const limitMs = { quick: 60_000, full: 15 * 60_000, repeat: 30 * 60_000 }
 
 const root = resolve(import.meta.dirname, '..')
 const compiled = join(root, 'build', 'benchmarks')
@@ -57,13 +63,24 @@ interface Outcome {
 const { values: flags, positionals } = usable(() =>
   parseArgs({
     allowPositionals: true,
-    options: { quick: { type: 'boolean', default: false }, json: { type: 'string' } },
+    options: {
+      quick: { type: 'boolean', default: false },
+      json: { type: 'string' },
+      chart: { type: 'string' },
+      small: { type: 'boolean' },
+      repeats: { type: 'string' },
+    },
   }),
 )
 
 process.exitCode = await main()
 
 async function main(): Promise<number> {
+  for (const [option, names] of Object.entries(ownOptions)) {
+    if (!(option in flags) || names.includes(positionals.join())) continue
+    process.stderr.write(`--${option} needs the name of one benchmark: ${names.join(' or ')}\n`)
+    return 2
+  }
   const build = [join(root, 'src', 'build.mjs'), '--development']
   if (spawnSync(process.execPath, build, { stdio: 'inherit' }).status !== 0) return 1
   const known = benchmarks.filter((name) => existsSync(join(compiled, `${name}.js`)))
@@ -73,7 +90,8 @@ async function main(): Promise<number> {
     return 2
   }
   const outcomes: Outcome[] = []
-  const names = (positionals.length > 0 ? positionals : known).values()
+  const usual = known.filter((name) => name !== onRequest)
+  const names = (positionals.length > 0 ? positionals : usual).values()
   const worker = async () => {
     for (const name of names) {
       if (!flags.quick) process.stdout.write(`\n${name}\n`)
@@ -96,7 +114,8 @@ function usable<T>(parse: () => T): T {
   try {
     return parse()
   } catch (error) {
-    const usage = 'npm run bench -- [names] [--quick] [--json FILE]'
+    const usage =
+      'npm run bench -- [names] [--quick] [--json FILE] [--chart FILE] [--small] [--repeats N]'
     process.stderr.write(`${(error as Error).message}\n${usage}\n`)
     process.exit(2)
   }
@@ -109,6 +128,9 @@ async function runOne(name: string): Promise<Outcome> {
   const args = [join(compiled, `${name}.js`)]
   if (flags.quick) args.push('--quick')
   if (wantsJson) args.push('--json')
+  if (flags.small) args.push('--small')
+  if (flags.repeats !== undefined) args.push(`--repeats=${flags.repeats}`)
+  if (flags.chart !== undefined) args.push(`--chart=${flags.chart}`)
   const begin = performance.now()
   const child = spawn(process.execPath, args, {
     stdio: ['ignore', isHeld ? 'pipe' : 'inherit', 'inherit'],
@@ -118,7 +140,8 @@ async function runOne(name: string): Promise<Outcome> {
     output += chunk
   })
   let late = false
-  const disarm = fairTimeout(flags.quick ? limitMs.quick : limitMs.full, () => {
+  const fullMs = name === onRequest ? limitMs.repeat * (Number(flags.repeats) || 1) : limitMs.full
+  const disarm = fairTimeout(flags.quick ? limitMs.quick : fullMs, () => {
     late = true
     child.kill('SIGKILL')
   })

@@ -70,16 +70,16 @@ const patient = { lease_ms: 30_000 }
 
 export class Cluster {
   readonly hosts = new Hosts()
-  readonly #suite: Suite
+  readonly #suite: Suite | undefined
   readonly #options: Options
   #started: Promise<void> | undefined
   #hasFailed = false
 
-  /** The cluster starts with the first of its tests, and ends with the suite. */
-  constructor(suite: Suite, options: Options = {}) {
+  /** The cluster starts with the first of its tests, and ends with the suite. Without one, use `boot` and `hosts.close`. */
+  constructor(suite: Suite | undefined, options: Options = {}) {
     this.#suite = suite
     this.#options = options
-    suite.after(() => this.hosts.close())
+    suite?.after(() => this.hosts.close())
   }
 
   /** Its gateway listens on port 5050: on all addresses, or if it is secure on loopback. */
@@ -93,12 +93,11 @@ export class Cluster {
 
   /** Adds a test. If it fails, the state and the logs are printed, and the later ones fail at once. */
   test(name: string, body: () => Promise<unknown>): void {
-    const add = hostsProblem() === undefined ? this.#suite : this.#suite.skip
-    add(name, { timeoutMs: 1_800_000 }, async () => {
+    const add = hostsProblem() === undefined ? this.#suite : this.#suite?.skip
+    add?.(name, { timeoutMs: 1_800_000 }, async () => {
       if (this.#hasFailed) throw new Error('an earlier test of this cluster has failed')
       try {
-        this.#started ??= this.#start()
-        await this.#started
+        await this.boot()
         await body()
         this.say(`passed: ${name}`)
       } catch (error) {
@@ -107,6 +106,12 @@ export class Cluster {
         throw error
       }
     })
+  }
+
+  /** Starts the cluster, unless it runs. */
+  boot(): Promise<void> {
+    this.#started ??= this.#start()
+    return this.#started
   }
 
   /** Prints progress, with the time and the processor time that the hosts have used. */
