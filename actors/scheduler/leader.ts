@@ -46,6 +46,7 @@ import { ServiceWorkload, servicePrefix } from './services/workload.ts'
 import {
   addWorkload,
   createState,
+  endNotice,
   maintenanceMs,
   onPreemption,
   onStatusUpdate,
@@ -284,6 +285,8 @@ function callbacks(state: () => SchedulerState): SchedulerCallbacks {
       state().exclusive.check()
       state().adoption?.subscribed()
       state().offers.clear()
+      // The master repeats those that still hold.
+      for (const id of state().notices.keys()) endNotice(state(), id)
       state().isRevived.clear()
       state().roles.subscribeToNext()
       scheduleEvaluation(state())
@@ -304,6 +307,7 @@ function callbacks(state: () => SchedulerState): SchedulerCallbacks {
     },
     update: (status) => onStatusUpdate(state(), status),
     preemption: (preemption) => onPreemption(state(), preemption),
+    inverseOfferRescinded: (id) => endNotice(state(), id),
     inverseOffers(offers, driver) {
       driver.acceptInverse(offers)
       for (const { agent_id, unavailability } of offers) {

@@ -57,6 +57,8 @@ export interface SchedulerState {
   isMasterPreempting?: boolean | undefined
   /** The waiting tasks as that master was last told them (placement/demand.ts). */
   demand?: string
+  /** The ids of the tasks that the master wants back, by inverse offer. */
+  readonly notices: Map<string, readonly string[]>
   /** Unanswered offers. */
   readonly offers: Map<string, Offer>
   /** The last offer of each agent, and when it came (monotonic). */
@@ -137,6 +139,7 @@ export function createState(
     feasibility: { reasons: new Map(), nextCheckMs: 0 },
     tasks: new Map(),
     containers: new WeakMap(),
+    notices: new Map(),
     offers: new Map(),
     agents: new Map(),
     preemptedAgents: new Map(),
@@ -276,12 +279,24 @@ export function onStatusUpdate(
 
 /** Unlike maintenance, it concerns only the named tasks, and others may start on their agent. */
 export function onPreemption(state: SchedulerState, preemption: Preemption): void {
-  const { role, taskIds, deadlineMs } = preemption
+  const { id, role, taskIds, deadlineMs } = preemption
+  state.notices.set(id, taskIds)
   for (const { workload, task } of taskIds.flatMap((id) => state.tasks.get(id) ?? [])) {
     if (task.ending === true) continue
     state.cx.log('info', `the master wants ${task.task_id} back for the role ${role}`)
     task.preempted_for = role
     workload.giveBack(task, state.cx.now(), deadlineMs)
+    saveWorkload(state, workload)
+  }
+}
+
+/** The preemption is over, or no longer needed. */
+export function endNotice(state: SchedulerState, id: string): void {
+  const taskIds = state.notices.get(id) ?? []
+  state.notices.delete(id)
+  for (const { workload, task } of taskIds.flatMap((each) => state.tasks.get(each) ?? [])) {
+    if (workload.keep === undefined) continue
+    workload.keep(task, state.cx.now())
     saveWorkload(state, workload)
   }
 }

@@ -38,6 +38,8 @@ export interface Workload {
   ended(task: TaskRecord, status: TaskStatus, nowMs: number): void
   /** The master is going to kill the task for another role. It may end the task sooner. */
   giveBack(task: TaskRecord, nowMs: number, deadlineMs: number): void
+  /** The master no longer wants the task back. */
+  keep?(task: TaskRecord, nowMs: number): void
   members(): Iterable<TaskRecord>
   /** Priority of its class; the highest goes first. */
   readonly rank: number

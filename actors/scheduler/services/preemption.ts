@@ -2,7 +2,7 @@
  * Instances that the master takes back for another role. Such an instance ends like any other, but
  * outside the budget, and is on record until it has been replaced. Pure.
  */
-import { preemptionText, withPreemption } from '../preemptions.ts'
+import { preemptionText } from '../preemptions.ts'
 import type { TaskRecord } from '../task-records.ts'
 import { awaitedIndexes, isGlobal } from './global.ts'
 import { indexesOf } from './indexes.ts'
@@ -11,7 +11,7 @@ import { isAvailable, type PreemptedInstance, type Service } from './service.ts'
 /** Records that an instance is to end at `endMs`. A second notice can only bring that forward. */
 export function preemptInstance(
   service: Service,
-  { task_id, index, preempted_for: role }: TaskRecord,
+  { task_id, index }: TaskRecord,
   nowMs: number,
   endMs = nowMs,
 ): void {
@@ -20,8 +20,14 @@ export function preemptInstance(
   else {
     const instance = { task_id, index, noticed_ms: nowMs, end_ms: endMs }
     service.preempted = [...(service.preempted ?? []), instance]
-    service.preemptions = withPreemption(service.preemptions, role, nowMs)
   }
+}
+
+/** Lets an instance stay, unless its end has begun. */
+export function spareInstance(service: Service, { task_id }: TaskRecord, nowMs: number): void {
+  const left = service.preempted?.filter((each) => each.task_id !== task_id || each.end_ms <= nowMs)
+  if (left?.length) service.preempted = left
+  else delete service.preempted
 }
 
 export function preemptionOf(service: Service, taskId: string): PreemptedInstance | undefined {
@@ -61,10 +67,15 @@ export function settlePreempted(service: Service, nowMs: number): boolean {
 }
 
 /** As in `2 instances were preempted for the role shop`. Undefined once all have been replaced. */
-export function explainPreempted({ preempted = [], preemptions }: Service): string | undefined {
+export function explainPreempted({
+  preempted = [],
+  preemptions,
+  members,
+}: Service): string | undefined {
   const [first] = preempted
   if (first === undefined) return undefined
   const count = new Set(preempted.map(({ index }) => index)).size
   const who = count === 1 ? `instance ${first.index} was` : `${count} instances were`
-  return `${who} ${preemptionText(preemptions?.role)}`
+  const live = members.find(({ task_id }) => task_id === first.task_id)
+  return `${who} ${preemptionText(live?.preempted_for ?? preemptions?.role)}`
 }

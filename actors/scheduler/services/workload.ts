@@ -5,13 +5,19 @@ import type { ServiceDocument, Template } from '../../../src/workloads/spec.ts'
 import { routesOf } from '../../../src/workloads/traffic.ts'
 import type { TaskGroup } from '../placement/groups.ts'
 import { priorityOf } from '../placement/victims.ts'
-import { isPreempted } from '../preemptions.ts'
+import { isPreempted, withPreemption } from '../preemptions.ts'
 import { backoffMs, type TaskRecord } from '../task-records.ts'
 import type { EvaluationContext, Plan, Workload } from '../workload.ts'
 import type { Estimate } from './autoscale-policy.ts'
 import { initDeployments, trackDeployments } from './deployments.ts'
 import { isGlobal } from './global.ts'
-import { explainPreempted, preemptInstance, preemptionOf, settlePreempted } from './preemption.ts'
+import {
+  explainPreempted,
+  preemptInstance,
+  preemptionOf,
+  settlePreempted,
+  spareInstance,
+} from './preemption.ts'
 import { decide, settle } from './reconciler.ts'
 import { hasStorage, isReady, type Service, type Version, versionOf } from './service.ts'
 import type { VolumeBinding } from './storage.ts'
@@ -140,7 +146,14 @@ export class ServiceWorkload implements Workload {
     if (binding !== undefined && !['TASK_DROPPED', 'TASK_ERROR'].includes(status.state))
       binding.used = true
     if (isPreempted(status)) preemptInstance(this.document, task, nowMs)
-    if (preemptionOf(this.document, task.task_id) !== undefined) return
+    if (preemptionOf(this.document, task.task_id) !== undefined) {
+      this.document.preemptions = withPreemption(
+        this.document.preemptions,
+        task.preempted_for,
+        nowMs,
+      )
+      return
+    }
     const reason = failureOf(task, status, this.templateOf(task))
     if (reason === undefined) return
     const before = failures[task.index]
@@ -163,6 +176,10 @@ export class ServiceWorkload implements Workload {
     const latestMs = deadlineMs - this.drainMs(task) - NOTICE_SECONDS * 1000
     preemptInstance(this.document, task, nowMs, retires ? latestMs : nowMs)
     if (retires) this.#context.retirePreempted(this)
+  }
+
+  keep(task: TaskRecord, nowMs: number): void {
+    spareInstance(this.document, task, nowMs)
   }
 
   onBound({ index }: TaskRecord, binding: VolumeBinding): void {
