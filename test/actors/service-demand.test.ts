@@ -284,4 +284,20 @@ test('a preempted instance ends when its engine retires it, or else just before 
   await w.stop()
 })
 
+test('a busy instance stays if its preemption is withdrawn', async () => {
+  const master = { preemption: 'shares', preemption_grace_ms: 60_000 }
+  const resources = 'cpus:0.5;mem:4096;disk:1000;ports:[31000-31099]'
+  const { w } = await withWorkers(4, { agents: 1, resources, master })
+  const before = await w.instances('worker')
+  await w.apply({ service: { 'shop/db': { command } } })
+  await w.until(async () => /preempted for the role shop/.test((await w.service('worker')).reason))
+  await w.call({ type: 'REMOVE_SERVICE', remove_service: { name: 'shop/db' } })
+  await w.world.advance(70_000)
+  const { reason, preemptions } = await w.service('worker')
+  assert.equal([await w.instances('worker'), reason, preemptions], [before, undefined, undefined])
+  await w.call({ type: 'REMOVE_SERVICE', remove_service: { name: 'worker' } })
+  await w.world.advance(15_000)
+  await w.stop()
+})
+
 test.run()
