@@ -20,11 +20,18 @@ const steadyMs = 120_000
 export function withPreemption(plan: Plan): Plan {
   const draw = stream(plan.seed, 'preemption')
   const isSteady = draw.int(3) === 0
+  // What protects the tasks of the first framework, which takes the whole cluster.
+  const shield = pick(stream(plan.seed, 'shield'), ['nothing', 'nothing', 'volumes', 'guarantee'])
   const chaosMs = isSteady ? steadyMs : plan.chaosMs
   const frameworks = plan.frameworks.map(
     ({ name }, index): FrameworkPlan => ({
       name,
-      habit: index < 2 ? 'waiting' : pick(draw, others),
+      habit:
+        index === 0 && shield === 'volumes'
+          ? 'storing'
+          : index < 2
+            ? 'waiting'
+            : pick(draw, others),
       role: index < 2 ? roles[index]! : pick(draw, roles),
       tasks: 60,
       everyMs: 200 + draw.int(3000),
@@ -62,6 +69,9 @@ export function withPreemption(plan: Plan): Plan {
     // Without a guarantee for everybody, shares matter more.
     orders: [
       ...orders.slice(mode === 'shares' ? -1 - draw.int(3) : 0),
+      ...(shield === 'guarantee'
+        ? [{ ...order('quota', 'web', Math.ceil(0.7 * cpus)), at: 0 }]
+        : []),
       ...(isSteady ? [] : plan.orders),
     ],
     ...(isSteady && {

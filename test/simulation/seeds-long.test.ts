@@ -25,7 +25,7 @@ test('a world with preemption breaks no rule', slow, async () => {
 })
 
 test('tasks are preempted until the shares have settled', slow, async () => {
-  const { situations } = await runSeed(`${preemptionSeed}2`)
+  const { situations } = await runSeed(`${preemptionSeed}15`)
   assert.ok(situations.has('REASON_CONTAINER_PREEMPTED') && situations.has('shares have settled'))
 })
 
