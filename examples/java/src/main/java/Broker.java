@@ -53,7 +53,7 @@ final class Broker implements AutoCloseable, ErrorListener {
       if (credentials != null) {
         options.sslContext(trustAuthorityIn(credentials)).credentialPath(credentials);
       }
-      client = Nats.connect(options.build());
+      client = logIn(options);
       var dispatcher = client.createDispatcher(message -> events.add(parse(message)));
       dispatcher.subscribe(cluster + ".framework." + name + ".event");
       dispatcher.subscribe(cluster + ".events.leader.*");
@@ -99,6 +99,18 @@ final class Broker implements AutoCloseable, ErrorListener {
   @Override
   public void exceptionOccurred(Connection connection, Exception error) {
     lastError = error;
+  }
+
+  /** On a busy host, a JVM that has just started may be too slow for its first TLS handshake. */
+  private static Connection logIn(Options.Builder options)
+      throws IOException, InterruptedException {
+    for (int attempt = 1; ; attempt++) {
+      try {
+        return Nats.connect(options.build());
+      } catch (IOException error) {
+        if (attempt == 3 || error instanceof AuthenticationException) throw error;
+      }
+    }
   }
 
   private void onChange(Events event) {
