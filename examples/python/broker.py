@@ -49,6 +49,8 @@ class Broker:
         for subject in (f"framework.{self.name}.event", "events.leader.*"):
             await self.client.subscribe(f"{self.cluster}.{subject}", cb=self.on_message)
         # A broker reports a forbidden subject only later. The round trip waits for that.
+        # It takes two, because the library sends the first one ahead of the subscriptions.
+        await self.client.flush()
         await self.client.flush()
         if "permissions violation" in str(self.last_error).lower():
             raise Failure(f"the login is not for the framework {self.name} of {self.cluster}")

@@ -137,7 +137,7 @@ test.before(async () => {
   await secured.start(address)
   // A long lease, so that a busy machine causes no further election.
   for (const name of ['m1', 'm2', 'm3'])
-    startNode(name, 'master', '--hostname', name, '--lease-ms', '5000')
+    startNode(name, 'master', '--hostname', name, '--lease-ms', '10000')
   startNode('a1', 'agent', '--resources', 'cpus:4;mem:1024')
   await asAdmin('wait', '--timeout', '170s', ...nodes.keys())
 })
@@ -216,15 +216,19 @@ test('lost launches, events and heartbeats are noticed', limit, async () => {
     const subject = `meseta.framework.${language}`
     const calls: Array<{ call: Document; message: Msg }> = []
     connection.subscribe(`${subject}.call`, {
-      callback: (_, message) => void calls.push({ call: json.decode(message.data), message }),
+      callback(_, message) {
+        const call = json.decode(message.data)
+        calls.push({ call, message })
+        if (call.type === 'TEARDOWN') message.respond(json.encode({}))
+      },
     })
     await connection.flush()
     const env = { MESETA_NATS_URL: openBroker().url, MESETA_NATS_CREDENTIALS: '' }
     const framework = new Framework(language, [language, '1', 'true'], env)
+    const at = (type: string) => calls.findIndex(({ call }) => call.type === type)
     const next = async (type: string) => {
-      const at = () => calls.findIndex(({ call }) => call.type === type)
-      await framework.reaches(type, () => at() >= 0)
-      return calls.splice(0, at() + 1).at(-1)!
+      await framework.reaches(type, () => at(type) >= 0)
+      return calls.splice(0, at(type) + 1).at(-1)!
     }
     let streams = 0
     const tell = (type: string, body?: object, stream_id = `s${streams}`) => {
@@ -232,10 +236,16 @@ test('lost launches, events and heartbeats are noticed', limit, async () => {
       connection.publish(`${subject}.event`, json.encode(event))
     }
     const admit = async (heartbeat_interval_seconds: number) => {
-      const { call, message } = await next('SUBSCRIBE')
-      assert.is(call.subscribe.reuse_id, streams === 0)
       const subscribed = { heartbeat_interval_seconds }
-      message.respond(json.encode({ stream_id: `s${++streams}`, epoch: 1, subscribed }))
+      const stream_id = `s${++streams}`
+      const isAdmitted = () => framework.output.match(/subscribed in epoch/g)?.length === streams
+      // A framework asks again if the answer comes late.
+      while (!isAdmitted()) {
+        const { call, message } = await next('SUBSCRIBE')
+        assert.is(call.subscribe.reuse_id, streams === 1)
+        message.respond(json.encode({ stream_id, epoch: 1, subscribed }))
+        await framework.reaches('a subscription', () => isAdmitted() || at('SUBSCRIBE') >= 0)
+      }
       tell('SUBSCRIBED', subscribed)
     }
     const agent_id = { value: 'a1' }
@@ -264,8 +274,7 @@ test('lost launches, events and heartbeats are noticed', limit, async () => {
     const acknowledge = { task_id, agent_id, uuid: 'AAEC' }
     tell('UPDATE', { status: { ...acknowledge, state: 'TASK_FAILED', message: 'exit code 3' } })
     assert.equal((await next('ACKNOWLEDGE')).call.acknowledge, acknowledge)
-    const { message } = await next('TEARDOWN')
-    message.respond(json.encode({}))
+    await next('TEARDOWN')
     await framework.ends(1, /task 0: TASK_FAILED exit code 3\ntorn down/)
   }
   await inEach(play).finally(() => connection.close())

@@ -22,6 +22,7 @@ withHosts(
       'submit',
       ...['--role', 'lab', '--conf', 'spark.dynamicAllocation.executorIdleTimeout=1s'],
       ...['--conf', 'spark.executorEnv.STORAGE_KEY=hunter2'],
+      ...['--conf', 'spark.python.authenticate.socketTimeout=300s'],
       ...[`${sparkPrograms}/words.py`, '--role', '$(id) *', '--role'],
     )
     await says(submit, /words: \['--role', '\$\(id\) \*', '--role'\]/)
@@ -30,7 +31,7 @@ withHosts(
 
     await host().run('touch /tmp/go-on')
     await says(submit, /counts: \[\('\$\(id\) \*', 1\), \('--role', 2\)\]/)
-    await says(submit, /meseta: executor \d on agent-\d is lost/)
+    await says(submit, /meseta: executor \d+ on agent-\d is lost/)
 
     const executor = await soon('an executor', async () => {
       const [pid] = (await host().run('pgrep --full CoarseGrainedExecutorBacken[d]')).split('\n')

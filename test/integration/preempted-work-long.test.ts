@@ -1,6 +1,7 @@
 /** Frameworks with the SDK, `meseta run` and `meseta mpi` give resources back, on real processes. */
+import { writeFileSync } from 'node:fs'
 import { connectScheduler, type Preemption, TaskRun } from '../../src/framework/index.ts'
-import { clusterFor } from '../support/cluster.ts'
+import { clusterFor, type TestCluster } from '../support/cluster.ts'
 import { Running } from '../support/meseta.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
@@ -8,30 +9,24 @@ import { until } from '../support/wait.ts'
 
 const test = suite('preempted work')
 const slow = { timeoutMs: 240_000 }
-const cluster = clusterFor(test, {
-  resources: 'cpus:2;mem:1024;ports:[31000-31999]',
-  masterFlags: { preemption: 'shares', 'preemption-grace-ms': 3000 },
-})
+const withGrace = (ms: number) =>
+  clusterFor(test, {
+    resources: 'cpus:2;mem:1024;ports:[31000-31999]',
+    masterFlags: { preemption: 'shares', 'preemption-grace-ms': ms },
+  })
+const cluster = withGrace(3000)
+/** Its master never gets to kill, however late a framework reacts. */
+const patient = withGrace(3_600_000)
 
-function begin(...args: string[]): Running {
-  const env = { MESETA_NATS_URL: cluster().natsUrl, MESETA_REQUEST_TIMEOUT_MS: '60000' }
-  return new Running(args, env)
+function beginOn({ natsUrl }: TestCluster, args: readonly string[]): Running {
+  return new Running(args, { MESETA_NATS_URL: natsUrl, MESETA_REQUEST_TIMEOUT_MS: '60000' })
 }
 
+const begin = (...args: string[]) => beginOn(cluster(), args)
+
 /** Runs a command in a role that has nothing yet. */
-async function runInShop(): Promise<void> {
-  const run = begin(
-    'run',
-    '--role',
-    'shop',
-    '--cpus',
-    '1',
-    '--timeout',
-    '60s',
-    '--',
-    'echo',
-    'served',
-  )
+async function runInShop(on = cluster()): Promise<void> {
+  const run = beginOn(on, 'run --role shop --cpus 1 --timeout 200s -- echo served'.split(' '))
   const { code, stdout, stderr } = await run.ended
   assert.equal([code, stdout], [0, 'served\n'], stderr)
 }
@@ -42,7 +37,7 @@ test('a framework learns of a preemption, and may end another task instead', slo
   const notices: Preemption[] = []
   let maintenances = 0
   const { driver, ended } = await connectScheduler({
-    servers: [cluster().natsUrl],
+    servers: [patient().natsUrl],
     framework: { name: 'greedy', user: 'nobody', role: 'lab' },
     needs: run.needs,
     callbacks: {
@@ -57,7 +52,8 @@ test('a framework learns of a preemption, and may end another task instead', slo
   try {
     const running = () => run.progress.filter(({ state }) => state === 'TASK_RUNNING')
     await until(() => running().length === 2, { what: 'both tasks', timeoutMs: 60_000 })
-    await runInShop()
+    await runInShop(patient())
+    await until(() => running().length < 2, { what: 'the end of a task' })
     const left = running().map(({ taskId }) => taskId)
     assert.equal(
       notices.map(({ role, taskIds }) => [role, taskIds]),
@@ -92,11 +88,15 @@ test('"mpi" runs in a role, and follows its ranks when they start again', slow, 
   try {
     await scheduler.says(/became the leading scheduler/)
     const once = `${directory}/$OMPI_COMM_WORLD_RANK`
-    const rank = `if mkdir ${once} 2>/dev/null; then echo first; sleep 1000; else echo again; fi`
+    // The command tells of a preemption only while its job runs.
+    const again = `until [ -e ${directory}/go-on ]; do sleep 0.2; done; echo again`
+    const rank = `if mkdir ${once} 2>/dev/null; then echo first; sleep 1000; else ${again}; fi`
     mpi = begin('mpi', '--role', 'lab', '-n', '2', '--cpus', '1', '--', 'sh', '-c', rank)
     await mpi.says(/first\nfirst\n/)
     assert.match((await begin('job', 'ls').ended).stdout, /^lab\/mpi-sh-/m)
     await runInShop()
+    await mpi.says(/starts again/)
+    writeFileSync(`${directory}/go-on`, '')
     const { code, stdout, stderr } = await mpi.ended
     assert.equal([code, stdout.match(/first|again/g)], [0, ['first', 'first', 'again', 'again']])
     assert.match(stderr, /preempted for the role shop.*starts again from the beginning/s)

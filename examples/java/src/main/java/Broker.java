@@ -58,7 +58,7 @@ final class Broker implements AutoCloseable, ErrorListener {
       dispatcher.subscribe(cluster + ".framework." + name + ".event");
       dispatcher.subscribe(cluster + ".events.leader.*");
       // A broker reports a forbidden subject only later. The round trip waits for that.
-      client.flush(TIMEOUT);
+      client.flush(Duration.ofSeconds(30));
     } catch (IOException | GeneralSecurityException | TimeoutException | RuntimeException error) {
       var cause = error instanceof AuthenticationException || lastError == null ? error : lastError;
       throw new Failure(
