@@ -405,8 +405,13 @@ export const ListedOccupant = Type.Object({
   seconds: Type.Number(),
   /** ENDING: it is being killed. PROTECTED: it has a persistent volume, and is never preempted. */
   state: Type.Enum(['RUNNING', 'ENDING', 'PROTECTED']),
+  /** The id of its gang, unique in the cluster. */
+  gang: Type.Optional(Type.String()),
 })
 export type ListedOccupant = Static<typeof ListedOccupant>
+
+export const GangMember = Type.Object({ agent_id: Type.String(), occupant: ListedOccupant })
+export type GangMember = Static<typeof GangMember>
 
 export const ListOccupants = message(
   'LIST_OCCUPANTS',
@@ -420,6 +425,8 @@ export const ListOccupants = message(
     agents: Type.Array(
       Type.Object({ agent_id: Type.String(), occupants: Type.Array(ListedOccupant) }),
     ),
+    /** All members of the gangs on these agents, wherever they run. */
+    gang_members: Type.Optional(Type.Array(GangMember)),
     /** Number of agents that have not returned since the failover. */
     awaited: Type.Integer(),
   }),

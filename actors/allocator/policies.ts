@@ -5,7 +5,7 @@
 import { MesetaError } from '../../protocol/errors.ts'
 import { importDefault } from '../../src/input/module-file.ts'
 
-/** What a preemption could end: a command task, or an executor with all of its tasks. */
+/** What a preemption could end: a command task, an executor with all of its tasks, or a gang. */
 interface Victim {
   readonly framework: { readonly id: string; readonly name: string }
   readonly role: string

@@ -74,3 +74,6 @@ const task = Type.Object({
 })
 export interface Task extends Static<typeof task> {}
 export const Task = named<Task>('Task', task)
+
+/** Tasks of one framework with the same value of this label end together. Meseta only. */
+export const gangLabel = 'meseta.gang'

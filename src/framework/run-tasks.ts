@@ -81,6 +81,8 @@ export interface RunTasksOptions {
   readonly onUnsatisfiable?: (all: readonly Unsatisfiable[]) => void
   /** The master is going to kill some of them for another role. They do not run again. */
   readonly onPreemption?: (preemption: Preemption) => void
+  /** The preemption with this id is over: carried out, withdrawn, or replaced by another. */
+  readonly onPreemptionEnded?: (id: string) => void
   /** Selects usable offers. Default: all. */
   readonly accepts?: (offer: Offer) => boolean
   /** The agents that `accepts` selects, as in a need. A master that preempts makes room only there. */
@@ -148,6 +150,7 @@ export class TaskRun {
       offers: (offers, driver) => this.#offers(offers, driver),
       unsatisfiable: (all) => options.onUnsatisfiable?.(all),
       preemption: (preemption) => options.onPreemption?.(preemption),
+      inverseOfferRescinded: (id) => options.onPreemptionEnded?.(id),
       update: (status, driver) => this.#update(status, driver),
     }
   }

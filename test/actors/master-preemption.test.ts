@@ -121,6 +121,103 @@ for (const [how, change] of Object.entries({
   })
 }
 
+/** Two agents with 3 cpus. `lab` runs `singles` tasks, and then a gang on the remaining cpus. */
+async function withGang(options: object, singles: number) {
+  const c = await BusyCluster.start(options, 3, 3)
+  const lab = await c.occupant('lab', ...ones(singles))
+  lab.gang = 'solve'
+  await lab.want(...ones(6 - singles))
+  await c.pass(2000)
+  return { c, lab, prod: await c.tenant('prod') }
+}
+
+test('a gang is spared if its end would take its role below its guarantee', async () => {
+  const { c, lab, prod } = await withGang(guarantees, 0)
+  await c.quota('lab', 3)
+  await c.quota('prod', 2)
+  await prod.want(1, 1)
+  await c.pass(2 * ROUND_MS)
+  assert.equal([lab.framework.of('INVERSE_OFFERS'), lab.cpus, prod.cpus], [[], 6, 0])
+  await c.master.stop()
+})
+
+test('a gang is spared if its end would take its role below its share', async () => {
+  const { c, lab, prod } = await withGang(shares, 0)
+  await prod.want(1)
+  await c.pass(2 * ROUND_MS)
+  assert.equal([lab.cpus, prod.cpus], [6, 0])
+  await c.master.stop()
+})
+
+test('a gang costs as much as all of its tasks', async () => {
+  const { c, prod } = await withGang(guarantees, 2)
+  await c.quota('prod', 2)
+  await prod.want(1, 1)
+  await c.pass(2 * ROUND_MS)
+  assert.equal([c.kills.sort(), prod.cpus], [['lab-1 for prod', 'lab-2 for prod'], 2])
+  await c.master.stop()
+})
+
+for (const waiting of [[2], ones(5)]) {
+  test(`a gang counts once and ends on all agents, for ${waiting.length} waiting`, async () => {
+    const { c, lab, prod } = await withGang(guarantees, 0)
+    await c.quota('prod', 5)
+    await prod.want(...waiting)
+    await c.pass(2000)
+    const named = lab.inverseOffers.flatMap(({ preemption }) => preemption.task_ids)
+    assert.is(named.length, 6)
+    await c.pass(2 * ROUND_MS)
+    assert.equal([[...lab.running.keys()], prod.waiting], [[], []])
+    await c.master.stop()
+  })
+}
+
+test('a gang that makes room on two agents is one loss to its role', async () => {
+  const c = await BusyCluster.start(guarantees, 2, 2)
+  const lab = await c.tenant('lab')
+  lab.gang = 'solve'
+  await lab.want(...ones(4))
+  await c.pass(2000)
+  lab.gang = undefined
+  await c.addAgent([scalar('cpus', 1)])
+  await lab.want(1)
+  await c.pass(2000)
+  const prod = await c.tenant('prod')
+  await c.quota('lab', 1)
+  await c.quota('prod', 4)
+  await prod.want(2, 2)
+  await c.pass(ROUND_MS)
+  assert.equal([[...lab.running.keys()], prod.cpus], [['lab-5'], 4])
+  await c.master.stop()
+})
+
+test('the tasks of a gang on other agents make no room', async () => {
+  const { c, lab, prod } = await withGang(guarantees, 0)
+  await c.quota('prod', 4)
+  await prod.want(4)
+  await c.pass(2 * ROUND_MS)
+  assert.is(lab.cpus, 6)
+  await c.master.stop()
+})
+
+test('a gang is not given the free resources that a guarantee waits for', async () => {
+  const c = await BusyCluster.start(shares, 4)
+  const [lab, prod] = [await c.tenant('lab'), await c.tenant('prod')]
+  await c.quota('prod', 1)
+  await c.occupant('batch', 2)
+  prod.answer = 'decline'
+  await prod.want(1)
+  await c.master.operate({
+    type: 'UPDATE_WEIGHTS',
+    update_weights: { weight_infos: [{ role: 'lab', weight: 2 }] },
+  })
+  lab.request = { together: true }
+  await lab.want(1, 1)
+  await c.pass(ROUND_MS)
+  assert.is(lab.cpus, 0)
+  await c.master.stop()
+})
+
 test('one large task goes before several small ones', async () => {
   const c = await BusyCluster.start(guarantees, 8)
   await c.occupant('batch', 1, 4, 1, 1, 1)

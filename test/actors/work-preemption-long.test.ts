@@ -31,6 +31,12 @@ async function idsOf(w: WorkWorld, name: string): Promise<string[]> {
   return (await w.instances(name)).map(({ task_id }) => task_id)
 }
 
+function guarantee(w: WorkWorld, role: string, value: number) {
+  const quota_configs = [{ role, guarantees: { cpus: { value } } }]
+  const update_quota = { force: true, quota_configs }
+  return w.request('meseta.master.call', { type: 'UPDATE_QUOTA', update_quota })
+}
+
 function remove(w: WorkWorld, name: string) {
   return w.call({ type: 'REMOVE_SERVICE', remove_service: { name } })
 }
@@ -133,6 +139,7 @@ test('a gang ends whole and starts again, with its whole time limit', async () =
   const gang = { command: 'sleep 100', count: 4, together: true, time_limit: 110 }
   await startJob(w, 'lab/train', gang, 4)
   await w.world.advance(50_000)
+  await guarantee(w, 'shop', 1)
   await w.apply({ service: { 'shop/db': sleeping } })
   await w.reaches('shop/db', 'running')
   await w.world.advance(120_000)
@@ -140,11 +147,46 @@ test('a gang ends whole and starts again, with its whole time limit', async () =
   assert.equal([waiting.progress.running, (await w.service('shop/db')).running], [0, 1])
   assert.match(waiting.reason, /^preempted for the role shop/)
   await remove(w, 'shop/db')
+  await guarantee(w, 'shop', 0)
   await w.until(async () => (await runOf(w, 'lab/train')).ended !== undefined, 300_000)
   const { state, failures, preemptions } = await runOf(w, 'lab/train')
   assert.equal([state, failures, preemptions], ['finished', 0, 1])
   await w.stop()
 })
+
+/** A gang of `lab` has 4 of 8 cpus, and `prod` scales up to its guarantee of 4. */
+async function againstGang(seed: number, labGuarantee: number): Promise<WorkWorld> {
+  const master = { preemption: 'shares', preemption_grace_ms: GRACE_MS }
+  const w = await WorkWorld.start({ agents: 2, seed, master })
+  const update_weights = { weight_infos: [{ role: 'lab', weight: 3 }] }
+  await w.request('meseta.master.call', { type: 'UPDATE_WEIGHTS', update_weights })
+  await w.apply({ service: { 'batch/db': { ...sleeping, count: 2, storage: '10MB' } } })
+  await w.reaches('batch/db', 'running')
+  await w.apply({ service: { 'prod/api': { ...sleeping, count: 2 } } })
+  await w.reaches('prod/api', 'running')
+  await startJob(w, 'lab/gang', { ...sleeping, count: 4, together: true }, 4)
+  await guarantee(w, 'lab', labGuarantee)
+  await guarantee(w, 'prod', 4)
+  await w.apply({ service: { 'prod/api': { ...sleeping, count: 4 } } })
+  await w.world.advance(2 * GRACE_MS)
+  return w
+}
+
+test('a gang is not preempted if its role needs it for its guarantee', async () => {
+  const w = await againstGang(1, 3)
+  const { progress, preemptions } = await runOf(w, 'lab/gang')
+  assert.equal([progress.running, preemptions], [4, undefined])
+  await w.stop()
+})
+
+for (const seed of [1, 2, 3]) {
+  test(`a preempted gang does not get the room back (seed ${seed})`, async () => {
+    const w = await againstGang(seed, 0)
+    const { progress, preemptions } = await runOf(w, 'lab/gang')
+    assert.equal([progress.running, preemptions, (await w.service('prod/api')).running], [0, 1, 4])
+    await w.stop()
+  })
+}
 
 test('waiting gangs and arrays get their share', async () => {
   const w = await start(3)

@@ -2,6 +2,7 @@
 import type { MasterOptions } from '../../actors/master/index.ts'
 import { KillTask, RunTasks } from '../../protocol/agent.ts'
 import type { Resource } from '../../protocol/v1/index.ts'
+import { gangLabel } from '../../protocol/v1/task.ts'
 import {
   type Document,
   launch,
@@ -24,6 +25,8 @@ export class Tenant {
   waiting: number[] = []
   /** Added to each request, such as `together`. Undefined: it sends none. */
   request: object | undefined = {}
+  /** The gang that the tasks launched from now on belong to. */
+  gang: string | undefined
   /** It launches a killed task again. */
   restarts = false
   /** What it does with offers. */
@@ -79,7 +82,8 @@ export class Tenant {
         const id = `${this.name}-${++this.#launched}`
         free -= cpus
         this.running.set(id, { agent, cpus })
-        tasks.push(task(id, offer, [scalar('cpus', cpus)]))
+        const labels = { labels: [{ key: gangLabel, value: this.gang ?? '' }] }
+        tasks.push({ ...task(id, offer, [scalar('cpus', cpus)]), ...(this.gang && { labels }) })
       }
       if (tasks.length > 0 && this.waiting.length === 0) await this.framework.call('SUPPRESS')
       else if (tasks.length > 0) await this.#request()

@@ -8,14 +8,14 @@ import type { Payload } from '../../../protocol/message.ts'
 import type { Cluster } from '../cluster.ts'
 import type { Agent } from '../model.ts'
 import { tasksIn } from '../need.ts'
-import type { PreemptionCost } from '../policies.ts'
 import { offeredPlaces, waitingTasks } from './demand.ts'
+import type { Occupants } from './occupants.ts'
 import { dropRoom, enterRoom, Planner } from './planning.ts'
 import { addClaim, hasVictims, isEligible, removeClaim, tasksOf } from './rooms.ts'
 import { entitlementOf, type Search } from './search.ts'
 import { Site } from './site.ts'
 import { type Basis, Standing } from './standing.ts'
-import type { Claim, Demand, Grant, Preemption, Room } from './state.ts'
+import type { Claim, Demand, Grant, Preemption, Room, Unit } from './state.ts'
 import { Gap } from './victims.ts'
 
 /** Limit for the claims at one time. Each review checks all of them. */
@@ -27,7 +27,7 @@ export class Decision {
   readonly #cluster: Cluster
   readonly #preemption: Preemption
   readonly #listed: ReadonlyMap<Agent, readonly ListedOccupant[]>
-  readonly #cost: PreemptionCost | undefined
+  readonly #occupants: Occupants
   // The state at the time of the master's answer. Runs go on between the steps of a decision.
   readonly #standing: Standing
   readonly #claims: readonly Claim[]
@@ -50,12 +50,12 @@ export class Decision {
     waiting: readonly Demand[],
     searches: readonly Search[],
     listed: ReadonlyMap<Agent, readonly ListedOccupant[]>,
-    cost: PreemptionCost | undefined,
+    occupants: Occupants,
   ) {
     this.#cluster = cluster
     this.#preemption = preemption
     this.#listed = listed
-    this.#cost = cost
+    this.#occupants = occupants
     this.#standing = new Standing(cluster, preemption, waiting)
     this.#claims = [...preemption.claims]
     this.#grants = new Map(preemption.grants)
@@ -65,8 +65,7 @@ export class Decision {
       const wanted = waitingTasks(demand)
       const places = [...offered.values()].reduce((sum, tasks) => sum + tasks, freePlaces)
       const placed = demand.together && places < wanted ? 0 : Math.min(wanted, places)
-      this.#standing.promise(demand, placed)
-      this.#standing.occupy(demand, placed)
+      this.#standing.place(demand, placed)
       this.#offered.set(demand, offered)
       this.#unplaced.set(demand, wanted - placed)
     }
@@ -77,6 +76,10 @@ export class Decision {
     // Tasks that are being killed must be entered in the standing before any claim is judged.
     for (const agent of this.#listed.keys()) {
       if (!this.#siteOf(agent)?.hasEndingTasks) clearing.delete(agent)
+      yield
+    }
+    for (const { rooms } of this.#claims) {
+      for (const room of rooms) this.#forgetEnded(room)
       yield
     }
     const standing = this.#standing
@@ -109,27 +112,42 @@ export class Decision {
       const { demand } = rooms[0]!
       addClaim(preemption, { demand, rooms, deadlineMs, isInDoubt: false, hadVictims })
     }
-    const victims: Orders['victims'] = []
+    // Several rooms may have the same gang as a victim. The oldest claim sets its deadline.
+    const victims = new Map<Unit, Orders['victims'][number]>()
     for (const claim of preemption.claims) {
       const kill = this.#due.has(claim.rooms[0]!) && waitingTasks(claim.demand) >= tasksOf(claim)
       for (const room of claim.rooms) {
-        for (const { client, executorId, taskIds } of room.victims) {
-          victims.push({
-            agent_id: room.agent.id,
-            framework_id: client.framework.id,
-            ...(executorId !== undefined && { executor_id: executorId }),
-            task_ids: [...taskIds],
-            for_role: claim.demand.client.role,
-            deadline_ms: claim.deadlineMs,
-            kill,
-          })
+        for (const { client, isGang, units } of room.victims) {
+          for (const unit of units) {
+            const { agent, executorId, taskIds } = unit
+            if (isGang) preemption.clearing.add(agent)
+            const order = victims.get(unit) ?? {
+              agent_id: agent.id,
+              framework_id: client.framework.id,
+              ...(executorId !== undefined && { executor_id: executorId }),
+              task_ids: [...taskIds],
+              for_role: claim.demand.client.role,
+              deadline_ms: claim.deadlineMs,
+              kill,
+            }
+            victims.set(unit, { ...order, kill: kill || order.kill })
+          }
         }
         if (!kill) continue
         room.victims = []
         preemption.clearing.add(room.agent)
       }
     }
-    return { victims, rescind: this.#rescinded }
+    return { victims: [...victims.values()], rescind: this.#rescinded }
+  }
+
+  /** What victims have given back stays with the room, even if the claim would not be made again. */
+  #forgetEnded(room: Room): void {
+    if (room.victims.length === 0) return
+    const running = this.#siteOf(room.agent)?.candidates
+    if (running === undefined) return
+    const keys = new Set(running.map(({ key }) => key))
+    room.victims = room.victims.filter(({ key }) => keys.has(key))
   }
 
   /** Whether the claim stays. Drops the victims that it no longer needs. */
@@ -269,7 +287,14 @@ export class Decision {
     const grants = this.#grants.get(agent) ?? []
     const site =
       this.#sites.get(agent) ??
-      new Site(this.#cluster, this.#standing, agent, listed, grants, this.#cost)
+      new Site(
+        this.#cluster,
+        this.#standing,
+        agent,
+        listed,
+        grants,
+        this.#occupants.on(agent, listed),
+      )
     this.#sites.set(agent, site)
     return site
   }

@@ -22,6 +22,7 @@ export function explainClaims(
   if (against.length > 0) {
     const names = against
       .flatMap(({ victims }) => victims.filter((each) => each.client === client))
+      .flatMap(({ units }) => units)
       .flatMap(({ taskIds, executorId }) => (taskIds.length > 0 ? taskIds : [executorId!]))
     const message = `the framework is asked to give resources back to ${rolesOf(against)}; otherwise ${listOf(names)} will be killed`
     return { reason: 'PREEMPTED', message, seconds: secondsOf(against) }

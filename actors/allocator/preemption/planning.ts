@@ -23,14 +23,14 @@ export interface Plan {
 export function enterRoom(standing: Standing, site: Site, room: Room): void {
   site.rooms.push(room)
   standing.occupy(room.demand, room.tasks)
-  for (const { client, bundle } of room.victims) standing.lose(client, bundle, 1)
+  for (const victim of room.victims) standing.take(victim, 1)
 }
 
 /** Takes back the last room of a site. */
 export function dropRoom(standing: Standing, site: Site): void {
   const room = site.rooms.pop()!
   standing.occupy(room.demand, -room.tasks)
-  for (const { client, bundle } of room.victims) standing.lose(client, bundle, -1)
+  for (const victim of room.victims) standing.take(victim, -1)
 }
 
 export class Planner {
@@ -105,6 +105,8 @@ export class Planner {
   #enter({ site, tasks, victims }: Option): Room {
     const room = { demand: this.#demand, agent: site.agent, tasks, victims }
     enterRoom(this.#standing, site, room)
+    // The gang's other agents have become cheaper, so all options must be computed again.
+    if (victims.some(({ isGang, cost }) => isGang && cost > 0)) this.#basis = undefined
     return room
   }
 

@@ -12,6 +12,7 @@ import type { PreemptionCost } from '../policies.ts'
 import type { AllocatorState } from '../state.ts'
 import { Decision } from './decision.ts'
 import { currentDemands, setGrants } from './demand.ts'
+import { Occupants } from './occupants.ts'
 import { removeClaim } from './rooms.ts'
 import { donorsOf, type Search, search } from './search.ts'
 import { Standing } from './standing.ts'
@@ -69,7 +70,8 @@ export function startReview({ cluster, master }: AllocatorState, cx: Context): v
         }),
       )
       const cost = preemption.cost && guarded(preemption.cost, cx)
-      const decision = new Decision(cluster, preemption, waiting, searches, listed, cost)
+      const occupants = new Occupants(cluster, outcome.value.gang_members ?? [], cost)
+      const decision = new Decision(cluster, preemption, waiting, searches, listed, occupants)
       inSlices(decision.steps(cx.monotonic()), cx, () => finish(decision.conclude(cx.monotonic())))
     })
   })

@@ -1,12 +1,11 @@
 /** An agent as a review sees it: its tasks, and the rooms that have been planned on it so far. */
 import type { ListedOccupant } from '../../../protocol/allocator.ts'
-import { add, merge, quantitiesOf, type Resources, sum } from '../../../src/resources/index.ts'
+import { add, merge, type Resources, sum } from '../../../src/resources/index.ts'
 import { type Bundle, bundleOf } from '../bundle.ts'
 import type { Cluster } from '../cluster.ts'
 import { availableOf, remainderOf } from '../ledger.ts'
 import type { Agent, Client } from '../model.ts'
 import { type Stock, stockOf } from '../need.ts'
-import type { PreemptionCost } from '../policies.ts'
 import { type Placed, stockAfter, usableBy } from './rooms.ts'
 import type { Standing } from './standing.ts'
 import type { Occupant, Room } from './state.ts'
@@ -16,6 +15,7 @@ export class Site {
   /** The rooms that this review has confirmed or planned, in order. */
   readonly rooms: Room[] = []
   readonly #cluster: Cluster
+  readonly #standing: Standing
   readonly #grants: readonly Placed[]
   /** Those that may be killed, youngest first. */
   readonly #occupants: readonly Occupant[]
@@ -32,26 +32,22 @@ export class Site {
     agent: Agent,
     listed: readonly ListedOccupant[],
     grants: readonly Placed[],
-    cost: PreemptionCost | undefined,
+    occupants: readonly Occupant[],
   ) {
     const ending: Resources[] = []
     const staying: Resources[] = []
-    const occupants: Occupant[] = []
     for (const each of listed) {
       const bundle = bundleOf(merge(each.resources), cluster.names)
       const client = cluster.frameworks.get(each.framework_id)?.clients.get(each.role)
       if (each.state === 'ENDING') ending.push(bundle.resources)
       else staying.push(bundle.resources)
-      if (client === undefined || each.state === 'PROTECTED') continue
-      if (each.state === 'ENDING') standing.lose(client, bundle, 1)
-      else occupants.push(occupantOf(each, client, bundle, agent, cost))
+      if (client !== undefined && each.state === 'ENDING') standing.lose(client, bundle, 1)
     }
     this.agent = agent
     this.#cluster = cluster
     this.#grants = grants
     this.#occupants = occupants
-      .filter(({ cost }) => Number.isFinite(cost))
-      .sort((a, b) => a.age - b.age)
+    this.#standing = standing
     this.#ending = sum(ending)
     this.#unused = remainderOf(agent.total, sum(staying), cluster.names)
   }
@@ -64,10 +60,12 @@ export class Site {
     return this.#grants.length > 0
   }
 
-  /** The occupants that may be killed and are no victims yet, youngest first. */
+  /** The occupants that may be killed and are no victims here yet, youngest first. */
   get candidates(): Occupant[] {
-    const taken = new Set(this.#victims)
-    return this.#occupants.filter((occupant) => !taken.has(occupant))
+    const taken = new Set(this.#victims.map(({ key }) => key))
+    return this.#occupants
+      .filter(({ key }) => !taken.has(key))
+      .map((each) => (this.#standing.isTaken(each) ? { ...each, cost: 0 } : each))
   }
 
   /** What a further room of the client could have without further victims, if offers were rescinded. */
@@ -111,30 +109,5 @@ export class Site {
     const stock = known.get(bundle) ?? stockOf(usableBy(client, bundle, names), names)
     this.#stocks.set(client, known.set(bundle, stock))
     return stock
-  }
-}
-
-function occupantOf(
-  listed: ListedOccupant,
-  client: Client,
-  bundle: Bundle,
-  { hostname }: Agent,
-  cost: PreemptionCost | undefined,
-): Occupant {
-  const { framework_id, framework_name, role, executor_id, tasks, seconds } = listed
-  const taskIds = tasks.map(({ id }) => id)
-  const amounts = () =>
-    Object.fromEntries([...quantitiesOf(bundle.resources)].map(([name, n]) => [name, n / 1000]))
-  const framework = { id: framework_id, name: framework_name }
-  return {
-    key: JSON.stringify([framework_id, executor_id, executor_id === undefined && taskIds[0]]),
-    client,
-    executorId: executor_id,
-    taskIds,
-    bundle,
-    age: seconds,
-    cost:
-      cost?.({ framework, role, hostname, tasks, seconds, resources: amounts() }) ??
-      Math.max(1, tasks.length),
   }
 }

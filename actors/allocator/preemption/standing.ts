@@ -10,7 +10,7 @@ import type { Cluster } from '../cluster.ts'
 import type { Client, Need } from '../model.ts'
 import type { Quota } from '../quota.ts'
 import { NOWHERE, ROOT } from '../share-tree.ts'
-import type { Amounts, Demand, Preemption } from './state.ts'
+import type { Amounts, Demand, Occupant, Preemption } from './state.ts'
 
 /** What entitles waiting tasks to the resources of others. */
 export type Basis = 'guarantee' | 'share'
@@ -45,6 +45,10 @@ export class Standing {
   /** Resources that no task uses, and the part of them that unmet guarantees require. */
   readonly #free: Float64Array
   readonly #required: Float64Array
+  /** By the key of a gang: the number of rooms that have it as a victim. */
+  readonly #gangs = new Map<string, number>()
+  /** Waiting tasks within a guarantee that count on resources which are free or on offer. */
+  readonly #placed: Demand[] = []
 
   constructor(cluster: Cluster, { offers }: Preemption, waiting: readonly Demand[]) {
     const { tree, names, quotas } = cluster
@@ -81,6 +85,25 @@ export class Standing {
     const { quota } = client
     if (quota === undefined) return
     this.#changeQuota(client, () => addTo(this.#consumedOf(quota), plain, -sign))
+  }
+
+  /** Enters the end of a victim, or takes that back. A gang ends once, however many rooms need it. */
+  take({ key, isGang, client, loss }: Occupant, sign: 1 | -1): void {
+    const before = this.#gangs.get(key) ?? 0
+    if (isGang) this.#gangs.set(key, before + sign)
+    if (before === 0 || before + sign === 0) this.lose(client, loss, sign)
+  }
+
+  /** Whether it is a gang that is a victim already, so that its other agents come at no cost. */
+  isTaken({ key }: Occupant): boolean {
+    return (this.#gangs.get(key) ?? 0) > 0
+  }
+
+  /** Enters waiting tasks that fit into resources which are free or on offer to them. */
+  place(demand: Demand, tasks: number): void {
+    if (tasks > 0 && this.withinGuarantee(demand) > 0) this.#placed.push(demand)
+    this.promise(demand, tasks)
+    this.occupy(demand, tasks)
   }
 
   /** Counts room for tasks towards the share and quota of their role. Negative: takes it back. */
@@ -140,7 +163,11 @@ export class Standing {
   allowance(client: Client, basis: Basis, name: number): number {
     const isGuaranteed = basis === 'guarantee' && (client.quota?.guarantees[name] ?? 0) > 0
     const required = this.#required[name] ?? 0
-    if (isGuaranteed || required <= 0) return Number.POSITIVE_INFINITY
+    // Their guarantee counts as met, but no room keeps their places for them.
+    const isAwaited = this.#placed.some(
+      ({ client: { quota } }) => quota !== client.quota && (quota?.guarantees[name] ?? 0) > 0,
+    )
+    if (isGuaranteed || (required <= 0 && !isAwaited)) return Number.POSITIVE_INFINITY
     return Math.max(0, this.#free[name]! - required)
   }
 

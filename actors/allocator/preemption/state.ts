@@ -12,7 +12,7 @@ export interface Preemption extends PreemptionSettings {
   readonly grants: Map<Agent, Grant[]>
   /** Pending offers. They are part of the holdings, but no task uses them. */
   readonly offers: Map<Client, PendingOffers>
-  /** Agents whose killed tasks have not ended yet. */
+  /** Agents whose killed tasks have not ended yet, or that have a part of a gang that is a victim. */
   readonly clearing: Set<Agent>
   /** Monotonic ms before which no review starts. Infinity while one is in progress. */
   nextReviewMs: number
@@ -69,13 +69,23 @@ export interface Grant {
 }
 
 /** A command task, or an executor with all of its tasks. */
-export interface Occupant {
-  /** Unique on its agent. */
-  readonly key: string
-  readonly client: Client
+export interface Unit {
+  readonly agent: Agent
   readonly executorId: string | undefined
   readonly taskIds: readonly string[]
+}
+
+/** What ends as a whole, as one agent sees it: a unit, or all units of a gang. */
+export interface Occupant {
+  /** Unique on its agent. A gang has the same on all. */
+  readonly key: string
+  readonly client: Client
+  readonly isGang: boolean
+  readonly units: readonly Unit[]
+  /** What its end frees on this agent. */
   readonly bundle: Bundle
+  /** What its role loses, on all agents. */
+  readonly loss: Amounts
   /** Seconds since its oldest task started. */
   readonly age: number
   /** What its end costs. Infinity: it is never killed. */

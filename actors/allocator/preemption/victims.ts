@@ -2,6 +2,7 @@
  * Chooses victims on one agent: the cheapest set that makes room, and of equal ones the youngest.
  * The exact answer is a knapsack problem, so it takes the better of two greedy ones.
  */
+import { EMPTY } from '../bundle.ts'
 import type { Need } from '../model.ts'
 import { provides, type Stock, tasksIn } from '../need.ts'
 import type { Site } from './site.ts'
@@ -107,17 +108,24 @@ export class Gap {
     return this.#site.stockWith(this.#demand.client, stock, victims)
   }
 
-  #mayLose({ client, bundle }: Occupant): boolean {
-    return this.#standing.mayLose(client, bundle, this.#demand.client, this.#basis, this.#contested)
+  #mayLose(victim: Occupant): boolean {
+    const loss = this.#standing.isTaken(victim) ? EMPTY : victim.loss
+    return this.#standing.mayLose(
+      victim.client,
+      loss,
+      this.#demand.client,
+      this.#basis,
+      this.#contested,
+    )
   }
 
   #take(victim: Occupant, taken: Occupant[]): void {
-    this.#standing.lose(victim.client, victim.bundle, 1)
+    this.#standing.take(victim, 1)
     taken.push(victim)
   }
 
   #restore(taken: readonly Occupant[]): void {
-    for (const { client, bundle } of taken) this.#standing.lose(client, bundle, -1)
+    for (const victim of taken) this.#standing.take(victim, -1)
   }
 }
 

@@ -2,10 +2,16 @@
  * The master's part of preemption. The allocator decides (actors/allocator/preemption). The master
  * lists tasks for it, warns the victims' frameworks with inverse offers, and kills.
  */
-import type { ListedOccupant, ListOccupants, Preempt } from '../../../protocol/allocator.ts'
+import type {
+  GangMember,
+  ListedOccupant,
+  ListOccupants,
+  Preempt,
+} from '../../../protocol/allocator.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import type { ExecutorInfo, Resource } from '../../../protocol/v1/index.ts'
 import { enteredAt } from '../../../protocol/v1/status.ts'
+import { gangLabel } from '../../../protocol/v1/task.ts'
 import { isPersistentVolume, merge } from '../../../src/resources/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { count } from '../books/counters.ts'
@@ -44,7 +50,39 @@ export function listOccupants(
     agents.push({ agent_id, occupants })
   }
   const awaited = Math.max(0, state.registry.admitted.size - state.agents.size)
-  cx.reply(Object.freeze({ agents, awaited }))
+  const listed = agents.flatMap(({ occupants }) => occupants)
+  const gang_members = gangMembers(state, listed, cx.now())
+  cx.reply(Object.freeze({ agents, gang_members, awaited }))
+}
+
+function gangMembers(
+  state: MasterState,
+  listed: readonly ListedOccupant[],
+  nowMs: number,
+): GangMember[] {
+  const inGangs = listed.filter(({ gang }) => gang !== undefined)
+  const gangs = new Set(inGangs.map(({ gang }) => gang))
+  const agents = new Set<Agent>()
+  for (const id of new Set(inGangs.map(({ framework_id }) => framework_id))) {
+    for (const task of state.frameworks.get(id)?.tasks.values() ?? []) {
+      const agent = state.agents.get(task.agent_id.value)
+      if (agent !== undefined && gangs.has(gangOf([task]))) agents.add(agent)
+    }
+  }
+  return [...agents].flatMap((agent) =>
+    unitsOn(agent)
+      .filter(({ tasks }) => gangs.has(gangOf(tasks)))
+      .map((unit) => ({ agent_id: agent.id, occupant: occupantOf(state, agent, unit, nowMs) })),
+  )
+}
+
+/** The id of the first gang that one of the tasks names. */
+function gangOf(tasks: readonly Task[]): string | undefined {
+  for (const { framework_id, labels } of tasks) {
+    const name = labels?.labels?.find(({ key }) => key === gangLabel)?.value
+    if (name) return JSON.stringify([framework_id.value, name])
+  }
+  return undefined
 }
 
 function unitsOn(agent: Agent): Unit[] {
@@ -76,6 +114,7 @@ function occupantOf(state: MasterState, agent: Agent, unit: Unit, nowMs: number)
   const ages = tasks.map(
     ({ statuses }) => nowMs / 1000 - (enteredAt(statuses?.[0]) ?? nowMs / 1000),
   )
+  const gang = gangOf(tasks)
   return {
     framework_id: frameworkId,
     framework_name: state.frameworks.get(frameworkId)?.info.name ?? '',
@@ -89,6 +128,7 @@ function occupantOf(state: MasterState, agent: Agent, unit: Unit, nowMs: number)
     resources,
     seconds: Math.max(0, ...ages),
     state: isProtected ? 'PROTECTED' : isEnding(state, unit) ? 'ENDING' : 'RUNNING',
+    ...(gang !== undefined && { gang }),
   }
 }
 

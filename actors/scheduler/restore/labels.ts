@@ -3,7 +3,7 @@
  * backup. Masters list the labels of a task, but not its command or its environment.
  */
 import { createHash } from 'node:crypto'
-import type { Task, TaskInfo } from '../../../protocol/v1/task.ts'
+import { gangLabel, type Task, type TaskInfo } from '../../../protocol/v1/task.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import type { PendingTask, TaskGroup } from '../placement/groups.ts'
 
@@ -23,13 +23,19 @@ export interface Origin {
 }
 
 export function labelsOf(
-  { record, template }: Pick<TaskGroup, 'record' | 'template'>,
+  {
+    record,
+    template,
+    name,
+    together,
+  }: Pick<TaskGroup, 'record' | 'template' | 'name' | 'together'>,
   { index, version }: PendingTask,
   restoredMs: number | undefined,
 ): NonNullable<TaskInfo['labels']> {
   const values = {
     ...template(version).labels,
     [WORKLOAD]: record,
+    ...(together && { [gangLabel]: name }),
     // Runs are never adopted, and may have very many tasks.
     ...(record.startsWith('service/') && {
       [INDEX]: index,

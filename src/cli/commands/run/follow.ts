@@ -26,6 +26,7 @@ import { hintFor } from './hints.ts'
 import { linesOf } from './lines.ts'
 import type { RunOptions } from './options.ts'
 import { attributePatterns, hasAttribute } from './plan.ts'
+import { PreemptionNotes } from './preemptions.ts'
 import { countingProgress, quietProgress } from './progress.ts'
 import { singleWork, type Work } from './specs.ts'
 import { checkVolumes, explainWaiting } from './waiting.ts'
@@ -67,6 +68,10 @@ export async function follow(run: FollowRun): Promise<number> {
   })
   let output: Promise<void> | undefined
   let typing: Typing | undefined
+  const preemptions: PreemptionNotes = new PreemptionNotes(
+    (text) => terminal.note(text),
+    (id) => tasks.progress.some(({ taskId, done }) => taskId === id && !done),
+  )
   const tasks = new TaskRun({
     tasks: specs,
     ...(group && { group }),
@@ -77,11 +82,8 @@ export async function follow(run: FollowRun): Promise<number> {
     }),
     ...(options.attribute.length > 0 && { on: attributePatterns(options.attribute) }),
     onUnsatisfiable: () => void explanation.tell(),
-    onPreemption({ role, taskIds, deadlineMs }) {
-      const seconds = Math.max(0, Math.round((deadlineMs - Date.now()) / 1000))
-      const who = taskIds.length > 3 ? `${taskIds.length} tasks` : taskIds.join(', ')
-      terminal.note(`the role ${role} waits for resources: ${who} will be killed in ${seconds} s`)
-    },
+    onPreemption: (preemption) => preemptions.started(preemption),
+    onPreemptionEnded: (id) => preemptions.ended(id),
     onProgress(task) {
       progress.changed(task)
       if (group !== undefined) {
