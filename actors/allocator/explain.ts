@@ -98,12 +98,14 @@ function explainKnown(
   return ok({ explanations })
 }
 
-/** Reasons that a preemption could remove. */
+/** Reasons that a preemption could remove. A framework whose requests do not restrict its offers gets or declines scraps. */
 const SHORTAGES: ReadonlySet<OfferReason> = new Set<OfferReason>([
   'NOTHING_FREE',
   'NOT_REQUESTED',
   'BELOW_MINIMUM',
   'HELD',
+  'OFFERABLE',
+  'REFUSED',
 ])
 
 function verdictWithPreemption(
@@ -114,7 +116,7 @@ function verdictWithPreemption(
 ): Verdict {
   const { cluster } = state
   const { preemption } = cluster
-  const verdict = verdictOn(state, client, agent, nowMs)
+  const verdict = withHeadroom(verdictOn(state, client, agent, nowMs), cluster, client, agent)
   if (preemption === undefined) return verdict
   const part = explainClaims(preemption, client, agent, nowMs)
   if (part !== undefined) return part
@@ -122,8 +124,25 @@ function verdictWithPreemption(
     const obstacle = obstacleOf(cluster, client, agent, unclaimed(cluster, agent), nowMs)
     if (obstacle !== undefined) return explainWithheld(preemption, agent)
   }
-  const why = SHORTAGES.has(verdict.reason) ? explainWaiting(preemption, client) : undefined
+  const isOffered = verdict.reason === 'OFFERABLE' || verdict.reason === 'REFUSED'
+  const isShort = SHORTAGES.has(verdict.reason) && (!isOffered || preemption.demands.has(client))
+  const why = isShort ? explainWaiting(preemption, client) : undefined
   return why === undefined ? verdict : { ...verdict, message: `${verdict.message}; ${why}` }
+}
+
+/** An offer of memory without cpus meets no obstacle, but is of no use either. */
+function withHeadroom(verdict: Verdict, cluster: Cluster, { quota }: Client, agent: Agent): Verdict {
+  const { quotas, names } = cluster
+  if (!SHORTAGES.has(verdict.reason)) return verdict
+  const { plain } = availableOf(cluster, agent)
+  const isOwed = (i: number) => (quota?.guarantees[i] ?? 0) > (quota?.consumed[i] ?? 0)
+  const held = [...plain.keys()].filter(
+    (i) => quotas.required(i) > 0 && plain[i]! > Math.max(0, quotas.surplus(i)) && !isOwed(i),
+  )
+  if (held.length === 0) return verdict
+  const what = held.map((i) => names.name(i)).join(', ')
+  const note = `the guarantees of ${quotas.waiting.join(', ')} hold back free ${what}`
+  return { ...verdict, message: `${verdict.message}; ${note}` }
 }
 
 function verdictOn(state: Subject, client: Client, agent: Agent, nowMs: number): Verdict {

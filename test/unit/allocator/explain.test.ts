@@ -236,6 +236,16 @@ test('limits, and resources held back for guarantees', () => {
   assert.match(reason(b, 'owed'), 'OFFERABLE', 'its own guarantee')
 })
 
+test('a guarantee that holds back only a part of an offer is named too', () => {
+  const b = books()
+  b.framework('f', ['lab'])
+  b.agent('a', 'cpus:4;mem:1024')
+  b.quota('prod', 'cpus:3')
+  assert.match(reason(b, 'f'), /^OFFERABLE: .*; the guarantees of prod hold back free cpus$/)
+  b.framework('owed', ['prod'])
+  assert.not.match(reason(b, 'owed'), 'hold back')
+})
+
 test('each role of the framework, and as many agents as an answer holds', () => {
   const b = books()
   b.framework('f', ['r1', 'r2'])
