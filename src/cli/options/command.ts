@@ -11,7 +11,7 @@ import { checkKeys, readConfigFile, type SectionKeys } from './config-file.ts'
 import type { Section, Setting } from './setting-types.ts'
 import { resolveSettings, type Sources, section } from './settings.ts'
 import { configSetting } from './shared-settings.ts'
-import { type Example, fullName, refusal, withExample } from './usage-errors.ts'
+import { type Example, fullName, type OptionHint, refusal, withExample } from './usage-errors.ts'
 
 /** The input of a command. */
 export interface Invocation<Options> {
@@ -49,7 +49,7 @@ export interface CommandOptions<Shared extends TProperties, Own extends TPropert
    */
   readonly passThrough?: boolean | 'name'
   /** Advice about unknown options, in addition to `--help`. */
-  readonly unknownOptionHint?: string
+  readonly unknownOptionHint?: OptionHint
 }
 
 /** The exit code; nothing means 0. */
@@ -164,7 +164,7 @@ interface Described {
   readonly summary: string
   readonly about?: string
   readonly examples: readonly Example[]
-  readonly unknownOptionHint?: string
+  readonly unknownOptionHint?: OptionHint
 }
 
 /** Adds help to a commander command, and errors that show its usage. */

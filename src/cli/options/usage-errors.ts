@@ -6,6 +6,9 @@ import { CommandError, usage } from '../errors.ts'
 /** A command line and its effect. */
 export type Example = readonly [line: string, meaning: string]
 
+/** Advice about any unknown option, or about certain ones by their flags. */
+export type OptionHint = string | Readonly<Record<string, string>>
+
 /** Number of commands that an error lists. */
 const listedMax = 3
 
@@ -19,14 +22,19 @@ export function refusal(
   command: Command,
   examples: readonly Example[],
   error: CommanderError,
-  unknownOptionHint?: string,
+  unknownOptionHint?: OptionHint,
 ): Error {
   if (error.exitCode === 0 || error.code === 'commander.help') return error
   const problem = error.message.replace(/^error: /, '').replaceAll(/\s*\n\s*/g, ' ')
   const name = fullName(command)
   const sentence = problem.startsWith(name) ? problem : `${name}: ${problem}`
   const unknown = error.code === 'commander.unknownOption' ? flagIn(problem) : undefined
-  const hint = unknown && (whereOptionBelongs(unknown, command) ?? unknownOptionHint)
+  const [general, byFlag] =
+    typeof unknownOptionHint === 'string' ? [unknownOptionHint, {}] : [undefined, unknownOptionHint]
+  const own = unknown && byFlag?.[unknown]
+  // Commander's guess would contradict it.
+  if (own) return usage(sentence.replace(/ \(Did you mean .*/, ''), own)
+  const hint = unknown && (whereOptionBelongs(unknown, command) ?? general)
   return usage(sentence, hint ?? guidance(command, examples, problem))
 }
 

@@ -1,5 +1,8 @@
 /** `meseta spark`: runs Spark's programs and shells with the cluster as their cluster manager. */
+import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { withCluster } from '../../cluster/connection.ts'
+import { usage } from '../../errors.ts'
 import { type CliCommand, command, type Invocation, noun } from '../../options/command.ts'
 import { runClusterDriver } from './cluster-driver.ts'
 import { runLocalDriver, type SparkCommand } from './local-driver.ts'
@@ -14,8 +17,18 @@ import {
   submitSettings,
 } from './options.ts'
 
-const unknownOptionHint =
-  'Leave out --master. Use --role for --queue, and "meseta job" for --status and --kill.'
+const noKerberos = 'Meseta does not support Kerberos.'
+/** Options of spark-submit that belong to other cluster managers. */
+const unknownOptionHint = {
+  '--master': 'Leave out --master. To choose a cluster, use --nats.',
+  '--remote': 'For Spark Connect, use spark-submit itself.',
+  '--queue': 'Use --role.',
+  '--status': 'A driver in the cluster is a job: meseta job info NAME',
+  '--kill': 'A driver in the cluster is a job: meseta job rm NAME',
+  '--principal': noKerberos,
+  '--keytab': noKerberos,
+  '--version': 'See "spark-submit --version" or "meseta version".',
+}
 
 const submitCommand = command({
   name: 'submit',
@@ -23,7 +36,7 @@ const submitCommand = command({
   passThrough: true,
   summary: 'Run a Spark application: a jar or a Python file.',
   about:
-    'Takes the arguments of spark-submit, except --master, and exits with the exit code of the program. The application is a framework, whose executors come and go with its work. Java and Spark must be installed here and on the agents. Ctrl-C ends the application.',
+    'Takes the arguments of spark-submit, except those of other cluster managers such as --master, and exits with the exit code of the program. The application is a framework, whose executors come and go with its work. Java and Spark must be installed here and on the agents. Ctrl-C ends the application.',
   examples: [
     ['meseta spark submit count.py input.txt', 'a PySpark program'],
     ['meseta spark submit --class org.example.Main app.jar', 'a Scala or Java program'],
@@ -38,10 +51,12 @@ const submitCommand = command({
   own: submitSettings,
   run(invocation) {
     const { options, operands, terminal } = invocation
+    checkOptions(options)
     if (isClusterMode(options)) {
-      checkOptions(options)
       return withCluster(options, (client) => runClusterDriver(client, options, terminal, operands))
     }
+    // This word tells Spark that the class is on its class path.
+    requireFiles(operands.slice(0, 1).filter((program) => program !== 'spark-internal'))
     const words = [...argumentsOf(options, ['class']), ...operands]
     return runHere(invocation, { script: 'spark-submit', words, isInteractive: false })
   },
@@ -84,7 +99,14 @@ function shellCommand(name: string, script: string, language: string): CliComman
 
 function runHere({ options, terminal }: Invocation<SparkOptions>, command: SparkCommand) {
   checkOptions(options)
+  requireFiles([options.properties_file])
   return withCluster(options, (client) => runLocalDriver(client, options, terminal, command))
+}
+
+/** Spark would report these after Java has started, with a stack trace. It resolves URLs, patterns and fragments itself. */
+function requireFiles(paths: readonly string[]): void {
+  const missing = paths.find((path) => /^[^:*?[{#%]+$/.test(path) && !existsSync(path))
+  if (missing !== undefined) throw usage(`there is no file ${resolve(missing)}`, 'Correct the path.')
 }
 
 export const sparkCommand = noun('spark', 'Run Spark applications and shells.', [

@@ -120,7 +120,9 @@ test('Spark gets its own options, and the number of executors as a setting', () 
 
 test('mistakes are reported before the cluster is asked', async () => {
   const mistakes = {
-    '--master yarn': /Leave out --master/,
+    '--master yarn': /'--master'\n.*Leave out --master/,
+    '--keytab my.keytab': /does not support Kerberos/,
+    '--name missing': /there is no file .*app\.py/,
     '--executor-memory 1.5g': /must be like 512m or 4g/,
     '--num-executors two': /must be a whole number/,
     '--conf spark.a': /must be KEY=VALUE/,
