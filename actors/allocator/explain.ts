@@ -131,7 +131,12 @@ function verdictWithPreemption(
 }
 
 /** An offer of memory without cpus meets no obstacle, but is of no use either. */
-function withHeadroom(verdict: Verdict, cluster: Cluster, { quota }: Client, agent: Agent): Verdict {
+function withHeadroom(
+  verdict: Verdict,
+  cluster: Cluster,
+  { quota }: Client,
+  agent: Agent,
+): Verdict {
   const { quotas, names } = cluster
   if (!SHORTAGES.has(verdict.reason)) return verdict
   const { plain } = availableOf(cluster, agent)

@@ -29,9 +29,9 @@ export function refusal(
   const name = fullName(command)
   const sentence = problem.startsWith(name) ? problem : `${name}: ${problem}`
   const unknown = error.code === 'commander.unknownOption' ? flagIn(problem) : undefined
-  const [general, byFlag] =
-    typeof unknownOptionHint === 'string' ? [unknownOptionHint, {}] : [undefined, unknownOptionHint]
-  const own = unknown && byFlag?.[unknown]
+  const isGeneral = typeof unknownOptionHint === 'string'
+  const general = isGeneral ? unknownOptionHint : undefined
+  const own = unknown && !isGeneral && unknownOptionHint?.[unknown]
   // Commander's guess would contradict it.
   if (own) return usage(sentence.replace(/ \(Did you mean .*/, ''), own)
   const hint = unknown && (whereOptionBelongs(unknown, command) ?? general)

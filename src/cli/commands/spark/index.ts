@@ -106,7 +106,8 @@ function runHere({ options, terminal }: Invocation<SparkOptions>, command: Spark
 /** Spark would report these after Java has started, with a stack trace. It resolves URLs, patterns and fragments itself. */
 function requireFiles(paths: readonly string[]): void {
   const missing = paths.find((path) => /^[^:*?[{#%]+$/.test(path) && !existsSync(path))
-  if (missing !== undefined) throw usage(`there is no file ${resolve(missing)}`, 'Correct the path.')
+  if (missing !== undefined)
+    throw usage(`there is no file ${resolve(missing)}`, 'Correct the path.')
 }
 
 export const sparkCommand = noun('spark', 'Run Spark applications and shells.', [
