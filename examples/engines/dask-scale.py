@@ -19,8 +19,11 @@ def dask_setup(scheduler):
             workers = {worker.name: worker for worker in scheduler.workers.values()}
             # These are still starting, or have been retired before.
             absent = [task for task in tasks if task not in workers][:surplus]
-            idle = [workers[task] for task in tasks if task in workers and not workers[task].processing]
-            chosen = sorted(idle, key=lambda worker: worker.nbytes)[: surplus - len(absent)]
+            # A preempted worker ends anyway, so even a busy one hands over its results.
+            preempted = self.get_query_argument("preempted") == "true"
+            present = [workers[task] for task in tasks if task in workers]
+            free = [worker for worker in present if preempted or not worker.processing]
+            chosen = sorted(free, key=lambda worker: worker.nbytes)[: surplus - len(absent)]
             # It copies their results to other workers, and keeps those for which that fails.
             done = await scheduler.retire_workers([worker.address for worker in chosen])
             retired = [worker.name for worker in chosen if worker.address in done]

@@ -114,6 +114,7 @@ test('only named instances end, and the others keep their indexes through a fail
   const asked = engine.runs.findLast(({ lines }) => lines.length > 0)
   assert.match(asked.lines[0], new RegExp(`^${before[3]} worker-3 \\S+:31\\d{3}$`))
   assert.is(asked.env.MESETA_SCALE_SURPLUS, '3')
+  assert.is(asked.env.MESETA_SCALE_PREEMPTED, 'false')
 
   engine.idle = ['worker-0', 'worker-2']
   await settlesAt([1, 3])

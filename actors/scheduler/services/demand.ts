@@ -146,7 +146,13 @@ function askToRetire(
   then: (retired: readonly TaskRecord[], problem?: string) => void,
 ): void {
   const input = asked.map((task) => `${lineOf(service.name, task)}\n`).join('')
-  run(state, service, 'retire', { MESETA_SCALE_SURPLUS: String(surplus) }, input, (output) => {
+  const variables = {
+    MESETA_SCALE_SURPLUS: String(surplus),
+    MESETA_SCALE_PREEMPTED: String(
+      asked.every(({ task_id }) => preemptionOf(service, task_id) !== undefined),
+    ),
+  }
+  run(state, service, 'retire', variables, input, (output) => {
     if (!output.ok) return then([], `retire ${output.error}`)
     const { tasks, unknown } = parseRetired(service.name, output.value, asked)
     const problem =
