@@ -176,6 +176,9 @@ export function checkOptions(options: SparkOptions): void {
     if (!/^(\d+[kmgt]b?)?$/i.test(options[key]))
       throw usage(`--${key.replaceAll('_', '-')}: '${options[key]}' must be like 512m or 4g`)
   }
+  const renamed = options.files.split(',').find((uri) => /^(?:file:)?[^:]*#/.test(uri))
+  if (renamed !== undefined)
+    throw usage(`--files: Spark renames files only on YARN: '${renamed}'`, 'Pass a copy with that name.')
   const wrong = options.conf.find((pair) => !/^[^=\s]+=/.test(pair))
   if (wrong !== undefined) throw usage(`--conf: '${wrong}' must be KEY=VALUE`)
 }

@@ -126,6 +126,7 @@ test('mistakes are reported before the cluster is asked', async () => {
     '--executor-memory 1.5g': /must be like 512m or 4g/,
     '--num-executors two': /must be a whole number/,
     '--conf spark.a': /must be KEY=VALUE/,
+    '--files a.txt,b.txt#c.txt': /renames files only on YARN: 'b.txt#c.txt'/,
     '--no-wait': /needs --deploy-mode cluster/,
   }
   for (const [line, message] of Object.entries(mistakes)) {
