@@ -55,10 +55,17 @@ withHosts(
   limit,
   async () => {
     await spark.buildSteps(host())
-    const submit = spark.start(host(), 'submit', '--num-executors', '1', 'steps.jar')
+    const submit = spark.start(
+      host(),
+      'submit',
+      '--num-executors',
+      '1',
+      ...['--conf', 'spark.yarn.queue=lab', 'steps.jar'],
+    )
     submit.child.stdin.end('sum\nexit 3\n')
     const { code, stdout, stderr } = await submit.ended
     assert.equal({ code, stdout }, { code: 3, stdout: 'sum: 10\n' }, stderr)
+    assert.match(stderr, /spark\.yarn\.queue has no effect/)
     assert.not.match(stderr, /compiling/)
   },
 )

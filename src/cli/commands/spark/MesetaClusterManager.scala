@@ -112,7 +112,12 @@ private class MesetaBackend(scheduler: MesetaScheduler, sc: SparkContext)
       !executorsMax.contains(0),
       s"${CORES_MAX.key} is less than the $cores cores of one executor")
     super.start()
-    channel.send("start", "name" -> sc.appName, "webUrl" -> sc.uiWebUrl, "executor" -> executor)
+    channel.send(
+      "start",
+      "name" -> sc.appName,
+      "webUrl" -> sc.uiWebUrl,
+      "roleSetting" -> Seq("spark.mesos.role", "spark.yarn.queue").find(key => conf.contains(key)),
+      "executor" -> executor)
     val started = channel.receive().getOrElse(throw new SparkException("meseta has ended"))
     frameworkId = started.get("frameworkId").asText
     started.get("addresses").fields.forEachRemaining { agent =>

@@ -39,9 +39,11 @@ const AGENTS_AGE_MS = 60_000
  */
 export async function runApplication(submission: Submission, channel: Channel): Promise<void> {
   const { client, options, terminal, spark } = submission
-  const { name, webUrl, executor: settings } = channel.start
+  const { name, webUrl, roleSetting, executor: settings } = channel.start
   const placement = placementOf(options, { ...settings, cpus: settings.cores })
   const note = (line: string) => terminal.note(`meseta: ${line}`)
+  if (roleSetting !== null && !options.role)
+    note(`warning: ${roleSetting} has no effect, so the role is *. Choose another with --role.`)
   let fail: (error: unknown) => void = () => {}
   const failed = new Promise<never>((_, reject) => {
     fail = reject

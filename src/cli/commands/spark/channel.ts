@@ -32,6 +32,8 @@ export interface Start {
   readonly type: 'start'
   readonly name: string
   readonly webUrl: string | null
+  /** A setting with which the application chose its share under another cluster manager. */
+  readonly roleSetting: string | null
   readonly executor: ExecutorSettings
 }
 

@@ -178,7 +178,10 @@ export function checkOptions(options: SparkOptions): void {
   }
   const renamed = options.files.split(',').find((uri) => /^(?:file:)?[^:]*#/.test(uri))
   if (renamed !== undefined)
-    throw usage(`--files: Spark renames files only on YARN: '${renamed}'`, 'Pass a copy with that name.')
+    throw usage(
+      `--files: Spark renames files only on YARN: '${renamed}'`,
+      'Pass a copy with that name.',
+    )
   const wrong = options.conf.find((pair) => !/^[^=\s]+=/.test(pair))
   if (wrong !== undefined) throw usage(`--conf: '${wrong}' must be KEY=VALUE`)
 }
