@@ -200,6 +200,20 @@ test('the tasks of a gang on other agents make no room', async () => {
   await c.master.stop()
 })
 
+test('room that a framework declines at first is kept for it', async () => {
+  const c = await BusyCluster.start(shares, 4)
+  const batch = await c.occupant('batch', ...ones(4))
+  batch.restarts = true
+  const prod = await c.tenant('prod')
+  prod.answer = 'decline'
+  await prod.want(1, 1)
+  await c.pass(ROUND_MS)
+  prod.answer = 'launch'
+  await c.pass(3000)
+  assert.equal([c.kills.length, batch.cpus, prod.cpus], [2, 2, 2])
+  await c.master.stop()
+})
+
 test('a gang is not given the free resources that a guarantee waits for', async () => {
   const c = await BusyCluster.start(shares, 4)
   const [lab, prod] = [await c.tenant('lab'), await c.tenant('prod')]

@@ -188,6 +188,16 @@ for (const seed of [1, 2, 3]) {
   })
 }
 
+test('a service that takes its room task by task gets all of it in one grace period', async () => {
+  const w = await start(2)
+  await startJob(w, 'batch/fill', { ...sleeping, cpus: 0.9, count: 20 }, 8)
+  await guarantee(w, 'prod', 8)
+  await w.apply({ service: { 'prod/api': { ...sleeping, count: 7 } } })
+  await w.world.advance(GRACE_MS + 15_000)
+  assert.is((await w.service('prod/api')).running, 7)
+  await w.stop()
+})
+
 test('waiting gangs and arrays get their share', async () => {
   const w = await start(3)
   await w.apply({ service: { 'lab/web': { ...sleeping, count: 12 } } })

@@ -11,11 +11,20 @@ import { tasksIn } from '../need.ts'
 import { offeredPlaces, waitingTasks } from './demand.ts'
 import type { Occupants } from './occupants.ts'
 import { dropRoom, enterRoom, Planner } from './planning.ts'
-import { addClaim, hasVictims, isEligible, removeClaim, tasksOf } from './rooms.ts'
+import { hasVictims, isEligible, tasksOf } from './rooms.ts'
 import { entitlementOf, type Search } from './search.ts'
 import { Site } from './site.ts'
 import { type Basis, Standing } from './standing.ts'
-import type { Claim, Demand, Grant, Preemption, Room, Unit } from './state.ts'
+import {
+  addClaim,
+  type Claim,
+  type Demand,
+  type Grant,
+  type Preemption,
+  type Room,
+  removeClaim,
+  type Unit,
+} from './state.ts'
 import { Gap } from './victims.ts'
 
 /** Limit for the claims at one time. Each review checks all of them. */

@@ -6,7 +6,7 @@ import { bundleOf, EMPTY } from '../bundle.ts'
 import type { Cluster } from '../cluster.ts'
 import type { Agent, Client, Need } from '../model.ts'
 import { admits, needOf } from '../need.ts'
-import type { Amounts, Demand, Grant, Preemption } from './state.ts'
+import { type Amounts, addClaim, type Demand, type Grant, type Preemption } from './state.ts'
 
 /** The pause after a framework did not use its room. It doubles with each repetition. */
 const PAUSE_MS = 60_000
@@ -129,9 +129,20 @@ export function noteReturn(
 ): void {
   if (preemption === undefined) return
   changeOffers(preemption, client, agent, bundleOf(merge(resources), names), -1)
-  for (const { demand, hadVictims } of endGrants(preemption, client, agent)) {
+  for (const { demand, tasks, hadVictims, keptUntilMs } of endGrants(preemption, client, agent)) {
     if (!hadVictims || waitingTasks(demand) === 0 || nowMs < demand.pausedUntilMs) continue
-    demand.pausedUntilMs = nowMs + Math.min(PAUSE_MS * 2 ** demand.refusals++, PAUSE_MS_MAX)
+    // A gang's rooms come back one by one, and are of no use apart.
+    if (nowMs < keptUntilMs && !demand.together) {
+      const rooms = [{ demand, agent, tasks, victims: [] }]
+      addClaim(preemption, {
+        demand,
+        rooms,
+        deadlineMs: nowMs,
+        isInDoubt: false,
+        hadVictims,
+        keptUntilMs,
+      })
+    } else demand.pausedUntilMs = nowMs + Math.min(PAUSE_MS * 2 ** demand.refusals++, PAUSE_MS_MAX)
   }
 }
 

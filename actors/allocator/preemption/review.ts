@@ -13,10 +13,9 @@ import type { AllocatorState } from '../state.ts'
 import { Decision } from './decision.ts'
 import { currentDemands, setGrants } from './demand.ts'
 import { Occupants } from './occupants.ts'
-import { removeClaim } from './rooms.ts'
 import { donorsOf, type Search, search } from './search.ts'
 import { Standing } from './standing.ts'
-import type { Demand, Preemption } from './state.ts'
+import { type Demand, type Preemption, removeClaim } from './state.ts'
 
 /**
  * The pause after a review, as a multiple of its duration, so that a large cluster with a role that

@@ -12,27 +12,15 @@ import type { Agent, Client, Need } from '../model.ts'
 import { admits, type Stock, stockOf, tasksIn } from '../need.ts'
 import { partFor } from '../requests.ts'
 import { setGrants, waitingTasks } from './demand.ts'
-import type { Claim, Demand, Preemption, Room } from './state.ts'
+import { type Claim, type Demand, type Preemption, type Room, removeClaim } from './state.ts'
 
 /** How long the offer of a room is safe from other claims. */
 const GRANT_MS = 30_000
+/** How long declined room is offered again. Frameworks may wait a little for a better offer. */
+const KEEP_MS = 12_000
 
 /** Waiting tasks that have a place on an agent. */
 export type Placed = Pick<Room, 'demand' | 'tasks'>
-
-export function addClaim({ claims, rooms }: Preemption, claim: Claim): void {
-  claims.add(claim)
-  for (const room of claim.rooms) rooms.set(room.agent, [...(rooms.get(room.agent) ?? []), room])
-}
-
-export function removeClaim({ claims, rooms }: Preemption, claim: Claim): void {
-  claims.delete(claim)
-  for (const room of claim.rooms) {
-    const others = rooms.get(room.agent)?.filter((other) => other !== room) ?? []
-    if (others.length > 0) rooms.set(room.agent, others)
-    else rooms.delete(room.agent)
-  }
-}
 
 /** Whether the waiting tasks could be launched on the agent, if it had room. */
 export function isEligible({ client, need }: Demand, agent: Agent): boolean {
@@ -85,14 +73,14 @@ export function grantRooms(
   for (const claim of [...preemption.claims]) {
     if (!isComplete(cluster, preemption, claim)) continue
     removeClaim(preemption, claim)
-    const { demand, rooms, hadVictims } = claim
+    const { demand, rooms, hadVictims, keptUntilMs = nowMs + KEEP_MS } = claim
     const byAgent = new Map<Agent, number>()
     for (const { agent, tasks } of rooms) byAgent.set(agent, (byAgent.get(agent) ?? 0) + tasks)
     for (const [agent, tasks] of byAgent) {
       const isLast = !preemption.rooms.has(agent)
       const free = availableOf(cluster, agent)
       give(agent, demand.client, partOf(free, { demand, tasks }, isLast, cluster.names))
-      const grant = { demand, tasks, hadVictims, untilMs: nowMs + GRANT_MS }
+      const grant = { demand, tasks, hadVictims, keptUntilMs, untilMs: nowMs + GRANT_MS }
       setGrants(preemption, agent, [...(preemption.grants.get(agent) ?? []), grant])
     }
   }

@@ -48,6 +48,8 @@ export interface Claim {
   isInDoubt: boolean
   /** Other tasks had to end for it, or will. */
   readonly hadVictims: boolean
+  /** That of its grant, if its room has been offered before. */
+  readonly keptUntilMs?: number
 }
 
 /** The part of a claim on one agent. It may depend on the victims of earlier rooms there. */
@@ -64,6 +66,8 @@ export interface Grant {
   readonly demand: Demand
   readonly tasks: number
   readonly hadVictims: boolean
+  /** Monotonic ms until which it is offered again if it comes back unused. */
+  readonly keptUntilMs: number
   /** Monotonic ms after which it is an offer like any other. */
   readonly untilMs: number
 }
@@ -111,5 +115,19 @@ export function newPreemption(settings: PreemptionSettings): Preemption {
     clearing: new Set(),
     nextReviewMs: 0,
     hasAnnounced: false,
+  }
+}
+
+export function addClaim({ claims, rooms }: Preemption, claim: Claim): void {
+  claims.add(claim)
+  for (const room of claim.rooms) rooms.set(room.agent, [...(rooms.get(room.agent) ?? []), room])
+}
+
+export function removeClaim({ claims, rooms }: Preemption, claim: Claim): void {
+  claims.delete(claim)
+  for (const room of claim.rooms) {
+    const others = rooms.get(room.agent)?.filter((other) => other !== room) ?? []
+    if (others.length > 0) rooms.set(room.agent, others)
+    else rooms.delete(room.agent)
   }
 }
