@@ -97,8 +97,8 @@ test('"mpi" runs in a role, and follows its ranks when they start again', slow, 
     // The gang is all that its role has, so it gives way only to a guarantee.
     await begin('quota', 'set', 'shop', '--guarantee', 'cpus:1').ended
     await runInShop()
-    await mpi.says(/starts again/)
     await begin('quota', 'rm', 'shop').ended
+    await mpi.says(/starts again/)
     writeFileSync(`${directory}/go-on`, '')
     const { code, stdout, stderr } = await mpi.ended
     assert.equal([code, stdout.match(/first|again/g)], [0, ['first', 'first', 'again', 'again']])
