@@ -41,7 +41,9 @@ test('a role has a share of the CPUs, one of the memory, and the larger as its d
 
 test('a time without samples is a gap, also at the end, but a late sample leaves none', () => {
   const history = historyOf({ 4: { a: [10] }, 10: { a: [20] }, 35: { a: [30] } })
-  assert.equal(drawn(history, '', 50), { a: [0.1, 0.1, 0.2, 0.2, 0.2, null, null, 0.3, 0.3, 0.3, null] })
+  assert.equal(drawn(history, '', 50), {
+    a: [0.1, 0.1, 0.2, 0.2, 0.2, null, null, 0.3, 0.3, 0.3, null],
+  })
 })
 
 test('an hour is drawn in longer steps than ten minutes, as averages', () => {
