@@ -40,8 +40,12 @@ class Broker:
                 error_cb=self.on_error,
             )
         except (OSError, ValueError, nats.errors.Error) as error:
+            cause = self.last_error or error
+            # The library may still be writing when the broker refuses it, and then misses the reason.
+            if isinstance(cause, (BrokenPipeError, ConnectionResetError)):
+                cause = "the broker closed the connection, as it does when it refuses a login"
             raise Failure(
-                f"cannot log in at {url}: {self.last_error or error}\n"
+                f"cannot log in at {url}: {cause}\n"
                 "Check MESETA_NATS_URL and MESETA_NATS_CREDENTIALS."
             ) from error
         # The first login had to fail quickly. From now on, wait as long as it takes.

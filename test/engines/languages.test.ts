@@ -197,7 +197,8 @@ test('a bad login ends with its cause', limit, async () => {
   assert.ok(await secured.reload(address))
   const cases = [
     ['other', {}, /the login is not for the framework other of meseta/],
-    ['revoked', secured.credentials('revoked'), /cannot log in at .*Authorization Violation/is],
+    // The broker hangs up at once, so a client that is still writing does not get its reason.
+    ['revoked', secured.credentials('revoked'), /cannot log in at .*MESETA_NATS_CREDENTIALS/s],
     ['wrong', join(secured.directory, 'ca.pem'), /ca\.pem is not a credentials file/],
   ] as const
   await inEach(async (language) => {
