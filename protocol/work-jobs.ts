@@ -45,7 +45,7 @@ const runState = Type.Object({
   reason: Type.Optional(Type.String()),
   /** Number of failed tasks. Each was retried if attempts were left. */
   failures: Uint32,
-  /** How often it lost a task to another role. That is no failure. Absent: never. */
+  /** How often it lost a task to another role. That is not a failure. Absent: never. */
   preemptions: Type.Optional(Uint32),
   /** Number of its tasks, in all and by state. Those of an ended run do not wait. */
   progress: Type.Optional(

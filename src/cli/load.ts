@@ -18,7 +18,7 @@ export interface Loaded {
   readonly components: Bundle['components']
 }
 
-/** V8 refuses the cache of another version, but not that of another Node with the same V8. */
+/** V8 refuses a cache from another V8 version, but accepts one from another Node with the same V8. */
 export function cacheName(name: BundleName): string {
   return `${name}.${process.version}-${process.arch}.cache`
 }

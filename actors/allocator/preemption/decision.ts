@@ -257,7 +257,7 @@ export class Decision {
     )
   }
 
-  /** Plans room for at most `most` of the tasks without a place. False if it is no use to try more. */
+  /** Plans room for at most `most` of the tasks without a place. False if trying more is pointless. */
   *#plan({ demand, candidates }: Search, most: number, nowMs: number): Generator<void, boolean> {
     const unplaced = this.#unplaced.get(demand) ?? 0
     const allowed = CLAIMS_MAX - this.#preemption.claims.size - this.#planned.length

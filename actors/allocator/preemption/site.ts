@@ -60,7 +60,7 @@ export class Site {
     return this.#grants.length > 0
   }
 
-  /** The occupants that may be killed and are no victims here yet, youngest first. */
+  /** The occupants that may be killed and are not victims here yet, youngest first. */
   get candidates(): Occupant[] {
     const taken = new Set(this.#victims.map(({ key }) => key))
     return this.#occupants

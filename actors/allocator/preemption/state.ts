@@ -48,7 +48,7 @@ export interface Claim {
   isInDoubt: boolean
   /** Other tasks had to end for it, or will. */
   readonly hadVictims: boolean
-  /** That of its grant, if its room has been offered before. */
+  /** Taken from its grant, if its room has been offered before. */
   readonly keptUntilMs?: number
 }
 

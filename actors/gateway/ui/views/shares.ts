@@ -71,7 +71,7 @@ function stepsOf(times: readonly number[], spanMs: number, nowMs: number) {
   const stepOf = (at: number) => Math.floor((at - from) / stepMs)
   const steps = Array.from({ length: stepOf(nowMs) + 1 }, (): number[] => [])
   for (const [slot, at] of times.entries()) steps[stepOf(at)]?.push(slot)
-  // Samples are a little more than `sampleMs` apart, and more if the master is busy. That is no gap.
+  // Samples are a little more than `sampleMs` apart, and more if the master is busy. That is not a gap.
   for (const lateMs of [sampleMs, 2 * sampleMs]) {
     for (const [slot, at] of times.entries()) {
       const next = steps[stepOf(at + lateMs)]

@@ -18,7 +18,7 @@ export interface ExecutorSettings {
   readonly mem: number
   readonly gpus: number
   readonly driverUrl: string
-  /** That of the driver. */
+  /** The driver's Java. */
   readonly javaHome: string
   readonly javaOptions: readonly string[]
   readonly sparkHome: string

@@ -113,7 +113,7 @@ async function requireLogin(client: ClusterClient, options: SubmitOptions): Prom
   throw new CommandError(
     'NOT_FOUND',
     `a driver in the cluster needs a login of its own, but there is no secret ${missing}`,
-    `Store it with "meseta secret set --exact${role} ${missing} < FILE". Whoever may run jobs in the role can read it. See docs/spark.md.`,
+    `Store it with "meseta secret set --exact${role} ${missing} < FILE". Anyone who may run jobs in the role can read it. See docs/spark.md.`,
   )
 }
 

@@ -16,7 +16,7 @@ export function defaultsFor(
   { address, isQuiet }: { readonly address: string | undefined; readonly isQuiet: boolean },
 ): Record<string, string> {
   return {
-    // Otherwise whoever reaches the driver's port can run code in it.
+    // Otherwise anyone who reaches the driver's port can run code in it.
     'spark.authenticate': 'true',
     'spark.authenticate.secret': randomBytes(32).toString('hex'),
     'spark.executor.memory': `${heapThatFits(agents)}m`,

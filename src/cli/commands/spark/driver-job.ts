@@ -26,7 +26,7 @@ exit 127
 `
 
 export interface Surroundings {
-  /** That of the submitter, who need not have one. */
+  /** The submitter's Spark, if there is one. */
   readonly spark: Installation | undefined
   /** The paths of Node and of this program. */
   readonly meseta: readonly [node: string, main: string]
@@ -110,7 +110,7 @@ export function driverJob(
     ...Object.keys(commonSettings),
   ]
   const paths = [...meseta, spark?.home ?? '', spark?.pythonFolder ?? '']
-  // The configuration file of the agent's host is that of its nodes.
+  // The configuration file of the agent's host belongs to its nodes.
   const submit = ['spark', 'submit', '--config', '/dev/null', '--deploy-mode', 'client']
   const words = [
     ...['sh', '-c', script, 'spark-driver', ...paths],
