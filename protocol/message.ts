@@ -3,8 +3,8 @@
  * compiled check, and its entry in the AsyncAPI document.
  */
 import type { Static, TSchema } from 'typebox'
-import { Build } from 'typebox/schema'
 import { Errors } from 'typebox/value'
+import { compile, type Predicate } from './compile.ts'
 
 /**
  * Describes the first error of a value in a sentence that names the place. Returns undefined if the
@@ -66,11 +66,10 @@ export function document<Body extends TSchema>(name: string, body: Body): Docume
 
 /** The check of a schema, compiled on first use. Its sentences begin with `name`. */
 export function checker(name: string, schema: TSchema): Check {
-  // Not a `Validator`, which also keeps the source of its code: 6 MB for all messages.
-  let compiled: { Check(value: unknown): boolean } | undefined
+  let isValid: Predicate | undefined
   return (value) => {
-    compiled ??= Build(schema).Evaluate()
-    if (compiled.Check(value)) return undefined
+    isValid ??= compile(schema)
+    if (isValid(value)) return undefined
     const [problem]: Problem[] = Errors(schema, value)
     return problem ? sentence(name, problem) : `${name}: is not valid`
   }
