@@ -30,6 +30,7 @@ const windowMs = flags.quick ? 1000 : 30_000
 const up = [installedFile('src/cli/main'), 'up', '--agents=1', '--port=0', '--http-port=0']
 const programs = {
   'meseta up --agents 1': up,
+  'the same with --processes separate': [...up, '--processes=separate'],
   'a Node process that waits': ['-e', 'setInterval(() => {}, 1e6)'],
 }
 

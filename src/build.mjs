@@ -73,32 +73,43 @@ async function build() {
 async function bundle() {
   const esbuild = await import('esbuild')
   const define = { BUILD_TIME: String(buildTime()) }
-  const { metafile } = await esbuild.build({
+  const common = {
     absWorkingDir: root,
-    entryPoints: entryPoints(),
     outbase: '.',
     outdir: out,
     bundle: true,
-    splitting: true,
-    // Below `src`, where `src/installed.ts` expects it.
-    chunkNames: 'src/chunks/[hash]',
     format: 'esm',
     platform: 'node',
     target: 'node20.19',
     define,
     packages: 'external',
-    plugins: [
-      { name: 'typebox', setup: bundleTypebox },
-      { name: 'tests', setup: keepPlaceOfTests },
-    ],
     sourcemap: true,
     sourcesContent: false,
     metafile: true,
     logLevel: 'warning',
-  })
+  }
+  const results = await Promise.all([
+    esbuild.build({
+      ...common,
+      entryPoints: entryPoints(),
+      splitting: true,
+      // Below `src`, where `src/installed.ts` expects it.
+      chunkNames: 'src/chunks/[hash]',
+      plugins: [
+        { name: 'typebox', setup: bundleTypebox },
+        { name: 'tests', setup: keepPlaceOfTests },
+      ],
+    }),
+    // In one file, because each further module would delay every command.
+    esbuild.build({
+      ...common,
+      entryPoints: ['src/cli/main.ts'],
+      plugins: [{ name: 'command-line', setup: importCommandLine }],
+    }),
+  ])
   const license = join(out, 'src', 'chunks', 'typebox.license')
   copyFileSync(join(root, 'node_modules', 'typebox', 'license'), license)
-  const written = Object.keys(metafile.outputs).map((path) => join(root, path))
+  const written = results.flatMap(outputsOf)
   const directory = join(out, 'src', 'cli', 'bundles')
   const command = await bundleCommand(esbuild, { root, directory, components, define })
   return new Set([license, ...written, ...command, ...copyScala(), ...(await bundlePages(esbuild))])
@@ -172,17 +183,21 @@ async function bundlePages(esbuild) {
     copyFileSync(join(root, 'node_modules', path), license)
     return license
   })
-  const written = results.flatMap(({ metafile }) => Object.keys(metafile.outputs))
-  return [...licenses, ...written.map((path) => join(root, path))]
+  return [...licenses, ...results.flatMap(outputsOf)]
+}
+
+function outputsOf({ metafile }) {
+  return Object.keys(metafile.outputs).map((path) => join(root, path))
 }
 
 /** Files that are started, or imported by name. */
 function entryPoints() {
-  const { bin, exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
-  const offered = [bin.meseta, ...Object.values(exports).map((entry) => entry.default)]
+  const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+  const offered = Object.values(exports).map((entry) => entry.default)
   return [
     ...offered.filter(Boolean).map((path) => path.replace(/^(\.\/)?dist\/(.*)\.js$/, '$2.ts')),
     ...components.map((component) => `${component}.ts`),
+    'src/cli/command-line.ts',
     'src/cli/load.ts',
     'src/containers/fetcher/main.ts',
     'src/containers/images/main.ts',
@@ -227,6 +242,13 @@ function keepPlaceOfTests({ onLoad }) {
     )
     return { contents, loader: 'ts' }
   })
+}
+
+function importCommandLine({ onResolve }) {
+  onResolve({ filter: /^\.\/command-line\.ts$/ }, () => ({
+    path: './command-line.js',
+    external: true,
+  }))
 }
 
 function bundleTypebox({ onResolve }) {

@@ -1,10 +1,12 @@
 /**
- * Builds the command a second time, for a quick start: a bundle holds all commands with the packages that they
- * import, and a cache beside it holds their compiled code. `cli/load.ts` loads both.
+ * Builds the command a second time, for a quick start: a bundle holds the code with the packages that it imports, and
+ * a cache beside it holds the compiled code. `cli/load.ts` chooses a bundle and loads both.
+ *
+ * A process keeps its whole bundle in memory. So each kind that runs for long has one with only what it needs.
  */
 import { execFile } from 'node:child_process'
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 
@@ -14,24 +16,40 @@ import { promisify } from 'node:util'
  * @param components modules that `meseta start` hosts, such as `actors/agent/index`
  */
 export async function bundleCommand(esbuild, options) {
-  const { root, directory } = options
+  const { root, directory, components } = options
   // V8 compares only the length of the source, so it might accept a stale cache.
   rmSync(directory, { recursive: true, force: true })
-  const inputs = await Promise.all([
-    bundle(esbuild, 'commands', { ...options, components: [] }),
-    bundle(esbuild, 'nodes', options),
-  ])
+  const bundles = [
+    { name: 'commands' },
+    ...['up', 'daemon'].map((command) => ({ name: `command-${command}`, command })),
+    ...components.map((component) => ({
+      name: `module-${basename(dirname(component))}`,
+      command: 'start',
+      hosted: [component],
+    })),
+    {
+      name: 'modules',
+      command: 'start',
+      hosted: components.filter((path) => /master|gateway|scheduler/.test(path)),
+    },
+  ]
+  const inputs = await Promise.all(bundles.map((each) => bundle(esbuild, each, options)))
+  await inNode(writeCatalog, directory, 'commands')
+  // Most commands need what `status` needs. Their own code is compiled sooner than a cache of everything is read.
+  await Promise.all(
+    bundles.map(({ name, command = 'status' }) => inNode(writeCache, directory, name, command)),
+  )
   writeFileSync(join(directory, 'license'), licensesOf(root, inputs.flat()))
   return readdirSync(directory).map((name) => join(directory, name))
 }
 
 /** Resolves with the paths of the sources. */
-async function bundle(esbuild, name, { root, directory, components, define }) {
+async function bundle(esbuild, { name, command, hosted = [] }, { root, directory, define }) {
   const source = (path) => `'./${path}.ts'`
   const entry = [
     `import { installedFile } from ${source('src/installed')}`,
     `export * from ${source('src/cli/command-line')}`,
-    ...components.map(
+    ...hosted.map(
       (path) => `BUNDLE.components.set(installedFile('${path}'), () => import(${source(path)}))`,
     ),
   ]
@@ -47,10 +65,18 @@ async function bundle(esbuild, name, { root, directory, components, define }) {
     // Modules are strict.
     banner: { js: `(function (module, require, BUNDLE) { 'use strict';` },
     footer: { js: '})' },
-    define: { ...define, 'import.meta.url': 'BUNDLE.url' },
+    define: {
+      ...define,
+      'import.meta.url': 'BUNDLE.url',
+      // Only nodes decode enough to make up for the time that the native code needs to load.
+      ...(hosted.length === 0 && {
+        'process.env.MSGPACKR_NATIVE_ACCELERATION_DISABLED': "'true'",
+      }),
+    },
     supported: { 'dynamic-import': false },
     // They load native code from their folders.
     external: ['classic-level', 'msgpackr-extract'],
+    plugins: command === undefined ? [] : [onlyCommand(command)],
     legalComments: 'none',
     // Every process reads the whole file and keeps it. Names stay, for stack traces.
     minifyWhitespace: true,
@@ -62,8 +88,17 @@ async function bundle(esbuild, name, { root, directory, components, define }) {
   // esbuild leaves regular expressions and comments as they are.
   const escaped = (letter) => `\\u${letter.charCodeAt(0).toString(16).padStart(4, '0')}`
   writeFileSync(outfile, readFileSync(outfile, 'utf8').replaceAll(/[\x80-\uffff]/g, escaped))
-  await compile(directory, name)
   return Object.keys(metafile.inputs)
+}
+
+/** Leaves out the other commands that `cli/program.ts` lists. */
+function onlyCommand(command) {
+  const setup = ({ onResolve }) =>
+    onResolve({ filter: /^\.\/commands\// }, ({ path, importer }) => {
+      const isOther = basename(importer) === 'program.ts' && path.split(/[./]/)[3] !== command
+      return isOther ? { external: true } : undefined
+    })
+  return { name: 'only-command', setup }
 }
 
 function licensesOf(root, inputs) {
@@ -81,28 +116,27 @@ function licensesOf(root, inputs) {
   return texts.join(`\n${'-'.repeat(80)}\n`)
 }
 
-/** V8 compiles a function at its first call, so the cache is taken after everything has been loaded. */
-async function compile(directory, name) {
+const writeCatalog = `
+  writeFileSync(new URL('catalog.json', directory), JSON.stringify(await program.catalog()))`
+
+/** V8 compiles a function at its first call, so the cache is taken after the code has been loaded. */
+const writeCache = `
+  for (const load of components.values()) await load()
+  await program.runCommandLine([command, '--help'], readCatalog(directory))
+  writeFileSync(new URL(cacheName(name), directory), script.createCachedData())`
+
+/** Runs statements in a new process that has loaded a bundle. */
+async function inNode(statements, directory, name, command = '') {
   const program = `
     import { writeFileSync } from 'node:fs'
-    const [directory, name] = [new URL(process.argv[1]), process.argv[2]]
-    const { cacheName, loadBundle } = await import(new URL('../load.js', directory))
+    const [directory, name, command] = [new URL(process.argv[1]), ...process.argv.slice(2)]
+    const { cacheName, loadBundle, readCatalog } = await import(new URL('../load.js', directory))
     const { script, program, components } = loadBundle(directory, name)
-    const catalog = JSON.stringify(await program.catalog())
-    if (name === 'commands') writeFileSync(new URL('catalog.json', directory), catalog)
-    for (const load of components.values()) await load()
-    await program.runCommandLine(['status', '--help'], JSON.parse(catalog))
-    writeFileSync(new URL(cacheName(name), directory), script.createCachedData())`
+    ${statements}`
   // The cache is valid only under the V8 flags that it was made with.
   const { NODE_OPTIONS, ...env } = process.env
   // With a fixed seed, two builds of one commit are equal.
-  const args = [
-    '--random-seed=1',
-    '--input-type=module',
-    '--eval',
-    program,
-    `${pathToFileURL(directory)}/`,
-    name,
-  ]
+  const flags = ['--random-seed=1', '--input-type=module', '--eval', program]
+  const args = [...flags, `${pathToFileURL(directory)}/`, name, command]
   await promisify(execFile)(process.execPath, args, { env })
 }

@@ -2,15 +2,12 @@
  * Loads a bundle of the command with V8's cache of its compiled code. That takes a fraction of the time that Node
  * needs to find, read and compile the modules.
  */
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { fileURLToPath } from 'node:url'
 import { Script } from 'node:vm'
 import type { Bundle } from '../bundled.ts'
 import type { Catalog } from './catalog.ts'
-
-/** Only `nodes` has the components. Each megabyte delays the start. */
-export type BundleName = 'commands' | 'nodes'
 
 export interface Loaded {
   readonly script: Script
@@ -19,19 +16,28 @@ export interface Loaded {
 }
 
 /** V8 refuses a cache from another V8 version, but accepts one from another Node with the same V8. */
-export function cacheName(name: BundleName): string {
+export function cacheName(name: string): string {
   return `${name}.${process.version}-${process.arch}.cache`
 }
 
-export function bundleFor(args: readonly string[]): BundleName {
-  // Shared options may stand before the name of the command.
-  const words = args[0]?.startsWith('-') ? args : args.slice(0, 1)
-  return words.includes('start') || words.includes('up') ? 'nodes' : 'commands'
+/**
+ * The smallest bundle for a command line. The module of `start` is a guess, because the options are not parsed yet.
+ * After a wrong guess, that command runs without a bundle.
+ */
+export function bundleFor([command, ...rest]: readonly string[], directory: URL): string {
+  if (command === 'start' && rest.includes('--and')) return 'modules'
+  const modules = rest
+    .filter((_, at) => !['--name', '--cluster'].includes(rest[at - 1] ?? ''))
+    .map((word) => /\/actors\/(\w+)\/index\.js$/.exec(word)?.[1] ?? word)
+  const names =
+    command === 'start' ? modules.map((module) => `module-${module}`) : [`command-${command}`]
+  const files = readdirSync(directory)
+  return names.find((name) => files.includes(`${name}.js`)) ?? 'commands'
 }
 
 export function loadBundle(
   directory: URL,
-  name: BundleName,
+  name: string,
   runUnbundled: Bundle['runUnbundled'],
 ): Loaded {
   const url = new URL(`${name}.js`, directory)

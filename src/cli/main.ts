@@ -15,6 +15,9 @@ const catalog = import.meta.url.endsWith('.ts') ? undefined : readCatalog(direct
 const runUnbundled = async () => (await import('./command-line.ts')).runCommandLine(args, catalog)
 const exitCode = await (catalog === undefined
   ? runUnbundled()
-  : loadBundle(directory, bundleFor(args), runUnbundled).program.runCommandLine(args, catalog))
+  : loadBundle(directory, bundleFor(args, directory), runUnbundled).program.runCommandLine(
+      args,
+      catalog,
+    ))
 // Not `process.exitCode`: a module's or library's open handle must not keep a finished command alive.
 process.exit(exitCode)

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { cpSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { loadBundle } from '../../src/cli/load.ts'
+import { bundleFor, loadBundle } from '../../src/cli/load.ts'
 import { allCommands, buildProgram } from '../../src/cli/program.ts'
 import { userEnvironment } from '../support/cluster.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -11,16 +11,39 @@ import { temporaryDirectory } from '../support/temp.ts'
 const test = suite('the bundles of the command')
 const root = resolve(import.meta.dirname, '..', '..')
 const bundles = 'dist/src/cli/bundles'
+const directory = pathToFileURL(`${join(root, bundles)}/`)
 
 function meseta(args, { project = root } = {}) {
   const main = join(project, 'dist/src/cli/main.js')
   return spawnSync(process.execPath, [main, ...args], { encoding: 'utf8', env: userEnvironment() })
 }
 
-test('V8 accepts the compiled code of both', () => {
-  const directory = pathToFileURL(`${join(root, bundles)}/`)
-  for (const name of ['commands', 'nodes'])
-    assert.is(loadBundle(directory, name).script.cachedDataRejected, false)
+test('V8 accepts the compiled code of each', () => {
+  const names = readdirSync(directory).flatMap((file) => /^(.*)\.js$/.exec(file)?.[1] ?? [])
+  assert.ok(names.includes('commands'))
+  for (const name of names) assert.is(loadBundle(directory, name).script.cachedDataRejected, false)
+})
+
+test('a process that runs for long gets a bundle with only its own code', () => {
+  const expected = {
+    'up --agents 1': 'command-up',
+    'start --nats broker agent --work-dir master': 'module-agent',
+    'start --name master --cluster state gateway': 'module-gateway',
+    'start /usr/lib/meseta/dist/actors/authority/index.js': 'module-authority',
+    'start master --and gateway': 'modules',
+    'start ./mine.js': 'commands',
+    'run -- start agent': 'commands',
+  }
+  for (const [line, name] of Object.entries(expected))
+    assert.is(bundleFor(line.split(' '), directory), name, line)
+})
+
+test('a module starts even if its bundle was not guessed', () => {
+  for (const args of [
+    ['start', '--nats', 'agent', 'master'],
+    ['--cluster', 'a', 'start', 'master'],
+  ])
+    assert.match(meseta([...args, '--help']).stdout, '--allocation-interval-ms')
 })
 
 test('the help that loads no command is the help of all commands', async () => {

@@ -1,6 +1,5 @@
 /** HTTP servers of Node, behind the `Http` port. */
-import http, { createServer, type Server } from 'node:http'
-import https from 'node:https'
+import type { RequestListener, Server, ServerOptions } from 'node:http'
 import { createRequire } from 'node:module'
 import { type AddressInfo, connect } from 'node:net'
 import { type Http, HttpError, type HttpErrorCode, type HttpTls } from '../../runtime/ports.ts'
@@ -19,6 +18,10 @@ const backlog = 4096
 /** How often to check for idle connections while the server is closing. */
 const idleCheckMs = 20
 
+/** Loaded on demand, because most processes never need them. */
+const http = () => process.getBuiltinModule('node:http')
+const https = () => process.getBuiltinModule('node:https')
+
 /** Loaded with the first server, because it would make every command a tenth slower. */
 const listenerOf = () =>
   (createRequire(import.meta.url)('@hono/node-server') as typeof import('@hono/node-server'))
@@ -32,7 +35,7 @@ const codes: Readonly<Record<string, HttpErrorCode>> = {
 export const systemHttp: Http = {
   statusOf: (url, signal) =>
     new Promise((resolve, reject) => {
-      const { get } = url.startsWith('https:') ? https : http
+      const { get } = url.startsWith('https:') ? https() : http()
       // The check tests whether the server answers, not its identity.
       const request = get(url, { signal, agent: false, rejectUnauthorized: false }, (response) => {
         response.destroy()
@@ -76,7 +79,7 @@ export const systemHttp: Http = {
       },
       refused: counts.refused,
       renew: (next) => {
-        if (server instanceof https.Server) withCertificate(() => server.setSecureContext(next))
+        if (server instanceof https().Server) withCertificate(() => server.setSecureContext(next))
       },
       close: (graceMs) => close(server, graceMs),
     }
@@ -84,12 +87,12 @@ export const systemHttp: Http = {
 }
 
 function serverOf(
-  options: http.ServerOptions,
+  options: ServerOptions,
   tls: HttpTls | undefined,
-  listener: http.RequestListener,
+  listener: RequestListener,
 ): Server {
-  if (tls === undefined) return createServer(options, listener)
-  return withCertificate(() => https.createServer({ ...options, ...tls }, listener))
+  if (tls === undefined) return http().createServer(options, listener)
+  return withCertificate(() => https().createServer({ ...options, ...tls }, listener))
 }
 
 /** Node reports problems with a certificate or its key only when they are used. */

@@ -176,6 +176,9 @@ function startFailed(name: string, error: unknown): CommandError {
   )
 }
 
+/** How long `connect` waits for the broker: practically for ever. */
+export const retryTimeoutMs = 2 ** 40
+
 /**
  * A transport that reports once that it waits for the broker, and then waits for as long as it
  * takes.

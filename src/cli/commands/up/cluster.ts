@@ -1,6 +1,6 @@
 /**
- * A cluster on this machine: brokers (unless some are given), masters and agents, each in a
- * supervised process. They stop in reverse order, so that agents can still sign off at their
+ * A cluster on this machine: brokers (unless some are given), masters and agents, in
+ * supervised processes. They stop in reverse order, so that agents can still sign off at their
  * master.
  *
  * A kill -9 of this process leaves nothing behind: the nodes notice that their channel is closed
@@ -17,10 +17,12 @@ import {
   type ClusterClient,
   type ConnectionOptions,
   connectCluster,
+  transportOf,
 } from '../../cluster/connection.ts'
 import { nodesWith } from '../../cluster/nodes.ts'
 import { ownCommand, SupervisedChild } from '../../daemon/child.ts'
 import { CommandError } from '../../errors.ts'
+import { retryingTransport, retryTimeoutMs } from '../start/host.ts'
 import { Brokers } from './brokers.ts'
 import { resolving } from './host-names.ts'
 import { killProcessesIn } from './leftovers.ts'
@@ -49,12 +51,21 @@ export interface ClusterOptions {
   readonly masterFlags?: ReadonlyArray<readonly [string, string]>
   /** With a scheduler of services and jobs. */
   readonly scheduler: boolean
+  /** Whether a master, the gateway and the scheduler run in one process. */
+  readonly sharesProcess: boolean
   readonly workDirectory: string
   readonly logLevel: string
   readonly onChange: (line: string) => void
   readonly onOutput?: (node: string, text: string) => void
 }
 
+interface NodeToStart {
+  readonly name: string
+  readonly module: string
+  readonly flags?: ReadonlyArray<readonly [string, string]>
+}
+
+const schedulerNode: NodeToStart = { name: 'scheduler', module: 'scheduler' }
 const fileIntervalMs = 250
 const gatewayAttempts = 3
 /** Not the default of proxies, so that users can start their own, or give a route that port. */
@@ -65,7 +76,8 @@ const stopMs = 15_000
 
 export class LocalCluster {
   readonly #options: ClusterOptions
-  readonly #children: SupervisedChild[] = []
+  /** With the names of their nodes. */
+  readonly #children = new Map<SupervisedChild, readonly string[]>()
   #brokers: Brokers | undefined
   #natsUrl: string
   #webAddress: string | undefined
@@ -106,43 +118,60 @@ export class LocalCluster {
    * @throws NatsServerError NOT_FOUND if there is no broker to start; CommandError START_FAILED
    */
   async start(): Promise<MasterAgents> {
-    const { workDirectory, masters, agents, onChange } = this.#options
+    const { workDirectory, masters, agents, scheduler, sharesProcess, onChange } = this.#options
     mkdirSync(join(workDirectory, 'logs'), { recursive: true })
     if (this.#natsUrl === '') await this.#startBrokers()
     for (const url of this.#natsUrl.split(',')) onChange(`broker       ${url}`)
     const ports = await Promise.all(range(agents).map(() => freePort(0)))
-    // Starts in parallel with the masters, which others wait for, so it adds no time.
-    const gateway = this.#startGateway(
-      ports.map((port, index) => agentListenerAddress(index, port)),
-    )
+    const listeners = ports.map((port, index) => agentListenerAddress(index, port))
     const names = masterNames(masters)
     const flags = [...masterFlags(names), ...(this.#options.masterFlags ?? [])]
-    await Promise.all(names.map((name) => this.#startChild(name, 'master', flags)))
-    this.#resolving = await resolving(agentNames(agents), workDirectory)
-    const machine = { cpus: systemHost.cpus(), memoryMb: systemHost.memory() / 2 ** 20 }
-    await Promise.all(
-      range(agents).map((index) => {
-        const { resources } = this.#options
-        const flags = agentFlags(machine, index, agents, resources, ports[index] ?? 0)
-        return this.#startChild(`agent-${index + 1}`, 'agent', flags)
-      }),
-    )
-    const client = await this.connect()
+    const nodes = names.map((name) => ({ name, module: 'master', flags }))
+    const client = await this.#connect()
     try {
+      if (scheduler && this.#stopped === undefined) this.#startProxyOnDemand(client)
+      const isShared = sharesProcess && (await this.#startShared(nodes[0]!, listeners))
+      // Starts in parallel with the masters, which others wait for, so it adds no time.
+      const gateway = isShared ? undefined : this.#startGateway(listeners)
+      await Promise.all(nodes.slice(isShared ? 1 : 0).map((node) => this.#startChild(node)))
+      await this.#startAgents(ports)
       const logs = join(workDirectory, 'logs')
       const listed = await awaitAgents(client, agents, logs, () => this.#stopped !== undefined)
       await gateway
-      if (this.#options.scheduler && this.#stopped === undefined) {
-        this.#startProxyOnDemand(client)
-        // Nobody waits for it: commands that need it do so themselves.
-        void this.#startScheduler()
-      }
+      // Nobody waits for it: commands that need it do so themselves.
+      if (scheduler && !isShared) void this.#startScheduler()
       this.#writeFile()
       this.#file = setInterval(() => this.#writeFile(), fileIntervalMs)
       return listed
     } finally {
       if (client !== this.#watcher) await client.close()
     }
+  }
+
+  /** False if one of them cannot start. Each is then tried by itself, so that the others can run. */
+  async #startShared(master: NodeToStart, listeners: readonly string[]): Promise<boolean> {
+    const listen = `127.0.0.1:${await freePort(this.#options.httpPort)}`
+    const others = this.#options.scheduler ? [schedulerNode] : []
+    try {
+      await this.#startChild(master, gatewayNode(listen, listeners), ...others)
+    } catch {
+      return false
+    }
+    this.#webAddress = `http://${listen}`
+    return true
+  }
+
+  async #startAgents(ports: readonly number[]): Promise<void> {
+    const { agents, resources, workDirectory } = this.#options
+    const names = agentNames(agents)
+    this.#resolving = await resolving(names, workDirectory)
+    const machine = { cpus: systemHost.cpus(), memoryMb: systemHost.memory() / 2 ** 20 }
+    await Promise.all(
+      names.map((name, index) => {
+        const flags = agentFlags(machine, index, agents, resources, ports[index] ?? 0)
+        return this.#startChild({ name, module: 'agent', flags })
+      }),
+    )
   }
 
   async #startBrokers(): Promise<void> {
@@ -155,7 +184,7 @@ export class LocalCluster {
 
   /**
    * A cluster without web pages is still useful, so a failure to serve them is only reported.
-   * @param faces the addresses of agents
+   * @param listeners the addresses of agents
    */
   async #startGateway(listeners: readonly string[]): Promise<void> {
     const { httpPort, onChange } = this.#options
@@ -164,8 +193,7 @@ export class LocalCluster {
       try {
         // A port of an agent that was taken since must not prevent the web pages either.
         const agents = attempt < gatewayAttempts ? listeners : []
-        const flags = agents.map((listener) => ['--agents', listener] as const)
-        await this.#startChild('gateway', 'gateway', [['--listen', listen], ...flags])
+        await this.#startChild(gatewayNode(listen, agents))
         this.#webAddress = `http://${listen}`
         return
       } catch (error) {
@@ -180,7 +208,7 @@ export class LocalCluster {
 
   async #startScheduler(): Promise<void> {
     try {
-      await this.#startChild('scheduler', 'scheduler', [])
+      await this.#startChild(schedulerNode)
     } catch (error) {
       if (this.#stopped === undefined)
         this.#options.onChange(
@@ -210,10 +238,11 @@ export class LocalCluster {
       const listen = `127.0.0.1:${await freePort(attempt < proxyAttempts ? proxyPorts.http : 0)}`
       const tlsPort = await freePort(proxyPorts.tls)
       try {
-        await this.#startChild('proxy', 'proxy', [
+        const flags = [
           ['--listen', listen],
           ['--tls-port', String(tlsPort)],
-        ])
+        ] as const
+        await this.#startChild({ name: 'proxy', module: 'proxy', flags })
         return onChange(`routes       http://${listen}, https://127.0.0.1:${tlsPort}`)
       } catch (error) {
         // Another program may have taken the port since.
@@ -223,22 +252,12 @@ export class LocalCluster {
     }
   }
 
-  async #startChild(
-    name: string,
-    module: string,
-    flags: ReadonlyArray<readonly [string, string]>,
-  ): Promise<void> {
-    const { cluster, natsCredentials, workDirectory, logLevel, onChange, onOutput } = this.#options
+  /** Starts a process, which is named after the first of its nodes. */
+  async #startChild(first: NodeToStart, ...others: readonly NodeToStart[]): Promise<void> {
+    const { cluster, natsCredentials, logLevel, onChange, onOutput } = this.#options
     if (this.#stopped !== undefined)
       throw new CommandError('START_FAILED', 'stopped while starting')
-    // Switches take no value on a command line.
-    const assigned = flags.map(([flag, value]) => (value === 'true' ? flag : `${flag}=${value}`))
-    if (!['gateway', 'proxy'].includes(module))
-      assigned.push(`--work-dir=${join(workDirectory, name)}`)
-    // One resolver for all agents, so that a service has the same address on each.
-    if (module === 'agent') assigned.push(`--names-dir=${join(workDirectory, 'names')}`)
-    for (const [key, path] of Object.entries(this.#options.tls ?? {}))
-      if (path !== '') assigned.push(`--${key.replace('_', '-')}=${path}`)
+    const { name, module } = first
     // Nothing else tells the user that the port of a route is taken.
     const ofProxy =
       module === 'proxy' ? warningsIn((line) => onChange(`warning: ${line}`)) : undefined
@@ -251,7 +270,8 @@ export class LocalCluster {
           ...['start', '--name', name, '--nats', this.#natsUrl, '--cluster', cluster],
           ...(natsCredentials === '' ? [] : ['--nats-credentials', natsCredentials]),
           ...['--log-level', logLevel, '--log-format', 'json'],
-          ...[module, ...assigned],
+          ...this.#argumentsOf(first),
+          ...others.flatMap((node) => ['--and', ...this.#argumentsOf(node), '--name', node.name]),
         ]),
       ],
       logPath: this.logPath(name),
@@ -259,36 +279,49 @@ export class LocalCluster {
       onChange,
       ...(onText && { onOutput: onText }),
     })
-    this.#children.push(child)
+    const names = [first, ...others].map((node) => node.name)
+    this.#children.set(child, names)
     try {
       await child.start()
     } catch (error) {
-      this.#children.splice(this.#children.indexOf(child), 1)
+      this.#children.delete(child)
       throw new CommandError(
         'START_FAILED',
         (error as Error).message,
         `Its log: ${this.logPath(name)}`,
       )
     }
-    if (module !== 'scheduler') onChange(`${name.padEnd(12)} pid ${child.pid}`)
+    for (const each of module === 'scheduler' ? [] : names)
+      onChange(`${each.padEnd(12)} pid ${child.pid}`)
   }
 
-  /** A client of this cluster. */
-  connect(): Promise<ClusterClient> {
-    const { cluster, natsCredentials } = this.#options
-    return connectCluster({
-      nats_url: this.#natsUrl,
-      nats_credentials: natsCredentials,
-      cluster,
-      request_timeout_ms: 2000,
-      ...this.#options.tls,
-    })
+  #argumentsOf({ name, module, flags = [] }: NodeToStart): string[] {
+    const { workDirectory, tls = {} } = this.#options
+    // Switches take no value on a command line.
+    const assigned = flags.map(([flag, value]) => (value === 'true' ? flag : `${flag}=${value}`))
+    if (!['gateway', 'proxy'].includes(module))
+      assigned.push(`--work-dir=${join(workDirectory, name)}`)
+    // One resolver for all agents, so that a service has the same address on each.
+    if (module === 'agent') assigned.push(`--names-dir=${join(workDirectory, 'names')}`)
+    for (const [key, path] of Object.entries(tls))
+      if (path !== '') assigned.push(`--${key.replace('_', '-')}=${path}`)
+    return [module, ...assigned]
+  }
+
+  /** A client of this cluster. Like a node, it waits for a broker that is not there yet. */
+  #connect(): Promise<ClusterClient> {
+    const { cluster, natsCredentials, tls, onChange } = this.#options
+    const options = { nats_url: this.#natsUrl, nats_credentials: natsCredentials, ...tls }
+    const [once, forEver] = [0, retryTimeoutMs].map((ms) => transportOf(options, ms))
+    const transport = retryingTransport(once!, forEver!, onChange)
+    return connectCluster({ ...options, cluster, request_timeout_ms: 2000 }, transport)
   }
 
   /** Writes `up.json` if the processes have changed. Readers never see half a file. */
   #writeFile(): void {
     const pids: Record<string, number> = Object.fromEntries(this.#brokers?.pids ?? [])
-    for (const { name, pid } of this.#children) if (pid !== undefined) pids[name] = pid
+    for (const [{ pid }, names] of this.#children)
+      for (const name of names) if (pid !== undefined) pids[name] = pid
     const { cluster, workDirectory } = this.#options
     const content: UpFile = {
       pid: process.pid,
@@ -315,11 +348,10 @@ export class LocalCluster {
     clearInterval(this.#file)
     await this.#watcher?.close()
     const isAgent = ({ name }: SupervisedChild) => name.startsWith('agent-')
-    await Promise.all(this.#children.filter(isAgent).map((child) => child.stop()))
+    const children = [...this.#children.keys()]
+    await Promise.all(children.filter(isAgent).map((child) => child.stop()))
     this.#reap()
-    await Promise.all(
-      this.#children.filter((child) => !isAgent(child)).map((child) => child.stop()),
-    )
+    await Promise.all(children.filter((child) => !isAgent(child)).map((child) => child.stop()))
     await this.#brokers?.stop()
   }
 
@@ -331,10 +363,15 @@ export class LocalCluster {
 
   /** Kills everything at once. */
   kill(): void {
-    for (const child of this.#children) child.kill()
+    for (const child of this.#children.keys()) child.kill()
     killProcessesIn(this.#options.workDirectory)
     this.#brokers?.kill()
   }
+}
+
+function gatewayNode(listen: string, listeners: readonly string[]): NodeToStart {
+  const agents = listeners.map((listener) => ['--agents', listener] as const)
+  return { name: 'gateway', module: 'gateway', flags: [['--listen', listen], ...agents] }
 }
 
 /** Takes the log of a node in pieces, and reports the message of each warning. */

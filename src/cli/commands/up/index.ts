@@ -8,6 +8,7 @@ import { defaultCluster } from '../../../../protocol/subjects.ts'
 import { systemPorts } from '../../../adapters/index.ts'
 import { findNatsServer } from '../../../adapters/nats/nats-server.ts'
 import { pinoLog } from '../../../adapters/system/pino-log.ts'
+import { bundle } from '../../../bundled.ts'
 import { resourceWarnings } from '../../../resources/index.ts'
 import { checkCluster, transportOf } from '../../cluster/connection.ts'
 import { exitCodes, usage } from '../../errors.ts'
@@ -77,6 +78,11 @@ const own = {
     default: '',
     placeholder: 'DIR',
   }),
+  processes: Type.Enum(['auto', 'shared', 'separate'], {
+    description:
+      'whether master, scheduler and gateway share a process, which saves memory; auto: they do with one master and no --work-dir',
+    default: 'auto',
+  }),
   demo: Type.Boolean({
     description: 'run a dozen commands as tasks and show their progress',
     default: false,
@@ -104,7 +110,7 @@ export const upCommand = command({
   name: 'up',
   summary: 'Start a whole cluster on this machine, until Ctrl-C.',
   about:
-    'Starts nats-server on loopback (unless --nats is given), masters, agents and the scheduler of services and jobs. A proxy starts on loopback as soon as a service has a route, unless one is running. Each is a separate process that is restarted if it dies. Ctrl-C stops everything, including tasks. DIR/up.json contains the process ids, DIR/logs/ the logs. Without nats-server, all nodes run in one process.',
+    'Starts nats-server on loopback (unless --nats is given), masters, agents and the scheduler of services and jobs. A proxy starts on loopback as soon as a service has a route, unless one is running. A process that dies is restarted. To kill or stop each node by itself, use --processes separate. Ctrl-C stops everything, including tasks. DIR/up.json contains the process ids, DIR/logs/ the logs. Without nats-server, all nodes run in one process.',
   examples: [
     ['meseta up', 'a broker, a master and three agents'],
     ['meseta up --demo', 'the same, with example tasks'],
@@ -122,6 +128,8 @@ export const upCommand = command({
 })
 
 async function up(options: UpOptions, terminal: Terminal): Promise<number> {
+  // The bundle has no components, and they need the same instance of the runtime as this command.
+  if (bundle !== undefined && !hasBroker(options)) return bundle.runUnbundled()
   checkCluster(options.cluster)
   for (const warning of resourceWarnings(resourcesOf(options.resources)))
     terminal.note(`warning: --resources: ${warning}`)
@@ -221,6 +229,15 @@ async function noteHttpPort({ http_port: port }: UpOptions, terminal: Terminal):
   if (taken !== undefined) terminal.note(`warning: ${taken}; the web pages use another port.`)
 }
 
+/** Programs that give a directory read its `up.json`, and may signal one node at a time. */
+function sharesProcess({ processes, masters, work_dir }: UpOptions): boolean {
+  return processes === 'auto' ? masters === 1 && work_dir === '' : processes === 'shared'
+}
+
+function hasBroker({ nats_url }: UpOptions): boolean {
+  return nats_url !== '' || findNatsServer() !== undefined
+}
+
 function makeCluster(options: UpOptions, path: string, terminal: Terminal): Cluster {
   const { color } = terminal
   const settings: ClusterOptions = {
@@ -237,6 +254,7 @@ function makeCluster(options: UpOptions, path: string, terminal: Terminal): Clus
     masterFlags: preemptionFlags(options),
     // With `--once` there is no time to use it.
     scheduler: !options.once,
+    sharesProcess: sharesProcess(options),
     workDirectory: path,
     logLevel: options.log_level,
     onChange: (line) => terminal.out(`${line}\n`),
@@ -245,7 +263,7 @@ function makeCluster(options: UpOptions, path: string, terminal: Terminal): Clus
         terminal.err(text.replaceAll(/^(?=.)/gm, `${color.dim(node)} `)),
     }),
   }
-  if (options.nats_url !== '' || findNatsServer() !== undefined) return new LocalCluster(settings)
+  if (hasBroker(options)) return new LocalCluster(settings)
   terminal.note(
     'There is no nats-server on this machine, so all nodes run in this process on an in-memory\n' +
       'network: other commands and frameworks cannot reach them. For a real cluster install nats-server\n' +
