@@ -94,6 +94,12 @@ export interface NatsClientListener {
 /** Each may cost the time-out of an attempt while no other broker answers. */
 const formerServersMax = 8
 
+/**
+ * The library writes to the socket when the current task ends, or when this many bytes wait. Each write
+ * wakes the broker, which with the library's 32 KiB costs more than copying the bytes.
+ */
+const writeBytes = 512 * 1024
+
 export class NatsClient extends ProtocolHandler {
   readonly #options: NatsClientOptions
   listener: NatsClientListener | undefined
@@ -114,6 +120,7 @@ export class NatsClient extends ProtocolHandler {
     this.#options = options
     this.#inboxes = inboxes
     this.#timeouts = options.timeouts
+    this.pendingLimit = writeBytes
     const library = this as unknown as { prepare(): Deferred<void> }
     const prepare = library.prepare.bind(this)
     library.prepare = () => this.#adaptTransport(prepare())
