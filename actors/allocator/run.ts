@@ -98,6 +98,17 @@ export class Run implements Visitor {
     this.#allot(agent, client, bundle)
   }
 
+  /**
+   * Whether the agent has nothing to offer in this run. That is true of most agents of a busy
+   * cluster, so it reads little of each.
+   */
+  skips(agent: Agent): boolean {
+    const { tree, openings } = this.#cluster
+    if (tree.idle || agent.available === EMPTY) return true
+    if (!agent.active || !agent.listed || agent.gone) return true
+    return agent.passedBy === openings && this.#queuedMs <= agent.passedByUntilMs
+  }
+
   /** The first stage: gives the free resources of one agent to clients with unmet guarantees. */
   guarantee(agent: Agent): void {
     if (this.#cluster.quotas.pending) this.#walk(agent, true)
@@ -110,9 +121,8 @@ export class Run implements Visitor {
 
   #walk(agent: Agent, toGuarantee: boolean): void {
     const cluster = this.#cluster
-    if (!agent.active || !agent.listed || agent.gone || cluster.tree.idle) return
+    if (this.skips(agent)) return
     const lasts = this.#queuedMs <= agent.passedByUntilMs
-    if (lasts && agent.passedBy === cluster.openings) return
     const isClaimed = cluster.preemption?.rooms.has(agent) === true
     const free = isClaimed ? unclaimed(cluster, agent) : availableOf(cluster, agent)
     const shared = this.#offeredShared.get(agent)

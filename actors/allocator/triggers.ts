@@ -20,13 +20,14 @@ import type { AllocatorState, RunUnderWay } from './state.ts'
 export const RunAllocation = message('RUN_ALLOCATION', 'Starts the requested run.', Type.Object({}))
 
 /**
- * Limits of one slice: duration in ms, the number of agents between checks of the clock, and the
- * number of shares. Making offers takes the master longer than it takes the allocator, and
- * frameworks should not wait for the first offers until the last are made.
+ * Limits of one slice: duration in ms, the number of agents that are not skipped between checks of
+ * the clock, and the number of shares. Frameworks should not wait for the first offers until the
+ * last are made. But each slice costs an event and its answer for every framework that gets a share,
+ * so small slices are slow when there are many frameworks.
  */
 const SLICE_MS = 6
 const AGENTS_PER_LOOK = 4
-const SHARES_PER_SLICE = 1000
+const SHARES_PER_SLICE = 8000
 
 /** Requests a run over these agents. Ignored during the pause after a failover. */
 export function trigger(state: AllocatorState, agents: Iterable<Agent> | 'all', cx: Context): void {
@@ -95,12 +96,13 @@ function runSlice(state: AllocatorState, beganMs: number, cx: Context): void {
 /** Continues until the deadline. Returns whether the run is complete. */
 function runUntil(current: RunUnderWay, deadlineMs: number, cx: Context): boolean {
   const { run, agents } = current
-  for (;;) {
+  for (let walked = 0; ; ) {
     while (current.done < agents.length) {
       const agent = agents[current.done++]!
+      if (run.skips(agent)) continue
       if (current.stage === 'guarantees') run.guarantee(agent)
       else run.allocate(agent)
-      if (current.done % AGENTS_PER_LOOK > 0) continue
+      if (++walked % AGENTS_PER_LOOK > 0) continue
       if (run.made >= SHARES_PER_SLICE || cx.monotonic() >= deadlineMs) return false
     }
     if (current.stage === 'shares') return true

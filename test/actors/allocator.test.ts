@@ -247,15 +247,15 @@ test('a long run is split into slices: other messages are served in between, and
   await base.stop()
 })
 
-test('a run makes at most about 1,000 offers before other messages are served', async () => {
+test('a run makes at most about 8,000 offers before other messages are served', async () => {
   const { w, master, told } = await scene()
   await master.send(to, AddFramework, frameworkOf('f'))
-  const ids = Array.from({ length: 3000 }, (_, i) => `a${i}`)
+  const ids = Array.from({ length: 8500 }, (_, i) => `a${i}`)
   await master.send(to, AddAgents, agentsOf(...ids))
   await w.advance(10)
   assert.equal(
     told().map(({ length }) => length),
-    [1000, 1000, 1000],
+    [8000, 500],
   )
   await w.stop()
 })
