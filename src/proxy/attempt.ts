@@ -15,7 +15,9 @@ import { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { RouteTarget } from '../../protocol/routes.ts'
 import type { Clock, TimerHandle } from '../runtime/ports.ts'
+import type { Batch } from './batch.ts'
 import {
+  closesSoon,
   cookieIn,
   endToEndHeaders,
   framingHeaders,
@@ -53,6 +55,8 @@ export interface Exchange {
   readonly answerMs: number
   /** Present if the instance may switch to another protocol. */
   readonly upgrade: Upgrade | undefined
+  /** For the writes that begin and end the exchange. */
+  readonly batch: Batch
   readonly warn: (message: string) => void
 }
 
@@ -100,9 +104,15 @@ export function attemptRequest(exchange: Exchange, attempt: Attempt): void {
   let blame: UpstreamError | 'client' = 'unreachable'
   let isAnswered = false
   let unused = () => {}
-  let timer = clock.setTimeout(() => outgoing.destroy(), CONNECT_MS)
+  let timer = outgoing.reusedSocket
+    ? undefined
+    : clock.setTimeout(() => outgoing.destroy(), CONNECT_MS)
+  const stopTimer = () => {
+    if (timer !== undefined) clock.clearTimeout(timer)
+    timer = undefined
+  }
   const wait = (ms: number, late: () => void) => {
-    clock.clearTimeout(timer)
+    stopTimer()
     if (!isAnswered && !outgoing.destroyed) timer = clock.setTimeout(late, ms)
   }
   const awaitInstance = () =>
@@ -131,20 +141,19 @@ export function attemptRequest(exchange: Exchange, attempt: Attempt): void {
   let unwatch = () => {}
   const accept = (status = 502) => {
     isAnswered = true
-    clock.clearTimeout(timer)
+    stopTimer()
     balancer.succeeded(target)
     answered(status)
   }
   const gone = () => outgoing.destroy()
-  response.once('close', gone)
-  outgoing.once('socket', (socket) => {
+  response.on('close', gone)
+  outgoing.on('socket', (socket) => {
     unused = counts.use(socket)
-    socket.prependOnceListener('data', maskRepeatedLength)
     if (socket.connecting) socket.once('connect', begin)
     else if (!socket.destroyed) begin()
   })
   outgoing.on('information', (information) => inform(exchange, information))
-  outgoing.once('response', (answer) => {
+  outgoing.on('response', (answer) => {
     const problem = beginAnswer(exchange, target, answer)
     if (problem !== undefined) {
       isAnswered = true
@@ -154,16 +163,14 @@ export function attemptRequest(exchange: Exchange, attempt: Attempt): void {
       return
     }
     accept(answer.statusCode)
-    answer.once('error', () => response.destroy())
-    answer.once('end', () => {
+    if (closesSoon(answer)) outgoing.shouldKeepAlive = false
+    answer.on('error', () => response.destroy())
+    // By then the parser has read all that came with the head.
+    process.nextTick(passBody, exchange, answer, () => {
       // Not later: an idle connection may already serve the next request.
       unused()
       unwatch()
-      addTrailers(answer, response)
-      finish(response, clock)
     })
-    sendHeadIfAlone(answer, response)
-    answer.pipe(response, { end: false })
   })
   if (upgrade !== undefined)
     outgoing.once('upgrade', (answer, socket, rest) => {
@@ -179,8 +186,8 @@ export function attemptRequest(exchange: Exchange, attempt: Attempt): void {
   outgoing.on('error', ({ code, reason }: ParseError) => {
     if (code?.startsWith('HPE_')) invalid = reason
   })
-  outgoing.once('close', () => {
-    clock.clearTimeout(timer)
+  outgoing.on('close', () => {
+    stopTimer()
     unused()
     unwatch()
     response.off('close', gone)
@@ -200,25 +207,35 @@ function openTo(target: RouteTarget, exchange: Exchange, mayReuse: boolean): Cli
   const { address: host, port } = target
   // HTTP/1.0 needs no name, but the instance gets HTTP/1.1.
   const name = resource.host || `${host.includes(':') ? `[${host}]` : host}:${port}`
-  const closing = mayReuse || exchange.upgrade ? [] : ['Connection', 'close']
-  const outgoing = open({
-    host,
-    port,
-    method: request.method,
-    path: resource.path,
-    headers: ['Host', name, ...closing, ...headers],
-    setHost: false,
-    maxHeaderSize: HEADER_BYTES_MAX,
-    // Accepts lines that end without CR, for example. The client still gets only valid HTTP.
-    insecureHTTPParser: true,
-    agent: mayReuse ? service.agentOf(target) : undefined,
-    createConnection: mayReuse
-      ? undefined
-      : () =>
-          (exchange.upgrade ? new UpgradeSocket() : new UploadSocket())
-            .setNoDelay()
-            .connect(port, host),
-  })
+  const { method } = request
+  const { path } = resource
+  // Accepts lines that end without CR, for example. The client still gets only valid HTTP.
+  const insecureHTTPParser = true
+  const maxHeaderSize = HEADER_BYTES_MAX
+  // Node copies each option twice, so there are no more than needed.
+  const outgoing = open(
+    mayReuse
+      ? {
+          method,
+          path,
+          maxHeaderSize,
+          insecureHTTPParser,
+          headers: ['Host', name, ...headers],
+          agent: service.poolOf(target),
+        }
+      : {
+          method,
+          path,
+          maxHeaderSize,
+          insecureHTTPParser,
+          headers: ['Host', name, ...(exchange.upgrade ? [] : ['Connection', 'close']), ...headers],
+          createConnection: () =>
+            (exchange.upgrade ? new UpgradeSocket() : new UploadSocket())
+              .once('data', maskRepeatedLength)
+              .setNoDelay()
+              .connect(port, host),
+        },
+  )
   outgoing.maxHeadersCount = 0
   outgoing.shouldKeepAlive = mayReuse
   return outgoing
@@ -248,7 +265,7 @@ function upload(
   const progressed = () =>
     request.readableEnded || outgoing.writableNeedDrain ? awaitInstance() : awaitClient()
   request.once('end', () => addTrailers(request, outgoing))
-  sendHeadIfAlone(request, outgoing)
+  process.nextTick(sendHeadIfAlone, request, outgoing)
   request.pipe(outgoing)
   request.on('data', progressed).once('end', progressed)
   outgoing.on('drain', progressed).once('finish', progressed)
@@ -285,10 +302,27 @@ function whenHalfClosed(
 
 /** Node holds headers back for the first part of the body, which a stream may send much later. */
 function sendHeadIfAlone(from: IncomingMessage, to: OutgoingMessage): void {
-  process.nextTick(() => {
-    // `flushHeaders` would encode their bytes as UTF-8.
-    if (!from.complete && from.readableLength === 0) to.write('', 'latin1')
-  })
+  // `flushHeaders` would encode their bytes as UTF-8.
+  if (!from.complete && from.readableLength === 0) to.write('', 'latin1')
+}
+
+/** Most answers arrive in one piece, and need no stream. */
+function passBody(
+  { service, response, batch }: Exchange,
+  answer: IncomingMessage,
+  received: () => void,
+): void {
+  const end = (rest?: Buffer) => {
+    received()
+    addTrailers(answer, response)
+    batch.add(() => finish(response, service.clock, rest))
+  }
+  // Only a read beyond its end makes a stream end.
+  if (answer.complete) end(answer.read(answer.readableLength + 1) ?? undefined)
+  else {
+    sendHeadIfAlone(answer, response)
+    answer.on('end', end).pipe(response, { end: false })
+  }
 }
 
 function addTrailers(from: IncomingMessage, to: OutgoingMessage): void {
@@ -378,12 +412,14 @@ export function refuseConnection(client: Duplex, status: number, reason: string)
 /**
  * Ends a response, and discards what the client still uploads. Closing a connection with unread
  * input resets it, and the client may then lose the response.
+ * @param rest the part of the body that is not written yet
  */
-function finish(response: ServerResponse, clock: Clock): void {
+function finish(response: ServerResponse, clock: Clock, rest?: Buffer): void {
   const { req: request } = response
   if (hasBody(request)) request.unpipe().resume()
-  if (response.shouldKeepAlive || request.complete || !hasBody(request)) response.end()
+  if (response.shouldKeepAlive || request.complete || !hasBody(request)) response.end(rest)
   else {
+    if (rest !== undefined) response.write(rest)
     const timer = clock.setTimeout(() => response.end(), LINGER_MS)
     request.once('end', () => response.end())
     response.once('close', () => clock.clearTimeout(timer))

@@ -162,11 +162,17 @@ function pairsOf(list: readonly string[]): Array<[string, string]> {
 }
 
 export function tokensOf(value: string | undefined): string[] {
-  return value ? value.toLowerCase().split(/\s*,\s*/) : []
+  if (!value) return []
+  return value.includes(',') ? value.toLowerCase().split(/\s*,\s*/) : [value.toLowerCase()]
 }
 
 export function hasBody({ headers }: IncomingMessage): boolean {
   return headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0
+}
+
+/** Whether an instance keeps an idle connection too briefly to use it again. */
+export function closesSoon({ headers }: IncomingMessage): boolean {
+  return /^timeout=[01]\b/.test(headers['keep-alive']?.toString() ?? '')
 }
 
 export function cookieIn({ headers }: IncomingMessage, name: string): string | undefined {

@@ -59,5 +59,5 @@ export function forward(exchange: Exchange): void {
     }
     attemptRequest(exchange, { target, isFresh, failed, answered, deny })
   }
-  attempt()
+  exchange.batch.add(attempt)
 }

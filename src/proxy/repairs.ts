@@ -47,9 +47,11 @@ export class RawTargets {
 /** Turns repetitions of the same `Content-Length` into a header that the proxy drops. */
 export function maskRepeatedLength(piece: Buffer): void {
   const head = piece.toString('latin1', 0, piece.indexOf('\r\n\r\n') + 2)
+  // Nearly every answer has at most one, and this is cheaper than the search below.
+  if (!/\ncontent-length:.*\ncontent-length:/is.test(head)) return
   const [first, ...others] = head.matchAll(/(?<=\n)content-length:[ \t]*(\d+)[ \t]*(?=\r\n)/gi)
   // In a head with bare line feeds, the search may have run into the body.
-  if (others.length === 0 || /\n\r?\n/.test(head)) return
+  if (/\n\r?\n/.test(head)) return
   for (const { 0: line, 1: length, index } of others)
     if (length === first?.[1]) piece.write('Keep-Alive:'.padEnd(line.length), index, 'latin1')
 }

@@ -6,6 +6,7 @@ import { createServer as createTcpServer, type Socket } from 'node:net'
 import { createServer as createTlsServer, type TlsOptions, Server as TlsServer } from 'node:tls'
 import type { Route } from '../../protocol/routes.ts'
 import { CLIENT_MS, refuse } from './attempt.ts'
+import { Batch } from './batch.ts'
 import type { Certificate } from './certificate.ts'
 import { DatagramServer } from './datagrams.ts'
 import { isEncrypted, type Resource, requestHeaders, resourceOf } from './headers.ts'
@@ -59,11 +60,13 @@ export class ProxyServer {
   /** What each separate port with TLS presents. */
   readonly #presented = new WeakMap<Listener, Certificate>()
   readonly #warnedMs = new WeakMap<ProxiedService, number>()
+  readonly #batch: Batch
   #port: number
 
   constructor(options: ProxyServerOptions) {
     this.#options = options
     this.#port = options.port
+    this.#batch = new Batch(options.clock)
     this.listeners = new Listeners(options)
   }
 
@@ -225,6 +228,7 @@ export class ProxyServer {
 
   #http(find: (resource: Resource) => ProxiedService | undefined, tls?: TlsOptions): Listener {
     const { answerMs, clock, redirectPort, isTrusted = () => false } = this.#options
+    const batch = this.#batch
     const answer: Answer = (request, response, upgrade) => {
       const resource = resourceOf(request)
       const service = resource && find(resource)
@@ -237,7 +241,7 @@ export class ProxyServer {
       else {
         const headers = requestHeaders(request, resource, isTrusted, upgrade !== undefined)
         const warn = (message: string) => this.#warn(service, message)
-        forward({ service, request, response, resource, headers, answerMs, upgrade, warn })
+        forward({ service, request, response, resource, headers, answerMs, upgrade, batch, warn })
       }
     }
     return httpServer(answer, clock, tls)

@@ -3,21 +3,19 @@
  * and its certificate.
  */
 import { createHash } from 'node:crypto'
-import { Agent } from 'node:http'
 import type { Route, RouteTarget } from '../../protocol/routes.ts'
 import { compilePattern, type Pattern } from '../input/regex.ts'
 import type { Clock } from '../runtime/ports.ts'
 import { Balancer, type PickOptions } from './balancer.ts'
 import type { Certificate } from './certificate.ts'
 import type { ServiceMetrics } from './metrics.ts'
+import { ConnectionPool } from './pool.ts'
 
 /** Maximum time to connect to an instance. */
 export const CONNECT_MS = 2000
 /** How long a client waits if no instance accepts it, and how often they are tried. */
 export const RETRY_TIMEOUT_MS = 5000
 export const RETRY_MS = 100
-/** Maximum number of idle connections to one instance. */
-const IDLE_MAX = 256
 
 export class ProxiedService {
   readonly clock: Clock
@@ -27,7 +25,9 @@ export class ProxiedService {
   certificate: Certificate | undefined
   #route: Route
   #header: ReadonlyArray<readonly [string, Pattern]>
-  readonly #agents = new Map<string, Agent>()
+  /** By task. */
+  readonly #pools = new Map<string, ConnectionPool>()
+  #isClosed = false
 
   /** @param metrics shared by the rules of a service */
   constructor(route: Route, clock: Clock, metrics: ServiceMetrics) {
@@ -46,11 +46,13 @@ export class ProxiedService {
     this.#route = route
     this.#header = patternsOf(route)
     this.balancer.forget(route)
-    const present = new Set(route.targets.map(({ task_id }) => task_id))
-    for (const [id, agent] of this.#agents) {
-      if (present.has(id)) continue
-      this.#agents.delete(id)
-      retire(agent)
+    const present = new Map(route.targets.map((target) => [target.task_id, target]))
+    for (const [id, pool] of this.#pools) {
+      // A route may change to another port of the same task.
+      const target = present.get(id)
+      if (target?.address === pool.target.address && target.port === pool.target.port) continue
+      this.#pools.delete(id)
+      pool.close()
     }
   }
 
@@ -58,14 +60,15 @@ export class ProxiedService {
     return this.balancer.choose(this.#route, this.clock.monotonic(), pick)
   }
 
-  /** Idle connections to an instance. */
-  agentOf({ task_id }: RouteTarget): Agent {
-    let agent = this.#agents.get(task_id)
-    if (agent === undefined) {
-      agent = new Agent({ keepAlive: true, maxFreeSockets: IDLE_MAX, scheduling: 'lifo' })
-      this.#agents.set(task_id, agent)
+  poolOf(target: RouteTarget): ConnectionPool {
+    let pool = this.#pools.get(target.task_id)
+    if (pool === undefined) {
+      pool = new ConnectionPool(target)
+      this.#pools.set(target.task_id, pool)
+      // A request may outlast its rule.
+      if (this.#isClosed) pool.close()
     }
-    return agent
+    return pool
   }
 
   /** The version requested by these headers. */
@@ -90,21 +93,15 @@ export class ProxiedService {
   }
 
   close(): void {
-    for (const agent of this.#agents.values()) retire(agent)
-    this.#agents.clear()
+    this.#isClosed = true
+    for (const pool of this.#pools.values()) pool.close()
+    this.#pools.clear()
   }
 }
 
 /** The value of that cookie: a digest, so that it does not reveal the task id. */
 export function stickyCookieOf({ task_id }: RouteTarget): string {
   return createHash('sha256').update(task_id).digest('hex').slice(0, 16)
-}
-
-/** Closes idle connections. Busy ones close after their request. */
-function retire(agent: Agent): void {
-  agent.maxFreeSockets = 0
-  for (const sockets of Object.values(agent.freeSockets))
-    for (const socket of sockets ?? []) socket.destroy()
 }
 
 function patternsOf({ header }: Route) {

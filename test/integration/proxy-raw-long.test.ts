@@ -269,6 +269,134 @@ test('an answer may repeat its length, and an invalid one is refused with the ca
   assert.match(await answerWith(1), /^HTTP.1.1 502 .*invalid answer: .*Content-Length/s)
 })
 
+/** Sends a GET that opens a connection to the instance, and leaves that idle. */
+async function idleConnection(next: () => Promise<Peer>, ...headers: string[]) {
+  const client = new Peer(port).send(ask('GET /first'))
+  const server = (await next()).send(`${ok('Content-Length: 5', ...headers)}first`)
+  await client.gets(/first$/)
+  client.received = ''
+  server.received = ''
+  return { client, server }
+}
+
+test('a reused connection passes the same odd answers as a new one', async () => {
+  const { next } = await instance()
+  const { client, server } = await idleConnection(next)
+  const lengths = 'HTTP/1.1 200 OK\r\nContent-Length: 1\r\nContent-Length: 1\r\n\r\n'
+  const rows: Array<[method: string, pieces: string[], expected: RegExp]> = [
+    ['GET', [`${ok('Content-Length: 2', 'content-length: 2')}ok`], /^HTTP.1.1 200 .*\nok$/s],
+    ['GET', ['HTTP/1.1 200 OK\nContent-Length: 2\n\nok'], /^HTTP.1.1 200 OK\r\n.*ok$/s],
+    ['GET', [`${head('HTTP/1.1 100 Continue')}${ok('Content-Length: 2')}ok`], /^\S+ 200 .*ok$/s],
+    ['GET', [answers.trailers ?? ''], /ok\r\n0\r\nSum: \xff\r\n\r\n$/],
+    ['GET', [head('HTTP/1.1 304 Not Modified', 'Content-Length: 9')], /^\S+ 304 .*\r\n\r\n$/s],
+    ['HEAD', [ok('Content-Length: 9')], /Content-Length: 9.*\r\n\r\n$/s],
+    // A body that looks like a head is not repaired.
+    ['GET', [ok(`Content-Length: ${lengths.length}`), lengths], new RegExp(`\n${lengths}$`)],
+  ]
+  for (const [index, [method, pieces, expected]] of rows.entries()) {
+    client.received = ''
+    client.send(ask(`${method} /${index}`))
+    await server.gets(new RegExp(`${method} /${index} `))
+    for (const piece of pieces) {
+      server.send(piece)
+      await client.gets(/\r\n\r\n/)
+    }
+    await client.gets(expected)
+  }
+})
+
+test('what an instance sends on an idle connection reaches no client', async () => {
+  const { next } = await instance()
+  const { client, server } = await idleConnection(next)
+  await server.send(head('HTTP/1.1 408 Request Timeout', 'Content-Length: 0')).all()
+  client.send(ask('GET /'))
+  ;(await next()).send(ok('Content-Length: 0'))
+  assert.match(await client.gets(/\r\n\r\n/), /^HTTP.1.1 200 /)
+})
+
+test('a request goes to a new connection if the instance closes the idle one', async () => {
+  const { next } = await instance()
+  const closings: Array<(server: Peer, client: Peer) => Promise<unknown>> = [
+    (server, client) =>
+      server
+        .end()
+        .all()
+        .then(() => client.send(ask('GET /again'))),
+    async (server, client) => {
+      client.send(ask('GET /again'))
+      await server.gets(/again/)
+      server.socket.resetAndDestroy()
+    },
+  ]
+  for (const close of closings) {
+    const { client, server } = await idleConnection(next)
+    await close(server, client)
+    ;(await next(/again/)).end(ok('Content-Length: 0', 'Connection: close'))
+    assert.match(await client.gets(/\r\n\r\n/), /^HTTP.1.1 200 /)
+  }
+})
+
+test('a connection is closed if the instance would not keep it', async () => {
+  const { next } = await instance()
+  for (const header of ['Connection: close', 'Keep-Alive: timeout=1'])
+    assert.is(await (await idleConnection(next, header)).server.all(), '')
+})
+
+test('connections to an instance that leaves are closed, a busy one after its answer', async () => {
+  const { next } = await instance()
+  const client = new Peer(port).send(ask('GET /'))
+  const busy = await next()
+  const { server: idle } = await idleConnection(next)
+  lead([])
+  await idle.all()
+  assert.not.ok(busy.hasEnded)
+  await busy.send(`${ok('Content-Length: 4')}late`).all()
+  await client.gets(/late$/)
+})
+
+test('a route that changes to another port of a task leaves its old connections', async () => {
+  const [other, first] = [await instance(), await instance()]
+  const { client, server } = await idleConnection(first.next)
+  const targets = proxy.table.get('web')?.targets.map((each) => ({ ...each, port: other.own }))
+  lead([], { targets: targets ?? [] })
+  client.send(ask('GET /moved'))
+  ;(await other.next(/moved/)).end(ok('Content-Length: 0'))
+  assert.is(await server.all(), '')
+})
+
+test('a reused connection has the same time for its answer', async () => {
+  const { next } = await instance()
+  const { client, server } = await idleConnection(next)
+  client.send(ask('GET /slow'))
+  await server.gets(/slow/)
+  await expire(answerMs)
+  assert.match(await client.all(), /^HTTP.1.1 504 /)
+  await server.all()
+})
+
+test('a client that does not read holds up the instance, whose connection serves again', async () => {
+  const { next } = await instance()
+  const { client, server } = await idleConnection(next)
+  const length = 40e6
+  const counts = () => new Map(proxy.tallies()).get('web')?.of(1).received ?? 0
+  const before = counts()
+  let arrived = 0
+  client.socket.removeAllListeners('data').pause()
+  client.send(ask('GET /large'))
+  await server.gets(/large/)
+  server.send(ok(`Content-Length: ${length}`)).socket.write(Buffer.alloc(length, 'x'))
+  // The proxy reads whenever the event loop turns, unless it has stopped.
+  for (let turn = 0; turn < 2000; turn++) await new Promise<void>(systemClock.defer)
+  assert.ok(counts() - before < length / 2, `the proxy has read ${counts() - before} bytes`)
+  client.socket.resume().on('data', (data: Buffer) => {
+    arrived += data.length - (arrived === 0 ? data.indexOf('\r\n\r\n') + 4 : 0)
+  })
+  await until(() => arrived === length, { what: 'the whole body' })
+  client.send(ask('GET /next'))
+  await server.gets(/next/)
+  server.end(ok('Content-Length: 0'))
+})
+
 test('requests that cannot pass are refused with the cause', async () => {
   const refusals: Array<[string, RegExp]> = [
     [ask('BAN /'), /^HTTP.1.1 400 .*not valid HTTP.1: .*method/s],

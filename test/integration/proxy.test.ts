@@ -141,6 +141,22 @@ test('connections to instances are used again', async () => {
   assert.is(connections, 1)
 })
 
+test('requests at the same time share connections, and each gets its own answer', async () => {
+  const bodyOf = (path = '') => `${path}.`.repeat(path.endsWith('0') ? 30_000 : 1)
+  const { server, port: own } = await serve(({ url }, response) => response.end(bodyOf(url)))
+  let connections = 0
+  server.on('connection', () => connections++)
+  lead([own])
+  const clients = Array.from({ length: 10 }, async (_, client) => {
+    for (let round = 0; round < 10; round++) {
+      const path = `/${round}/${(client + round) % 10}`
+      assert.ok((await ask({ path })).text === bodyOf(path), path)
+    }
+  })
+  await Promise.all(clients)
+  assert.ok(connections <= clients.length, `${connections} connections`)
+})
+
 test('a request waits while a service has no instance', async () => {
   const { port: late } = await serve((_, response) => response.end('late'))
   lead([])
