@@ -4,10 +4,11 @@
  * node build/benchmarks/proxy.js [--quick] [--json] [--profile DIR]
  *
  * The reference is HAProxy with one thread, in front of the same nginx. The two take turns.
+ * On Debian or Ubuntu, `sudo apt-get install wrk nginx haproxy` installs the three programs.
  */
-import { execFile, spawn, spawnSync } from 'node:child_process'
-import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { execFile, spawn } from 'node:child_process'
+import { existsSync, writeFileSync } from 'node:fs'
+import { delimiter, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs, promisify } from 'node:util'
 import Table from 'cli-table3'
@@ -28,11 +29,17 @@ const { values: flags } = parseArgs({
 const rounds = flags.quick ? { count: 1, seconds: 1 } : { count: 5, seconds: 3 }
 const connections = 32
 
-const missing = ['wrk', 'nginx', 'haproxy'].filter((name) => spawnSync(name, ['-v']).error)
+/** Debian has nginx and HAProxy in /usr/sbin, which only root's PATH contains. */
+const folders = [...(process.env.PATH ?? '').split(delimiter), '/usr/sbin']
+const program = (name: string): string =>
+  folders.map((folder) => join(folder, name)).find(existsSync) ?? ''
+
+const missing = ['wrk', 'nginx', 'haproxy'].filter((name) => program(name) === '')
+// It does not install them, because Debian would start nginx and HAProxy as services.
 if (missing.length > 0) {
-  process.stderr.write(
-    `skipped: programs are missing (Debian: apt-get install ${missing.join(' ')})\n`,
-  )
+  const skipped = `it needs ${missing.join(', ')} (Debian, Ubuntu: sudo apt-get install ${missing.join(' ')})`
+  process.stderr.write(`skipped: ${skipped}\n`)
+  if (flags.json) process.stdout.write(`${JSON.stringify({ benchmark: 'proxy', skipped })}\n`)
   process.exit(0)
 }
 
@@ -65,7 +72,7 @@ async function startMeseta(bench: BenchCluster, nginxPort: number): Promise<Cont
     }`,
   )
   const port = await freePort(0)
-  const command = ['nginx', '-e', 'stderr', '-p', '.', '-c', configuration]
+  const command = [program('nginx'), '-e', 'stderr', '-p', '.', '-c', configuration]
   const client = await schedulerClient(bench)
   await applyWork(client, {
     service: { web: { command, ports: ['http'], route: { listen: port } } },
@@ -83,7 +90,7 @@ async function startHaproxy(bench: BenchCluster, nginxPort: number): Promise<Con
     ...['listen web', `bind 127.0.0.1:${port}`, `server nginx 127.0.0.1:${nginxPort}`],
   ]
   writeFileSync(configuration, `${lines.join('\n')}\n`)
-  const child = spawn('haproxy', ['-q', '-db', '-f', configuration], { stdio: 'inherit' })
+  const child = spawn(program('haproxy'), ['-q', '-db', '-f', configuration], { stdio: 'inherit' })
   child.unref()
   process.on('exit', () => child.kill())
   return { name: 'HAProxy, one thread', port, pid: child.pid! }
@@ -94,7 +101,8 @@ async function load({ name, port, pid }: Contender): Promise<{ rate: number; mic
   while (!(await fetch(url).catch(() => undefined))?.ok) await sleep(100)
   const before = usageOf(pid).cpuMs
   const args = ['-t1', `-c${connections}`, `-d${rounds.seconds}s`, url]
-  const { requests, seconds, failed } = figuresIn((await promisify(execFile)('wrk', args)).stdout)
+  const { stdout } = await promisify(execFile)(program('wrk'), args)
+  const { requests, seconds, failed } = figuresIn(stdout)
   if (failed > 0) throw new Error(`${failed} requests through ${name} failed`)
   return { rate: requests / seconds, micros: ((usageOf(pid).cpuMs - before) * 1000) / requests }
 }

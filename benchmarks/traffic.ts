@@ -19,6 +19,7 @@ const { values: flags } = parseArgs({
 
 if (!hasWrk()) {
   process.stderr.write('skipped: wrk is not installed (Debian: apt-get install wrk)\n')
+  if (flags.json) process.stdout.write('{}\n')
   process.exit(0)
 }
 const all = await webUnderLoad(
