@@ -113,7 +113,8 @@ export class Launcher {
     const launcher = spawn(command, args, {
       // In its own session, because Ctrl-C at the terminal is for its owner, who stops in order.
       detached: true,
-      env: {},
+      // Otherwise each child looks up again the library functions that only children call.
+      env: { LD_BIND_NOW: '1' },
       // It may outlive its owner, and must not keep the owner's terminal or log open.
       stdio: ['pipe', 'pipe', 'ignore'],
     })

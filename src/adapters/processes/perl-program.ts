@@ -4,11 +4,19 @@
  * command gets a group of its own, which none of its processes can leave. A test checks the program
  * with `perl -c`.
  *
- * A command needs one fork and one exec. In version 2 it is created directly in its group, because
- * moving it would block every fork and exit on the machine for a millisecond. This one
- * process copies the output of all commands, through pipes as output-pipes.ts describes them.
+ * A command needs one fork and one exec. Moving a process into a group blocks every fork and exit on
+ * the machine for a millisecond. So in version 2 it is created in its group, and in version 1 its only
+ * thread moves itself, which needs no such lock. This one process copies the output of all commands,
+ * through pipes as output-pipes.ts describes them.
+ *
+ * After a fork, each page of memory that parent or child touches costs a page fault, and these cost
+ * more than the system calls. So commands that arrive together are first all prepared, then forked
+ * one right after the other, and a child computes nothing that its parent can compute for it.
  */
 import { pipeSuffixes, suffixes } from '../../runtime/process-record.ts'
+
+/** The number of execve(2), by the name of the architecture in Node. */
+const execve: Partial<Record<string, number>> = { x64: 59, arm64: 221 }
 
 export const perlProgram = String.raw`
 use strict;
@@ -20,8 +28,14 @@ chdir '/';
 my ($input, $output, $owned, %running, @full) = ('', '', 1);
 my ($cloneIntoCgroup, $clone3) = (1 << 33, 435);
 my $clones = eval { pack 'Q', $cloneIntoCgroup };
+my $execve = length pack('p', '') == 8 ? ${execve[process.arch] ?? 0} : 0;
+my ($closeOnExec, $duplicate) = (02000000, 1030);
+my $batchMax = 32;
+my $nothing = POSIX::open('/dev/null', O_RDONLY | $closeOnExec) // die;
 pipe my $woken, my $wake or die;
-$SIG{PIPE} = 'IGNORE';
+# Commands would inherit a signal that is ignored, as Perl does with SIGFPE, but no handler.
+$SIG{FPE} = 'DEFAULT';
+$SIG{PIPE} = sub { };
 $SIG{CHLD} = sub { syswrite $wake, 'x' };
 # An owner that does not read must not hold up the output of the commands.
 fcntl STDOUT, F_SETFL, O_NONBLOCK;
@@ -29,14 +43,10 @@ fcntl STDOUT, F_SETFL, O_NONBLOCK;
 sub answer { $output .= join(' ', @_) . "\n" }
 
 sub stat_of {
-  open my $file, '<', "/proc/$_[0]/stat" or return '';
-  return scalar <$file> // '';
-}
-
-sub out {
-  my ($path) = @_;
-  sysopen my $file, $path eq '' ? '/dev/null' : $path, O_WRONLY | O_CREAT | O_APPEND, 0644 or return;
-  return $file;
+  my $file = POSIX::open($_[0], O_RDONLY) // return '';
+  POSIX::read($file, my $line, 2048);
+  POSIX::close($file);
+  return $line // '';
 }
 
 # ---- output
@@ -44,22 +54,25 @@ sub out {
 # The file of each pipe. Bare descriptors, because Perl flushes all of its handles at each fork and exec.
 my %files;
 my $pipes = '';
-my ($closeOnExec, $duplicate) = (02000000, 1030);
-my $pipesMax = (POSIX::sysconf(POSIX::_SC_OPEN_MAX()) - 32) / 2;
+my $pipesMax = (POSIX::sysconf(POSIX::_SC_OPEN_MAX()) - 32) / 2 - $batchMax;
 
-# Without a pipe the command gets the file itself, which is better than not to start.
-sub open_pipe {
-  my ($path, $file, $user) = @_;
-  keys %files < $pipesMax and -f $file or return;
+# The file, and its pipe if there can be one. Else the command gets the file, which is better than not to start.
+sub open_output {
+  my ($path, $pipePath, $user) = @_;
+  sysopen my $handle, $path eq '' ? '/dev/null' : $path, O_WRONLY | O_CREAT | O_APPEND, 0644 or return;
+  my $file = 0 + (fcntl($handle, $duplicate, 3) // return);
+  defined $pipePath and keys %files < $pipesMax and -f $handle or return [$file];
   my @owner = $user ne '' ? (split /[:,]/, $user)[0, 1] : (stat _)[4, 5];
-  POSIX::mkfifo($path, 0600) or return;
-  chmod 0666, $path;
-  chown @owner, $path if $owner[0] != $>;
-  my $pipe = POSIX::open($path, O_RDWR | O_NONBLOCK | $closeOnExec) // return;
-  $files{$pipe} = 0 + fcntl $file, $duplicate, 3;
+  POSIX::mkfifo($pipePath, 0600) or $! == EEXIST or return [$file];
+  chmod 0666, $pipePath;
+  chown @owner, $pipePath if $owner[0] != $>;
+  my $pipe = POSIX::open($pipePath, O_RDWR | O_NONBLOCK | $closeOnExec) // return [$file];
+  $files{$pipe} = $file;
   vec($pipes, $pipe, 1) = 1;
-  return [$path, $pipe];
+  return [$file, $pipePath, $pipe];
 }
+
+sub close_unpiped { POSIX::close($$_[0]) for grep { @$_ == 1 } @_ }
 
 # One read empties a pipe. What cannot be written is dropped, or the command would wait for ever.
 my $data;
@@ -75,15 +88,15 @@ sub copy {
 }
 
 sub close_pipes {
-  my ($record, @pipes) = @_;
-  for (grep { defined } @pipes) {
-    my ($path, $pipe) = @$_;
+  my ($record, $isPiped, @outputs) = @_;
+  for (grep { @$_ > 1 } @outputs) {
+    my (undef, $path, $pipe) = @$_;
     copy($pipe);
     unlink $path;
     vec($pipes, $pipe, 1) = 0;
     POSIX::close($_) for $pipe, delete $files{$pipe};
   }
-  rmdir "$record${pipeSuffixes.directory}" if @pipes;
+  rmdir "$record${pipeSuffixes.directory}" if $isPiped;
 }
 
 # ---- control groups
@@ -91,10 +104,14 @@ sub close_pipes {
 my $groups;
 for (map { "$_/meseta" } @ARGV) { $groups //= $_ if !defined $groups and usable($_) }
 
+# Only groups of version 2 have that file.
+sub is_unified { return -e "$_[0]/cgroup.controllers" }
+my $isOwnUnified = defined $groups && is_unified($groups =~ m{(.*)/});
+
 sub usable {
   my $group = make_group($_[0], "$$.probe") or return;
   my $pid = fork;
-  POSIX::_exit(enter($group) ? 0 : 1) if defined $pid && $pid == 0;
+  POSIX::_exit(set("$group/cgroup.procs", 0) ? 0 : 1) if defined $pid && $pid == 0;
   my $entered = defined $pid && waitpid($pid, 0) == $pid && $? == 0;
   rmdir $group;
   rmdir $_[0] if !$entered;
@@ -118,37 +135,21 @@ sub set {
   my $file = POSIX::open($path, O_WRONLY) // return;
   my $written;
   do { $written = POSIX::write($file, $value, length $value) } until defined $written || $! != EINTR;
-  { local $!; POSIX::close($file) }
+  POSIX::close($file);
   return $written;
 }
 
-sub enter { return set("$_[0]/cgroup.procs", 0) }
-
 # Says what went wrong.
 sub limit {
-  my ($limits, @groups) = @_;
+  my ($limits, $made, @groups) = @_;
   my @files = map { [split / /, $_, 2] } split /\n/, $limits or return;
-  my %made;
-  for my $group (grep { !$made{$_}++ } (map { $$_[0] =~ m{(.*)/} } @files), @groups) {
-    mkdir $group or $! == EEXIST or return "cannot make the control group $group: $!";
+  my %seen;
+  for my $group (grep { !$seen{$_}++ } (map { $$_[0] =~ m{(.*)/} } @files), @groups) {
+    mkdir $group or $! == EEXIST or return "cannot make the control group $group";
+    push @$made, $group;
   }
-  for (@files) { set(@$_) or return "cannot write $$_[0]: $!" }
+  for (@files) { set(@$_) or return "cannot write $$_[0]" }
   return;
-}
-
-# The new process; 0 in itself.
-sub begin_in {
-  my ($group) = @_;
-  # Only groups of version 2 have that file.
-  if (defined $group && $clones && -e "$group/cgroup.events" && sysopen my $directory, $group, O_RDONLY) {
-    my $how = pack 'Q11', $cloneIntoCgroup, 0, 0, 0, POSIX::SIGCHLD(), 0, 0, 0, 0, 0, fileno $directory;
-    my $pid = syscall $clone3, $how, length $how;
-    return $pid if $pid >= 0;
-    $clones = 0;
-  }
-  my $pid = fork;
-  enter($group) or POSIX::_exit(126) if defined $group && defined $pid && $pid == 0;
-  return $pid;
 }
 
 # True when a group is gone. What runs in it is killed and takes a moment to end.
@@ -170,75 +171,139 @@ sub clear {
 
 # ---- commands
 
-sub begin {
-  my ($id, $directory, $record, $stdout, $stderr, $user, $into, $limits, $isPiped, $count, @rest) = @_;
-  my @command = splice @rest, 0, $count;
-  -d $directory or return answer($id, 'failed', 2, "working directory $directory does not exist");
-  my $out = out($stdout) or return answer($id, 'failed', $! + 0, "cannot open output $stdout: $!");
-  my $err = out($stderr) or return answer($id, 'failed', $! + 0, "cannot open output $stderr: $!");
-  sysopen my $claim, "$record${suffixes.shim}", O_WRONLY | O_CREAT | O_EXCL, 0644
-    or return answer($id, 'failed', $! + 0, "cannot claim $record${suffixes.shim}: $!");
-  my ($group, @more) = split / /, $into;
-  my @pipes;
-  # Gives the claim back.
-  my $refuse = sub {
-    my ($error, $why) = ($! + 0, @_);
-    close_pipes($record, @pipes);
-    rmdir $group if defined $group;
-    unlink "$record${suffixes.shim}";
-    answer($id, 'failed', $error, $why);
+sub begin_all {
+  my %records;
+  my @commands = map { prepare(\%records, split /\0/, $_, -1) } @_;
+  for my $command (grep { begin($_) } @commands) {
+    my ($id, $pid, $outputs) = @$command{qw(id pid outputs)};
+    close_unpiped(@$outputs);
+    $running{$pid} = [@$command{qw(id record group isPiped)}, @$outputs];
+    my $stat = stat_of("/proc/$pid/stat");
+    answer($id, 'started', $pid, (split ' ', substr $stat, rindex($stat, ')') + 1)[19] // 0);
+  }
+}
+
+# Claims nothing yet, so that the next launcher can do the same again if this one is killed.
+sub prepare {
+  my ($records, $id, $directory, $record, $stdout, $stderr, $user, $into, $limits, $isPiped, $count, @variables) = @_;
+  my @arguments = splice @variables, 0, $count;
+  my $command = {
+    id => $id, directory => $directory, record => $record, user => $user, pid => 0, outputs => [], made => [],
+    claimPath => "$record${suffixes.shim}", pidPath => "$record${suffixes.pid}",
+    arguments => \@arguments, argv => pack('p*', @arguments, undef),
+    variables => \@variables, envp => pack('p*', @variables, undef),
   };
-  my $problem = limit($limits, $group, @more);
-  return $refuse->($problem) if defined $problem;
-  if (!defined $group && defined $groups) {
+  if (!-d $directory) { answer($id, 'failed', ENOENT, "working directory $directory does not exist"); return }
+  # The pipes and groups of a record that is claimed are in use.
+  if ($$records{$record}++ || lstat $$command{claimPath}) {
+    $! = EEXIST;
+    return refuse($command, "cannot claim $$command{claimPath}");
+  }
+  $isPiped &&= mkdir("$record${pipeSuffixes.directory}", 0700) || $! == EEXIST;
+  $$command{isPiped} = $isPiped;
+  for ([$stdout, '${pipeSuffixes.stdoutPath}'], [$stderr, '${pipeSuffixes.stderrPath}']) {
+    my ($path, $suffix) = @$_;
+    my $output = open_output($path, $isPiped ? "$record$suffix" : undef, $user)
+      or return refuse($command, "cannot open output $path");
+    push @{ $$command{outputs} }, $output;
+  }
+  my @into = split / /, $into;
+  my $problem = limit($limits, $$command{made}, @into);
+  return refuse($command, $problem) if defined $problem;
+  $$command{isUnified} = @into ? is_unified($into[0]) : $isOwnUnified;
+  if (!@into && defined $groups) {
     my ($name) = $record =~ m{([^/]*)$};
     $name =~ s/[^\w-]/_/g;
-    $group = make_group($groups, "$name.$$.$id")
-      or return $refuse->("cannot make a control group in $groups: $!");
+    $$command{ownName} = "$name.$$.$id";
+    @into = "$groups/$$command{ownName}";
   }
-  if ($isPiped && mkdir "$record${pipeSuffixes.directory}", 0700) {
-    $pipes[0] = open_pipe("$record${pipeSuffixes.stdoutPath}", $out, $user);
-    $pipes[1] = open_pipe("$record${pipeSuffixes.stderrPath}", $err, $user);
+  $$command{group} = $into[0];
+  $$command{lineEnd} = @into ? " cgroup=$into[0]\n" : "\n";
+  # Only version 1 has the first file.
+  $$command{entries} = [map { ["$_/tasks", "$_/cgroup.procs"] } @into];
+  return $command;
+}
+
+# Undoes the preparation.
+sub refuse {
+  my ($command, $why) = @_;
+  answer($$command{id}, 'failed', $! + 0, "$why: $!");
+  close_unpiped(@{ $$command{outputs} });
+  close_pipes(@$command{qw(record isPiped)}, @{ $$command{outputs} });
+  rmdir for $$command{group} // (), reverse @{ $$command{made} };
+  return;
+}
+
+# For clone3(2), which touches fewer pages than Perl's fork: flags, and the descriptor of a group.
+sub clone_arguments { return pack 'Q11', $_[0], 0, 0, 0, POSIX::SIGCHLD(), 0, 0, 0, 0, 0, $_[1] }
+my $cloneHere = $clones && clone_arguments(0, 0);
+
+# True if the command has a process.
+sub begin {
+  my ($command) = @_;
+  my $claim = POSIX::open($$command{claimPath}, O_WRONLY | O_CREAT | O_EXCL | $closeOnExec, 0644)
+    // return refuse($command, "cannot claim $$command{claimPath}");
+  my $problem;
+  if (defined $$command{ownName} && !make_group($groups, $$command{ownName})) {
+    $problem = "cannot make a control group in $groups";
   }
-  # Here, because whatever the child changes costs it a copy of the page.
-  %ENV = map { split /=/, $_, 2 } @rest;
-  my $pid = begin_in($group);
-  defined $pid or return $refuse->("cannot fork: $!");
-  become($directory, $record, $claim, $out, $err, \@pipes, $group, \@more, $user, \@command) if $pid == 0;
-  my @stat = split ' ', (stat_of($pid) =~ /.*\) (.*)/)[0] // '';
-  $running{$pid} = [$id, $record, $group, @pipes];
-  answer($id, 'started', $pid, $stat[19] // 0);
+  else {
+    my $into = $clones && $$command{isUnified} && POSIX::open($$command{group}, O_RDONLY | $closeOnExec);
+    my $how = $into ? clone_arguments($cloneIntoCgroup, $into) : $cloneHere;
+    my $pid = $clones ? syscall $clone3, $how, length $how : -1;
+    if ($pid < 0) { $clones = 0; $pid = fork }
+    become($command, $claim, $clones && $into) if defined $pid && $pid == 0;
+    POSIX::close($into) if $into;
+    $$command{pid} = $pid or $problem = 'cannot fork';
+  }
+  POSIX::close($claim);
+  return 1 if !defined $problem;
+  refuse($command, $problem);
+  # Gives the claim back.
+  unlink $$command{claimPath};
+  return;
 }
 
 sub become {
-  my ($directory, $record, $claim, $out, $err, $pipes, $group, $more, $user, $command) = @_;
+  my ($command, $claim, $isInFirst) = @_;
+  my ($out, $err) = @{ $$command{outputs} };
   POSIX::setsid();
-  $SIG{PIPE} = $SIG{CHLD} = 'DEFAULT';
-  POSIX::dup2(fileno $err, 2);
-  for (@$more) { enter($_) or print STDERR "cannot enter $_: $!\n" and POSIX::_exit(126) }
-  my $who = stat_of('self');
-  $who =~ s/\n/ cgroup=$group\n/ if defined $group;
-  syswrite $claim, $who and link "$record${suffixes.shim}", "$record${suffixes.pid}"
-    and chdir $directory or print STDERR "cannot begin: $!\n" and POSIX::_exit(126);
-  POSIX::dup2(fileno $out, 1);
-  for my $number (1, 2) {
-    # Opened again, because the command's writes must block.
-    my ($path) = @{ $$pipes[$number - 1] // next };
-    POSIX::dup2(POSIX::open($path, O_RDWR | $closeOnExec) // next, $number);
+  POSIX::dup2($$err[0], 2);
+  for (@{ $$command{entries} }) {
+    if ($isInFirst) { $isInFirst = 0; next }
+    my $entry = POSIX::open($$_[0], O_WRONLY | $closeOnExec) // POSIX::open($$_[1], O_WRONLY | $closeOnExec);
+    $entry and POSIX::write($entry, '0', 1)
+      or print STDERR 'cannot enter ', $$_[0] =~ m{(.*)/}, ": $!\n" and POSIX::_exit(126);
   }
-  switch($user, $out, $err) if $user ne '';
-  open STDIN, '<', '/dev/null';
-  { no warnings; exec { $$command[0] } @$command }
+  my $who = stat_of('/proc/self/stat');
+  chop $who and $who .= $$command{lineEnd} and POSIX::write($claim, $who, length $who)
+    and link $$command{claimPath}, $$command{pidPath}
+    and chdir $$command{directory} or print STDERR "cannot begin: $!\n" and POSIX::_exit(126);
+  POSIX::dup2($nothing, 0);
+  # A pipe is opened again, because the command's writes must block.
+  POSIX::dup2(@$out > 1 && POSIX::open($$out[1], O_RDWR | $closeOnExec) || $$out[0], 1);
+  POSIX::dup2(@$err > 1 && POSIX::open($$err[1], O_RDWR | $closeOnExec) || $$err[0], 2);
+  switch($$command{user}, $$out[0], $$err[0]) if $$command{user} ne '';
+  my $arguments = $$command{arguments};
+  # Perl's own exec needs %ENV, which is slow to fill. It remains for the search in PATH, and for scripts without #!.
+  syscall $execve, $$arguments[0], $$command{argv}, $$command{envp} if $execve && index($$arguments[0], '/') >= 0;
+  %ENV = map { split /=/, $_, 2 } @{ $$command{variables} };
+  { no warnings; exec { $$arguments[0] } @$arguments }
   my $missing = $! == ENOENT;
-  print STDERR "$$command[0]: $!\n";
+  print STDERR "$$arguments[0]: $!\n";
   POSIX::_exit($missing ? 127 : 126);
 }
 
 # For good, with exactly these groups, and with the outputs. It never goes on as who it was.
 sub switch {
-  my ($user, $out, $err) = @_;
+  my ($user, @files) = @_;
   my ($uid, $gid, @groups) = split /[:,]/, $user;
-  my $owns = chown($uid, $gid, $out, $err) == 2;
+  my $owns = 1;
+  for (@files) {
+    # An output that nobody wants is /dev/null, which keeps its owner.
+    open my $file, '>&', $_ or $owns = 0, last;
+    -c $file or chown $uid, $gid, $file or $owns = 0;
+  }
   my %wanted = map { $_ => 1 } $gid, @groups;
   $) = join ' ', $gid, $gid, @groups;
   my %has = map { $_ => 1 } split ' ', $);
@@ -250,10 +315,10 @@ sub switch {
 
 sub ended {
   my ($pid, $status) = @_;
-  my ($id, $record, $group, @pipes) = @{ delete $running{$pid} // return };
+  my ($id, $record, $group, $isPiped, @outputs) = @{ delete $running{$pid} // return };
   kill 'KILL', -$pid;
   push @full, $group if defined $group && !clear($group);
-  close_pipes($record, @pipes);
+  close_pipes($record, $isPiped, @outputs);
   my $signal = $status & 127;
   my $code = $signal ? 128 + $signal : $status >> 8;
   if (open my $file, '>', "$record${suffixes.exit}") { print $file "$code\n" }
@@ -292,12 +357,14 @@ while ($owned || %running || @full) {
     if ($owned && vec($ready, 0, 1)) {
       my $read = sysread STDIN, $input, 65536, length $input;
       $owned = 0 if defined $read ? $read == 0 : $! != EINTR;
+      my @requests;
       while (length $input >= 4) {
         my $size = unpack 'N', $input;
         last if length $input < 4 + $size;
-        begin(split /\0/, substr($input, 4, $size), -1);
+        push @requests, substr $input, 4, $size;
         substr($input, 0, 4 + $size) = '';
       }
+      begin_all(splice @requests, 0, $batchMax) while @requests;
     }
   }
   while ((my $pid = waitpid -1, POSIX::WNOHANG()) > 0) { ended($pid, $?) }

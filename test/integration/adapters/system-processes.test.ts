@@ -227,6 +227,56 @@ for (const [how, subject] of Object.entries(kinds)) {
     )
   })
 
+  test(`${how}: of many recorded processes at once, a refused one disturbs no other`, async () => {
+    const directory = temporaryDirectory('processes')
+    const start = (name: string, more: Partial<SpawnOptions> = {}) => {
+      const record = join(directory, name)
+      const options = { record, stdoutPath: `${record}.out`, pipesOutput: true, ...more }
+      return subject.spawn(shell('echo $NAME', { ...options, env: { NAME: name } }))
+    }
+    const first = start('first')
+    const refusals = [
+      processRefusal(() => start('first')),
+      processRefusal(() => start('nowhere', { stderrPath: join(directory, 'no/such/file') })),
+    ]
+    const last = start('last')
+    await Promise.all(refusals)
+    for (const [name, handle] of Object.entries({ first, last })) {
+      assert.is((await (await handle).exited).code, 0)
+      assert.is(readFileSync(join(directory, `${name}.out`), 'utf8'), `${name}\n`)
+    }
+    assert.not(readdirSync(directory).some((name) => name.endsWith('.pipes')))
+    assert.not(existsSync(join(directory, 'nowhere.shim')))
+  })
+
+  test(`${how}: a recorded process gets no file of its launcher, and ignores no signal`, async () => {
+    const record = join(temporaryDirectory('processes'), 'run')
+    const stdoutPath = `${record}.out`
+    const script = 'readlink /proc/$$/fd/*; grep -E "^Sig(Ign|Blk)" /proc/self/status'
+    const options = shell(script, { command: '/bin/sh', record, stdoutPath })
+    await (await subject.spawn(options)).exited
+    const seen = readFileSync(stdoutPath, 'utf8')
+    const files = seen.split('\n').filter((path) => path.startsWith(record) || /cgroup/.test(path))
+    assert.equal(files, [stdoutPath])
+    assert.match(seen, /SigBlk:\t0+\nSigIgn:\t0+\n$/)
+  })
+
+  test(`${how}: a recorded process may be a script without #!`, async () => {
+    const record = join(temporaryDirectory('processes'), 'run')
+    writeFileSync(`${record}.sh`, 'exit $CODE\n', { mode: 0o755 })
+    const options = command(root, `${record}.sh`, { record, env: { CODE: '7' } })
+    assert.is((await (await subject.spawn(options)).exited).code, 7)
+  })
+
+  if (process.getuid?.() === 0)
+    test(`${how}: another user's process without outputs does not get to own /dev/null`, async () => {
+      const record = join(temporaryDirectory('processes'), 'run')
+      const { uid } = statSync('/dev/null')
+      const options = { record, cwd: '/', uid: 65534, gid: 65534 }
+      assert.is((await (await subject.spawn(shell('true', options))).exited).code, 0)
+      assert.is(statSync('/dev/null').uid, uid)
+    })
+
   if (process.getuid?.() === 0)
     test(`${how}: a recorded process runs as another user, with that user's groups only`, async () => {
       const directory = temporaryDirectory('processes')
