@@ -7,8 +7,9 @@
  *   awaited or not.
  * - All calls except `stat` follow symbolic links.
  */
-import { constants, promises as fs } from 'node:fs'
+import { constants, promises as fs, readFileSync, writeFile } from 'node:fs'
 import { dirname, isAbsolute, resolve } from 'node:path'
+import { promisify } from 'node:util'
 import {
   type Disk,
   DiskError,
@@ -75,6 +76,24 @@ function kindOf(stat: {
   return stat.isSymbolicLink() ? 'symlink' : 'other'
 }
 
+/** Needs no `FileHandle`, which costs more than writing a small file. */
+const writeWhole = promisify(writeFile)
+
+/** The files of control groups are in memory. Reading one takes less than one of five turns in the thread pool. */
+async function readWhole(path: string): Promise<Uint8Array> {
+  return path.startsWith('/sys/fs/cgroup/') ? readFileSync(path) : fs.readFile(path)
+}
+
+/** Most trees are one file or nothing, which `rm` examines twice before it acts. */
+async function removeTree(path: string): Promise<void> {
+  try {
+    await fs.unlink(path)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT')
+      await fs.rm(path, { recursive: true, force: true })
+  }
+}
+
 /** The files of this machine. */
 export const systemDisk: Disk = {
   open: (path, mode) =>
@@ -82,10 +101,10 @@ export const systemDisk: Disk = {
       path,
       async () => new SystemFile(await fs.open(path, openFlags[mode], 0o644), path, mode),
     ),
-  readFile: (path) => attempt(path, () => fs.readFile(path)),
+  readFile: (path) => attempt(path, () => readWhole(path)),
   writeFile: (path, data, mode) =>
     attempt(path, async () => {
-      await fs.writeFile(path, data, { mode })
+      await writeWhole(path, data, { mode })
       if (mode !== undefined) await fs.chmod(path, mode)
     }),
   rename: (from, to) => attempt(from, () => fs.rename(from, to)),
@@ -98,7 +117,7 @@ export const systemDisk: Disk = {
       for (let made = resolve(path); made.startsWith(resolve(first)); made = dirname(made))
         await fs.chmod(made, mode)
     }),
-  removeTree: (path) => attempt(path, () => fs.rm(path, { recursive: true, force: true })),
+  removeTree: (path) => attempt(path, () => removeTree(path)),
   symlink: (target, path) => attempt(path, () => fs.symlink(target, path)),
   readlink: (path) => attempt(path, () => fs.readlink(path)),
   giveTo: (path, { uid, gid }) => attempt(path, () => fs.chown(path, uid, gid)),
