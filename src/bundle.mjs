@@ -2,7 +2,8 @@
  * Builds the command a second time, for a quick start: a bundle holds the code with the packages that it imports, and
  * a cache beside it holds the compiled code. `cli/load.ts` chooses a bundle and loads both.
  *
- * A process keeps its whole bundle in memory. So each kind that runs for long has one with only what it needs.
+ * A process keeps its whole bundle in memory. So each kind that runs for long has one with only what it needs. So
+ * has `status`, which scripts poll.
  */
 import { execFile } from 'node:child_process'
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -21,7 +22,7 @@ export async function bundleCommand(esbuild, options) {
   rmSync(directory, { recursive: true, force: true })
   const bundles = [
     { name: 'commands' },
-    ...['up', 'daemon'].map((command) => ({ name: `command-${command}`, command })),
+    ...['up', 'daemon', 'status'].map((command) => ({ name: `command-${command}`, command })),
     ...components.map((component) => ({
       name: `module-${basename(dirname(component))}`,
       command: 'start',
@@ -65,14 +66,7 @@ async function bundle(esbuild, { name, command, hosted = [] }, { root, directory
     // Modules are strict.
     banner: { js: `(function (module, require, BUNDLE) { 'use strict';` },
     footer: { js: '})' },
-    define: {
-      ...define,
-      'import.meta.url': 'BUNDLE.url',
-      // Only nodes decode enough to make up for the time that the native code needs to load.
-      ...(hosted.length === 0 && {
-        'process.env.MSGPACKR_NATIVE_ACCELERATION_DISABLED': "'true'",
-      }),
-    },
+    define: { ...define, 'import.meta.url': 'BUNDLE.url' },
     supported: { 'dynamic-import': false },
     // They load native code from their folders.
     external: ['classic-level', 'msgpackr-extract'],
@@ -119,10 +113,13 @@ function licensesOf(root, inputs) {
 const writeCatalog = `
   writeFileSync(new URL('catalog.json', directory), JSON.stringify(await program.catalog()))`
 
-/** V8 compiles a function at its first call, so the cache is taken after the code has been loaded. */
+/** V8 compiles a function at its first call, so the cache is taken after the code has been used. */
 const writeCache = `
   for (const load of components.values()) await load()
-  await program.runCommandLine([command, '--help'], readCatalog(directory))
+  const run = (...args) => program.runCommandLine([command, ...args], readCatalog(directory))
+  await run('--help')
+  // It reads its options, and refuses this one before it connects.
+  if (command === 'status') await run('--config', '/dev/null', '--cluster', 'not a name')
   writeFileSync(new URL(cacheName(name), directory), script.createCachedData())`
 
 /** Runs statements in a new process that has loaded a bundle. */
@@ -133,8 +130,10 @@ async function inNode(statements, directory, name, command = '') {
     const { cacheName, loadBundle, readCatalog } = await import(new URL('../load.js', directory))
     const { script, program, components } = loadBundle(directory, name)
     ${statements}`
-  // The cache is valid only under the V8 flags that it was made with.
-  const { NODE_OPTIONS, ...env } = process.env
+  // The cache is valid only under the V8 flags that it was made with, and no setting must affect it.
+  const env = Object.fromEntries(
+    Object.entries(process.env).filter(([key]) => !/^(NODE_OPTIONS|MESETA_)/.test(key)),
+  )
   // With a fixed seed, two builds of one commit are equal.
   const flags = ['--random-seed=1', '--input-type=module', '--eval', program]
   const args = [...flags, `${pathToFileURL(directory)}/`, name, command]
