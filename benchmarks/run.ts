@@ -5,7 +5,7 @@
  *
  * Without names all are run, except `sharing`. `--quick` only checks that they work; its figures mean
  * little. `--json` writes all figures to one file, with the commit and the machine. The other options
- * go to the one benchmark that is named.
+ * go to the one named benchmark that has them.
  */
 import { spawn, spawnSync } from 'node:child_process'
 import { existsSync, writeFileSync } from 'node:fs'
@@ -46,7 +46,11 @@ const benchmarks = [
 /** It installs engines and takes long, so it runs only if it is named. */
 const onRequest = 'sharing'
 /** The options that are passed on, and the benchmarks that have them. */
-const ownOptions = { chart: ['gateway', 'sharing'], small: ['sharing'], repeats: ['sharing'] }
+const ownOptions: Readonly<Record<string, readonly string[]>> = {
+  chart: ['gateway', 'sharing'],
+  small: ['sharing'],
+  repeats: ['sharing'],
+}
 /** Quick runs, whose figures mean nothing, share the machine. */
 const jobs = { quick: 3, full: 1 }
 /** Maximum duration of a benchmark, ms of fair time, after which it counts as hanging. */
@@ -81,7 +85,8 @@ process.exitCode = await main()
 
 async function main(): Promise<number> {
   for (const [option, names] of Object.entries(ownOptions)) {
-    if (!(option in flags) || names.includes(positionals.join())) continue
+    if (!(option in flags) || positionals.filter((name) => names.includes(name)).length === 1)
+      continue
     process.stderr.write(`--${option} needs the name of one benchmark: ${names.join(' or ')}\n`)
     return 2
   }
@@ -132,9 +137,9 @@ async function runOne(name: string): Promise<Outcome> {
   const args = [join(compiled, `${name}.js`)]
   if (flags.quick) args.push('--quick')
   if (wantsJson) args.push('--json')
-  if (flags.small) args.push('--small')
-  if (flags.repeats !== undefined) args.push(`--repeats=${flags.repeats}`)
-  if (flags.chart !== undefined) args.push(`--chart=${flags.chart}`)
+  for (const [option, value] of Object.entries(flags))
+    if (ownOptions[option]?.includes(name))
+      args.push(value === true ? `--${option}` : `--${option}=${value}`)
   const begin = performance.now()
   const child = spawn(process.execPath, args, {
     stdio: ['ignore', isHeld ? 'pipe' : 'inherit', 'inherit'],
