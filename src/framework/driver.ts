@@ -16,6 +16,8 @@ import type { KnownTasks } from './known-tasks.ts'
 import { documentOf, type Need, type Unsatisfiable } from './needs.ts'
 
 const REQUEST_TIMEOUT_MS = 5000
+/** Number of offers in one call, at about 60 bytes each of a broker's 1 MiB. */
+const DECLINE_MAX = 5000
 
 /** Why a framework has ended. */
 export class CallError extends Error {
@@ -101,9 +103,10 @@ export class Driver {
   }
 
   decline(offers: readonly Offer[], filters?: Filters): void {
-    if (offers.length === 0) return
-    const offer_ids = offers.map(({ id }) => id)
-    this.call({ ...this.#call('DECLINE'), decline: { offer_ids, ...(filters && { filters }) } })
+    for (let at = 0; at < offers.length; at += DECLINE_MAX) {
+      const offer_ids = offers.slice(at, at + DECLINE_MAX).map(({ id }) => id)
+      this.call({ ...this.#call('DECLINE'), decline: { offer_ids, ...(filters && { filters }) } })
+    }
   }
 
   /** Promises to give back the agents of inverse offers. The author must end the tasks there. */
