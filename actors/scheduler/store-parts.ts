@@ -5,7 +5,7 @@
  * The write is still atomic, by shadow paging: a part alternates between two variables, and its new
  * content counts only when the head, which is written last, confirms the number of that write.
  */
-import { pack } from '../../protocol/codec.ts'
+import { pack, unpack } from '../../protocol/codec.ts'
 
 /** The key of the method with which a document splits itself. It is called once for each write. */
 export const split = Symbol('split')
@@ -21,6 +21,26 @@ export interface Splittable {
 }
 
 export const partPrefix = 'part/'
+
+/** The set of a document that cannot split itself, and the field of its head with their number. */
+const PIECES = 'packed_pieces'
+const PIECE_BYTES = 512 * 1024
+
+/** For a packed document that exceeds a variable, such as a service on ten thousand hosts. */
+export function inPieces(packed: Uint8Array): SplitDocument {
+  const pieces = new Map<number, object>()
+  for (let at = 0; at < packed.length; at += PIECE_BYTES)
+    pieces.set(pieces.size, { bytes: packed.subarray(at, at + PIECE_BYTES) })
+  return { head: { [PIECES]: pieces.size }, sets: new Map([[PIECES, pieces]]) }
+}
+
+/** The document of a head: itself, unless it is stored in pieces. */
+export function fromPieces(head: object, parts: Parts): object {
+  if (!(PIECES in head)) return head
+  const pieces = parts.take(PIECES) as ReadonlyMap<number, { readonly bytes: Uint8Array }>
+  const all = Array.from({ length: Number(head[PIECES]) }, (_, key) => pieces.get(key)!.bytes)
+  return unpack(Buffer.concat(all)) as object
+}
 
 export interface VariableVersion {
   readonly name: string

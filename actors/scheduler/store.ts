@@ -12,14 +12,18 @@ import {
   FetchVariable,
   ListVariables,
   StoreVariable,
+  VALUE_BYTES_MAX,
 } from '../../protocol/state.ts'
 import type { Context, Outcome, Pid } from '../../src/runtime/index.ts'
 import {
   type Commits,
+  fromPieces,
+  inPieces,
   type LoadedPart,
   type Part,
   Parts,
   partPrefix,
+  type SplitDocument,
   type Splittable,
   split,
   type VariableVersion,
@@ -47,6 +51,8 @@ export interface StoredRecord {
   readonly version: string
   readonly document: object
   readonly parts?: Parts
+  /** As it is stored, if the record has parts. */
+  readonly head?: Uint8Array
 }
 
 export class RecordStore {
@@ -58,8 +64,8 @@ export class RecordStore {
   constructor(cx: Context, state: Pid, loaded: readonly StoredRecord[]) {
     this.#cx = cx
     this.#state = state
-    for (const { name, version, document, parts } of loaded) {
-      const hasParts = parts === undefined ? {} : { parts, loadedHead: pack(document) }
+    for (const { name, version, document, parts, head } of loaded) {
+      const hasParts = parts === undefined ? {} : { parts, loadedHead: head }
       this.#variables.set(name, { ...newVariable(name), version, document, ...hasParts })
     }
   }
@@ -89,7 +95,7 @@ export class RecordStore {
   }
 
   #write(variable: Variable): void {
-    const { name, document, loadedHead } = variable
+    const { name, loadedHead } = variable
     variable.isWriting = true
     if (loadedHead !== undefined) {
       // This fails if the last leader has written since the load, and stops it from doing so later.
@@ -99,8 +105,7 @@ export class RecordStore {
       return
     }
     const callbacks = variable.waiting.splice(0)
-    const { parts, head, garbage } = this.#commitOf(variable)
-    const value = document && pack(head)
+    const { parts, value, garbage } = this.#commitOf(variable)
     const done = () => {
       variable.isWriting = false
       expungeAll(this.#cx, this.#state, garbage)
@@ -117,11 +122,18 @@ export class RecordStore {
     )
   }
 
-  #commitOf({ name, document = {}, parts }: Variable) {
-    const given =
-      split in document ? (document as Splittable)[split]() : { head: document, sets: new Map() }
-    if (given.sets.size > 0) this.#writer ??= this.#cx.newId()
-    return parts.commit(name, given, this.#writer ?? '', () => this.#cx.newId())
+  /** `value` is the packed head, or undefined to remove it. */
+  #commitOf({ name, document, parts }: Variable) {
+    const commit = (given: SplitDocument) => {
+      if (given.sets.size > 0) this.#writer ??= this.#cx.newId()
+      return parts.commit(name, given, this.#writer ?? '', () => this.#cx.newId())
+    }
+    const isSplit = document !== undefined && split in document
+    const value = isSplit ? undefined : document && pack(document)
+    if (!isSplit && (value?.length ?? 0) <= VALUE_BYTES_MAX)
+      return { ...commit({ head: {}, sets: new Map() }), value }
+    const { head, ...rest } = commit(value ? inPieces(value) : (document as Splittable)[split]())
+    return { ...rest, value: pack(head) }
   }
 
   /** Stores a value, or removes the variable. */
@@ -180,9 +192,11 @@ export function loadRecords(
   )
 }
 
-function withParts(record: StoredRecord, parts: readonly LoadedPart[]): StoredRecord {
-  const { commits } = record.document as { readonly commits?: Commits }
-  return parts.length === 0 ? record : { ...record, parts: new Parts(commits, parts) }
+function withParts(record: StoredRecord, loaded: readonly LoadedPart[]): StoredRecord {
+  if (loaded.length === 0) return record
+  const { document: head } = record
+  const parts = new Parts((head as { readonly commits?: Commits }).commits, loaded)
+  return { ...record, document: fromPieces(head, parts), parts, head: pack(head) }
 }
 
 function loadVariables(
