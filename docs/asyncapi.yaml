@@ -7870,6 +7870,13 @@ components:
           type:
             type: "string"
             const: "GET_NAMES"
+          bucket_digests:
+            type: "array"
+            items:
+              type: "integer"
+              minimum: 0
+              maximum: 4294967295
+            maxItems: 1024
           page_size:
             type: "integer"
             minimum: 1
@@ -7905,6 +7912,12 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Work.NameEntry"
+          buckets:
+            type: "array"
+            items:
+              type: "integer"
+              minimum: 0
+              maximum: 4294967295
           next_page_token:
             type: "string"
     namesEvent.NAMES_CHANGED:

@@ -4,6 +4,9 @@
  *
  * A revision is a digest of the whole table. A difference names the revision that it applies to, so
  * an agent notices a gap, and a new leader with the same table causes no work.
+ *
+ * After a gap, an agent need not read a large table again. The entries are divided into buckets by
+ * their keys. It sends a digest of each bucket, and gets those that differ (src/names/digests.ts).
  */
 import Type, { type Static } from 'typebox'
 import { member, validator } from './family.ts'
@@ -59,9 +62,21 @@ const nameTable = Type.Object({
 })
 export type NameTable = Static<typeof nameTable>
 
-export const GetNames = list('GET_NAMES', 'The names of all services and instances.', {
-  get_names: nameTable,
-})
+export const NAME_BUCKETS = 1024
+
+export const GetNames = list(
+  'GET_NAMES',
+  'The names of all services and instances.',
+  {
+    get_names: nameTable,
+    /** The entries are only those of these buckets. Absent: they are all. */
+    buckets: Type.Optional(Type.Array(Uint32)),
+  },
+  {
+    /** Of the table that the caller has, by bucket. Earlier schedulers ignore it. */
+    bucket_digests: Type.Optional(Type.Array(Uint32, { maxItems: NAME_BUCKETS })),
+  },
+)
 
 export const NamesChanged = member(
   'NAMES_CHANGED',

@@ -1,0 +1,25 @@
+/** The digests by which the scheduler and agents compare their tables of names (protocol/names.ts). */
+import { createHash } from 'node:crypto'
+import { keyOfEntry, NAME_BUCKETS, type NameEntry } from '../../protocol/names.ts'
+
+export function digestOf(value: object): bigint {
+  return createHash('sha256').update(JSON.stringify(value)).digest().readBigUInt64BE()
+}
+
+/** By FNV-1a, over UTF-16 code units. */
+export function bucketOf(key: string): number {
+  let hash = 0x811c9dc5
+  for (let at = 0; at < key.length; at++) hash = Math.imul(hash ^ key.charCodeAt(at), 0x01000193)
+  return (hash >>> 0) % NAME_BUCKETS
+}
+
+/** Adds the digest of an entry to that of its bucket, or takes it out again. */
+export function toggleDigest(buckets: Uint32Array, key: string, digest: bigint): void {
+  buckets[bucketOf(key)]! ^= Number(BigInt.asUintN(32, digest))
+}
+
+export function bucketDigests(entries: Iterable<NameEntry>): number[] {
+  const buckets = new Uint32Array(NAME_BUCKETS)
+  for (const entry of entries) toggleDigest(buckets, keyOfEntry(entry), digestOf(entry))
+  return [...buckets]
+}
