@@ -8,6 +8,7 @@
  */
 import { Elected } from '../../protocol/election.ts'
 import { frameworkRecord, ReloadRecords, schedulerLeaderId } from '../../protocol/restore.ts'
+import type { InverseOffer, Offer } from '../../protocol/v1/index.ts'
 import { roleOfName } from '../../protocol/work-names.ts'
 import { schedulerFrameworkName, schedulerLabel } from '../../src/client/work-scheduler.ts'
 import { type Driver, type SchedulerCallbacks, scheduler } from '../../src/framework/index.ts'
@@ -295,8 +296,8 @@ function callbacks(state: () => SchedulerState): SchedulerCallbacks {
       for (const offer of offers) {
         state().offers.set(offer.id.value, offer)
         state().agents.set(offer.agent_id.value, { offer, atMs: state().cx.monotonic() })
-        if (offer.unavailability === undefined) keepAgent(state(), offer.agent_id.value)
       }
+      keepAgents(state(), offers)
       followVolumes(state(), offers)
       scheduleEvaluation(state())
     },
@@ -310,10 +311,7 @@ function callbacks(state: () => SchedulerState): SchedulerCallbacks {
     inverseOfferRescinded: (id) => endNotice(state(), id),
     inverseOffers(offers, driver) {
       driver.acceptInverse(offers)
-      for (const { agent_id, unavailability } of offers) {
-        if (agent_id !== undefined)
-          vacateAgent(state(), agent_id.value, maintenanceMs({ unavailability }))
-      }
+      vacateAgents(state(), offers)
     },
     error(error) {
       if (error.code !== 'FRAMEWORK_REMOVED') throw error
@@ -327,24 +325,31 @@ function callbacks(state: () => SchedulerState): SchedulerCallbacks {
   }
 }
 
-function vacateAgent(state: SchedulerState, agentId: string, beginMs: number): void {
-  state.maintenance.set(agentId, beginMs)
-  markAgentDirty(state, agentId)
+function vacateAgents(state: SchedulerState, offers: readonly InverseOffer[]): void {
+  const ids = new Set<string>()
+  for (const { agent_id, unavailability } of offers) {
+    if (agent_id === undefined) continue
+    ids.add(agent_id.value)
+    state.maintenance.set(agent_id.value, maintenanceMs({ unavailability }))
+  }
+  for (const { workload } of tasksOn(state, ids)) state.dirty.add(workload.record)
   scheduleEvaluation(state)
 }
 
-/** Its maintenance was cancelled, or its drain has ended, so tasks may stay. */
-function keepAgent(state: SchedulerState, agentId: string): void {
-  if (!state.maintenance.delete(agentId)) return
-  for (const { task } of state.tasks.values()) {
-    if (task.agent_id === agentId) delete task.leaving
+/** If the maintenance of an agent was cancelled, or its drain has ended, its tasks may stay. */
+function keepAgents(state: SchedulerState, offers: readonly Offer[]): void {
+  const ids = new Set<string>()
+  for (const { agent_id, unavailability } of offers) {
+    if (unavailability === undefined && state.maintenance.delete(agent_id.value))
+      ids.add(agent_id.value)
   }
-  markAgentDirty(state, agentId)
+  for (const { workload, task } of tasksOn(state, ids)) {
+    delete task.leaving
+    state.dirty.add(workload.record)
+  }
 }
 
-/** Marks the workloads with tasks on the agent for evaluation. */
-function markAgentDirty(state: SchedulerState, agentId: string): void {
-  for (const { workload, task } of state.tasks.values()) {
-    if (task.agent_id === agentId) state.dirty.add(workload.record)
-  }
+function tasksOn({ tasks }: SchedulerState, agentIds: ReadonlySet<string>) {
+  if (agentIds.size === 0) return []
+  return [...tasks.values()].filter(({ task }) => agentIds.has(task.agent_id))
 }

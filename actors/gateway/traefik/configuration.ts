@@ -1,8 +1,8 @@
 /** Converts routes to the dynamic configuration of Traefik 3. Pure. */
 import { type Route, type RouteTarget, splitRoute } from '../../../protocol/routes.ts'
+import { groupBy } from '../../../src/group-by.ts'
 import { normalizedPath } from '../../../src/input/url-path.ts'
 import { isShared, rankOf } from '../../../src/proxy/table.ts'
-import { groupBy } from '../group-by.ts'
 import { headerMatcher, hostMatcher, nameOf, pathMatcher } from './rules.ts'
 
 type Section = Record<string, object>

@@ -26,32 +26,72 @@ export function ownVariables({ task, template, placed }: PlacedTask): Partial<Ta
   return { variables: { ...Object.fromEntries(amounts), ...portVariables('MESETA_HOST', placed) } }
 }
 
-/** For an instance of a service: its name, the other instances, and the services in `after`. */
-export function peerVariables(
-  workloads: ReadonlyMap<string, Workload>,
-  workload: Workload,
-  task: TaskRecord,
-): Variables {
-  if (!(workload instanceof ServiceWorkload)) return {}
-  const { name, count, gaps, members, document } = workload.document
-  const others = members.filter(({ index, ending }) => index !== task.index && ending !== true)
-  const skipped = new Set(gaps)
-  const named = [...Array(namedInstances(workload.document)).keys()]
-    .filter((index) => !skipped.has(index))
-    .slice(0, LISTED_MAX)
-  const after = document.after.map((other) => {
-    const found = workloads.get(servicePrefix + other)
-    return found instanceof ServiceWorkload ? afterVariables(found.document) : {}
-  })
-  return {
-    MESETA_COUNT: String(count),
-    ...(named.length > 0 && {
-      MESETA_INSTANCE: hostNameOf(name, task.index),
-      MESETA_INSTANCES: named.map((index) => hostNameOf(name, index)).join(','),
-    }),
-    MESETA_PEERS: addressesOf(others),
-    ...Object.assign({}, ...after),
+/** What the instances of a service have in common. */
+interface Common {
+  readonly version: number
+  readonly named: number
+  readonly variables: Variables
+  /** The tasks with the lowest indexes, in their order. */
+  first: TaskRecord[]
+}
+
+/**
+ * For instances of services: their names, the other instances, and the services in `after`. It lasts
+ * for the launches of one evaluation, so that each of them need not look at all instances.
+ */
+export class PeerVariables {
+  readonly #workloads: ReadonlyMap<string, Workload>
+  readonly #common = new Map<Service, Common>()
+
+  constructor(workloads: ReadonlyMap<string, Workload>) {
+    this.#workloads = workloads
   }
+
+  /** Call this once for each task that has been added to its service. */
+  of(workload: Workload, task: TaskRecord): Variables {
+    if (!(workload instanceof ServiceWorkload)) return {}
+    const service = workload.document
+    const { named, variables, first } = this.#commonWith(service, task)
+    return {
+      MESETA_COUNT: String(service.count),
+      ...(named > 0 && { MESETA_INSTANCE: hostNameOf(service.name, task.index) }),
+      MESETA_PEERS: addressesOf(first.filter(({ index }) => index !== task.index)),
+      ...variables,
+    }
+  }
+
+  #commonWith(service: Service, task: TaskRecord): Common {
+    const known = this.#common.get(service)
+    if (known?.version === task.version && (known.named === 0 || task.index < known.named)) {
+      known.first = lowest([...known.first, task])
+      return known
+    }
+    const { name, gaps, members, document } = service
+    const named = namedInstances(service)
+    const skipped = new Set(gaps)
+    const listed = [...Array(named).keys()]
+      .filter((index) => !skipped.has(index))
+      .slice(0, LISTED_MAX)
+    const after = document.after.map((other) => {
+      const found = this.#workloads.get(servicePrefix + other)
+      return found instanceof ServiceWorkload ? afterVariables(found.document) : {}
+    })
+    const variables: Variables = {
+      ...(named > 0 && {
+        MESETA_INSTANCES: listed.map((index) => hostNameOf(name, index)).join(','),
+      }),
+      ...Object.assign({}, ...after),
+    }
+    const first = lowest(members.filter(({ ending }) => ending !== true))
+    const common = { version: task.version, named, variables, first }
+    this.#common.set(service, common)
+    return common
+  }
+}
+
+/** With some to spare, because a task's own index is left out, and may have several tasks. */
+function lowest(tasks: TaskRecord[]): TaskRecord[] {
+  return tasks.sort((a, b) => a.index - b.index).slice(0, LISTED_MAX + 16)
 }
 
 function afterVariables(service: Service): Variables {

@@ -14,10 +14,11 @@ import { rolesOfName } from '../roles.ts'
 import type { VolumeBinding } from '../services/storage.ts'
 import type { SchedulerState } from '../state.ts'
 import { Constraints, SpreadCounts } from './constraints.ts'
-import { type Placement, place, type RemainingOffer } from './fit.ts'
+import { type Placement, type PlacementRequest, type RemainingOffer, shapeOf } from './fit.ts'
 import type { PendingTask, TaskGroup } from './groups.ts'
 import { barrierFor, considerHold, isHoldUnfair, notePassing, outranks } from './hold.ts'
-import { levelsOf, Shares } from './order.ts'
+import { levelsOf, Shares, topRoleOf } from './order.ts'
+import { OfferPool, OfferSearch, placeAll, placeOn } from './search.ts'
 import { patienceOf, UnofferedAgents } from './spread.ts'
 import type { Waiter } from './waiting.ts'
 
@@ -34,6 +35,8 @@ const GROWTH = 1 / 32
 const DEFERRALS_MAX = 2
 /** Pause between two times that the holder returns offers for another role. */
 const LEND_MS = 5000
+/** In one assignment. The scheduler does nothing else meanwhile, and must extend its lease in time. */
+const LAUNCHES_MAX = 2000
 
 /** A group's progress in one assignment. */
 interface Turn {
@@ -41,6 +44,16 @@ interface Turn {
   readonly counts: SpreadCounts
   /** Number of its placed tasks. */
   placed: number
+  /** For its last task. */
+  search?: Search
+}
+
+interface Search {
+  readonly pool: OfferPool
+  /** Of the task that it began with. */
+  readonly request: PlacementRequest
+  readonly offers: OfferSearch
+  readonly hasRival: ReturnType<UnofferedAgents['rivalsOf']>
 }
 
 export class Assignment {
@@ -53,13 +66,16 @@ export class Assignment {
   readonly lent = new Map<RemainingOffer['offer'], string>()
   /** Services that wait for the offer of a better agent, and for how long at most, ms. */
   readonly spreading = new Map<Waiter, number>()
-  /** A group has more tasks than it has shown so far, and they may fit. */
+  /** There are more tasks than it has tried, and they may fit. */
   isIncomplete = false
   readonly #state: SchedulerState
   readonly #unoffered: UnofferedAgents
   #candidates: readonly RemainingOffer[]
   /** Of agents whose maintenance is near. Only global services go there. */
   readonly #vacated: readonly RemainingOffer[]
+  /** Shared by the groups that may use the same offers, while `#poolsHold` lasts. */
+  readonly #pools = new Map<string, OfferPool>()
+  #poolsHold: SchedulerState['hold']
   readonly #turns = new Map<Waiter, Turn>()
   /** Groups that found no place, in the order of the queue. */
   readonly #unplaced: Waiter[] = []
@@ -92,13 +108,18 @@ export class Assignment {
     let line = inOrder(state, shares, [...waiters]).reverse()
     for (let waiter = line.pop(); waiter !== undefined; waiter = line.pop()) {
       const { group, workload, role, isService, wait } = waiter
+      const room = LAUNCHES_MAX - this.launches.length
+      if (room <= 0) {
+        this.isIncomplete = true
+        break
+      }
       // A job takes one task at a time, since each changes its share.
-      const most = isService || line.length === 0 ? group.pending.length : 1
+      const most = isService || line.length === 0 ? room : 1
       const before = this.#turns.get(waiter)?.placed ?? 0
       const { launches, mayGoOn } = group.together
         ? this.#placeGang(waiter)
         : group.pending[0]?.agentId !== undefined
-          ? this.#placeOnHosts(waiter)
+          ? this.#placeOnHosts(waiter, room)
           : this.#placeTasks(waiter, most)
       if (launches.length > 0) {
         served.add(waiter)
@@ -124,8 +145,11 @@ export class Assignment {
   held(): RemainingOffer[] {
     const { hold } = this.#state
     if (hold === undefined) return []
-    return this.#ofRole(hold.waiter.group).filter(({ offer }) =>
-      hold.forecast.agents.has(offer.agent_id.value),
+    const { group } = hold.waiter
+    const roles = this.#rolesFor(group, group.pending[0])
+    return this.#offersFor(group.pending[0]).filter(
+      ({ offer }) =>
+        roles.includes(this.#roleOf(offer)) && hold.forecast.agents.has(offer.agent_id.value),
     )
   }
 
@@ -142,59 +166,84 @@ export class Assignment {
     const isWanted = this.#wantedAheadOf(waiter)
     let usable = this.#usableFor(waiter)
     const perOffer = this.#isContended
-      ? Math.max(1, Math.floor((group.members.length * GROWTH) / usable.length))
+      ? Math.max(1, Math.floor((group.members.length * GROWTH) / usable.offers.length))
       : Number.POSITIVE_INFINITY
+    const isOpen = (each: RemainingOffer) => each.tasks < perOffer && !isWanted(each)
+    const isOffered = (agentId: string) => usable.onAgent(agentId).offers.some(isOpen)
     const nowMs = this.#state.cx.monotonic()
-    if (usable.length > 0) waiter.wait.offeredMs ??= nowMs
+    if (usable.offers.length > 0) waiter.wait.offeredMs ??= nowMs
     const patienceMs = patienceOf(waiter, nowMs)
     for (const pendingTask of group.pending.slice(turn.placed, turn.placed + most)) {
       // The versions of a service may need different roles.
       if (waiter.isService) usable = this.#usableFor(waiter, pendingTask)
-      const open = this.#isContended
-        ? usable.filter((each) => each.tasks < perOffer && !isWanted(each))
-        : usable
       const request = this.#request(waiter, pendingTask, turn)
-      if (patienceMs > 0 && this.#unoffered.haveBetter(request, open)) {
+      const known = usable.rejections.size > 0 && usable.rejections.get(kindOf(group, request))
+      if (known) {
+        this.#failed(waiter, known, turn.placed === 0)
+        return { launches, mayGoOn: false }
+      }
+      const search = this.#searchFor(turn, usable, request)
+      const best = search.offers.best(isOpen)
+      if (best === undefined) {
+        const left = this.#isContended
+          ? usable.offers.filter((each) => each.placementFailure(request) === undefined)
+          : []
+        if (left.length > 0) this.#yield(waiter, left)
+        else {
+          const reasons = usable.reasonsFor(request)
+          usable.rejections.set(kindOf(group, request), reasons)
+          this.#failed(waiter, reasons, turn.placed === 0)
+        }
+        return { launches, mayGoOn: false }
+      }
+      if (patienceMs > 0 && !request.binding?.used && search.hasRival(best, isOffered)) {
         this.spreading.set(waiter, patienceMs)
         // What it has declined earlier may be the best place now.
         for (const { placed } of launches)
           this.yielded.add(placed.offer.allocation_info?.role ?? '')
         return { launches, mayGoOn: false }
       }
-      const placed = place(request, open)
-      if (placed instanceof Map) {
-        const left = this.#isContended
-          ? usable.filter((each) => each.placementFailure(request) === undefined)
-          : []
-        if (left.length === 0) this.#failed(waiter, placed, turn.placed === 0)
-        else this.#yield(waiter, left)
-        return { launches, mayGoOn: false }
-      }
       this.#state.placementFailures.delete(group.name)
-      launches.push({ group, pendingTask, placed: placed as Placement })
+      launches.push({ group, pendingTask, placed: placeOn(best, request, this.#pools.values()) })
       turn.placed++
     }
     return { launches, mayGoOn: true }
   }
 
+  /** Goes on with the search for the group's last task, if this one needs the same. */
+  #searchFor(turn: Turn, pool: OfferPool, request: PlacementRequest): Search {
+    const { template, binding } = request
+    const last = turn.search
+    if (
+      last?.pool === pool &&
+      last.request.template === template &&
+      last.request.binding === binding
+    )
+      return last
+    const offers = new OfferSearch(binding?.used ? pool.onAgent(binding.agent_id) : pool, request)
+    turn.search = { pool, request, offers, hasRival: this.#unoffered.rivalsOf(request) }
+    return turn.search
+  }
+
   /** For a global service. Each task has its own agent, so none waits for another. */
-  #placeOnHosts(waiter: Waiter) {
+  #placeOnHosts(waiter: Waiter, most: number) {
     const { group } = waiter
     const turn = this.#turnOf(waiter)
-    const offers = new Map<string | undefined, RemainingOffer[]>()
-    for (const each of this.#usableFor(waiter)) {
-      const id = each.offer.agent_id.value
-      offers.set(id, [...(offers.get(id) ?? []), each])
-    }
+    const usable = this.#usableFor(waiter)
     const launches: Launch[] = []
     const reasons = new Map<string, string>()
     for (const pendingTask of group.pending) {
+      if (launches.length === most) return { launches, mayGoOn: true }
       const request = this.#request(waiter, pendingTask, turn)
-      const placed = place(request, offers.get(pendingTask.agentId) ?? [])
-      if (placed instanceof Map) for (const [host, why] of placed) reasons.set(host, why)
-      else launches.push({ group, pendingTask, placed: placed as Placement })
+      const own = usable.onAgent(pendingTask.agentId ?? '')
+      const best = new OfferSearch(own, request).best()
+      if (best === undefined)
+        for (const [host, why] of own.reasonsFor(request)) reasons.set(host, why)
+      else {
+        this.#state.placementFailures.delete(group.name)
+        launches.push({ group, pendingTask, placed: placeOn(best, request, this.#pools.values()) })
+      }
     }
-    if (launches.length > 0) this.#state.placementFailures.delete(group.name)
     if (launches.length < group.pending.length) this.#failed(waiter, reasons, launches.length === 0)
     return { launches, mayGoOn: false }
   }
@@ -226,19 +275,16 @@ export class Assignment {
   #placeGang(waiter: Waiter) {
     const { group } = waiter
     const turn = this.#turnOf(waiter)
-    const trial = new Map(this.#usableFor(waiter).map((each) => [each, each.copy()]))
-    const candidates = [...trial.values()]
-    const launches: Launch[] = []
-    for (const pendingTask of group.pending) {
-      const placed = place(this.#request(waiter, pendingTask, turn), candidates)
-      if (placed instanceof Map) {
-        this.#failed(waiter, placed, true)
-        return { launches: [], mayGoOn: false }
-      }
-      launches.push({ group, pendingTask, placed: placed as Placement })
+    const trial = new Map(this.#usableFor(waiter).offers.map((each) => [each, each.copy()]))
+    const all = placeAll(this.#requests(waiter, turn), [...trial.values()])
+    if (all instanceof Map) {
+      this.#failed(waiter, all, true)
+      return { launches: [], mayGoOn: false }
     }
+    const launches = all.map((placed, at) => ({ group, pendingTask: group.pending[at]!, placed }))
     this.#state.placementFailures.delete(group.name)
     this.#candidates = this.#candidates.map((each) => trial.get(each) ?? each)
+    this.#pools.clear()
     const peers = peersOf(launches)
     return { launches: launches.map((launch) => ({ ...launch, peers })), mayGoOn: false }
   }
@@ -274,7 +320,15 @@ export class Assignment {
     return turn
   }
 
-  #request({ group, workload }: Waiter, pendingTask: PendingTask, { constraints, counts }: Turn) {
+  *#requests(waiter: Waiter, turn: Turn): Iterable<PlacementRequest> {
+    for (const pendingTask of waiter.group.pending) yield this.#request(waiter, pendingTask, turn)
+  }
+
+  #request(
+    { group, workload }: Waiter,
+    pendingTask: PendingTask,
+    { constraints, counts }: Turn,
+  ): PlacementRequest {
     const { cx } = this.#state
     const template = group.template(pendingTask.version)
     return {
@@ -293,34 +347,51 @@ export class Assignment {
     }
   }
 
-  #usableFor(waiter: Waiter, pendingTask?: PendingTask): RemainingOffer[] {
+  #usableFor(waiter: Waiter, pendingTask = waiter.group.pending[0]): OfferPool {
     const state = this.#state
+    if (state.hold !== this.#poolsHold) this.#pools.clear()
+    this.#poolsHold = state.hold
     const { rank } = waiter.workload
     const isBarred = barrierFor(state, waiter)
     waiter.wait.isBehind = isBarred !== undefined
-    return this.#ofRole(waiter.group, pendingTask).filter(({ offer: { agent_id } }) => {
+    const roles = this.#rolesFor(waiter.group, pendingTask)
+    const isGlobal = pendingTask?.agentId !== undefined
+    const key = [rank, isGlobal, isBarred && topRoleOf(waiter.role), ...roles].join(' ')
+    const known = this.#pools.get(key)
+    if (known !== undefined) return known
+    const pool = new OfferPool(this.#offersFor(pendingTask), ({ offer }) => {
+      const agentId = offer.agent_id.value
       // A higher class has preempted tasks there, and may not have launched yet.
-      const isTaken = (state.preemptedAgents.get(agent_id.value)?.rank ?? rank) > rank
-      return !isTaken && isBarred?.(agent_id.value) !== true
+      const isTaken = (state.preemptedAgents.get(agentId)?.rank ?? rank) > rank
+      return roles.includes(this.#roleOf(offer)) && !isTaken && isBarred?.(agentId) !== true
     })
+    this.#pools.set(key, pool)
+    return pool
   }
 
-  #ofRole(group: TaskGroup, pendingTask = group.pending[0]): RemainingOffer[] {
-    const { roles } = this.#state
-    const { main, storage } = rolesOfName(roles, group.name)
-    const template = group.template(pendingTask?.version ?? 0)
-    // The role of its resources decides which secrets a task gets.
-    const usable =
-      template.storage !== undefined
-        ? [storage]
-        : tasksOf(template).some(({ secrets }) => secrets !== undefined)
-          ? [main]
-          : [main, storage]
+  #offersFor(pendingTask: PendingTask | undefined): readonly RemainingOffer[] {
     const isGlobal = pendingTask?.agentId !== undefined
-    return (isGlobal ? [...this.#candidates, ...this.#vacated] : this.#candidates).filter(
-      ({ offer }) => usable.includes(offer.allocation_info?.role ?? roles.main),
-    )
+    return isGlobal ? [...this.#candidates, ...this.#vacated] : this.#candidates
   }
+
+  #roleOf({ allocation_info }: RemainingOffer['offer']): string {
+    return allocation_info?.role ?? this.#state.roles.main
+  }
+
+  /** The roles whose offers a task may use. */
+  #rolesFor(group: TaskGroup, pendingTask: PendingTask | undefined): string[] {
+    const { main, storage } = rolesOfName(this.#state.roles, group.name)
+    const template = group.template(pendingTask?.version ?? 0)
+    if (template.storage !== undefined) return [storage]
+    // The role of its resources decides which secrets a task gets.
+    return tasksOf(template).some(({ secrets }) => secrets !== undefined) ? [main] : [main, storage]
+  }
+}
+
+/** Tasks of one kind fit the same offers. */
+function kindOf({ record, name, place }: TaskGroup, request: PlacementRequest): string {
+  const isOwn = request.template.storage !== undefined || Object.keys(place.max_per).length > 0
+  return isOwn ? `${record} ${name}` : JSON.stringify([shapeOf(request), place])
 }
 
 /** The queue. The group that holds resources stays at its head, whatever the shares do meanwhile. */

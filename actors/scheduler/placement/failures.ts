@@ -6,6 +6,7 @@ import type { SchedulerState } from '../state.ts'
 import { addAmounts, excessOf } from './amounts.ts'
 import type { TaskGroup } from './groups.ts'
 import { Shares, topRoleOf } from './order.ts'
+import { REASONS_MAX } from './search.ts'
 import { OUTDATED_MS } from './survey.ts'
 import type { Hold } from './waiting.ts'
 
@@ -33,8 +34,9 @@ export function explainPlacementFailure(state: SchedulerState, group: string): s
     .map(([host, why]) => `${host}: ${why}`)
     .sort()
   if (all.length === 0) return undefined
-  const more = all.length - LISTED_MAX
-  return `no agent fits now; ${[...all.slice(0, LISTED_MAX), ...(more > 0 ? [`${more} more`] : [])].join('; ')}`
+  const others = `${all.length >= REASONS_MAX ? 'at least ' : ''}${all.length - LISTED_MAX} more`
+  const listed = all.length > LISTED_MAX ? [...all.slice(0, LISTED_MAX), others] : all
+  return `no agent fits now; ${listed.join('; ')}`
 }
 
 function lockedSecretIn(state: SchedulerState, name: string): string | undefined {

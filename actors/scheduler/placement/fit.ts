@@ -1,8 +1,8 @@
 /**
- * Finds an offer for each task, by its resources, ports and rules (`place` in its document). Pure,
+ * Whether a task fits an offer, by its resources, ports and rules (`place` in its document). Pure,
  * except that a placed task uses up its part of the offer.
  */
-import type { Attribute, Offer, OfferOperation, Resource } from '../../../protocol/v1/index.ts'
+import type { Offer, OfferOperation, Resource } from '../../../protocol/v1/index.ts'
 import { Room } from '../../../src/framework/index.ts'
 import { formatValue } from '../../../src/resources/index.ts'
 import { hostPorts, wantedPorts } from '../../../src/workloads/network.ts'
@@ -12,7 +12,6 @@ import {
   bindingFailure,
   bindingIdOf,
   bindVolumes,
-  canBind,
   type VolumeBinding,
 } from '../services/storage.ts'
 import type { SomeAmounts } from './amounts.ts'
@@ -37,35 +36,38 @@ export class RemainingOffer {
   /** Of its agent's fault domain. */
   readonly region: string | undefined
   readonly hasGpus: boolean
-  readonly #room: Room
-  readonly #ports: readonly Ports[]
-  readonly #attributes: ReadonlyMap<string, string>
+  /** Made when first needed, because a large cluster offers far more than a task looks at. */
+  #left: { readonly room: Room; readonly ports: readonly Ports[] } | undefined
 
-  constructor(offer: Offer, room = roomOf(offer), ports = portsOf(offer)) {
+  constructor(offer: Offer) {
     this.offer = offer
-    this.#room = room
-    this.#ports = ports
-    const named = (offer.attributes ?? []).map(
-      (attribute: Attribute) => [attribute.name, formatValue(attribute)] as const,
-    )
-    const { region, zone } = offer.domain?.fault_domain ?? {}
-    this.region = region?.name
+    this.region = offer.domain?.fault_domain?.region.name
     this.hasGpus = (offer.resources ?? []).some(
       ({ name, scalar }) => name === 'gpus' && (scalar?.value ?? 0) > 0,
     )
-    this.#attributes = new Map([
-      ...(region === undefined ? [] : [['region', region.name] as const]),
-      ...(zone === undefined ? [] : [['zone', zone.name] as const]),
-      ...named,
-      ['host', offer.hostname] as const,
-    ])
+  }
+
+  get #room(): Room {
+    return this.#rest().room
+  }
+
+  get #ports(): readonly Ports[] {
+    return this.#rest().ports
+  }
+
+  #rest() {
+    this.#left ??= { room: roomOf(this.offer), ports: portsOf(this.offer) }
+    return this.#left
   }
 
   /** For a trial placement. */
   copy(): RemainingOffer {
-    const ports = this.#ports.map(({ resource, free }) => ({ resource, free: [...free] }))
-    const copy = new RemainingOffer(this.offer, this.#room.copy(), ports)
+    const copy = new RemainingOffer(this.offer)
     copy.tasks = this.tasks
+    copy.#left = this.#left && {
+      room: this.#room.copy(),
+      ports: this.#ports.map(({ resource, free }) => ({ resource, free: [...free] })),
+    }
     return copy
   }
 
@@ -76,7 +78,13 @@ export class RemainingOffer {
   }
 
   valueOf(attribute: string): string | undefined {
-    return this.#attributes.get(attribute)
+    const { hostname, attributes, domain } = this.offer
+    if (attribute === 'host') return hostname
+    const named = attributes?.findLast(({ name }) => name === attribute)
+    if (named !== undefined) return formatValue(named)
+    return attribute === 'region' || attribute === 'zone'
+      ? domain?.fault_domain?.[attribute].name
+      : undefined
   }
 
   /** In a few words, why the task does not fit; undefined if it does. */
@@ -172,6 +180,11 @@ export class RemainingOffer {
   }
 }
 
+/** Equal for tasks that fit the same offers, if they have no storage and no `max_per`. */
+export function shapeOf({ template, isSpare }: PlacementRequest): object {
+  return [amountsOf(template, isSpare), wantedPorts(template.ports)]
+}
+
 function amountsOf(template: Template, isSpare = false) {
   const { cpus, mem, disk, gpus = 0 } = launchAmounts(template)
   return { cpus, mem, disk, gpus, revocable: isSpare }
@@ -236,64 +249,4 @@ export interface PlacementRequest {
   readonly owner?: string | undefined
   /** It runs on revocable resources. */
   readonly isSpare?: boolean
-}
-
-/**
- * Places a task where it has the fewest siblings, and prefers offers that are already in use. If it
- * fits nowhere, returns the reason for each host.
- */
-export function place(
-  request: PlacementRequest,
-  candidates: readonly RemainingOffer[],
-): Placement | ReadonlyMap<string, string> {
-  const best = chooseOffer(request, candidates)
-  if (best === undefined) {
-    return new Map(
-      eligible(request, candidates).map(
-        (candidate) =>
-          [candidate.offer.hostname, candidate.placementFailure(request) ?? ''] as const,
-      ),
-    )
-  }
-  const placed = best.take(request)
-  request.counts.add(placed.places)
-  return placed
-}
-
-function eligible({ template }: PlacementRequest, all: readonly RemainingOffer[]) {
-  return template.storage === undefined ? all : all.filter(({ offer }) => canBind(offer))
-}
-
-/** Where `place` would put a task. One without GPUs uses hosts with GPUs only if no other fits. */
-export function chooseOffer(
-  request: PlacementRequest,
-  all: readonly RemainingOffer[],
-): RemainingOffer | undefined {
-  const candidates = eligible(request, all)
-  const isPlain = !request.template.gpus && candidates.some(({ hasGpus }) => hasGpus)
-  return (
-    (isPlain ? bestAmong(request, candidates, true) : undefined) ?? bestAmong(request, candidates)
-  )
-}
-
-function bestAmong(
-  request: PlacementRequest,
-  candidates: readonly RemainingOffer[],
-  withoutGpus = false,
-): RemainingOffer | undefined {
-  const { constraints, counts } = request
-  let best: RemainingOffer | undefined
-  let least = Number.POSITIVE_INFINITY
-  for (const used of [true, false]) {
-    for (const candidate of candidates) {
-      if (candidate.tasks > 0 !== used || (withoutGpus && candidate.hasGpus)) continue
-      const siblings = counts.of(constraints.spread, candidate.valueOf(constraints.spread) ?? '')
-      if (siblings >= least || candidate.placementFailure(request) !== undefined) continue
-      // Nothing can be better.
-      if (siblings === 0) return candidate
-      best = candidate
-      least = siblings
-    }
-  }
-  return best
 }

@@ -10,8 +10,9 @@ import { bindingIdOf, isVolume } from '../services/storage.ts'
 import type { TaskRecord } from '../task-records.ts'
 import { AMOUNT_NAMES, addAmounts, amountsIn, noAmounts } from './amounts.ts'
 import { Constraints, SpreadCounts } from './constraints.ts'
-import { type PlacementRequest, place, RemainingOffer } from './fit.ts'
+import { type PlacementRequest, RemainingOffer } from './fit.ts'
 import type { TaskGroup } from './groups.ts'
+import { placeAll } from './search.ts'
 import type { Survey } from './survey.ts'
 import type { Forecast } from './waiting.ts'
 
@@ -42,10 +43,7 @@ export function forecast(group: TaskGroup, outlook: Outlook): Forecast | undefin
       return { template, constraints, counts, agentId, random: 0, newBindingId: '' }
     })
   }
-  const fits = (agents: Agents) => {
-    const candidates = [...agents.values()]
-    return requests().every((request) => !(place(request, candidates) instanceof Map))
-  }
+  const fits = (agents: Agents) => Array.isArray(placeAll(requests(), [...agents.values()]))
   const empty = new Map(
     survey.agents.map((agent) => [idOf(agent), new RemainingOffer(wholeOffer(agent, role))]),
   )

@@ -1,9 +1,10 @@
 /** Turns offers into tasks: finds a place for each wanted task, records it, and launches it. */
 import type { Offer } from '../../../protocol/v1/index.ts'
 import { idPrefixOf } from '../../../protocol/work-names.ts'
+import { groupBy } from '../../../src/group-by.ts'
 import { resources } from '../../../src/resources/index.ts'
 import { networkOf } from '../../../src/workloads/network.ts'
-import { peerVariables } from '../names/variables.ts'
+import { PeerVariables } from '../names/variables.ts'
 import { labelsOf } from '../restore/labels.ts'
 import { rolesOfName } from '../roles.ts'
 import { withinOneMessage, withSecretValues } from '../secrets/launching.ts'
@@ -62,15 +63,10 @@ export function launchAll(
     for (const { id } of own) offers.delete(id.value)
     return own
   }
-  const byOffer = new Map<Offer, Launch[]>()
-  for (const launch of assignment.launches) {
-    const own = byOffer.get(launch.placed.offer)
-    if (own === undefined) byOffer.set(launch.placed.offer, [launch])
-    else own.push(launch)
-  }
-  for (const [offer, own] of byOffer) {
+  const variables = new PeerVariables(state.workloads)
+  for (const [offer, own] of groupBy(assignment.launches, ({ placed }) => placed.offer)) {
     const role = offer.allocation_info?.role ?? ''
-    launchOn(state, take(offer), withinOneMessage(state, own), nowMs, () => {
+    launchOn(state, take(offer), withinOneMessage(state, own), variables, nowMs, () => {
       if (assignment.yielded.has(role)) reviveSoon(state, role)
     })
   }
@@ -116,11 +112,7 @@ function reviveSoon({ cx, driver, isRevived }: SchedulerState, role: string): vo
 
 /** One offer for each agent and role, and the offers that it consists of. */
 function joinOffers(offers: Iterable<Offer>): Map<Offer, readonly Offer[]> {
-  const byPlace = new Map<string, Offer[]>()
-  for (const offer of offers) {
-    const key = `${offer.allocation_info?.role} ${offer.agent_id.value}`
-    byPlace.set(key, [...(byPlace.get(key) ?? []), offer])
-  }
+  const byPlace = groupBy(offers, (each) => `${each.allocation_info?.role} ${each.agent_id.value}`)
   return new Map(
     [...byPlace.values()].map((parts) => {
       const last = parts.at(-1) as Offer
@@ -135,6 +127,7 @@ function launchOn(
   state: SchedulerState,
   offers: readonly Offer[],
   launches: readonly Launch[],
+  variables: PeerVariables,
   nowMs: number,
   then: () => void,
 ): void {
@@ -143,8 +136,9 @@ function launchOn(
     ({ group, pendingTask: { binding: _, agentId: __, ...pendingTask }, placed, peers = {} }) => {
       const id = `${idPrefixOf(group.name)}-${pendingTask.index}-${state.cx.newId().slice(0, 8)}`
       const task: TaskRecord = {
-        ...pendingTask,
+        // Not after the spread: V8 would give each record a shape of its own, and read all of them slowly.
         task_id: id,
+        ...pendingTask,
         agent_id: offer.agent_id.value,
         host: offer.hostname,
         places: placed.places,
@@ -161,7 +155,7 @@ function launchOn(
       if (placed.binding !== undefined) workload.onBound?.(task, placed.binding)
       state.tasks.set(id, { workload, task })
       const labels = labelsOf(group, pendingTask, state.adoption?.restoredMs)
-      const others = { ...peerVariables(state.workloads, workload, task), ...peers }
+      const others = Object.assign(variables.of(workload, task), peers)
       const template = group.template(task.version)
       const main = { group, pendingTask, taskId: id, placed, template, task: template }
       const operation = launchOf(main, others, (info) =>

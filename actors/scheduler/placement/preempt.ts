@@ -1,6 +1,7 @@
 /** Preempts tasks of lower classes when one of a higher class has waited too long. */
 import type { Offer } from '../../../protocol/v1/index.ts'
 import { roleOfName } from '../../../protocol/work-names.ts'
+import { groupBy } from '../../../src/group-by.ts'
 import type { SchedulerState } from '../state.ts'
 import { Constraints, SpreadCounts } from './constraints.ts'
 import type { TaskGroup } from './groups.ts'
@@ -51,18 +52,22 @@ export function preempt(state: SchedulerState, group: TaskGroup, rank: number): 
   const agents = agentsNow(state)
   // A global service needs room on each of its agents.
   const pinned = new Set(group.pending.map(({ agentId }) => agentId))
-  const choices =
+  const byAgent = groupBy(lower, ({ task }) => task.agent_id)
+  const victims =
     pendingTask.agentId === undefined
-      ? [agents]
-      : agents.filter(({ agent_id }) => pinned.has(agent_id.value)).map((offer) => [offer])
-  const victims = choices.flatMap((offers) => victimsFor(request, offers, lower) ?? [])
+      ? (victimsFor(request, agents, lower) ?? [])
+      : agents.flatMap((offer) => {
+          const id = offer.agent_id.value
+          return (pinned.has(id) && victimsFor(request, [offer], byAgent.get(id) ?? [])) || []
+        })
+  const chosen = new Set(victims)
   for (const { task } of victims) {
     cx.log('info', `${task.task_id} ends for ${group.name}, which is of a higher class`)
     task.ending = true
     state.driver.kill(task.task_id, { agentId: task.agent_id })
     state.preemptedAgents.set(task.agent_id, { rank, untilMs: nowMs + AGAIN_MS })
   }
-  for (const { workload } of lower.filter((each) => victims.includes(each)))
+  for (const { workload } of lower.filter((each) => chosen.has(each)))
     state.dirty.add(workload.record)
   return AGAIN_MS
 }

@@ -4,8 +4,9 @@
  * siblings while a better agent has room. It waits a few seconds for the offer of that agent.
  */
 import type { SchedulerState } from '../state.ts'
-import { chooseOffer, type PlacementRequest, type RemainingOffer } from './fit.ts'
+import type { PlacementRequest, RemainingOffer } from './fit.ts'
 import { freeAgents } from './forecast.ts'
+import { OfferPool, SpreadWalk, siblingsOn } from './search.ts'
 import type { Waiter } from './waiting.ts'
 
 /** A few intervals of the allocator, and less than an update waits for room (`ROOM_MS`). */
@@ -30,39 +31,44 @@ export function patienceOf({ group, isService, wait }: Waiter, nowMs: number): n
 export class UnofferedAgents {
   readonly #state: SchedulerState
   /** By role. */
-  readonly #free = new Map<string, readonly RemainingOffer[]>()
+  readonly #free = new Map<string, OfferPool>()
 
   constructor(state: SchedulerState) {
     this.#state = state
   }
 
-  /** Whether a task would have fewer siblings on an agent that is not among the offers. */
-  haveBetter(request: PlacementRequest, offers: readonly RemainingOffer[]): boolean {
-    const { constraints, counts } = request
-    const siblings = (each: RemainingOffer) =>
-      counts.of(constraints.spread, each.valueOf(constraints.spread) ?? '')
-    const best = chooseOffer(request, offers)
-    if (best === undefined || siblings(best) === 0) return false
-    const offered = new Set(offers.map(({ offer }) => offer.agent_id.value))
-    const mayUseGpus = best.hasGpus || Boolean(request.template.gpus)
-    return this.#freeFor(best.offer.allocation_info?.role ?? '*').some(
-      (each) =>
-        !offered.has(each.offer.agent_id.value) &&
-        siblings(each) < siblings(best) &&
-        (mayUseGpus || !each.hasGpus) &&
-        each.placementFailure(request) === undefined,
-    )
+  /**
+   * For tasks of one group that need the same: whether the next one would have fewer siblings on an
+   * agent that is not among the offers than on its best offer.
+   */
+  rivalsOf(
+    request: PlacementRequest,
+  ): (best: RemainingOffer, isOffered: (agentId: string) => boolean) => boolean {
+    const walks = new Map<string, SpreadWalk>()
+    return (best, isOffered) => {
+      const siblings = siblingsOn(best, request)
+      if (siblings === 0) return false
+      const role = best.offer.allocation_info?.role ?? '*'
+      const mayUseGpus = best.hasGpus || Boolean(request.template.gpus)
+      const key = `${role} ${mayUseGpus}`
+      const walk = walks.get(key) ?? new SpreadWalk(this.#freeFor(role), request)
+      walks.set(key, walk)
+      const isRival = ({ offer, hasGpus }: RemainingOffer) =>
+        (mayUseGpus || !hasGpus) && !isOffered(offer.agent_id.value)
+      return walk.best(isRival, siblings) !== undefined
+    }
   }
 
-  #freeFor(role: string): readonly RemainingOffer[] {
+  #freeFor(role: string): OfferPool {
     const { surveyor, tasks, maintenance } = this.#state
     const known = this.#free.get(role)
-    if (known !== undefined || surveyor.last === undefined) return known ?? []
+    if (known !== undefined || surveyor.last === undefined) return known ?? new OfferPool([])
     const occupants = [...tasks.values()].map(({ workload, task }) => ({
       task,
       template: workload.templateOf(task),
     }))
-    const free = freeAgents(surveyor.last, occupants, role).filter(
+    const free = new OfferPool(
+      freeAgents(surveyor.last, occupants, role),
       ({ offer }) => !maintenance.has(offer.agent_id.value),
     )
     this.#free.set(role, free)

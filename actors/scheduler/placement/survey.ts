@@ -3,13 +3,10 @@
  * scheduler asks the master only while the order or the place of waiting work depends on it, and
  * for global services.
  */
-import { decode, encode } from '../../../protocol/codec.ts'
-import type { Message, Reply } from '../../../protocol/message.ts'
 import { GetAgents, GetQuota, GetWeights } from '../../../protocol/operator.ts'
-import { joinPages } from '../../../protocol/paging.ts'
-import { subjects } from '../../../protocol/subjects.ts'
 import type { AgentState } from '../../../protocol/v1/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
+import { readMasterList } from '../master-lists.ts'
 import { type Amounts, addAmounts, amountsIn, noAmounts, type SomeAmounts } from './amounts.ts'
 
 export interface Survey {
@@ -28,8 +25,6 @@ export interface Survey {
 export const FRESH_MS = 10_000
 /** An older survey is of no use. */
 export const OUTDATED_MS = 60_000
-const TIMEOUT_MS = 2000
-const PAGE_SIZE = 1000
 
 export class Surveyor {
   /** Undefined until a master has answered. */
@@ -63,9 +58,9 @@ export class Surveyor {
       for (const reader of this.#readers.splice(0)) reader()
       this.#onEnded()
     }
-    this.#read(GetWeights, end, ({ get_weights }) =>
-      this.#read(GetQuota, end, ({ get_quota }) =>
-        this.#read(GetAgents, end, ({ get_agents }) => {
+    readMasterList(this.#cx, GetWeights, end, ({ get_weights }) =>
+      readMasterList(this.#cx, GetQuota, end, ({ get_quota }) =>
+        readMasterList(this.#cx, GetAgents, end, ({ get_agents }) => {
           const agents = get_agents.agents.filter(({ active }) => active)
           const limits = get_quota.status.configs.flatMap(({ role, limits = {} }) => {
             const values = Object.entries(limits).map(([name, { value }]) => [name, value])
@@ -92,24 +87,5 @@ export class Surveyor {
         }),
       ),
     )
-  }
-
-  #read<M extends Message>(list: M, failed: () => void, then: (whole: Reply<M>) => void): void {
-    const cx = this.#cx
-    const pages: object[] = []
-    const ask = (paging: object) => {
-      const call = encode({ type: list.name, page_size: PAGE_SIZE, ...paging })
-      cx.request(subjects(cx.cluster).masterCall, call, { timeoutMs: TIMEOUT_MS }, (outcome) => {
-        const decoded = outcome.ok ? decode(outcome.value) : undefined
-        const page = decoded?.ok
-          ? (decoded.value.value as { readonly next_page_token?: string })
-          : undefined
-        if (page === undefined || 'error' in page) return failed()
-        pages.push(page)
-        if (page.next_page_token === undefined) then(joinPages(pages) as Reply<M>)
-        else ask({ page_token: page.next_page_token })
-      })
-    }
-    ask({})
   }
 }

@@ -2,6 +2,7 @@
  * Chooses which of this scheduler's tasks to end for a task of a higher class. Pure.
  */
 import type { Offer, Resource } from '../../../protocol/v1/index.ts'
+import { groupBy } from '../../../src/group-by.ts'
 import { lastingAmounts } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import type { TaskRecord } from '../task-records.ts'
@@ -34,10 +35,11 @@ export function victimsFor(
   victims: readonly Victim[],
 ): readonly Victim[] | undefined {
   let best: readonly Victim[] | undefined
+  const byAgent = groupBy(victims, ({ task }) => task.agent_id)
   for (const offer of agents) {
-    const there = victims
-      .filter(({ task }) => task.agent_id === offer.agent_id.value)
-      .sort((a, b) => a.rank - b.rank || b.task.launched_ms - a.task.launched_ms)
+    const there = (byAgent.get(offer.agent_id.value) ?? []).sort(
+      (a, b) => a.rank - b.rank || b.task.launched_ms - a.task.launched_ms,
+    )
     const fits = (without: readonly Victim[]) =>
       new RemainingOffer(offerWithout(offer, without)).placementFailure(request) === undefined
     if (!fits(there)) continue

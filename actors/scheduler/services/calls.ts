@@ -249,6 +249,6 @@ export function changeService(
 function visibleServices(state: SchedulerState, caller: Caller | undefined): ServiceWorkload[] {
   return [...state.workloads.values()]
     .filter((workload) => workload instanceof ServiceWorkload)
-    .filter((workload) => maySee(caller, existingService(workload)))
+    .filter((workload) => caller === undefined || maySee(caller, existingService(workload)))
     .sort((a, b) => (a.record < b.record ? -1 : 1))
 }

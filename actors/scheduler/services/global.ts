@@ -38,7 +38,8 @@ export function decideGlobal(
   isBlocked: boolean,
 ): { readonly pending: PendingTask[]; readonly kills: TaskRecord[] } {
   const { hosts, members, document } = service
-  const isDecided = (task: TaskRecord) => task.leaving || service.ending?.includes(task.task_id)
+  const decided = new Set(service.ending)
+  const isDecided = (task: TaskRecord) => task.leaving || decided.has(task.task_id)
   const kills = members.filter((task) => task.ending !== true && isDecided(task))
   if (hosts === undefined) return { pending: [], kills }
   const byAgent = new Map(hosts.map((host) => [host.agent_id, host]))

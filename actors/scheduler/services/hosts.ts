@@ -1,11 +1,13 @@
 /** Asks for what offers and statuses do not tell about hosts. */
 import { decode, encode } from '../../../protocol/codec.ts'
-import { type Failure, fail } from '../../../protocol/errors.ts'
+import type { Failure } from '../../../protocol/errors.ts'
+import { GetAgents } from '../../../protocol/operator.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
 import type { AgentState } from '../../../protocol/v1/state.ts'
 import type { Context } from '../../../src/runtime/index.ts'
+import { readMasterList } from '../master-lists.ts'
 
 const TIMEOUT_MS = 5000
 
@@ -41,14 +43,6 @@ export function askAgents(
   cx: Context,
   then: (agents: Result<readonly AgentState[], Failure>) => void,
 ): void {
-  const { cluster } = cx
-  const call = encode({ type: 'GET_AGENTS' })
-  cx.request(subjects(cluster).masterCall, call, { timeoutMs: TIMEOUT_MS }, (outcome) => {
-    const decoded = outcome.ok ? decode(outcome.value) : undefined
-    if (!decoded?.ok) return then(fail('NO_LEADER', { cluster }))
-    const answer = decoded.value.value as
-      | { readonly get_agents: { readonly agents: readonly AgentState[] } }
-      | { readonly error: Failure }
-    then('error' in answer ? err(answer.error) : ok(answer.get_agents.agents))
-  })
+  const failed = (error: Failure) => then(err(error))
+  readMasterList(cx, GetAgents, failed, ({ get_agents }) => then(ok(get_agents.agents)))
 }

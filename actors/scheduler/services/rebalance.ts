@@ -38,10 +38,15 @@ export function rebalance(
     const atAgent = (vacancy: Vacancy) => siblings(vacancy.valueOf(constraints.spread))
     const source = [...staying].reduce((most, task) => (atTask(task) >= atTask(most) ? task : most))
     // A difference of one would only move to the other side.
-    const [target] = open
-      .filter((each) => atAgent(each) < atTask(source) - 1)
-      .sort((a, b) => atAgent(a) - atAgent(b))
-      .filter((each) => (constraints.broken(each, counts) ?? each.lacks(document)) === undefined)
+    let least = atTask(source) - 1
+    let target: Vacancy | undefined
+    for (const each of open) {
+      if (least === 0) break
+      if (atAgent(each) >= least) continue
+      if ((constraints.broken(each, counts) ?? each.lacks(document)) !== undefined) continue
+      target = each
+      least = atAgent(each)
+    }
     if (target === undefined) return
     target.take(document)
     staying.delete(source)

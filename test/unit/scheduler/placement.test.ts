@@ -1,7 +1,15 @@
 /** Where tasks of services and jobs go. */
 
 import { Constraints, SpreadCounts } from '../../../actors/scheduler/placement/constraints.ts'
-import { type Placement, place, RemainingOffer } from '../../../actors/scheduler/placement/fit.ts'
+import { type PlacementRequest, RemainingOffer } from '../../../actors/scheduler/placement/fit.ts'
+import {
+  OfferPool,
+  OfferSearch,
+  placeAll,
+  placeOn,
+  siblingsOn,
+} from '../../../actors/scheduler/placement/search.ts'
+import { stream } from '../../../src/adapters/index.ts'
 import { parseResources } from '../../../src/resources/index.ts'
 import { service as field } from '../../../src/workloads/spec.ts'
 import { assert, suite } from '../../support/suite.ts'
@@ -26,19 +34,24 @@ function candidate(hostname: string, domain?: string, text = 'cpus:2;mem:4096'):
   })
 }
 
-/** The hosts of the instances, or why the next one fits nowhere. */
-function hostsOf(given: object, candidates: readonly RemainingOffer[], binding?: string): string[] {
-  const read = field.read({ command: 'x', count: 1, ...given })
+function requestFor(given: object, region?: string): PlacementRequest {
+  const read = field.read({ command: 'x', ...given })
   if (!read.ok) throw new Error(JSON.stringify(read.error))
-  const constraints = new Constraints(read.value.place, binding)
+  const constraints = new Constraints(read.value.place, region)
   const counts = new SpreadCounts([])
-  const request = { template: read.value, constraints, counts, random: 0, newBindingId: '' }
-  return Array.from({ length: read.value.count ?? 1 }, () => {
-    const placed = place(request, candidates)
-    return placed instanceof Map
-      ? [...placed].map(([host, why]) => `${host}: ${why}`).join()
-      : (placed as Placement).offer.hostname
-  })
+  return { template: read.value, constraints, counts, random: 0, newBindingId: '' }
+}
+
+/** The hosts of the instances, or why one fits nowhere. */
+function hostsOf(
+  given: { readonly [field: string]: unknown; count?: number },
+  candidates: readonly RemainingOffer[],
+  region?: string,
+): string[] {
+  const all = placeAll(Array(given.count ?? 1).fill(requestFor(given, region)), candidates)
+  return all instanceof Map
+    ? [[...all].map(([host, why]) => `${host}: ${why}`).join()]
+    : all.map(({ offer }) => offer.hostname)
 }
 
 test('a task gets its GPUs, and others leave such hosts free as long as they fit elsewhere', () => {
@@ -71,5 +84,57 @@ test('tasks stay in the region of the master unless their document names another
     'near',
   ])
 })
+
+test('groups that take turns get the offers that a look at all of them would choose', () => {
+  const random = stream(1, 'placement')
+  const pick = <T>(...all: T[]) => all[Math.floor(random.next() * all.length)]!
+  for (let round = 0; round < 50; round++) {
+    const offers = Array.from({ length: 12 }, (_, at) =>
+      candidate(
+        `h${at}`,
+        `eu/${pick('a', 'b', 'c')}`,
+        `cpus:${pick(1, 2, 6)};mem:4096;gpus:${pick(0, 0, 1)}`,
+      ),
+    )
+    const pool = new OfferPool(offers)
+    const groups = Array.from({ length: 3 }, () => {
+      const place = { spread: pick('host', 'zone'), max_per: pick({}, { host: 2 }, { zone: 3 }) }
+      const request = requestFor({ cpus: pick(0.5, 1, 2), place })
+      return { request, search: new OfferSearch(pool, request) }
+    })
+    for (let task = 0; task < 40; task++) {
+      const { request, search } = pick(...groups)
+      const cost = (each: RemainingOffer) =>
+        1000 * Number(each.hasGpus) + 2 * siblingsOn(each, request) + Number(each.tasks === 0)
+      const fitting = offers.filter((each) => each.placementFailure(request) === undefined)
+      const best = search.best()
+      assert.is(best ? cost(best) : Infinity, Math.min(...fitting.map(cost)))
+      if (best === undefined) continue
+      assert.ok(fitting.includes(best))
+      placeOn(best, request, [pool])
+    }
+  }
+})
+
+for (const spread of ['host', 'zone']) {
+  test(`the work for a task does not grow with the cluster, if it is spread by ${spread}`, () => {
+    const looksPerTask = (size: number) => {
+      let looks = 0
+      const offers = Array.from({ length: size }, (_, at) => {
+        const each = candidate(`h${at}`, `eu/z${at % 3}`)
+        const { valueOf: value } = each
+        each.valueOf = (attribute) => {
+          looks++
+          return value.call(each, attribute)
+        }
+        return each
+      })
+      const hosts = hostsOf({ cpus: 1, count: 2 * size, place: { spread } }, offers)
+      assert.is(new Set(hosts).size, size)
+      return looks / hosts.length
+    }
+    assert.ok(looksPerTask(900) < 1.1 * looksPerTask(90))
+  })
+}
 
 test.run()
