@@ -1,5 +1,6 @@
 /** Three masters of a benchmark's cluster. */
 import { subjects } from '../../protocol/subjects.ts'
+import { type Pid, parsePid } from '../../src/runtime/index.ts'
 import type { BenchCluster, BenchNode } from './bench-cluster.ts'
 
 /** Times are those of `performance.now()`. */
@@ -97,9 +98,13 @@ export class Masters {
     }
   }
 
+  /** The address of the leader's actor. */
+  async leaderPid(): Promise<Pid> {
+    return (await this.#ask<{ pid: Pid }>(this.#subjects.leader)).pid
+  }
+
   async #leader(): Promise<string> {
-    const { pid } = await this.#ask<{ pid: string }>(this.#subjects.leader)
-    return /@([^~]+)/.exec(pid)![1]!
+    return parsePid(await this.leaderPid()).node
   }
 
   async #votes(name: string): Promise<boolean> {

@@ -71,6 +71,8 @@ interface State extends Args {
 }
 
 const version = 'simulated'
+/** For tasks with ports. The names of services lead to this address. */
+const container_status = { network_infos: [{ ip_addresses: [{ ip_address: '10.100.100.100' }] }] }
 /** Pause after the first attempt to register. Each one is twice the previous, up to the maximum. */
 const retryMs = 5000
 const retryMaxMs = 60_000
@@ -303,6 +305,7 @@ function report(state: State, task: SimulatedTask, next: TaskState, cx: Context)
     agent_id: task.info.agent_id,
     timestamp: cx.now() / 1000,
     uuid: cx.random.bytes(16),
+    ...(task.info.resources?.some(({ name }) => name === 'ports') && { container_status }),
   })
   if (task.statuses.length === 1) sendFirst(state, task, cx)
 }

@@ -1,6 +1,6 @@
 /**
  * A node with many simulated agents: `meseta start benchmarks/support/simulated-agents.js --count
- * 1000`. One actor finds the leader for all of them.
+ * 1000`. One actor finds the leader for all of them, unless each has a node of its own.
  */
 import Type from 'typebox'
 import { detector } from '../../actors/detector/index.ts'
@@ -12,9 +12,13 @@ import {
   describe,
   nodeModule,
   type Pid,
+  startNode,
   table,
 } from '../../src/runtime/index.ts'
 import { type Script, simulatedAgent } from './simulated-agent.ts'
+
+/** Number of nodes that start at a time. */
+const STARTS_MAX = 250
 
 interface Args {
   readonly script: Script
@@ -83,15 +87,13 @@ export default nodeModule({
       default: 0,
       minimum: 0,
     }),
+    own_nodes: Type.Boolean({
+      description: 'each is a node with its own connection and heartbeats, as on a real host',
+      default: false,
+    }),
   }),
-  children({
-    count,
-    resources: text,
-    task_ms,
-    registration_backoff_ms,
-    frameworks,
-    tasks,
-  }): ChildSpec[] {
+  async children(options, { node, cluster, ports }): Promise<ChildSpec[]> {
+    const { count, resources: text, task_ms, registration_backoff_ms, frameworks, tasks } = options
     const parsed = parseResources(text)
     if (!parsed.ok) throw new Error(`resources: ${formatFault(parsed.error)}`)
     const wire = toWire(resources(parsed.value), 'post')
@@ -102,6 +104,23 @@ export default nodeModule({
       backoffMs: registration_backoff_ms,
       ...(frameworks > 0 && { inventory: { frameworks, tasks } }),
     }
-    return [child({ id: 'fleet', behaviour, args: { script, count }, restart: 'permanent' })]
+    const fleet = (count: number) => [
+      child({ id: 'fleet', behaviour, args: { script, count }, restart: 'permanent' }),
+    ]
+    if (!options.own_nodes) return fleet(count)
+    // They end with the process. With `onReplaced`, they look for namesakes like any other node.
+    const start = (index: number) =>
+      startNode({
+        name: `${node}-${index}`,
+        cluster,
+        ports,
+        children: fleet(1),
+        onReplaced() {},
+      })
+    for (let at = 0; at < count; at += STARTS_MAX) {
+      const length = Math.min(STARTS_MAX, count - at)
+      await Promise.all(Array.from({ length }, (_, index) => start(at + index)))
+    }
+    return []
   },
 })
