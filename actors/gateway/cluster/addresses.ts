@@ -32,6 +32,12 @@ export class AgentAddresses {
   /** The latest agent on each host. */
   readonly #ids = new LRUCache<string, string>(growing)
   #loaded: Promise<void> | undefined
+  #revision = {}
+
+  /** Another object after each change of an address. */
+  get revision(): object {
+    return this.#revision
+  }
 
   /** Resolves when the current agents are known. Rejects with CallRefused. */
   load(reads: ReadCache): Promise<void> {
@@ -71,6 +77,7 @@ export class AgentAddresses {
   forget(id: string): void {
     const address = this.#known.get(id)
     this.#known.delete(id)
+    this.#revision = {}
     if (address !== undefined && this.#ids.get(address.hostname) === id)
       this.#ids.delete(address.hostname)
   }
@@ -101,5 +108,6 @@ export class AgentAddresses {
     const id = info.id?.value ?? ''
     this.#known.set(id, agentAddress(info))
     this.#ids.set(info.hostname, id)
+    this.#revision = {}
   }
 }

@@ -54,6 +54,24 @@ test('converted field by field, offers are the same as converted whole', () => {
     assertSameAsWhole(eventOf(offers), agents)
 })
 
+test("an offer has only its own fields, whatever its agent's last offer and the offer before it had", () => {
+  const { framework_id, id, agent_id, hostname, resources } = offer(1)
+  const attributes = [{ name: 'rack', type: 'TEXT', text: { value: 'a' } }]
+  const executor_ids = [{ value: 'executor' }]
+  const variants = [
+    offer(1),
+    // The same agent with other resources of the same length.
+    offer(8),
+    offer(1, { attributes, allocation_info: { role: 'other' } }),
+    { framework_id, id, agent_id, hostname },
+    { framework_id, id, executor_ids, agent_id, hostname, attributes, resources },
+    { resources, hostname, agent_id, framework_id, id },
+  ]
+  const agents = new AgentAddresses()
+  for (const first of variants)
+    for (const second of variants) assertSameAsWhole(eventOf([first, second]), agents)
+})
+
 test('an offer has the current address and host name of its agent', () => {
   const agents = new AgentAddresses()
   assertSameAsWhole(eventOf([offer(1)]), agents)
@@ -62,6 +80,8 @@ test('an offer has the current address and host name of its agent', () => {
     assertSameAsWhole(eventOf([offer(1)]), agents)
     assertSameAsWhole(eventOf([offer(1, { hostname: 'renamed' })]), agents)
   }
+  agents.forget('agent-1')
+  assertSameAsWhole(eventOf([offer(1, { hostname: 'renamed' })]), agents)
 })
 
 test('other events, unusual offers and damaged bytes are left to the general conversion', () => {
@@ -70,6 +90,8 @@ test('other events, unusual offers and damaged bytes are left to the general con
     encode({ type: 'HEARTBEAT' }),
     encode(eventOf([offer(1)]), 'json'),
     encode(eventOf([offer(1, { id: { value: 'a"b' } })])),
+    encode(eventOf([offer(1, { id: { value: 'a', more: 1 } })])),
+    encode(eventOf([offer(1, { id: undefined })])),
     encode(eventOf([offer(1, { url: { scheme: 'https' } })])),
     Buffer.concat([whole, Uint8Array.of(0)]),
     ...Array.from(whole, (_, length) => whole.subarray(0, length)),
