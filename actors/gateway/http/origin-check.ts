@@ -48,10 +48,11 @@ export function embeddingProblem(
   // User-Agent, which a page cannot change for a script.
   const isBrowser =
     site !== null || headers.has('referer') || /^Mozilla\//.test(headers.get('user-agent') ?? '')
+  if (!isBrowser) return undefined
   const isEmbedded =
     headers.get('sec-fetch-mode') === 'no-cors' ||
     new Query({ url, method: 'GET' }).list('jsonp').length > 0
-  return isBrowser && isEmbedded
+  return isEmbedded
     ? 'Only pages of this host or of --allowed-origins may load this, and they must send a Referer.'
     : undefined
 }
@@ -61,8 +62,8 @@ export function isFromTrustedPage(
   headers: Headers,
   { hosts, origins }: OriginCheckOptions,
 ): boolean {
-  const referer = headers.get('referer') ?? ''
-  if (!URL.canParse(referer)) return false
+  const referer = headers.get('referer')
+  if (referer === null || !URL.canParse(referer)) return false
   const { origin, host } = new URL(referer)
   const names = [hostName(headers.get('host') ?? ''), ...hosts]
   return (

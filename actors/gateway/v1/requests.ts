@@ -104,13 +104,17 @@ export function accepts(header: string | null, type: string): boolean {
 
 /** Undefined if it exceeds `bytesMax`. Rejects if the client disconnects. */
 export async function readBody(
-  { headers, body }: Request,
+  request: Request,
   bytesMax: number,
 ): Promise<Uint8Array | undefined> {
-  if (Number(headers.get('content-length') ?? 0) > bytesMax) return undefined
+  const length = request.headers.get('content-length')
+  if (Number(length) > bytesMax) return undefined
+  // The server keeps a body to its declared length, and reads it whole without creating a stream.
+  if (length !== null && !request.headers.has('transfer-encoding'))
+    return Buffer.from(await request.arrayBuffer())
   const chunks: Uint8Array[] = []
   let size = 0
-  for await (const chunk of body ?? []) {
+  for await (const chunk of request.body ?? []) {
     size += chunk.length
     if (size > bytesMax) return undefined
     chunks.push(chunk)
