@@ -13,10 +13,13 @@ import { Ring } from './ring.ts'
 const QUANTUM = 128
 const QUANTUM_MS = 1
 /**
- * Number of messages between two readings of the clock, which takes a noticeable part of a short
- * message's time.
+ * Number of short messages between two readings of the clock, which takes a noticeable part of their
+ * time.
  */
 const LOOK = 4
+const SHORT_MS = 0.1
+/** A message that takes so long ends the slice. Otherwise its answers would wait for the next long ones. */
+const LONG_MS = 0.5
 /** Maximum number of messages, and milliseconds, in a slice. */
 const SLICE_MESSAGES = 8192
 const SLICE_MS = 2
@@ -90,6 +93,9 @@ export class RunQueue {
       const before = now
       now = clock.monotonic()
       cell.meter.add(now, served, now - before)
+      const wasLong = served > 0 && now - before >= served * LONG_MS
+      // Urgent messages begin each slice, and would get more than their share of short ones.
+      if (wasLong && !urgent && urgentMs === 0) return
       budget -= Math.max(served, 1)
       if (!urgent) continue
       urgentMs += now - before
@@ -111,11 +117,14 @@ export class RunQueue {
     const { clock, serve } = this.#options
     if (urgent) cell.queuedUrgent = false
     else cell.queued = false
-    const untilMs = now + QUANTUM_MS
     const isLeft = () => cell.phase !== 'dead' && !cell.paused && cell.mailbox.has(urgent)
-    let served = 0
-    do served += serve(cell, LOOK, urgent)
-    while (isLeft() && served < QUANTUM && clock.monotonic() < untilMs)
+    let served = serve(cell, 1, urgent)
+    while (isLeft() && served < QUANTUM) {
+      const tookMs = clock.monotonic() - now
+      if (tookMs >= Math.min(QUANTUM_MS, served * LONG_MS)) break
+      const look = tookMs > served * SHORT_MS ? 1 : LOOK
+      served += serve(cell, Math.min(look, QUANTUM - served), urgent)
+    }
     if (isLeft()) this.wake(cell, urgent)
     return served
   }
