@@ -60,6 +60,8 @@ export class ConnectionPool extends Agent {
     // Node emits this when the connection can take another request.
     socket.on('free', () => {
       connection.state = 'idle'
+      // As Node's agent does. Otherwise the socket would keep the last exchange in memory.
+      Object.assign(socket, { _httpMessage: null })
       const isWanted = !this.#isClosed && this.#idle.length < IDLE_MAX
       if (isWanted && socket.readyState === 'open') this.#idle.push(connection)
       else socket.destroy()

@@ -18,14 +18,14 @@ const backlog = 4096
 /** How often to check for idle connections while the server is closing. */
 const idleCheckMs = 20
 
+const load = createRequire(import.meta.url)
 /** Loaded on demand, because most processes never need them. */
-const http = () => process.getBuiltinModule('node:http')
-const https = () => process.getBuiltinModule('node:https')
+const http = () => load('node:http') as typeof import('node:http')
+const https = () => load('node:https') as typeof import('node:https')
 
 /** Loaded with the first server, because it would make every command a tenth slower. */
 const listenerOf = () =>
-  (createRequire(import.meta.url)('@hono/node-server') as typeof import('@hono/node-server'))
-    .getRequestListener
+  (load('@hono/node-server') as typeof import('@hono/node-server')).getRequestListener
 
 const codes: Readonly<Record<string, HttpErrorCode>> = {
   EADDRINUSE: 'ADDRESS_IN_USE',

@@ -9,7 +9,7 @@ export interface UpFile {
   /**
    * Process ids by name: `nats-server` (`nats-server-1`, ... if there are several), `master-1`,
    * `agent-1`, ..., without processes that are down. `gateway` serves the web pages. `scheduler`,
-   * for services and jobs, comes later, and `proxy` with the first route. Nodes that share a process
+   * for services and jobs, may come later, and `proxy` with the first route. Nodes that share a process
    * have the same id.
    */
   readonly pids: Readonly<Record<string, number>>
