@@ -7,6 +7,7 @@ import { uniformInt } from './uniform-int.ts'
  * Drawn in one go, because one call of the kernel's generator costs as much as thousands of bytes.
  */
 const poolBytes = 8192
+const smallRange = 2 ** 30
 
 /** A source with its own buffer, cheap enough for each message. */
 export function systemRandom(): Random {
@@ -30,9 +31,21 @@ export function systemRandom(): Random {
     return ((view.getUint32(at) >>> 5) * 2 ** 26 + (view.getUint32(at + 4) >>> 6)) / 2 ** 53
   }
 
+  /** Shuffling draws for each agent, so usual bounds take half the bytes and only small integers. */
+  function int(bound: number): number {
+    if (!(Number.isInteger(bound) && bound >= 1 && bound <= smallRange))
+      return uniformInt(next, bound)
+    for (;;) {
+      const drawn = view.getUint32(take(4)) >>> 2
+      const value = drawn % bound
+      // The last, incomplete multiple of the bound would favour low values.
+      if (drawn - value <= smallRange - bound) return value
+    }
+  }
+
   return {
     next,
-    int: (bound) => uniformInt(next, bound),
+    int,
     bytes(length) {
       if (length > poolBytes) return randomFillSync(new Uint8Array(length))
       const at = take(length)

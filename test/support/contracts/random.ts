@@ -25,6 +25,14 @@ export function randomContract(test: Suite, make: () => Random): void {
     for (let i = 0; i < 100; i += 1) assert.ok(random.int(Number.MAX_SAFE_INTEGER) >= 0)
   })
 
+  test('a large bound favours no values', () => {
+    const random = make()
+    const draws = Array.from({ length: 9000 }, () => random.int(3 * 2 ** 28))
+    // 3000 expected, standard deviation 45. A plain remainder of 30 bits would give 4500.
+    const low = draws.filter((drawn) => drawn < 2 ** 28).length
+    assert.ok(Math.abs(low - 3000) < 360, `${low}`)
+  })
+
   test('a bound that is no positive integer is refused', () => {
     const random = make()
     for (const bound of [0, -1, 1.5, Number.NaN, 2 ** 60])
