@@ -21,7 +21,12 @@ export class Chain<T> implements Iterable<T> {
   }
 
   add(member: T): ChainLink<T> {
-    const link: ChainLink<T> = { member, previous: this.#last, next: undefined }
+    return this.append({ member, previous: undefined, next: undefined })
+  }
+
+  /** Adds a link that is in no chain. A record that is its own link saves an object. */
+  append<Link extends ChainLink<T>>(link: Link): Link {
+    link.previous = this.#last
     if (this.#last === undefined) this.#first = link
     else this.#last.next = link
     this.#last = link

@@ -42,7 +42,17 @@ export function enter(
   const holding = holdingOf(agent, client)
   touch(agent)
   if (holding === undefined) {
-    agent.holdings.push({ client, link: client.agents.add(agent), bundle, latest: bundle, run })
+    agent.holdings.push(
+      client.agents.append({
+        member: agent,
+        previous: undefined,
+        next: undefined,
+        client,
+        bundle,
+        latest: bundle,
+        run,
+      }),
+    )
     if (client.leaf !== NOWHERE) cluster.tree.allocated(client.leaf, bundle.millis)
     return
   }
@@ -135,7 +145,7 @@ function settle(cluster: Cluster, agent: Agent, holding: Holding, left: Bundle):
   if (left === EMPTY) {
     const last = agent.holdings.pop()!
     if (last !== holding) agent.holdings[agent.holdings.indexOf(holding)] = last
-    client.agents.remove(holding.link)
+    client.agents.remove(holding)
   } else holding.bundle = left
   if (client.leaf !== NOWHERE) cluster.tree.released(client.leaf, difference(before, left))
 }

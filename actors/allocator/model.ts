@@ -81,10 +81,9 @@ export interface Agent {
 /** Before all openings. */
 export const NEVER = -1
 
-export interface Holding {
+/** It is also its agent's link in `client.agents`. */
+export interface Holding extends ChainLink<Agent> {
   readonly client: Client
-  /** Its agent's place in `client.agents`. */
-  readonly link: ChainLink<Agent>
   bundle: Bundle
   /**
    * The bundle that was added last, and the number of the run that added it. 0: no run did, or it

@@ -15,14 +15,16 @@ interface Page {
   used: number
 }
 
-class Entry implements Offer {
+/** It is its own link among the offers of its framework. */
+class Entry implements Offer, ChainLink<Offer> {
   readonly #prefix: string
   readonly serial: number
   readonly framework: Framework
   readonly agent: Agent
   readonly share: Share
   readonly createdMs: number
-  readonly inFramework: ChainLink<Offer>
+  previous: ChainLink<Offer> | undefined
+  next: ChainLink<Offer> | undefined
   readonly inAgent: ChainLink<Offer>
 
   constructor(prefix: string, serial: number, { framework, agent, share, createdMs }: NewOffer) {
@@ -32,8 +34,12 @@ class Entry implements Offer {
     this.agent = agent
     this.share = share
     this.createdMs = createdMs
-    this.inFramework = open(framework).offers.add(this)
+    open(framework).offers.append(this)
     this.inAgent = open(agent).offers.add(this)
+  }
+
+  get member(): Offer {
+    return this
   }
 
   get id(): string {
@@ -85,7 +91,7 @@ export class OfferTable implements Offers {
     page.slots[serial % PAGE_SLOTS] = undefined
     if (--page.used === 0) this.#pages.delete(pageOf(serial))
     this.#size--
-    open(entry.framework).offers.remove(entry.inFramework)
+    open(entry.framework).offers.remove(entry)
     open(entry.agent).offers.remove(entry.inAgent)
   }
 
