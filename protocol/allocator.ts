@@ -25,9 +25,26 @@ export const Share = Type.Object({
   framework_id: Type.String(),
   role: Type.String(),
   agent_id: Type.String(),
+  /** The `slot` with which the agent was added. It only speeds up the search for `agent_id`. */
+  agent_slot: Type.Optional(Type.Integer()),
   resources: Type.Array(Resource),
 })
 export type Share = Static<typeof Share>
+
+/**
+ * The agent of a share. Among thousands of agents, a search by id waits for memory several times,
+ * and one by slot only once. The slot may belong to another agent by now.
+ */
+export function agentOfShare<Agent extends { readonly id: string }>(
+  known: {
+    readonly agents: ReadonlyMap<string, Agent>
+    readonly agentsBySlot: ReadonlyArray<Agent | undefined>
+  },
+  { agent_id, agent_slot }: Share,
+): Agent | undefined {
+  const agent = agent_slot === undefined ? undefined : known.agentsBySlot[agent_slot]
+  return agent?.id === agent_id ? agent : known.agents.get(agent_id)
+}
 
 const FrameworkOptions = Type.Object({
   framework_id: Type.String(),
@@ -86,6 +103,8 @@ export const AddAgents = message(
     agents: Type.Array(
       Type.Object({
         agent_id: Type.String(),
+        /** A small number that no other agent has now. Absent: the allocator chooses one. */
+        slot: Type.Optional(Type.Integer({ minimum: 0 })),
         hostname: Type.String(),
         attributes: Type.Array(Attribute),
         domain: Type.Optional(DomainInfo),

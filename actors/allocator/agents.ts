@@ -1,5 +1,10 @@
 /** The agents in the allocator's model: totals, properties, allocations and recovered resources. */
-import type { AddAgents, Share, UpdateAgent } from '../../protocol/allocator.ts'
+import {
+  type AddAgents,
+  agentOfShare,
+  type Share,
+  type UpdateAgent,
+} from '../../protocol/allocator.ts'
 import type { Payload } from '../../protocol/message.ts'
 import type { AgentCapabilityType } from '../../protocol/v1/agent.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
@@ -34,6 +39,7 @@ export function addAgent(cluster: Cluster, added: NewAgent): Agent {
   const total = totalOf(cluster, added.total)
   const agent: Agent = {
     id,
+    slot: added.slot ?? cluster.agentsBySlot.length,
     hostname,
     domain,
     capabilities,
@@ -53,6 +59,7 @@ export function addAgent(cluster: Cluster, added: NewAgent): Agent {
     maintenance: undefined,
   }
   cluster.agents.set(agent.id, agent)
+  cluster.agentsBySlot[agent.slot] = agent
   countTotal(cluster, agent, total, 1)
   planMaintenance(cluster, agent, added.unavailability)
   for (const share of added.used) {
@@ -87,6 +94,7 @@ export function removeAgent(cluster: Cluster, id: string): void {
   countTotal(cluster, agent, agent.total, -1)
   agent.gone = true
   cluster.agents.delete(id)
+  cluster.agentsBySlot[agent.slot] = undefined
 }
 
 /** Returns the agent if anything has changed. A change of attributes clears all its filters. */
@@ -156,7 +164,7 @@ export function recoverShare(
   nowMs: number,
   used = false,
 ): void {
-  const agent = cluster.agents.get(share.agent_id)
+  const agent = agentOfShare(cluster, share)
   const client = cluster.frameworks.get(share.framework_id)?.clients.get(share.role)
   if (agent === undefined || client === undefined) return
   const held = release(cluster, agent, client, share.resources)

@@ -20,6 +20,7 @@ export interface Cluster {
   readonly quotas: Quotas
   readonly roles: Roles
   readonly agents: Map<string, Agent>
+  readonly agentsBySlot: Array<Agent | undefined>
   /** Bundles of agents' totals, by the frozen list in the master's message. */
   readonly totals: WeakMap<readonly Resource[], Bundle>
   readonly frameworks: Map<string, Framework>
@@ -54,6 +55,7 @@ export function newCluster(settings: Settings, names: ResourceNames, random: Ran
     quotas,
     roles: new Roles(tree, quotas),
     agents: new Map(),
+    agentsBySlot: [],
     totals: new WeakMap(),
     frameworks: new Map(),
     clients: [],

@@ -42,6 +42,8 @@ export interface PreemptionSettings {
 
 export interface Agent {
   readonly id: string
+  /** Its index in `agentsBySlot`, here and in the master. */
+  readonly slot: number
   readonly hostname: string
   readonly domain: DomainInfo | undefined
   /** Undefined: all agents. */

@@ -309,6 +309,7 @@ export class Run implements Visitor {
       framework_id: client.framework.id,
       role: client.role,
       agent_id: agent.id,
+      agent_slot: agent.slot,
       // Frozen, so messages carry it without a copy.
       resources: bundle.resources as Resources & Share['resources'],
     })

@@ -79,6 +79,7 @@ function addAgent(state: MasterState, arrival: AgentRegistration, cx: Context): 
   const unavailability = unavailabilityOf(state, info)
   const agent: OpenAgent = {
     id: info.id!.value,
+    slot: open(state).freeSlots.pop() ?? state.agentsBySlot.length,
     info,
     version,
     pid,
@@ -99,6 +100,7 @@ function addAgent(state: MasterState, arrival: AgentRegistration, cx: Context): 
     inverseAnswers: noEntries,
   }
   open(state).agents.set(agent.id, agent)
+  open(state).agentsBySlot[agent.slot] = agent
   setAddress(state, agent, pid)
   cx.link(pid)
   for (const task of arrival.tasks) {
@@ -125,6 +127,7 @@ function entryOf(state: MasterState, agent: Agent): Payload<typeof AddAgents>['a
   const { hostname, attributes = [], domain } = agent.info
   return {
     agent_id: agent.id,
+    slot: agent.slot,
     hostname,
     attributes,
     ...(domain !== undefined && { domain }),
@@ -243,6 +246,8 @@ export function removeAgent(
   cx.cancel(reregisterTimer(agent))
   if (agent.connected) cx.unlink(agent.pid)
   open(state).agents.delete(agent.id)
+  open(state).agentsBySlot[agent.slot] = undefined
+  open(state).freeSlots.push(agent.slot)
   forgetAddress(state, agent)
   if (isUnreachable) open(state).silent.set(agent.pid, agent.id)
   cx.send(state.allocator, RemoveAgent, { agent_id: agent.id })

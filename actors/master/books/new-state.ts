@@ -65,6 +65,8 @@ export function newState(
     epoch: 0,
     registry: emptyContents(),
     agents: new Map(),
+    agentsBySlot: [],
+    freeSlots: [],
     agentsByPid: new Map(),
     agentsByName: new Map(),
     // With `maxSize` the table grows as needed. With `max` it would allocate its full size at once.

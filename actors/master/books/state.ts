@@ -47,6 +47,8 @@ export type Operation = Readonly<OperationDocument>
 
 export interface Agent {
   readonly id: string
+  /** Its index in `agentsBySlot`. */
+  readonly slot: number
   /** Frozen, with its id. */
   readonly info: AgentInfo
   readonly version: string
@@ -204,6 +206,8 @@ export interface MasterState {
   readonly registry: Contents
 
   readonly agents: ReadonlyMap<string, Agent>
+  /** The same agents, for `agentOfShare`. New agents fill the gaps that others have left. */
+  readonly agentsBySlot: ReadonlyArray<Agent | undefined>
   /** Connected agents, by exact address. */
   readonly agentsByPid: ReadonlyMap<Pid, Agent>
   /** Registered agents, by the name of their actor, which survives its restarts. */

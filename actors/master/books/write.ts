@@ -42,6 +42,8 @@ export interface OpenFramework extends Writable<Framework> {
 
 export interface OpenState extends Writable<MasterState> {
   agents: Map<string, Agent>
+  agentsBySlot: Array<Agent | undefined>
+  freeSlots: number[]
   agentsByPid: Map<Pid, Agent>
   agentsByName: Map<Pid, Agent>
   silent: LRUCache<string, string>

@@ -1,5 +1,5 @@
 /** Creates offers from allocations, and handles their time-outs and declines. */
-import type { Allocation, Share } from '../../../protocol/allocator.ts'
+import { type Allocation, agentOfShare, type Share } from '../../../protocol/allocator.ts'
 import { encode } from '../../../protocol/codec.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import type { CallOf } from '../../../protocol/scheduler.ts'
@@ -68,7 +68,7 @@ function offerTo(
   const offers: Offer[] = []
   const unwanted: Share[] = []
   for (const share of shares) {
-    const agent = state.agents.get(share.agent_id)
+    const agent = agentOfShare(state, share)
     if (!framework || !isActive(framework) || !agent || !isInService(state, agent)) {
       unwanted.push(share)
       continue

@@ -50,6 +50,20 @@ test('used resources count once, whether the framework or the agent is known fir
   }
 })
 
+test('a share of a removed agent frees nothing on the agent that has its slot now', () => {
+  const b = books()
+  b.framework('f')
+  b.agent('a', 'cpus:4;mem:1024', { slot: 0 })
+  const late = b.run()
+  removeAgent(b.cluster, 'a')
+  b.agent('b', 'cpus:4;mem:1024', { slot: 0 })
+  const current = b.run()
+  b.recover(late)
+  assert.equal(b.run(), [])
+  b.recover(current)
+  assert.equal(told(b.run()), ['f b cpus:4 mem:1024'])
+})
+
 test('resources of an unknown framework are not offered, and count for it once it is known', () => {
   const b = books()
   b.agent('a', 'cpus:4;mem:1024', { used: [share('late', 'a', 'cpus:2;mem:256')] })
