@@ -141,9 +141,11 @@ async function measure(
   const elapsedMs = performance.now() - begin
   const cpu = processes.map((usage, index) => (usage().cpuMs - before[index]!) / elapsedMs)
   const { offers, events, bytes, againMs } = decliner
-  for (const scheduler of schedulers) await scheduler.teardown()
+  // The master announces a teardown to every agent, which would slow the reference down.
+  for (const scheduler of schedulers) scheduler.suppress()
   const bytesPerEvent = Math.round(bytes / events)
   const raw = median(await rawThroughput(bench.nats, bench.url, bytesPerEvent, rawWindows))
+  for (const scheduler of schedulers) await scheduler.teardown()
   const rawOffersPerSecond = raw * (offers / events)
   return {
     agents,
