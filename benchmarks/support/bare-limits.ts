@@ -10,10 +10,10 @@ import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { systemClock, systemPorts } from '../../src/adapters/index.ts'
 import { memoryBroker } from '../../src/adapters/memory/memory-broker.ts'
 
-/** Arguments: how many at a time, groups, files with their content; ID stands for a new name. */
+/** Arguments: how many at a time, groups, the file to join them by, files with their content; ID stands for a new name. */
 const program = String.raw`
 use strict;
-my ($workers, $groups, $files) = @ARGV;
+my ($workers, $groups, $entry, $files) = @ARGV;
 my $parent = $$;
 sub set { my ($path, $text) = @_; open my $file, '>', $path or die "$path: $!"; 1 until syswrite $file, $text }
 for my $worker (1 .. $workers) {
@@ -24,7 +24,7 @@ for my $worker (1 .. $workers) {
     mkdir $_ or die "$_: $!" for @groups;
     for (split /\n/, $files) { my ($path, $text) = split / /, s/ID/$id/r, 2; set($path, $text) }
     my $pid = fork;
-    if ($pid == 0) { set("$_/cgroup.procs", 0) for @groups; exec 'true' }
+    if ($pid == 0) { set("$_/$entry", 0) for @groups; exec 'true' }
     waitpid $pid, 0;
     for (reverse @groups) { select undef, undef, undef, 0.001 until rmdir }
     syswrite STDOUT, 'x';
@@ -52,7 +52,9 @@ export async function bareLimits(
   const part = limitsConfigOf({ tree: tree.value, ...always }, task.resources, 'ID', task.limits)
   if (part === undefined) throw new Error('there is nothing to limit')
   const files = part.files.map((file) => file.join(' ')).join('\n')
-  const args = ['-e', program, String(inFlight), part.groups.join('\n'), files]
+  // As the launcher does: in version 1, a thread that moves itself needs no global lock.
+  const entry = tree.value.version === 1 ? 'tasks' : 'cgroup.procs'
+  const args = ['-e', program, String(inFlight), part.groups.join('\n'), entry, files]
   const child = spawn('perl', args, { stdio: ['ignore', 'pipe', 'inherit'] })
   child.stdout.on('data', (data: Buffer) => {
     for (const _ of data) ended()
