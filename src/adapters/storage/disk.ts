@@ -79,9 +79,15 @@ function kindOf(stat: {
 /** Needs no `FileHandle`, which costs more than writing a small file. */
 const writeWhole = promisify(writeFile)
 
-/** The files of control groups are in memory. Reading one takes less than one of five turns in the thread pool. */
+/**
+ * The kernel's counters of out-of-memory kills, which each container's actor reads for itself. That is
+ * cheaper than five turns in the thread pool. Other files of control groups are slower, and are read for
+ * all tasks at once, which must not block the event loop.
+ */
+const killCounters = /^\/sys\/fs\/cgroup\/.*\/memory\.(events|oom_control)$/
+
 async function readWhole(path: string): Promise<Uint8Array> {
-  return path.startsWith('/sys/fs/cgroup/') ? readFileSync(path) : fs.readFile(path)
+  return killCounters.test(path) ? readFileSync(path) : fs.readFile(path)
 }
 
 /** Most trees are one file or nothing, which `rm` examines twice before it acts. */
