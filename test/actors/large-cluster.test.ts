@@ -1,36 +1,19 @@
 /** The scheduler with many agents, instances and names. These tests count work, not time. */
-import Value from 'typebox/value'
 import { log } from '../../actors/log/index.ts'
 import { followNames } from '../../actors/names/following.ts'
 import { PublishedNames } from '../../actors/scheduler/names/published.ts'
 import { RemainingOffer } from '../../actors/scheduler/placement/fit.ts'
 import { loadRecords, RecordStore, type StoredRecord } from '../../actors/scheduler/store.ts'
 import { state } from '../../actors/state/index.ts'
-import simulatedAgents from '../../benchmarks/support/simulated-agents.ts'
 import { decode, encode } from '../../protocol/codec.ts'
 import { keyOfEntry, type NameEntry, type NameTable } from '../../protocol/names.ts'
 import { VALUE_BYTES_MAX } from '../../protocol/state.ts'
 import { type Context, pid } from '../../src/runtime/index.ts'
 import { type World, world } from '../support/nodes.ts'
+import { small, withAgents } from '../support/simulated-fleet.ts'
 import { assert, suite } from '../support/suite.ts'
-import { WorkWorld } from '../support/work-world.ts'
 
 const test = suite('large clusters')
-const small = { command: 'sleep infinity', cpus: 0.1, mem: 32, update: { healthy_after: 0 } }
-
-async function withAgents(count: number, run: (w: WorkWorld) => Promise<void>): Promise<void> {
-  const w = await WorkWorld.start({ agents: 0 })
-  try {
-    const options = Value.Default(simulatedAgents.options, { count, task_ms: -1 })
-    const context = { ports: w.world.ports('fleet'), cluster: 'meseta', node: 'fleet' }
-    const children = await simulatedAgents.children(options as never, context)
-    await w.world.start('fleet', { children })
-    await w.world.advance(2000)
-    await run(w)
-  } finally {
-    await w.stop()
-  }
-}
 
 /** How often the scheduler examines an offer while `run` runs. */
 async function looksAtOffers(run: () => Promise<void>): Promise<number> {

@@ -111,6 +111,8 @@ export class Assignment {
       const room = LAUNCHES_MAX - this.launches.length
       if (room <= 0) {
         this.isIncomplete = true
+        // The rest must be able to wait for the offers that these launches have taken.
+        for (const each of waiters) delete each.wait.offeredMs
         break
       }
       // A job takes one task at a time, since each changes its share.

@@ -23,7 +23,7 @@ const REFUSE_SECONDS = 5
 /** Long enough for the allocator to offer it to another role. */
 const LEND_SECONDS = 1
 const QUICK_AGENTS_MAX = 100
-/** With this many offers, services have enough choice, and a survey would take long. */
+/** With this many offers and one for each instance, a service has enough choice, and a survey would take long. */
 const AMPLE_OFFERS = 100
 
 /** Launches what fits, and declines the offers that nobody holds. Returns when to call it again, ms. */
@@ -38,8 +38,11 @@ export function launchAll(
   )
   const spreads =
     offers.size > 0 &&
-    offers.size < AMPLE_OFFERS &&
-    waiters.some((each) => patienceOf(each, cx.monotonic()) > 0)
+    waiters.some(
+      (each) =>
+        offers.size < Math.max(AMPLE_OFFERS, each.group.pending.length) &&
+        patienceOf(each, cx.monotonic()) > 0,
+    )
   if (needsSurvey || spreads) {
     surveyor.keepFresh()
     // Meanwhile small tasks would pass a gang. The answer causes an evaluation.
