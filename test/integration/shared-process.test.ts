@@ -61,10 +61,16 @@ test('if one cannot start, the others stop and its error is shown', slow, async 
 test('an agent cannot share one, and each node needs its own name', slow, async () => {
   const withAgent = await run('start', 'master', '--and', 'agent')
   assert.is(withAgent.code, 2)
-  assert.match(withAgent.stderr, '--and: must be followed by one of master, gateway')
+  assert.match(withAgent.stderr, 'only these modules can share a process: master, gateway')
   const alike = await run('start', '--name', 'one', 'gateway', '--and', 'scheduler')
   assert.is(alike.code, 2)
   assert.match(alike.stderr, 'two nodes are called one')
+})
+
+test('an option that would put one node into another cluster is refused', slow, async () => {
+  const { code, stderr } = await run('start', 'gateway', '--and', 'proxy', '--cluster', 'other')
+  assert.is(code, 2)
+  assert.match(stderr, '--cluster would apply only to proxy')
 })
 
 test.run()

@@ -27,6 +27,9 @@ const separator = '--and'
 /** Agents and custom modules pass the environment of their process on, with its login. */
 const shareable: readonly string[] = builtInModules.filter((name) => name !== 'agent')
 
+/** They choose the cluster, which is the same for all nodes of a process. */
+const ofCluster = ['--config', '--nats', '--cluster']
+
 /** `meseta start MODULE [options of the module]` */
 export const startCommand: CliCommand = command({
   name: 'start',
@@ -36,7 +39,7 @@ export const startCommand: CliCommand = command({
     'Put options of the module after its name, as in: meseta start agent --work-dir /srv/meseta',
   summary: 'Run a node in the foreground: a master, an agent or a custom module.',
   about:
-    'Options of the module come after its name: "meseta start agent --help" lists them. Those of the node may stand on either side. With --and, several nodes share the process and the options before the first module; if one ends, all do. SIGTERM and SIGINT stop it in order. It exits with 2 if an option is wrong, and with 78 if an operator has to mend its data: another start would not help.',
+    'Options of the module come after its name: "meseta start agent --help" lists them. Those of the node may stand on either side. With --and, several built-in modules other than agent share the process and the options before the first module; if one ends, all do. SIGTERM and SIGINT stop it in order. It exits with 2 if an option is wrong, and with 78 if an operator has to mend its data: another start would not help.',
   examples: [
     ['meseta start master', 'a master that uses the broker on this machine'],
     [
@@ -66,7 +69,7 @@ export const startCommand: CliCommand = command({
       return bundle.runUnbundled()
     const nodes: NodeToServe[] = []
     for (const line of lines) {
-      const node = await nodeOf(line, invocation)
+      const node = await nodeOf(line, invocation, lines.length > 1)
       if (node === undefined) return exitCodes.ok
       nodes.push(node)
     }
@@ -77,10 +80,11 @@ export const startCommand: CliCommand = command({
 
 /** The module and the options of each node. */
 function linesOf(operands: readonly string[]): ReadonlyArray<readonly string[]> {
-  const at = shareable.includes(operands[0]!) ? operands.indexOf(separator) : -1
+  // A custom module may have an option of that name.
+  const at = builtInModules.some((name) => name === operands[0]) ? operands.indexOf(separator) : -1
   if (at === -1) return [operands]
-  if (!shareable.includes(operands[at + 1] ?? ''))
-    throw usage(`${separator}: must be followed by one of ${shareable.join(', ')}`)
+  if (![operands[0], operands[at + 1]].every((name = '') => shareable.includes(name)))
+    throw usage(`${separator}: only these modules can share a process: ${shareable.join(', ')}`)
   return [operands.slice(0, at), ...linesOf(operands.slice(at + 1))]
 }
 
@@ -88,6 +92,7 @@ function linesOf(operands: readonly string[]): ReadonlyArray<readonly string[]> 
 async function nodeOf(
   [given, ...args]: readonly string[],
   invocation: Invocation<NodeSettings>,
+  isOneOfSeveral: boolean,
 ): Promise<NodeToServe | undefined> {
   const module = await loadModule(given!)
   const parser = moduleParser(module, given!, invocation.terminal)
@@ -95,6 +100,12 @@ async function nodeOf(
   if (flags === undefined) return undefined
   const explain = (error: unknown) => withExample(parser, [], error)
   try {
+    const misplaced = isOneOfSeveral ? ofCluster.find((flag) => flags.has(flag)) : undefined
+    if (misplaced !== undefined)
+      throw usage(
+        `${misplaced} would apply only to ${given}`,
+        `With ${separator}, put it before the first module.`,
+      )
     const own = section(module.name, module.options)
     const { options: settings, sources } = invocation.withFlags(
       new Map([...flags].filter(([flag]) => !own.settings.some((each) => each.flag === flag))),

@@ -319,6 +319,8 @@ function announce(
   const lines = ['', color.bold(`The cluster ${name} is up.`)]
   if (cluster.webAddress !== undefined)
     lines.push(`  web pages  ${color.bold(cluster.webAddress)}  (open it in a browser)`)
+  if (cluster.webAddress !== undefined && configuration !== undefined)
+    lines.push('             by default they and the HTTP APIs ask for no login')
   if (cluster instanceof LocalCluster)
     lines.push(`  NATS       ${cluster.natsUrl.replaceAll(',', ', ')}`)
   lines.push(`  work dir   ${path}${temporary ? ' (removed at the end)' : ''}`)
