@@ -38,16 +38,19 @@ const visitor = table({
   messages: [],
   init(_args, cx) {
     const to = pid('counter', cx.node)
-    const add = (by: number, then: () => void) =>
+    const add = (by: number, then: () => void): void => {
       cx.ask(to, Add, { by }, {}, (outcome) => {
-        console.log(outcome.ok ? `the sum is ${outcome.value}` : outcome.error.message)
+        // Nobody answers until the supervisor has started the counter again.
+        if (!outcome.ok) return cx.after('again', 10, () => add(by, then))
+        console.log(`the sum is ${outcome.value}`)
         then()
       })
+    }
     add(2, () =>
       add(3, () => {
         cx.send(to, Break, {})
-        // By then its supervisor has started it again, with a fresh state.
-        cx.after('once more', 10, () => add(10, () => void node.stop()))
+        // The new counter has a fresh state.
+        add(10, () => void node.stop())
       }),
     )
   },

@@ -130,8 +130,9 @@ test('a client whose server dies continues at another, with its subscriptions', 
   await awaitInterest(a, subject)
   await cluster.servers[1]!.kill()
   await until(() => statuses.at(-1)?.type === 'reconnected', { what: 'b to be back' })
+  // A dying server may still accept a connection, and the client reports that failed attempt.
   assert.equal(
-    statuses.map(({ type }) => type),
+    statuses.map(({ type }) => type).filter((type) => type !== 'lost'),
     ['disconnected', 'reconnected'],
   )
   await awaitInterest(a, subject)
