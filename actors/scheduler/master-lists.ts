@@ -1,4 +1,4 @@
-/** Reads a list from the leading master, in pages, because that of a large cluster exceeds a message. */
+/** Reads a list from the leading master, in pages, because in a large cluster it exceeds a message. */
 import { decode, encode } from '../../protocol/codec.ts'
 import { type Failure, failure } from '../../protocol/errors.ts'
 import type { Message, Reply } from '../../protocol/message.ts'

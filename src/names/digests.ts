@@ -13,7 +13,7 @@ export function bucketOf(key: string): number {
   return (hash >>> 0) % NAME_BUCKETS
 }
 
-/** Adds the digest of an entry to that of its bucket, or takes it out again. */
+/** Adds the digest of an entry to its bucket's digest, or takes it out again. */
 export function toggleDigest(buckets: Uint32Array, key: string, digest: bigint): void {
   buckets[bucketOf(key)]! ^= Number(BigInt.asUintN(32, digest))
 }
