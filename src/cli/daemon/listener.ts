@@ -1,12 +1,14 @@
 /** The HTTPS port of a server, for hosts that join, for agents and for the other servers. */
+import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { createServer, type Server as HttpsServer } from 'node:https'
+import { isIP } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import { checker } from '../../../protocol/message.ts'
 import { JoinRequest, type ServerList, serverPaths } from '../../../protocol/servers.ts'
 import { VALUE_BYTES_MAX } from '../../../protocol/state.ts'
-import { isLoopback } from '../../security/servers/server.ts'
+import { type Address, isLoopback } from '../../security/servers/server.ts'
 import {
   certificateOf,
   parseShared,
@@ -37,6 +39,8 @@ const statuses: Readonly<Record<string, number>> = {
   NOT_FOUND: 404,
   CONFLICT: 409,
 }
+
+const notAServer = () => new CommandError('DENIED', 'only servers may use this path')
 
 export class Listener {
   readonly #host: Host
@@ -95,18 +99,22 @@ export class Listener {
   async #answer(request: IncomingMessage): Promise<unknown> {
     const copy = this.#copy
     const socket = request.socket as TLSSocket
-    if (request.url === serverPaths.authority && !socket.authorized)
-      throw new CommandError('DENIED', 'only servers may use this path')
+    const peer = request.url === serverPaths.authority ? this.#certificateOf(socket) : undefined
     switch (`${request.method} ${request.url}`) {
       case `GET ${serverPaths.certificate}`:
         return { certificate: certificateOf(copy.shared) }
       case `GET ${serverPaths.servers}`:
         return copy.list
       case `GET ${serverPaths.authority}`:
+        this.#requireServer(peer)
         return copy.shared
-      case `PUT ${serverPaths.authority}`:
-        await copy.accept(parseShared(JSON.stringify(await readBody(request, VALUE_BYTES_MAX))))
+      case `PUT ${serverPaths.authority}`: {
+        const shared = parseShared(JSON.stringify(await readBody(request, VALUE_BYTES_MAX)))
+        // A server that removes itself may bring its news after another one has.
+        if (shared.version > copy.shared.version) this.#requireServer(peer)
+        await copy.accept(shared)
         return {}
+      }
       case `POST ${serverPaths.join}`:
         return this.#join(await readBody(request, joinBytesMax)).catch((error: Error) => {
           this.#log(`did not admit the host at ${socket.remoteAddress}: ${error.message}`)
@@ -115,6 +123,25 @@ export class Listener {
       default:
         throw new CommandError('NOT_FOUND', 'there is no such path')
     }
+  }
+
+  /**
+   * `socket.authorized` is not enough. Node 20 and 22 set it for a resumed session that never had a
+   * certificate (nodejs/node#35317), and a connection or session can outlive its certificate.
+   * @throws CommandError DENIED unless the present authority has signed one that is valid now
+   */
+  #certificateOf(socket: TLSSocket): X509Certificate {
+    const peer = socket.authorized ? socket.getPeerX509Certificate() : undefined
+    const { publicKey } = new X509Certificate(certificateOf(this.#copy.shared))
+    if (peer?.verify(publicKey) && Date.parse(peer.validTo) > Date.now()) return peer
+    throw notAServer()
+  }
+
+  /** A removed server keeps its certificate. */
+  #requireServer(peer: X509Certificate | undefined): void {
+    const isOf = ({ address }: Address) =>
+      isIP(address) ? peer?.checkIP(address) : peer?.checkHost(address)
+    if (!this.#copy.shared.servers.some(isOf)) throw notAServer()
   }
 
   async #join(body: unknown): Promise<unknown> {
