@@ -134,6 +134,7 @@ export function loginOf(
     account: accountName === 'own' ? account! : keyOf(keys.accounts[accountName]).getPublicKey(),
     expiresMs: expires === undefined ? undefined : Date.parse(expires),
     isolation: isIsolated(keys, role) ? isolation : undefined,
+    isMember: role === 'member',
   } as const
   const sections = [
     section('NATS USER JWT', userToken(keyOf(keys.roles[role]!), user, now.getTime())),

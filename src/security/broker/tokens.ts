@@ -5,7 +5,7 @@
  */
 import { createHash } from 'node:crypto'
 import type { KeyPair } from '../../adapters/nats/nats-client.ts'
-import { issuedTag, privateInboxTag } from '../../adapters/nats/user-token.ts'
+import { issuedTag, memberTag, privateInboxTag } from '../../adapters/nats/user-token.ts'
 import { base32 } from './keys.ts'
 
 /** The permissions of a role. `{{name()}}` is replaced by the name of the user. */
@@ -100,14 +100,15 @@ export interface User {
   readonly expiresMs: number | undefined
   /** What keeps its answers from other users, if anything. */
   readonly isolation?: Isolation | undefined
+  readonly isMember?: boolean
 }
 
 /** @param signer the signing key of its role */
 export function userToken(signer: KeyPair, user: User, nowMs: number): string {
-  const { name, key, account, expiresMs, isolation } = user
+  const { name, key, account, expiresMs, isolation, isMember } = user
   const exp = expiresMs === undefined ? {} : { exp: Math.floor(expiresMs / 1000) }
   const claims = { name, sub: key.getPublicKey(), ...exp }
-  const tags = isolation === undefined ? [issuedTag] : [issuedTag, isolation]
+  const tags = [issuedTag, ...(isolation ? [isolation] : []), ...(isMember ? [memberTag] : [])]
   return sign(signer, claims, { type: 'user', issuer_account: account, tags }, nowMs)
 }
 

@@ -1,0 +1,40 @@
+/**
+ * Teams and rules. The registry stores them, and the leading master gives them to agents,
+ * schedulers and gateways as one policy. docs/teams.md describes what they mean.
+ */
+import Type, { type Static } from 'typebox'
+import { named } from './schema.ts'
+
+/** As the login of a person is named. */
+export const loginNamePattern = '^[A-Za-z0-9_-]{1,64}$'
+
+/** What an administrator can change for a team. Its tasks are those in its role, or below it. */
+export const teamSettings = {
+  /** Whether its tasks run as the team's user, unless they name another. */
+  own_user: Type.Boolean(),
+  /** Other users that its members may name, `root` included. */
+  users: Type.Array(Type.String({ minLength: 1 })),
+  /** Whether its tasks may gain privileges, as through a setuid program. */
+  new_privileges: Type.Boolean(),
+  /** The Linux capabilities that its tasks may ask for, as in `NET_BIND_SERVICE`. */
+  capabilities: Type.Array(Type.String({ minLength: 1 })),
+  /** Whether the kernel holds each task to the memory that it has asked for. */
+  memory_limit: Type.Boolean(),
+  /** Processes and threads of each task; 0: no limit. */
+  processes: Type.Integer({ minimum: 0, maximum: 4_194_304 }),
+  /** Its part of the files that the scheduler stores, MiB. Absent: an equal part for each team. */
+  files_mib: Type.Optional(Type.Integer({ minimum: 0 })),
+  /** Host names, or patterns such as `*.shop.example`, that only its services may route. */
+  hosts: Type.Array(Type.String({ minLength: 1 })),
+}
+
+const team = Type.Object({
+  /** Its role. */
+  name: Type.String(),
+  /** The Unix user of its tasks, which no host needs to know. Its group has the same name and id. */
+  user: Type.Object({ name: Type.String(), uid: Type.Integer({ minimum: 1 }) }),
+  ...teamSettings,
+})
+/** A team from `meseta team add`. */
+export interface Team extends Static<typeof team> {}
+export const Team = named<Team>('Team', team)
