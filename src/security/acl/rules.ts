@@ -5,6 +5,7 @@
  * and does not restrict others. A rule with NONE matches everybody and denies access.
  */
 import { err, ok, type Result } from '../../../protocol/result.ts'
+import type { Team } from '../../../protocol/teams.ts'
 import { type Action, actions, type ObjectField } from './actions.ts'
 import { parseTeams, type Teams } from './teams.ts'
 
@@ -20,9 +21,16 @@ export interface Acls {
   readonly permissive: boolean | undefined
   readonly rules: ReadonlyMap<string, readonly Rule[]>
   readonly teams: Teams
+  /** The roles of all teams, with the settings of those from `meseta team add`. */
+  readonly teamRoles: ReadonlyMap<string, Team | undefined>
 }
 
-export const noAcls: Acls = { permissive: undefined, rules: new Map(), teams: new Map() }
+export const noAcls: Acls = {
+  permissive: undefined,
+  rules: new Map(),
+  teams: new Map(),
+  teamRoles: new Map(),
+}
 
 /**
  * The error names the place in the document. Unknown keys are errors, because a misspelt rule must
@@ -48,7 +56,8 @@ export function parseAcls(document: unknown): Result<Acls> {
     }
     all.set(action, rules)
   }
-  return ok({ permissive, rules: all, teams: teams.value })
+  const teamRoles = new Map(Object.keys(members as object).map((role) => [role, undefined]))
+  return ok({ permissive, rules: all, teams: teams.value, teamRoles })
 }
 
 function ruleOf(given: unknown, field: ObjectField): Result<Rule> {

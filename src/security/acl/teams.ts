@@ -4,6 +4,7 @@
  * below them.
  */
 import { err, ok, type Result } from '../../../protocol/result.ts'
+import type { Team } from '../../../protocol/teams.ts'
 import type { FrameworkInfo, Resource } from '../../../protocol/v1/index.ts'
 import { isInSubtree, roleNameError } from '../../resources/index.ts'
 
@@ -27,6 +28,22 @@ export function parseTeams(given: unknown): Result<Teams> {
 /** Undefined is the role of something that has none, or is unknown. */
 export function isWithin(roles: readonly string[], role: string | undefined): boolean {
   return role !== undefined && roles.some((own) => isInSubtree(role, own))
+}
+
+interface WithTeams {
+  readonly teamRoles: ReadonlyMap<string, Team | undefined>
+}
+
+/** Whether a role is that of any team, or below it. */
+export function isRoleOfTeam({ teamRoles }: WithTeams, role: string | undefined): boolean {
+  return teamRoles.size > 0 && isWithin([...teamRoles.keys()], role)
+}
+
+/** The nearest team from `meseta team add` at or above a role. */
+export function teamOfRole({ teamRoles }: WithTeams, role: string | undefined): Team | undefined {
+  if (role === undefined || teamRoles.size === 0) return undefined
+  const parent = role.includes('/') ? role.slice(0, role.lastIndexOf('/')) : undefined
+  return teamRoles.get(role) ?? teamOfRole({ teamRoles }, parent)
 }
 
 /** The role of a task or an executor: the one that its resources are allocated to. */
