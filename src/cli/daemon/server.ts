@@ -4,9 +4,11 @@ import { isAbsolute, join } from 'node:path'
 import { type ServerList, serverPaths } from '../../../protocol/servers.ts'
 import { installedFile } from '../../installed.ts'
 import type { Log } from '../../runtime/ports.ts'
+import { rewrite } from '../../security/broker/store.ts'
 import { writeBrokerFiles } from '../../security/servers/broker-files.ts'
 import { loginsOf, nodeName, type Part } from '../../security/servers/server.ts'
 import {
+  agentLoginFile,
   httpCredentialsFile,
   parseShared,
   type SharedAuthority,
@@ -159,6 +161,9 @@ export class RunningServer implements Service, Copy {
     const { shared } = this
     const { keys } = this.#host
     writeFiles(keys, shared.files)
+    const agent = shared.files[agentLoginFile(this.#server)]
+    if (agent !== undefined && this.#host.file?.agent)
+      rewrite(this.#host.agentCredentials, agent, 0o600)
     const logins = loginsOf(this.#server).filter(({ role }) => role !== 'admin')
     writeFiles(this.#path('credentials'), {
       [httpCredentialsFile]: shared.files[httpCredentialsFile] ?? '',

@@ -27,6 +27,8 @@ export interface Issued {
   readonly issued: string
   readonly expires?: string
   readonly revoked?: string
+  /** The time of a restore. Brokers refuse the login until an administrator confirms it. */
+  readonly waiting?: string
 }
 
 /** Keys are seeds. Authorities created by version 0.2 may lack the optional members. */

@@ -9,7 +9,7 @@ import { MesetaError } from '../../../protocol/errors.ts'
 import { Authority } from '../broker/authority.ts'
 import { type Files, rewrite } from '../broker/store.ts'
 import type { JoinTokenRecord } from './join-tokens.ts'
-import { clientPort, loginsOf, nodeName, type Server } from './server.ts'
+import { agentName, clientPort, loginsOf, nodeName, type Server } from './server.ts'
 
 export interface SharedAuthority {
   readonly format: 1
@@ -21,7 +21,7 @@ export interface SharedAuthority {
   /** Ids of former servers. */
   readonly removed: readonly string[]
   readonly join_tokens: readonly JoinTokenRecord[]
-  /** Of the authority's directory: the keys, the logins for HTTP, and those of the servers. */
+  /** Of the authority's directory: the keys, the logins for HTTP, and those of the servers and their agents. */
   readonly files: Files
 }
 
@@ -37,12 +37,15 @@ export interface Draft {
 export interface Revised<T> {
   readonly shared: SharedAuthority
   readonly result: T
-  /** New credentials by name, other than those of servers. They are not shared. */
+  /** New credentials by name, other than those of a server's own parts. */
   readonly credentials: Readonly<Record<string, string>>
 }
 
 export const httpCredentialsFile = 'http.json'
 const keyFiles = ['authority.json', 'ca.pem', 'ca-key.pem', httpCredentialsFile]
+
+/** A server has all keys anyway, so its agent gets each new login through the document. */
+export const agentLoginFile = ({ name }: Server): string => `credentials/${agentName(name)}.creds`
 
 export const certificateOf = ({ files }: SharedAuthority): string => files['ca.pem'] ?? ''
 
@@ -91,12 +94,16 @@ export function revise<T>(
     const result = edit(draft)
     const { authority, ...lists } = draft
     const logins = draft.servers.flatMap(loginsOf).map(({ name }) => `credentials/${name}.creds`)
-    const files = readFiles(directory, [...keyFiles, ...logins])
+    const agents = draft.servers
+      .map(agentLoginFile)
+      .filter((path) => existsSync(join(directory, path)))
+    const files = readFiles(directory, [...keyFiles, ...logins, ...agents])
     const folder = join(directory, 'credentials')
     const credentials = (existsSync(folder) ? readdirSync(folder) : [])
       .filter((file) => file.endsWith('.creds'))
-      .filter((file) => !(`credentials/${file}` in { ...present.files, ...files }))
+      .filter((file) => !logins.includes(`credentials/${file}`))
       .map((file) => [file.slice(0, -'.creds'.length), readFileSync(join(folder, file), 'utf8')])
+      .filter(([name, text]) => text !== present.files[`credentials/${name}.creds`])
     const next = { version: present.version + 1, change: crypto.randomUUID() }
     return {
       shared: { ...present, ...next, ...lists, files },

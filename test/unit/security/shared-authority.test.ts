@@ -9,6 +9,7 @@ import {
 } from '../../../src/security/servers/join-tokens.ts'
 import {
   addServer,
+  agentLoginFile,
   certificateOf,
   createShared,
   type Draft,
@@ -52,6 +53,20 @@ test('a token works until it expires or is revoked, and only with its secret and
     assert.match(refusalOf({ ...token, ...changed }, [record], now)!, /does not know/)
   assert.not.ok(JSON.stringify(record).includes(token.secret))
   assert.not.ok(parseJoinToken(text.slice(0, -1)).ok)
+})
+
+test("the document has the latest login of a server's agent, and that of no other agent", () => {
+  const joined = after(first, ({ authority }) => {
+    for (const name of ['agent-a', 'agent-b']) authority.issue({ role: 'agent', name }, now)
+  })
+  const { shared, credentials } = revise(joined, scratch, ({ authority }) =>
+    authority.rotate('agent', now),
+  )
+  const file = agentLoginFile(first.servers[0]!)
+  assert.is(shared.files[file], credentials['agent-a'])
+  assert.is.not(shared.files[file], joined.files[file])
+  assert.not.ok('credentials/agent-b.creds' in shared.files)
+  assert.equal(revise(shared, scratch, () => {}).credentials, {})
 })
 
 test('the pin of a token survives the renewal of the certificate', () => {

@@ -73,7 +73,9 @@ const rotate = command({
     const what = `${chosen.length === 1 ? 'role' : 'roles'} ${chosen.join(', ')}`
     if (authority.outdated.some((role) => chosen.includes(role) && /master|agent/.test(role)))
       terminal.note('Masters and agents of release 0.2.0 cannot use the new credentials.')
-    const lockout = chosen.includes('agent') ? ', and every host with an agent must join again' : ''
+    const lockout = chosen.includes('agent')
+      ? ', and every agent that is not on a server must join again'
+      : ''
     confirmed(
       options,
       `all credentials of the ${what} become invalid${place.isShared ? ` at once${lockout}` : ''}`,
@@ -85,7 +87,7 @@ const rotate = command({
     if (!place.isShared) terminal.note(reloadLine(authority))
     else if (chosen.includes('agent'))
       terminal.note(
-        'Agents are locked out until their hosts join again: meseta join-token create agent',
+        'The agents of servers follow by themselves. Others are locked out until their hosts join again: meseta join-token create agent',
       )
   },
 })
