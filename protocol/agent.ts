@@ -6,6 +6,7 @@
 import Type, { type Static } from 'typebox'
 import { message } from './message.ts'
 import { Bytes } from './schema.ts'
+import { Policy } from './teams.ts'
 import { AgentCapabilityType, AgentInfo, DrainConfig } from './v1/agent.ts'
 import { ExecutorInfo, KillPolicy } from './v1/command.ts'
 import { FrameworkInfo } from './v1/framework.ts'
@@ -78,6 +79,8 @@ export const RegisterAgent = message(
     epoch: Epoch,
     /** How long the master may be silent before the agent looks for the leader again. */
     total_ping_timeout_ms: Type.Number({ exclusiveMinimum: 0 }),
+    /** Absent from masters before 0.4.0. */
+    policy: Type.Optional(Policy),
   }),
 )
 
@@ -108,6 +111,8 @@ export const ReregisterAgent = message(
     agent_id: AgentId,
     epoch: Epoch,
     total_ping_timeout_ms: Type.Number({ exclusiveMinimum: 0 }),
+    /** Absent from masters before 0.4.0. */
+    policy: Type.Optional(Policy),
     /** Tasks that the master expected on the agent, but the agent did not list. */
     reconcile: Type.Array(TaskReference),
     /** Operations that the master sent, but the agent did not list. Absent: none. */
@@ -294,6 +299,18 @@ export const DrainAgent = message(
   }),
 )
 
+export const UpdatePolicy = message(
+  'UPDATE_POLICY',
+  'Teams or rules have changed since the agent registered.',
+  Type.Object({ epoch: Epoch, policy: Policy }),
+)
+
+export const EndSessionsOf = message(
+  'END_SESSIONS_OF',
+  'Ends the sessions of a login that was revoked.',
+  Type.Object({ epoch: Epoch, principal: Type.String() }),
+)
+
 export const ShutdownAgent = message(
   'SHUTDOWN_AGENT',
   'Tells the agent to kill its tasks and exit.',
@@ -328,5 +345,7 @@ export const masterToAgent = [
   ShutdownExecutor,
   ShutdownFramework,
   DrainAgent,
+  UpdatePolicy,
+  EndSessionsOf,
   ShutdownAgent,
 ] as const

@@ -4,7 +4,7 @@
  */
 import Type, { type Static } from 'typebox'
 import { message } from './message.ts'
-import { named } from './schema.ts'
+import { mapOf, named } from './schema.ts'
 
 /** Name of the micro service of every node. */
 export const nodeServiceName = 'meseta'
@@ -45,6 +45,8 @@ const actorInfo = Type.Object({
   links: Type.Integer(),
   /** Seconds since it started. */
   age_seconds: Type.Number(),
+  /** Those of its child spec. */
+  annotations: Type.Optional(mapOf(Type.String())),
 })
 /** One actor. */
 export interface ActorInfo extends Static<typeof actorInfo> {}

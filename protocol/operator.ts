@@ -13,9 +13,11 @@ import { containerCalls } from './operator-containers.ts'
 import { PruneImages } from './operator-images.ts'
 import { offerCalls } from './operator-offers.ts'
 import { GetOperations, resourceCalls } from './operator-resources.ts'
+import { teamCalls } from './operator-teams.ts'
 import { list } from './paging.ts'
 import { Bytes, Double, Empty, named, Uint64 } from './schema.ts'
 import { sessionCalls } from './sessions.ts'
+import { AclDocument, Policy } from './teams.ts'
 import { AgentInfo, DrainConfig, MasterInfo, VersionInfo } from './v1/agent.ts'
 import { ExecutorInfo, KillPolicy } from './v1/command.ts'
 import { FrameworkInfo } from './v1/framework.ts'
@@ -44,6 +46,7 @@ export * from './operator-containers.ts'
 export * from './operator-images.ts'
 export * from './operator-offers.ts'
 export * from './operator-resources.ts'
+export * from './operator-teams.ts'
 export { isList, joinPages } from './paging.ts'
 export * from './sessions.ts'
 
@@ -169,7 +172,9 @@ export const GetMaster = read('GET_MASTER', 'The leading master, and when it was
 /** Meseta only: schedulers of services and gateways apply the same rules as the masters. */
 export const GetAcls = read('GET_ACLS', 'The ACL document of the leading master.', {
   get_acls: Type.Object({
-    acls: Type.Unsafe<Record<string, unknown>>(Type.Object({}, { additionalProperties: true })),
+    acls: AclDocument,
+    /** Absent from masters before 0.4.0. */
+    policy: Type.Optional(Policy),
   }),
 })
 
@@ -214,6 +219,7 @@ export const masterCalls = [
   GetOperations,
   ...resourceCalls,
   ...adminCalls,
+  ...teamCalls,
 ] as const
 
 /** Any call to a master; `type` tells which. */

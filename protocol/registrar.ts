@@ -7,6 +7,7 @@ import Type, { type Static } from 'typebox'
 import { DiskAge } from './agent.ts'
 import { message } from './message.ts'
 import { mapOf, Uint64 } from './schema.ts'
+import { Policy, policyChanges, StoredAcls } from './teams.ts'
 import { AgentInfo, DrainConfig, DrainInfo } from './v1/agent.ts'
 import { AgentId, MachineId, TimeInfo, Unavailability } from './v1/ids.ts'
 import { MachineInfo } from './v1/maintenance.ts'
@@ -36,6 +37,8 @@ export const Registry = Type.Object({
   /** Machines in the maintenance schedule. All others are up. */
   machines: Type.Array(MachineInfo),
   quotas: Type.Array(QuotaConfig),
+  /** Absent if the cluster has no teams and no rules. */
+  policy: Type.Optional(Policy),
 })
 export type Registry = Static<typeof Registry>
 
@@ -87,6 +90,13 @@ export const RegistryOperation = Type.Union([
   Type.Object({ type: Type.Literal('STOP_MAINTENANCE'), machines: Type.Array(MachineId) }),
   /** Without guarantees and limits the role has no quota afterwards. */
   Type.Object({ type: Type.Literal('UPDATE_QUOTA'), quota_configs: Type.Array(QuotaConfig) }),
+  Type.Object({ type: Type.Literal('ADD_TEAM'), ...policyChanges.ADD_TEAM }),
+  Type.Object({ type: Type.Literal('REMOVE_TEAM'), ...policyChanges.REMOVE_TEAM }),
+  Type.Object({ type: Type.Literal('ADD_MEMBER'), ...policyChanges.ADD_MEMBER }),
+  Type.Object({ type: Type.Literal('REMOVE_MEMBER'), ...policyChanges.REMOVE_MEMBER }),
+  Type.Object({ type: Type.Literal('FORGET_MEMBER'), ...policyChanges.FORGET_MEMBER }),
+  /** Without a document the cluster has none afterwards. */
+  Type.Object({ type: Type.Literal('SET_ACLS'), acls: Type.Optional(StoredAcls) }),
 ])
 export type RegistryOperation = Static<typeof RegistryOperation>
 

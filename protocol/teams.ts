@@ -38,3 +38,56 @@ const team = Type.Object({
 /** A team from `meseta team add`. */
 export interface Team extends Static<typeof team> {}
 export const Team = named<Team>('Team', team)
+
+/** A login that is in teams, or has been. Without any, it can do nothing. */
+export const Member = Type.Object({
+  name: Type.String(),
+  teams: Type.Array(Type.String()),
+})
+export type Member = Static<typeof Member>
+
+export const AclDocument = Type.Unsafe<Record<string, unknown>>(
+  Type.Object({}, { additionalProperties: true }),
+)
+
+/** Mesos' ACL document, and where it comes from. */
+export const StoredAcls = Type.Object({
+  document: AclDocument,
+  /**
+   * The master whose `--acls` it is. The file of a later leader replaces it. Absent: it is from
+   * SET_ACLS, and replaces the files of all nodes.
+   */
+  file_of: Type.Optional(Type.String()),
+})
+export type StoredAcls = Static<typeof StoredAcls>
+
+const policy = Type.Object({
+  teams: Type.Array(Team),
+  members: Type.Array(Member),
+  acls: Type.Optional(StoredAcls),
+})
+/** All that decides what a login may do. */
+export interface Policy extends Static<typeof policy> {}
+export const Policy = named<Policy>('Policy', policy)
+
+const TeamName = Type.String({ minLength: 1 })
+const LoginName = Type.String({ minLength: 1, maxLength: 256 })
+
+/** The fields of the calls that change the policy, and of their operations on the registry. */
+export const policyChanges = {
+  /** Settings that are not given have their defaults. Repeating it changes only those given. */
+  ADD_TEAM: { name: TeamName, settings: Type.Partial(Type.Object(teamSettings)) },
+  REMOVE_TEAM: { name: TeamName },
+  ADD_MEMBER: { team: TeamName, name: LoginName },
+  REMOVE_MEMBER: { team: TeamName, name: LoginName },
+  /** For a login that has left all its teams. It is then an ordinary login again. */
+  FORGET_MEMBER: { name: LoginName },
+}
+
+/** Brokers and gateways report these tags of a login with each call. */
+export const loginTags = {
+  /** It has the login role `member`. Where there are teams, it needs one. */
+  member: 'member',
+  /** It was issued for a team, so it needs one even if the cluster has lost its teams. */
+  team: 'team',
+} as const

@@ -5,6 +5,7 @@
  * of the first two crashes, all are started anew and recover from disk, because memory that led to
  * a crash is not trusted. Commands and executors continue meanwhile.
  */
+
 import Type from 'typebox'
 import { masterToAgent } from '../../protocol/agent.ts'
 import { executorToAgent } from '../../protocol/container.ts'
@@ -18,8 +19,10 @@ import {
   nodeModule,
   statechart,
 } from '../../src/runtime/index.ts'
+import { aclsAnnotations } from '../../src/security/acl/index.ts'
 import { containerOptions } from '../containers/index.ts'
 import { namesChildren, namesOptions } from '../names/index.ts'
+import { policies } from './access/policy.ts'
 import { recover, recovery } from './life/recovery.ts'
 import { settled } from './life/settled.ts'
 import { endTasks, stop, stopMs } from './life/stop.ts'
@@ -61,6 +64,7 @@ const behaviour = statechart<AgentState, typeof messages, AgentArgs>({
     ...operations,
     ...ending,
     ...draining,
+    ...policies,
     ...frameworkUpdates,
     ...executors,
     ...statuses,
@@ -97,6 +101,7 @@ export function agent(args: AgentArgs): ChildSpec {
     significant: true,
     shutdownMs: stopMs(args.options),
     backoff: { minMs: 100, maxMs: 10_000 },
+    annotations: aclsAnnotations(args.access?.document),
   })
 }
 

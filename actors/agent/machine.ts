@@ -36,7 +36,14 @@ const always = [
   'EXECUTOR_ENDED',
 ]
 const leaders = ['LEADER_FOUND', 'NO_LEADER', 'SHUTDOWN_AGENT']
-const commands = ['RUN_TASKS', 'KILL_TASK', 'APPLY_OPERATION', 'DRAIN_AGENT']
+const commands = [
+  'RUN_TASKS',
+  'KILL_TASK',
+  'APPLY_OPERATION',
+  'DRAIN_AGENT',
+  'UPDATE_POLICY',
+  'END_SESSIONS_OF',
+]
 const registered = [
   'ACKNOWLEDGE_UPDATE',
   'ACKNOWLEDGE_OPERATION',

@@ -2,6 +2,7 @@
  * The state of an agent. Rebuilt from checkpoints after each start, because nothing here is trusted
  * after a crash. Only `books.ts` changes frameworks, executors and tasks.
  */
+
 import type { ExitedExecutor } from '../../protocol/agent.ts'
 import type { Leader } from '../../protocol/leader.ts'
 import type { Payload } from '../../protocol/message.ts'
@@ -11,7 +12,7 @@ import type { FrameworkInfo } from '../../protocol/v1/framework.ts'
 import type { TaskState, TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { resources } from '../../src/resources/index.ts'
-import type { Pid } from '../../src/runtime/index.ts'
+import type { Context, Pid } from '../../src/runtime/index.ts'
 import { type Access, noAcls } from '../../src/security/acl/index.ts'
 import type { HostSupport } from '../containers/index.ts'
 import { type Counts, zeroCounts } from './counts.ts'
@@ -105,7 +106,11 @@ export interface AgentState {
   readonly estimator: ResourceEstimator
   readonly controller: QosController
   readonly support: HostSupport
-  readonly access: Access
+  /** Both are owned by access/policy.ts. */
+  access: Access
+  hasPolicy: boolean
+  /** Ends the sessions that the rules no longer allow, and all those of a revoked login. */
+  reviewSessions: (revoked: string | undefined, cx: Context) => void
   readonly startedMs: number
   /** The state of the machine, for handlers. */
   phase: AgentPhase
@@ -183,6 +188,8 @@ export function newAgentState(args: AgentArgs, startedMs: number): AgentState {
     controller: args.controller,
     support: args.support,
     access: args.access ?? { acls: noAcls, authenticate: false },
+    hasPolicy: false,
+    reviewSessions: () => undefined,
     startedMs,
     phase: 'RECOVERING',
     info: args.info,

@@ -24,7 +24,12 @@ import {
   type HttpListener,
   type HttpTls,
 } from '../../src/runtime/ports.ts'
-import { type Acls, noAcls, readAccess } from '../../src/security/acl/index.ts'
+import {
+  type AclDocument,
+  aclsAnnotations,
+  noAcls,
+  readAccess,
+} from '../../src/security/acl/index.ts'
 import { detector } from '../detector/index.ts'
 import { accessOf, masterAcls, readLogins } from './access/index.ts'
 import { contextForLogin } from './access/viewers.ts'
@@ -55,7 +60,7 @@ interface State {
   readonly agentListeners: HttpListener[]
 }
 
-type GatewayArgs = GatewayOptions & { readonly rules: Acls }
+type GatewayArgs = GatewayOptions & { readonly rules: AclDocument | undefined }
 
 const behaviour = table<State, typeof detectorToOwner, GatewayArgs>({
   label: 'gateway',
@@ -89,16 +94,14 @@ function listen(state: State, detectorPid: Pid, cx: Context): void {
   cx.spawn(mirrorFeed({ mirror, timeoutMs: options.call_timeout_ms, detector: detectorPid }))
   const deps = { cluster, subjects: subjects(cx.cluster) }
   const history = new History()
-  const { rules, permissive } = options.rules
-  const hasAcls = options.acls.trim() !== '' || rules.size > 0 || permissive !== undefined
-  const ofMasters = hasAcls ? undefined : masterAcls(deps)
+  const ofMasters = masterAcls(deps, options.rules)
   const context: GatewayContext = {
     options,
     ...deps,
     hostname: cx.host.hostname,
     access: accessOf(options.http_credentials, ofMasters, cx),
     get acls() {
-      return ofMasters?.known ?? options.rules
+      return ofMasters.known ?? noAcls
     },
     mirror,
     reads: new ReadCache(
@@ -212,7 +215,7 @@ async function tryAddress(
 }
 
 /** A gateway, for a node's root. */
-export function gateway(options: GatewayOptions, rules = noAcls): ChildSpec<GatewayArgs> {
+export function gateway(options: GatewayOptions, rules?: AclDocument): ChildSpec<GatewayArgs> {
   return { id: 'gateway', behaviour, args: { ...options, rules }, restart: 'permanent' }
 }
 
@@ -226,7 +229,7 @@ export default nodeModule({
     await tryAddress(ports.http, parseListen(options.listen), '--listen', limits)
     for (const { address } of parseAgentListeners(options.agents))
       await tryAddress(ports.http, address, '--agents', limits)
-    const { acls } = await readAccess({ ...options, authenticate: true }, ports.disk)
-    return [child(gateway(options, acls))]
+    const { document } = await readAccess({ ...options, authenticate: true }, ports.disk)
+    return [child({ ...gateway(options, document), annotations: aclsAnnotations(document) })]
   },
 })

@@ -2,6 +2,7 @@
  * Handles incoming calls: decodes and validates them, passes them to their handlers, and answers in
  * the format of the call. An invalid call is refused and changes nothing.
  */
+
 import { answerFormat, decode, type Format } from '../../protocol/codec.ts'
 import { errorReply, type Failure, failure } from '../../protocol/errors.ts'
 import { err, ok, type Result } from '../../protocol/result.ts'
@@ -10,6 +11,7 @@ import { forPrincipalOf } from '../../protocol/speaker.ts'
 import { newFramework as newSubject } from '../../protocol/subjects.ts'
 import { encodeAnswer } from '../../src/paging/index.ts'
 import type { Context } from '../../src/runtime/index.ts'
+import { refusalOfLogin } from '../../src/security/acl/index.ts'
 import { validatePrincipal, withPrincipal } from './access/principals.ts'
 import { count, counterNames } from './books/counters.ts'
 import type { Framework, MasterState } from './books/state.ts'
@@ -46,7 +48,10 @@ export function serveCall(state: MasterState, raw: RawCall, cx: Context): void {
   if (!decoded.ok) answer(err(failure('INVALID_MESSAGE', { problem: decoded.error })))
   else if (raw.subject === state.subjects.masterCall) {
     const { value } = decoded.value
-    handleOperatorCall(state, value, raw.caller ?? forPrincipalOf(value), format, answer, cx)
+    const caller = raw.caller ?? forPrincipalOf(value)
+    const refusal = refusalOfLogin(state.access.acls, caller, raw.caller_tags)
+    if (refusal !== undefined) answer(err(refusal))
+    else handleOperatorCall(state, value, caller, format, answer, cx)
   } else serveFramework(state, raw, decoded.value.value, format, answer, cx)
 }
 

@@ -24,7 +24,7 @@ import {
   statechart,
   supervisor,
 } from '../../src/runtime/index.ts'
-import { readAccess } from '../../src/security/acl/index.ts'
+import { aclsAnnotations, readAccess } from '../../src/security/acl/index.ts'
 import { allocator, loadPolicy } from '../allocator/index.ts'
 import { election } from '../election/index.ts'
 import { log, logOptions } from '../log/index.ts'
@@ -192,7 +192,7 @@ export default nodeModule({
       master(args),
     ]
     return [
-      replicated,
+      { ...replicated, annotations: aclsAnnotations(args.access.document) },
       supervisor(
         'leadership',
         [

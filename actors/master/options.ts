@@ -132,6 +132,12 @@ export const MasterOptions = Type.Object({
     placeholder: 'JSON|FILE',
     path: 'or-json',
   }),
+  member_logins: Type.Optional(
+    Type.Array(Type.String(), {
+      description:
+        'NAME, ...: logins of the role member that release 0.3.0 has issued, which brokers do not tell from operators',
+    }),
+  ),
   heartbeat_interval_ms: milliseconds('time between heartbeats to a framework', 15_000),
   max_completed_frameworks: count('completed frameworks kept in memory', 50),
   max_completed_tasks_per_framework: count(

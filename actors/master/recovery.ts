@@ -1,10 +1,12 @@
 /** Recovery: a new leader reads the known agents and its epoch from the registry. */
+
 import type { Elected } from '../../protocol/election.ts'
 import { advice } from '../../protocol/errors.ts'
 import type { Payload } from '../../protocol/message.ts'
 import { RecoverRegistry } from '../../protocol/registrar.ts'
 import { fromRegistry } from '../../src/registry/index.ts'
 import { type Context, deepFreeze } from '../../src/runtime/index.ts'
+import { recoverPolicy } from './access/policy.ts'
 import { count } from './books/counters.ts'
 import { adoptRegistry } from './books/registry.ts'
 import type { MasterState } from './books/state.ts'
@@ -30,6 +32,6 @@ export function recover(
     // Frozen, so that unchanged returning agents share its documents.
     adoptRegistry(state, fromRegistry(deepFreeze(outcome.value)))
     count(state, 'registrar/state_fetch_ms', cx.monotonic() - begunMs)
-    cx.raise({ type: 'RECOVERED' })
+    recoverPolicy(state, cx, () => cx.raise({ type: 'RECOVERED' }))
   })
 }

@@ -6,13 +6,21 @@
  * Any addition to the registry that earlier versions cannot read needs a capability here.
  */
 import { type Failure, failure } from '../../protocol/errors.ts'
-import { type Change, type Contents, commit, put, remove } from '../../src/registry/index.ts'
+import {
+  type Change,
+  type Contents,
+  commit,
+  hasPolicy,
+  put,
+  remove,
+} from '../../src/registry/index.ts'
 
 /** The capabilities of this master, by Mesos' names, and whether the contents require them. */
 const capabilities: Readonly<Record<string, (contents: Contents) => boolean>> = {
   AGENT_DRAINING: ({ drains, deactivated }) => drains.size > 0 || deactivated.size > 0,
   DISK_AGES: ({ disks }) => disks.size > 0,
   QUOTA_V2: ({ quotas }) => quotas.size > 0,
+  TEAMS: hasPolicy,
 }
 
 /** Records newly required capabilities, and removes those that are no longer required. */

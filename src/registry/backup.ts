@@ -15,9 +15,11 @@ import { type Problems, readEntry } from './records.ts'
 
 /** Incremented when older readers would misread the file. */
 const format = 'meseta registry 1'
+/** For a registry with teams or rules. Older readers would drop them, and so free their members. */
+const formatWithPolicy = 'meseta registry 2'
 
 export const RegistryBackup = Type.Object({
-  format: Type.Literal(format),
+  format: Type.Enum([format, formatWithPolicy]),
   cluster: Type.String(),
   /** ISO 8601, from the clock of the machine that saved the file. */
   saved: Type.String(),
@@ -82,7 +84,8 @@ export function backupOf(
 ): RegistryBackup {
   // A log in which no master has ever led has no registry.
   const registry = { ...toRegistry(contents), epoch: Math.max(1, contents.epoch) }
-  return { format, cluster, saved: new Date(nowMs).toISOString(), position, registry }
+  const saved = new Date(nowMs).toISOString()
+  return { format: registry.policy ? formatWithPolicy : format, cluster, saved, position, registry }
 }
 
 export function backupText(backup: RegistryBackup): string {
@@ -98,7 +101,8 @@ export function parseBackup(text: string): Result<RegistryBackup> {
     return err(`not a complete JSON document: ${(error as Error).message}`)
   }
   const found = (value as { format?: unknown } | null)?.format
-  if (found !== format) return err(`the field "format" must be "${format}"`)
+  if (found !== format && found !== formatWithPolicy)
+    return err(`the field "format" must be "${format}" or "${formatWithPolicy}"`)
   const problem = check(value)
   return problem === undefined ? ok(value as RegistryBackup) : err(problem)
 }

@@ -4,6 +4,7 @@
  * registrar.
  */
 import type { DiskRecord, Registry } from '../../protocol/registrar.ts'
+import type { Policy, StoredAcls, Team } from '../../protocol/teams.ts'
 import {
   type AgentInfo,
   type DrainInfo,
@@ -32,9 +33,16 @@ export interface Contents {
   /** The maintenance schedule, by `machineKey`. */
   readonly machines: Map<string, MachineInfo>
   readonly quotas: Map<string, QuotaConfig>
+  readonly teams: Map<string, Team>
+  /** The teams of each login that is or was in one, without those of the ACL document. */
+  readonly members: Map<string, string[]>
+  /** At most one, with the id `aclsId`. */
+  readonly acls: Map<string, StoredAcls>
   /** Capabilities that a master needs to lead with these contents. */
   readonly capabilities: Map<string, true>
 }
+
+export const aclsId = 'document'
 
 /** A kind of record. Kind and id together are the key of a record. */
 export type Kind = Exclude<keyof Contents, 'epoch'>
@@ -61,6 +69,9 @@ export function emptyContents(): Contents {
     deactivated: new Map(),
     machines: new Map(),
     quotas: new Map(),
+    teams: new Map(),
+    members: new Map(),
+    acls: new Map(),
     capabilities: new Map(),
   }
 }
@@ -118,6 +129,20 @@ export function toRegistry(contents: Contents): Registry {
     deactivated: [...contents.deactivated.keys()].map((value) => ({ value })),
     machines: [...contents.machines.values()],
     quotas: [...contents.quotas.values()],
+    ...(hasPolicy(contents) && { policy: policyOf(contents) }),
+  }
+}
+
+export function hasPolicy({ teams, members, acls }: Contents): boolean {
+  return teams.size + members.size + acls.size > 0
+}
+
+export function policyOf({ teams, members, acls }: Contents): Policy {
+  const stored = acls.get(aclsId)
+  return {
+    teams: [...teams.values()],
+    members: [...members].map(([name, roles]) => ({ name, teams: roles })),
+    ...(stored !== undefined && { acls: stored }),
   }
 }
 
@@ -140,5 +165,9 @@ export function fromRegistry(registry: Registry): Contents {
   for (const { value } of registry.deactivated) contents.deactivated.set(value, true)
   for (const machine of registry.machines) contents.machines.set(machineKey(machine.id), machine)
   for (const config of registry.quotas) contents.quotas.set(config.role, config)
+  const { teams = [], members = [], acls } = registry.policy ?? {}
+  for (const team of teams) contents.teams.set(team.name, team)
+  for (const member of members) contents.members.set(member.name, member.teams)
+  if (acls !== undefined) contents.acls.set(aclsId, acls)
   return contents
 }

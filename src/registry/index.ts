@@ -10,6 +10,7 @@ import { type Contents, commit } from './contents.ts'
 import { changesOf, type Decision } from './decision.ts'
 import { machines } from './machines.ts'
 import { roles } from './roles.ts'
+import { teams } from './teams.ts'
 
 export {
   type Change,
@@ -17,16 +18,19 @@ export {
   commit,
   emptyContents,
   fromRegistry,
+  hasPolicy,
   isMember,
   type Kind,
+  policyOf,
   put,
   remove,
   toRegistry,
 } from './contents.ts'
 export { changesOf, type Decision } from './decision.ts'
 export { occupiedBy, restore } from './restore.ts'
+export { newTeam, teamsInAcls } from './teams.ts'
 
-const decisions = { ...agents, ...machines, ...roles }
+const decisions = { ...agents, ...machines, ...roles, ...teams }
 
 /** The effect that an operation would have on the contents. */
 export function decide(contents: Contents, operation: RegistryOperation): Decision {

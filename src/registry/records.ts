@@ -4,11 +4,13 @@
  * entry with a record is valid. So the log can be truncated after the records were written again,
  * in any order and in parts.
  */
+
 import Type, { type Static } from 'typebox'
 import { pack, unpack } from '../../protocol/codec.ts'
 import { type Check, checker } from '../../protocol/message.ts'
 import { DiskRecord } from '../../protocol/registrar.ts'
 import { err, ok, type Result } from '../../protocol/result.ts'
+import { StoredAcls, Team } from '../../protocol/teams.ts'
 import {
   AgentInfo,
   DrainInfo,
@@ -44,6 +46,9 @@ const checks: Readonly<Record<Kind, Check>> = {
   deactivated: checker('deactivated', Type.Literal(true)),
   machines: checker('machine', MachineInfo),
   quotas: checker('quota_config', QuotaConfig),
+  teams: checker('team', Team),
+  members: checker('teams', Type.Array(Type.String())),
+  acls: checker('acls', StoredAcls),
   capabilities: checker('capability', Type.Literal(true)),
 }
 

@@ -3,17 +3,19 @@
  * change their number.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { type Change, type Contents, isMember, type Kind, put, remove } from './contents.ts'
+import { aclsId, type Change, type Contents, isMember, type Kind, put, remove } from './contents.ts'
 
 /**
  * Kinds of operators' decisions, which a restored registry replaces. Weights are not included,
  * because they may come from an option of the master.
  */
-const decided = ['quotas', 'machines', 'deactivated', 'drains', 'gone'] as const
+const decided = ['quotas', 'machines', 'deactivated', 'drains', 'gone', 'teams'] as const
 
 /** The first kind of decision that a restore would replace; undefined if there is none. */
 export function occupiedBy(contents: Contents): Kind | undefined {
-  return decided.find((kind) => contents[kind].size > 0)
+  const acls = contents.acls.get(aclsId)
+  const isStored = acls !== undefined && acls.file_of === undefined
+  return decided.find((kind) => contents[kind].size > 0) ?? (isStored ? 'acls' : undefined)
 }
 
 /**
@@ -40,6 +42,23 @@ export function restore(contents: Contents, saved: Contents): Change[] {
     ...replace(contents, 'weights', saved.weights),
     ...replace(contents, 'quotas', saved.quotas),
     ...replace(contents, 'machines', saved.machines),
+    ...restorePolicy(contents, saved),
+  ]
+}
+
+/**
+ * A restore must not free anybody. So members that the backup lacks stay, without a team, and the
+ * present rules stay if it has none. The file of the new masters is newer than that of the lost ones.
+ */
+function restorePolicy(contents: Contents, saved: Contents): Change[] {
+  const [present, former] = [contents.acls.get(aclsId), saved.acls.get(aclsId)]
+  const isKept =
+    former === undefined || (former.file_of !== undefined && present?.file_of !== undefined)
+  const others = [...contents.members.keys()].map((name) => [name, []] as const)
+  return [
+    ...replace(contents, 'teams', saved.teams),
+    ...replace(contents, 'members', new Map<string, unknown>([...others, ...saved.members])),
+    ...(isKept ? [] : replace(contents, 'acls', saved.acls)),
   ]
 }
 

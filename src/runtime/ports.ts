@@ -47,6 +47,8 @@ export interface Delivery {
    * Nodes share an account, so they have no name here.
    */
   readonly caller?: string | undefined
+  /** The tags in the token of that login. */
+  readonly callerTags?: readonly string[] | undefined
   /**
    * Set on the broker's notice that nobody listened on the subject of the request; `data` is then
    * empty.

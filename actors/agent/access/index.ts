@@ -15,7 +15,9 @@ import {
   decide,
   type Permission,
   permissionsForContainer,
+  permissionsForMetrics,
   refusalOf,
+  refusalOfLogin,
 } from '../../../src/security/acl/index.ts'
 import { containerOf } from '../operator/find-container.ts'
 import type { AgentState } from '../state.ts'
@@ -25,6 +27,17 @@ export { onlyVisible } from './lists.ts'
 
 /** Calls that run or end something, each of which is logged. */
 const changing = /^(?:OPEN_SESSION|(?:LAUNCH|KILL|REMOVE|PRUNE)_)/
+
+/** Why a login may make no call at all; undefined if it may make some. */
+export function admitLogin(
+  state: AgentState,
+  principal: string | undefined,
+  tags: readonly string[] | undefined,
+  { cluster }: Context,
+): Failure | undefined {
+  if (principal !== undefined && !state.hasPolicy) return failure('NO_LEADER', { cluster })
+  return refusalOfLogin(state.access.acls, principal, tags)
+}
 
 /** Why the call is refused; undefined if it is allowed. */
 export function admit(
@@ -107,6 +120,8 @@ function requiredPermissions(
   switch (call.type) {
     case 'GET_FLAGS':
       return [['view_flags', undefined]]
+    case 'GET_METRICS':
+      return permissionsForMetrics(state.access.acls, principal)
     case 'PRUNE_IMAGES':
       return [['prune_images', undefined]]
     case 'LIST_FILES':

@@ -2,6 +2,7 @@
  * Finds the leader, registers with it, and notices when it is gone. Every command of a master
  * carries its epoch, and is dropped unless it comes from the detected leader.
  */
+
 import {
   ExitedExecutor,
   masterToAgent,
@@ -10,14 +11,18 @@ import {
   Pong,
   RegisterAgent,
   ReregisterAgent,
+  RunTasks,
   ShutdownAgent,
   type TaskReference,
 } from '../../../protocol/agent.ts'
 import { Detect } from '../../../protocol/detector.ts'
 import type { Leader } from '../../../protocol/leader.ts'
+import type { Policy } from '../../../protocol/teams.ts'
 import { PauseUpdates, ResumeUpdates } from '../../../protocol/updates.ts'
 import type { AskError, Context, ExitNotice, Pid } from '../../../src/runtime/index.ts'
+import { noPolicy } from '../../../src/security/acl/index.ts'
 import { detector } from '../../detector/index.ts'
+import { adoptPolicy } from '../access/policy.ts'
 import { putAgent } from '../disk/checkpoints.ts'
 import { firstRegistration, reregistration } from '../documents.ts'
 import { recoverLaunched } from '../operator/launched/lifecycle.ts'
@@ -79,6 +84,11 @@ export function admits(
 ): boolean {
   if (!commands.has(name)) return true
   if (!leads(state, (body as { readonly epoch: number }).epoch, cx)) return false
+  if (name === RunTasks.name && state.access.authenticate && !state.hasPolicy) {
+    // They could be a team's. The next registration tells the master that they are lost.
+    cx.log('warn', 'dropped tasks: the agent has no rules yet', { from: cx.from })
+    return false
+  }
   // Even a master that has refused the agent's registration can tell it to leave.
   if (state.info.id !== undefined || name === ShutdownAgent.name) return true
   cx.log('warn', 'dropped a command: the agent has no id yet', { from: cx.from })
@@ -188,6 +198,7 @@ function register(state: AgentState, leader: Leader, retryMs: number, cx: Contex
   const { version } = state.ledger
   if (state.info.id === undefined) {
     cx.ask(master, RegisterAgent, firstRegistration(state), options, (outcome) => {
+      if (outcome.ok) learnPolicy(state, outcome.value, cx)
       if (!current()) return
       if (!outcome.ok) return refused(state, outcome.error, cx)
       state.ledger.reportedVersion = version
@@ -196,11 +207,21 @@ function register(state: AgentState, leader: Leader, retryMs: number, cx: Contex
     return
   }
   cx.ask(master, ReregisterAgent, reregistration(state), options, (outcome) => {
+    if (outcome.ok) learnPolicy(state, outcome.value, cx)
     if (!current()) return
     if (!outcome.ok) return refused(state, outcome.error, cx)
     state.ledger.reportedVersion = version
     registered(state, outcome.value, outcome.value, cx)
   })
+}
+
+/** Also from the answer to an earlier attempt, because that master's commands may follow it. */
+function learnPolicy(
+  state: AgentState,
+  { epoch, policy = noPolicy }: { readonly epoch: number; readonly policy?: Policy },
+  cx: Context,
+): void {
+  if (epoch >= state.epoch) adoptPolicy(state, policy, cx)
 }
 
 /** The next attempt follows anyway. A master that does not want this agent sends SHUTDOWN_AGENT. */

@@ -19,7 +19,7 @@ import { answerList, continueList, encodeAnswer, noLists } from '../../../src/pa
 import type { Context, Delivery } from '../../../src/runtime/index.ts'
 import { seal } from '../../../src/security/secrets/index.ts'
 import { versionInfo } from '../../../src/version.ts'
-import { admit, onlyVisible } from '../access/index.ts'
+import { admit, admitLogin, onlyVisible } from '../access/index.ts'
 import { agentStateDocument, agentTasks, operationDocuments } from '../documents.ts'
 import { type AgentState, agentId } from '../state.ts'
 import { containersOf } from './containers.ts'
@@ -28,7 +28,7 @@ import { followFile, noFollowers, wakeFollowers } from './follow.ts'
 import { prune } from './images.ts'
 import { type ContainerCall, callContainer } from './launched/calls.ts'
 import { agentMetrics } from './metrics.ts'
-import { callSession, noSessions } from './sessions.ts'
+import { callSession, endSessions, noSessions } from './sessions.ts'
 
 /** Maximum number of pending calls for files; further ones are refused. */
 const filesMax = 64
@@ -47,6 +47,14 @@ export function listen(state: AgentState, cx: Context): void {
   const sessions = noSessions(({ framework, info }) =>
     wakeFollowers(followers, framework.id, info.executor_id.value),
   )
+  state.reviewSessions = (revoked, cx) =>
+    endSessions(sessions, cx, (principal, container_id) => {
+      const call = {
+        type: 'READ_SESSION',
+        read_session: { container_id, stdout: 0, stderr: 0 },
+      } as const
+      return principal === revoked || admit(state, call, principal, cx) !== undefined
+    })
   let files = 0
   const subject = subjects(cx.cluster).agentCall(agentId(state))
   const isEarly = state.phase === 'RECOVERING'
@@ -63,6 +71,8 @@ export function listen(state: AgentState, cx: Context): void {
     const { call, caller } = parsed.value
     if (isEarly && call.type !== 'GET_CONTAINERS')
       return respond(fail('NO_RESPONDERS', { subject }))
+    const unknown = admitLogin(state, caller, delivery.callerTags, cx)
+    if (unknown !== undefined) return respond(err(unknown))
     if ('page_token' in call) return respond(continueList(lists, call, format, cx))
     const refusal = admit(state, call, caller, cx)
     if (refusal !== undefined) return respond(err(refusal))
@@ -76,7 +86,7 @@ export function listen(state: AgentState, cx: Context): void {
       call.type === 'READ_SESSION' ||
       call.type === 'WRITE_SESSION'
     )
-      return callSession(state, sessions, call, cx, respond)
+      return callSession(state, sessions, call, caller, cx, respond)
     if (isContainerCall(call)) return callContainer(state, sessions, call, cx, respond)
     if (call.type === 'FOLLOW_FILE')
       return followFile(state, followers, call.follow_file, format, cx, (outcome) => {

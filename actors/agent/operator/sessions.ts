@@ -39,6 +39,8 @@ const pauseMsMin = 10
 const pauseMsMax = 100
 /** How long an ended session can still be read. */
 const keptMs = 60_000
+/** How long the command of a login that has lost its access may take to end. */
+const hangUpMs = 2000
 /**
  * The size of an answer without its outputs, and the maximum for each output, which is a third
  * longer in JSON.
@@ -52,6 +54,8 @@ export interface TrackedSession {
   /** Checks the outputs at once if a reader is waiting, because the user has typed something. */
   wake: () => void
   readonly forget: () => void
+  /** The logins that have used it since the agent started, and how they have named it. */
+  readonly users: Map<string, ContainerId>
 }
 
 export interface Sessions {
@@ -77,12 +81,21 @@ export function callSession(
   state: AgentState,
   sessions: Sessions,
   call: AnyOf<typeof sessionCalls>,
+  caller: string | undefined,
   cx: Context,
   respond: Respond,
 ) {
-  if (call.type === 'OPEN_SESSION') return open(state, sessions, call.open_session, cx, respond)
+  const noteUser = (id: Id) => {
+    if (caller !== undefined) sessions.open.get(keyOf(id))?.users.set(caller, id.container_id)
+  }
+  if (call.type === 'OPEN_SESSION')
+    return open(state, sessions, call.open_session, cx, (outcome) => {
+      noteUser(call.open_session)
+      respond(outcome)
+    })
   const id = call.type === 'READ_SESSION' ? call.read_session : call.write_session
   const use = (found: TrackedSession) => {
+    noteUser(id)
     if (call.type === 'READ_SESSION') read(found, call.read_session, cx, respond)
     // It has lost its reader.
     else if (found.exitCode !== undefined) respond(writeResponse(true))
@@ -105,6 +118,22 @@ export function callSession(
     if (found.ok) use(found.value)
     else respond(found)
   })
+}
+
+/** Ends the sessions of some logins, as a terminal does that hangs up. */
+export function endSessions(
+  sessions: Sessions,
+  cx: Context,
+  isEnded: (login: string, id: ContainerId) => boolean,
+): void {
+  for (const [key, found] of sessions.open) {
+    const [login, container_id] = [...found.users].find((user) => isEnded(...user)) ?? []
+    if (container_id === undefined || found.exitCode !== undefined) continue
+    cx.log('info', 'ended the session of a login that has lost its access', { login, session: key })
+    write(sessions, found.session, { container_id, end: true }, cx, () => undefined, found.wake)
+    // The command may ignore the signals, or have too much unread input to get them.
+    cx.after(`session ${key}`, hangUpMs, found.forget)
+  }
 }
 
 /** A running session, or one that ended recently, also from before the agent restarted. */
@@ -185,7 +214,13 @@ function trackSession(
     cx.cancel(`session ${key}`)
     if (sessions.open.delete(key)) cx.job(() => forgetSession(session, cx.ports))
   }
-  const entered: TrackedSession = { session, exitCode: undefined, wake: () => undefined, forget }
+  const entered: TrackedSession = {
+    session,
+    exitCode: undefined,
+    wake: () => undefined,
+    forget,
+    users: new Map(),
+  }
   sessions.open.set(key, entered)
   cx.job(
     () => exitCodeOf(session, cx.ports),

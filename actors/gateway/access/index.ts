@@ -9,7 +9,12 @@ import { GetAcls } from '../../../protocol/operator.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import { readJsonSetting } from '../../../src/input/json-setting.ts'
 import type { Context, Disk } from '../../../src/runtime/index.ts'
-import { type Acls, aclsTimeoutMs, MasterAcls } from '../../../src/security/acl/index.ts'
+import {
+  type AclDocument,
+  type Acls,
+  aclsTimeoutMs,
+  MasterAcls,
+} from '../../../src/security/acl/index.ts'
 import {
   type AccessLevel,
   HttpAccess,
@@ -52,7 +57,11 @@ export function accessOf(
   }
 }
 
-export function masterAcls({ cluster, subjects }: Pick<GatewayContext, 'cluster' | 'subjects'>) {
+/** @param own the gateway's `--acls` */
+export function masterAcls(
+  { cluster, subjects }: Pick<GatewayContext, 'cluster' | 'subjects'>,
+  own?: AclDocument,
+) {
   return new MasterAcls(
     (then) =>
       cluster.call(subjects.masterCall, { type: GetAcls.name }, aclsTimeoutMs).then(
@@ -60,6 +69,7 @@ export function masterAcls({ cluster, subjects }: Pick<GatewayContext, 'cluster'
         (refusal: Failure) => then(err(refusal)),
       ),
     () => cluster.clock.monotonic(),
+    own,
   )
 }
 

@@ -10,6 +10,7 @@ import {
   type Asked,
   mayOf,
   noAcls,
+  refusalOfLogin,
 } from '../../../src/security/acl/index.ts'
 import { loginOf } from '../../../src/security/http/index.ts'
 import { askMaster } from '../cluster/ask-master.ts'
@@ -26,10 +27,15 @@ const viewersMax = 100
 
 const contextsByLogin = new WeakMap<GatewayContext, LRUCache<string, GatewayContext>>()
 
-/** The context of the request's login, which is cached. Without logins, the gateway's own. */
+/**
+ * The context of the request's login, which is cached. Without logins, the gateway's own.
+ * @throws CallRefused for a member without a team
+ */
 export function contextForLogin(request: Request, context: GatewayContext): GatewayContext {
-  const principal = loginOf(request)?.principal
+  const { principal, tags } = loginOf(request) ?? {}
   if (principal === undefined) return context
+  const refusal = refusalOfLogin(context.acls ?? noAcls, principal, tags)
+  if (refusal !== undefined) throw new CallRefused(refusal)
   const viewers = contextsByLogin.get(context) ?? new LRUCache({ max: viewersMax })
   contextsByLogin.set(context, viewers)
   const cached = viewers.get(principal)

@@ -53,7 +53,7 @@ export async function agentStateDocument(
     read(GetAgent),
     read(GetFlags).catch(ifDenied({ get_flags: { flags: [] } })),
     read(GetVersion),
-    read(GetMetrics),
+    read(GetMetrics).catch(ifDenied({ get_metrics: { metrics: [] } })),
     read(GetAgentState),
     read(GetContainers),
   ])

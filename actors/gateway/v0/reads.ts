@@ -37,7 +37,7 @@ export const v0Reads: Readonly<Record<string, Read>> = {
       reads.read(GetMaster),
       reads.read(GetVersion),
       flagsDocument(context).catch(ifDenied({})),
-      reads.read(GetMetrics),
+      reads.read(GetMetrics).catch(ifDenied({ get_metrics: { metrics: [] } })),
     ])
     const unreachable = ({ name }: { name: string }) => name === 'master/slaves_unreachable'
     return stateDocument({

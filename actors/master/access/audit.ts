@@ -37,6 +37,11 @@ function objectsOf(call: MasterCall, permissions: readonly Permission[]): string
     call.type.toLowerCase()
   ]
   const ids = ['agent_id', 'framework_id', 'task_id'].map((field) => body?.[field]?.value)
-  const names = [...ids, ...permissions.map(([, object]) => object)]
+  const ofTeams = ['team', 'name', 'principal'].map((field): unknown => body?.[field])
+  const names = [
+    ...ids,
+    ...ofTeams.filter((name) => typeof name === 'string'),
+    ...permissions.map(([, object]) => object),
+  ]
   return [...new Set(names.filter((name) => name !== undefined))].slice(0, 10).join(', ')
 }

@@ -3,7 +3,11 @@ import type { MasterCall } from '../../../protocol/operator.ts'
 import type { Call } from '../../../protocol/scheduler.ts'
 import type { OfferOperation, Resource, TaskInfo } from '../../../protocol/v1/index.ts'
 import { reservationRole, topReservation, upgrade } from '../../../src/resources/index.ts'
-import { allocatedRole, permissionsForContainer } from '../../../src/security/acl/index.ts'
+import {
+  allocatedRole,
+  permissionsForContainer,
+  permissionsForMetrics,
+} from '../../../src/security/acl/index.ts'
 import type { Agent, Framework, MasterState } from '../books/state.ts'
 import { rolesOf } from '../frameworks/validation.ts'
 import type { Body } from '../operator/answer.ts'
@@ -105,6 +109,16 @@ export function requiredPermissions(
     case 'GET_ACLS':
       // Schedulers and gateways need them, and have no name in the rules.
       return caller === undefined ? [] : [['view_flags', undefined]]
+    case 'GET_METRICS':
+      return permissionsForMetrics(state.access.acls, caller)
+    case 'ADD_TEAM':
+    case 'REMOVE_TEAM':
+    case 'ADD_MEMBER':
+    case 'REMOVE_MEMBER':
+    case 'FORGET_MEMBER':
+    case 'SET_ACLS':
+    case 'END_SESSIONS':
+      return [['change_teams_and_rules', undefined, 'only a login of the role admin may']]
     case 'TEARDOWN':
       return permissionsForFrameworks([state.frameworks.get(call.teardown.framework_id.value)])
     case 'KILL_TASK': {

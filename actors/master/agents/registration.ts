@@ -20,6 +20,7 @@ export function registered(state: MasterState, id: string) {
     agent_id: { value: id },
     epoch: state.epoch,
     total_ping_timeout_ms: agent_ping_timeout_ms * max_agent_ping_timeouts,
+    policy: state.policy,
   }
 }
 

@@ -1,4 +1,5 @@
 /** The initial state of a master. */
+
 import { LRUCache } from 'lru-cache'
 import { subjects } from '../../../protocol/subjects.ts'
 import type { RateLimits } from '../../../protocol/v1/rate-limits.ts'
@@ -6,6 +7,7 @@ import { Durations } from '../../../src/durations.ts'
 import { noLists } from '../../../src/paging/index.ts'
 import { emptyContents } from '../../../src/registry/index.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
+import { noPolicy } from '../../../src/security/acl/index.ts'
 import { version } from '../../../src/version.ts'
 import type { Access } from '../access/index.ts'
 import { newAdmissions } from '../agents/admission.ts'
@@ -44,6 +46,7 @@ export function newState(
     options,
     rates,
     access,
+    policy: noPolicy,
     masters,
     subjects: subjects(cx.cluster),
     registrar,

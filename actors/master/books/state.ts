@@ -11,6 +11,7 @@ import type { Share } from '../../../protocol/allocator.ts'
 import type { Format } from '../../../protocol/codec.ts'
 import type { Fields } from '../../../protocol/splice.ts'
 import type { Subjects } from '../../../protocol/subjects.ts'
+import type { Policy } from '../../../protocol/teams.ts'
 import {
   type AgentCapabilityType,
   type AgentInfo,
@@ -192,7 +193,9 @@ interface Recent<Value> extends Iterable<[string, Value]> {
 export interface MasterState {
   readonly options: MasterOptions
   readonly rates: RateLimits
-  readonly access: Access
+  /** Both are owned by access/policy.ts. The policy is frozen. */
+  access: Access
+  policy: Policy
   /** Nodes of the members of the log. */
   masters: readonly string[]
   readonly subjects: Subjects

@@ -11,10 +11,12 @@
  * sender expects an answer, and otherwise reported to the master. Calls are counted by principal
  * (tally.ts).
  */
+
 import { Measure } from '../../../protocol/allocator.ts'
 import { encode } from '../../../protocol/codec.ts'
 import { errorReply, failure } from '../../../protocol/errors.ts'
 import { type Subjects, subjects } from '../../../protocol/subjects.ts'
+import { loginTags } from '../../../protocol/teams.ts'
 import type { Metric } from '../../../protocol/v1/index.ts'
 import type { RateLimits } from '../../../protocol/v1/rate-limits.ts'
 import {
@@ -174,12 +176,14 @@ export function measureCalls(
   )
 }
 
-function receive(state: State, { subject, data, reply, caller }: Delivery, cx: Context): void {
+function receive(state: State, delivery: Delivery, cx: Context): void {
+  const { subject, data, reply, caller, callerTags } = delivery
   const call: RawCall = {
     subject,
     data,
     ...(reply !== undefined && { reply }),
     ...(caller !== undefined && { caller }),
+    ...(callerTags?.includes(loginTags.member) && { caller_tags: [...callerTags] }),
   }
   const tally = state.tallies.bySubject.get(subject)
   if (tally !== undefined) tally.received++

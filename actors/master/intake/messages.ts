@@ -11,6 +11,8 @@ const Call = Type.Object({
   reply: Type.Optional(Type.String()),
   /** The sender's login, if the broker reports it. */
   caller: Type.Optional(Type.String()),
+  /** Only for members, so that the calls of frameworks do not pay for them. */
+  caller_tags: Type.Optional(Type.Array(Type.String())),
 })
 /** A raw call, neither decoded nor validated. */
 export type RawCall = Static<typeof Call>

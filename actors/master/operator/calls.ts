@@ -1,4 +1,5 @@
 /** The operator API of the leading master. */
+
 import type { Format } from '../../../protocol/codec.ts'
 import { type Failure, failure } from '../../../protocol/errors.ts'
 import { type MasterCall, validateMasterCall } from '../../../protocol/operator.ts'
@@ -9,6 +10,7 @@ import { versionInfo } from '../../../src/version.ts'
 import { withAuditLog } from '../access/audit.ts'
 import { type May, mayOf, refusalOf } from '../access/index.ts'
 import { requiredPermissions } from '../access/permissions.ts'
+import { aclsDocument, changePolicy, endSessions, teamsDocument } from '../access/policy.ts'
 import { count } from '../books/counters.ts'
 import { offerDocument } from '../books/encoding.ts'
 import type { MasterState } from '../books/state.ts'
@@ -97,7 +99,18 @@ function carryOut(
     case 'GET_FLAGS':
       return answer(ok({ type, get_flags: { flags: flags(state) } }))
     case 'GET_ACLS':
-      return answer(ok({ type, get_acls: { acls: state.access.document ?? {} } }))
+      return answer(ok({ type, get_acls: aclsDocument(state) }))
+    case 'GET_TEAMS':
+      return answer(ok({ type, get_teams: teamsDocument(state, may) }))
+    case 'ADD_TEAM':
+    case 'REMOVE_TEAM':
+    case 'ADD_MEMBER':
+    case 'REMOVE_MEMBER':
+    case 'FORGET_MEMBER':
+    case 'SET_ACLS':
+      return changePolicy(state, call, answer, cx)
+    case 'END_SESSIONS':
+      return answer(ok(endSessions(state, call.end_sessions.principal, cx)))
     case 'GET_METRICS':
       return whenSurveyed(() =>
         answerMetrics(state, (metrics) => list({ get_metrics: { metrics } }), cx),

@@ -8,6 +8,7 @@ import { subjects } from '../../../protocol/subjects.ts'
 import { validateWorkCall, type WorkCall } from '../../../protocol/work.ts'
 import { answerList, continueList, encodeAnswer } from '../../../src/paging/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
+import { type Acls, refusalOfLogin } from '../../../src/security/acl/index.ts'
 import { jobCalls } from '../jobs/calls.ts'
 import { problemOfJobs } from '../jobs/changes.ts'
 import { problemOfSources } from '../jobs/files.ts'
@@ -23,6 +24,7 @@ import type { Answer, Handlers } from './handlers.ts'
 import { answerIn, answerTo, recordAnswer, recordRemoval, removalsRecord } from './idempotency.ts'
 import { documentsOf, namespacesFor, resolveNames } from './names.ts'
 import { queueCalls } from './queue.ts'
+import { hasTeamDocuments, withTeamUsers } from './team-users.ts'
 
 const handlers: Handlers = {
   APPLY_WORK(state, call, answer, caller) {
@@ -76,7 +78,7 @@ type Respond = (outcome: Result<object, Failure>) => void
 export function serveCalls(state: SchedulerState, defaultUser: string): void {
   const { cx, lists } = state
   const rules = masterAcls(cx)
-  cx.subscribe(subjects(cx.cluster).workCall, ({ data, reply, caller: login }) => {
+  cx.subscribe(subjects(cx.cluster).workCall, ({ data, reply, caller: login, callerTags }) => {
     const format = formatOf(data)
     const respond: Respond = (outcome) => {
       const body = outcome.ok ? outcome.value : errorReply(outcome.error)
@@ -91,19 +93,27 @@ export function serveCalls(state: SchedulerState, defaultUser: string): void {
     if (!checked.ok) return respond(checked)
     const call = checked.value
     if ('page_token' in call) return respond(continueList(lists, call, format, cx))
-    const serve = (caller?: Caller) => {
+    const serve = (acls: Acls | undefined) => {
+      const { main: defaultRole } = state.roles
+      const caller =
+        principal === undefined || acls === undefined
+          ? undefined
+          : { principal, acls, defaultUser, defaultRole }
       const resolved = resolveNames(call, namespacesFor(state, caller))
       const send = withAuditLog(resolved.ok ? resolved.value : call, principal, respond, cx)
       if (!resolved.ok) return send(resolved)
-      const refusal = caller && refusalOfCall(state, caller, resolved.value)
+      const whole = acls ? withTeamUsers(resolved.value, acls, defaultRole) : resolved.value
+      const refusal =
+        caller &&
+        (refusalOfLogin(caller.acls, principal, callerTags) ?? refusalOfCall(state, caller, whole))
       if (refusal !== undefined) send(err(refusal))
-      else dispatch(state, resolved.value, caller, format, send)
+      else dispatch(state, whole, caller, format, send)
     }
-    // Admins and nodes could launch anything without the scheduler.
-    if (principal === undefined) return serve()
+    // Admins and nodes could launch anything without the scheduler, so they need not wait for rules.
+    if (principal === undefined && !hasTeamDocuments(state, call)) return serve(rules.known)
     rules.read((acls) => {
-      if (acls.ok)
-        serve({ principal, acls: acls.value, defaultUser, defaultRole: state.roles.main })
+      if (acls.ok) serve(acls.value)
+      else if (principal === undefined) serve(undefined)
       else withAuditLog(call, principal, respond, cx)(acls)
     })
   })

@@ -4,9 +4,15 @@
  * headers, so the last few are cached by their bytes.
  */
 
+interface Caller {
+  readonly name: string | undefined
+  /** Those in its token. */
+  readonly tags: readonly string[] | undefined
+}
+
 interface Known {
   readonly header: Buffer
-  readonly caller: string | undefined
+  readonly caller: Caller | undefined
 }
 
 const knownMax = 16
@@ -15,6 +21,14 @@ const known: Known[] = []
 
 /** The login that a server has put into these headers. */
 export function callerOf(header: Buffer): string | undefined {
+  return find(header)?.name
+}
+
+export function callerTagsOf(header: Buffer): readonly string[] | undefined {
+  return find(header)?.tags
+}
+
+function find(header: Buffer): Caller | undefined {
   const index = known.findIndex((each) => each.header.equals(header))
   const found = known[index]
   if (index === 0 && found !== undefined) return found.caller
@@ -31,17 +45,22 @@ const FIELD = 'Nats-Request-Info:'
  * fields of that name. So only the last field counts. Its value contains texts that
  * the client has chosen, but what follows the field's name within these is not valid JSON.
  */
-function callerIn(header: Buffer): string | undefined {
+function callerIn(header: Buffer): Caller | undefined {
   const text = header.toString()
   for (let at = text.lastIndexOf(FIELD); at >= 0; at = text.lastIndexOf(FIELD, at - 1)) {
     const info = parsed(text.slice(at + FIELD.length).split('\r\n', 1)[0]!)
-    if (info) return [info.name_tag, info.user].find((name) => typeof name === 'string')
+    if (info) {
+      const name = [info.name_tag, info.user].find(isText)
+      return { name, tags: Array.isArray(info.tags) ? info.tags.filter(isText) : undefined }
+    }
     if (at === 0) break
   }
   return undefined
 }
 
-function parsed(json: string): { name_tag?: unknown; user?: unknown } | undefined {
+const isText = (value: unknown): value is string => typeof value === 'string'
+
+function parsed(json: string): { name_tag?: unknown; user?: unknown; tags?: unknown } | undefined {
   try {
     return JSON.parse(json)
   } catch {

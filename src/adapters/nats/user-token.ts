@@ -4,8 +4,6 @@
 export const issuedTag = 'meseta'
 /** Marks the tokens whose permissions include a private inbox. */
 export const privateInboxTag = 'private-inbox'
-/** Marks the tokens of the login role `member`. Brokers pass tags on to those who are called. */
-export const memberTag = 'member'
 
 export interface UserToken {
   readonly name: string

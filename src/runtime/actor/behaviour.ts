@@ -98,6 +98,8 @@ export interface ChildSpec<A = unknown> {
    * `notBeforeMs`. For actors that store deadlines.
    */
   readonly steadyClock?: { readonly notBeforeMs: number }
+  /** Facts for tools, which get them with the list of the node's actors. */
+  readonly annotations?: Readonly<Record<string, string>>
 }
 
 /** Hides a child's argument type, for lists of children. */

@@ -301,9 +301,9 @@ export abstract class EffectRecorder implements RuntimeContext {
     handle: (delivery: Delivery) => void,
     { queue, lane, urgent = false }: RawSubscribe = {},
   ): void {
-    const deliver = ({ subject, reply, caller, noResponders, data }: Delivery) => {
+    const deliver = ({ subject, reply, caller, callerTags, noResponders, data }: Delivery) => {
       // Views into the connection's buffer do not outlive the delivery.
-      const kept = { subject, reply, caller, noResponders, data: new Uint8Array(data) }
+      const kept = { subject, reply, caller, callerTags, noResponders, data: new Uint8Array(data) }
       const fits = this.owner.call(this.cell, () => handle(kept), true, urgent)
       if (!fits) this.#refuseDelivery(kept, lane)
     }

@@ -173,6 +173,7 @@ function describeCell(node: Node, cell: Cell): ActorInfo {
     subscriptions: cell.subscriptions,
     links: cell.links.size,
     age_seconds: (nowMs - cell.startedMs) / 1000,
+    ...(cell.spec.annotations && { annotations: cell.spec.annotations }),
   }
 }
 

@@ -3,22 +3,26 @@
  * logins are required (`--authenticate`). With logins, operators may do everything, because the
  * broker admits only operators to their subjects. Frameworks may use their own roles and principal,
  * and run tasks as any user except root and the user of servers, who can read their logins. The
- * logins of teams have about the same rights, within their roles (teams.ts).
+ * logins of teams have about the same rights, within their roles (teams.ts). A member without a team
+ * has none.
  */
+
 import { type Failure, failure, MesetaError } from '../../../protocol/errors.ts'
+import { loginTags } from '../../../protocol/teams.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
 import { readJsonSetting } from '../../input/json-setting.ts'
 import type { Context, Disk } from '../../runtime/index.ts'
 import { serverUser } from '../servers/server.ts'
 import { type Action, actions } from './actions.ts'
 import { type Acls, decide, followedActions, isNumber, noAcls, parseAcls } from './rules.ts'
-import { isWithin, rolesOfFramework } from './teams.ts'
+import { isWithin, rolesOfFramework, teamOfRole } from './teams.ts'
 
 /**
- * `use_role` has no rules. Anything that belongs to a role needs it, and only the logins of other
- * teams lack it.
+ * The last two have no rules. Anything that belongs to a role needs `use_role`, and only the logins
+ * of other teams lack it. Only admins have `change_teams_and_rules`, with which they could give
+ * themselves any other.
  */
-export type Asked = Action | 'use_role'
+export type Asked = Action | 'use_role' | 'change_teams_and_rules'
 
 /**
  * One action of a call. Objects without a name are undefined. The reason tells a refused caller why
@@ -30,7 +34,7 @@ export interface Access {
   readonly acls: Acls
   /** Whether the broker reports the caller. */
   readonly authenticate: boolean
-  /** The ACLs as they were written. */
+  /** The node's own `--acls`, as it was written. */
   readonly document?: Readonly<Record<string, unknown>>
 }
 
@@ -53,7 +57,9 @@ export function mayDo(
   const object = objectOf(action, given)
   // Nodes and admins could do it without the master anyway.
   if (authenticate && principal === undefined) return true
+  if (action === 'change_teams_and_rules') return principal === undefined
   const team = principal === undefined ? undefined : acls.teams.get(principal)
+  if (team?.length === 0) return false
   if (action === 'use_role') return team === undefined || isWithin(team, object)
   if (team !== undefined && actions.get(action) === 'roles' && !isWithin(team, object)) return false
   const decision = decide(acls, principal, action, object)
@@ -75,7 +81,7 @@ export function mayDo(
  * image, root may also be written with a group.
  */
 function objectOf(action: Asked, given: string | undefined): string | undefined {
-  const isRoot = given === '' || /^(?:root|0):/.test(given ?? '')
+  const isRoot = given === '' || /^(?:root|\+?0+):/.test(given ?? '')
   return isRoot && actions.get(action) === 'users' ? 'root' : given
 }
 
@@ -96,27 +102,55 @@ function isOwn(principal: string, action: Action, object = ''): boolean {
 }
 
 /** The default permissions of a login in a team. The role of the object is checked separately. */
-function isOfTeam(
-  { teams }: Acls,
-  team: readonly string[],
-  action: Action,
-  object?: string,
-): boolean {
+function isOfTeam(acls: Acls, team: readonly string[], action: Action, object?: string): boolean {
   switch (actions.get(action)) {
     case 'roles':
       return action !== 'update_quotas' && action !== 'update_weights'
     case 'users':
-      // Root could read the sandboxes and secrets of all teams.
-      return /^(view|access|wait)_/.test(action) || isOwn('', action, object ?? 'root')
+      return /^(view|access|wait)_/.test(action) || isUserOfTeam(acls, team, object ?? 'root')
     case 'reserver_principals':
     case 'creator_principals':
     case 'framework_principals':
-      return teams.get(object ?? '')?.some((role) => isWithin(team, role)) === true
+      return acls.teams.get(object ?? '')?.some((role) => isWithin(team, role)) === true
     case 'machines':
       return action.startsWith('get_')
     default:
       return false
   }
+}
+
+/**
+ * A team with a user of its own has only that one, and those that an admin has added. Any other team
+ * has all users except those of teams, and root, who could read the sandboxes and secrets of all.
+ */
+function isUserOfTeam(acls: Acls, roles: readonly string[], user: string): boolean {
+  const teams = [...acls.teamRoles.values()].filter((team) => team !== undefined)
+  const nearest = roles.map((role) => teamOfRole(acls, role))
+  const own = teams.filter((team) => isWithin(roles, team.name) || nearest.includes(team))
+  if (own.some((team) => team.user.name === user || team.users.includes(user))) return true
+  const [name] = user.split(':')
+  const isOfAnother = teams.some(
+    (team) => team.user.name === name || team.user.uid === Number(name),
+  )
+  return !isOfAnother && nearest.some((team) => !team?.own_user) && isOwn('', 'run_tasks', user)
+}
+
+/**
+ * Refuses every call of a member without a team.
+ * @param tags of its login, as the broker or a gateway knows them
+ */
+export function refusalOfLogin(
+  { teams, teamRoles }: Acls,
+  principal: string | undefined,
+  tags: readonly string[] = [],
+): Failure | undefined {
+  if (principal === undefined) return undefined
+  const hasTeams = teams.size + teamRoles.size > 0
+  const isMember = tags.includes(loginTags.team) || (hasTeams && tags.includes(loginTags.member))
+  const roles = teams.get(principal) ?? (isMember ? [] : undefined)
+  if (roles?.length !== 0) return undefined
+  const refusal = failure('DENIED', { principal, action: 'use the cluster' })
+  return { ...refusal, message: `${principal} is not in a team, and may not use the cluster.` }
 }
 
 /** Whether the caller may see an entry of a list. */
@@ -137,6 +171,11 @@ export function mayOf({ access }: Guarded, asker: Asker): May {
 export function seesFramework(may: May, info: FrameworkInfo | undefined): boolean {
   const roles = info === undefined ? [undefined] : rolesOfFramework(info)
   return may('view_frameworks', info?.user) && roles.some((role) => may('use_role', role))
+}
+
+/** Metrics name the roles and frameworks of others, so a team needs the same as for `/metrics`. */
+export function permissionsForMetrics({ teams }: Acls, principal = ''): Permission[] {
+  return teams.has(principal) ? [['get_endpoints', '/metrics/snapshot']] : []
 }
 
 /** The first refused action. */

@@ -8,13 +8,23 @@ export {
   mayDo,
   mayOf,
   type Permission,
+  permissionsForMetrics,
   readAccess,
   refusalOf,
+  refusalOfLogin,
   seesFramework,
 } from './access.ts'
 export { type Action, actions } from './actions.ts'
 export { seenAgent, seenInfo } from './agents.ts'
 export { permissionForHostPath, permissionsForContainer } from './host-paths.ts'
 export { aclsTimeoutMs, MasterAcls } from './master.ts'
+export {
+  type AclDocument,
+  aclsAnnotation,
+  aclsAnnotations,
+  aclsOfPolicy,
+  digestOfAcls,
+  noPolicy,
+} from './policy.ts'
 export { type Acls, decide, noAcls, parseAcls } from './rules.ts'
-export { allocatedRole, isRoleOfTeam, rolesOfFramework, teamOfRole } from './teams.ts'
+export { allocatedRole, isRoleOfTeam, rolesOfFramework, teamOfRole, teamProblem } from './teams.ts'

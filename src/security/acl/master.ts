@@ -1,26 +1,28 @@
 /**
- * The ACLs of the leading master, for components that decide in its place: the scheduler of services
- * and gateways. So they need no copy that an operator could forget. While no master answers, the
- * last known ACLs apply. Before the first answer there are none to apply, and logins are refused.
+ * The teams and rules of the leading master, for components that decide in its place: the scheduler
+ * of services and gateways. While no master answers, the last known ones apply. Before the first
+ * answer there are none to apply, and logins are refused.
  */
 import { type Failure, fail } from '../../../protocol/errors.ts'
 import type { Reply } from '../../../protocol/message.ts'
 import type { GetAcls } from '../../../protocol/operator.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
-import { actions } from './actions.ts'
-import { type Acls, noAcls, parseAcls } from './rules.ts'
+import type { Policy } from '../../../protocol/teams.ts'
+import { type AclDocument, aclsOfPolicy, noPolicy } from './policy.ts'
+import type { Acls } from './rules.ts'
 
 type Answer = Result<Reply<typeof GetAcls>, Failure>
 type Reader = (acls: Result<Acls, Failure>) => void
 
 /** How long callers may wait for a master. Their own clients give up after a few seconds. */
 export const aclsTimeoutMs = 2000
-/** Masters read their ACLs when they start, which takes longer than this. */
+/** How long a change may take to apply. */
 const keptMs = 500
 
 export class MasterAcls {
   readonly #ask: (then: (answer: Answer) => void) => void
   readonly #nowMs: () => number
+  readonly #own: AclDocument | undefined
   readonly #waiting: Reader[] = []
   #known: { readonly text: string; readonly acls: Acls } | undefined
   #askedMs = Number.NEGATIVE_INFINITY
@@ -28,8 +30,14 @@ export class MasterAcls {
   /**
    * @param ask sends GET_ACLS
    * @param nowMs monotonic
+   * @param own the node's `--acls`
    */
-  constructor(ask: (then: (answer: Answer) => void) => void, nowMs: () => number) {
+  constructor(
+    ask: (then: (answer: Answer) => void) => void,
+    nowMs: () => number,
+    own?: AclDocument,
+  ) {
+    this.#own = own
     this.#ask = ask
     this.#nowMs = nowMs
   }
@@ -53,20 +61,20 @@ export class MasterAcls {
   }
 
   #aclsIn(answer: Answer): Result<Acls, Failure> {
-    if (!answer.ok) {
-      if (this.#known !== undefined) return ok(this.#known.acls)
-      // Masters of 0.2.0 do not know the call, and must keep working during an upgrade.
-      return answer.error.code === 'INVALID_MESSAGE' ? ok(noAcls) : answer
+    if (answer.ok) {
+      const { acls: document, policy } = answer.value.get_acls
+      // Masters of 0.3.0 have only their file.
+      return this.#adopt(policy ?? { ...noPolicy, acls: { document, file_of: '' } })
     }
-    // A newer master may have actions that nobody asks for here.
-    const document = Object.fromEntries(
-      Object.entries(answer.value.get_acls.acls).filter(
-        ([key]) => key === 'permissive' || key === 'teams' || actions.has(key),
-      ),
-    )
-    const text = JSON.stringify(document)
+    if (this.#known !== undefined) return ok(this.#known.acls)
+    // Masters of 0.2.0 do not know the call, and must keep working during an upgrade.
+    return answer.error.code === 'INVALID_MESSAGE' ? this.#adopt(noPolicy) : answer
+  }
+
+  #adopt(policy: Policy): Result<Acls, Failure> {
+    const text = JSON.stringify(policy)
     if (this.#known?.text === text) return ok(this.#known.acls)
-    const acls = parseAcls(document)
+    const acls = aclsOfPolicy(policy, this.#own)
     if (!acls.ok) return fail('INVALID_REPLY', { problem: `acls: ${acls.error}` })
     this.#known = { text, acls: acls.value }
     return acls

@@ -1,14 +1,14 @@
 /**
- * Teams: logins that are limited to roles. The ACL document lists them by role, as in
- * `"teams": { "shop": ["ann", "bob"] }`. No rule lets such a login reach beyond its roles and those
- * below them.
+ * Teams: logins that are limited to roles. They come from `meseta team`, or from the ACL document,
+ * as in `"teams": { "shop": ["ann", "bob"] }`. No rule lets such a login reach beyond its roles and
+ * those below them.
  */
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { Team } from '../../../protocol/teams.ts'
-import type { FrameworkInfo, Resource } from '../../../protocol/v1/index.ts'
+import { type FrameworkInfo, LinuxCapability, type Resource } from '../../../protocol/v1/index.ts'
 import { isInSubtree, roleNameError } from '../../resources/index.ts'
 
-/** The roles of each login that is in a team, in the order of the document. */
+/** The roles of each login that is in a team, in order. None if it has left them all. */
 export type Teams = ReadonlyMap<string, readonly string[]>
 
 export function parseTeams(given: unknown): Result<Teams> {
@@ -23,6 +23,27 @@ export function parseTeams(given: unknown): Result<Teams> {
     for (const login of logins) teams.set(login, [...(teams.get(login) ?? []), role])
   }
   return ok(teams)
+}
+
+const namePattern = /^[A-Za-z0-9_][\w.-]{0,31}(?:\/[A-Za-z0-9_][\w.-]{0,31}){0,3}$/
+const hostPattern = /^(?:\*|(?:\*\.)?[a-z0-9](?:[a-z0-9.-]*[a-z0-9])?)$/
+const capabilityNames: readonly string[] = LinuxCapability.enum
+
+/** Why a team cannot have this name or these settings; undefined if it can. */
+export function teamProblem(
+  name: string,
+  { hosts = [], capabilities = [] }: Partial<Team>,
+): string | undefined {
+  const quoted = JSON.stringify(name)
+  if (!namePattern.test(name))
+    return `${quoted} is not a name for a team, which has up to 32 letters, digits, "-", "_" and "."`
+  if (name === 'services')
+    return 'the role services holds the storage of the default role: choose another name'
+  const host = hosts.find((each) => !hostPattern.test(each))
+  if (host !== undefined)
+    return `${JSON.stringify(host)} is not a host name in lower case, or a pattern such as *.example.com`
+  const capability = capabilities.find((each) => !capabilityNames.includes(each))
+  return capability && `${JSON.stringify(capability)} is not a Linux capability`
 }
 
 /** Undefined is the role of something that has none, or is unknown. */

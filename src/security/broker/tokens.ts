@@ -3,9 +3,11 @@
  * read. The operator signs itself and the accounts, and a signing key of an account signs its
  * users. The key that signs a user also determines its permissions.
  */
+
 import { createHash } from 'node:crypto'
+import { loginTags } from '../../../protocol/teams.ts'
 import type { KeyPair } from '../../adapters/nats/nats-client.ts'
-import { issuedTag, memberTag, privateInboxTag } from '../../adapters/nats/user-token.ts'
+import { issuedTag, privateInboxTag } from '../../adapters/nats/user-token.ts'
 import { base32 } from './keys.ts'
 
 /** The permissions of a role. `{{name()}}` is replaced by the name of the user. */
@@ -108,7 +110,11 @@ export function userToken(signer: KeyPair, user: User, nowMs: number): string {
   const { name, key, account, expiresMs, isolation, isMember } = user
   const exp = expiresMs === undefined ? {} : { exp: Math.floor(expiresMs / 1000) }
   const claims = { name, sub: key.getPublicKey(), ...exp }
-  const tags = [issuedTag, ...(isolation ? [isolation] : []), ...(isMember ? [memberTag] : [])]
+  const tags = [
+    issuedTag,
+    ...(isolation ? [isolation] : []),
+    ...(isMember ? [loginTags.member] : []),
+  ]
   return sign(signer, claims, { type: 'user', issuer_account: account, tags }, nowMs)
 }
 

@@ -1,7 +1,7 @@
 /**
  * Credentials for HTTP in Mesos' format: `{"credentials": [{"principal": "ops", "secret":
  * "..."}]}`. Meseta also accepts the SHA-256 of a secret, which is safe only for long random ones,
- * and `read_only`.
+ * and `read_only`, `expires` and `tags`.
  */
 import { createHash, timingSafeEqual } from 'node:crypto'
 import Type, { type Static } from 'typebox'
@@ -15,6 +15,10 @@ const Credential = Type.Object(
     secret: Type.Optional(Type.String({ minLength: 1 })),
     secret_sha256: Type.Optional(Type.String({ pattern: '^[0-9a-f]{64}$' })),
     read_only: Type.Optional(Type.Boolean()),
+    /** ISO 8601. */
+    expires: Type.Optional(Type.String()),
+    /** As those of a login at the brokers; see `loginTags`. */
+    tags: Type.Optional(Type.Array(Type.String())),
   },
   { additionalProperties: false },
 )
@@ -28,6 +32,9 @@ export interface Login {
   readonly readOnly: boolean
   /** Digest of its secret, in hexadecimal. */
   readonly digest: string
+  readonly tags?: readonly string[]
+  /** Milliseconds since the Unix epoch. */
+  readonly expiresMs?: number
 }
 
 export function digestOf(secret: string): string {
@@ -42,10 +49,12 @@ export function parseCredentials(document: unknown): Result<Credential[]> {
     return err(`${place || 'the document'}: ${first?.message ?? 'is malformed'}`)
   }
   const { credentials } = document
-  for (const [index, { principal, secret, secret_sha256 }] of credentials.entries()) {
+  for (const [index, { principal, secret, secret_sha256, expires }] of credentials.entries()) {
     const place = `credentials.${index}`
     if ((secret === undefined) === (secret_sha256 === undefined))
       return err(`${place}: must have either secret or secret_sha256`)
+    if (expires !== undefined && Number.isNaN(Date.parse(expires)))
+      return err(`${place}.expires: must be a time, as in 2030-01-31T12:00:00Z`)
     if (credentials.findIndex((each) => each.principal === principal) !== index)
       return err(`${place}.principal: duplicate principal ${JSON.stringify(principal)}`)
   }
@@ -58,27 +67,38 @@ export class Logins {
   readonly #byDigest = new Map<string, Login | undefined>()
 
   constructor(credentials: readonly Credential[]) {
-    for (const { principal, secret = '', secret_sha256, read_only = false } of credentials) {
+    for (const credential of credentials) {
+      const { principal, secret = '', secret_sha256, read_only = false, tags, expires } = credential
       const digest = secret_sha256 ?? digestOf(secret)
-      const login = { principal, digest, readOnly: read_only }
+      const login = {
+        principal,
+        digest,
+        readOnly: read_only,
+        ...(tags && { tags }),
+        ...(expires && { expiresMs: Date.parse(expires) }),
+      }
       this.#byName.set(principal, login)
       this.#byDigest.set(digest, this.#byDigest.has(digest) ? undefined : login)
     }
   }
 
   /** @param principal empty: the secret alone identifies the login */
-  find(principal: string, secret: string): Login | undefined {
+  find(principal: string, secret: string, nowMs = 0): Login | undefined {
     const digest = digestOf(secret)
-    if (principal === '') return this.#byDigest.get(digest)
+    if (principal === '') return unexpired(this.#byDigest.get(digest), nowMs)
     const login = this.#byName.get(principal)
     // Takes the same time for unknown names as for wrong secrets.
     const isRight = timingSafeEqual(Buffer.from(digest), Buffer.from(login?.digest ?? digestOf('')))
-    return isRight ? login : undefined
+    return isRight ? unexpired(login, nowMs) : undefined
   }
 
-  /** The current login; undefined if it was removed or has another secret. */
-  present({ principal, digest }: Login): Login | undefined {
+  /** The current login; undefined if it was removed, has expired or has another secret. */
+  present({ principal, digest }: Login, nowMs = 0): Login | undefined {
     const login = this.#byName.get(principal)
-    return login?.digest === digest ? login : undefined
+    return login?.digest === digest ? unexpired(login, nowMs) : undefined
   }
+}
+
+function unexpired(login: Login | undefined, nowMs: number): Login | undefined {
+  return (login?.expiresMs ?? Number.POSITIVE_INFINITY) > nowMs ? login : undefined
 }

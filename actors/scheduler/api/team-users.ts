@@ -1,0 +1,58 @@
+/**
+ * Writes the user of a team into its documents that do not name one. It is stored with them, so no
+ * later change of the team can make their tasks run as the scheduler's default user, which may be root.
+ */
+
+import type { WorkCall } from '../../../protocol/work.ts'
+import { roleOfName } from '../../../protocol/work-names.ts'
+import { type Acls, teamOfRole } from '../../../src/security/acl/index.ts'
+import { isTable } from '../../../src/workloads/literal.ts'
+import type { SchedulerState } from '../state.ts'
+import { documentsOf } from './names.ts'
+
+type Table = Readonly<Record<string, unknown>>
+
+/** Whether the call has documents in a role, which may be that of a team. */
+export function hasTeamDocuments({ roles }: SchedulerState, call: WorkCall): boolean {
+  const hasRole = (name: string) => (roleOfName(name) ?? roles.main) !== '*'
+  if (call.type === 'START_JOB') return 'document' in call.start_job && hasRole(call.start_job.name)
+  if (call.type !== 'APPLY_WORK') return false
+  const { role, service, job } = call.apply_work.work as Table
+  const documents = [service, job].filter(isTable).flatMap((table) => Object.entries(table))
+  return (
+    role !== undefined ||
+    documents.some(([name, document]) => hasRole(name) || (isTable(document) && 'role' in document))
+  )
+}
+
+/** @param call with resolved names */
+export function withTeamUsers(call: WorkCall, acls: Acls, defaultRole: string): WorkCall {
+  if (acls.teamRoles.size === 0) return call
+  const ofTeam = (name: string, document: unknown) => {
+    const team = teamOfRole(acls, roleOfName(name) ?? defaultRole)
+    return team?.own_user ? withUser(document, team.user.name) : document
+  }
+  if (call.type === 'START_JOB' && call.start_job.document !== undefined) {
+    const document = ofTeam(call.start_job.name, call.start_job.document) as Table
+    return { ...call, start_job: { ...call.start_job, document } }
+  }
+  if (call.type !== 'APPLY_WORK') return call
+  const { service, job, ...rest } = documentsOf(call)
+  const work = { ...rest, service: mapValues(service, ofTeam), job: mapValues(job, ofTeam) }
+  return { ...call, apply_work: { ...call.apply_work, work } }
+}
+
+/** The document of a run has not been parsed yet, and may be anything. */
+function withUser(task: unknown, user: string): unknown {
+  if (!isTable(task)) return task
+  const parts = ['init', 'sidecar'].flatMap((kind) => {
+    const named = task[kind]
+    return isTable(named) ? [[kind, mapValues(named, (_, part) => withUser(part, user))]] : []
+  })
+  const hasUser = task.user !== undefined || task.image_user === true
+  return { ...task, ...Object.fromEntries(parts), ...(!hasUser && { user }) }
+}
+
+function mapValues(table: Table, change: (key: string, value: unknown) => unknown): Table {
+  return Object.fromEntries(Object.entries(table).map(([key, value]) => [key, change(key, value)]))
+}
