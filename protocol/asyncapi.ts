@@ -14,7 +14,8 @@ import { workEvents } from './routes.ts'
 import { OffersEvent, RescindEvent, schedulerCalls, schedulerEvents } from './scheduler.ts'
 import { defaultCluster, type ExecutorAddress, subjects } from './subjects.ts'
 import * as documents from './v1/index.ts'
-import { workCalls } from './work.ts'
+import { GetRoutes, workCalls } from './work.ts'
+import { GetCertificate } from './work-certificates.ts'
 import { GetSentFile } from './work-files.ts'
 import { scalingEvents } from './work-scaling.ts'
 
@@ -114,6 +115,13 @@ function channels(): Channel[] {
       description: 'Changes of the routes to services, for proxies, and scaling by demand.',
       action: 'send',
       messages: [...workEvents, ...scalingEvents],
+    },
+    {
+      name: 'workRoutes',
+      address: of.workRoutes,
+      description: 'Requests of proxies for the routes to services, and for their certificates.',
+      action: 'receive',
+      messages: [GetRoutes, GetCertificate],
     },
     {
       name: 'workFile',

@@ -137,6 +137,8 @@ export interface Subjects {
   readonly workCall: string
   /** Where that scheduler tells proxies how services are reached. */
   readonly workEvent: string
+  /** Where proxies ask that scheduler for routes and their certificates, and for nothing else. */
+  readonly workRoutes: string
   /** Where agents request files that were sent to that scheduler. */
   readonly workFile: string
   /** Where agents request the names of services from that scheduler. */
@@ -227,6 +229,7 @@ export function subjects(cluster: string): Subjects {
     leader: `${cluster}.leader`,
     workCall: `${cluster}.work.call`,
     workEvent: `${cluster}.work.event`,
+    workRoutes: `${cluster}.work.routes`,
     workFile: `${cluster}.work.file`,
     workNames: `${cluster}.work.names`,
     namesEvent: `${cluster}.names.event`,

@@ -1,6 +1,6 @@
 /**
- * The call with which proxies get the certificates of routes from the scheduler, on `workCall`. It
- * is not one of the operators' calls (work.ts), so no gateway passes it on.
+ * The call with which proxies get the certificates of routes from the scheduler, on `workRoutes` or
+ * `workCall`. It is not one of the operators' calls (work.ts), so no gateway passes it on.
  */
 import Type from 'typebox'
 import { validator } from './family.ts'

@@ -1,14 +1,12 @@
 /** Gets the certificates that routes name from the scheduler. They stay in memory. */
-import { decode, encode } from '../../protocol/codec.ts'
 import type { Reply } from '../../protocol/message.ts'
-import { subjects } from '../../protocol/subjects.ts'
 import { GetCertificate } from '../../protocol/work-certificates.ts'
 import { certificateWarnings, readCertificate } from '../../src/proxy/certificate.ts'
 import type { ProxyServer } from '../../src/proxy/server.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { Recipient } from '../../src/security/secrets/envelope.ts'
+import type { AskScheduler } from './requests.ts'
 
-const TIMEOUT_MS = 5000
 const ASK_AGAIN_MS = 1000
 /** Requests under way. A proxy that starts may need thousands of certificates. */
 const ASKING_MAX = 16
@@ -19,6 +17,7 @@ type Answer = Partial<Reply<typeof GetCertificate>> & {
 
 export class CertificateLoader {
   readonly #server: ProxyServer
+  readonly #askScheduler: AskScheduler
   readonly #cx: Context
   readonly #recipient = new Recipient()
   /** By digest: those with a request under way, or with a pause after one. */
@@ -28,7 +27,8 @@ export class CertificateLoader {
   /** What the log has been told. */
   #warnings = new Set<string>()
 
-  constructor(server: ProxyServer, cx: Context) {
+  constructor(server: ProxyServer, askScheduler: AskScheduler, cx: Context) {
+    this.#askScheduler = askScheduler
     this.#server = server
     this.#cx = cx
   }
@@ -48,14 +48,13 @@ export class CertificateLoader {
   #ask(sha256: string): void {
     const cx = this.#cx
     const get_certificate = { sha256, public_key: this.#recipient.publicKey }
-    const call = encode({ type: GetCertificate.name, get_certificate })
     const done = () => {
       this.#asking.delete(sha256)
       this.update()
     }
     this.#asking.add(sha256)
-    cx.request(subjects(cx.cluster).workCall, call, { timeoutMs: TIMEOUT_MS }, (outcome) => {
-      const problem = outcome.ok ? this.#take(sha256, outcome.value) : 'no scheduler answers'
+    this.#askScheduler({ type: GetCertificate.name, get_certificate }, (answer) => {
+      const problem = answer ? this.#take(sha256, answer as Answer) : 'no scheduler answers'
       if (problem === undefined) return done()
       this.#failures.set(sha256, problem)
       cx.after(`certificate ${sha256}`, ASK_AGAIN_MS, done)
@@ -63,10 +62,8 @@ export class CertificateLoader {
   }
 
   /** Returns the problem, if there is one. */
-  #take(sha256: string, data: Uint8Array): string | undefined {
-    const decoded = decode(data)
-    const { get_certificate, error } = ((decoded.ok && decoded.value.value) || {}) as Answer
-    if (error?.code === 'DENIED') return `${error.message} A proxy needs a login of the role node.`
+  #take(sha256: string, { get_certificate, error }: Answer): string | undefined {
+    if (error?.code === 'DENIED') return `${error.message} A proxy needs a login of the role proxy.`
     const pem = get_certificate && this.#recipient.open(get_certificate)
     if (pem === undefined) return error?.message ?? 'the answer is damaged'
     const read = readCertificate(pem)

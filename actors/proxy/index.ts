@@ -6,7 +6,7 @@
  * lost. Without a scheduler it continues with its current table.
  */
 import Type, { type Static } from 'typebox'
-import { decode, encode } from '../../protocol/codec.ts'
+import { decode } from '../../protocol/codec.ts'
 import { MesetaError } from '../../protocol/errors.ts'
 import { joinPages } from '../../protocol/paging.ts'
 import { type Route, validateWorkEvent } from '../../protocol/routes.ts'
@@ -19,6 +19,7 @@ import { type Context, child, nodeModule, table } from '../../src/runtime/index.
 import type { HttpListener } from '../../src/runtime/ports.ts'
 import { CertificateLoader } from './certificates.ts'
 import { proxyFamilies } from './metrics.ts'
+import { type AskScheduler, schedulerAsker } from './requests.ts'
 
 const ProxyOptions = Type.Object({
   listen: Type.String({
@@ -77,7 +78,6 @@ type ProxyOptions = Static<typeof ProxyOptions>
 const READ_MS = 10_000
 /** Used while the table is missing or incomplete. */
 const READ_AGAIN_MS = 500
-const TIMEOUT_MS = 5000
 const PAGE_SIZE = 1000
 
 interface State {
@@ -94,7 +94,8 @@ const behaviour = table<State, [], State>({
   messages: [],
   init(state, cx) {
     const { server } = state
-    const certificates = new CertificateLoader(server, cx)
+    const askScheduler = schedulerAsker(cx)
+    const certificates = new CertificateLoader(server, askScheduler, cx)
     const routes: Routes = {
       table: server.table,
       update() {
@@ -103,8 +104,8 @@ const behaviour = table<State, [], State>({
       },
     }
     cx.subscribe(subjects(cx.cluster).workEvent, ({ data }) => onRouteEvent(routes, data, cx))
-    cx.whenReconnected(() => syncRoutes(routes, cx))
-    syncRoutes(routes, cx)
+    cx.whenReconnected(() => syncRoutes(routes, askScheduler, cx))
+    syncRoutes(routes, askScheduler, cx)
     return state
   },
   handlers: {},
@@ -141,17 +142,14 @@ interface Page {
 }
 
 /** Reads the whole table, and repeats this at intervals. */
-function syncRoutes(server: Routes, cx: Context): void {
+function syncRoutes(server: Routes, askScheduler: AskScheduler, cx: Context): void {
   const known = server.table.revisions()
   const pages: Page[] = []
   const ask = (paging: object): void => {
-    const call = encode({ type: 'GET_ROUTES', page_size: PAGE_SIZE, ...paging })
-    const options = { timeoutMs: TIMEOUT_MS }
-    cx.request(subjects(cx.cluster).workCall, call, options, (outcome) => {
-      const decoded = outcome.ok ? decode(outcome.value) : undefined
-      const page = decoded?.ok ? (decoded.value.value as Page) : undefined
+    askScheduler({ type: 'GET_ROUTES', page_size: PAGE_SIZE, ...paging }, (answer) => {
+      const page = answer as Page | undefined
       if (page?.get_routes === undefined) {
-        cx.after('read', READ_AGAIN_MS, () => syncRoutes(server, cx))
+        cx.after('read', READ_AGAIN_MS, () => syncRoutes(server, askScheduler, cx))
         return
       }
       pages.push(page)
@@ -162,7 +160,7 @@ function syncRoutes(server: Routes, cx: Context): void {
       const { routes = [], framework_id } = joinPages(pages).get_routes ?? {}
       server.table.replace(routes, known, framework_id)
       server.update()
-      cx.after('read', READ_MS, () => syncRoutes(server, cx))
+      cx.after('read', READ_MS, () => syncRoutes(server, askScheduler, cx))
     })
   }
   ask({})

@@ -23,6 +23,7 @@ import { changesOf, findDependencyCycle } from './diff.ts'
 import type { Answer, Handlers } from './handlers.ts'
 import { answerIn, answerTo, recordAnswer, recordRemoval, removalsRecord } from './idempotency.ts'
 import { documentsOf, namespacesFor, resolveNames } from './names.ts'
+import { serveProxies } from './proxies.ts'
 import { queueCalls } from './queue.ts'
 import { hasTeamDocuments, withTeamUsers } from './team-users.ts'
 
@@ -78,6 +79,7 @@ type Respond = (outcome: Result<object, Failure>) => void
 export function serveCalls(state: SchedulerState, defaultUser: string): void {
   const { cx, lists } = state
   const rules = masterAcls(cx)
+  serveProxies(state, (call, format, send) => dispatch(state, call, undefined, format, send))
   cx.subscribe(subjects(cx.cluster).workCall, ({ data, reply, caller: login, callerTags }) => {
     const format = formatOf(data)
     const respond: Respond = (outcome) => {

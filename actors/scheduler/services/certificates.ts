@@ -89,7 +89,7 @@ export function checkCertificate(
 
 /**
  * Answers a proxy; undefined for any other call.
- * @param principal undefined only for nodes and admins
+ * @param principal undefined only for proxies, nodes and admins
  */
 export function answerCertificateCall(
   state: SchedulerState,

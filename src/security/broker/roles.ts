@@ -17,6 +17,7 @@ export const roles = {
   master: { account: 'nodes', about: 'a master' },
   agent: { account: 'nodes', about: 'an agent' },
   node: { account: 'nodes', about: 'a gateway, a state, or actors of your own' },
+  proxy: { account: 'own', about: 'a proxy, which reads only routes and their certificates' },
   executor: { account: 'own', about: 'custom executors' },
   admin: { account: 'nodes', about: 'an operator who may do everything, also read and write logs' },
   operator: { account: 'own', about: 'an operator, and "meseta run"' },
@@ -119,6 +120,11 @@ export function permissionsOf(
       ],
       answers: true,
     },
+    // Its subjects as a node stay in its account, where only a second proxy of that name hears them.
+    proxy: {
+      publish: [`${c}.work.routes`, `${c}.node.${self}.actors`, ...inboxes],
+      subscribe: [...nodeSubjects(c), `${c}.work.event`, ...inboxes],
+    },
     executor: {
       publish: [`${c}.executor.*.*.*.*.call`],
       subscribe: [`${c}.executor.*.*.*.*.event`, ...inboxes],
@@ -165,7 +171,7 @@ export function sharedSubjects(c: string): Offered {
 export function exportedSubjects(c: string): Offered {
   const { services, streams } = sharedSubjects(c)
   return {
-    services: [...services, `${c}.executor.*.*.*.*.call`],
+    services: [...services, `${c}.executor.*.*.*.*.call`, `${c}.work.routes`],
     streams: [...streams, `${c}.executor.*.*.*.*.event`],
   }
 }

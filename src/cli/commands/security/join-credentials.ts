@@ -26,7 +26,7 @@ export function joinWithCredentials(text: string, dir: string, terminal: Termina
   const { config, present, mode } = configTargetFor(joinToken.value, nats_credentials, terminal)
   writeFileSync(nats_credentials, credentials, { mode: 0o600 })
   syncToDisk(nats_credentials)
-  if (role === 'master' || role === 'node') giveToService(nats_credentials)
+  if (['master', 'node', 'proxy'].includes(role)) giveToService(nats_credentials)
   rewrite(config, configurationOf(joinToken.value, nats_credentials, present), mode)
   const isFound = dir === '' && config.endsWith('config.toml')
   const unit = unitOf(joinToken.value)
@@ -42,6 +42,7 @@ function unitOf({ role, name }: JoinToken): string | undefined {
   const units: Readonly<Record<string, string>> = {
     master: 'meseta-master',
     agent: 'meseta-agent',
+    proxy: 'meseta@proxy',
     node: `meseta@${moduleOf(name)}`,
   }
   return existsSync('/lib/systemd/system/meseta-agent.service') ? units[role] : undefined
@@ -101,6 +102,6 @@ function configTargetFor(
 
 /** What the user does next. */
 function useOf({ role, name }: JoinToken): string {
-  if (role === 'master' || role === 'agent') return `start ${role}`
+  if (['master', 'agent', 'proxy'].includes(role)) return `start ${role}`
   return role === 'node' ? `start ${moduleOf(name)}` : 'status'
 }

@@ -51,7 +51,8 @@ export function makeSecurity(
   const users: ReadonlyArray<readonly [Role, readonly string[]]> = [
     ['master', masters],
     ['agent', agents],
-    ['node', ['gateway', 'scheduler', 'proxy']],
+    ['node', ['gateway', 'scheduler']],
+    ['proxy', ['proxy']],
     ['admin', ['admin']],
     ['operator', ['operator']],
   ]
