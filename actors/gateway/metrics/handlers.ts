@@ -15,6 +15,7 @@ import { parseDuration } from '../../../src/input/duration.ts'
 import { parsePid } from '../../../src/runtime/index.ts'
 import type { Clock } from '../../../src/runtime/ports.ts'
 import { version } from '../../../src/version.ts'
+import { authorize } from '../access/viewers.ts'
 import { askNodes } from '../cluster/ask-nodes.ts'
 import { askScheduler } from '../cluster/ask-scheduler.ts'
 import type { GatewayContext } from '../context.ts'
@@ -87,6 +88,8 @@ export async function metricsDocument(
   { get_metrics = {} }: Extract<MasterCall, { type: 'GET_METRICS' }>,
   context: GatewayContext,
 ): Promise<Reply<typeof GetMetrics> & { type: string }> {
+  // With a short time-out, the gateway's own values would pass before the master refuses.
+  authorize(context, 'get_endpoints', '/metrics/snapshot')
   const { nanoseconds = Number.POSITIVE_INFINITY } = get_metrics.timeout ?? {}
   const all = await mesosMetrics(context, nanoseconds / 1e6, readValues(context))
   const metrics = Object.entries(all).map(([name, value]) => ({ name, value }))
