@@ -2,7 +2,7 @@
 import type { Leader } from '../../protocol/leader.ts'
 import type { Subjects } from '../../protocol/subjects.ts'
 import type { Acls } from '../../src/security/acl/index.ts'
-import type { HttpAccess } from '../../src/security/http/index.ts'
+import type { GatewayAccess } from './access/index.ts'
 import type { Cluster } from './cluster/client.ts'
 import type { ReadCache } from './cluster/read-cache.ts'
 import type { GroupDeployments } from './marathon/group-deployments.ts'
@@ -17,7 +17,7 @@ export interface GatewayContext {
   /** Name of the host on which it runs. */
   readonly hostname: string
   /** Undefined: no login is required. */
-  readonly access?: Pick<HttpAccess, 'admit'> | undefined
+  readonly access?: GatewayAccess | undefined
   /** What logins may see and do, if no master or agent decides it. */
   readonly acls?: Acls
   /** The login on whose behalf masters and agents are called; undefined: the gateway's own. */

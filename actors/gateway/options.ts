@@ -36,6 +36,12 @@ export const GatewayOptions = Type.Object({
     placeholder: 'JSON|FILE',
     path: 'or-json',
   }),
+  executor_logins: Type.Optional(
+    Type.Enum(['with-teams', 'always', 'never'], {
+      description:
+        'when executors that speak HTTP need a login of --http-credentials (default: with-teams, which is once the cluster has a team)',
+    }),
+  ),
   tls_cert: Type.String({
     default: '',
     description:

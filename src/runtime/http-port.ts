@@ -20,7 +20,19 @@ export interface HttpTls {
  * Answers one request. The signal aborts when the client is gone. A body that is a stream is sent
  * as it arrives, one chunk at a time, and waits for slow clients. `client` is the client's address.
  */
-export type HttpHandler = (request: Request, client?: string) => Response | Promise<Response>
+export type HttpHandler = (
+  request: Request,
+  client?: string,
+  exchange?: HttpExchange,
+) => Response | Promise<Response>
+
+/** A request and its answer on a connection. */
+export interface HttpExchange {
+  /** Whether the client is there, and the answer is not complete yet. */
+  readonly isOpen: boolean
+  /** Closes the connection, and drops what waits to be sent. The handler sees its client leave. */
+  cut(): void
+}
 
 /** Why a server answers a request itself. */
 export const httpRefusals = ['connections', 'headers', 'malformed', 'timeout'] as const

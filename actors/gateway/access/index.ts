@@ -27,6 +27,14 @@ import type { GatewayContext } from '../context.ts'
 import { endpointOf, routeOf } from '../http/paths.ts'
 import { CallRefused } from '../http/responses.ts'
 import { type TopMessage, wires } from '../v1/protobuf/index.ts'
+import { OpenRequests } from './open-requests.ts'
+
+export interface GatewayAccess
+  extends Pick<HttpAccess, 'admit'>,
+    Pick<OpenRequests, 'watch' | 'watchAlso'> {
+  /** Brings the rules of the gateway's context up to date. Rejects with CallRefused. */
+  readRules(): Promise<void>
+}
 
 /**
  * Undefined: no login is required.
@@ -36,7 +44,7 @@ export function accessOf(
   setting: string,
   rules: MasterAcls | undefined,
   cx: Context,
-): Pick<HttpAccess, 'admit'> | undefined {
+): GatewayAccess | undefined {
   if (setting.trim() === '') return undefined
   const { clock, random, disk } = cx.ports
   const access = new HttpAccess({
@@ -45,14 +53,25 @@ export function accessOf(
     load: () => readLogins(setting, disk),
     warn: (message, fields) => cx.log('warn', message, fields),
   })
-  if (rules === undefined) return access
+  const open = new OpenRequests({
+    clock,
+    stillAdmits: (request) => access.stillAdmits(request),
+    refreshRules: () => rules?.read(() => {}),
+    onCut: (principal, why) => cx.log('info', `ended a request, because ${why}`, { principal }),
+  })
+  const readRules = async () => {
+    if (rules === undefined) return
+    const acls = await new Promise<Result<Acls, Failure>>((resolve) => rules.read(resolve))
+    if (!acls.ok) throw new CallRefused(acls.error)
+  }
   return {
-    async admit(request, wish, client) {
-      const ended = await access.admit(request, wish, client)
-      if (ended !== undefined || loginOf(request) === undefined) return ended
-      const acls = await new Promise<Result<Acls, Failure>>((resolve) => rules.read(resolve))
-      if (!acls.ok) throw new CallRefused(acls.error)
-      return undefined
+    readRules,
+    watch: (request, exchange, context) => open.watch(request, exchange, context),
+    watchAlso: (principal, exchangeOf) => open.watchAlso(principal, exchangeOf),
+    async admit(request, level, client) {
+      const ended = await access.admit(request, level, client)
+      if (ended === undefined && loginOf(request) !== undefined) await readRules()
+      return ended
     },
   }
 }
@@ -97,14 +116,34 @@ const publicPaths: ReadonlySet<string> = new Set([
   '/version',
 ])
 
+/** The level that a request needs at this gateway. Rejects with CallRefused. */
+export async function accessLevelAt(
+  context: GatewayContext,
+  request: Request,
+): Promise<AccessLevel> {
+  const level = requiredAccessLevel(request)
+  const isOfExecutor = () => endpointOf(routeOf(new URL(request.url).pathname)) === executorPath
+  return level === 'free' && isOfExecutor() && (await executorsLogIn(context)) ? 'write' : level
+}
+
+const executorPath = '/api/v1/executor'
+
+/** Without a login, the tasks of one team could speak for the executors of another. */
+async function executorsLogIn(context: GatewayContext): Promise<boolean> {
+  const { executor_logins: wanted = 'with-teams' } = context.options
+  if (wanted !== 'with-teams') return wanted === 'always'
+  await context.access?.readRules()
+  return (context.acls?.teamRoles.size ?? 0) > 0
+}
+
 export function requiredAccessLevel({ url, method, headers }: Request): AccessLevel {
   const route = routeOf(new URL(url).pathname)
   const { path } = route
   if (path === '/ui/sign-in') return 'sign-in'
   if (path === '/ui/sign-out') return 'sign-out'
   const own = endpointOf(route)
-  // Executors have no logins, as in Mesos by default.
-  if (publicPaths.has(own) || own === '/api/v1/executor') return 'free'
+  // Executors have no logins, as in Mesos by default. `accessLevelAt` knows the exceptions.
+  if (publicPaths.has(own) || own === executorPath) return 'free'
   // The body of these says later what they want. A stream of input for a container is always a
   // change.
   const isCall = wires.some((wire) => wire === headers.get('content-type'))

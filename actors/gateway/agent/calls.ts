@@ -18,6 +18,7 @@ import { attachInput } from './container-input.ts'
 import { isContainerCall, validateContainerCall } from './container-messages.ts'
 import { containerCall } from './containers.ts'
 import { agentLog, agentLogFiles, pidOf } from './log.ts'
+import { watchSession } from './sessions.ts'
 
 const lists: ReadonlySet<string> = new Set(agentCalls.filter(isList).map(({ name }) => name))
 
@@ -77,10 +78,13 @@ async function answerTo(document: unknown, agent: string, context: GatewayContex
 export async function askAgent(
   agent: string,
   call: AgentCall,
-  { cluster, subjects, principal }: Pick<GatewayContext, 'cluster' | 'subjects' | 'principal'>,
+  context: Pick<GatewayContext, 'cluster' | 'subjects' | 'principal' | 'access'>,
 ): Promise<Record<string, unknown>> {
+  const { cluster, subjects, principal } = context
   const send = (document: object) =>
     cluster.call(subjects.agentCall(agent), onBehalfOf(document, principal))
-  if (!lists.has(call.type)) return send(call)
-  return readList((paging) => send({ ...call, ...paging }))
+  if (lists.has(call.type)) return readList((paging) => send({ ...call, ...paging }))
+  const answer = await send(call)
+  watchSession(agent, call, context)
+  return answer
 }

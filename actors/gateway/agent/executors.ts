@@ -6,7 +6,9 @@
 import { LRUCache } from 'lru-cache'
 import { failure } from '../../../protocol/errors.ts'
 import { type Call, type CallOf, validateCall } from '../../../protocol/executor.ts'
-import { GetContainers } from '../../../protocol/operator.ts'
+import { GetAgentState, GetContainers } from '../../../protocol/operator.ts'
+import { allocatedRole } from '../../../src/security/acl/index.ts'
+import { authorize } from '../access/viewers.ts'
 import type { GatewayContext } from '../context.ts'
 import { CallRefused, empty, refusal, streamResponse } from '../http/responses.ts'
 import { executorStatus } from '../http/status-codes.ts'
@@ -106,10 +108,30 @@ export class Executors {
     }
     const known = this.#known.get(keyOf(call))
     if (known?.address.container === container) return known
+    await this.#authorize(call)
     const address = { agent: this.#agent, framework, executor, container }
     const found = { address, output: undefined, mark: undefined }
     this.#known.set(keyOf(call), found)
     return found
+  }
+
+  /**
+   * A login may speak for an executor that it could have launched. Agents do not check that, but
+   * their lists already leave out the executors of other teams.
+   */
+  async #authorize({ framework_id, executor_id }: Call): Promise<void> {
+    if (this.#context.principal === undefined) return
+    const { get_state } = await agentReader(this.#agent, this.#context)(GetAgentState)
+    const framework = get_state.get_frameworks.frameworks.find(
+      ({ framework_info }) => framework_info.id?.value === framework_id.value,
+    )?.framework_info
+    const executor = get_state.get_executors.executors.find(
+      ({ executor_info: info }) =>
+        info.framework_id?.value === framework_id.value &&
+        info.executor_id.value === executor_id.value,
+    )?.executor_info
+    authorize(this.#context, 'use_role', allocatedRole(executor))
+    authorize(this.#context, 'run_tasks', executor?.command?.user ?? framework?.user ?? '')
   }
 }
 

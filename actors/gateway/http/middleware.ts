@@ -1,5 +1,6 @@
 /** The parts that all requests share: access checks, and how an answer is sent. */
-import { requiredAccessLevel } from '../access/index.ts'
+import type { HttpExchange } from '../../../src/runtime/ports.ts'
+import { accessLevelAt } from '../access/index.ts'
 import type { GatewayContext } from '../context.ts'
 import { compressed } from './compression.ts'
 import { embeddingProblem, isFromTrustedPage, originProblem } from './origin-check.ts'
@@ -9,19 +10,29 @@ import { CallRefused, refusal, text } from './responses.ts'
 import { operatorStatus } from './status-codes.ts'
 
 /** @param client the client's address */
-export type Handler = (request: Request, client?: string) => Promise<Response>
+export type Handler = (
+  request: Request,
+  client?: string,
+  exchange?: HttpExchange,
+) => Promise<Response>
 
 /** @param name host name that clients may use, besides those in the options */
 export function withMiddleware(answer: Handler, name: string, context: GatewayContext): Handler {
   const { allowed_hosts, allowed_origins: origins } = context.options
+  const { access } = context
   const allowed = { hosts: [name, ...allowed_hosts], origins }
-  const guarded = async (request: Request, client: string): Promise<Response> => {
+  const guarded = async (
+    request: Request,
+    client: string,
+    exchange?: HttpExchange,
+  ): Promise<Response> => {
     const problem = originProblem(request.headers, allowed) ?? embeddingProblem(request, allowed)
     if (problem !== undefined) return text(403, problem)
     if (request.method === 'OPTIONS') return new Response(null, { status: 204 })
     try {
-      const ended = await context.access?.admit(request, requiredAccessLevel(request), client)
+      const ended = await access?.admit(request, await accessLevelAt(context, request), client)
       if (ended !== undefined) return ended
+      if (exchange !== undefined) access?.watch(request, exchange, context)
       // Only Marathon's API has dry runs.
       if (request.url.includes('?') && routeOf(new URL(request.url).pathname).path !== '/v2')
         new Query(request).refuseDryRun()
@@ -33,8 +44,8 @@ export function withMiddleware(answer: Handler, name: string, context: GatewayCo
       return text(500, 'Internal error; see the log of the gateway.')
     }
   }
-  return async (request, client = '') => {
-    const response = await compressed(await guarded(request, client), request.headers)
+  return async (request, client = '', exchange) => {
+    const response = await compressed(await guarded(request, client, exchange), request.headers)
     response.headers.set('x-content-type-options', 'nosniff')
     // Makes the browser withhold what the guard cannot tell from a followed link, such as an image.
     if (!isFromTrustedPage(request.headers, allowed))

@@ -1,8 +1,14 @@
 /** HTTP servers of Node, behind the `Http` port. */
 import type { RequestListener, Server, ServerOptions } from 'node:http'
 import { createRequire } from 'node:module'
-import { type AddressInfo, connect } from 'node:net'
-import { type Http, HttpError, type HttpErrorCode, type HttpTls } from '../../runtime/ports.ts'
+import { type AddressInfo, connect, type Socket } from 'node:net'
+import {
+  type Http,
+  HttpError,
+  type HttpErrorCode,
+  type HttpExchange,
+  type HttpTls,
+} from '../../runtime/ports.ts'
 import { watchConnections } from './http-connections.ts'
 
 /**
@@ -60,9 +66,11 @@ export const systemHttp: Http = {
       { maxHeaderSize: headerBytesMax, keepAliveTimeout: keepAliveMs },
       tls,
       // The adapter must not replace this program's globals.
-      listenerOf()((request, { incoming }) => handle(request, incoming.socket.remoteAddress), {
-        overrideGlobalObjects: false,
-      }),
+      listenerOf()(
+        (request, { incoming: { socket }, outgoing }) =>
+          handle(request, socket.remoteAddress, exchangeOf(socket, outgoing)),
+        { overrideGlobalObjects: false },
+      ),
     )
     const counts = watchConnections(server, connectionsMax)
     await new Promise<void>((resolve, reject) => {
@@ -84,6 +92,15 @@ export const systemHttp: Http = {
       close: (graceMs) => close(server, graceMs),
     }
   },
+}
+
+function exchangeOf(socket: Socket, answer: { readonly writableFinished: boolean }): HttpExchange {
+  return {
+    get isOpen() {
+      return !socket.destroyed && !answer.writableFinished
+    },
+    cut: () => socket.destroy(),
+  }
 }
 
 function serverOf(

@@ -3,9 +3,11 @@
  * Browsers sign in once and send a cookie. The server defines what each request needs, and gets its
  * login from `loginOf`.
  */
-import type { Clock, Random } from '../../runtime/ports.ts'
+import { isDeepStrictEqual } from 'node:util'
+import type { Random } from '../../runtime/ports.ts'
 import { LoginAttempts } from './attempts.ts'
 import type { Login, Logins } from './credentials.ts'
+import { KnownLogins, type LoginSource } from './known-logins.ts'
 import { Sessions } from './sessions.ts'
 import { signInPage } from './sign-in-page.ts'
 
@@ -17,8 +19,7 @@ export { type Login, Logins, parseCredentials } from './credentials.ts'
  */
 export type AccessLevel = 'free' | 'read' | 'write' | 'call' | 'sign-in' | 'sign-out'
 
-/** How long a removed login may still work. */
-const keptMs = 5000
+const unreadable = 'The gateway cannot read its logins. Its log says why.'
 const formBytesMax = 4096
 
 const logins = new WeakMap<Request, Login>()
@@ -37,24 +38,19 @@ export function writeRefusal(request: Request): Response | undefined {
   })
 }
 
-export interface AccessDependencies {
-  readonly clock: Pick<Clock, 'monotonic'>
+export interface AccessDependencies extends LoginSource {
   readonly random: Pick<Random, 'bytes'>
-  /** The current logins. */
-  load(): Promise<Logins>
-  /** Reports an error to the operator. */
-  warn(message: string, fields: Readonly<Record<string, unknown>>): void
 }
 
 export class HttpAccess {
   readonly #deps: AccessDependencies
   readonly #attempts: LoginAttempts
   readonly #sessions: Sessions
-  #logins: Logins | undefined
-  #loadedMs = Number.NEGATIVE_INFINITY
+  readonly #logins: KnownLogins
 
   constructor(deps: AccessDependencies) {
     this.#deps = deps
+    this.#logins = new KnownLogins(deps)
     this.#attempts = new LoginAttempts(() => deps.clock.monotonic())
     this.#sessions = new Sessions(deps.clock, deps.random)
   }
@@ -65,7 +61,8 @@ export class HttpAccess {
     if (level === 'sign-in') return this.#signIn(request, client)
     if (level === 'sign-out') return this.#signOut(request)
     const { headers } = request
-    const present = await this.#present()
+    const present = await this.#logins.read()
+    if (present === undefined) return plain(503, unreadable, { 'retry-after': '1' })
     const authorization = headers.get('authorization')
     const session = authorization === null ? this.#sessions.find(headers) : undefined
     const login =
@@ -81,13 +78,24 @@ export class HttpAccess {
     return level === 'write' ? writeRefusal(request) : undefined
   }
 
+  /** Whether the login of an accepted request is unchanged, and its session has not ended. */
+  async stillAdmits(request: Request): Promise<boolean> {
+    const { headers } = request
+    const login = loginOf(request)
+    const present = await this.#logins.read()
+    const isSignedIn = headers.has('authorization') || this.#sessions.find(headers) !== undefined
+    return isSignedIn && login !== undefined && isDeepStrictEqual(present?.present(login), login)
+  }
+
   async #signIn(request: Request, client: string): Promise<Response> {
     if (request.method !== 'POST') return signInPage(200)
     if (!(Number(request.headers.get('content-length') ?? Number.NaN) <= formBytesMax))
       return signInPage(413, 'The form is too long.')
     const form = new URLSearchParams(await request.text())
     const [principal, secret] = [form.get('principal') ?? '', form.get('secret') ?? '']
-    const login = this.#check(await this.#present(), principal, secret, client)
+    const present = await this.#logins.read()
+    if (present === undefined) return signInPage(503, unreadable)
+    const login = this.#check(present, principal, secret, client)
     if (login === 'wait') return signInPage(429, 'Too many attempts. Try again in a few seconds.')
     if (login === undefined) return signInPage(403, 'The name or the secret is wrong.')
     // Preserves the part of the original address after `#`.
@@ -113,22 +121,6 @@ export class HttpAccess {
       this.#deps.warn('wrong login', { client })
     }
     return login
-  }
-
-  /** Rejects if they have never been read successfully. */
-  async #present(): Promise<Logins> {
-    const nowMs = this.#deps.clock.monotonic()
-    if (this.#logins !== undefined && nowMs - this.#loadedMs < keptMs) return this.#logins
-    this.#loadedMs = nowMs
-    try {
-      this.#logins = await this.#deps.load()
-    } catch (error) {
-      if (this.#logins === undefined) throw error
-      this.#deps.warn('could not read the logins; the previous ones stay valid', {
-        error: String(error),
-      })
-    }
-    return this.#logins
   }
 }
 

@@ -125,24 +125,55 @@ test('behind a TLS proxy the cookie is sent over TLS only', async () => {
   assert.match(answer.headers.get('set-cookie') ?? '', /; Secure$/)
 })
 
-test('removing a login ends its sessions; a broken file removes none', async () => {
+const cookieOf = (answer: Response) => (answer.headers.get('set-cookie') ?? '').split(';')[0] ?? ''
+
+test('a new secret ends the sessions of a login within a second', async () => {
   const w = world()
-  const answer = await w.signIn({ secret: 'right' })
-  const cookie = (answer.headers.get('set-cookie') ?? '').split(';')[0] ?? ''
-  w.given = [{ principal: 'ops' }]
-  w.pass(6000)
-  assert.is((await w.ask({ cookie })).login?.principal, 'ops')
-  assert.equal(w.warnings, ['could not read the logins; the previous ones stay valid'])
+  const cookie = cookieOf(await w.signIn({ secret: 'right' }))
   w.given = [{ principal: 'ops', secret: 'new' }]
-  w.pass(6000)
+  w.pass(1000)
   assert.is((await w.ask({ cookie })).status, 401)
+})
+
+test('logins outlast a broken file by seconds, and work again when it is mended', async () => {
+  const w = world()
+  const cookie = cookieOf(await w.signIn({ secret: 'right' }))
+  const { request } = await w.ask({ cookie })
+  w.given = [{ principal: 'ops' }]
+  w.pass(2000)
+  assert.is((await w.ask({ cookie })).login?.principal, 'ops')
+  w.pass(1000)
+  assert.is((await w.ask({ cookie })).status, 503)
+  assert.is((await w.signIn({ secret: 'right' })).status, 503)
+  assert.not.ok(await w.access.stillAdmits(request))
+  assert.equal(w.warnings, ['could not read the logins; all are refused until that works again'])
+  w.given = credentials
+  w.pass(1000)
+  assert.is((await w.ask({ cookie })).login?.principal, 'ops')
+})
+
+test('an open request loses its login when that is removed, replaced or made read-only', async () => {
+  const rows: Array<[object[], boolean]> = [
+    [[{ principal: 'ops', secret: 'right' }], true],
+    [[], false],
+    [[{ principal: 'ops', secret: 'new' }], false],
+    [[{ principal: 'ops', secret: 'right', read_only: true }], false],
+  ]
+  for (const [given, stays] of rows) {
+    const w = world()
+    const { request } = await w.ask(bearer('right'))
+    w.given = given
+    w.pass(1000)
+    assert.is(await w.access.stillAdmits(request), stays, JSON.stringify(given))
+  }
 })
 
 test('a session ends after twelve hours', async () => {
   const w = world()
-  const answer = await w.signIn({ secret: 'right' })
-  const cookie = (answer.headers.get('set-cookie') ?? '').split(';')[0] ?? ''
+  const cookie = cookieOf(await w.signIn({ secret: 'right' }))
+  const { request } = await w.ask({ cookie })
   w.pass(12 * 3600 * 1000)
+  assert.not.ok(await w.access.stillAdmits(request))
   assert.is((await w.ask({ cookie })).status, 401)
 })
 
