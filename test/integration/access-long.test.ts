@@ -5,13 +5,6 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { connect, credsAuthenticator, type NatsConnection } from 'nats'
-import { knownPaths, routeOf } from '../../actors/gateway/http/paths.ts'
-import { marathonRoutes } from '../../actors/gateway/marathon/index.ts'
-import { uiCalls } from '../../actors/gateway/ui/calls.ts'
-import { dataEndpoints } from '../../actors/gateway/ui/index.ts'
-import { views } from '../../actors/gateway/ui/view-cache.ts'
-import { v0Paths } from '../../actors/gateway/v0/handlers.ts'
-import { v0Writes } from '../../actors/gateway/v0/writes.ts'
 import { toUuid } from '../../actors/gateway/v1/stream-id.ts'
 import { agentCalls, masterCalls } from '../../protocol/operator.ts'
 import { schedulerCalls } from '../../protocol/scheduler.ts'
@@ -26,6 +19,7 @@ import { makeSecurity } from '../../src/cli/commands/up/secure.ts'
 import { actions } from '../../src/security/acl/index.ts'
 import { type Role, roles } from '../../src/security/broker/roles.ts'
 import * as table from '../support/access-table.ts'
+import { assertRows, assertRowsOfGateway } from '../support/declared-routes.ts'
 import { meseta, Running } from '../support/meseta.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
@@ -298,22 +292,6 @@ function reaches(login: string, subject: string): boolean {
 
 const namesOf = (calls: ReadonlyArray<{ readonly name: string }>) => calls.map(({ name }) => name)
 
-function assertRows(what: string, declared: Iterable<string>, rows: Iterable<string>): void {
-  const present = new Set(rows)
-  assert.equal(
-    [...declared].filter((each) => !present.has(each)),
-    [],
-    `${what} without a row in test/support/access-table.ts`,
-  )
-}
-
-const partsOf = (rows: readonly table.RouteRow[]) =>
-  rows.map(([line]) => {
-    const [method = '', address = ''] = line.split(' ')
-    const { pathname, searchParams } = new URL(address, 'http://gateway')
-    return { method, pathname, path: routeOf(pathname).path, searchParams }
-  })
-
 test('every role, subject, call and route that the product declares has a row', () => {
   assertRows('roles', Object.keys(roles), Object.keys(loginOfRole))
   const isPattern = /^(parse|voucherIn|cluster|allOffers|events)|(Wildcard|Calls)$/
@@ -323,29 +301,7 @@ test('every role, subject, call and route that the product declares has a row', 
   assertRows('calls of agents', namesOf(agentCalls), Object.keys(table.agentCallRows))
   assertRows('calls of the scheduler', namesOf(workCalls), Object.keys(table.workCallRows))
   assertRows('calls of frameworks', namesOf(schedulerCalls), Object.keys(table.frameworkCallRows))
-  const withOwnRows = ['/api/v1', '/api/v1/scheduler', '/agents', '/v2']
-  const [ofMaster, ofAgent] = [partsOf(table.masterRouteRows), partsOf(table.agentRouteRows)]
-  const paths = [...ofMaster, ...ofAgent].map(({ path }) => path)
-  assertRows('paths', [...knownPaths, ...v0Paths], [...withOwnRows, ...paths])
-  const changes = ofMaster.map(({ method, path }) => `${method} ${path}`)
-  assertRows('changes', Object.keys(v0Writes), changes)
-  assertRows(
-    "Marathon's routes",
-    marathonRoutes.flatMap(([path, pages]) => Object.keys(pages).map((verb) => `${verb} ${path}`)),
-    partsOf(table.marathonRouteRows).map(({ method, pathname }) => {
-      const [path] = marathonRoutes.find(([each]) => each.test(pathname.slice(1))) ?? []
-      return `${method} ${path}`
-    }),
-  )
-  const pages = partsOf(table.pageRouteRows)
-  const data = pages.map(({ pathname }) => pathname.slice(1))
-  assertRows(
-    'data of pages',
-    [...dataEndpoints, ...Object.keys(uiCalls)],
-    [...data, 'work', 'shell'],
-  )
-  const shown = pages.flatMap(({ searchParams }) => searchParams.get('at')?.split(/[/?]/)[1] ?? [])
-  assertRows('pages', Object.keys(views), shown)
+  assertRowsOfGateway()
 })
 
 for (const [kind, rows, subject] of [

@@ -145,6 +145,7 @@ const level = () => ({ level: 0, duration: { nanoseconds: 1e6 } })
 /** Calls that only a gateway has, for the master and for an agent. */
 export const httpMasterCallRows: Calls = {
   SUBSCRIBE: ['reads', 'hide'],
+  GET_METRICS: ['reads', 'deny'],
   GET_LOGGING_LEVEL: ['reads', 'nothing'],
   SET_LOGGING_LEVEL: ['changes', 'deny', level],
   LIST_FILES: ['reads', 'deny', () => ({ path: '/master' })],
