@@ -38,11 +38,11 @@ export interface GatewayAccess
 
 /**
  * Undefined: no login is required.
- * @param rules read before a login is admitted, unless the gateway has ACLs of its own
+ * @param rules read before a login is admitted
  */
 export function accessOf(
   setting: string,
-  rules: MasterAcls | undefined,
+  rules: MasterAcls,
   cx: Context,
 ): GatewayAccess | undefined {
   if (setting.trim() === '') return undefined
@@ -56,11 +56,10 @@ export function accessOf(
   const open = new OpenRequests({
     clock,
     stillAdmits: (request) => access.stillAdmits(request),
-    refreshRules: () => rules?.read(() => {}),
+    refreshRules: () => rules.read(() => {}),
     onCut: (principal, why) => cx.log('info', `ended a request, because ${why}`, { principal }),
   })
   const readRules = async () => {
-    if (rules === undefined) return
     const acls = await new Promise<Result<Acls, Failure>>((resolve) => rules.read(resolve))
     if (!acls.ok) throw new CallRefused(acls.error)
   }
@@ -104,7 +103,7 @@ export async function readLogins(setting: string, disk: Pick<Disk, 'readFile'>):
  * Paths that reveal nothing about the cluster: health checks, as in Mesos, and the static files of
  * the web UI.
  */
-const publicPaths: ReadonlySet<string> = new Set([
+export const publicPaths: ReadonlySet<string> = new Set([
   '/',
   '/health',
   '/livez',

@@ -4,7 +4,7 @@
  * login from `loginOf`.
  */
 import { isDeepStrictEqual } from 'node:util'
-import type { Random } from '../../runtime/ports.ts'
+import type { Clock, Random } from '../../runtime/ports.ts'
 import { LoginAttempts } from './attempts.ts'
 import type { Login, Logins } from './credentials.ts'
 import { KnownLogins, type LoginSource } from './known-logins.ts'
@@ -39,6 +39,7 @@ export function writeRefusal(request: Request): Response | undefined {
 }
 
 export interface AccessDependencies extends LoginSource {
+  readonly clock: Pick<Clock, 'monotonic' | 'now'>
   readonly random: Pick<Random, 'bytes'>
 }
 
@@ -67,7 +68,7 @@ export class HttpAccess {
     const session = authorization === null ? this.#sessions.find(headers) : undefined
     const login =
       authorization === null
-        ? session && present.present(session)
+        ? session && present.present(session, this.#deps.clock.now())
         : this.#check(present, ...credentialsIn(authorization), client)
     if (login === 'wait') return tooMany()
     if (login === undefined) return unknown(request)
@@ -84,7 +85,8 @@ export class HttpAccess {
     const login = loginOf(request)
     const present = await this.#logins.read()
     const isSignedIn = headers.has('authorization') || this.#sessions.find(headers) !== undefined
-    return isSignedIn && login !== undefined && isDeepStrictEqual(present?.present(login), login)
+    if (!isSignedIn || login === undefined) return false
+    return isDeepStrictEqual(present?.present(login, this.#deps.clock.now()), login)
   }
 
   async #signIn(request: Request, client: string): Promise<Response> {
@@ -115,7 +117,7 @@ export class HttpAccess {
     client: string,
   ): Login | 'wait' | undefined {
     if (this.#attempts.mustWait(client)) return 'wait'
-    const login = present.find(principal, secret)
+    const login = present.find(principal, secret, this.#deps.clock.now())
     if (login === undefined) {
       this.#attempts.wrong(client)
       this.#deps.warn('wrong login', { client })

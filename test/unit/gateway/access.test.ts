@@ -43,7 +43,7 @@ test('only paths that reveal nothing about the cluster need no login, however th
 
 test('a read-only login may query, subscribe and read files, and nothing else', async () => {
   const access = new HttpAccess({
-    clock: { monotonic: () => 0 },
+    clock: { monotonic: () => 0, now: () => 0 },
     random: { bytes: (length) => new Uint8Array(length) },
     load: async () => new Logins([{ principal: 'screen', secret: 'token', read_only: true }]),
     warn() {},

@@ -28,7 +28,7 @@ function world(given: object[] = credentials) {
       nowMs += ms
     },
     access: new HttpAccess({
-      clock: { monotonic: () => nowMs },
+      clock: { monotonic: () => nowMs, now: () => nowMs },
       random: { bytes: (length) => new Uint8Array(length).fill(++random) },
       async load() {
         const parsed = parseCredentials({ credentials: self.given })
@@ -166,6 +166,15 @@ test('an open request loses its login when that is removed, replaced or made rea
     w.pass(1000)
     assert.is(await w.access.stillAdmits(request), stays, JSON.stringify(given))
   }
+})
+
+test('a login that expires takes its sessions and open requests with it', async () => {
+  const w = world([{ principal: 'ops', secret: 'right', expires: new Date(60_000).toISOString() }])
+  const cookie = cookieOf(await w.signIn({ secret: 'right' }))
+  const { request } = await w.ask(bearer('right'))
+  w.pass(60_000)
+  for (const headers of [{ cookie }, bearer('right')]) assert.is((await w.ask(headers)).status, 401)
+  assert.not.ok(await w.access.stillAdmits(request))
 })
 
 test('a session ends after twelve hours', async () => {
