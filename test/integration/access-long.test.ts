@@ -260,10 +260,14 @@ async function firstRecord(response: Response, call: string | undefined): Promis
   return text
 }
 
+const hasNoPrincipal = (login: string) =>
+  roles[brokerLogins.get(login) as Role]?.account === 'nodes'
+
 /** The outcomes that are right for a login that reaches the call. */
 function expected(login: string, effect: string, rules: table.Rules): readonly Outcome[] {
   const isChange = effect === 'changes' || effect === 'kills'
   if (login === 'anonymous') return effect === 'free' ? ['answered'] : ['needs a login']
+  if (rules === 'admin') return hasNoPrincipal(login) ? ['answered'] : ['denied']
   if (login === 'guest') return /^(nothing|hide)/.test(rules) ? ['answered'] : ['denied']
   if (isChange && (login === 'screen' || login === 'auditor')) return ['denied']
   if (rules.endsWith('user') && login === 'dev') return ['denied']

@@ -16,11 +16,12 @@ export const name = 'ledger'
  * nothing   every operator may send it, and it does not show tasks
  * hide      the answer leaves out the tasks that the caller may not see
  * deny      a rule refuses it
+ * admin     only an admin may send it, whatever the rules say
  * user      it runs or ends something as another user, so `run_tasks` refuses it too
  *
  * With `hide or`, a login that may not see the object is told that it does not exist.
  */
-export type Rules = 'nothing' | 'hide' | 'deny' | 'user' | 'hide or deny' | 'hide or user'
+export type Rules = 'nothing' | 'hide' | 'deny' | 'admin' | 'user' | 'hide or deny' | 'hide or user'
 /** Read-only logins may send only those that read. */
 type Effect = 'reads' | 'changes'
 
@@ -99,6 +100,14 @@ export const masterCallRows: Calls = {
   UPDATE_QUOTA: ['changes', 'deny', () => ({ quota_configs: [{ role }] })],
   UPDATE_WEIGHTS: ['changes', 'deny', () => ({ weight_infos: [{ role, weight: 2 }] })],
   REMOVE_WEIGHTS: ['changes', 'deny', () => ({ roles: [role] })],
+  GET_TEAMS: ['reads', 'nothing'],
+  ADD_TEAM: ['changes', 'admin', () => ({ name: '*', settings: {} })],
+  REMOVE_TEAM: ['changes', 'admin', () => ({ name: 'absent' })],
+  ADD_MEMBER: ['changes', 'admin', () => ({ team: 'absent', name: 'absent' })],
+  REMOVE_MEMBER: ['changes', 'admin', () => ({ team: 'absent', name: 'absent' })],
+  FORGET_MEMBER: ['changes', 'admin', () => ({ name: 'absent' })],
+  SET_ACLS: ['changes', 'admin', () => ({ acls: { absent: [] } })],
+  END_SESSIONS: ['changes', 'admin', () => ({ principal: 'absent' })],
 }
 
 const inTask =
