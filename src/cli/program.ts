@@ -31,6 +31,8 @@ const commands: Readonly<Record<string, () => Promise<CliCommand>>> = {
   task: async () => (await import('./commands/task/index.ts')).taskCommand,
   container: async () => (await import('./commands/container.ts')).containerCommand,
   offer: async () => (await import('./commands/offer/index.ts')).offerCommand,
+  team: async () => (await import('./commands/team/index.ts')).teamCommand,
+  acl: async () => (await import('./commands/acl.ts')).aclCommand,
   role: async () => (await import('./commands/role.ts')).roleCommand,
   reservation: async () => (await import('./commands/reservation.ts')).reservationCommand,
   volume: async () => (await import('./commands/volume.ts')).volumeCommand,

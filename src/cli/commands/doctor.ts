@@ -24,6 +24,7 @@ import { checkExpiries } from '../doctor/expiries.ts'
 import type { Finding } from '../doctor/finding.ts'
 import { checkDisk, checkSecrecy, checkService, stateDirectories } from '../doctor/host.ts'
 import { checkMasters, checkSilentMasters, checkVersions } from '../doctor/masters.ts'
+import { checkRules } from '../doctor/rules.ts'
 import { CommandError, commandError, exitCodes } from '../errors.ts'
 import { command } from '../options/command.ts'
 import { readConfigFile, systemConfigDirectory } from '../options/config-file.ts'
@@ -224,6 +225,7 @@ async function* checkCluster(
     }
   } else yield { check: 'agents', level: 'ok', what: `${active} agents, all active` }
   yield* checkFeatures(agents)
+  yield* await checkRules(client)
   yield* checkScheduler(client)
 }
 

@@ -118,7 +118,7 @@ export const quotaCommand = noun('quota', 'Manage quotas, the guarantees and lim
 /**
  * A future agent may have such a resource, so this is only a warning. Usually it is a typing error.
  */
-async function warnOfUnknownResources(
+export async function warnOfUnknownResources(
   client: ClusterClient,
   { guarantees = {}, limits = {} }: QuotaConfig,
   terminal: Terminal,

@@ -1,6 +1,8 @@
 /** What `plan` and `apply` work on: the contents of our own documents, or of a Compose project. */
+import { GetTeams } from '../../../protocol/operator.ts'
 import { ApplyWork, GetService, GetServices } from '../../../protocol/work.ts'
 import { type Namespaces, qualifyName } from '../../../protocol/work-names.ts'
+import { teamOfRole } from '../../security/acl/index.ts'
 import { type Converted, type Project, withPortsOf } from '../../workloads/import/compose/index.ts'
 import { type WorkloadDocuments, work } from '../../workloads/spec.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
@@ -62,7 +64,7 @@ export async function readApplication(
     return {
       documents: (await mayUseRoot(client, documents))
         ? documents
-        : withoutRoot(documents, converted, role, terminal),
+        : withoutRoot(documents, converted, role, terminal, await hasTeamUser(client, role)),
       secrets: new Map(secrets.map(({ name, bytes }) => [full(name), bytes])),
       needs: new Map(converted.map(({ name, needs }) => [full(name), needs.map(full)])),
     }
@@ -82,6 +84,13 @@ function mayUseRoot(client: ClusterClient, documents: WorkloadDocuments): Promis
     () => true,
     (error) => !(codeOf(error) === 'DENIED' && /\bimage_user\b/.test(error.message)),
   )
+}
+
+/** A master before 0.4.0 does not know the call. */
+async function hasTeamUser(client: ClusterClient, role: string): Promise<boolean> {
+  const answer = await client.master(GetTeams).catch(() => undefined)
+  const teamRoles = new Map(answer?.get_teams.teams.map(({ name, settings }) => [name, settings]))
+  return teamOfRole({ teamRoles }, role)?.own_user === true
 }
 
 async function withKnownPorts(client: ClusterClient, name: string, { document }: Converted) {

@@ -9,12 +9,16 @@ import type { TaskDocument, WorkloadDocuments } from '../../workloads/spec.ts'
 import { CommandError } from '../errors.ts'
 import type { Terminal } from '../output/terminal.ts'
 
-/** @throws CommandError DENIED with a line for each service without a user */
+/**
+ * @param hasTeamUser whether the scheduler gives the user of a team to tasks that name none
+ * @throws CommandError DENIED with a line for each service without a user
+ */
 export function withoutRoot(
   documents: WorkloadDocuments,
   converted: readonly Converted[],
   role: string,
   terminal: Pick<Terminal, 'note'>,
+  hasTeamUser = false,
 ): WorkloadDocuments {
   const result = structuredClone(documents)
   const missing: string[] = []
@@ -22,7 +26,8 @@ export function withoutRoot(
     const document = result[kind][qualifyName(name, role)]!
     for (const { name: part, task } of [{ name: '', task: document }, ...partsOf(document)]) {
       const problem = part === '' ? 'needs a user' : `needs a user for ${part}`
-      if (task.user === undefined) missing.push(findingText({ ...at.at, problem, isError: true }))
+      if (task.user === undefined && !hasTeamUser)
+        missing.push(findingText({ ...at.at, problem, isError: true }))
       delete (task as { -readonly [K in keyof TaskDocument]?: unknown }).image_user
     }
   }
@@ -33,6 +38,10 @@ export function withoutRoot(
       'Name a user that you may use, as in user: "1000:1000", or ask an operator for run_tasks root.',
     )
   }
-  terminal.note('Your login may not use root, so a user that a host knows gets its ids from there.')
+  terminal.note(
+    hasTeamUser
+      ? "Services that name no user run as your team's user, not as the user of their image."
+      : 'Your login may not use root, so a user that a host knows gets its ids from there.',
+  )
   return result
 }

@@ -7,7 +7,7 @@ import { usage } from '../errors.ts'
 export function variableSettings(owner: string) {
   return {
     user: Type.String({
-      description: `user that the ${owner} run as (default: the scheduler's --user)`,
+      description: `user that the ${owner} run as (default: the team's user, else the scheduler's --user)`,
       default: '',
       placeholder: 'USER',
     }),

@@ -1,27 +1,45 @@
-/** `meseta security can`: shows which rule of an ACL document decides, without asking a cluster. */
+/** `meseta security can`: shows which rule decides, of the cluster or of a file. */
+
 import { readFileSync } from 'node:fs'
 import Type from 'typebox'
+import { GetAcls } from '../../../../protocol/operator.ts'
 import { decodeText } from '../../../input/file-text.ts'
 import { parseJsonText } from '../../../input/json-text.ts'
 import { nearest } from '../../../input/suggestions.ts'
-import { type Action, actions, decide, mayDo, parseAcls } from '../../../security/acl/index.ts'
-import { exitCodes, usage } from '../../errors.ts'
+import {
+  type AclDocument,
+  type Acls,
+  type Action,
+  aclsOfPolicy,
+  actions,
+  decide,
+  mayDo,
+  parseAcls,
+} from '../../../security/acl/index.ts'
+import { type ConnectionOptions, withCluster } from '../../cluster/connection.ts'
+import { commandError, exitCodes, usage } from '../../errors.ts'
 import { command } from '../../options/command.ts'
+import { connectionSettings } from '../../options/shared-settings.ts'
 
 export const canCommand = command({
   name: 'can',
   operands: '<principal> <action> [object]',
-  summary: 'Show whether an ACL file allows an action, and by which rule.',
+  summary: 'Show whether the rules allow an action, and by which rule.',
   about:
     'Exits with 0 if the action is allowed, and with 5 if not. The principal is the name of credentials. Without an object: all ' +
     'objects.',
   examples: [
-    ['meseta security can shop run_tasks root --acls acls.json', 'may shop run tasks as root?'],
-    ['meseta security can ops drain_agents --acls acls.json', 'may ops drain agents?'],
+    ['meseta security can shop run_tasks root', 'may shop run tasks as root?'],
+    [
+      'meseta security can ops drain_agents --acls acls.json',
+      'would this file let ops drain agents?',
+    ],
   ],
+  shared: connectionSettings,
   own: {
     acls: Type.String({
-      description: 'the file that masters use as --acls',
+      description: "a file with an ACL document (default: the cluster's teams and rules)",
+      default: '',
       placeholder: 'FILE',
     }),
   },
@@ -33,12 +51,14 @@ export const canCommand = command({
         near === undefined ? `Actions: ${[...actions.keys()].join(', ')}` : `Did you mean ${near}?`
       throw usage(`${JSON.stringify(action)} is not an action`, advice)
     }
-    const acls = readAcls(options.acls)
+    const acls =
+      options.acls === '' ? await aclsOfCluster(options) : readAcls(options.acls, '--acls: ').acls
     const team = acls.teams.get(principal ?? '')
     if (team !== undefined) {
       const caller = { principal, kind: 'operator' } as const
       const allowed = mayDo({ acls, authenticate: true }, caller, [action as Action, object])
-      terminal.out(`${allowed ? 'yes' : 'no'}: ${principal} is limited to ${team.join(', ')}\n`)
+      const why = team.length === 0 ? 'has left its teams' : `is limited to ${team.join(', ')}`
+      terminal.out(`${allowed ? 'yes' : 'no'}: ${principal} ${why}\n`)
       return allowed ? exitCodes.ok : exitCodes.denied
     }
     const decision = decide(acls, principal, action as Action, object)
@@ -65,16 +85,28 @@ export const canCommand = command({
   },
 })
 
-function readAcls(path: string) {
-  let document: unknown
+async function aclsOfCluster(options: ConnectionOptions): Promise<Acls> {
+  const { get_acls } = await withCluster(options, (client) => client.master(GetAcls))
+  const acls = get_acls.policy ? aclsOfPolicy(get_acls.policy) : parseAcls(get_acls.acls)
+  if (acls.ok) return acls.value
+  throw commandError('INVALID_REPLY', { problem: `acls: ${acls.error}` })
+}
+
+/**
+ * @param path `-` for standard input
+ * @throws CommandError USAGE, whose message begins with `prefix`
+ */
+export function readAcls(path: string, prefix = ''): { document: AclDocument; acls: Acls } {
+  const place = `${prefix}${path === '-' ? 'standard input' : path}`
+  let document: AclDocument
   try {
-    const text = decodeText(readFileSync(path))
+    const text = decodeText(readFileSync(path === '-' ? 0 : path))
     if (!text.ok) throw new Error(text.error)
-    document = parseJsonText(text.value)
+    document = parseJsonText(text.value) as AclDocument
   } catch (error) {
-    throw usage(`--acls: ${path}: ${(error as Error).message}`)
+    throw usage(`${place}: ${(error as Error).message}`)
   }
   const acls = parseAcls(document)
-  if (!acls.ok) throw usage(`--acls: ${path}: ${acls.error}`)
-  return acls.value
+  if (!acls.ok) throw usage(`${place}: ${acls.error}`)
+  return { document, acls: acls.value }
 }

@@ -1,13 +1,16 @@
 /** `meseta security issue`: logins for the brokers. */
+
 import { readFileSync } from 'node:fs'
 import Type from 'typebox'
 import { defaultCluster } from '../../../../protocol/subjects.ts'
+import { loginTags } from '../../../../protocol/teams.ts'
 import type { Authority } from '../../../security/broker/authority.ts'
 import { type Role, roles } from '../../../security/broker/roles.ts'
 import { usage } from '../../errors.ts'
 import { command } from '../../options/command.ts'
 import { parseDuration } from '../../output/times.ts'
 import { reloadLine } from './brokers.ts'
+import { tagToken, tokenFileOf } from './http-tokens.ts'
 import { encodeJoinToken } from './join-token.ts'
 import { checkName, directorySetting, placeOf } from './place.ts'
 import { roleOf, roleTable } from './roles.ts'
@@ -53,6 +56,7 @@ export const issueCommand = command({
           `${name} is already the name of ${roles[present.role].about}`,
           'Choose another name.',
         )
+      if (role === 'member') tagToken(tokenFileOf(authority), name, loginTags.member)
       return authority.issue({ role, name, expires }, now)
     })
     const authority = place.open()

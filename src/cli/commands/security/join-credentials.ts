@@ -7,7 +7,7 @@ import {
   readConfiguration,
   settingIn,
 } from '../../../security/broker/configuration.ts'
-import { rewrite, syncToDisk } from '../../../security/broker/store.ts'
+import { rewrite, syncToDisk, writeWhole } from '../../../security/broker/store.ts'
 import { usage } from '../../errors.ts'
 import { systemConfigDirectory, userConfigDirectory } from '../../options/config-file.ts'
 import type { Terminal } from '../../output/terminal.ts'
@@ -35,6 +35,14 @@ export function joinWithCredentials(text: string, dir: string, terminal: Termina
       ? `${isFound ? '' : `echo MESETA_CONFIG=${config} >/etc/default/${unit} && `}systemctl enable --now ${unit}`
       : `${isFound ? '' : `MESETA_CONFIG=${config} `}meseta ${useOf(joinToken.value)}`
   terminal.out(`${name} can use ${cluster}: ${next}\n`)
+  const { http_token, web } = joinToken.value
+  if (http_token === undefined) return
+  const tokenFile = join(directory, `${name}.token`)
+  writeWhole(tokenFile, `${http_token}\n`, 0o600)
+  if (web !== undefined) terminal.out(`The web UI is at ${web}\n`)
+  terminal.out(
+    `Sign in to the web UI with this token, which is also in ${tokenFile}:\n${http_token}\n`,
+  )
 }
 
 /** The unit of the Debian package for it, if that is installed. */

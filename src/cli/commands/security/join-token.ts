@@ -16,6 +16,9 @@ const JoinToken = Type.Object({
   credentials: Type.String(),
   /** For a master: the names of all masters. */
   replicas: Type.Optional(Type.String()),
+  /** For a member of a team: her token for HTTP, and where the web UI is. */
+  http_token: Type.Optional(Type.String()),
+  web: Type.Optional(Type.String()),
 })
 export type JoinToken = Static<typeof JoinToken>
 
@@ -28,7 +31,8 @@ export function encodeJoinToken(joinToken: JoinToken): string {
 
 /** Parses such a text, even if a terminal has broken it into lines. The error is a sentence. */
 export function decodeJoinToken(text: string): Result<JoinToken> {
-  const joined = text.replaceAll(/\s/g, '')
+  // People also pass the whole line that they were sent.
+  const joined = text.replaceAll(/\s/g, '').replace(/^mesetajoin/, '')
   if (!joined.startsWith(prefix)) return err(`the token must begin with ${prefix}`)
   try {
     const json = Buffer.from(joined.slice(prefix.length), 'base64url').toString()

@@ -1,37 +1,57 @@
+import Type from 'typebox'
 import type { Issued } from '../../../security/broker/authority.ts'
+import type { Credential } from '../../../security/http/credentials.ts'
 import { command } from '../../options/command.ts'
 import { outputSettings } from '../../options/shared-settings.ts'
-import { type Listing, renderJson, renderListing } from '../../output/listing.ts'
+import { type Listing, renderListing } from '../../output/listing.ts'
 import { timestamp } from '../../output/times.ts'
+import { readTokens, tokenFileOf } from './http-tokens.ts'
 import { directorySetting, placeOf } from './place.ts'
 
 export const lsCommand = command({
   name: 'ls',
-  summary: 'List the issued credentials.',
+  summary: 'List the issued logins, and the tokens for HTTP.',
+  about: 'With "-o json" and "-o name" it lists the logins, or with --tokens the tokens.',
   examples: [['meseta security ls', 'names, roles and expiry dates']],
   shared: { ...outputSettings },
-  own: { ...directorySetting },
+  own: {
+    ...directorySetting,
+    tokens: Type.Boolean({ description: 'list only the tokens for HTTP', default: false }),
+  },
   async run({ options, terminal }) {
-    const { issued } = placeOf(options.dir, terminal).open()
-    if (options.output === 'json') return terminal.out(renderJson(issued))
-    terminal.out(renderListing(listing, issued, options.output, terminal))
+    const place = placeOf(options.dir, terminal)
+    const logins = options.tokens ? [] : place.open().issued
+    const isTable = options.output === 'table' || options.output === 'wide'
+    const tokens = options.tokens || isTable ? readTokens(tokenFileOf(place)).map(rowOfToken) : []
+    terminal.out(renderListing(listing, [...logins, ...tokens], options.output, terminal))
   },
 })
 
-const listing: Listing<Issued> = {
+type Row = Partial<Omit<Issued, 'role'>> & { readonly name: string; readonly role: string }
+
+/** Without its secret, or the digest of that. */
+function rowOfToken({ principal, read_only, expires }: Credential): Row {
+  return {
+    name: principal,
+    role: read_only ? 'read-only token' : 'token',
+    ...(expires && { expires }),
+  }
+}
+
+const listing: Listing<Row> = {
   empty: 'No credentials were issued.',
   name: ({ name }) => name,
-  document: (issued) => issued,
+  document: (row) => row,
   columns: [
     { title: 'NAME', value: ({ name }) => name },
     { title: 'ROLE', value: ({ role }) => role },
-    { title: 'ISSUED', value: ({ issued }) => timestamp(Date.parse(issued)) },
+    { title: 'ISSUED', value: ({ issued }) => (issued ? timestamp(Date.parse(issued)) : '-') },
     { title: 'VALID', value: validity },
-    { title: 'KEY', value: ({ key }) => key, wide: true },
+    { title: 'KEY', value: ({ key = '-' }) => key, wide: true },
   ],
 }
 
-function validity({ expires, revoked }: Issued): string {
+function validity({ expires, revoked }: Row): string {
   if (revoked !== undefined) return `revoked ${timestamp(Date.parse(revoked))}`
   return expires === undefined ? 'until revoked' : `until ${timestamp(Date.parse(expires))}`
 }

@@ -1,16 +1,13 @@
 /** `meseta security token`: logins for the HTTP APIs and the web pages of gateways. */
-import { randomBytes } from 'node:crypto'
-import { existsSync, mkdirSync, readFileSync } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
+import { resolve } from 'node:path'
 import Type from 'typebox'
-import { parseJsonText } from '../../../input/json-text.ts'
-import { nameProblem } from '../../../security/broker/roles.ts'
-import { writeWhole } from '../../../security/broker/store.ts'
-import { type Credential, digestOf, parseCredentials } from '../../../security/http/credentials.ts'
-import { httpCredentialsFile } from '../../../security/servers/shared-authority.ts'
-import { commandError, usage } from '../../errors.ts'
+import { loginTags } from '../../../../protocol/teams.ts'
+import { Authority } from '../../../security/broker/authority.ts'
+import { commandError } from '../../errors.ts'
 import { command } from '../../options/command.ts'
-import { directorySetting, placeOf } from './place.ts'
+import { parseDuration } from '../../output/times.ts'
+import { newToken, readTokens, removeToken, setToken, tokenFileOf } from './http-tokens.ts'
+import { checkName, directorySetting, placeOf } from './place.ts'
 
 const defaultFile = 'meseta-security/http.json'
 
@@ -34,46 +31,43 @@ export const tokenCommand = command({
       placeholder: 'FILE',
     }),
     read_only: Type.Boolean({ description: 'allow only reading', default: false }),
+    ttl: Type.String({
+      description: 'period of validity, as in 90d (default: until revoked)',
+      default: '',
+      placeholder: 'DURATION',
+    }),
     revoke: Type.Boolean({ description: 'remove the token', default: false }),
   },
   async run({ options, operands, terminal }) {
     const [name = ''] = operands
-    const problem = options.revoke ? undefined : nameProblem(name)
-    if (problem !== undefined) throw usage(`${JSON.stringify(name)}: ${problem}`)
-    const token = randomBytes(32).toString('base64url')
-    const readOnly = options.read_only ? { read_only: true } : {}
-    const edit = (path: string) => {
-      const present = readCredentials(path)
-      const others = present.filter(({ principal }) => principal !== name)
-      if (options.revoke && others.length === present.length)
+    if (!options.revoke) checkName(name)
+    const token = newToken()
+    const lifeMs = options.ttl === '' ? undefined : parseDuration(options.ttl, '--ttl')
+    const terms = {
+      principal: name,
+      ...(options.read_only && { read_only: true }),
+      ...(lifeMs !== undefined && { expires: new Date(Date.now() + lifeMs).toISOString() }),
+    }
+    const edit = (path: string, authority: Authority | undefined) => {
+      if (!options.revoke) setToken(path, token, { ...terms, ...tagsOf(name, path, authority) })
+      else if (!removeToken(path, name))
         throw commandError('NOT_FOUND', { kind: 'login', id: name })
-      const login = { principal: name, secret_sha256: digestOf(token), ...readOnly }
-      write(path, options.revoke ? others : [...others, login])
     }
     const place = options.file === defaultFile ? placeOf(options.dir, terminal) : undefined
-    const path = place ? join(place.directory, httpCredentialsFile) : resolve(options.file)
-    if (place?.isShared)
-      await place.change(({ directory }) => edit(join(directory, httpCredentialsFile)))
-    else edit(path)
+    const path = place ? tokenFileOf(place) : resolve(options.file)
+    if (place?.isShared) await place.change((each) => edit(tokenFileOf(each), each))
+    else edit(path, Authority.open(resolve(options.dir)))
     terminal.out(options.revoke ? `${name} is revoked\n` : `${token}\n`)
     if (!options.revoke && !place?.isShared)
       terminal.note(`Gateways use it with: meseta start gateway --http-credentials ${path}`)
   },
 })
 
-/** None if there is no such file. */
-function readCredentials(path: string): Credential[] {
-  if (!existsSync(path)) return []
-  try {
-    const credentials = parseCredentials(parseJsonText(readFileSync(path, 'utf8')))
-    if (credentials.ok) return credentials.value
-    throw new Error(credentials.error)
-  } catch (error) {
-    throw usage(`--file: ${path}: ${(error as Error).message}`)
-  }
-}
-
-function write(path: string, credentials: readonly Credential[]): void {
-  mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
-  writeWhole(path, `${JSON.stringify({ credentials }, undefined, 2)}\n`, 0o600)
+/** The token of a member gives no more than her login. */
+function tagsOf(name: string, path: string, authority: Authority | undefined) {
+  const login = authority?.find(name)
+  if (login !== undefined && login.role !== 'member') return {}
+  const former = readTokens(path).find(({ principal }) => principal === name)?.tags ?? []
+  const tags = [...new Set([...former, ...(login ? [loginTags.member] : [])])]
+  return tags.length === 0 ? {} : { tags }
 }

@@ -1,0 +1,227 @@
+/** `meseta team`: teams that share the cluster. */
+
+import {
+  AddTeam,
+  GetAgents,
+  RemoveTeam,
+  RemoveWeights,
+  UpdateQuota,
+} from '../../../../protocol/operator.ts'
+import { GetJobs, GetServices } from '../../../../protocol/work.ts'
+import { roleOfName } from '../../../../protocol/work-names.ts'
+import { teamOfRole, teamProblem } from '../../../security/acl/index.ts'
+import { clusterCommand, viewCommand } from '../../cluster/cluster-command.ts'
+import type { ClusterClient } from '../../cluster/connection.ts'
+import { isBeforeTeams } from '../../doctor/rules.ts'
+import { CommandError, codeOf, usage } from '../../errors.ts'
+import { noun } from '../../options/command.ts'
+import { confirmed, outputSettings, yesSetting } from '../../options/shared-settings.ts'
+import { scalarsText } from '../../output/amounts.ts'
+import { type Listing, renderFacts, renderJson, renderListing } from '../../output/listing.ts'
+import { callScheduler } from '../../workloads/client.ts'
+import { directorySetting } from '../security/place.ts'
+import { endMembership, memberCommand } from './members.ts'
+import { setShare, settingsOf, teamOptions } from './settings.ts'
+import { findTeam, type TeamRow, teamRowsOf, teamsOf } from './teams.ts'
+
+const add = clusterCommand({
+  name: 'add',
+  operands: '<name>',
+  summary: 'Add a team, with a quota and a weight.',
+  about:
+    'The team gets the role of its name. Its tasks run as a Unix user of its own, which no host needs to know, without ' +
+    'privileges, and with limits on memory and processes. For a team that exists, this is the same as "meseta team set".',
+  examples: [
+    ['meseta team add shop --limit cpus:8,mem:16GB', 'at most this much'],
+    ['meseta team add lab --guarantee cpus:4 --weight 3', 'four CPUs for sure, and more if free'],
+  ],
+  own: teamOptions,
+  async run({ client, options, operands: [name = ''], terminal }) {
+    const settings = settingsOf(options)
+    const problem = teamProblem(name, settings)
+    if (problem !== undefined) throw usage(problem)
+    const { teams } = await teamsOf(client)
+    await refuseOldAgents(client)
+    // The share first, so that the team never exists without its limit.
+    await setShare(client, name, options, terminal)
+    await client.master(AddTeam, { add_team: { name, settings } })
+    const existed = teams.some((each) => each.name === name && each.settings !== undefined)
+    terminal.out(`${existed ? 'updated' : 'added'} the team ${name}\n`)
+    if (!existed) terminal.note(`To add a member: meseta team member add ${name} PERSON`)
+  },
+})
+
+const set = clusterCommand({
+  name: 'set',
+  operands: '<name>',
+  summary: 'Change the quota, the weight or the restrictions of a team.',
+  about: 'Only the given options change. Running tasks keep the restrictions that they began with.',
+  examples: [
+    ['meseta team set shop --limit cpus:16,mem:32GB', 'another limit'],
+    ['meseta team set shop --capabilities NET_BIND_SERVICE', 'its tasks may ask for that'],
+    ['meseta team set lab --no-memory-limit --processes none', 'its tasks have no limits'],
+  ],
+  own: teamOptions,
+  async run({ client, options, operands: [name = ''], terminal }) {
+    const settings = settingsOf(options)
+    const hasSettings = Object.keys(settings).length > 0
+    if (!hasSettings && (options.limit ?? options.guarantee ?? options.weight) === undefined)
+      throw usage('give an option to change, such as --limit')
+    const team = findTeam((await teamsOf(client)).teams, name)
+    if (hasSettings && team.settings === undefined)
+      throw new CommandError(
+        'CONFLICT',
+        `only the ACL document has the team ${name}, so it has no settings`,
+        `Give it a user and limits of its own: meseta team add ${name}`,
+      )
+    const problem = hasSettings ? teamProblem(name, settings) : undefined
+    if (problem !== undefined) throw usage(problem)
+    await setShare(client, name, options, terminal)
+    if (hasSettings) await client.master(AddTeam, { add_team: { name, settings } })
+    terminal.out(`updated the team ${name}\n`)
+    if (settings.users?.includes('root'))
+      terminal.note(`warning: as root, the tasks of ${name} can read and change everything.`)
+  },
+})
+
+const ls = viewCommand({
+  name: 'ls',
+  summary: 'List the teams, with their members and quotas.',
+  examples: [['meseta team ls', 'a table']],
+  async render({ client, options, terminal }) {
+    return renderListing(listing, await teamRowsOf(client), options.output, terminal)
+  },
+})
+
+const info = clusterCommand({
+  name: 'info',
+  operands: '<name>',
+  summary: 'Show a team: its members, its quota and what its tasks may do.',
+  examples: [['meseta team info shop', 'one team']],
+  shared: outputSettings,
+  async run({ client, options, operands: [name = ''], terminal }) {
+    const team = findTeam(await teamRowsOf(client), name)
+    if (options.output === 'json') return terminal.out(renderJson(team))
+    if (options.output === 'name') return terminal.out(`${team.name}\n`)
+    terminal.out(renderFacts([...shareFacts(team), ...taskFacts(team)], terminal))
+  },
+})
+
+const rm = clusterCommand({
+  name: 'rm',
+  operands: '<name>',
+  summary: 'Remove a team, with its quota and weight.',
+  about:
+    'Its services and jobs must be removed first. Members who have no other team are revoked. Its volumes and secrets stay.',
+  examples: [['meseta team rm shop --yes', 'the team, and the logins of its members']],
+  shared: yesSetting,
+  own: directorySetting,
+  async run({ client, options, operands: [name = ''], terminal }) {
+    const { teams } = await teamsOf(client)
+    const team = findTeam(teams, name)
+    const teamRoles = new Map(teams.map((each) => [each.name, each.settings]))
+    const work = (await workOf(client)).filter(
+      (each) => teamOfRole({ teamRoles }, roleOfName(each))?.name === name,
+    )
+    if (work.length > 0)
+      throw new CommandError(
+        'CONFLICT',
+        `the team ${name} still has services or jobs: ${work.slice(0, 10).join(', ')}`,
+        'Remove them first, with "meseta service rm" and "meseta job rm".',
+      )
+    if (team.members.length > 0)
+      confirmed(options, `${team.members.join(', ')} can then no longer work in ${name}`)
+    await client.master(RemoveTeam, { remove_team: { name } })
+    const quota_configs = [{ role: name }]
+    if (!name.includes('/'))
+      await client.master(UpdateQuota, { update_quota: { force: true, quota_configs } })
+    await client.master(RemoveWeights, { remove_weights: { roles: [name] } })
+    terminal.out(`removed the team ${name}\n`)
+    await endMembership(client, team.members, options, terminal)
+  },
+})
+
+export const teamCommand = noun('team', 'Manage teams that share the cluster, and their members.', [
+  add,
+  set,
+  ls,
+  info,
+  rm,
+  memberCommand,
+])
+
+/** They would let a member enter all their tasks. */
+async function refuseOldAgents(client: ClusterClient): Promise<void> {
+  const { agents } = (await client.master(GetAgents)).get_agents
+  const old = agents.filter(({ version = '' }) => isBeforeTeams(version))
+  if (old.length === 0) return
+  const hosts = old.slice(0, 10).map(({ agent_info }) => agent_info.hostname)
+  throw new CommandError(
+    'CONFLICT',
+    `agents before release 0.4.0 cannot keep teams apart: ${hosts.join(', ')}`,
+    'Upgrade them first.',
+  )
+}
+
+/** The names of all services and jobs; none if the cluster has no scheduler. */
+async function workOf(client: ClusterClient): Promise<string[]> {
+  try {
+    const { services } = (await callScheduler(client, GetServices, {})).get_services
+    const { jobs } = (await callScheduler(client, GetJobs, {})).get_jobs
+    return [...services, ...jobs].map(({ name }) => name)
+  } catch (error) {
+    if (codeOf(error) === 'NO_SCHEDULER') return []
+    throw error
+  }
+}
+
+type Fact = readonly [name: string, value: string]
+
+const namesText = (names: readonly string[]) => names.join(', ') || '-'
+
+function shareFacts({ name, members, members_in_acls, weight, quota }: TeamRow): Fact[] {
+  const shown = members.map((each) => (members_in_acls.includes(each) ? `${each} (ACLs)` : each))
+  return [
+    ['team', name],
+    ['members', namesText(shown)],
+    ['weight', String(weight)],
+    ['guaranteed', scalarsText(quota?.guarantees)],
+    ['limited to', scalarsText(quota?.limits)],
+    ['consumed', scalarsText(quota?.consumed)],
+  ]
+}
+
+function taskFacts({ name, settings }: TeamRow): Fact[] {
+  if (settings === undefined)
+    return [['tasks', `as the ACL document allows; for a user of its own: meseta team add ${name}`]]
+  const { user, own_user, users, new_privileges, memory_limit, processes, files_mib } = settings
+  return [
+    ['user', own_user ? `${user.name} (${user.uid})` : 'any but root and those of other teams'],
+    ['other users', namesText(users)],
+    ['new privileges', new_privileges ? 'allowed' : 'denied'],
+    ['capabilities', namesText(settings.capabilities)],
+    ['memory limit', memory_limit ? 'what each task asks for' : 'none'],
+    ['processes', processes === 0 ? 'no limit' : `${processes} for each task`],
+    ['stored files', files_mib === undefined ? 'an equal part' : `${files_mib} MiB`],
+    ['host names', namesText(settings.hosts)],
+  ]
+}
+
+const listing: Listing<TeamRow> = {
+  empty: 'There are no teams. To add one: meseta team add NAME --limit cpus:8,mem:16GB',
+  name: ({ name }) => name,
+  document: (team) => team,
+  columns: [
+    { title: 'TEAM', value: ({ name }) => name },
+    { title: 'MEMBERS', value: ({ members }) => members.join(',') || '-' },
+    { title: 'WEIGHT', value: ({ weight }) => String(weight), right: true },
+    { title: 'GUARANTEED', value: ({ quota }) => scalarsText(quota?.guarantees) },
+    { title: 'LIMITED TO', value: ({ quota }) => scalarsText(quota?.limits) },
+    { title: 'CONSUMED', value: ({ quota }) => scalarsText(quota?.consumed) },
+    {
+      title: 'USER',
+      value: ({ settings }) => (settings?.own_user ? settings.user.name : '-'),
+      wide: true,
+    },
+  ],
+}

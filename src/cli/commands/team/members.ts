@@ -1,0 +1,196 @@
+/** `meseta team member`: the members of teams, and their logins. */
+import { readFileSync } from 'node:fs'
+import Type from 'typebox'
+import { AddMember, ForgetMember, RemoveMember } from '../../../../protocol/operator.ts'
+import { loginTags } from '../../../../protocol/teams.ts'
+import type { Authority } from '../../../security/broker/authority.ts'
+import { roles } from '../../../security/broker/roles.ts'
+import { clusterCommand } from '../../cluster/cluster-command.ts'
+import {
+  type ClusterClient,
+  type ConnectionOptions,
+  credentialsFileOf,
+} from '../../cluster/connection.ts'
+import { webAddress } from '../../daemon/web-address.ts'
+import { authorityOf } from '../../doctor/authority.ts'
+import { CommandError, codeOf, usage } from '../../errors.ts'
+import { noun } from '../../options/command.ts'
+import type { Terminal } from '../../output/terminal.ts'
+import { parseDuration } from '../../output/times.ts'
+import { reloadLine } from '../security/brokers.ts'
+import { newToken, readTokens, setToken, tokenFileOf } from '../security/http-tokens.ts'
+import { encodeJoinToken } from '../security/join-token.ts'
+import { checkName, directorySetting, type Place, placeOf, serverWith } from '../security/place.ts'
+import { revokeNames } from '../security/revoke.ts'
+import { findTeam, teamsOf } from './teams.ts'
+
+const add = clusterCommand({
+  name: 'add',
+  operands: '<team> <name>',
+  summary: 'Add a member to a team, and print the line that logs her in.',
+  about:
+    'She runs the line on her own machine. It sets up the command, and shows her token for the web UI. Send it to her ' +
+    'privately. If she is already in the team, she gets a new line. If she is in another one, she keeps her login.',
+  examples: [
+    ['meseta team member add shop ann', 'prints "meseta join ..."'],
+    ['meseta team member add shop ann --ttl 90d', 'her login ends after 90 days'],
+    ['meseta team member add shop spark --no-login', 'limit a login that exists, or comes later'],
+  ],
+  own: {
+    ...directorySetting,
+    ttl: Type.String({
+      description: 'period of validity of her login, as in 90d (default: until revoked)',
+      default: '',
+      placeholder: 'DURATION',
+    }),
+    login: Type.Boolean({ description: 'issue a login and a token', default: true }),
+  },
+  async run({ client, options, operands: [team = '', name = ''], terminal }) {
+    if (options.login) checkName(name)
+    const lifeMs = options.ttl === '' ? undefined : parseDuration(options.ttl, '--ttl')
+    const { teams } = await teamsOf(client)
+    const isInTeam = findTeam(teams, team).members.includes(name)
+    const isInAnother = !isInTeam && teams.some(({ members }) => members.includes(name))
+    const place = keysOf(options, terminal)
+    const present = place?.open().find(name)
+    if (present !== undefined && roles[present.role].account === 'nodes')
+      throw usage(
+        `${name} is a login of the role ${present.role}, to which no rule applies`,
+        'Choose another name.',
+      )
+    // The team first, so that the login never exists without it.
+    await client.master(AddMember, { add_member: { team, name } })
+    terminal.note(`${name} is in the team ${team}.`)
+    if (present?.role === 'operator')
+      terminal.note(
+        `warning: ${name} is an operator, and so hears the events of all teams. To end that, run "meseta security revoke ${name} --yes", and repeat this command.`,
+      )
+    if (!options.login || (present !== undefined && present.role !== 'member')) return
+    if (present !== undefined && isInAnother && lifeMs === undefined)
+      return terminal.note('She keeps her login. For a new one, repeat this command.')
+    if (place === undefined)
+      throw new CommandError(
+        'NOT_FOUND',
+        `${name} has no login yet, because the keys of the cluster are not on this machine`,
+        'Repeat the command on a server, or with --dir where "meseta security init" keeps them.',
+      )
+    const line = await issueLogin(place, name, lifeMs, terminal)
+    terminal.note('Send her this line privately. It logs her in, on her own machine:')
+    terminal.out(`${line}\n`)
+  },
+})
+
+const rm = clusterCommand({
+  name: 'rm',
+  operands: '<team> <name>',
+  summary: 'Remove a member from a team.',
+  about:
+    'She loses her access to it within seconds, open shells included. Its services and jobs go on. If it was her last ' +
+    'team, she can do nothing, and her login and her token are revoked.',
+  examples: [['meseta team member rm shop ann', 'ann has left']],
+  own: directorySetting,
+  async run({ client, options, operands: [team = '', name = ''], terminal }) {
+    const { teams, former_members } = await teamsOf(client)
+    const { members } = findTeam(teams, team)
+    // A repeated command completes one that was interrupted.
+    if (!members.includes(name) && !former_members.includes(name))
+      throw new CommandError(
+        'NOT_FOUND',
+        `${name} is not in the team ${team}`,
+        `Its members: ${members.join(', ') || 'none'}`,
+      )
+    await client.master(RemoveMember, { remove_member: { team, name } })
+    terminal.out(`removed ${name} from the team ${team}\n`)
+    await endMembership(client, [name], options, terminal)
+  },
+})
+
+const forget = clusterCommand({
+  name: 'forget',
+  operands: '<name>',
+  summary: 'Let the name of a former member be used for an ordinary login.',
+  about:
+    'A name that has left its last team can do nothing, whichever login has it. Afterwards an operator or a token of ' +
+    'that name is no longer limited.',
+  examples: [['meseta team member forget ann', 'before ann becomes an operator']],
+  async run({ client, operands: [name = ''], terminal }) {
+    const { teams, former_members } = await teamsOf(client)
+    if (!former_members.includes(name) && !teams.some(({ members }) => members.includes(name)))
+      throw new CommandError('NOT_FOUND', `${name} is not a former member of a team`)
+    await client.master(ForgetMember, { forget_member: { name } })
+    terminal.out(`teams no longer limit the name ${name}\n`)
+  },
+})
+
+export const memberCommand = noun('member', 'Add and remove the members of a team.', [
+  add,
+  rm,
+  forget,
+])
+
+type KeyOptions = Pick<ConnectionOptions, 'nats_credentials'> & { readonly dir: string }
+
+/** The authority that `--dir` names, else the one beside the command's own login. */
+function keysOf({ dir, nats_credentials }: KeyOptions, terminal: Terminal): Place | undefined {
+  const isNamed = dir !== directorySetting.dir.default
+  const own = isNamed ? undefined : authorityOf(credentialsFileOf(nats_credentials))
+  const place = placeOf(own?.directory ?? dir, terminal)
+  try {
+    place.open()
+    return place
+  } catch (error) {
+    if (isNamed || codeOf(error) !== 'NOT_FOUND') throw error
+    return undefined
+  }
+}
+
+/** Returns the command that installs the login. */
+async function issueLogin(
+  place: Place,
+  name: string,
+  lifeMs: number | undefined,
+  terminal: Terminal,
+): Promise<string> {
+  const now = new Date()
+  const expires = lifeMs === undefined ? undefined : new Date(now.getTime() + lifeMs)
+  const token = newToken()
+  const tags = [loginTags.member, loginTags.team]
+  const needsReload = await place.change((authority: Authority) => {
+    const terms = { principal: name, tags, ...(expires && { expires: expires.toISOString() }) }
+    setToken(tokenFileOf(authority), token, terms)
+    return authority.issue({ role: 'member', name, expires }, now)
+  })
+  const authority = place.open()
+  if (needsReload && !place.isShared)
+    terminal.note(`She can log in only after a reload of the brokers. ${reloadLine(authority)}`)
+  const host = serverWith(place.directory)
+  return `meseta join ${encodeJoinToken({
+    ...authority.memberOf('member', name),
+    credentials: readFileSync(authority.credentialsPath(name), 'utf8'),
+    http_token: token,
+    ...(host && { web: webAddress(host) }),
+  })}`
+}
+
+/** Revokes those of these logins that have no team left, unless they are more than members. */
+export async function endMembership(
+  client: ClusterClient,
+  names: readonly string[],
+  options: KeyOptions,
+  terminal: Terminal,
+): Promise<void> {
+  const { former_members } = await teamsOf(client)
+  const leaving = names.filter((name) => former_members.includes(name))
+  if (leaving.length === 0) return
+  const place = keysOf(options, terminal)
+  const tokens = place ? readTokens(tokenFileOf(place)).map(({ principal }) => principal) : []
+  const revoked = leaving.filter((name) => {
+    const login = place?.open().find(name)
+    return login === undefined ? tokens.includes(name) : login.role === 'member'
+  })
+  if (place !== undefined && revoked.length > 0) await revokeNames(place, revoked, terminal)
+  for (const name of leaving)
+    terminal.out(
+      `${name} has no team left, and ${revoked.includes(name) ? 'is revoked' : 'can do nothing'}\n`,
+    )
+}

@@ -1,0 +1,107 @@
+/** The options of `meseta team add` and `meseta team set`. Those that are not given change nothing. */
+import Type from 'typebox'
+import { GetQuota, UpdateQuota, UpdateWeights } from '../../../../protocol/operator.ts'
+import type { Team } from '../../../../protocol/teams.ts'
+import type { QuotaConfig } from '../../../../protocol/v1/quota.ts'
+import { parseAmount } from '../../../resources/amount.ts'
+import type { ClusterClient } from '../../cluster/connection.ts'
+import { usage } from '../../errors.ts'
+import type { Values } from '../../options/command.ts'
+import type { Terminal } from '../../output/terminal.ts'
+import { parseAmounts, warnOfUnknownResources } from '../quota.ts'
+
+const text = (description: string, placeholder: string) =>
+  Type.Optional(Type.String({ description, placeholder }))
+const toggle = (description: string) => Type.Optional(Type.Boolean({ description }))
+
+export const teamOptions = {
+  limit: text(
+    'the most that the team may take, as in cpus:8,mem:16GB; "none" lifts it',
+    'RESOURCES',
+  ),
+  guarantee: text('resources that are kept free for the team; "none" ends that', 'RESOURCES'),
+  weight: Type.Optional(
+    Type.Number({
+      description: 'its share of what is contended, relative to other roles (at first 1)',
+      exclusiveMinimum: 0,
+      placeholder: 'NUMBER',
+    }),
+  ),
+  force: Type.Boolean({
+    description: 'set a quota that the agents cannot meet, or that is below the current use',
+    default: false,
+  }),
+  own_user: toggle("run its tasks as the team's own user (at first on)"),
+  users: text('other users that members may name, as in postgres,root; or "none"', 'NAMES'),
+  new_privileges: toggle('let its tasks gain privileges through setuid programs (at first off)'),
+  capabilities: text('Linux capabilities that its tasks may ask for; or "none"', 'NAMES'),
+  memory_limit: toggle('hold each task to the memory that it asks for (at first on)'),
+  processes: text('processes and threads of each task, or "none" (at first 4096)', 'COUNT'),
+  files: text('its part of the stored files, as in 200MB (at first an equal part)', 'SIZE'),
+  hosts: text('host names that only this team may route, as in *.shop.example; or "none"', 'NAMES'),
+}
+type Options = Values<typeof teamOptions>
+
+const isNone = (given: string) => given.trim().toLowerCase() === 'none'
+const listOf = (given: string) => (isNone(given) ? [] : given.split(/[\s,;]+/).filter(Boolean))
+
+/** @throws CommandError USAGE */
+export function settingsOf(options: Options): Partial<Team> {
+  const { own_user, users, new_privileges, capabilities, memory_limit, processes, files, hosts } =
+    options
+  const capability = (name: string) => name.toUpperCase().replace(/^CAP_/, '')
+  const host = (name: string) => name.toLowerCase().replace(/\.$/, '')
+  return {
+    ...(own_user !== undefined && { own_user }),
+    ...(users !== undefined && { users: listOf(users) }),
+    ...(new_privileges !== undefined && { new_privileges }),
+    ...(capabilities !== undefined && { capabilities: listOf(capabilities).map(capability) }),
+    ...(memory_limit !== undefined && { memory_limit }),
+    ...(processes !== undefined && { processes: processesOf(processes) }),
+    ...(files !== undefined && { files_mib: mebibytesOf(files) }),
+    ...(hosts !== undefined && { hosts: listOf(hosts).map(host) }),
+  }
+}
+
+function processesOf(given: string): number {
+  if (isNone(given)) return 0
+  if (/^[1-9]\d{0,6}$/.test(given.trim())) return Number(given)
+  throw usage(
+    `--processes: must be a whole number above 0, or "none", not ${JSON.stringify(given)}`,
+  )
+}
+
+function mebibytesOf(given: string): number {
+  const amount = parseAmount('disk', given)
+  if (amount.ok) return Math.ceil(amount.value)
+  throw usage(`--files: ${JSON.stringify(given)} ${amount.error}`)
+}
+
+/**
+ * Sets the quota and the weight of the team's role, as far as the options name them.
+ * @throws CommandError USAGE, NOT_AVAILABLE
+ */
+export async function setShare(
+  client: ClusterClient,
+  role: string,
+  { limit, guarantee, weight, force }: Options,
+  terminal: Terminal,
+): Promise<void> {
+  if (limit !== undefined || guarantee !== undefined) {
+    const { configs } = (await client.master(GetQuota)).get_quota.status
+    const present = configs.find((each) => each.role === role)
+    const amounts = (given: string | undefined, flag: string, kept: QuotaConfig['limits'] = {}) => {
+      if (given === undefined) return kept
+      return isNone(given) ? {} : parseAmounts(given, flag)
+    }
+    const config = {
+      role,
+      guarantees: amounts(guarantee, '--guarantee', present?.guarantees),
+      limits: amounts(limit, '--limit', present?.limits),
+    }
+    await client.master(UpdateQuota, { update_quota: { force, quota_configs: [config] } })
+    await warnOfUnknownResources(client, config, terminal)
+  }
+  if (weight !== undefined)
+    await client.master(UpdateWeights, { update_weights: { weight_infos: [{ role, weight }] } })
+}

@@ -1,0 +1,46 @@
+/** The teams of a cluster, with the shares of their roles. */
+import { GetRoles, GetTeams, type TeamState } from '../../../../protocol/operator.ts'
+import type { Role } from '../../../../protocol/v1/state.ts'
+import { nearest } from '../../../input/suggestions.ts'
+import type { ClusterClient } from '../../cluster/connection.ts'
+import { CommandError, codeOf } from '../../errors.ts'
+
+export interface TeamRow extends TeamState, Pick<Role, 'quota'> {
+  readonly weight: number
+}
+
+/** @throws CommandError CONFLICT if the master is too old */
+export async function teamsOf(client: ClusterClient) {
+  const { get_teams } = await client.master(GetTeams).catch((error) => {
+    if (codeOf(error) !== 'INVALID_MESSAGE') throw error
+    const problem = 'the leading master does not know teams: it runs a release before 0.4.0'
+    throw new CommandError('CONFLICT', problem, 'Upgrade the cluster; see docs/upgrading.md.')
+  })
+  return get_teams
+}
+
+export async function teamRowsOf(client: ClusterClient): Promise<TeamRow[]> {
+  const { teams } = await teamsOf(client)
+  const { roles = [] } = (await client.master(GetRoles)).get_roles
+  return teams
+    .map((team) => {
+      const { quota, weight = 1 } = roles.find(({ name }) => name === team.name) ?? {}
+      return { ...team, weight, ...(quota !== undefined && { quota }) }
+    })
+    .sort((a, b) => (a.name < b.name ? -1 : 1))
+}
+
+/**
+ * Only by its whole name, because a prefix could give somebody the wrong team.
+ * @throws CommandError NOT_FOUND
+ */
+export function findTeam<T extends TeamState>(teams: readonly T[], name: string): T {
+  const team = teams.find((each) => each.name === name)
+  if (team !== undefined) return team
+  const near = nearest(
+    name,
+    teams.map((each) => each.name),
+  )
+  const advice = near === undefined ? 'List the teams: meseta team ls' : `Did you mean ${near}?`
+  throw new CommandError('NOT_FOUND', `there is no team ${name}`, advice)
+}

@@ -1,0 +1,15 @@
+/** Where people find the web UI of a server. */
+import { isLoopback } from '../../security/servers/server.ts'
+import type { Host } from './host.ts'
+import { configured } from './programs.ts'
+
+/** Its URL, and how to reach it if it listens only on loopback. */
+export function webAddress(host: Host): string {
+  const listen = String(configured(host, 'gateway', 'listen') ?? '5050')
+  const [, name = '127.0.0.1', port = ''] = /^(?:(.*):)?(\d+)$/.exec(listen) ?? []
+  const scheme = configured(host, 'gateway', 'tls_cert') ? 'https' : 'http'
+  const { address } = host.requireServer()
+  const url = `${scheme}://${['', '0.0.0.0', '[::]'].includes(name) ? address : name}:${port}`
+  if (!isLoopback(name) || isLoopback(address)) return url
+  return `${url} (from another machine: ssh -L ${port}:${name}:${port} ${address})`
+}
