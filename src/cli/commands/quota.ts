@@ -135,12 +135,16 @@ export async function warnOfUnknownResources(
 }
 
 /**
- * Parses `cpus:4;mem:1GB`, or a JSON array of resources, into amounts by name.
+ * Parses `cpus:4;mem:1GB`, `cpus:4,mem:1GB` or a JSON array of resources, into amounts by name.
  * @throws CommandError USAGE, naming the source `where`
  */
 export function parseAmounts(text: string, where: string): Amounts {
   if (text.trimStart().startsWith('[')) return amountsInJson(text, where)
-  const parsed = parseQuantities(text, 'is refused')
+  // A comma needs no quotes in a shell. Before a digit it is part of a number.
+  const parsed = parseQuantities(
+    text.replaceAll(/,(?=\s*[A-Za-z_][\w.-]*\s*:)/g, ';'),
+    'is refused',
+  )
   if (!parsed.ok) throw usage(`${where}: ${formatFault(parsed.error)}`)
   return Object.fromEntries(
     [...parsed.value].map(([name, millis]) => [name, { value: fromMillis(millis) }]),
