@@ -88,6 +88,7 @@ export class Cluster {
     await first!.write('/root/passphrase', passphrase, 0o600)
     await first!.write('/root/cluster.backup', Buffer.from(backup, 'base64'), 0o600)
     await this.#init(first!, '--from-backup cluster.backup --passphrase-file passphrase')
+    await first!.run('meseta security confirm proxy --yes')
     for (const host of others) await this.#join(host, 'server')
   }
 

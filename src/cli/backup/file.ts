@@ -36,6 +36,8 @@ const Header = Type.Object({
   cluster: Type.String(),
   /** When the backup began, in ISO 8601. */
   saved: Type.String(),
+  /** Of the command that wrote it. Absent up to 0.3.0. */
+  release: Type.Optional(Type.String()),
   /** Names of the parts. */
   parts: Type.Array(Type.String()),
   encryption: Type.Optional(Encryption),
@@ -57,6 +59,7 @@ const checkParts = checker('parts', Type.Array(Part))
 export interface Contents {
   readonly cluster: string
   readonly saved: string
+  readonly release?: string
   readonly parts: readonly Part[]
 }
 
@@ -66,7 +69,10 @@ export interface Backup extends Contents {
   readonly checksum: string
 }
 
-export function encodeBackup({ cluster, saved, parts }: Contents, passphrase?: string): Buffer {
+export function encodeBackup(
+  { cluster, saved, release, parts }: Contents,
+  passphrase?: string,
+): Buffer {
   const salt = randomBytes(16).toString('base64')
   const nonce = randomBytes(12)
   const encryption = { cipher, kdf: 'scrypt', salt, nonce: nonce.toString('base64') } as const
@@ -74,6 +80,7 @@ export function encodeBackup({ cluster, saved, parts }: Contents, passphrase?: s
     format,
     cluster,
     saved,
+    ...(release !== undefined && { release }),
     parts: parts.map(({ name }) => name),
     ...(passphrase !== undefined && { encryption }),
   }
@@ -107,7 +114,7 @@ export function decodeHeader(bytes: Buffer): Result<Header> {
 export function decodeBackup(bytes: Buffer, passphrase?: string): Result<Backup> {
   const header = decodeHeader(bytes)
   if (!header.ok) return header
-  const { cluster, saved, encryption } = header.value
+  const { cluster, saved, release, encryption } = header.value
   if (Number.isNaN(Date.parse(saved))) return err(`its date, "${saved}", is invalid`)
   const { head, body, checksum } = split(bytes)
   const plain = encryption === undefined ? ok(body) : decrypt(head, body, encryption, passphrase)
@@ -115,7 +122,8 @@ export function decodeBackup(bytes: Buffer, passphrase?: string): Result<Backup>
   const parts = attempt<Part[]>(() => unpack(gunzipSync(plain.value)), checkParts)
   if (!parts.ok) return parts
   const isEncrypted = encryption !== undefined
-  return ok({ cluster, saved, parts: parts.value, isEncrypted, checksum: checksum.toString('hex') })
+  const contents = { cluster, saved, ...(release !== undefined && { release }), parts: parts.value }
+  return ok({ ...contents, isEncrypted, checksum: checksum.toString('hex') })
 }
 
 function decrypt(

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { RestoreRecord } from '../../../protocol/restore.ts'
 import { decodeText } from '../../input/file-text.ts'
+import { version } from '../../version.ts'
 import { type ConnectionOptions, withCluster } from '../cluster/connection.ts'
 import { notFound } from '../cluster/ids.ts'
 import { asNode, nodesOf } from '../cluster/nodes.ts'
@@ -130,7 +131,7 @@ export function saveBackup(
     for (const name of (choices.skip ?? []).filter((each) => !found.includes(each)))
       terminal.note(`warning: --skip: the cluster has no part ${name}`)
     await warnOfPlainLogs(cluster)
-    return { cluster: options.cluster, saved, parts }
+    return { cluster: options.cluster, saved, release: version, parts }
   })
 }
 

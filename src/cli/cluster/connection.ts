@@ -2,7 +2,7 @@
  * The command's connection to a cluster: one NATS connection, operator calls as requests, and
  * refusals as errors. It is a client like any other.
  */
-import { accessSync, constants, readFileSync, statSync } from 'node:fs'
+import { accessSync, constants, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { advice } from '../../../protocol/errors.ts'
 import type { Message, Payload, Reply } from '../../../protocol/message.ts'
@@ -19,7 +19,6 @@ import { type Connection, type Transport, TransportError } from '../../runtime/p
 import { denied } from '../../runtime/remote/refusals.ts'
 import { Requests } from '../../runtime/remote/requests.ts'
 import { CommandError, commandError, usage } from '../errors.ts'
-import { timestamp } from '../output/times.ts'
 
 /** The values of `connectionSettings`. */
 export interface ConnectionOptions {
@@ -98,7 +97,7 @@ export function transportOf(
     ...tlsOf(options),
     ...(file !== '' && { credentialsFile: file }),
   })
-  return file === '' ? transport : withExpiry(transport, file)
+  return file === '' ? transport : withReasons(transport, file)
 }
 
 function tlsOf({ nats_ca, nats_cert, nats_key }: Partial<ConnectionOptions>) {
@@ -110,17 +109,16 @@ function tlsOf({ nats_ca, nats_cert, nats_key }: Partial<ConnectionOptions>) {
 }
 
 /** Brokers do not say why they refuse a login. */
-function withExpiry(transport: Transport, file: string): Transport {
+function withReasons(transport: Transport, file: string): Transport {
   return {
     async connect(options) {
       try {
         return await transport.connect(options)
       } catch (error) {
         if (isUnreachable((error as Error).cause)) throw error
-        const { claimsOf } = await import('../../security/broker/tokens.ts')
-        const { exp, name } = claimsOf(readFileSync(file, 'utf8'))
-        if (typeof exp !== 'number' || exp * 1000 > Date.now()) throw error
-        const problem = `the credentials in ${file} have expired, on ${timestamp(exp * 1000)}: issue new ones with "meseta security issue ROLE ${name}"`
+        const { explainRefusal } = await import('./refused-login.ts')
+        const problem = explainRefusal(file, (error as Error).message, Date.now())
+        if (problem === undefined) throw error
         throw new TransportError('CONNECT_FAILED', problem, { cause: error })
       }
     },

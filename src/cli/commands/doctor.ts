@@ -25,6 +25,7 @@ import type { Finding } from '../doctor/finding.ts'
 import { checkDisk, checkSecrecy, checkService, stateDirectories } from '../doctor/host.ts'
 import { checkMasters, checkSilentMasters, checkVersions } from '../doctor/masters.ts'
 import { checkRules } from '../doctor/rules.ts'
+import { checkServers } from '../doctor/servers.ts'
 import { CommandError, commandError, exitCodes } from '../errors.ts'
 import { command } from '../options/command.ts'
 import { readConfigFile, systemConfigDirectory } from '../options/config-file.ts'
@@ -65,7 +66,9 @@ export async function* examine(
 ): AsyncGenerator<Finding> {
   yield* checkHost(options, env)
   const authority = authorityOf(credentialsFileOf(options.nats_credentials))
-  const servers = (authority && serverWith(authority.directory)?.shared.servers) ?? []
+  const host = authority && serverWith(authority.directory)
+  const servers = host?.shared.servers ?? []
+  if (authority && host) yield* checkServers(host, authority)
   if (authority !== undefined) yield* await checkBrokers(authority, new Date())
   try {
     const client = await connectCluster(options)

@@ -3,15 +3,16 @@ import Type from 'typebox'
 import { preemptionFlags } from '../../../protocol/preemption.ts'
 import { authorityVariable } from '../../../protocol/servers.ts'
 import { defaultCluster } from '../../../protocol/subjects.ts'
+import { Authority } from '../../security/broker/authority.ts'
 import { reservedClusterNames } from '../../security/broker/roles.ts'
 import { hostRoles, pinOf } from '../../security/servers/join-tokens.ts'
+import { restoreShared, waitingLogins } from '../../security/servers/restore.ts'
 import { agentName, isLoopback } from '../../security/servers/server.ts'
 import {
   addServer,
   certificateOf,
   createShared,
   parseShared,
-  restoreShared,
   revise,
   type SharedAuthority,
 } from '../../security/servers/shared-authority.ts'
@@ -21,6 +22,7 @@ import { issueAgent, serverListOf } from '../daemon/admission.ts'
 import { Host, hostDirectorySetting } from '../daemon/host.ts'
 import { dirFlag, launch, launchSettings, stopLine } from '../daemon/launch.ts'
 import { configured } from '../daemon/programs.ts'
+import { finishRestore } from '../daemon/restore.ts'
 import {
   checkAddress,
   checkHost,
@@ -84,10 +86,12 @@ export const initCommand = command({
     }
     savePreemption(host, options, server !== undefined, terminal)
     await launch(host, options, terminal, async () => {
-      if (backup !== undefined)
+      if (backup !== undefined) {
         await restoreBackup(host.connection, backup, terminal, { skipAbsent: true })
+        await finishRestore(host, backup, terminal.note)
+      }
       await announce(host, terminal)
-      if (saved !== undefined) terminal.note(afterRestore(saved))
+      if (saved !== undefined) terminal.note(afterRestore(host, saved))
     })
   },
 })
@@ -128,11 +132,15 @@ async function found(host: Host, options: Founding, saved?: SharedAuthority): Pr
   saveHost(host, { name, certificate: certificateOf(shared) }, admission, 'founding')
 }
 
-function afterRestore({ servers }: SharedAuthority): string {
+function afterRestore(host: Host, { servers }: SharedAuthority): string {
+  const logins =
+    waitingLogins(Authority.open(host.keys)!).length > 0
+      ? `Logins and HTTP tokens are refused until you confirm them, also those of proxies and frameworks: meseta security confirm${dirFlag(host)}`
+      : 'Agents that were revoked after the backup work again. Revoke them again; "meseta security ls" lists them.'
   return `
 After this restore:
 - Run the line for agents on each old agent, unless a new server has the address of an old one. They keep their tasks.
-- Logins that were revoked after the backup work again. Revoke them again; "meseta security ls" lists them.
+- ${logins}
 - Keep the old servers from starting again (${servers.map(({ name }) => name).join(', ')}). A majority of them would form a second cluster.`
 }
 

@@ -29,6 +29,8 @@ export interface Issued {
   readonly revoked?: string
   /** The time of a restore. Brokers refuse the login until an administrator confirms it. */
   readonly waiting?: string
+  /** The public key that signed it, if its role got another one in a restore (waiting.ts). */
+  readonly signer?: string
 }
 
 /** Keys are seeds. Authorities created by version 0.2 may lack the optional members. */
@@ -171,17 +173,27 @@ export function tokensOf(keys: Keys): Tokens {
 
 function accountsOf(keys: Keys): Account[] {
   const { cluster, masters, replicas = [], issued, runs, revision, spare = [] } = keys
+  const scopeOf = (role: Role, key: string) => {
+    const inbox = isIsolated(keys, role) ? 'private' : 'shared'
+    return {
+      role,
+      key,
+      permissions: permissionsOf(cluster, [...masters, ...replicas], inbox)[role],
+    }
+  }
   const signersIn = (accountName: ReturnType<typeof accountOfRole>) =>
     rolesOf(keys)
       .filter((role) => accountOfRole(keys, role) === accountName)
-      .map((role) => {
-        const inbox = isIsolated(keys, role) ? 'private' : 'shared'
-        const permissions = permissionsOf(cluster, [...masters, ...replicas], inbox)[role]
-        return { role, key: keyOf(keys.roles[role]!), permissions }
-      })
+      .map((role) => scopeOf(role, keyOf(keys.roles[role]!).getPublicKey()))
+  const confirmed = issued.filter(({ signer, waiting, revoked }) => signer && !waiting && !revoked)
+  const formerSignersIn = (own: string | undefined) => {
+    const logins = confirmed.filter(({ account }) => account === own)
+    const roleBySigner = new Map(logins.map(({ signer, role }) => [signer!, role]))
+    return [...roleBySigner].map(([key, role]) => scopeOf(role, key))
+  }
   const revokedIn = (own: string | undefined) =>
     Object.fromEntries(
-      issued.flatMap(({ key, account, issued: since, revoked }) =>
+      issued.flatMap(({ key, account, issued: since, waiting, revoked = waiting }) =>
         revoked === undefined || account !== own
           ? []
           : // Brokers keep a login that is younger than its revocation, and clocks can go back.
@@ -190,18 +202,22 @@ function accountsOf(keys: Keys): Account[] {
     )
   const signer = (role: string, seed: string) => ({
     role,
-    key: keyOf(seed),
+    key: keyOf(seed).getPublicKey(),
     permissions: runPermissions(cluster),
   })
   const nodes = keyOf(keys.accounts.nodes).getPublicKey()
   const exported = exportedSubjects(cluster)
-  const ofOwn = { signingKeys: signersIn('own'), imports: { ...exported, from: nodes } }
+  const ofOwn = signersIn('own')
   const own = new Set([...issued.flatMap(({ account }) => account ?? []), ...spare])
   return [
     {
       name: 'nodes',
       key: nodes,
-      signingKeys: [...signersIn('nodes'), ...(runs === undefined ? [] : [signer('run', runs)])],
+      signingKeys: [
+        ...signersIn('nodes'),
+        ...formerSignersIn(undefined),
+        ...(runs === undefined ? [] : [signer('run', runs)]),
+      ],
       exports: exported,
       revocations: revokedIn(undefined),
     },
@@ -222,6 +238,12 @@ function accountsOf(keys: Keys): Account[] {
             revocations: {},
           },
         ]),
-    ...[...own].map((key) => ({ name: 'login', key, ...ofOwn, revocations: revokedIn(key) })),
+    ...[...own].map((key) => ({
+      name: 'login',
+      key,
+      signingKeys: [...ofOwn, ...formerSignersIn(key)],
+      imports: { ...exported, from: nodes },
+      revocations: revokedIn(key),
+    })),
   ]
 }

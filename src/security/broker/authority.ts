@@ -272,10 +272,13 @@ export class Authority {
     return single.filter((each) => hasRoutes(confOf(each)))
   }
 
-  /** For servers, which make the files of their own brokers. */
-  setServers(servers: Pick<State, 'masters' | 'replicas' | 'brokers'>, now: Date): void {
+  /**
+   * Makes a change that brokers must load, and that needs no new credentials or certificates.
+   * @param change as in `the restore`
+   */
+  amend(change: string, edit: (keys: State) => State, now: Date): void {
     this.#change(() => {
-      this.#keys = revised({ ...this.#keys, ...servers }, 'the last change of the servers')
+      this.#keys = revised(edit(this.#keys), change)
       return []
     }, now)
   }

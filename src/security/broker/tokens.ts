@@ -22,7 +22,8 @@ export interface Permissions {
 
 interface SigningKey {
   readonly role: string
-  readonly key: KeyPair
+  /** Public key. */
+  readonly key: string
   readonly permissions: Permissions
 }
 
@@ -87,7 +88,7 @@ function scopeOf({ role, key, permissions }: SigningKey): object {
     ...(answers && { resp: responses }),
     ...noLimits,
   }
-  return { kind: 'user_scope', key: key.getPublicKey(), role, template }
+  return { kind: 'user_scope', key, role, template }
 }
 
 const isolations = [privateInboxTag, 'own-account'] as const

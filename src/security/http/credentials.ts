@@ -12,6 +12,8 @@ const Credential = Type.Object(
   {
     // A colon ends the name when both are sent as one text.
     principal: Type.String({ pattern: '^[^:\\u0000-\\u001f]+$' }),
+    /** Refused until `meseta security confirm`, after a restore. */
+    waiting: Type.Optional(Type.Boolean()),
     secret: Type.Optional(Type.String({ minLength: 1 })),
     secret_sha256: Type.Optional(Type.String({ pattern: '^[0-9a-f]{64}$' })),
     read_only: Type.Optional(Type.Boolean()),
@@ -68,6 +70,7 @@ export class Logins {
 
   constructor(credentials: readonly Credential[]) {
     for (const credential of credentials) {
+      if (credential.waiting) continue
       const { principal, secret = '', secret_sha256, read_only = false, tags, expires } = credential
       const digest = secret_sha256 ?? digestOf(secret)
       const login = {

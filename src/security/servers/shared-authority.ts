@@ -21,6 +21,8 @@ export interface SharedAuthority {
   /** Ids of former servers. */
   readonly removed: readonly string[]
   readonly join_tokens: readonly JoinTokenRecord[]
+  /** It comes from a backup whose registry, with the teams and rules, is not restored yet. */
+  readonly restoring?: true | undefined
   /** Of the authority's directory: the keys, the logins for HTTP, and those of the servers and their agents. */
   readonly files: Files
 }
@@ -32,6 +34,7 @@ export interface Draft {
   servers: readonly Server[]
   removed: readonly string[]
   join_tokens: readonly JoinTokenRecord[]
+  restoring?: SharedAuthority['restoring']
 }
 
 export interface Revised<T> {
@@ -69,16 +72,6 @@ export function createShared(cluster: string, scratch: string, now: Date): Share
     const files = readFiles(directory, keyFiles)
     return { format: 1, version: 0, change: '', cluster, ...lists, files }
   })
-}
-
-/** The authority of a backup for new servers: without the lost ones and their join tokens. */
-export function restoreShared(saved: SharedAuthority, scratch: string, now: Date): SharedAuthority {
-  const { shared } = revise(saved, scratch, (draft) => {
-    for (const { id } of saved.servers) removeServer(draft, id, now)
-    draft.join_tokens = []
-  })
-  // Hosts may know versions that came after the backup, or after an earlier restore.
-  return { ...shared, version: Math.max(shared.version, now.getTime()) }
 }
 
 /** Makes the next version. If `edit` throws, nothing has changed. */
@@ -154,7 +147,7 @@ function setServers(draft: Draft, servers: readonly Server[], now: Date): void {
     replicas: servers.map((each) => nodeName('authority', each)),
     brokers: servers.map((each) => ({ name: each.id, host: each.address, port: clientPort(each) })),
   }
-  draft.authority.setServers(members, now)
+  draft.authority.amend('the last change of the servers', (keys) => ({ ...keys, ...members }), now)
 }
 
 /** All of them are secret. */

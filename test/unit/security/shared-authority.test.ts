@@ -7,6 +7,7 @@ import {
   pinOf,
   refusalOf,
 } from '../../../src/security/servers/join-tokens.ts'
+import { restoreShared } from '../../../src/security/servers/restore.ts'
 import {
   addServer,
   agentLoginFile,
@@ -14,7 +15,6 @@ import {
   createShared,
   type Draft,
   removeServer,
-  restoreShared,
   revise,
   type SharedAuthority,
 } from '../../../src/security/servers/shared-authority.ts'

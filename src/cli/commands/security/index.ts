@@ -5,6 +5,7 @@ import { renderJson } from '../../output/listing.ts'
 import { showFinding } from '../doctor.ts'
 import { findingsOf, reloadLine } from './brokers.ts'
 import { canCommand } from './can.ts'
+import { confirmCommand } from './confirm.ts'
 import { initCommand } from './init.ts'
 import { issueCommand } from './issue.ts'
 import { lsCommand } from './ls.ts'
@@ -99,6 +100,7 @@ export const securityCommand = noun(
     initCommand,
     issueCommand,
     revokeCommand,
+    confirmCommand,
     rotate,
     renew,
     status,

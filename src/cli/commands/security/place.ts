@@ -26,6 +26,8 @@ export interface Place {
   readonly directory: string
   /** Whether servers share it. They apply changes to their brokers themselves. */
   readonly isShared: boolean
+  /** This server, if they do. */
+  readonly host?: Host
   /** @throws CommandError NOT_FOUND */
   open(): Authority
   /** `edit` may be called several times, each time with a fresh copy. */
@@ -64,6 +66,7 @@ function sharedPlace(host: Host, { note }: Terminal): Place {
   return {
     directory: host.keys,
     isShared: true,
+    host,
     open: () => open(host.keys),
     async change(edit) {
       const revised = await changeShared(host, ({ authority }) => edit(authority), note)
