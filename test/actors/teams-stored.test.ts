@@ -1,0 +1,190 @@
+/** Teams and rules are kept in the registry, and reach every part of a cluster in memory. */
+import { assert, suite } from '../support/suite.ts'
+import { WorkWorld } from '../support/work-world.ts'
+
+const test = suite('stored teams')
+
+const named = (...values: string[]) => ({ values })
+const none = { type: 'NONE' }
+const db = { command: 'sleep infinity', user: 'nobody' }
+
+/** @param master may be changed before a restart of the master */
+async function cluster(master: { acls?: string; member_logins?: string[] } = {}, agent = {}) {
+  const w = await WorkWorld.start({
+    agents: 1,
+    master: Object.assign(master, { authenticate: true }),
+    agent: { authenticate: true, ...agent },
+  })
+  const send =
+    (subject: () => string) =>
+    (login: string | undefined, type: string, fields: object = {}) =>
+      w.request(`meseta.${subject()}.call`, { type, [type.toLowerCase()]: fields }, login)
+  const [work, toMaster] = [send(() => 'work'), send(() => 'master')]
+  const hasAgent = async () => (await toMaster(undefined, 'GET_AGENTS'))?.get_agents?.agents[0]
+  await w.until(hasAgent)
+  const agentId = (await hasAgent()).agent_info.id.value
+  const toAgent = send(() => `agent.${agentId}`)
+  return {
+    w,
+    work,
+    master: toMaster,
+    agent: toAgent,
+    /** Makes a change, and gives it a second to reach all parts. */
+    async admin(type: string, fields: object) {
+      const { error } = await toMaster(undefined, type, fields)
+      await w.world.advance(1000)
+      return error?.message
+    },
+    apply: async (login: string | undefined, documents: object) =>
+      (await work(login, 'APPLY_WORK', { work: documents })).error?.message,
+    /** The refusals by the master, the scheduler and the agent. */
+    refusals: async (login: string) => [
+      (await toMaster(login, 'GET_TASKS')).error?.message,
+      (await work(login, 'GET_SERVICES')).error?.message,
+      (await toAgent(login, 'GET_TASKS')).error?.message,
+    ],
+    async newLeader() {
+      await w.crash('m')
+      await w.boot('m')
+      await w.until(hasAgent)
+      await w.world.advance(1000)
+    },
+  }
+}
+
+const allowed = [undefined, undefined, undefined]
+const teamless = (login: string) =>
+  Array(3).fill(`${login} is not in a team, and may not use the cluster.`)
+
+test('a member is limited to her team at once, and can do nothing when she has left it', async () => {
+  const { w, admin, apply, agent, refusals, newLeader } = await cluster()
+  await apply(undefined, { service: { db } })
+  await w.until(async () => w.running().length === 1)
+  const seen = async () => (await agent('ann', 'GET_TASKS')).get_tasks.launched_tasks.length
+  assert.is(await seen(), 1)
+
+  await admin('ADD_TEAM', { name: 'shop', settings: {} })
+  await admin('ADD_MEMBER', { team: 'shop', name: 'ann' })
+  assert.equal(await refusals('ann'), allowed)
+  assert.is(await seen(), 0)
+  assert.match(await apply('ann', { service: { '*/db': db } }), 'ann may not use_role *')
+
+  await admin('REMOVE_MEMBER', { team: 'shop', name: 'ann' })
+  assert.equal(await refusals('ann'), teamless('ann'))
+  await admin('REMOVE_TEAM', { name: 'shop' })
+  await newLeader()
+  assert.equal(await refusals('ann'), teamless('ann'))
+  assert.equal(await refusals('ops'), allowed)
+
+  await admin('FORGET_MEMBER', { name: 'ann' })
+  assert.equal(await refusals('ann'), allowed)
+  await w.stop()
+})
+
+test("a team's documents get its user, and name another only if an admin allows that", async () => {
+  const { w, admin, apply, work } = await cluster()
+  for (const name of ['shop', 'lab']) await admin('ADD_TEAM', { name, settings: {} })
+  await admin('ADD_MEMBER', { team: 'shop', name: 'ann' })
+  const idle = { command: 'true', count: 0 }
+  const userOf = async (name: string) => {
+    const { document } = (await work(undefined, 'GET_SERVICE', { name })).get_service
+    return [document.user, document.sidecar?.log.user]
+  }
+  await apply('ann', { service: { web: { ...idle, sidecar: { log: { command: 'true' } } } } })
+  assert.equal(await userOf('shop/web'), ['team-shop', 'team-shop'])
+  await apply(undefined, { role: 'lab/night', service: { web: idle } })
+  assert.equal(await userOf('lab/night/web'), ['team-lab', undefined])
+
+  const as = (user: string) => apply('ann', { service: { web: { ...idle, user } } })
+  for (const user of ['root', 'nobody', 'team-lab', '1000:1000'])
+    assert.match(await as(user), 'ann may not run_tasks')
+  await admin('ADD_TEAM', { name: 'shop', settings: { users: ['nobody'] } })
+  assert.is(await as('nobody'), undefined)
+  assert.match(await as('daemon'), 'ann may not run_tasks daemon')
+  await admin('ADD_TEAM', { name: 'shop', settings: { own_user: false } })
+  assert.is(await as('daemon'), undefined)
+  for (const user of ['root', '00:0', 'team-lab', 'team-lab:shop'])
+    assert.match(await as(user), 'ann may not run_tasks')
+  await w.stop()
+})
+
+test('the rules of a file hold under a leader without it, and a name that leaves it gains nothing', async () => {
+  const options = { acls: JSON.stringify({ teams: { shop: ['ann'], lab: ['bob'] } }) }
+  // The agent keeps the old file.
+  const { w, admin, apply, refusals, newLeader } = await cluster(options, { ...options })
+  options.acls = ''
+  await newLeader()
+  assert.match(await apply('bob', { service: { 'shop/db': db } }), 'bob may not use_role shop')
+  assert.match(await admin('REMOVE_MEMBER', { team: 'lab', name: 'bob' }), 'the ACL document lists')
+
+  options.acls = JSON.stringify({ teams: { shop: ['ann'] } })
+  await newLeader()
+  assert.equal(await refusals('bob'), teamless('bob'))
+  assert.equal(await refusals('ann'), allowed)
+  await w.stop()
+})
+
+test('a stored document replaces the files of all nodes, until it is removed', async () => {
+  const denying = (login: string) => ({ view_flags: [{ principals: named(login), flags: none }] })
+  const acls = JSON.stringify(denying('old'))
+  const { w, admin, master, agent, newLeader } = await cluster({ acls }, { acls })
+  const denied = async () => {
+    const logins = []
+    for (const send of [master, agent])
+      for (const login of ['old', 'new'])
+        if ((await send(login, 'GET_FLAGS')).error?.code === 'DENIED') logins.push(login)
+    return logins
+  }
+  assert.equal(await denied(), ['old', 'old'])
+  assert.match(await admin('SET_ACLS', { acls: { view_flag: [] } }), 'view_flag: is not an action')
+  await admin('SET_ACLS', { acls: denying('new') })
+  assert.equal(await denied(), ['new', 'new'])
+  await newLeader()
+  assert.equal(await denied(), ['new', 'new'])
+  await admin('SET_ACLS', {})
+  assert.equal(await denied(), ['old', 'old'])
+  await w.stop()
+})
+
+test('members that an earlier release has issued need a team as soon as there is one', async () => {
+  const { w, admin, refusals } = await cluster({ member_logins: ['eve'] })
+  assert.equal(await refusals('eve'), allowed)
+  await admin('ADD_TEAM', { name: 'shop', settings: {} })
+  assert.equal(await refusals('eve'), teamless('eve'))
+  await w.stop()
+})
+
+test('a member sees only her own team, and neither she nor an operator changes any', async () => {
+  const { w, admin, master } = await cluster()
+  for (const [team, name] of Object.entries({ shop: 'ann', lab: 'bob' })) {
+    await admin('ADD_TEAM', { name: team, settings: {} })
+    await admin('ADD_MEMBER', { team, name })
+  }
+  const teams = async (login: string) =>
+    (await master(login, 'GET_TEAMS')).get_teams.teams.map(({ name, members }) => [name, members])
+  assert.equal(await teams('ann'), [['shop', ['ann']]])
+  assert.is((await teams('ops')).length, 2)
+  for (const login of ['ann', 'ops'])
+    assert.is(
+      (await master(login, 'ADD_MEMBER', { team: 'lab', name: login })).error.code,
+      'DENIED',
+    )
+  assert.is((await master('ann', 'GET_METRICS')).error.code, 'DENIED')
+  await w.stop()
+})
+
+test('names and settings that cannot work are refused', async () => {
+  const { w, admin } = await cluster()
+  const add = (name: string, settings = {}) => admin('ADD_TEAM', { name, settings })
+  for (const name of ['*', 'a b', '-a', 'a/', 'x'.repeat(33)])
+    assert.match(await add(name), 'is not a name for a team')
+  assert.match(await add('services'), 'holds the storage of the default role')
+  assert.match(await add('a', { capabilities: ['FLY'] }), '"FLY" is not a Linux capability')
+  assert.match(await add('a', { hosts: ['a.*'] }), '"a.*" is not a host name')
+  assert.is(await add('a/b'), undefined)
+  assert.match(await add('a-b'), 'the team a/b has the Unix user that a-b would get')
+  assert.match(await admin('ADD_MEMBER', { team: 'c', name: 'ann' }), 'there is no team c')
+  await w.stop()
+})
+
+test.run()
