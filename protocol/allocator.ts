@@ -233,11 +233,32 @@ export const UpdateAllocation = message(
   }),
 )
 
-/** Refused with NOT_AVAILABLE, without any change, if part of it is allocated. */
+/** Why quotas leave no room for a reservation. Amounts are thousandths. */
+export interface QuotaShortage {
+  /** The limit of the role, or the guarantees of others. */
+  readonly cause: 'limit' | 'guarantees'
+  readonly role: string
+  readonly name: string
+  readonly wanted: number
+  /** Offers count as taken. It may be negative. */
+  readonly left: number
+  /** What the role may have in any case. */
+  readonly guaranteed?: number
+}
+
+/**
+ * Refused with NOT_AVAILABLE, without any change, if part of it is allocated. If quotas are in the
+ * way, the details have a `shortage`.
+ */
 export const UpdateAvailable = message(
   'UPDATE_AVAILABLE',
   'An operation changes unallocated resources of an agent, and with them its total.',
-  Type.Object({ agent_id: Type.String(), conversions: Type.Array(Conversion) }),
+  Type.Object({
+    agent_id: Type.String(),
+    conversions: Type.Array(Conversion),
+    /** New reservations must respect limits and guarantees, as offers do. */
+    within_quota: Type.Optional(Type.Boolean()),
+  }),
   Type.Object({}),
 )
 

@@ -3,6 +3,7 @@
  * decides which changes require an allocation run. It is supervised beside its master and holds
  * soft state only: after a restart the master must send everything again.
  */
+import { failure } from '../../protocol/errors.ts'
 import { type Handlers, statechart } from '../../src/runtime/index.ts'
 import {
   addAgent,
@@ -22,6 +23,7 @@ import { endInverseOffers, planMaintenance } from './maintenance.ts'
 import { measure } from './metrics.ts'
 import { setQuotas } from './quota-accounts.ts'
 import { countAgents, recover } from './recovery.ts'
+import { shortageOf } from './reservations.ts'
 import type { AllocatorArgs, AllocatorState } from './state.ts'
 import { beginRun, trigger } from './triggers.ts'
 import { unsatisfiable } from './unsatisfiable.ts'
@@ -93,7 +95,16 @@ const handlers: Handlers<AllocatorState, typeof messages> = {
   UPDATE_ALLOCATION(state, update) {
     convertHolding(state.cluster, update)
   },
-  UPDATE_AVAILABLE(state, { agent_id, conversions }, cx) {
+  UPDATE_AVAILABLE(state, { agent_id, conversions, within_quota }, cx) {
+    if (within_quota && state.awaited !== undefined) {
+      const problem = 'Quotas cannot be checked until the agents have returned to the new master.'
+      return cx.refuse(failure('CONFLICT', { problem }))
+    }
+    const shortage = within_quota ? shortageOf(state.cluster, conversions) : undefined
+    if (shortage !== undefined) {
+      const problem = `Quotas leave too little ${shortage.name} while it is offered.`
+      return cx.refuse(failure('NOT_AVAILABLE', { problem, shortage }))
+    }
     const converted = convertAvailable(state.cluster, agent_id, conversions)
     if (!converted.ok) return cx.refuse(converted.error)
     cx.reply({})

@@ -41,6 +41,7 @@ import {
   sendOperation,
 } from '../tasks/operations.ts'
 import type { Acceptance } from './accept-state.ts'
+import { isMember, partProblem } from './team-reservations.ts'
 
 /**
  * Maximum number of resources into which operations may split those of one agent. Each operation
@@ -80,6 +81,9 @@ function carryOut(acceptance: Acceptance, operation: OfferOperation): string | u
   const plain = unallocatedOperation(operation)
   const left = applyOperation(remaining, plain)
   if (!left.ok) return formatFault(left.error)
+  // The offer is within the quotas already.
+  const excess = isMember(state, framework.info.principal) ? partProblem(state, plain) : undefined
+  if (excess !== undefined) return excess
   const applied = applyToTotal(agent, plain)
   if (!applied.ok) return formatFault(applied.error)
   const conversions = applied.value

@@ -64,12 +64,13 @@ export function handleOperatorCall(
   if ('page_token' in call.value) {
     return answer(continueList(state.lists, call.value, format, cx))
   }
-  carryOut(state, call.value, mayOf(state, asker), format, answer, cx)
+  carryOut(state, call.value, caller, mayOf(state, asker), format, answer, cx)
 }
 
 function carryOut(
   state: MasterState,
   call: MasterCall,
+  caller: string | undefined,
   may: May,
   format: Format,
   answer: Answer,
@@ -157,7 +158,7 @@ function carryOut(
     case 'DESTROY_VOLUMES':
     case 'GROW_VOLUME':
     case 'SHRINK_VOLUME':
-      return changeResources(state, call, answer, cx)
+      return changeResources(state, call, caller, answer, cx)
     case 'DRAIN_AGENT':
       return drainAgent(state, call.drain_agent, answer, cx)
     case 'DEACTIVATE_AGENT':

@@ -1,9 +1,10 @@
 /**
  * Reservations and volumes for operators. The master rescinds offers one by one until the operation
  * fits into the free resources. The allocator decides: it may just have offered some of them, and
- * then these offers are rescinded too.
+ * then these offers are rescinded too. It also holds the members of teams to the quotas, because it
+ * sees all offers and all other reservations in one order.
  */
-import { UpdateAvailable } from '../../../protocol/allocator.ts'
+import { type QuotaShortage, UpdateAvailable } from '../../../protocol/allocator.ts'
 import { type Failure, fail } from '../../../protocol/errors.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
 import type { OfferOperation } from '../../../protocol/v1/index.ts'
@@ -23,9 +24,11 @@ import { sendTotalToAllocator } from '../books/reports.ts'
 import { usedOnAgent } from '../books/shares.ts'
 import type { Agent, MasterState } from '../books/state.ts'
 import { applyToTotal, contextOf, problemOf } from '../offers/conversion.ts'
+import { isMember, partProblem } from '../offers/team-reservations.ts'
 import { capacityProblem, sendOperation } from '../tasks/operations.ts'
 import type { Answer } from './answer.ts'
 import { operationOf, type ResourceCall } from './resource-calls.ts'
+import { makeRoom } from './resource-quota.ts'
 
 /** How often the master rescinds new offers before it refuses the call. */
 const ATTEMPTS_MAX = 5
@@ -33,9 +36,13 @@ const ATTEMPTS_MAX = 5
 /** How long the frameworks of rescinded offers are not offered the same resources again. */
 const REFUSE_SECONDS = 5
 
+/** The reservations of members that wait for the allocator. */
+const pendingOf = new WeakMap<MasterState, Set<OfferOperation>>()
+
 export function changeResources(
   state: MasterState,
   call: ResourceCall,
+  caller: string | undefined,
   answer: Answer,
   cx: Context,
 ): undefined {
@@ -45,25 +52,40 @@ export function changeResources(
   if (!agent.connected) return answer(fail('AGENT_DISCONNECTED', { agent_id }))
   const problem = capacityProblem(agent) ?? problemOf(operation, contextOf(agent, undefined))
   if (problem !== undefined) return answer(fail('INVALID_RESOURCES', { problem }))
-  attempt(state, { agent, operation, answer }, 1, cx)
+  if (operation.type !== 'RESERVE' || !isMember(state, caller))
+    return attempt(state, { agent, operation, answer, isLimited: false }, 1, cx)
+  const pending = pendingOf.get(state) ?? new Set()
+  const excess = partProblem(state, operation, pending)
+  if (excess !== undefined) return answer(fail('NOT_AVAILABLE', { problem: excess }))
+  pendingOf.set(state, pending.add(operation))
+  const end: Answer = (outcome) => {
+    pending.delete(operation)
+    answer(outcome)
+  }
+  attempt(state, { agent, operation, answer: end, isLimited: true }, 1, cx)
 }
 
 interface Change {
   readonly agent: Agent
   readonly operation: OfferOperation
   readonly answer: Answer
+  /** Whether quotas apply. */
+  readonly isLimited: boolean
 }
 
 function attempt(state: MasterState, change: Change, attempts: number, cx: Context): undefined {
-  const { agent, operation, answer } = change
+  const { agent, operation, answer, isLimited } = change
   const room = rescindConflictingOffers(state, agent, operation, cx)
   if (!room.ok) return answer(fail('NOT_AVAILABLE', { problem: formatFault(room.error) }))
   const conversions = room.value.map(conversionDocument)
-  const update = { agent_id: agent.id, conversions }
+  const update = { agent_id: agent.id, conversions, ...(isLimited && { within_quota: true }) }
   const { resourceVersion } = agent
   cx.ask(state.allocator, UpdateAvailable, update, {}, (outcome) => {
     if (outcome.ok) return answer(carryOut(state, change, resourceVersion, cx))
-    const { code, message } = outcome.error
+    const { code, message, details } = outcome.error
+    const shortage = details?.shortage as QuotaShortage | undefined
+    const problem = shortage && makeRoom(state, shortage, REFUSE_SECONDS, cx)
+    if (problem !== undefined) return answer(fail('NOT_AVAILABLE', { problem }))
     // Allocations that crossed the request arrived before its answer, and have become offers.
     if (code === 'NOT_AVAILABLE' && attempts < ATTEMPTS_MAX) {
       return attempt(state, change, attempts + 1, cx)
