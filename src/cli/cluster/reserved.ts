@@ -14,8 +14,10 @@ import {
   reservationRole,
   resources,
   sameReservations,
+  subtract,
   topReservation,
 } from '../../resources/index.ts'
+import { serviceReservation } from '../../resources/service-storage.ts'
 import { CommandError, commandError, usage } from '../errors.ts'
 import { sizeText } from '../output/amounts.ts'
 
@@ -94,20 +96,39 @@ export function withReservation(
 }
 
 /**
- * The part of a reservation that `wanted` names, or everything except volumes if it is empty.
+ * A role may have several reservations on an agent: one for each principal, and one for each
+ * instance with storage. Those of instances are meant only if there are no others.
+ */
+export function madeByHand(all: readonly Reservation[]): readonly Reservation[] {
+  const byHand = all.filter(({ resources }) => !resources.some(serviceReservation))
+  return byHand.length > 0 ? byHand : all
+}
+
+/**
+ * The part of some reservations that `wanted` names, or everything except volumes if it is empty.
  * @throws CommandError NOT_AVAILABLE for resources that are not reserved
  */
-export function partOf(reservation: Reservation, wanted: readonly Resource[]): Resource[] {
-  const plain = reservation.resources.filter((resource) => !isPersistentVolume(resource))
+export function partOf(
+  reservations: readonly Reservation[],
+  wanted: readonly Resource[],
+): Resource[] {
+  const plain = reservations
+    .flatMap(({ resources }) => resources)
+    .filter((resource) => !isPersistentVolume(resource))
   if (wanted.length === 0) return plain
-  return wanted.map((resource) => {
-    const whole = plain.find((each) => each.name === resource.name)
-    const part = whole && { ...whole, ...amountOf(resource) }
-    if (part === undefined || !contains(merge(plain), merge([part]))) {
-      const problem = `${formatResource(resource)} is not reserved on this agent`
-      throw commandError('NOT_AVAILABLE', { problem })
+  return wanted.flatMap((resource) => {
+    const parts: Resource[] = []
+    let missing: Resource | undefined = resource
+    for (const whole of plain) {
+      if (missing?.name !== whole.name || missing.type !== whole.type) continue
+      const asked = merge([{ ...whole, ...amountOf(missing) }])
+      const rest = subtract(asked, merge([whole]))
+      parts.push(...subtract(asked, rest))
+      missing = rest[0]
     }
-    return part
+    if (missing === undefined) return parts
+    const problem = `${formatResource(resource)} is not reserved on this agent`
+    throw commandError('NOT_AVAILABLE', { problem })
   })
 }
 
@@ -138,7 +159,8 @@ export function spaceFor(
   const own = space.filter(
     (resource) => topReservation(resource) !== undefined && reservationRole(resource) === role,
   )
-  const found = own.find((resource) => sizeOf(resource) >= megabytes)
+  const fitting = own.filter((resource) => sizeOf(resource) >= megabytes)
+  const found = fitting.find((resource) => !serviceReservation(resource)) ?? fitting[0]
   if (found !== undefined) return { ...found, scalar: { value: megabytes } }
   const host = agent.agent_info.hostname
   const largest = Math.max(0, ...own.map(sizeOf))

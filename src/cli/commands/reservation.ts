@@ -2,13 +2,15 @@
 import Type from 'typebox'
 import { ReserveResources, UnreserveResources } from '../../../protocol/operator.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
-import { formatFault, parseResources } from '../../resources/index.ts'
+import type { AgentState } from '../../../protocol/v1/state.ts'
+import { contains, formatFault, merge, parseResources } from '../../resources/index.ts'
 import { agentsOf, findAgent } from '../cluster/agents.ts'
 import { clusterCommand, viewCommand } from '../cluster/cluster-command.ts'
-import type { ClusterClient } from '../cluster/connection.ts'
-import { notFound, resolveId, resolveToEnd } from '../cluster/ids.ts'
+import { notFound, resolveToEnd } from '../cluster/ids.ts'
+import { principalFor } from '../cluster/member.ts'
 import {
   agentIdOf,
+  madeByHand,
   partOf,
   type Reservation,
   reservationsOf,
@@ -59,18 +61,21 @@ const create = clusterCommand({
       placeholder: 'ROLE',
     }),
     principal: Type.String({
-      description: 'principal to record as the owner of the reservation',
+      description:
+        'principal to record as the owner of the reservation; default for a member: her login',
       default: '',
     }),
   },
   async run({ client, options, operands, terminal }) {
     const [agentGiven = '', text = ''] = operands
-    const { role, on, principal } = options
+    const { role, on } = options
+    const principal = principalFor(options)
     if (role === '') throw usage('--role is missing, as in --role eng')
     const agent = await findAgent(client, agentGiven)
-    const below = on === '' ? [] : (await onlyReservation(client, agentIdOf(agent), on)).stack
+    const wanted = parse(text)
+    const below = on === '' ? [] : reservationWith(wanted, agent, on).stack
     const top = { type: 'DYNAMIC' as const, role, ...(principal !== '' && { principal }) }
-    const resources = withReservation(parse(text), below, top)
+    const resources = withReservation(wanted, below, top)
     await client.master(ReserveResources, {
       reserve_resources: { agent_id: { value: agentIdOf(agent) }, resources },
     })
@@ -84,7 +89,7 @@ const rm = clusterCommand({
   operands: '<reservation> [resources]',
   summary: 'Remove reservations.',
   about:
-    'Name a reservation as AGENT/ROLE, with the host name or id of the agent. Without resources the whole reservation is removed, except volumes, which "meseta volume rm" destroys. On a terminal, it asks before it acts on a prefix of the name, unless you give --yes.',
+    'Name a reservation as AGENT/ROLE, with the host name or id of the agent. Without resources the whole reservation is removed, except volumes, which "meseta volume rm" destroys. What is reserved for the storage of services stays, unless the role has nothing else there. On a terminal, it asks before it acts on a prefix of the name, unless you give --yes.',
   examples: [
     ['meseta reservation rm host7/eng', 'the whole reservation of eng on host7'],
     ["meseta reservation rm host7/eng 'cpus:1'", 'only a part of it'],
@@ -102,11 +107,11 @@ const rm = clusterCommand({
         'Name it as AGENT/ROLE, with the whole host name or id of the agent. "meseta reservation ls" lists them.',
       )
     }
-    const { reservation } = await resolveToEnd('reservation', given, candidates, {
+    const { reservation, all } = await resolveToEnd('reservation', given, candidates, {
       yes: options.yes,
       terminal,
     })
-    const resources = partOf(reservation, text === '' ? [] : parse(text))
+    const resources = partOf(madeByHand(all), text === '' ? [] : parse(text))
     await client.master(UnreserveResources, {
       unreserve_resources: { agent_id: { value: agentIdOf(reservation.agent) }, resources },
     })
@@ -133,20 +138,24 @@ function parse(text: string): Resource[] {
 
 /** Static reservations belong to the agent's configuration. Only dynamic ones can be removed. */
 function dynamicOnes(all: readonly Reservation[]) {
-  return all
-    .filter(({ stack }) => stack.at(-1)?.type === 'DYNAMIC')
-    .map((reservation) => {
-      const name = `${reservation.agent.agent_info.hostname}/${reservation.role}`
-      return { id: nameOf(reservation), names: [name], label: name, reservation }
-    })
+  const byName = new Map<string, Reservation[]>()
+  for (const each of all.filter(({ stack }) => stack.at(-1)?.type === 'DYNAMIC'))
+    byName.set(nameOf(each), [...(byName.get(nameOf(each)) ?? []), each])
+  return [...byName].map(([id, all]) => {
+    const [reservation] = all as [Reservation]
+    const name = `${reservation.agent.agent_info.hostname}/${reservation.role}`
+    return { id, names: [name], label: name, reservation, all }
+  })
 }
 
-async function onlyReservation(client: ClusterClient, agentId: string, role: string) {
-  const candidates = reservationsOf(await agentsOf(client))
-    .filter(({ agent }) => agentIdOf(agent) === agentId)
-    .map((reservation) => ({ id: reservation.role, reservation }))
-    .filter(({ id }) => id === role)
-  return resolveId('reservation', role, candidates).reservation
+/** If no reservation of the role has the resources, any will do: the master says what is missing. */
+function reservationWith(wanted: readonly Resource[], agent: AgentState, role: string) {
+  const all = madeByHand(reservationsOf([agent]).filter((each) => each.role === role))
+  const hasThem = ({ resources, stack }: Reservation) =>
+    contains(resources, merge(wanted.map((each) => ({ ...each, reservations: [...stack] }))))
+  const found = all.find(hasThem) ?? all[0]
+  if (found === undefined) throw notFound('reservation', role, [])
+  return found
 }
 
 function nameOf({ agent, role }: Reservation): string {

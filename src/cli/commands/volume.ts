@@ -12,6 +12,7 @@ import { agentsOf, findAgent } from '../cluster/agents.ts'
 import { clusterCommand, viewCommand } from '../cluster/cluster-command.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { resolveAllToEnd, resolveId } from '../cluster/ids.ts'
+import { principalFor } from '../cluster/member.ts'
 import { agentIdOf, kindOf, spaceFor, type VolumeEntry, volumesOf } from '../cluster/reserved.ts'
 import { usage } from '../errors.ts'
 import { noun } from '../options/command.ts'
@@ -62,11 +63,15 @@ const create = clusterCommand({
       description: 'allow several tasks to use it at the same time',
       default: false,
     }),
-    principal: Type.String({ description: 'principal to record as the creator', default: '' }),
+    principal: Type.String({
+      description: 'principal to record as the creator; default for a member: her login',
+      default: '',
+    }),
   },
   async run({ client, options, operands, terminal }) {
     const [id = '', amount = ''] = operands
-    const { agent: agentGiven, role, path, disk, principal } = options
+    const { agent: agentGiven, role, path, disk } = options
+    const principal = principalFor(options)
     if (role === '') throw usage('--role is missing: the role whose reservation provides the space')
     if (agentGiven === '') throw usage('--agent is missing: the host name or id of the agent')
     const agent = await findAgent(client, agentGiven)

@@ -1,7 +1,10 @@
 /** Reservations and volumes as people name them. */
+
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import type { AgentState } from '../../../protocol/v1/state.ts'
+import { homeLabel } from '../../../protocol/work.ts'
 import {
+  madeByHand,
   partOf,
   reservationsOf,
   spaceFor,
@@ -66,13 +69,30 @@ test('a text selects part of a reservation; without one everything but volumes i
     agent([reserved('cpus', 3), reserved('disk', 50), volume('v', 20)]),
   ])
   assert.is(
-    text(partOf(all!, [])),
+    text(partOf([all!], [])),
     'cpus(reservations: [(DYNAMIC,eng)]):3; disk(reservations: [(DYNAMIC,eng)]):50',
   )
-  assert.is(text(partOf(all!, [plain('cpus', 1)])), 'cpus(reservations: [(DYNAMIC,eng)]):1')
+  assert.is(text(partOf([all!], [plain('cpus', 1)])), 'cpus(reservations: [(DYNAMIC,eng)]):1')
   for (const wanted of [plain('cpus', 4), plain('disk', 51), plain('mem', 1)]) {
-    assert.is(refusal(() => partOf(all!, [wanted])).code, 'NOT_AVAILABLE')
+    assert.is(refusal(() => partOf([all!], [wanted])).code, 'NOT_AVAILABLE')
   }
+})
+
+test("a role's reservations count as one, and those of services only if there are no others", () => {
+  const mem = (value: number, more: object): Resource => ({
+    ...plain('mem', value),
+    reservations: [{ type: 'DYNAMIC', role: 'eng', ...more }],
+  })
+  const ofService = mem(32, { labels: { labels: [{ key: homeLabel, value: 'db-0-0123abcd' }] } })
+  const [ann, bob] = [mem(100, { principal: 'ann' }), mem(50, { principal: 'bob' })]
+  const removed = (total: Resource[], wanted: Resource[]) =>
+    partOf(madeByHand(reservationsOf([agent(total)])), wanted)
+      .map(({ scalar }) => scalar!.value)
+      .reduce((sum, each) => sum + each)
+  assert.is(removed([ofService, ann, bob], []), 150)
+  assert.is(removed([ofService, ann, bob], [plain('mem', 120)]), 120)
+  assert.is(refusal(() => removed([ofService, ann], [plain('mem', 101)])).code, 'NOT_AVAILABLE')
+  assert.is(removed([ofService], []), 32)
 })
 
 test('volumes show whether they are in use', () => {
