@@ -37,6 +37,7 @@ import { ServiceWorkload, servicePrefix } from '../services/workload.ts'
 import type { SchedulerState } from '../state.ts'
 import { foreignHostIn } from './foreign-hosts.ts'
 import { documentsOf } from './names.ts'
+import { refusalOfStorage } from './team-storage.ts'
 
 /** A login, and what its calls are checked with. */
 export interface Caller {
@@ -99,12 +100,11 @@ export function refusalOfCall(
   const foreign = refusalOf(guarded, asker, inRoles, state.cx)
   if (foreign !== undefined) return foreign
   const taken = isInTeam(caller)
-    ? foreignHostIn(state, call, (name) => mayUse(caller, name))
+    ? foreignHostIn(state, caller.acls, call, (name) => mayUse(caller, name))
     : undefined
-  if (taken !== undefined) {
-    const action = `route ${taken}, which a service of another role uses`
-    return failure('DENIED', { principal: caller.principal, action })
-  }
+  if (taken !== undefined) return failure('DENIED', { principal: caller.principal, action: taken })
+  const full = isInTeam(caller) && refusalOfStorage(state, caller.acls, call, namesIn(call))
+  if (full) return full
   for (const [subject, needs, present] of needsOfCall(state, caller, call)) {
     for (const [permission, field] of needs) {
       const refusal = refusalOf(guarded, asker, [permission], state.cx)

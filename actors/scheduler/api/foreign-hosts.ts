@@ -1,31 +1,121 @@
-/** A route with a longer path or a more exact host name would take requests away from another team. */
+/**
+ * The host names and ports that the members of a team may route. Proxies prefer a more exact host
+ * name and a longer path, so such a route takes requests away from another team, and a wildcard
+ * catches those for names that it does not own. Only what a call adds is checked.
+ */
 import type { WorkCall } from '../../../protocol/work.ts'
-import { type Routed, routesOf } from '../../../src/workloads/traffic.ts'
+import type { Acls } from '../../../src/security/acl/index.ts'
+import { hostClaim, portClaim, type Routed, routesOf } from '../../../src/workloads/traffic.ts'
 import { servicesOf } from '../services/routing.ts'
 import type { Service } from '../services/service.ts'
 import { revertTarget } from '../services/versions.ts'
 import type { SchedulerState } from '../state.ts'
 import { documentsOf } from './names.ts'
+import { teamOfName } from './team-storage.ts'
 
-/** The first host name that the call adds to a route, and that a service of others already has. */
+const ALL = '*'
+/** The usual ports that proxies share among hosts. A route that listens there is for all of them. */
+const SHARED_PORTS = [80, 443, 5080, 5443, 8000, 8443]
+/** So that one team cannot claim all ports of the proxies. */
+const PORTS_MAX = 100
+
+/** What a team has been given, and what others have. All in lower case. */
+interface Claims {
+  readonly team: string
+  readonly granted: readonly string[]
+  readonly grantedToOthers: readonly string[]
+  readonly routedByOthers: readonly string[]
+  /** Of roles without a team, which only an administrator or an operator can have routed. */
+  readonly routedOutside: readonly string[]
+}
+
+/**
+ * What the call may not do, as the end of "NAME may not ..."; undefined if its routes are allowed.
+ * @param isOwn whether the caller may use the role of a full name
+ */
 export function foreignHostIn(
   state: SchedulerState,
+  acls: Acls,
   call: WorkCall,
   isOwn: (name: string) => boolean,
 ): string | undefined {
   if (call.type !== 'APPLY_WORK' && call.type !== 'REVERT_SERVICE') return undefined
   const services = servicesOf(state)
-  const theirs = [...services.values()]
-    .filter(({ name }) => !isOwn(name))
-    .flatMap(({ document }) => hostsOf(document))
-  const wanted =
+  const wanted: Readonly<Record<string, Routed | undefined>> =
     call.type === 'APPLY_WORK' ? documentsOf(call).service : reverted(services, call.revert_service)
-  return Object.entries<Routed | undefined>(wanted)
-    .flatMap(([name, document]) => {
-      const before = hostsOf(services.get(name)?.document)
-      return hostsOf(document).filter((host) => !before.includes(host))
-    })
-    .find((host) => theirs.some((pattern) => covers(pattern, host)))
+  const teamOf = (name: string) => teamOfName(state, acls, name)
+  const others = [...services.values()].filter(({ name }) => !isOwn(name))
+  const hostsIn = (all: readonly Service[]) =>
+    all.flatMap(({ document }) => hostsOf(document).map(({ host }) => host))
+  const grantsTo = (isMeant: (role: string) => boolean) =>
+    [...acls.teamRoles].flatMap(([role, team]) =>
+      isMeant(role) ? (team?.hosts ?? []).map((host) => host.toLowerCase().replace(/\.$/, '')) : [],
+    )
+  for (const team of new Set(Object.keys(wanted).map(teamOf))) {
+    const isAbove = (role: string) => `${team}/`.startsWith(`${role}/`)
+    const claims: Claims = {
+      team: team ?? '',
+      granted: grantsTo(isAbove),
+      grantedToOthers: grantsTo((role) => !isAbove(role)).filter((host) => host !== ALL),
+      routedByOthers: hostsIn(others),
+      routedOutside: hostsIn(others.filter(({ name }) => teamOf(name) === undefined)),
+    }
+    const isOfTeam = ([name]: readonly [string, unknown]) => teamOf(name) === team
+    const before = new Map<string, Routed | undefined>(
+      [...services].filter(isOfTeam).map(([name, { document }]) => [name, document]),
+    )
+    const changed = Object.entries(wanted).filter(isOfTeam)
+    for (const [name, document] of changed) {
+      const refusal = refusalOfHosts(claims, before.get(name), document)
+      if (refusal !== undefined) return refusal
+    }
+    const ports = portsIn(new Map([...before, ...changed]).values())
+    if (ports > Math.max(PORTS_MAX, portsIn(before.values())))
+      return `route more than ${PORTS_MAX} ports of the proxies in one team`
+  }
+  return undefined
+}
+
+function refusalOfHosts(
+  claims: Claims,
+  before: Routed | undefined,
+  after: Routed | undefined,
+): string | undefined {
+  const present = hostsOf(before)
+  for (const { host, claim, words } of hostsOf(after)) {
+    if (present.some((each) => each.claim === claim)) continue
+    const isNew = !present.some((each) => each.host === host)
+    const reason = reasonAgainst(claims, host, isNew)
+    if (reason !== undefined) return `route ${words}${reason}`
+  }
+  return undefined
+}
+
+/** @param isNew false: the service has a route with this host, and another path */
+function reasonAgainst(claims: Claims, host: string, isNew: boolean): string | undefined {
+  const { team, granted, grantedToOthers, routedByOthers, routedOutside } = claims
+  const own = closestMatch(granted, host)
+  const inUse = ', which a service of another role uses'
+  // Teams that were both given a name share it, each with paths of its own.
+  if (granted.includes(host)) return undefined
+  if (closestMatch(grantedToOthers, host) > own) return ', which belongs to another team'
+  if (host !== ALL && routedByOthers.includes(host)) return inUse
+  if (!isNew) return undefined
+  const wildcards = routedOutside.filter((each) => each !== ALL)
+  if (closestMatch(wildcards, host) > own) return inUse
+  if (!host.startsWith('*') || own > 0) return undefined
+  return `. Route exact host names, or ask an administrator for "meseta team set ${team} --hosts '${host}'"`
+}
+
+/** How exact the best pattern is that covers a name or a pattern; 0 if none does. */
+function closestMatch(patterns: readonly string[], host: string): number {
+  let best = 0
+  for (const pattern of patterns) {
+    if (pattern === host) return Number.POSITIVE_INFINITY
+    if (pattern === ALL || (pattern.startsWith('*.') && host.endsWith(pattern.slice(1))))
+      best = Math.max(best, pattern.length)
+  }
+  return best
 }
 
 function reverted(
@@ -36,13 +126,22 @@ function reverted(
   return { [name]: service && revertTarget(service, version)?.settings }
 }
 
-function covers(pattern: string, host: string): boolean {
-  return pattern === host || (pattern.startsWith('*.') && host.endsWith(pattern.slice(1)))
+function hostsOf(document: Routed | undefined) {
+  return routesOf(document).flatMap((route) => {
+    const { kind, listen = 0, hosts, path } = route
+    const names = hosts.length === 0 && path !== '/' ? [ALL] : hosts
+    const named = names.map((name) => ({
+      host: name.toLowerCase(),
+      claim: hostClaim(name, path),
+      words: name === ALL ? `${path} for all hosts` : name.toLowerCase(),
+    }))
+    if (kind === 'udp' || !SHARED_PORTS.includes(listen)) return named
+    const words = `the port ${listen}, which proxies share among all hosts`
+    return [...named, { host: ALL, claim: portClaim(route), words }]
+  })
 }
 
-/** A route with only a path is for all hosts. */
-function hostsOf(document: Routed | undefined): string[] {
-  return routesOf(document).flatMap(({ hosts, path }) =>
-    hosts.length === 0 && path !== '/' ? ['*'] : hosts.map((host) => host.toLowerCase()),
-  )
+function portsIn(documents: Iterable<Routed | undefined>): number {
+  const routes = [...documents].flatMap((each) => routesOf(each))
+  return new Set(routes.filter(({ listen }) => listen !== undefined).map(portClaim)).size
 }

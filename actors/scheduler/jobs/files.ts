@@ -29,7 +29,7 @@ const filePrefix = 'file/'
 const CHUNKS = 'chunks'
 const MIB = 1024 * 1024
 /** For all files together. The leader keeps them in memory. */
-const TOTAL_BYTES_MAX = 256 * MIB
+export const STORED_BYTES_MAX = 256 * MIB
 /** How long a file that nothing needs is kept, so that its sender can apply the document. */
 const UNUSED_MS = 60_000
 
@@ -134,10 +134,35 @@ function refusalOfFile(state: SchedulerState, key: string, size: number): Failur
     return failure('INVALID_MESSAGE', { problem })
   }
   const total = () => [...state.files.values()].reduce((sum, file) => sum + file.size, size)
-  if (total() > TOTAL_BYTES_MAX) sweep(state)
-  if (total() <= TOTAL_BYTES_MAX) return undefined
-  const problem = `The scheduler has no room for these files: it keeps ${TOTAL_BYTES_MAX / MIB} MiB for all services and jobs. Remove those that are no longer needed, as with "meseta job rm".`
+  if (total() > STORED_BYTES_MAX) sweep(state)
+  if (total() <= STORED_BYTES_MAX) return undefined
+  const problem = `The scheduler has no room for these files: it keeps ${STORED_BYTES_MAX / MIB} MiB for all services and jobs. Remove those that are no longer needed, as with "meseta job rm".`
   return failure('CONFLICT', { problem })
+}
+
+/**
+ * How much the files of some roles take, and how much sending a file adds to that.
+ * @param isOwn whether a full name is in these roles
+ * @param part files that nothing needs are removed first, if the new one would not fit into this
+ * @param overhead is counted for each file
+ */
+export function storedBytes(
+  state: SchedulerState,
+  { name, sha256, size }: { readonly name: string; readonly sha256: string; readonly size: number },
+  isOwn: (name: string) => boolean,
+  part: number,
+  overhead: number,
+): { used: number; wanted: number } {
+  const key = keyOf(name, sha256)
+  if (state.files.get(key)?.size === size) return { used: 0, wanted: 0 }
+  const wanted = size + overhead
+  const used = () =>
+    [...state.files].reduce(
+      (sum, [each, file]) => (each !== key && isOwn(each) ? sum + file.size + overhead : sum),
+      0,
+    )
+  if (used() + wanted > part) sweep(state)
+  return { used: used(), wanted }
 }
 
 function hashOf({ chunks }: SentFile): string {
