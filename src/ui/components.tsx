@@ -1,11 +1,13 @@
 /** Small components used by all pages. */
+
 import type { Child } from 'hono/jsx'
 import { useEffect, useRef, useState } from 'hono/jsx/dom'
 import { Refused } from './calls.ts'
 import { copyText } from './clipboard.ts'
 import type { Fact } from './fact.ts'
 import { count, memory, memoryUnit, percent } from './format.ts'
-import type { Amount } from './view-models.ts'
+import { may } from './permissions.ts'
+import type { Amount, PageAction } from './view-models.ts'
 
 interface PageHeaderProps {
   readonly title: Child
@@ -218,6 +220,8 @@ interface ConfirmProps {
   readonly disabled?: boolean
   /** For rows of tables. */
   readonly small?: boolean
+  /** There is no button for a login that may not do this. */
+  readonly needs?: PageAction
 }
 
 type ConfirmStep = 'idle' | 'asking' | 'busy' | 'done'
@@ -235,6 +239,7 @@ export function Confirm({
   dangerous = false,
   disabled = false,
   small = false,
+  needs = 'change',
 }: ConfirmProps) {
   const [{ step, of }, setState] = useState<{ step: ConfirmStep; of: Child }>(idle)
   const [refused, setRefused] = useState<Refused>()
@@ -244,6 +249,7 @@ export function Confirm({
     const timer = setTimeout(() => setState(idle), latestMs)
     return () => clearTimeout(timer)
   }, [step])
+  if (!may('change') || !may(needs)) return null
   // If the page replaces the button, a confirmation for one must not apply to the other.
   const shown = of === children ? step : 'idle'
   const setStep = (next: ConfirmStep) => setState({ step: next, of: children })

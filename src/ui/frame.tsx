@@ -1,10 +1,12 @@
 /** The frame around every page: health of the cluster, navigation, and whether the page is live. */
+
 import type { Child } from 'hono/jsx'
 import { useEffect, useState } from 'hono/jsx/dom'
 import { clockTime, count, plural } from './format.ts'
 import type { Live } from './live.ts'
 import type { PageLocation } from './location.ts'
 import { Icon, MarkOf, ThemeIcon } from './marks.tsx'
+import { may } from './permissions.ts'
 import { type Session, session, signOut } from './session.ts'
 import { changeTheme } from './theme.ts'
 import { Age } from './times.tsx'
@@ -46,6 +48,11 @@ const groups: ReadonlyArray<readonly [string, readonly Item[]]> = [
     ],
   ],
 ]
+
+function isAllowed([path]: Item): boolean {
+  if (path === 'actors') return may('view_actors')
+  return path !== 'metrics' || may('view_metrics')
+}
 
 interface PageFrameProps {
   readonly location: PageLocation
@@ -100,7 +107,7 @@ export function PageFrame({ location, live, find, children }: PageFrameProps) {
                   {title}
                 </li>
               ),
-              ...items.map(([path, name, counted]) => (
+              ...items.filter(isAllowed).map(([path, name, counted]) => (
                 <li key={path}>
                   <a
                     href={`#/${path}`}

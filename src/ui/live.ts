@@ -2,7 +2,9 @@
  * The stream of the current page. It pauses while the tab is hidden, and then starts with the whole
  * page, so a missed message does no harm.
  */
+
 import { useEffect, useRef, useState } from 'hono/jsx/dom'
+import { setDenied } from './permissions.ts'
 import { session } from './session.ts'
 import type { Frame, View, ViewUpdate } from './view-models.ts'
 
@@ -47,6 +49,7 @@ export function useLive(address: string): Live & { again: () => void } {
     }
     const hear = ({ data }: MessageEvent<string>) => {
       const update = JSON.parse(data) as ViewUpdate
+      if (update.denied) setDenied(update.denied)
       ahead = update.now - Date.now()
       clearTimeout(silence)
       silence = setTimeout(lose, silenceMs)

@@ -62,9 +62,22 @@ export interface Frame {
   readonly frameworks: number
 }
 
+/** What the pages offer only to some logins. Without `change`, a login may only read. */
+export type PageAction =
+  | `${'drain' | 'deactivate' | 'reactivate'}_agents`
+  | 'mark_agents_gone'
+  | 'update_maintenance_schedules'
+  | `${'start' | 'stop'}_maintenances`
+  | 'access_mesos_logs'
+  | 'view_metrics'
+  | 'view_actors'
+  | 'change'
+
 /** A message of the live stream with the changes since the previous one. */
 export interface ViewUpdate {
   readonly now: number
+  /** In the first message. */
+  readonly denied?: readonly PageAction[]
   readonly frame?: Frame
   readonly view?: View
 }
@@ -264,6 +277,8 @@ export interface FrameworksView {
 
 export interface FrameworkView extends FrameworkRow {
   readonly page: 'framework'
+  /** The login may not tear it down, or rescind its offers. */
+  readonly locked?: boolean
   readonly user: string
   readonly host?: string
   readonly principal?: string
@@ -355,6 +370,8 @@ export type TaskFiles = Pick<TaskView, 'agent' | 'sandbox' | 'over'> &
   Partial<Pick<TaskView, 'id' | 'name' | 'state'>>
 
 export interface OfferRow {
+  /** The login may not rescind it. */
+  readonly locked?: boolean
   readonly id: string
   readonly framework: string
   readonly frameworkName: string
@@ -373,6 +390,8 @@ export interface OffersView extends Pagination {
 }
 
 export interface RoleRow {
+  /** The login may change neither its quota nor its weight. */
+  readonly locked?: boolean
   readonly name: string
   readonly depth: number
   readonly weight: number

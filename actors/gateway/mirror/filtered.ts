@@ -2,7 +2,7 @@
  * The mirror as seen by one login, without the entries that the `view_...` rules of the ACLs hide
  * in the master's lists.
  */
-import type { ClusterEvent } from '../../../protocol/events.ts'
+import type { ClusterEvent, ClusterEventOf } from '../../../protocol/events.ts'
 import type {
   AgentState,
   ExecutorState,
@@ -19,10 +19,17 @@ import {
 import { Contents } from './contents.ts'
 import { Mirror } from './index.ts'
 
+type Preemption = Pick<
+  ClusterEventOf<'PREEMPTION_STARTED'>['preemption_started'],
+  'framework_id' | 'task_ids' | 'role'
+>
+
 export class FilteredMirror extends Mirror {
   readonly #whole: Mirror
   readonly #may: May
   readonly #agents = new WeakMap<AgentState, AgentState>()
+  /** By framework and id, whether the login sees all tasks that have had this id. */
+  readonly #seenIds = new WeakMap<Contents, Map<string, boolean>>()
   #filtered: { readonly whole: Contents; readonly version: number; readonly contents: Contents }
 
   constructor(whole: Mirror, may: May) {
@@ -121,6 +128,29 @@ export class FilteredMirror extends Mirror {
     return this.#may('view_tasks', user) && this.#may('use_role', role)
   }
 
+  /** An event may be older than the end of its task, whose id may have been reused since. */
+  #seesId(framework: string, id: string): boolean {
+    const { contents: whole } = this.#whole
+    const present = whole.tasks.find(framework, id)
+    if (present !== undefined) return this.#seesTask(present.user, present.role)
+    let seen = this.#seenIds.get(this.contents)
+    if (seen === undefined) {
+      seen = new Map()
+      for (const row of whole.tasks) {
+        const key = `${row.framework}\n${row.id}`
+        seen.set(key, seen.get(key) !== false && this.#seesTask(row.user, row.role))
+      }
+      this.#seenIds.set(this.contents, seen)
+    }
+    return seen.get(`${framework}\n${id}`) === true
+  }
+
+  #preemption<P extends Preemption>(preemption: P): P {
+    const { framework_id, task_ids } = preemption
+    const seen = task_ids.filter(({ value }) => this.#seesId(framework_id.value, value))
+    return { ...preemption, task_ids: seen }
+  }
+
   #shown(event: ClusterEvent): ClusterEvent {
     switch (event.type) {
       case 'AGENT_ADDED':
@@ -137,6 +167,14 @@ export class FilteredMirror extends Mirror {
           ...event,
           framework_updated: { framework: this.#framework(event.framework_updated.framework) },
         }
+      case 'AGENT_REREGISTERED': {
+        const agent_info = seenInfo(event.agent_reregistered.agent_info, this.#may)
+        return { ...event, agent_reregistered: { ...event.agent_reregistered, agent_info } }
+      }
+      case 'PREEMPTION_STARTED':
+        return { ...event, preemption_started: this.#preemption(event.preemption_started) }
+      case 'PREEMPTION_ENDED':
+        return { ...event, preemption_ended: this.#preemption(event.preemption_ended) }
       default:
         return event
     }
@@ -144,7 +182,7 @@ export class FilteredMirror extends Mirror {
 
   /** Events follow once the whole mirror has been updated. */
   #sees(event: ClusterEvent): boolean {
-    const { frameworks, completedFrameworks, tasks } = this.#whole.contents
+    const { frameworks, completedFrameworks } = this.#whole.contents
     switch (event.type) {
       case 'TASK_ADDED': {
         const { task } = event.task_added
@@ -152,8 +190,14 @@ export class FilteredMirror extends Mirror {
       }
       case 'TASK_UPDATED': {
         const { framework_id, status } = event.task_updated
-        const row = tasks.find(framework_id.value, status.task_id.value)
-        return row !== undefined && this.#seesTask(row.user, row.role)
+        return this.#seesId(framework_id.value, status.task_id.value)
+      }
+      case 'PREEMPTION_STARTED':
+      case 'PREEMPTION_ENDED': {
+        const preemption =
+          event.type === 'PREEMPTION_STARTED' ? event.preemption_started : event.preemption_ended
+        const { role, task_ids } = this.#preemption<Preemption>(preemption)
+        return task_ids.length > 0 || this.#may('use_role', role)
       }
       case 'FRAMEWORK_ADDED':
         return seesFramework(this.#may, event.framework_added.framework.framework_info)

@@ -47,10 +47,11 @@ export class History {
   /** Stored encoded, because most of them are never shown. */
   #events: StoredEvent[] = []
   #nextId = 1
-  readonly lostAgents = new Map<string, LostAgent>()
+  readonly lostAgents: Map<string, LostAgent>
   /** Hosts of agents by id, to name those that have left. */
-  readonly #hosts = new Map<string, string>()
-  readonly #samples: Array<{ at: number; values: ReadonlyMap<string, number> }> = []
+  readonly #hosts: Map<string, string>
+  /** Of the whole cluster: show them only to logins that may read metrics. */
+  readonly #samples: Array<{ at: number; values: ReadonlyMap<string, number> }>
   /** Of all roles: show only those that pass `seesRole`. */
   readonly shares: ShareHistory
   /** Nodes of all masters, according to the last leader. */
@@ -60,7 +61,16 @@ export class History {
 
   constructor(filter?: Filter) {
     this.#filter = filter
-    this.shares = filter?.whole.shares ?? new ShareHistory(samplesMax)
+    const whole = filter?.whole
+    this.shares = whole?.shares ?? new ShareHistory(samplesMax)
+    this.lostAgents = whole?.lostAgents ?? new Map()
+    this.#hosts = whole === undefined ? new Map() : whole.#hosts
+    this.#samples = whole === undefined ? [] : whole.#samples
+  }
+
+  /** Whether it is for a login that sees only a part of the cluster. */
+  get isFiltered(): boolean {
+    return this.#filter !== undefined
   }
 
   seesRole(role: string): boolean {

@@ -16,6 +16,7 @@ import { download, listFiles, readPiece } from './files.ts'
 import type { History } from './history.ts'
 import { liveStream } from './live.ts'
 import { locationLengthMax } from './location.ts'
+import { deniedActions } from './permissions.ts'
 import { search } from './search.ts'
 import { withTimeout } from './timeout.ts'
 import { usageOf } from './usage.ts'
@@ -59,10 +60,11 @@ export function webUi(
     context.principal === undefined ? contextForLogin(request, context) : context
 
   const answers: Readonly<Record<string, Answer>> = {
-    live(query) {
+    live(query, request) {
       const address = query.text('at') ?? '/'
       if (address.length > locationLengthMax) return text(414, 'The address is too long.')
-      return liveStream({ address, maker, mirror, clock, fault })
+      const denied = deniedActions(contextOf(request), loginOf(request)?.readOnly === true)
+      return liveStream({ address, denied, maker, mirror, clock, fault })
     },
     async find(query) {
       const [contents, workloads = { services: [], jobs: [] }] = await Promise.all([

@@ -1,5 +1,7 @@
 /** One stream for each tab: the content of the current page, sent again after each change. */
+
 import type { Clock } from '../../../src/runtime/ports.ts'
+import type { PageAction } from '../../../src/ui/view-models.ts'
 import { ResponseStream } from '../http/response-stream.ts'
 import type { Mirror } from '../mirror/index.ts'
 import type { ViewCache } from './view-cache.ts'
@@ -14,6 +16,7 @@ const encoder = new TextEncoder()
 
 export interface LiveOptions {
   readonly address: string
+  readonly denied: readonly PageAction[]
   readonly maker: ViewCache
   readonly mirror: Mirror
   readonly clock: Clock
@@ -38,7 +41,7 @@ export function liveStream(options: LiveOptions): Response {
 }
 
 async function send(
-  { address, maker, mirror, clock }: LiveOptions,
+  { address, denied, maker, mirror, clock }: LiveOptions,
   output: ResponseStream,
   signal: AbortSignal,
 ): Promise<void> {
@@ -47,6 +50,7 @@ async function send(
     const { version } = mirror
     const made = await maker.make(address)
     const parts = [`"now":${Math.round(clock.now())}`]
+    if (frame === '') parts.push(`"denied":${JSON.stringify(denied)}`)
     if (made.frame !== frame) parts.push(`"frame":${made.frame}`)
     if (made.view !== view) parts.push(`"view":${made.view}`)
     if (parts.length > 1 || clock.monotonic() - sentMs > heartbeatMs) {

@@ -34,10 +34,10 @@ export const views: Readonly<Record<string, ViewBuilder>> = {
     const make = path[1] === undefined ? agentsView : path[1] === 'map' ? mapView : agentView
     return make({ path, query }, contents, sources)
   },
-  frameworks: (location, contents) =>
+  frameworks: (location, contents, sources) =>
     location.path[1] === undefined
       ? frameworksView(location, contents)
-      : frameworkView(location, contents),
+      : frameworkView(location, contents, sources),
   tasks: (location, contents) =>
     location.path[2] === undefined ? tasksView(location, contents) : taskView(location, contents),
   sandboxes: sandboxView,
@@ -152,7 +152,7 @@ export class ViewCache {
       ? views[location.path[0] ?? '']
       : undefined
     if (make === undefined) return notFoundView
-    const made = Promise.resolve(make(location, contents, this.#sources)).catch(deniedView)
+    const made = (async () => make(location, contents, this.#sources))().catch(deniedView)
     return withTimeout(made, this.#clock, timeoutMs)
   }
 }

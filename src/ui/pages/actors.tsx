@@ -2,6 +2,7 @@ import { Bar, Count, PageHeader } from '../components.tsx'
 import { valueIn } from '../fields.ts'
 import { count, duration, plural } from '../format.ts'
 import { hrefWith, type PageLocation } from '../location.ts'
+import { may } from '../permissions.ts'
 import { type Column, Filter, Table } from '../table.tsx'
 import type { ActorRow, ActorsView, LinesView } from '../view-models.ts'
 
@@ -88,15 +89,17 @@ export function NodeTools({ view, location, label }: NodeToolsProps) {
   return (
     <>
       <nav class="tabs" aria-label="Parts of the node">
-        {tabs.map(([page, tab, title]) => (
-          <a
-            key={page}
-            href={hrefWith(location, { tab, q: '' })}
-            aria-current={page === view.page ? 'page' : undefined}
-          >
-            {title}
-          </a>
-        ))}
+        {tabs
+          .filter(([page]) => page === 'actors' || may('access_mesos_logs'))
+          .map(([page, tab, title]) => (
+            <a
+              key={page}
+              href={hrefWith(location, { tab, q: '' })}
+              aria-current={page === view.page ? 'page' : undefined}
+            >
+              {title}
+            </a>
+          ))}
       </nav>
       <div class="tools">
         <Filter location={location} label={label} />

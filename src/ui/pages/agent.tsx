@@ -28,6 +28,7 @@ export function AgentPage({ view }: { view: AgentView }) {
           <>
             {isRegistered && !isIn && condition !== 'disconnected' && (
               <Confirm
+                needs="reactivate_agents"
                 sure={`Yes, offer ${host} again`}
                 run={() => call('REACTIVATE_AGENT', { agent_id })}
               >
@@ -37,12 +38,14 @@ export function AgentPage({ view }: { view: AgentView }) {
             {isIn && (
               <>
                 <Confirm
+                  needs="deactivate_agents"
                   sure="Yes, stop offering it"
                   run={() => call('DEACTIVATE_AGENT', { agent_id })}
                 >
                   Deactivate
                 </Confirm>
                 <Confirm
+                  needs="drain_agents"
                   sure={`Yes, end its ${plural(tasks, 'task')} within 10 minutes`}
                   run={() =>
                     call('DRAIN_AGENT', { agent_id, max_grace_period: { seconds: graceSeconds } })
@@ -54,6 +57,7 @@ export function AgentPage({ view }: { view: AgentView }) {
             )}
             <Confirm
               dangerous
+              needs="mark_agents_gone"
               sure={`Yes, mark ${host} as gone for good`}
               run={() => call('MARK_AGENT_GONE', { agent_id })}
             >

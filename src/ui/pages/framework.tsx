@@ -33,7 +33,8 @@ export function FrameworkPage({ view }: { view: FrameworkView }) {
           </>
         }
         actions={
-          !isOver && (
+          !isOver &&
+          !view.locked && (
             <>
               <Confirm
                 sure="Yes, rescind its offers"

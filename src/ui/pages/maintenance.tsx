@@ -5,6 +5,7 @@ import { valueIn } from '../fields.ts'
 import { clockTime, duration, exactTime, plural, time } from '../format.ts'
 import { now, useNow } from '../live.ts'
 import { href } from '../location.ts'
+import { may } from '../permissions.ts'
 import type { MaintenanceView } from '../view-models.ts'
 import { isUtc } from '../zone.ts'
 
@@ -29,6 +30,7 @@ function ticksOf(from: number, to: number): number[] {
 export function MaintenancePage({ view: { windows } }: { view: MaintenanceView }) {
   const [planning, setPlanning] = useState(false)
   const nowMs = useNow(10_000)
+  const mayPlan = may('change') && may('update_maintenance_schedules')
   const from = Math.min(nowMs, ...windows.map(({ begin }) => begin)) - hourMs / 4
   const to = Math.max(nowMs + 4 * hourMs, ...windows.map(({ begin, end }) => end ?? begin + hourMs))
   const at = (ms: number) => `${Math.max(0, Math.min(100, (100 * (ms - from)) / (to - from)))}%`
@@ -39,7 +41,8 @@ export function MaintenancePage({ view: { windows } }: { view: MaintenanceView }
       <PageHeader
         title="Maintenance"
         actions={
-          !planning && (
+          !planning &&
+          mayPlan && (
             <button type="button" class="button" onClick={() => setPlanning(true)}>
               Schedule …
             </button>
@@ -54,10 +57,10 @@ export function MaintenancePage({ view: { windows } }: { view: MaintenanceView }
       {windows.length === 0 ? (
         <EmptyState>
           <p>
-            Before maintenance starts, frameworks are asked to give the machines back. In a
-            terminal:
+            Before maintenance starts, frameworks are asked to give the machines back.
+            {mayPlan && ' In a terminal:'}
           </p>
-          <Command>meseta maintenance schedule HOST --in 2h --for 30m</Command>
+          {mayPlan && <Command>meseta maintenance schedule HOST --in 2h --for 30m</Command>}
         </EmptyState>
       ) : (
         <div class="windows">
@@ -134,6 +137,7 @@ function WindowRow({ window, at, ticks, nowMs }: WindowRowProps) {
         ))}
         {isDown ? (
           <Confirm
+            needs="stop_maintenances"
             sure="Yes, let them register again"
             run={() =>
               call('STOP_MAINTENANCE', { machines: down.map((hostname) => ({ hostname })) })
@@ -145,12 +149,17 @@ function WindowRow({ window, at, ticks, nowMs }: WindowRowProps) {
           <span class="actions">
             <Confirm
               dangerous
+              needs="start_maintenances"
               sure={`Yes, take ${plural(hosts.length, 'machine')} down`}
               run={() => call('START_MAINTENANCE', { machines })}
             >
               Start …
             </Confirm>
-            <Confirm sure="Yes, cancel it" run={() => changePlan(hosts)}>
+            <Confirm
+              needs="update_maintenance_schedules"
+              sure="Yes, cancel it"
+              run={() => changePlan(hosts)}
+            >
               Cancel
             </Confirm>
           </span>

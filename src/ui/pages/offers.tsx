@@ -3,6 +3,7 @@ import { Charts } from '../chart.tsx'
 import { Confirm, Count, Memory, PageHeader } from '../components.tsx'
 import { plural } from '../format.ts'
 import { href, type PageLocation } from '../location.ts'
+import { may } from '../permissions.ts'
 import { type Column, Facets, Filter, Table, TableFooter } from '../table.tsx'
 import type { OfferRow, OffersView } from '../view-models.ts'
 
@@ -26,14 +27,15 @@ const columns: readonly Column<OfferRow>[] = [
   {
     title: <span class="unseen">Change</span>,
     look: 'number cell below-right',
-    cell: ({ id }) => (
-      <Confirm
-        sure="Yes, rescind it"
-        run={() => call('RESCIND_OFFERS', { offer_ids: [{ value: id }] })}
-      >
-        Rescind
-      </Confirm>
-    ),
+    cell: ({ id, locked }) =>
+      !locked && (
+        <Confirm
+          sure="Yes, rescind it"
+          run={() => call('RESCIND_OFFERS', { offer_ids: [{ value: id }] })}
+        >
+          Rescind
+        </Confirm>
+      ),
   },
 ]
 
@@ -44,7 +46,7 @@ export function OffersPage({ view, location }: { view: OffersView; location: Pag
         {view.total === 0 ? 'No offer is' : plural(view.total, 'offer is', 'offers are')} waiting
         for an answer
       </PageHeader>
-      <Charts series={view.series} />
+      {may('view_metrics') && <Charts series={view.series} />}
       <div class="tools section">
         <Filter location={location} label="Framework or host" />
         <Facets facets={view.facets} location={location} />

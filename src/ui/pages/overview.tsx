@@ -4,6 +4,7 @@ import { Command, PageHeader, Resources, Share } from '../components.tsx'
 import { count, stateLabel } from '../format.ts'
 import { href } from '../location.ts'
 import { Icon, MarkOf } from '../marks.tsx'
+import { may } from '../permissions.ts'
 import { Age, Time } from '../times.tsx'
 import type { Alert, EventRow, Frame, OverviewView } from '../view-models.ts'
 
@@ -52,9 +53,11 @@ export function OverviewPage({ view, frame }: OverviewProps) {
         </div>
       )}
       <Resources amounts={resources} />
-      <section class="section">
-        <Charts series={series} />
-      </section>
+      {may('view_metrics') && (
+        <section class="section">
+          <Charts series={series} />
+        </section>
+      )}
       <div class="halves section">
         <div>
           <section class="list">

@@ -2,6 +2,7 @@ import { useState } from 'hono/jsx/dom'
 import { Count, EmptyState, PageHeader } from '../components.tsx'
 import { count, memory, memoryUnit, plural } from '../format.ts'
 import { hrefWith, type PageLocation } from '../location.ts'
+import { may } from '../permissions.ts'
 import { RoleForm } from '../role-form.tsx'
 import { type Column, Table } from '../table.tsx'
 import type { RoleRow, RolesView } from '../view-models.ts'
@@ -91,11 +92,13 @@ export function RolesPage({ view, location }: { view: RolesView; location: PageL
     {
       title: <span class="unseen">Change</span>,
       look: 'number cell right end',
-      cell: ({ name }) => (
-        <button type="button" class="button small" onClick={() => setEdited(name)}>
-          Change …
-        </button>
-      ),
+      cell: ({ name, locked }) =>
+        may('change') &&
+        !locked && (
+          <button type="button" class="button small" onClick={() => setEdited(name)}>
+            Change …
+          </button>
+        ),
     },
   ]
   const chosen = view.rows.find(({ name }) => name === edited)

@@ -5,6 +5,7 @@ import { valueIn } from '../fields.ts'
 import { count, plural, sentence, stateLabel } from '../format.ts'
 import { href } from '../location.ts'
 import { MarkOf, State } from '../marks.tsx'
+import { may } from '../permissions.ts'
 import { type Column, Table } from '../table.tsx'
 import { Age, Time } from '../times.tsx'
 import type { InstanceRow, ServiceView } from '../workload-view-models.ts'
@@ -190,6 +191,7 @@ function Scale({ name, present }: { name: string; present: number }) {
   const [typed, setTyped] = useState<string>()
   const wanted = Number(typed ?? present)
   const isCount = typed !== '' && Number.isInteger(wanted) && wanted >= 0 && wanted <= instancesMax
+  if (!may('change')) return null
   return (
     <span class="scale-to">
       <input

@@ -3,6 +3,7 @@ import { duration, memory, momentTime, sentence, stateLabel } from '../format.ts
 import { now } from '../live.ts'
 import { href, type PageLocation } from '../location.ts'
 import { MarkOf } from '../marks.tsx'
+import { may } from '../permissions.ts'
 import { Age, isoTime, Time } from '../times.tsx'
 import type { Step, TaskView } from '../view-models.ts'
 import { Exec } from './exec.tsx'
@@ -50,11 +51,13 @@ export function TaskPage({ view, location }: { view: TaskView; location: PageLoc
         <Sentence view={view} />
       </PageHeader>
       <nav class="tabs" aria-label="Parts of the task">
-        {tabs.map(([path, title]) => (
-          <a key={path} href={address(path)} aria-current={path === tab ? 'page' : undefined}>
-            {title}
-          </a>
-        ))}
+        {tabs
+          .filter(([path]) => path !== 'exec' || may('change'))
+          .map(([path, title]) => (
+            <a key={path} href={address(path)} aria-current={path === tab ? 'page' : undefined}>
+              {title}
+            </a>
+          ))}
       </nav>
       {tab === 'output' ? (
         <Output key={view.sandbox} task={view} location={location} />

@@ -1,9 +1,11 @@
 /** How clients reach a service, and the share of traffic for each version. */
+
 import { useState } from 'hono/jsx/dom'
 import { callScheduler } from '../calls.ts'
 import { Confirm } from '../components.tsx'
 import { valueIn } from '../fields.ts'
 import { count } from '../format.ts'
+import { may } from '../permissions.ts'
 import type { Traffic } from '../workload-view-models.ts'
 
 export function TrafficShares({
@@ -37,17 +39,19 @@ export function TrafficShares({
               <li key={version}>
                 <b>Version {version}</b>
                 <span class="muted">{count(percent)} %</span>
-                <span class="scale-to">
-                  <input
-                    class="field"
-                    type="number"
-                    min="0"
-                    max="100"
-                    aria-label={`Share of version ${version}, in percent`}
-                    value={textOf(version, percent)}
-                    onInput={(event) => setTyped({ ...typed, [version]: valueIn(event) })}
-                  />
-                </span>
+                {may('change') && (
+                  <span class="scale-to">
+                    <input
+                      class="field"
+                      type="number"
+                      min="0"
+                      max="100"
+                      aria-label={`Share of version ${version}, in percent`}
+                      value={textOf(version, percent)}
+                      onInput={(event) => setTyped({ ...typed, [version]: valueIn(event) })}
+                    />
+                  </span>
+                )}
               </li>
             ))}
           </ul>

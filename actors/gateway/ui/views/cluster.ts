@@ -1,4 +1,5 @@
 /** Offers, roles and maintenance, which are requested from the master while somebody looks. */
+
 import {
   GetMaintenanceSchedule,
   GetMaintenanceStatus,
@@ -16,6 +17,7 @@ import type {
 import type { Contents } from '../../mirror/index.ts'
 import type { PageLocation } from '../location.ts'
 import { byText, countedValues, increment, offsetOf, pageSize, textFilter } from '../pagination.ts'
+import { allows, mayInterfere, seesMetrics } from '../permissions.ts'
 import { clusterSums, frameworkName, rounded, sumsOf, withoutUndefined } from '../rows.ts'
 import { downsample } from './overview.ts'
 import { shareChart } from './shares.ts'
@@ -63,10 +65,14 @@ export async function offersView(
         ['Declined', 'master/offers_declined'],
         ['Rescinded', 'master/offers_rescinded'],
       ] as const
-    ).map(series),
+    )
+      .filter(() => seesMetrics(context))
+      .map(series),
     rows: offers.slice(from, from + pageSize).map((offer) => {
       const { cpus, mem, disk } = sumsOf(offer.resources)
+      const info = contents.frameworks.get(offer.framework_id.value)?.framework_info
       return {
+        ...(!mayInterfere(context, info) && { locked: true }),
         id: offer.id.value,
         framework: offer.framework_id.value,
         frameworkName: frameworkName(offer.framework_id.value, contents),
@@ -95,7 +101,10 @@ export async function rolesView(
     const value = (scalars: Scalars, of: string) => scalars?.[of] && rounded(scalars[of].value)
     const values = (scalars: Scalars = {}) =>
       Object.fromEntries(Object.entries(scalars).map(([of, each]) => [of, each.value]))
+    const mayChange =
+      allows(context, 'update_quotas', name) || allows(context, 'update_weights', name)
     return {
+      ...(!mayChange && { locked: true }),
       name,
       depth: name.split('/').length - 1,
       weight,

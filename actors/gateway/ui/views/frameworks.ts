@@ -1,10 +1,12 @@
 /** The list of frameworks, and one framework. */
+
 import type { AttributeConstraint } from '../../../../protocol/v1/framework.ts'
 import type { FrameworkState } from '../../../../protocol/v1/state.ts'
 import type { FrameworksView, FrameworkView, MissingView } from '../../../../src/ui/view-models.ts'
 import type { Contents } from '../../mirror/index.ts'
 import type { PageLocation } from '../location.ts'
 import { byText, textFilter } from '../pagination.ts'
+import { mayInterfere } from '../permissions.ts'
 import {
   amountsOf,
   clusterSums,
@@ -13,6 +15,7 @@ import {
   sumsOf,
   withoutUndefined,
 } from '../rows.ts'
+import type { ViewSources } from './sources.ts'
 import { latestTasks } from './tasks.ts'
 
 /** Use the search to find more. */
@@ -42,6 +45,7 @@ export function frameworksView(location: PageLocation, contents: Contents): Fram
 export function frameworkView(
   { path }: PageLocation,
   contents: Contents,
+  { context }: ViewSources,
 ): FrameworkView | MissingView {
   const wanted = path[1] ?? ''
   const named = (list: ReadonlyMap<string, FrameworkState>) =>
@@ -61,6 +65,7 @@ export function frameworkView(
   return {
     page: 'framework',
     ...row,
+    ...(!mayInterfere(context, info) && { locked: true }),
     user: info.user,
     failoverSeconds: info.failover_timeout ?? 0,
     labels: (info.labels?.labels ?? []).map(({ key, value = '' }) => ({ name: key, value })),

@@ -197,8 +197,9 @@ const linePoints = 60
 export function metricsView(
   location: PageLocation,
   _: Contents,
-  { history }: ViewSources,
+  { context, history }: ViewSources,
 ): MetricsView {
+  authorize(context, 'get_endpoints', '/metrics/snapshot')
   const matches = textFilter(location)
   const names = [...history.latest.keys()].filter((name) => matches === undefined || matches(name))
   const step = Math.ceil(samplesMax / linePoints)

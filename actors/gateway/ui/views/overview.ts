@@ -1,6 +1,7 @@
 /** The first page, and the frame around every page. */
+
 import { GetMaster, GetVersion } from '../../../../protocol/operator.ts'
-import type { TaskState } from '../../../../protocol/v1/status.ts'
+import { isTerminal, type TaskState } from '../../../../protocol/v1/status.ts'
 import { parsePid } from '../../../../src/runtime/pid.ts'
 import type { Counts, Frame, OverviewView, Series } from '../../../../src/ui/view-models.ts'
 import type { Contents } from '../../mirror/index.ts'
@@ -8,6 +9,7 @@ import { eventRow } from '../event-rows.ts'
 import type { History } from '../history.ts'
 import type { PageLocation } from '../location.ts'
 import { byText } from '../pagination.ts'
+import { seesMetrics } from '../permissions.ts'
 import {
   activeCounts,
   amountsOf,
@@ -31,7 +33,7 @@ export function frameOf(contents: Contents, sources: ViewSources): Frame {
     cluster: context.subjects.cluster,
     agents: Object.fromEntries(agentConditions(contents, sources)),
     tasks: activeCounts(contents.tasks.counts()),
-    ended: endedLately(history),
+    ended: history.isFiltered ? endedIn(contents, sources.now()) : endedLately(history),
     frameworks: contents.frameworks.size,
     ...withoutUndefined({
       leader: leader && parsePid(leader.pid).node,
@@ -48,6 +50,18 @@ function endedLately(history: History): Counts<TaskState> {
       return count > 0 ? [[`TASK_${state}`, count]] : []
     }),
   )
+}
+
+const hourMs = 3_600_000
+
+/** The same for a login that sees only some tasks: those that the master still lists. */
+function endedIn({ tasks }: Contents, nowMs: number): Counts<TaskState> {
+  const counts: Partial<Record<TaskState, number>> = {}
+  for (const { state, updated } of tasks) {
+    if (isTerminal(state) && updated * 1000 > nowMs - hourMs)
+      counts[state] = (counts[state] ?? 0) + 1
+  }
+  return counts
 }
 
 const leaderMs = 1500
@@ -77,7 +91,7 @@ export async function overviewView(
   return {
     page: 'overview',
     resources: amountsOf(total, allocated, offered),
-    series: seriesOf(history),
+    series: seesMetrics(context) ? seriesOf(history) : [],
     matters: alerts,
     frameworks: [...contents.frameworks.values()]
       .map((framework) => ({

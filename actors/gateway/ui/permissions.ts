@@ -1,0 +1,43 @@
+/** What a login may do, so that its pages show nothing else. Masters and agents still decide. */
+import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
+import { type Asked, rolesOfFramework } from '../../../src/security/acl/index.ts'
+import type { PageAction } from '../../../src/ui/view-models.ts'
+import { authorize } from '../access/viewers.ts'
+import type { GatewayContext } from '../context.ts'
+import { CallRefused } from '../http/responses.ts'
+
+export function allows(context: GatewayContext, action: Asked, object?: string): boolean {
+  try {
+    authorize(context, action, object)
+    return true
+  } catch (error) {
+    if (error instanceof CallRefused) return false
+    throw error
+  }
+}
+
+export function seesMetrics(context: GatewayContext): boolean {
+  return allows(context, 'get_endpoints', '/metrics/snapshot')
+}
+
+/** Whether it may tear a framework down, and rescind its offers. */
+export function mayInterfere(context: GatewayContext, info: FrameworkInfo | undefined): boolean {
+  return (
+    allows(context, 'teardown_frameworks', info?.principal) &&
+    rolesOfFramework(info ?? {}).every((role) => allows(context, 'use_role', role))
+  )
+}
+
+const withoutObjects = [
+  ...['drain_agents', 'deactivate_agents', 'reactivate_agents', 'mark_agents_gone'],
+  ...['update_maintenance_schedules', 'start_maintenances', 'stop_maintenances'],
+  'access_mesos_logs',
+] as const
+
+export function deniedActions(context: GatewayContext, isReadOnly: boolean): PageAction[] {
+  const denied: PageAction[] = withoutObjects.filter((action) => !allows(context, action))
+  if (!seesMetrics(context)) denied.push('view_metrics')
+  if (!allows(context, 'use_role', '*')) denied.push('view_actors')
+  if (isReadOnly) denied.push('change')
+  return denied
+}

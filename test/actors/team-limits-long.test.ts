@@ -1,0 +1,300 @@
+/** What the members of a team can take: reservations, the scheduler's store, and host names. */
+import { createHash } from 'node:crypto'
+import { parseResources } from '../../src/resources/index.ts'
+import { gatewayWorld } from '../support/gateway-world.ts'
+import { masterWorld } from '../support/master-world.ts'
+import { assert, suite } from '../support/suite.ts'
+import { WorkWorld } from '../support/work-world.ts'
+
+const test = suite('limits of teams')
+const MIB = 1024 * 1024
+
+/** Ann is in shop, and Bob in lab. Each call resolves with the message of its refusal. */
+async function cluster(resources = 'cpus:6;mem:3000;disk:900;ports:[31000-31089]') {
+  const guarded = { authenticate: true }
+  const w = await WorkWorld.start({ master: guarded, agent: guarded, agents: 1, resources })
+  const send =
+    (subject: string) =>
+    (login: string | undefined, type: string, fields: object = {}) =>
+      w.request(`meseta.${subject}.call`, { type, [type.toLowerCase()]: fields }, login)
+  const [work, master] = [send('work'), send('master')]
+  const admin = async (type: string, fields: object) => {
+    assert.is((await master(undefined, type, fields)).error, undefined)
+    await w.world.advance(2000)
+  }
+  const setTeam = (name: string, settings = {}) => admin('ADD_TEAM', { name, settings })
+  await w.until(async () => (await master(undefined, 'GET_AGENTS'))?.get_agents?.agents.length > 0)
+  for (const [team, name] of Object.entries({ shop: 'ann', lab: 'bob' })) {
+    await setTeam(team, { users: ['nobody'] })
+    await admin('ADD_MEMBER', { team, name })
+  }
+  const agent_id = (await master(undefined, 'GET_AGENTS')).get_agents.agents[0].agent_info.id
+  const reservation = (text: string, role: string) => ({
+    agent_id,
+    resources: reserved(text, role),
+  })
+  return {
+    ...{ w, work, master, setTeam, reservation },
+    setQuota: (role: string, quota: object) =>
+      admin('UPDATE_QUOTA', { quota_configs: [{ role, ...quota }] }),
+    reserve: async (login: string | undefined, text: string, role = 'lab') =>
+      (await master(login, 'RESERVE_RESOURCES', reservation(text, role))).error?.message,
+    apply: async (login: string | undefined, documents: object) =>
+      (await work(login, 'APPLY_WORK', { work: documents })).error?.message,
+  }
+}
+
+function reserved(text: string, role: string, more = {}) {
+  const parsed = parseResources(text)
+  if (!parsed.ok) throw new Error(`cannot read ${text}`)
+  return parsed.value.map((each) => ({
+    ...each,
+    reservations: [{ type: 'DYNAMIC', role, ...more }],
+  }))
+}
+
+const mem = (value: number) => ({ mem: { value } })
+const sleeper = { command: 'sleep infinity', user: 'nobody' }
+
+test('a member reserves up to the limit, which also counts tasks, storage and the roles below', async () => {
+  const { w, setQuota, reserve, apply } = await cluster()
+  await setQuota('lab', { limits: mem(2000) })
+  const service = { web: { ...sleeper, mem: 100 }, db: { ...sleeper, mem: 200, storage: '10MB' } }
+  assert.is(await apply('bob', { service }), undefined)
+  await w.until(async () => w.running().length === 2)
+
+  assert.is(await reserve('bob', 'mem:1200', 'lab/ci'), undefined)
+  assert.is(
+    await reserve('bob', 'mem:501', 'lab/other'),
+    'The limit of the role lab leaves mem:500, but this needs mem:501.',
+  )
+  assert.is(await reserve('bob', 'mem:500'), undefined)
+  assert.match(await reserve('bob', 'mem:1'), 'leaves mem:0')
+  assert.is(await reserve(undefined, 'mem:500'), undefined, 'an administrator may pass it')
+  await w.stop()
+})
+
+test('storage beyond the limit waits, and reserves nothing', async () => {
+  const { w, master, setQuota, apply } = await cluster()
+  await setQuota('lab', { limits: { disk: { value: 100 } } })
+  await apply('bob', { service: { db: { ...sleeper, count: 2, storage: '60MB' } } })
+  await w.world.advance(20_000)
+  assert.is(w.running().length, 1)
+  const [{ consumed }] = (await master('bob', 'GET_QUOTA')).get_quota.status.configs
+  assert.is(consumed.disk.value, 60)
+  await w.stop()
+})
+
+test('she cannot take what the guarantees of others need, but has her own', async () => {
+  const { w, setQuota, reserve } = await cluster()
+  await setQuota('shop', { guarantees: mem(2500) })
+  await setQuota('lab', { guarantees: mem(400) })
+  assert.is(
+    await reserve('bob', 'mem:501'),
+    'The guarantees of other roles leave mem:500, but this needs mem:501.',
+  )
+  assert.is(await reserve('bob', 'mem:500'), undefined)
+  assert.is(await reserve('ann', 'mem:2500', 'shop'), undefined)
+  await w.stop()
+})
+
+test('of what no limit names, a team may reserve an equal part', async () => {
+  const { w, setQuota, reserve } = await cluster()
+  await setQuota('lab', { limits: mem(128) })
+  assert.match(await reserve('bob', 'ports:[31000-31089]'), 'may reserve ports:30, its part')
+  assert.match(await reserve('bob', 'cpus:6'), 'give it a limit for cpus')
+  assert.is(await reserve('bob', 'disk:200;ports:[31000-31029]', 'lab/ci'), undefined)
+  assert.match(await reserve('bob', 'disk:101'), 'That leaves disk:100, but this needs disk:101')
+  assert.match(await reserve('ann', 'mem:1001', 'shop'), 'The team shop may reserve mem:1000')
+  await w.stop()
+})
+
+test('many calls at once get no more than one after another, also over HTTP', async () => {
+  const { w, master, setQuota, reservation } = await cluster()
+  await setQuota('lab', { limits: mem(250) })
+  const credentials = [{ principal: 'bob', secret: 'bob' }]
+  await gatewayWorld(w, { http_credentials: JSON.stringify({ credentials }) })
+  const post = (text: string) =>
+    w.world.ports('g').http.fetch(
+      new Request('http://127.0.0.1:5050/api/v1', {
+        method: 'POST',
+        headers: { authorization: 'Bearer bob', 'content-type': 'application/json' },
+        body: JSON.stringify({
+          type: 'RESERVE_RESOURCES',
+          reserve_resources: reservation(text, 'lab'),
+        }),
+      }),
+    )
+  const calls = ['mem:100', 'disk:100'].flatMap((text) => Array(6).fill(text).map(post))
+  await w.world.run(Promise.all(calls))
+  const [lab] = (await master('bob', 'GET_ROLES')).get_roles.roles
+  assert.equal(lab.reserved, { mem: { value: 200 }, disk: { value: 300 } })
+  await w.stop()
+})
+
+test('offers do not count as taken, and a framework of a member has the same part', async () => {
+  const acls = JSON.stringify({ teams: { lab: ['bob'] } })
+  const m = await masterWorld({ authenticate: true, acls })
+  const parsed = parseResources('cpus:4;mem:1000')
+  const agent = await m.agent('a', parsed.ok ? parsed.value : [])
+  const quota_configs = [{ role: 'lab', limits: mem(300) }]
+  await m.operate({ type: 'UPDATE_QUOTA', update_quota: { quota_configs } })
+  const framework = await m.framework({ roles: ['lab'], capabilities: [{ type: 'MULTI_ROLE' }], principal: 'bob' })
+  const reservedInLab = async () =>
+    (await m.operate({ type: 'GET_ROLES' })).get_roles.roles.find(({ name }) => name === 'lab')
+      .reserved
+  for (const text of ['cpus:3', 'cpus:2']) {
+    const offer = await framework.offer()
+    const resources = reserved(text, 'lab', { principal: 'bob' })
+    await framework.accept(offer, [{ type: 'RESERVE', reserve: { resources } }], 0)
+  }
+  await framework.offer()
+  assert.equal(await reservedInLab(), { cpus: { value: 2 } })
+
+  const reserve_resources = { agent_id: { value: agent.id }, resources: reserved('mem:300', 'lab') }
+  const answer = await m.operateAs('bob', { type: 'RESERVE_RESOURCES', reserve_resources })
+  assert.is(answer.error, undefined)
+  await m.world.stop()
+})
+
+test('a team has its part of the stored files, which an administrator can change', async () => {
+  const { w, work, setTeam } = await cluster()
+  let files = 0
+  /** The first call announces the size of the file. */
+  const send = async (login: string | undefined, mib: number, name = 'job') => {
+    const sha256 = createHash('sha256').update(`${files++}`).digest('hex')
+    const file = { name, sha256, size: mib * MIB, offset: 1, data: Buffer.from('a') }
+    return (await work(login, 'SEND_FILE', file)).error?.message
+  }
+  assert.is(await send('bob', 60), undefined)
+  assert.match(
+    await send('bob', 30, 'lab/ci/job'),
+    'The team lab may store 85.3 MiB of files. That leaves 25.3 MiB, but this needs 30 MiB.',
+  )
+  assert.is(await send('ann', 60), undefined)
+  assert.is(await send(undefined, 60), undefined)
+
+  await w.world.advance(61_000)
+  assert.is(await send('bob', 60), undefined, 'files that nothing needs are removed')
+  await setTeam('lab', { files_mib: 200 })
+  assert.is(await send('bob', 60), undefined)
+  assert.match(await send('ann', 30), 'The team shop may store 28 MiB')
+  await w.stop()
+})
+
+test('and its part of the secrets and of the documents', async () => {
+  const { w, work, master, apply } = await cluster()
+  for (let index = 0; index < 253; index++)
+    await master(undefined, 'ADD_TEAM', { name: `t${index}`, settings: {} })
+  await w.world.advance(2000)
+  const set = async (login: string, name: string) =>
+    (await work(login, 'SET_SECRET', { name, value: Buffer.alloc(100 * 1024), plan: name === 'c' }))
+      .error?.message
+  for (const name of ['a', 'b']) assert.is(await set('bob', name), undefined)
+  assert.match(await set('bob', 'c'), 'The team lab may store 256 KiB of secrets')
+  assert.is(await set('bob', 'a'), undefined, 'a new value needs no more room')
+  assert.is(await set('ann', 'c'), undefined)
+
+  const large = { ...sleeper, count: 0, files: { text: { content: 'x'.repeat(400 * 1024) } } }
+  assert.is(await apply('bob', { service: { a: large, b: large } }), undefined)
+  assert.match(await apply('bob', { service: { c: large } }), 'may store 1 MiB of documents')
+  assert.is(await apply('bob', { service: { a: large } }), undefined)
+  assert.is(await apply('ann', { service: { c: large } }), undefined)
+  await w.stop()
+})
+
+const routed = (route: unknown) => ({ ...sleeper, count: 0, ports: ['http'], route })
+
+test('wildcards and routes for all hosts need a grant, and granted names belong to their team', async () => {
+  const { w, work, setTeam, apply } = await cluster()
+  await setTeam('shop', { hosts: ['pay.example', '*.shop.example'] })
+  await apply(undefined, { service: { apps: routed('*.apps.example') } })
+  await apply('ann', { service: { blog: routed('blog.example') } })
+  const plan = async (login: string, route: unknown) =>
+    (await work(login, 'APPLY_WORK', { work: { service: { web: routed(route) } }, plan: true }))
+      .error?.message ?? 'allowed'
+  for (const [login, route, expected] of [
+    ['bob', 'lab.example', 'allowed'],
+    ['bob', 'shop.example', 'allowed'],
+    ['bob', 9000, 'allowed'],
+    ['bob', '*.com', `ask an administrator for "meseta team set lab --hosts '*.com'"`],
+    ['bob', '*.example', 'ask an administrator'],
+    ['bob', { path: '/api' }, 'may not route /api for all hosts'],
+    ['bob', 80, 'may not route the port 80, which proxies share'],
+    ['bob', { kind: 'tcp', listen: 443 }, 'may not route the port 443'],
+    ['bob', 'PAY.Example', 'pay.example, which belongs to another team'],
+    ['bob', 'pay.example.', 'a host name'],
+    ['bob', { host: 'a.b.shop.example', tls: 'own' }, 'belongs to another team'],
+    ['bob', '*.b.shop.example', 'belongs to another team'],
+    ['bob', { host: 'blog.example', path: '/admin' }, 'a service of another role uses'],
+    ['bob', 'x.apps.example', 'a service of another role uses'],
+    ['ann', 'pay.example', 'allowed'],
+    ['ann', '*.shop.example', 'allowed'],
+    ['ann', '*.eu.shop.example', 'allowed'],
+    ['ann', '*.example', 'ask an administrator'],
+  ] as const)
+    assert.match(await plan(login, route), expected, `${login}: ${JSON.stringify(route)}`)
+
+  await setTeam('lab', { hosts: ['*'] })
+  for (const route of ['*.example', { path: '/api' }, 80])
+    assert.is(await plan('bob', route), 'allowed')
+  assert.match(await plan('bob', 'a.shop.example'), 'belongs to another team')
+  assert.is(await plan('ann', 'other.example'), 'allowed')
+
+  const routes = Array.from({ length: 101 }, (_, index) => ({ listen: 9000 + index }))
+  const many = { ...sleeper, ports: ['http'], routes }
+  assert.match(await apply('bob', { service: { many } }), 'more than 100 ports')
+  await w.stop()
+})
+
+test('a wildcard without a grant keeps working, blocks nobody, and does not come back', async () => {
+  const { w, work, apply } = await cluster()
+  assert.is(await apply(undefined, { service: { 'lab/web': routed('*.com') } }), undefined)
+  assert.is(await apply('ann', { service: { web: routed('shop.com') } }), undefined)
+  assert.is(await apply('bob', { service: { web: { ...routed('*.com'), mem: 64 } } }), undefined)
+  assert.is(await apply('bob', { service: { web: { ...routed('lab.com'), mem: 96 } } }), undefined)
+  const { error } = await work('bob', 'REVERT_SERVICE', { name: 'web', version: 2 })
+  assert.match(error.message, 'bob may not route *.com')
+  await w.stop()
+})
+
+test('the pages of a member count her failures, and offer only what she may do', async () => {
+  const { w, work, apply } = await cluster()
+  const credentials = [
+    ...['ann', 'bob', 'ops'].map((principal) => ({ principal, secret: principal })),
+    { principal: 'screen', secret: 'screen', read_only: true },
+  ]
+  await gatewayWorld(w, { http_credentials: JSON.stringify({ credentials }) })
+  await apply('bob', { job: { broken: { ...sleeper, command: 'exit 1', retries: 0 } } })
+  await work('bob', 'START_JOB', { name: 'broken' })
+  await w.world.advance(12_000)
+  const page = async (login: string, at: string) => {
+    const headers = { authorization: `Bearer ${login}` }
+    const request = new Request(`http://127.0.0.1:5050/ui/live?at=${at}`, { headers })
+    const reader = (await w.world.run(w.world.ports('g').http.fetch(request))).body!.getReader()
+    const { value } = await w.world.run(reader.read())
+    await reader.cancel()
+    return JSON.parse(new TextDecoder().decode(value).slice('data: '.length))
+  }
+  const failures = async (login: string) => {
+    const { view, frame } = await page(login, '/events')
+    const listed = view.rows.filter(({ state }) => state === 'TASK_FAILED')
+    return [listed.length, frame.ended.TASK_FAILED ?? 0]
+  }
+  assert.equal(await failures('ops'), [1, 1])
+  assert.equal(await failures('bob'), [1, 1])
+  assert.equal(await failures('ann'), [0, 0])
+
+  const { denied, view } = await page('bob', '/')
+  for (const action of ['drain_agents', 'mark_agents_gone', 'view_metrics', 'view_actors'])
+    assert.ok(denied.includes(action), action)
+  assert.equal(view.series, [])
+  assert.is((await page('bob', '/metrics')).view.title, 'You may not see this page')
+  assert.ok((await page('bob', '/roles')).view.rows.every(({ locked }) => locked))
+  assert.equal((await page('ops', '/')).denied, [])
+  assert.equal((await page('screen', '/')).denied, ['change'])
+  await w.world.advance(5000)
+  await w.stop()
+})
+
+test.run()
