@@ -1,7 +1,9 @@
 /** Runs one command line, from its arguments to its exit code. */
+
 import { CommanderError } from 'commander'
 import type { Catalog } from './catalog.ts'
 import { CommandError, codeOf, describeError, exitCodeFor, exitCodes } from './errors.ts'
+import { plainTextTerminal } from './output/plain-text.ts'
 import { systemTerminal, type Terminal } from './output/terminal.ts'
 import { buildProgram, catalogOf, commandsFor } from './program.ts'
 
@@ -16,9 +18,10 @@ export async function runCommandLine(argv: readonly string[], catalog?: Catalog)
 /** Runs it on another terminal; tests run many commands this way in one process. */
 export async function run(
   argv: readonly string[],
-  terminal: Terminal,
+  given: Terminal,
   catalog?: Catalog,
 ): Promise<number> {
+  const terminal = plainTextTerminal(given)
   let exitCode: number = exitCodes.ok
   const exit = (code: number) => {
     exitCode = code

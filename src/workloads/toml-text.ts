@@ -2,7 +2,9 @@
  * Writes documents as TOML, with one line for each field. Inner tables are inline, because headers
  * would change their order, and that of ports decides which one is `PORT`.
  */
+
 import { stringify } from 'smol-toml'
+import { hasControls } from '../control-characters.ts'
 import { isTable } from './literal.ts'
 
 export function tomlKey(key: string): string {
@@ -25,7 +27,9 @@ export function tomlTable(path: readonly string[], table: object): string {
 /** A script keeps its lines, unless it has characters that need an escape. */
 function fieldText(value: unknown): string {
   const isScript = typeof value === 'string' && value.includes('\n')
-  return isScript && !/'''|'$|[^\P{Cc}\n\t]/u.test(value) ? `'''\n${value}'''` : tomlValue(value)
+  return isScript && !/'''|'$/.test(value) && !hasControls(value)
+    ? `'''\n${value}'''`
+    : tomlValue(value)
 }
 
 function fieldsOf(table: object): Array<[string, unknown]> {

@@ -1,8 +1,10 @@
 /** Log lines of a running node: JSON for programs, readable text on a terminal. */
+
 import { fstatSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { isatty } from 'node:tty'
 import type { DestinationStream, Logger } from 'pino'
+import { escapeControls } from '../../control-characters.ts'
 import { Journal, type JournaledLog } from '../../runtime/inspect/log-journal.ts'
 import type { Log, LogLevel } from '../../runtime/ports.ts'
 
@@ -50,7 +52,19 @@ function open({ fd = 2, base = {}, pretty = isatty(fd) }: PinoLogOptions): Logge
       ? withPriority(destination({ fd, sync: true }), symbols.needsMetadataGsym)
       : destination({ fd, sync: true })
   // The journal decides which lines are logged, and can change the level.
-  return pino({ level: 'trace', base, serializers: { error: stdSerializers.errWithCause } }, stream)
+  const serializers = { error: stdSerializers.errWithCause }
+  const hooks = { streamWrite: pretty ? withVisibleControls : escapeControls }
+  return pino({ level: 'trace', base, serializers, hooks }, stream)
+}
+
+/**
+ * The pretty printer parses a line, and prints some strings as they are. So the escapes of control
+ * characters must still be escapes after that. Line feeds stay, for stacks.
+ */
+function withVisibleControls(json: string): string {
+  return escapeControls(json).replace(/\\(?:u(?!d[89a-f])|[bfr]|(.))/g, (found, kept) =>
+    kept === undefined ? `\\${found}` : found,
+  )
 }
 
 /** Whether systemd hands what is written there to its journal: systemd.exec(5). */

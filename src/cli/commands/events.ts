@@ -1,4 +1,5 @@
 /** `meseta events`: events of the cluster, live. */
+
 import Type from 'typebox'
 import { decode } from '../../../protocol/codec.ts'
 import {
@@ -11,6 +12,7 @@ import { type ScalingEvent, validateScalingEvent } from '../../../protocol/work-
 import { withCluster } from '../cluster/connection.ts'
 import { command } from '../options/command.ts'
 import { connectionSettings, outputSettings } from '../options/shared-settings.ts'
+import { oneLine } from '../output/plain-text.ts'
 import { paintState } from '../output/states.ts'
 import type { Terminal } from '../output/terminal.ts'
 import { timestamp } from '../output/times.ts'
@@ -85,7 +87,7 @@ function problemOf(error: string | { readonly message: string }): string {
 function line(event: Event, terminal: Terminal): string {
   const { color } = terminal
   const at = event.timestamp === undefined ? Date.now() : event.timestamp * 1000
-  return `${color.dim(timestamp(at))}  ${event.type.padEnd(22)}  ${about(event, terminal)}`
+  return `${color.dim(timestamp(at))}  ${event.type.padEnd(22)}  ${oneLine(about(event, terminal))}`
 }
 
 function about(event: Event, terminal: Terminal): string {

@@ -92,5 +92,7 @@ function textOf({ time, level, message, fields }: Line): string {
   const more = Object.entries(JSON.parse(fields) as object).map(
     ([name, value]) => ` ${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`,
   )
-  return `${timestamp(time)} ${level.toUpperCase().padEnd(5)} ${message}${more.join('')}\n`
+  // Further lines, as of a stack, must not look like entries.
+  const text = `${message}${more.join('')}`.replaceAll('\n', '\n    ')
+  return `${timestamp(time)} ${level.toUpperCase().padEnd(5)} ${text}\n`
 }

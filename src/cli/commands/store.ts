@@ -118,7 +118,7 @@ const get = command({
         const base64 = Buffer.from(value).toString('base64')
         terminal.out(renderJson({ name, version, value: base64 }))
       } else if (options.output === 'name') terminal.out(`${version}\n`)
-      else terminal.out(value)
+      else terminal.out(terminal.live ? Buffer.from(value).toString() : value)
     }),
 })
 

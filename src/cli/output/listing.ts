@@ -2,8 +2,8 @@
  * Listings: one description of the columns serves the table, the wide table, the names for scripts
  * and, with the original documents, JSON.
  */
-import { stripVTControlCharacters } from 'node:util'
 import { toJson } from '../../../protocol/json.ts'
+import { oneLine, ownCodes, widthOf } from './plain-text.ts'
 import type { Terminal } from './terminal.ts'
 
 export type OutputFormat = 'table' | 'wide' | 'json' | 'name'
@@ -35,7 +35,7 @@ export function renderListing<Row>(
   { color }: Pick<Terminal, 'color'>,
 ): string {
   if (format === 'json') return renderJson(rows.map((row) => listing.document(row)))
-  if (format === 'name') return rows.map((row) => `${listing.name(row)}\n`).join('')
+  if (format === 'name') return rows.map((row) => `${oneLine(listing.name(row))}\n`).join('')
   if (rows.length === 0) return `${listing.empty}\n`
   const columns = listing.columns.filter(({ wide }) => format === 'wide' || wide !== true)
   return renderTable(
@@ -55,9 +55,7 @@ export function renderTable(
   rows: readonly (readonly string[])[],
   right: readonly boolean[] = [],
 ): string {
-  const lines = [head, ...rows].map((cells) =>
-    cells.map((cell) => cell.replaceAll(/\s*\n\s*/g, ' ')),
-  )
+  const lines = [head, ...rows].map((cells) => cells.map(oneLine))
   const widths = head.map(() => 0)
   for (const cells of lines) {
     for (const [column, cell] of cells.entries()) {
@@ -74,22 +72,17 @@ export function renderTable(
   return text.join('')
 }
 
-/** Number of visible characters. */
-function widthOf(cell: string): number {
-  return [...stripVTControlCharacters(cell)].length
-}
-
 /** Names and values, one per line: the output of `info` commands. */
 export function renderFacts(
   facts: ReadonlyArray<readonly [name: string, value: string]>,
   { color }: Pick<Terminal, 'color'>,
 ): string {
-  const width = Math.max(...facts.map(([name]) => name.length)) + 2
+  const width = Math.max(...facts.map(([name]) => oneLine(name).length)) + 2
   return facts
     .map(([name, value]) => {
       const [first = '', ...more] = value.split('\n')
       const rest = more.map((line) => `\n${' '.repeat(width)}${line}`).join('')
-      return `${color.dim(name.padEnd(width))}${first}${rest}\n`
+      return `${color.dim(oneLine(name).padEnd(width))}${first}${rest}\n`
     })
     .join('')
 }
@@ -119,7 +112,7 @@ export async function printOrWatch(
   )
   for (;;) {
     const text = await render()
-    terminal.out(terminal.live ? `\u001b[2J\u001b[H${text}` : `${text}\n`)
+    terminal.out(terminal.live ? ownCodes('\u001b[2J\u001b[H') + text : `${text}\n`)
     let timer: NodeJS.Timeout | undefined
     const pause = new Promise<'go'>((resolve) => {
       timer = setTimeout(() => resolve('go'), interval_ms)

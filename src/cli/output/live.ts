@@ -1,4 +1,5 @@
 /** Lines at the end of a terminal that are redrawn in place. */
+import { ownCodes } from './plain-text.ts'
 import type { Terminal } from './terminal.ts'
 
 const clearBelow = '\u001b[0J'
@@ -24,6 +25,6 @@ export class LiveLines {
   }
 
   #up(): string {
-    return this.#drawn === 0 ? '' : `\u001b[${this.#drawn}A\r${clearBelow}`
+    return this.#drawn === 0 ? '' : ownCodes(`\u001b[${this.#drawn}A\r${clearBelow}`)
   }
 }

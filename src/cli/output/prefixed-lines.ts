@@ -1,3 +1,5 @@
+import { printable } from './plain-text.ts'
+
 /** A program that never ends its line, such as a progress bar, must not fill the memory. */
 const lineLengthMax = 1024 * 1024
 
@@ -8,21 +10,22 @@ export class PrefixedLines {
   #begun = ''
 
   constructor(prefix: string) {
-    this.#prefix = prefix
+    this.#prefix = printable(prefix)
   }
 
-  /** The lines that are complete. */
-  add(data: Uint8Array): string {
+  /** The lines that are complete, as bytes, which a terminal leaves unchanged. */
+  add(data: Uint8Array): Uint8Array {
     const lines = (this.#begun + this.#decoder.decode(data, { stream: true })).split('\n')
     this.#begun = lines.pop() ?? ''
     const complete = lines.map((line) => `${this.#prefix}${line}\n`).join('')
-    return this.#begun.length > lineLengthMax ? complete + this.rest() : complete
+    const bytes = Buffer.from(complete)
+    return this.#begun.length > lineLengthMax ? Buffer.concat([bytes, this.rest()]) : bytes
   }
 
   /** The remainder without a line break. */
-  rest(): string {
+  rest(): Uint8Array {
     const begun = this.#begun
     this.#begun = ''
-    return begun === '' ? '' : `${this.#prefix}${begun}\n`
+    return Buffer.from(begun === '' ? '' : `${this.#prefix}${begun}\n`)
   }
 }

@@ -7,7 +7,7 @@ import { isatty } from 'node:tty'
 import { createColors } from 'picocolors'
 
 export interface Terminal {
-  /** Writes to standard output, unchanged. */
+  /** Writes to standard output. For a command, only bytes pass unchanged: see plain-text.ts. */
   out(text: string | Uint8Array): void
   /** Writes a line to standard error. */
   note(line: string): void

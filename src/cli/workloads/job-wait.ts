@@ -1,4 +1,5 @@
 /** Waits for runs of jobs, shows their progress, and fetches their results. */
+
 import { accessSync, constants, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -15,6 +16,7 @@ import { shortName } from '../../../protocol/work-names.ts'
 import type { JobDocument } from '../../workloads/spec.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { codeOf, exitCodes, usage } from '../errors.ts'
+import { oneLine, ownCodes } from '../output/plain-text.ts'
 import type { Terminal } from '../output/terminal.ts'
 import { callScheduler } from './client.ts'
 import { isActive, progressText, runSentence } from './job-listings.ts'
@@ -224,6 +226,8 @@ function report({ name }: RunId, run: RunState, tasks: readonly RunTask[], termi
   )
 }
 
+const clearLine = ownCodes('\r\x1b[K')
+
 /** One line that is redrawn on a terminal, and an occasional line in a log. */
 class Progress {
   readonly #terminal: Terminal
@@ -237,15 +241,15 @@ class Progress {
   show(line: string): void {
     const terminal = this.#terminal
     if (line === this.#shown) return
-    if (terminal.live) terminal.out(`\r\x1b[K${line.slice(0, terminal.columns() - 1)}`)
-    else if (performance.now() - this.#shownMs >= REPORT_MS) terminal.note(line)
+    if (terminal.live) terminal.out(clearLine + oneLine(line).slice(0, terminal.columns() - 1))
+    else if (performance.now() - this.#shownMs >= REPORT_MS) terminal.note(oneLine(line))
     else return
     this.#shown = line
     this.#shownMs = performance.now()
   }
 
   clear(): void {
-    if (this.#terminal.live && this.#shown !== '') this.#terminal.out('\r\x1b[K')
+    if (this.#terminal.live && this.#shown !== '') this.#terminal.out(clearLine)
     this.#shown = ''
   }
 }

@@ -46,6 +46,17 @@ test('a terminal gets readable text', () => {
   assert.not.match(output, '{"')
 })
 
+test('control characters in a line do not reach the terminal', () => {
+  const text = 'a\u001b]0;title\u0007\u009b2J\r\b\u202e\\u0041'
+  const write = (log: Log) => log.write('info', text, { text, error: new Error(text) })
+  const pretty = written({ pretty: true }, write)
+  assert.match(pretty, 'a\\u001b]0;title\\u0007\\u009b2J\\r\\b\\u202e\\u0041')
+  const json = written({}, write)
+  assert.is(JSON.parse(json).text, text)
+  for (const raw of ['\u001b]', '\u0007', '\u009b', '\r', '\b', '\u202e'])
+    assert.not.ok((pretty + json).includes(raw), JSON.stringify(raw))
+})
+
 test("lines for systemd's journal begin with their priority", () => {
   const path = join(temporaryDirectory('log'), 'journal')
   const fd = openSync(path, 'w')

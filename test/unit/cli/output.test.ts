@@ -5,6 +5,8 @@ import {
   renderJson,
   renderListing,
 } from '../../../src/cli/output/listing.ts'
+import { plainTextTerminal, printable } from '../../../src/cli/output/plain-text.ts'
+import { systemTerminal } from '../../../src/cli/output/terminal.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('output')
@@ -66,14 +68,16 @@ test('an empty table prints a sentence; an empty list of names prints nothing', 
 })
 
 test('colours do not affect the alignment', () => {
+  const { color } = plainTextTerminal({ ...systemTerminal(), color: createColors(true) })
   const painted: Listing<Row> = {
     ...listing,
     columns: [
-      { ...listing.columns[0]!, paint: (text) => `\u001b[32m${text}\u001b[39m` },
+      { ...listing.columns[0]!, paint: color.green },
       listing.columns[1]!,
     ],
   }
-  const colored = renderListing(painted, rows, 'table', { color: createColors(true) })
+  const colored = printable(renderListing(painted, rows, 'table', { color }))
+  assert.match(colored, '\u001b[32ma\u001b[39m')
   // biome-ignore lint/suspicious/noControlCharactersInRegex: the escape that begins a colour
   const stripped = colored.replaceAll(/\u001b\[\d+m/g, '')
   assert.is(stripped, renderListing(listing, rows, 'table', plain))

@@ -1,4 +1,5 @@
 /** Output of several tasks: each line begins with the name of its task, as in docker compose. */
+import { oneLine } from '../../output/plain-text.ts'
 
 export interface Lines {
   write(data: Uint8Array): void
@@ -10,7 +11,7 @@ export interface Lines {
 const lineMax = 1 << 16
 
 export function linesOf(name: string, write: (data: Uint8Array) => void): Lines {
-  const head = Buffer.from(`${name} | `)
+  const head = Buffer.from(`${oneLine(name)} | `)
   let rest = Buffer.alloc(0)
   const print = (line: Uint8Array) => write(Buffer.concat([head, line]))
   const end = () => {
