@@ -22,6 +22,8 @@ const PORTS_MAX = 100
 /** What a team has been given, and what others have. All in lower case. */
 interface Claims {
   readonly team: string
+  /** False for a team from a file, which has no settings. */
+  readonly hasSettings: boolean
   readonly granted: readonly string[]
   readonly grantedToOthers: readonly string[]
   readonly routedByOthers: readonly string[]
@@ -55,6 +57,7 @@ export function foreignHostIn(
     const isAbove = (role: string) => `${team}/`.startsWith(`${role}/`)
     const claims: Claims = {
       team: team ?? '',
+      hasSettings: acls.teamRoles.get(team ?? '') !== undefined,
       granted: grantsTo(isAbove),
       grantedToOthers: grantsTo((role) => !isAbove(role)).filter((host) => host !== ALL),
       routedByOthers: hostsIn(others),
@@ -84,6 +87,8 @@ function refusalOfHosts(
   const present = hostsOf(before)
   for (const { host, claim, words } of hostsOf(after)) {
     if (present.some((each) => each.claim === claim)) continue
+    // A shared port gets only the requests that no other route matches, so it blocks nobody.
+    if (claim.startsWith('port ') && !claims.hasSettings) continue
     const isNew = !present.some((each) => each.host === host)
     const reason = reasonAgainst(claims, host, isNew)
     if (reason !== undefined) return `route ${words}${reason}`
@@ -104,7 +109,8 @@ function reasonAgainst(claims: Claims, host: string, isNew: boolean): string | u
   const wildcards = routedOutside.filter((each) => each !== ALL)
   if (closestMatch(wildcards, host) > own) return inUse
   if (!host.startsWith('*') || own > 0) return undefined
-  return `. Route exact host names, or ask an administrator for "meseta team set ${team} --hosts '${host}'"`
+  const verb = claims.hasSettings ? 'set' : 'add'
+  return `. Route exact host names, or ask an administrator for "meseta team ${verb} ${team} --hosts '${host}'"`
 }
 
 /** How exact the best pattern is that covers a name or a pattern; 0 if none does. */

@@ -71,10 +71,7 @@ test('colours do not affect the alignment', () => {
   const { color } = plainTextTerminal({ ...systemTerminal(), color: createColors(true) })
   const painted: Listing<Row> = {
     ...listing,
-    columns: [
-      { ...listing.columns[0]!, paint: color.green },
-      listing.columns[1]!,
-    ],
+    columns: [{ ...listing.columns[0]!, paint: color.green }, listing.columns[1]!],
   }
   const colored = printable(renderListing(painted, rows, 'table', { color }))
   assert.match(colored, '\u001b[32ma\u001b[39m')
