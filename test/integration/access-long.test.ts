@@ -432,6 +432,17 @@ test('a restricted login hears why its run is refused, and names a user for its 
   }
 })
 
+test('an agent or a proxy gains no subject by asking itself for an answer there', async () => {
+  for (const login of [loginOfRole.agent, loginOfRole.proxy]) {
+    const connection = connectionOf(login)
+    const own = connection.subscribe(of.nodeActors(login), { callback() {} })
+    connection.publish(of.nodeActors(login), '', { reply: of.masterCall })
+    await connection.flush()
+    own.unsubscribe()
+    assert.is(await overBroker(login, of.masterCall, { type: 'GET_FLAGS' }), 'unreachable')
+  }
+})
+
 // Last, because the nodes receive these messages too.
 test('the broker passes on only the messages that a role needs', async () => {
   const arrives = async (from: string, to: string, subject: string) => {

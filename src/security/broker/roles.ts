@@ -8,6 +8,9 @@
  *
  * Brokers check a subscription as if its wildcards were plain tokens, so a permission that ends in
  * `*` also allows `>`.
+ *
+ * `answers` lets a login publish on the reply subject of any request that it gets, also of one that
+ * it has sent itself. So it reaches every subject of its account, and is only for trusted roles.
  */
 import { newFramework } from '../../../protocol/subjects.ts'
 import { privateInbox } from '../../adapters/nats/inboxes.ts'
@@ -43,6 +46,10 @@ const ownServices = (c: string) => ['$SRV.>', `${c}.node.*.*`]
 
 /** The default subjects for answers to requests. */
 const inboxes = ['_INBOX.*', '_INBOX.*.*']
+
+/** The first tokens of subjects for answers. A cluster of such a name would mix with them. */
+export const reservedClusterNames = ['_INBOX', privateInbox, '_R_', '_GR_']
+const answerSubjects = reservedClusterNames.map((first) => `${first}.>`)
 
 /**
  * Brokers disconnect the logins of a role whose permissions change. So those of masters and agents
@@ -86,7 +93,7 @@ export function permissionsOf(
         ...[`${c}.leader`, `${c}.executor.*.*.*.*.event`, `${c}.node.${self}.actors`],
         `${c}.work.file`,
         `${c}.work.names`,
-        ...inboxOr('_INBOX.*'),
+        ...answerSubjects,
       ],
       subscribe: [
         ...nodeSubjects(c),
@@ -94,7 +101,6 @@ export function permissionsOf(
         `${c}.names.event`,
         ...inboxOr(...inboxes),
       ],
-      answers: true,
     },
     node: {
       publish: [
@@ -175,9 +181,6 @@ export function exportedSubjects(c: string): Offered {
     streams: [...streams, `${c}.executor.*.*.*.*.event`],
   }
 }
-
-/** The first tokens of subjects for answers. A cluster of such a name would mix with them. */
-export const reservedClusterNames = ['_INBOX', privateInbox, '_R_', '_GR_']
 
 /** Why a name is invalid; undefined if it is valid. */
 export function nameProblem(name: string): string | undefined {
