@@ -72,7 +72,7 @@ export class Workloads {
     }
     await this.#cluster.servers[0]!.write('/root/work.toml', document(this.#client))
     await this.#cluster.meseta('apply -f work.toml')
-    const token = await this.#cluster.meseta('security issue node proxy --join')
+    const token = await this.#cluster.meseta('security issue proxy proxy --join')
     await this.#client.run('meseta join - && systemctl enable --now meseta@proxy', token)
     const clients = this.#client.start(['/opt/node', '/opt/meseta/test/bad-year/clients.mjs', psql])
     createInterface(clients.child.stdout).on('line', (line) => {

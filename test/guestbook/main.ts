@@ -33,7 +33,7 @@ test('it starts, and its services find each other', slow, async () => {
   const [, token] = (await first.run('meseta init')).match(/(?<=^ *meseta join )\S+/gm) ?? []
   await Promise.all(others.map((host) => host.run(`meseta join ${token} ${first.address}`)))
   await first.run(`set -e
-    meseta security issue node proxy --join | meseta join --dir /etc/meseta/proxy -
+    meseta security issue proxy proxy --join | meseta join --dir /etc/meseta/proxy -
     chown -R meseta /etc/meseta/proxy
     echo MESETA_CONFIG=/etc/meseta/proxy/config.toml >/etc/default/meseta@proxy
     systemctl start meseta@proxy`)
