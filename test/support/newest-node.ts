@@ -1,0 +1,21 @@
+/** The newest release of Node, which the npm package `node` brings. */
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
+import { temporaryDirectory } from './temp.ts'
+
+/** An exact version, so that a new release cannot fail an old commit. Raise it with each major one. */
+export const newestNode = '26.15.1'
+
+/** Its path; undefined without a registry at hand. */
+export async function installNewestNode(): Promise<string | undefined> {
+  const npm = ['npm', 'exec', '--yes', `--package=node@${newestNode}`]
+  // Several test files install it, and npm does not lock its directory.
+  const args = [import.meta.filename, ...npm, '--', 'node', '-p', 'process.execPath']
+  try {
+    const { stdout } = await promisify(execFile)('flock', args, { cwd: temporaryDirectory('node') })
+    return stdout.trim()
+  } catch (error) {
+    process.stderr.write(`Node ${newestNode} cannot be installed: ${(error as Error).message}\n`)
+    return undefined
+  }
+}
