@@ -155,12 +155,15 @@ function testExecutors(test: Suite, cluster: Cluster): void {
     await post(operator, scheduler, { type: 'ACCEPT', framework_id, accept }, streamId)
 
     const call = { type: 'SUBSCRIBE', framework_id, executor_id }
-    const statusOf = async (login: object) =>
-      (await post(login, `/agents/${agent_id.value}/api/v1/executor`, call)).statusCode
+    const message = { ...call, type: 'MESSAGE', message: { data: 'aGk=' } }
+    const statusOf = async (login: object, sent: object = call) =>
+      (await post(login, `/agents/${agent_id.value}/api/v1/executor`, sent)).statusCode
     await until(async () => (await statusOf(operator)) === 200, { what: 'the executor' })
     await cluster.call('ADD_MEMBER', { team: 'lab', name: 'ida' })
     const member = bearer((await newLogin(cluster, 'ida')).token)
-    assert.equal([await statusOf({}), await statusOf(member)], [401, 400])
+    for (const sent of [call, message])
+      assert.equal([await statusOf({}, sent), await statusOf(member, sent)], [401, 400])
+    assert.is(await statusOf(operator, message), 202)
     await cluster.call('TEARDOWN', { framework_id })
   })
 
