@@ -28,6 +28,10 @@ const HostName = Type.String({ pattern: hostNamePattern })
 export const JoinRequest = Type.Object({
   token: Type.String(),
   name: HostName,
+  /** Of the host. Absent up to 0.3.0. */
+  release: Type.Optional(Type.String()),
+  /** A server of the cluster asks for the keys that have replaced those with one of these pins. */
+  returning: Type.Optional(Type.Object({ id: Type.String(), pins: Type.Array(Type.String()) })),
   /** Whether the host needs the login of an agent. `again`: the agent of that name is its own. */
   agent: Type.Optional(Type.Enum(['new', 'again'])),
   server: Type.Optional(
@@ -51,6 +55,8 @@ export interface ServerList {
   }>
   /** When an agent should ask again. */
   readonly again_ms: number
+  /** Of the server that answers. Absent up to 0.3.0. */
+  readonly release?: string
 }
 
 export interface Admission {

@@ -36,6 +36,7 @@ import { Adoption } from './restore/adoption.ts'
 import { loadWhenComplete, restoreIn } from './restore/loading.ts'
 import { FrameworkRoles } from './roles.ts'
 import { Keys } from './secrets/keys.ts'
+import { serveKeyReplacement } from './secrets/replacement.ts'
 import { loadSecrets, onKeysAdded } from './secrets/updates.ts'
 import { startAutoscaler } from './services/autoscaler.ts'
 import { serviceContext } from './services/context.ts'
@@ -266,6 +267,7 @@ function subscribe(
     for (const job of jobs) addWorkload(created, new JobWorkload(job, created))
     serveFiles(created, loaded)
     loadSecrets(created, loaded)
+    serveKeyReplacement(created, loaded)
     created.names.serve(created.workloads.values())
     const restore = restoreIn(loaded)
     if (restore !== undefined) created.adoption = new Adoption(created, restore)

@@ -46,7 +46,19 @@ async function cluster(options = {}) {
       return all.every((each) => each.task_id !== task.task_id && each.state === 'available')
     })
   }
-  return { w, call, set, passwords, have, list, replace }
+  const keysOf = (name: string) =>
+    w.world.run(
+      w.world
+        .ports(name)
+        .disk.list('/s/keys')
+        .catch(() => []),
+    )
+  const askForKey = (id: string) => w.request('meseta.work.key', { id })
+  const replaceKey = async (id: string) => {
+    await w.until(async () => (await askForKey(id))?.done)
+    return askForKey(id)
+  }
+  return { w, call, set, passwords, have, list, replace, keysOf, askForKey, replaceKey }
 }
 
 async function withWeb(update = {}, options = {}) {
@@ -174,18 +186,11 @@ test('each role has its own secrets', async () => {
 })
 
 test('every scheduler gets the key, also one that was down, and the next leader uses it', async () => {
-  const { w, set, have } = await cluster({ schedulers: 3 })
+  const { w, set, have, keysOf } = await cluster({ schedulers: 3 })
   const [leader = ''] = w.leaders()
   const [late = '', other = ''] = ['s1', 's2', 's3'].filter((name) => name !== leader)
   await w.crash(late)
   await set('password', 'first')
-  const keysOf = (name: string) =>
-    w.world.run(
-      w.world
-        .ports(name)
-        .disk.list('/s/keys')
-        .catch(() => []),
-    )
   assert.is((await keysOf(other)).length, 1)
   await w.boot(late)
   await w.until(async () => (await keysOf(late)).length === 1)
@@ -208,6 +213,65 @@ test('without the key, tasks wait and say why, until the secret is set again', a
   assert.match((await w.service('web')).reason, /waits for the key to the secret password/)
   assert.equal([passwords(), (await list())[0].locked], [[], true])
   await set('password', 'second')
+  await have('second', 'second', 'second')
+  await w.stop()
+})
+
+test('a new key keeps all values, also former ones, and replaces the old key everywhere', async () => {
+  const made = await withWeb({ canary: 1 }, { schedulers: 3 })
+  const { w, set, have, list, replace, keysOf, replaceKey } = made
+  for (let count = 0; count < 20; count++) await set(`other-${count}`, 'other')
+  await set('password', 'second')
+  await w.reaches('web', 'canary')
+  const [leader = ''] = w.leaders()
+  const [late = '', other = ''] = ['s1', 's2', 's3'].filter((name) => name !== leader)
+  const [before, tasks] = [await keysOf(late), w.running()]
+  await w.crash(late)
+
+  assert.equal(await replaceKey('one'), { done: true, silent: [late], locked: [] })
+  const after = await keysOf(other)
+  assert.is(after.length, 1)
+  assert.not.equal(after, before)
+  assert.equal(w.running(), tasks)
+  await replaceKey('one')
+  assert.equal(await keysOf(leader), after, 'the same request makes no further key')
+
+  await w.crash(leader)
+  await w.boot(late)
+  await w.until(async () => (await keysOf(late)).join() === after.join())
+  await replace((await w.instances('web')).find(({ version }) => version === 1))
+  await have('first', 'first', 'first', 'second')
+  assert.not.ok((await list()).some(({ locked }: { locked?: boolean }) => locked))
+  await w.until(async () => (await keysOf(other)).join() === after.join())
+  await w.stop()
+})
+
+test('no value is lost if the scheduler dies at any moment while it replaces the key', async () => {
+  const { w, set, keysOf, askForKey, replaceKey } = await cluster()
+  await set('password', 'first')
+  for (let ms = 0; ms < 24; ms++) {
+    const before = await keysOf('s1')
+    await askForKey(`after ${ms}`)
+    await w.world.advance(ms)
+    await w.crash('s1')
+    await w.boot('s1')
+    assert.equal((await replaceKey(`after ${ms}`)).locked, [])
+    assert.not.ok((await keysOf('s1')).some((key) => before.includes(key)))
+  }
+  assert.is((await set('password', 'first')).change, 'none')
+  await w.stop()
+})
+
+test('if the key that replaced the others is lost, secrets can be set again', async () => {
+  const { w, set, have, replaceKey } = await cluster()
+  await set('password', 'first')
+  await replaceKey('one')
+  await w.crash('s1')
+  await w.world.run(w.world.ports('s1').disk.removeTree('/s/keys'))
+  await w.boot('s1')
+  assert.equal((await replaceKey('one')).locked, ['password'])
+  await set('password', 'second')
+  await w.apply({ service: { web } })
   await have('second', 'second', 'second')
   await w.stop()
 })

@@ -25,7 +25,7 @@ const behaviour = table<Keyring, typeof messages, string>({
   messages,
   init: (directory) => ({ directory, last: Promise.resolve() }),
   handlers: {
-    EXCHANGE_KEYS(keyring, { keys, known }, cx) {
+    EXCHANGE_KEYS(keyring, { keys, known, drop = [] }, cx) {
       if (keys.some(({ length }) => length !== KEY_BYTES)) {
         cx.refuse(failure('INVALID_MESSAGE', { problem: `a key must have ${KEY_BYTES} bytes` }))
         return
@@ -35,7 +35,7 @@ const behaviour = table<Keyring, typeof messages, string>({
       const held = cx.hold()
       cx.job(
         () => {
-          const all = keyring.last.then(() => addKeys(directory, keys, disk))
+          const all = keyring.last.then(() => changeKeys(directory, keys, drop, disk))
           keyring.last = all.catch(() => undefined)
           return all
         },
@@ -55,9 +55,10 @@ const behaviour = table<Keyring, typeof messages, string>({
 const suffix = '.key'
 
 /** Returns all keys by their ids. */
-async function addKeys(
+async function changeKeys(
   directory: string,
   keys: readonly Uint8Array[],
+  drop: readonly string[],
   disk: Disk,
 ): Promise<Map<string, Uint8Array>> {
   const all = await readKeys(directory, disk)
@@ -66,6 +67,9 @@ async function addKeys(
     if (all.has(id)) continue
     await writeKey(`${directory}/${id}${suffix}`, key, disk)
     all.set(id, key)
+  }
+  for (const id of drop) {
+    if (all.delete(id)) await disk.removeTree(`${directory}/${id}${suffix}`)
   }
   return all
 }

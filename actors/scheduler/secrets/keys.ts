@@ -21,6 +21,8 @@ interface Waiter {
 }
 
 export class Keys {
+  /** Called when a keyring has answered. */
+  onExchange = () => {}
   readonly #cx: Context
   readonly #onAdded: () => void
   readonly #keys = new Map<string, Uint8Array>()
@@ -29,6 +31,9 @@ export class Keys {
   /** By node: why the last exchange failed. */
   readonly #problems = new Map<string, string>()
   readonly #asking = new Set<string>()
+  readonly #dropped = new Set<string>()
+  /** The id of the key for new values, once one has replaced the others. */
+  #only: string | undefined
   #members = { replicas: [] as readonly string[], quorum: Number.POSITIVE_INFINITY }
   #waiters: Waiter[] = []
   #isStarted = false
@@ -40,6 +45,51 @@ export class Keys {
 
   get(id: string): Uint8Array | undefined {
     return this.#keys.get(id)
+  }
+
+  get ids(): string[] {
+    return [...this.#keys.keys()]
+  }
+
+  /** Whether so many keyrings have answered that every stored key is known. */
+  get hasQuorum(): boolean {
+    return this.#answers.length >= this.#members.quorum
+  }
+
+  /** Whether a quorum has the key. */
+  isStored(id: string): boolean {
+    return this.#answers.filter((ids) => ids.includes(id)).length >= this.#members.quorum
+  }
+
+  /** The nodes that may have other keys than this one. */
+  holdersOfOthers(id: string): { readonly answering: string[]; readonly silent: string[] } {
+    const all = this.#members.replicas.filter(
+      (node) => this.#known.get(node)?.some((each) => each !== id) ?? true,
+    )
+    const isSilent = (node: string) => this.#problems.has(node)
+    return { answering: all.filter((node) => !isSilent(node)), silent: all.filter(isSilent) }
+  }
+
+  /** Returns the id of a new key, which the keyrings get next. */
+  make(): string {
+    const key = this.#cx.random.bytes(KEY_BYTES)
+    this.start()
+    this.#add([key])
+    return idOfKey(key)
+  }
+
+  useOnly(id: string): void {
+    this.#only = id
+    this.#serve()
+  }
+
+  /** Deletes keys here and in all keyrings. */
+  drop(ids: readonly string[]): void {
+    for (const id of ids) {
+      this.#keys.delete(id)
+      this.#dropped.add(id)
+    }
+    for (const node of this.#members.replicas) this.#exchange(node)
   }
 
   /** Begins the exchanges. A cluster without secrets has no need for them. */
@@ -56,6 +106,12 @@ export class Keys {
     this.#serve()
   }
 
+  get #answers(): Array<readonly string[]> {
+    return this.#members.replicas
+      .map((node) => this.#known.get(node))
+      .filter((ids) => ids !== undefined)
+  }
+
   #round(): void {
     const cx = this.#cx
     cx.ask(pid(schedulerLogId, cx.node), Positions, {}, {}, (outcome) => {
@@ -69,7 +125,7 @@ export class Keys {
   #exchange(node: string): void {
     if (this.#asking.has(node)) return
     this.#asking.add(node)
-    const body = { keys: this.#lackedBy(node), known: [...this.#keys.keys()] }
+    const body = { keys: this.#lackedBy(node), known: this.ids, drop: [...this.#dropped] }
     this.#cx.ask(pid(keyringId, node), ExchangeKeys, body, {}, (outcome) => {
       this.#asking.delete(node)
       if (!outcome.ok) {
@@ -78,8 +134,9 @@ export class Keys {
       }
       this.#problems.delete(node)
       this.#known.set(node, outcome.value.known)
-      this.#add(outcome.value.keys)
+      this.#add(outcome.value.keys.filter((key) => !this.#dropped.has(idOfKey(key))))
       this.#serve()
+      this.onExchange()
       if (this.#lackedBy(node).length > 0) this.#exchange(node)
     })
   }
@@ -98,13 +155,9 @@ export class Keys {
 
   #serve(): void {
     if (this.#waiters.length === 0) return
-    const { replicas, quorum } = this.#members
-    const answers = replicas.map((node) => this.#known.get(node)).filter((ids) => ids !== undefined)
-    if (this.#keys.size === 0 && answers.length >= quorum)
-      this.#add([this.#cx.random.bytes(KEY_BYTES)])
-    const [, key] =
-      [...this.#keys].find(([id]) => answers.filter((ids) => ids.includes(id)).length >= quorum) ??
-      []
+    if (this.#only === undefined && this.#keys.size === 0 && this.hasQuorum) this.make()
+    const id = (this.#only === undefined ? this.ids : [this.#only]).find((x) => this.isStored(x))
+    const key = id === undefined ? undefined : this.#keys.get(id)
     const nowMs = this.#cx.monotonic()
     const due = this.#waiters.filter(({ untilMs }) => key !== undefined || untilMs <= nowMs)
     this.#waiters = this.#waiters.filter((each) => !due.includes(each))

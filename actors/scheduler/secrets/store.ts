@@ -8,7 +8,7 @@ export interface StoredSecret {
   readonly version: number
   readonly set_ms: number
   readonly author?: string
-  readonly value: Encrypted
+  value: Encrypted
   former: readonly FormerValue[]
   /** The updates to this value may not have begun. A new leader then begins them. */
   is_new: boolean

@@ -208,10 +208,20 @@ function renewedCredentials(
 
 /** Undefined if TLS is not required. `meseta security` puts its authority into credentials files. */
 function tlsOf({ tls, credentialsFile, servers }: NatsTransportOptions): NatsClientOptions['tls'] {
-  const text = credentialsFile === undefined ? '' : readFileSync(credentialsFile, 'utf8')
-  const ca = certificatesIn(text).join('\n')
-  if (ca !== '') return { ca, ...tls }
-  return tls ?? (servers.some(demandsTls) ? {} : undefined)
+  const read = () =>
+    credentialsFile ? certificatesIn(readFileSync(credentialsFile, 'utf8')).join('\n') : ''
+  let last = read()
+  if (last === '') return tls ?? (servers.some(demandsTls) ? {} : undefined)
+  return {
+    ...tls,
+    // Read for each connection, like the login: new credentials may come with a new authority.
+    get ca() {
+      try {
+        last = read() || last
+      } catch {}
+      return last
+    },
+  }
 }
 
 class NatsTransportConnection implements Connection, NatsClientListener {

@@ -9,6 +9,7 @@ import {
   schedulerStateId,
 } from '../../../protocol/restore.ts'
 import { GetScheduler } from '../../../protocol/scheduler-identity.ts'
+import { keyRecord } from '../../../protocol/secret-keys.ts'
 import { FetchVariable } from '../../../protocol/state.ts'
 import { pid } from '../../runtime/index.ts'
 import { CommandError } from '../errors.ts'
@@ -58,7 +59,7 @@ export const scheduler: PartKind<SavedState> = {
     const isAgain = last?.backup === backup.checksum
     if (isAgain && last.phase !== 'writing' && !force) return undefined
     const work = [...present.keys()].filter(
-      (name) => ![frameworkRecord, restoreRecord].includes(name),
+      (name) => ![frameworkRecord, restoreRecord, keyRecord].includes(name),
     )
     // What an interrupted restore has left is not worth keeping.
     if (work.length > 0 && last?.phase !== 'writing' && !force) throw occupied(part.name, work)

@@ -7,7 +7,7 @@ import { Authority } from '../../security/broker/authority.ts'
 import { reservedClusterNames } from '../../security/broker/roles.ts'
 import { hostRoles, pinOf } from '../../security/servers/join-tokens.ts'
 import { restoreShared, waitingLogins } from '../../security/servers/restore.ts'
-import { agentName, isLoopback } from '../../security/servers/server.ts'
+import { agentName } from '../../security/servers/server.ts'
 import {
   addServer,
   certificateOf,
@@ -20,8 +20,7 @@ import { authorityIn, openBackup, restoreBackup } from '../backup/index.ts'
 import { checkCluster } from '../cluster/connection.ts'
 import { issueAgent, serverListOf } from '../daemon/admission.ts'
 import { Host, hostDirectorySetting } from '../daemon/host.ts'
-import { dirFlag, launch, launchSettings, stopLine } from '../daemon/launch.ts'
-import { configured } from '../daemon/programs.ts'
+import { commandOn, dirFlag, launch, launchSettings, stopLine } from '../daemon/launch.ts'
 import { finishRestore } from '../daemon/restore.ts'
 import {
   checkAddress,
@@ -34,6 +33,7 @@ import {
   savePreemption,
   setupSettings,
 } from '../daemon/setup.ts'
+import { webAddress } from '../daemon/web-address.ts'
 import { CommandError, usage } from '../errors.ts'
 import { command } from '../options/command.ts'
 import { connectionSettings, yesSetting } from '../options/shared-settings.ts'
@@ -159,7 +159,7 @@ async function announce(host: Host, terminal: Terminal): Promise<void> {
   const { name, address } = host.requireServer()
   const { cluster } = host.shared
   const title = cluster === defaultCluster ? 'The cluster' : `The cluster ${cluster}`
-  const meseta = host.isDefault ? 'meseta' : `MESETA_CONFIG=${host.config} meseta`
+  const meseta = commandOn(host)
   terminal.out(`${title} is up, with the server ${name} at ${address}.
 
 To add a server, run this on its host. Three servers survive the loss of one:
@@ -175,20 +175,10 @@ Keep these lines secret. They work for 24 hours; "meseta join-token create" prin
 To give a team a quota and a member, run these here. The second prints her login:
 
   ${meseta} team add NAME --limit cpus:8,mem:16GB
-  ${meseta} team member add NAME PERSON${dirFlag(host)}
+  ${meseta} team member add NAME PERSON
 
 The web UI is at ${webAddress(host)}
 To sign in to the web UI: meseta security token NAME${dirFlag(host)}
 Next, on this host: ${meseta} status
 `)
-}
-
-function webAddress(host: Host): string {
-  const listen = String(configured(host, 'gateway', 'listen') ?? '5050')
-  const [, name = '127.0.0.1', port = ''] = /^(?:(.*):)?(\d+)$/.exec(listen) ?? []
-  const scheme = configured(host, 'gateway', 'tls_cert') ? 'https' : 'http'
-  const { address } = host.requireServer()
-  const url = `${scheme}://${['', '0.0.0.0', '[::]'].includes(name) ? address : name}:${port}`
-  if (!isLoopback(name) || isLoopback(address)) return url
-  return `${url} (from another machine: ssh -L ${port}:${name}:${port} ${address})`
 }

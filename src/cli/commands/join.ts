@@ -12,7 +12,10 @@ import {
 } from '../../../protocol/servers.ts'
 import { decodeText } from '../../input/file-text.ts'
 import { joinTokenPrefix, parseJoinToken } from '../../security/servers/join-tokens.ts'
+import { pinsOf } from '../../security/servers/replacement.ts'
 import { type Address, defaultPort } from '../../security/servers/server.ts'
+import { parseShared } from '../../security/servers/shared-authority.ts'
+import { version as release } from '../../version.ts'
 import { Host } from '../daemon/host.ts'
 import { launch, launchSettings, stopLine } from '../daemon/launch.ts'
 import { noteEvenCount } from '../daemon/membership.ts'
@@ -23,6 +26,7 @@ import {
   checkReachable,
   checkServerNeeds,
   nameOf,
+  ofAnotherCluster,
   refuseChanges,
   saveHost,
   savePreemption,
@@ -78,7 +82,10 @@ export const joinCommand = command({
       const { file, server } = host
       const role = server === undefined ? 'an agent' : 'a server'
       terminal.out(`${file?.name} has joined the cluster ${file?.cluster} as ${role}.\n`)
-      if (server !== undefined) noteEvenCount(host.shared.servers.length, terminal)
+      if (server === undefined) return
+      const { servers, replacement } = host.shared
+      if (replacement?.pending === undefined) noteEvenCount(servers.length, terminal)
+      else terminal.note('Too few servers have the new keys yet. Go on with the next one.')
     })
   },
 })
@@ -112,6 +119,8 @@ async function enrol(host: Host, text: string, servers: string, options: Joining
     throw usage('--address, --no-agent and --replace need the token of a server')
   if (role === 'agent' && preemptionFlags(options).length > 0)
     throw usage('--preemption and --preemption-grace-ms need the token of a server')
+  if (role === 'server' && options.yes && host.server && pinsOf(host.shared)[0] !== pin)
+    return fetchNewKeys(host, text, await meetAny(addresses, pin))
   checkHost(host, pin, options)
   const { file, server: present } = host
   if (present !== undefined) {
@@ -127,14 +136,30 @@ async function enrol(host: Host, text: string, servers: string, options: Joining
   if (address !== undefined) checkReachable(address, server.address)
   const { port, replace } = options
   const body: JoinRequest = {
-    ...{ token: text, name },
+    ...{ token: text, name, release },
     ...(options.agent && { agent: file?.agent && file.name === name ? 'again' : 'new' }),
     ...(address !== undefined && { server: { address, port, ...(replace !== '' && { replace }) } }),
   }
+  saveHost(host, { name, certificate: ca }, await askToJoin({ server, ca }, body), 'joining')
+}
+
+interface Met {
+  readonly server: Address
+  readonly ca: string
+}
+
+function askToJoin({ server, ca }: Met, body: JoinRequest): Promise<Admission> {
   const call = { method: 'POST', path: serverPaths.join, body } as const
-  const timed = { ...call, timeoutMs: admissionTimeoutMs }
-  const admission = await callServer<Admission>(server, { ca }, timed)
-  saveHost(host, { name, certificate: ca }, admission, 'joining')
+  return callServer<Admission>(server, { ca }, { ...call, timeoutMs: admissionTimeoutMs })
+}
+
+/** For a server whose cluster has replaced its keys. It keeps its id and its replicas. */
+async function fetchNewKeys(host: Host, token: string, met: Met): Promise<void> {
+  const { id, name } = host.requireServer()
+  const returning = { id, pins: pinsOf(host.shared) }
+  const { server } = await askToJoin(met, { token, name, release, returning })
+  if (server === undefined) throw ofAnotherCluster(host)
+  host.saveNext(parseShared(server.authority))
 }
 
 /** A server does not learn of its removal if it is off until all others that it knows are gone. */

@@ -12,6 +12,7 @@ import { connectionSettings, outputSettings } from '../options/shared-settings.t
 import { type Listing, renderJson, renderListing } from '../output/listing.ts'
 import type { Terminal } from '../output/terminal.ts'
 import { timestamp } from '../output/times.ts'
+import { replaceSecretKey } from '../workloads/secret-key.ts'
 import { listSecrets, removeSecret, type SecretChange, setSecret } from '../workloads/secrets.ts'
 
 const roleSetting = {
@@ -158,8 +159,28 @@ const rm = clusterCommand({
   },
 })
 
+const replaceTimeoutMs = 60_000
+
+const replaceKey = clusterCommand({
+  name: 'replace-key',
+  summary: 'Encrypt all secrets with a new key, and delete the old one on every scheduler.',
+  about:
+    'The values stay, and no task restarts. It needs the login of an admin. On servers, "meseta security replace-keys" includes this.',
+  examples: [['meseta secret replace-key', "after a scheduler's disk was stolen"]],
+  async run({ client, terminal }) {
+    const signal = AbortSignal.timeout(replaceTimeoutMs)
+    const { silent, locked } = await replaceSecretKey(client, crypto.randomUUID(), signal)
+    terminal.out('replaced the key of the secrets\n')
+    if (silent.length > 0)
+      terminal.note(`These schedulers delete the old key when they return: ${silent.join(', ')}`)
+    if (locked.length > 0)
+      terminal.note(`The key of these secrets was lost, so set them again: ${locked.join(', ')}`)
+  },
+})
+
 export const secretCommand = noun('secret', 'Manage passwords and keys for services and jobs.', [
   set,
   ls,
   rm,
+  replaceKey,
 ])

@@ -12,6 +12,7 @@ import {
   type Draft,
   type SharedAuthority,
 } from '../../security/servers/shared-authority.ts'
+import { version as release } from '../../version.ts'
 import { withCluster } from '../cluster/connection.ts'
 import { CommandError } from '../errors.ts'
 import { distribute, storeChange } from './changes.ts'
@@ -29,12 +30,13 @@ export function serverListOf({ version, servers, files }: SharedAuthority): Serv
     version,
     servers: servers.map(({ id, address, port }) => ({ id, address, port })),
     again_ms: Math.max(againMsMin, issued.length * againMsPerLogin),
+    release,
   }
 }
 
 /** @throws CommandError DENIED */
 export function checkToken(
-  { token: text, server }: JoinRequest,
+  { token: text, server, returning }: JoinRequest,
   records: readonly JoinTokenRecord[],
 ): JoinToken {
   const token = parseJoinToken(text)
@@ -43,7 +45,7 @@ export function checkToken(
   if (!token.ok) throw denied(token.error)
   const refusal = refusalOf(token.value, records, new Date())
   if (refusal !== undefined) throw denied(refusal)
-  if (server !== undefined && token.value.role !== 'server')
+  if ((server ?? returning) !== undefined && token.value.role !== 'server')
     throw denied('the token admits only agents')
   return token.value
 }
@@ -54,7 +56,8 @@ export async function admit(
   request: JoinRequest,
   log: (line: string) => void,
 ): Promise<Admission> {
-  const { name, agent, server: wanted } = request
+  const { name, agent, server: wanted, returning } = request
+  if (returning !== undefined) return readmit(host, request, returning, log)
   if (agent === 'new') await refuseRunningAgent(host, agentName(name))
   if (wanted?.replace !== undefined) await removeLost(host, wanted.replace, log)
   const { shared, result, credentials } = await storeChange(host, (draft) => {
@@ -63,6 +66,7 @@ export async function admit(
     const now = new Date()
     // The lost disk has a login of this name, which could not be revoked later without the new one.
     if (wanted?.replace === name && agent !== 'again') draft.authority.revoke(agentName(name), now)
+    if (wanted !== undefined && request.release === undefined) draft.keys_made_by = undefined
     if (agent !== undefined) issueAgent(draft, name, now)
     return { token, server: wanted && addServer(draft, { name, ...wanted }, now) }
   })
@@ -78,6 +82,26 @@ export async function admit(
     ...(agent !== undefined && { agent_credentials: credentials[agentName(name)] ?? '' }),
     ...(server && { server: { id: server.id, authority: JSON.stringify(shared) } }),
   }
+}
+
+/** Gives the new keys to a server that has the old ones. Only its token counts as proof. */
+async function readmit(
+  host: Host,
+  request: JoinRequest,
+  { id, pins }: NonNullable<JoinRequest['returning']>,
+  log: (line: string) => void,
+): Promise<Admission> {
+  let { shared } = host
+  // Nothing can be stored until a majority of the servers has come here.
+  if (shared.replacement?.pending === undefined)
+    ({ shared } = await storeChange(host, (draft) => checkToken(request, draft.join_tokens)))
+  const token = checkToken(request, shared.join_tokens)
+  const isOfCluster = shared.replacement?.former.some((pin) => pins.includes(pin))
+  const isListed = shared.servers.some((each) => each.id === id && each.name === request.name)
+  const answer = { cluster: shared.cluster, list: serverListOf(shared) }
+  if (!isOfCluster || !isListed) return answer
+  log(`gave the new keys to the server ${request.name}, with the token ${token.id}`)
+  return { ...answer, server: { id, authority: JSON.stringify(shared) } }
 }
 
 /** @throws CommandError CONFLICT if a login of another role has its name */

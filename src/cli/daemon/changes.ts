@@ -10,6 +10,7 @@ import { pid } from '../../runtime/index.ts'
 import { nodeName, type Server } from '../../security/servers/server.ts'
 import {
   type Draft,
+  hasKeysOf,
   parseShared,
   type Revised,
   revise,
@@ -71,8 +72,9 @@ async function tryChange<T>(
   const name = authorityVariable
   const found = await ask(state, FetchVariable, { name }, askTimeoutMs).catch(asError)
   if (found instanceof Error) return found
-  // The first server has the only copy until its first change.
-  const present = found.value ? parseShared(new TextDecoder().decode(found.value)) : host.shared
+  const text = new TextDecoder().decode(found.value)
+  // The keys of a new cluster, and those that replace others, are stored with their first change.
+  const present = hasKeysOf(host.shared, text) ? parseShared(text) : host.shared
   const stored = sent.find(({ shared }) => shared.change === present.change)
   if (stored !== undefined) return stored
   const revised = revise(present, host.keys, edit)

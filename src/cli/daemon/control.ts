@@ -7,7 +7,7 @@ import { CommandError, usage } from '../errors.ts'
 import type { Host } from './host.ts'
 import type { Waiting } from './service.ts'
 
-/** `reload` restarts the agent, and the server unless it works. */
+/** `reload` restarts the agent, and the server unless it works and has no new keys to take. */
 export type Order = 'status' | 'reload'
 
 export interface DaemonStatus {

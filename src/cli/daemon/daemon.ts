@@ -6,6 +6,7 @@ import { CommandError } from '../errors.ts'
 import { runAgent } from './agent.ts'
 import { serveControl } from './control.ts'
 import type { Host } from './host.ts'
+import { takeNextKeys } from './replacement.ts'
 import { RunningServer } from './server.ts'
 import type { Service, Waiting } from './service.ts'
 
@@ -39,6 +40,7 @@ export async function runDaemon(host: Host, log: Log): Promise<void> {
   writeFileSync(host.path('daemon.pid'), `${process.pid}\n`)
 
   const start = async () => {
+    if (server === undefined) takeNextKeys(host)
     const { file } = host
     agent = file?.agent ? runAgent(host, file, log) : undefined
     if (server !== undefined) return
@@ -52,8 +54,8 @@ export async function runDaemon(host: Host, log: Log): Promise<void> {
   /** A server that works keeps running: a script may repeat its command on all servers at once. */
   const reload = async () => {
     await agent?.stop()
-    if (server?.waiting !== undefined) {
-      await server.stop()
+    if (server?.waiting !== undefined || host.next !== undefined) {
+      await server?.stop()
       server = undefined
     }
     await start()

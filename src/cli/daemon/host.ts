@@ -2,15 +2,19 @@
  * The directory of a host that `meseta init` or `meseta join` has set up. docs/servers.md lists
  * its contents.
  */
-import { mkdirSync, readFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, renameSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import Type from 'typebox'
 import type { ServerList } from '../../../protocol/servers.ts'
 import { readConfiguration, withSettings } from '../../security/broker/configuration.ts'
-import { rewrite, writeWhole } from '../../security/broker/store.ts'
+import { rewrite, syncToDisk, writeWhole } from '../../security/broker/store.ts'
 import { adminName, brokerUrl, isLoopback, type Server } from '../../security/servers/server.ts'
-import { parseShared, type SharedAuthority } from '../../security/servers/shared-authority.ts'
+import {
+  agentLoginFile,
+  parseShared,
+  type SharedAuthority,
+} from '../../security/servers/shared-authority.ts'
 import type { ConnectionOptions } from '../cluster/connection.ts'
 import { CommandError } from '../errors.ts'
 import {
@@ -94,6 +98,26 @@ export class Host {
 
   get shared(): SharedAuthority {
     return parseShared(readFileSync(join(this.keys, 'shared.json'), 'utf8'))
+  }
+
+  /** An authority with new keys, which the daemon has not taken yet. */
+  get next(): SharedAuthority | undefined {
+    return readJson(join(this.keys, 'next.json'))
+  }
+
+  saveNext(next: SharedAuthority): void {
+    writeJson(join(this.keys, 'next.json'), next)
+  }
+
+  adoptNext(): void {
+    renameSync(join(this.keys, 'next.json'), join(this.keys, 'shared.json'))
+    syncToDisk(this.keys)
+  }
+
+  /** Does nothing unless this server has an agent, and the authority has its login. */
+  saveAgentLogin({ files }: SharedAuthority): void {
+    const login = files[agentLoginFile(this.requireServer())]
+    if (login !== undefined && this.file?.agent) rewrite(this.agentCredentials, login, 0o600)
   }
 
   saveFile(file: HostFile): void {

@@ -15,6 +15,7 @@ import { ownCommand } from './child.ts'
 import { askDaemon } from './control.ts'
 import { runDaemon } from './daemon.ts'
 import { type Host, systemHostDirectory } from './host.ts'
+import { lacksServersWithKeys, waitingForKeys } from './replacement.ts'
 import type { Waiting } from './service.ts'
 
 /** Where `systemctl enable` puts its link, without syncing it. */
@@ -88,6 +89,11 @@ export function dirFlag(host: Host): string {
   return host.isDefault ? '' : ` --dir ${host.directory}`
 }
 
+/** The command as it finds the cluster of this host. */
+export function commandOn(host: Host): string {
+  return host.isDefault ? 'meseta' : `MESETA_CONFIG=${host.config} meseta`
+}
+
 function startLine(host: Host): string {
   return hasUnit(host) ? 'systemctl enable --now meseta' : `meseta daemon${dirFlag(host)}`
 }
@@ -117,7 +123,11 @@ async function awaitReady(
   for (;;) {
     const status = await askDaemon(host, 'status')
     if (status === undefined && hasEnded()) throw notReady(host, 'its daemon has ended')
-    const waiting = status ? (status.waiting ?? (await notServing(host))) : starting
+    // It cannot become ready before the operator has gone on to the next server.
+    if (status !== undefined && (await lacksServersWithKeys(host))) return
+    const waiting = status
+      ? (status.waiting ?? (await notServing(host)) ?? waitingForKeys(host))
+      : starting
     if (waiting === undefined) return
     const { reason, isLasting } = waiting
     const nowMs = performance.now()

@@ -4,11 +4,9 @@ import { isAbsolute, join } from 'node:path'
 import { type ServerList, serverPaths } from '../../../protocol/servers.ts'
 import { installedFile } from '../../installed.ts'
 import type { Log } from '../../runtime/ports.ts'
-import { rewrite } from '../../security/broker/store.ts'
 import { writeBrokerFiles } from '../../security/servers/broker-files.ts'
 import { loginsOf, nodeName, type Part } from '../../security/servers/server.ts'
 import {
-  agentLoginFile,
   httpCredentialsFile,
   parseShared,
   type SharedAuthority,
@@ -30,6 +28,7 @@ import {
   serviceUser,
   shareDirectory,
 } from './programs.ts'
+import { finishReplacement } from './replacement.ts'
 import { callServer, listOf, trustOfServer } from './requests.ts'
 import { pauseUnless, type Service, type Waiting, waitingFor } from './service.ts'
 
@@ -43,6 +42,10 @@ const stopMs = 20_000
  * be replaced about as soon as those of any silent agent, and not after ten minutes.
  */
 const agentReturnMs = 90_000
+/** The same after the keys were replaced, when someone has to run a command on each agent. */
+const agentRejoinMs = 1_800_000
+/** Between the restarts of two masters. */
+const staggerMs = 60_000
 
 export class RunningServer implements Service, Copy {
   shared: SharedAuthority
@@ -108,6 +111,8 @@ export class RunningServer implements Service, Copy {
     void this.#broker.child.start().then(() => {
       if (signal.aborted) return
       for (const node of this.#nodes) void node.start()
+      void finishReplacement(this.#host, this.#log, signal)
+      void this.#endRejoining()
       return this.#becomeMember()
     })
     void this.#follow()
@@ -161,9 +166,7 @@ export class RunningServer implements Service, Copy {
     const { shared } = this
     const { keys } = this.#host
     writeFiles(keys, shared.files)
-    const agent = shared.files[agentLoginFile(this.#server)]
-    if (agent !== undefined && this.#host.file?.agent)
-      rewrite(this.#host.agentCredentials, agent, 0o600)
+    this.#host.saveAgentLogin(shared)
     const logins = loginsOf(this.#server).filter(({ role }) => role !== 'admin')
     writeFiles(this.#path('credentials'), {
       [httpCredentialsFile]: shared.files[httpCredentialsFile] ?? '',
@@ -246,6 +249,19 @@ export class RunningServer implements Service, Copy {
     }
   }
 
+  get #isRejoining(): boolean {
+    return Date.now() < Date.parse(this.shared.replacement?.at ?? '') + agentRejoinMs
+  }
+
+  /** Restarts the master, which would otherwise wait that long after every later election. */
+  async #endRejoining(): Promise<void> {
+    if (!this.#isRejoining) return
+    const turn = this.shared.servers.findIndex(({ id }) => id === this.#server.id)
+    if (!(await pauseUnless(this.#stopping.signal, agentRejoinMs + turn * staggerMs))) return
+    this.#log.write('info', 'the time for agents to join again is over, so the master restarts')
+    this.#nodes.find(({ name }) => name === nodeName('master', this.#server))?.signal('SIGTERM')
+  }
+
   #command(part: Part): string[] {
     const name = nodeName(part, this.#server)
     const { nats_url: natsUrl, nats_credentials: admin } = this.#host.connection
@@ -253,11 +269,12 @@ export class RunningServer implements Service, Copy {
     const credentials = this.#path('credentials', `${name}.creds`)
     // Agents may have to join it by hand, so they get the usual time.
     const isRestoring = this.#server.stage === 'founding' && this.shared.removed.length > 0
+    const returnMs = this.#isRejoining ? agentRejoinMs : agentReturnMs
     const parts: Record<Part, Partial<NodeCommand>> = {
       authority: { module: installedFile('actors/authority/index'), credentials: admin },
       master: {
         flags: [...replica, '--log-dir=', '--authenticate'],
-        defaults: isRestoring ? {} : { agent_reregister_timeout_ms: String(agentReturnMs) },
+        defaults: isRestoring ? {} : { agent_reregister_timeout_ms: String(returnMs) },
       },
       // Tasks must not run as the user that can read the server's logins.
       scheduler: { defaults: this.#user ? { user: 'root' } : {} },

@@ -127,12 +127,7 @@ export function checkHost(
   }
   const { file, server } = host
   const isOfAnother = file !== undefined && pinOf(file.certificate) !== pin
-  if (isOfAnother && server !== undefined)
-    throw new CommandError(
-      'CONFLICT',
-      `this host is a server of another cluster, ${file.cluster}`,
-      `Remove it with "meseta server rm". If that cluster is gone, stop the daemon and delete ${host.path('server')}.`,
-    )
+  if (isOfAnother && server !== undefined) throw ofAnotherCluster(host)
   if (server === undefined && file?.agent && !options.agent)
     throw new CommandError(
       'CONFLICT',
@@ -150,6 +145,14 @@ export function checkHost(
   )
   if ((url ?? login) !== undefined && !String(login).startsWith(host.directory + sep))
     confirmed(options, `this replaces the broker and the login that ${host.config} names`)
+}
+
+export function ofAnotherCluster(host: Host): CommandError {
+  return new CommandError(
+    'CONFLICT',
+    `this host is a server of another cluster, ${host.file?.cluster}`,
+    `Remove it with "meseta server rm". If that cluster is gone or has removed it, stop the daemon and delete ${host.path('server')}. If only the keys were replaced, join with the token of a server and --yes.`,
+  )
 }
 
 /** @throws CommandError NOT_FOUND, CONFLICT */

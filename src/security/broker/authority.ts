@@ -126,6 +126,12 @@ export class Authority {
     return this.#keys.issued
   }
 
+  /** One entry for each name that is not revoked. */
+  get holders(): Issued[] {
+    const valid = this.issued.filter(({ revoked }) => revoked === undefined)
+    return [...new Map(valid.map((each) => [each.name, each])).values()]
+  }
+
   /** The credentials of a name, unless they are revoked. */
   find(name: string): Issued | undefined {
     return this.issued.find((each) => each.name === name && each.revoked === undefined)
@@ -244,7 +250,7 @@ export class Authority {
       }
       this.#keys = revised(this.#keys, 'the renewal of the certificates')
       const authority = readFileSync(this.certificatePath, 'utf8')
-      for (const { name } of this.#holders) {
+      for (const { name } of this.holders) {
         const path = `credentials/${name}.creds`
         const present = this.#read(path)
         if (present !== '') files[path] = withAuthority(present, authority)
@@ -265,7 +271,7 @@ export class Authority {
     }
     this.#change((files) => {
       this.#keys = revised({ ...this.#keys, masters, brokers }, 'the last "security init"')
-      for (const { name, role } of this.#holders)
+      for (const { name, role } of this.holders)
         Object.assign(files, this.#configuration(role, name))
       return []
     }, now)
@@ -287,7 +293,7 @@ export class Authority {
   rotate(role: Role, now: Date): string[] {
     const names: string[] = []
     this.#change(() => {
-      const holders = this.#holders.filter((each) => each.role === role)
+      const holders = this.holders.filter((each) => each.role === role)
       const rotated = {
         ...withNewKey(this.#keys, role),
         // Part of the agents' credentials, so it leaks with them.
@@ -319,12 +325,6 @@ export class Authority {
       for (const holder of edit(files)) Object.assign(files, this.#credentialsOf(holder, now))
       return { state: this.#keys, files: { ...this.#brokerFiles(state.brokers), ...files } }
     })
-  }
-
-  /** One entry for each name that is not revoked. */
-  get #holders(): Issued[] {
-    const valid = this.issued.filter(({ revoked }) => revoked === undefined)
-    return [...new Map(valid.map((each) => [each.name, each])).values()]
   }
 
   /** Empty if the directory has no such file. */

@@ -98,6 +98,13 @@ function withRoutes(text: string, former: readonly string[], wanted: readonly st
     : kept.replace(clusterStart, (start) => `${start}\n  routes: [ ${added.join(', ')} ]\n`)
 }
 
+const accountEntry = /\n[ \t]*"?(A[A-Z2-7]{55})"?[ \t:=]+"?[\w.-]+"?,?/g
+
+/** For another operator, under which no account of the former one is valid. */
+export function withoutAccounts(accountsConf: string): string {
+  return accountsConf.replaceAll(accountEntry, '')
+}
+
 /** @param present the text of the file so far; empty if there is none */
 export function accountsConf({ operator, accounts }: Tokens, present: string): string {
   const listStart = /^[ \t]*resolver_preload\s*[:=]?\s*\{/m
@@ -109,10 +116,7 @@ resolver: MEMORY
 resolver_preload: {
 }
 `
-  const others = frame.replaceAll(
-    /\n[ \t]*"?(A[A-Z2-7]{55})"?[ \t:=]+"?[\w.-]+"?,?/g,
-    (entry, key) => (key in accounts ? '' : entry),
-  )
+  const others = frame.replaceAll(accountEntry, (entry, key) => (key in accounts ? '' : entry))
   const entries = Object.entries(accounts).map(([key, token]) => `\n  ${key}: ${token}`)
   return others.replace(listStart, (start) => start + entries.join(''))
 }

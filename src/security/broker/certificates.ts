@@ -59,7 +59,7 @@ export function makeCertificate(
   files: CertificateFiles,
   hosts: readonly string[],
 ): void {
-  const former = existsSync(files.key) ? read(files) : undefined
+  const former = read(files)
   const names = new Set([
     ...hosts.map((host) => `${isIP(host) === 0 ? 'DNS' : 'IP'}:${host}`),
     ...(former?.subjectAltName?.replaceAll('IP Address:', 'IP:').match(/\b(?:DNS|IP):[^,]+/g) ??
@@ -67,7 +67,7 @@ export function makeCertificate(
   ])
   const [name = ''] = hosts
   const request =
-    former === undefined
+    former === undefined || !existsSync(files.key)
       ? requestWithNewKey(name, files.key)
       : openssl(['req', '-new', ...subject(name), '-key', files.key])
   const signer = ['-cert', authority.certificate, '-keyfile', authority.key]
@@ -104,9 +104,13 @@ export function renewalReason(files: CertificateFiles, now: Date): string | unde
     : 'fails the checks of strict clients, such as Python 3.13'
 }
 
-/** Puts the authority's certificate into a text, in place of its earlier ones. */
-export function withAuthority(text: string, authority: string): string {
-  const { publicKey } = new X509Certificate(authority)
+/** Puts the authority's certificate into a text, in place of those with the key of `former`. */
+export function withAuthority(
+  text: string,
+  authority: string,
+  former = new X509Certificate(authority),
+): string {
+  const { publicKey } = former
   const renewed = text.replaceAll(
     /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g,
     (found) => (new X509Certificate(found).publicKey.equals(publicKey) ? authority.trim() : found),

@@ -22,7 +22,7 @@ import {
 import { dirname, join } from 'node:path'
 import { MesetaError } from '../../../protocol/errors.ts'
 
-/** Contents by path. Only `.creds` files are secret. */
+/** Contents by path. Only `.creds` files and the keys of certificates are secret. */
 export type Files = Readonly<Record<string, string>>
 
 interface Unfinished {
@@ -56,7 +56,7 @@ export function changeState<State extends object>(
     for (const [path, text] of Object.entries(all)) {
       mkdirSync(dirname(join(directory, path)), { recursive: true, mode: 0o700 })
       if (path.endsWith('.creds')) writeWhole(join(directory, path), text, 0o600)
-      else rewrite(join(directory, path), text)
+      else rewrite(join(directory, path), text, path.endsWith('key.pem') ? 0o600 : 0o644)
     }
     save(directory, state)
     return state

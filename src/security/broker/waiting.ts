@@ -5,13 +5,14 @@
  */
 import { type Issued, type Keys, rolesOf, withNewKey } from './accounts.ts'
 import { keyOf } from './keys.ts'
+import type { Role } from './roles.ts'
 
 export const isWaiting = ({ waiting, revoked }: Issued): boolean =>
   waiting !== undefined && revoked === undefined
 
 /** Agents do not wait: the scheduler must find their tasks before it launches any. */
 export function withWaitingLogins<K extends Keys>(keys: K, now: Date): K {
-  const roles = rolesOf(keys).filter((role) => role !== 'agent')
+  const roles: Role[] = rolesOf(keys).filter((role) => role !== 'agent')
   const issued = keys.issued.map((each): Issued => {
     if (each.revoked !== undefined || !roles.includes(each.role)) return each
     const signer = each.signer ?? keyOf(keys.roles[each.role]!).getPublicKey()

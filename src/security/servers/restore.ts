@@ -1,17 +1,10 @@
 /** The shared authority after a restore, whose logins and HTTP tokens wait to be confirmed. */
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import type { Authority } from '../broker/authority.ts'
 import type { Role } from '../broker/roles.ts'
 import { isWaiting, type Verdict, withVerdicts, withWaitingLogins } from '../broker/waiting.ts'
 import type { Credential } from '../http/credentials.ts'
-import {
-  httpCredentialsFile,
-  removeServer,
-  revise,
-  type SharedAuthority,
-  writeFiles,
-} from './shared-authority.ts'
+import { readTokens, writeTokens } from './http-tokens.ts'
+import { removeServer, revise, type SharedAuthority } from './shared-authority.ts'
 
 /** A login for the brokers, or a token for HTTP. */
 export interface Login {
@@ -29,7 +22,7 @@ export function restoreShared(saved: SharedAuthority, scratch: string, now: Date
     authority.amend('the restore', (keys) => withWaitingLogins(keys, now), now)
     writeTokens(
       authority,
-      tokensOf(authority).map((each) => ({ ...each, waiting: true })),
+      readTokens(authority).map((each) => ({ ...each, waiting: true })),
     )
   })
   // Hosts may know versions that came after the backup, or after an earlier restore.
@@ -38,7 +31,7 @@ export function restoreShared(saved: SharedAuthority, scratch: string, now: Date
 
 export function waitingLogins(authority: Authority): Login[] {
   const logins = authority.issued.filter(isWaiting).map(({ name, role }) => ({ name, role }))
-  const tokens = tokensOf(authority).filter(({ waiting }) => waiting)
+  const tokens = readTokens(authority).filter(({ waiting }) => waiting)
   return [...logins, ...tokens.map(loginOf)]
 }
 
@@ -48,7 +41,7 @@ export function decideLogins(
   now: Date,
 ): void {
   authority.amend('the confirmation of logins', (keys) => withVerdicts(keys, verdictOn, now), now)
-  const tokens = tokensOf(authority).flatMap((each) => {
+  const tokens = readTokens(authority).flatMap((each) => {
     const { waiting, ...confirmed } = each
     const verdict = waiting ? verdictOn(loginOf(each)) : undefined
     if (verdict === undefined) return [each]
@@ -58,12 +51,3 @@ export function decideLogins(
 }
 
 const loginOf = ({ principal }: Credential): Login => ({ name: principal, role: 'token' })
-
-function tokensOf({ directory }: Authority): Credential[] {
-  return JSON.parse(readFileSync(join(directory, httpCredentialsFile), 'utf8')).credentials
-}
-
-function writeTokens({ directory }: Authority, credentials: readonly Credential[]): void {
-  const text = `${JSON.stringify({ credentials }, undefined, 2)}\n`
-  writeFiles(directory, { [httpCredentialsFile]: text })
-}

@@ -6,6 +6,7 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { MesetaError } from '../../../protocol/errors.ts'
+import { version } from '../../version.ts'
 import { Authority } from '../broker/authority.ts'
 import { type Files, rewrite } from '../broker/store.ts'
 import type { JoinTokenRecord } from './join-tokens.ts'
@@ -23,8 +24,21 @@ export interface SharedAuthority {
   readonly join_tokens: readonly JoinTokenRecord[]
   /** It comes from a backup whose registry, with the teams and rules, is not restored yet. */
   readonly restoring?: true | undefined
+  /** The release that made the keys. Absent if a server of 0.3.0, which leaks them, has had them. */
+  readonly keys_made_by?: string | undefined
+  readonly replacement?: Replacement | undefined
   /** Of the authority's directory: the keys, the logins for HTTP, and those of the servers and their agents. */
   readonly files: Files
+}
+
+/** Of keys that have replaced others. */
+export interface Replacement {
+  /** In ISO 8601. */
+  readonly at: string
+  /** Pins of the earlier keys, the latest first. */
+  readonly former: readonly string[]
+  /** Until the key of the secrets is replaced too: the id of that request. */
+  readonly pending?: string | undefined
 }
 
 /** The next version, while it is made. */
@@ -34,7 +48,9 @@ export interface Draft {
   servers: readonly Server[]
   removed: readonly string[]
   join_tokens: readonly JoinTokenRecord[]
-  restoring?: SharedAuthority['restoring']
+  restoring?: true | undefined
+  keys_made_by?: string | undefined
+  replacement?: Replacement | undefined
 }
 
 export interface Revised<T> {
@@ -52,12 +68,23 @@ export const agentLoginFile = ({ name }: Server): string => `credentials/${agent
 
 export const certificateOf = ({ files }: SharedAuthority): string => files['ca.pem'] ?? ''
 
+/** Whether a stored document has these keys. Only a secret shows that: anyone can copy a certificate. */
+export const hasKeysOf = ({ files }: SharedAuthority, text: string): boolean =>
+  text.includes(JSON.stringify(files['ca-key.pem']))
+
 /** @throws MesetaError CONFLICT for a document of a later release */
 export function parseShared(text: string): SharedAuthority {
   const shared = JSON.parse(text) as SharedAuthority
-  if (shared.format === 1) return shared
+  if (shared.format === 1) return { ...shared, files: knownFiles(shared.files) }
   const problem = `the authority has the format ${shared.format}, which needs a later release`
   throw new MesetaError('CONFLICT', { problem })
+}
+
+/** Root writes them, so a holder of stolen keys must not choose their paths. */
+function knownFiles(files: Files): Files {
+  const isKnown = (path: string) =>
+    keyFiles.includes(path) || /^credentials\/[\w-]+\.creds$/.test(path)
+  return Object.fromEntries(Object.entries(files).filter(([path]) => isKnown(path)))
 }
 
 /**
@@ -70,7 +97,7 @@ export function createShared(cluster: string, scratch: string, now: Date): Share
     writeFiles(directory, { [httpCredentialsFile]: '{ "credentials": [] }\n' })
     const lists = { servers: [], removed: [], join_tokens: [] }
     const files = readFiles(directory, keyFiles)
-    return { format: 1, version: 0, change: '', cluster, ...lists, files }
+    return { format: 1, version: 0, change: '', cluster, keys_made_by: version, ...lists, files }
   })
 }
 
@@ -82,8 +109,14 @@ export function revise<T>(
 ): Revised<T> {
   return inTemporary(scratch, (directory) => {
     writeFiles(directory, present.files)
-    const { servers, removed, join_tokens } = present
-    const draft: Draft = { authority: Authority.open(directory)!, servers, removed, join_tokens }
+    const { servers, removed, join_tokens, replacement } = present
+    const draft: Draft = {
+      authority: Authority.open(directory)!,
+      servers,
+      removed,
+      join_tokens,
+      ...(replacement && { replacement }),
+    }
     const result = edit(draft)
     const { authority, ...lists } = draft
     const logins = draft.servers.flatMap(loginsOf).map(({ name }) => `credentials/${name}.creds`)
@@ -140,7 +173,7 @@ export function removeServer(draft: Draft, id: string, now: Date): void {
   )
 }
 
-function setServers(draft: Draft, servers: readonly Server[], now: Date): void {
+export function setServers(draft: Draft, servers: readonly Server[], now: Date): void {
   draft.servers = servers
   const members = {
     masters: servers.map((each) => nodeName('master', each)),

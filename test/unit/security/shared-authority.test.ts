@@ -7,6 +7,7 @@ import {
   pinOf,
   refusalOf,
 } from '../../../src/security/servers/join-tokens.ts'
+import { pinsOf, replaceShared } from '../../../src/security/servers/replacement.ts'
 import { restoreShared } from '../../../src/security/servers/restore.ts'
 import {
   addServer,
@@ -14,6 +15,8 @@ import {
   certificateOf,
   createShared,
   type Draft,
+  hasKeysOf,
+  parseShared,
   removeServer,
   revise,
   type SharedAuthority,
@@ -67,6 +70,38 @@ test("the document has the latest login of a server's agent, and that of no othe
   assert.is.not(shared.files[file], joined.files[file])
   assert.not.ok('credentials/agent-b.creds' in shared.files)
   assert.equal(revise(shared, scratch, () => {}).credentials, {})
+})
+
+const replacing = { cluster: 'c', hasAgent: () => false, joinTokens: () => [] }
+
+test('new keys share nothing with the old ones but the list of servers', () => {
+  const old = after(first, (draft) => {
+    draft.authority.issue({ role: 'admin', name: 'planted' }, now)
+    draft.join_tokens = [newJoinToken('server', certificateOf(first), undefined, now).record]
+    draft.keys_made_by = undefined
+  })
+  const next = replaceShared(old, replacing, scratch, now)
+  const secrets = old.files['authority.json']?.match(/[A-Z2-7]{56,}/g) ?? []
+  assert.ok(secrets.length > 100)
+  assert.equal(
+    secrets.filter((key) => JSON.stringify(next).includes(key)),
+    [],
+  )
+  assert.not.match(JSON.stringify(next), 'planted')
+  assert.equal([next.servers, next.join_tokens], [old.servers, []])
+  assert.equal(pinsOf(next).slice(1), pinsOf(old))
+  assert.type(next.keys_made_by, 'string')
+
+  const forged = { ...old, files: { ...old.files, 'ca.pem': certificateOf(next) } }
+  assert.ok(hasKeysOf(next, JSON.stringify(after(next, () => {}))))
+  assert.not.ok(hasKeysOf(next, JSON.stringify(forged)))
+})
+
+test('a forged document chooses neither the paths of files nor the settings of brokers', () => {
+  const files = { ...first.files, '../../x': '', 'credentials/../next.json': '' }
+  assert.equal(parseShared(JSON.stringify({ ...first, files })).files, first.files)
+  const servers = [{ ...first.servers[0]!, address: 'a" ] }\nno_auth_user: "x' }]
+  assert.throws(() => replaceShared({ ...first, servers }, replacing, scratch, now), /tampered/)
 })
 
 test('the pin of a token survives the renewal of the certificate', () => {

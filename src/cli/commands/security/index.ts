@@ -11,6 +11,7 @@ import { issueCommand } from './issue.ts'
 import { lsCommand } from './ls.ts'
 import { withOpenssl } from './openssl.ts'
 import { checkLine, directorySetting, placeOf } from './place.ts'
+import { replaceKeysCommand } from './replace-keys/index.ts'
 import { revokeCommand } from './revoke.ts'
 import { roleOf } from './roles.ts'
 import { tokenCommand } from './token.ts'
@@ -102,6 +103,7 @@ export const securityCommand = noun(
     revokeCommand,
     confirmCommand,
     rotate,
+    replaceKeysCommand,
     renew,
     status,
     lsCommand,

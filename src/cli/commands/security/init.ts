@@ -13,6 +13,7 @@ import { confirmed, yesSetting } from '../../options/shared-settings.ts'
 import { withOpenssl } from './openssl.ts'
 
 import { checkLine, checkName, directorySetting, serverWith } from './place.ts'
+import { copyLine, steps } from './steps.ts'
 
 const defaultBroker = '127.0.0.1'
 const defaultMaster = 'master'
@@ -245,21 +246,11 @@ function stepsAfterChange(authority: Authority, former: Omit<NewAuthority, 'clus
       outdated.length === 0 ? [] : [joinLine('ROLE', 'NAME', 'HOST')],
     ],
   ] as const
-  return steps(all.filter(([, lines]) => lines.length > 0))
-}
-
-function copyLine(authority: Authority, broker: Broker): string {
-  return `scp -r ${authority.brokerDirectory(broker)}/. root@${broker.host}:${broker.directory}`
+  return steps(all)
 }
 
 function joinLine(role: string, name: string, host: string): string {
   return `meseta security issue ${role} ${name} --join | ssh ${host} sudo meseta join -`
-}
-
-function steps(all: ReadonlyArray<readonly [title: string, lines: readonly string[]]>): string {
-  return all
-    .map(([title, lines], index) => `${index + 1}. ${title}:\n   ${lines.join('\n   ')}\n`)
-    .join('\n')
 }
 
 function listOf(text: string): string[] {

@@ -1,0 +1,68 @@
+/** What to do after new keys. A thief may have written the old lists, so odd entries are left out. */
+import { loginTags } from '../../../../../protocol/teams.ts'
+import type { Authority, Issued } from '../../../../security/broker/authority.ts'
+import { nameProblem, roleNames } from '../../../../security/broker/roles.ts'
+import type { Credential } from '../../../../security/http/credentials.ts'
+import { readTokens } from '../../../../security/servers/http-tokens.ts'
+import { loginsOf, type Server } from '../../../../security/servers/server.ts'
+import type { Step } from '../steps.ts'
+
+/** Those that work now, except those of the servers' own parts. */
+export function formerLogins(old: Authority, servers: readonly Server[], now: Date): Issued[] {
+  const ofServers = servers.flatMap(loginsOf).map(({ name }) => name)
+  return old.holders.filter(
+    ({ name, role, expires }) =>
+      nameProblem(name) === undefined &&
+      roleNames.includes(role) &&
+      !ofServers.includes(name) &&
+      (expires === undefined || new Date(expires) > now),
+  )
+}
+
+export function formerTokens(old: Authority): Credential[] {
+  return readTokens(old).filter(({ principal }) => nameProblem(principal) === undefined)
+}
+
+const ttlFor = (expires: string | undefined) => (expires === undefined ? '' : ' --ttl DURATION')
+
+/** @param dir the option `--dir`, if it is needed */
+export function tokenLine({ principal, read_only, expires }: Credential, dir: string): string {
+  return `meseta security token ${principal}${read_only ? ' --read-only' : ''}${ttlFor(expires)}${dir}`
+}
+
+/** The commands that give each of them a new login. */
+export function loginLines(
+  logins: readonly Issued[],
+  tokens: readonly Credential[],
+  { meseta, dir }: { readonly meseta: string; readonly dir: string },
+): string[] {
+  // `team member add` makes a login and a token.
+  const members = tokens
+    .filter(({ tags }) => tags?.includes(loginTags.team))
+    .map(({ principal }) => principal)
+  const issueLine = ({ role, name, expires }: Issued) =>
+    `meseta security issue ${role} ${name} --join${ttlFor(expires)}${dir}`
+  return [
+    ...members.map((name) => `${meseta} team member add TEAM ${name}`),
+    ...logins.filter(({ name }) => !members.includes(name)).map(issueLine),
+    ...tokens.filter(({ principal }) => !members.includes(principal)).map((x) => tokenLine(x, dir)),
+  ]
+}
+
+/** @param meseta the command, with what it needs to find the cluster */
+export function afterwards(meseta: string): Step[] {
+  return [
+    [
+      'Look for what a thief may have added or changed',
+      ['team', 'service', 'job', 'framework', 'agent'].map((noun) => `${meseta} ${noun} ls`),
+    ],
+    [
+      'Change the passwords in your secrets, because a thief may have read them',
+      [`${meseta} secret ls`, `${meseta} secret set NAME`],
+    ],
+    [
+      'Save a new backup. The earlier ones hold the old keys',
+      [`${meseta} backup save FILE --passphrase-file PASSPHRASE-FILE`],
+    ],
+  ]
+}

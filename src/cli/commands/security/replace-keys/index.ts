@@ -1,0 +1,32 @@
+/** `meseta security replace-keys`. Guide: docs/keys.md. */
+import { launchSettings } from '../../../daemon/launch.ts'
+import { command } from '../../../options/command.ts'
+import { yesSetting } from '../../../options/shared-settings.ts'
+import { withOpenssl } from '../openssl.ts'
+import { directorySetting, placeOf } from '../place.ts'
+import { replaceInDirectory } from './directory.ts'
+import { replaceOnServer } from './server.ts'
+
+export const replaceKeysCommand = command({
+  name: 'replace-keys',
+  summary: 'Replace all keys of the cluster, after a theft or a leak.',
+  about:
+    'Replaces the authority, all signing keys and certificates, and the key of the secrets. All logins and tokens end. ' +
+    'Services, jobs, secrets, volumes, teams and quotas stay, and tasks keep running. Run it on one server; it prints what to ' +
+    'run on each other host. Without --yes, it only shows what it would keep and end. If it is interrupted, repeat it.',
+  examples: [
+    ['meseta security replace-keys', 'show the servers that stay, and the logins that end'],
+    ['meseta security replace-keys --yes', 'replace the keys'],
+  ],
+  shared: { ...yesSetting },
+  own: { ...directorySetting, timeout_ms: launchSettings.timeout_ms },
+  async run({ options, terminal }) {
+    const place = placeOf(options.dir, terminal)
+    const { host } = place
+    await withOpenssl(async () =>
+      host === undefined
+        ? replaceInDirectory(place, options, terminal)
+        : replaceOnServer(host, place.open(), options, terminal),
+    )
+  },
+})

@@ -1,0 +1,173 @@
+/** Replaces the keys on one server. The other hosts fetch theirs with new join tokens. */
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Authority, Issued } from '../../../../security/broker/authority.ts'
+import { writeWhole } from '../../../../security/broker/store.ts'
+import { hostRoles, newJoinToken, pinOf } from '../../../../security/servers/join-tokens.ts'
+import { checkedServers, replaceShared } from '../../../../security/servers/replacement.ts'
+import { addressText, agentName, type Server } from '../../../../security/servers/server.ts'
+import { certificateOf } from '../../../../security/servers/shared-authority.ts'
+import type { Host } from '../../../daemon/host.ts'
+import { commandOn, dirFlag, launch } from '../../../daemon/launch.ts'
+import { surveyServers } from '../../../doctor/servers.ts'
+import { CommandError } from '../../../errors.ts'
+import { confirmed } from '../../../options/shared-settings.ts'
+import { renderFacts } from '../../../output/listing.ts'
+import type { Terminal } from '../../../output/terminal.ts'
+import { defaultLifeMs } from '../../join-token.ts'
+import { loginFacts } from '../logins.ts'
+import { steps } from '../steps.ts'
+import { afterwards, formerLogins, formerTokens, loginLines } from './advice.ts'
+
+/** Kept on the disk, so that a repeated command goes on with the same keys. */
+interface Begun {
+  readonly pin: string
+  /** When the tokens in `steps` expire. */
+  readonly untilMs: number
+  readonly steps: string
+  readonly isPrinted: boolean
+}
+
+/** How many agents the steps name. */
+const namesMax = 20
+
+export async function replaceOnServer(
+  host: Host,
+  old: Authority,
+  options: { readonly yes: boolean; readonly timeout_ms: number },
+  terminal: Terminal,
+): Promise<void> {
+  let begun = unfinished(host)
+  if (begun !== undefined) terminal.note('Going on with the replacement that has begun here.')
+  else {
+    await refuseUnfit(host)
+    if (!options.yes) terminal.out(preview(host, old, terminal))
+    confirmed(options, 'all logins and tokens end, and every other host must join again')
+    begun = begin(host, old)
+  }
+  const { name } = host.requireServer()
+  await launch(host, { ...options, start: true, foreground: false }, terminal, async () => {
+    const state =
+      host.shared.servers.length === 1
+        ? 'All keys are replaced.'
+        : `The server ${name} has new keys. The old ones work on each other server until it has joined again.`
+    terminal.out(`${state}\nKeep these lines secret. They work for 24 hours.\n\n${begun.steps}`)
+    save(host, { ...begun, isPrinted: true })
+  })
+}
+
+const pathOf = (host: Host) => join(host.keys, 'replacement.json')
+
+function save(host: Host, begun: Begun): void {
+  writeWhole(pathOf(host), JSON.stringify(begun), 0o600)
+}
+
+function unfinished(host: Host): Begun | undefined {
+  if (!existsSync(pathOf(host))) return undefined
+  const begun = JSON.parse(readFileSync(pathOf(host), 'utf8')) as Begun
+  const shared = host.next ?? host.shared
+  const isOpen = !begun.isPrinted || shared.replacement?.pending !== undefined
+  const isValid = begun.pin === pinOf(certificateOf(shared)) && begun.untilMs > Date.now()
+  return isOpen && isValid ? begun : undefined
+}
+
+/** @throws CommandError CONFLICT */
+async function refuseUnfit(host: Host): Promise<void> {
+  const { name, stage } = host.requireServer()
+  if (stage !== 'member')
+    throw new CommandError(
+      'CONFLICT',
+      `the server ${name} has not finished joining`,
+      'Run the command on another server, or wait until "meseta server ls" shows this one as ready.',
+    )
+  const { outdated } = await surveyServers(host)
+  if (outdated.length > 0)
+    throw new CommandError(
+      'CONFLICT',
+      `these servers run release 0.3.0, which would give the new keys away too: ${outdated.join(', ')}`,
+      'Upgrade and restart them first.',
+    )
+}
+
+function preview(host: Host, old: Authority, terminal: Terminal): string {
+  const servers = checkedServers(host.shared)
+  const tokens = formerTokens(old).map(({ principal: name }) => ({ name, role: 'token' }) as const)
+  const ending = loginFacts([...formerLogins(old, servers, new Date()), ...tokens])
+  return `These servers stay. First remove each that is stolen, lost or not yours: meseta server rm NAME --yes
+${renderFacts(
+  servers.map((each) => [each.name, addressText(each)]),
+  terminal,
+)}
+${ending.length === 0 ? '' : `These logins end:\n${renderFacts(ending, terminal)}\n`}`
+}
+
+/** The daemon takes the new keys when it next starts or reloads. */
+function begin(host: Host, old: Authority): Begun {
+  const now = new Date()
+  const { shared, file } = host
+  const own = host.requireServer()
+  const tokens: string[] = []
+  const next = replaceShared(
+    shared,
+    {
+      cluster: file?.cluster ?? shared.cluster,
+      hasAgent: ({ id, name }) =>
+        id === own.id ? file?.agent === true : old.find(agentName(name))?.role === 'agent',
+      joinTokens: (certificate) =>
+        hostRoles.map((role) => {
+          const { text, record } = newJoinToken(role, certificate, defaultLifeMs, now)
+          tokens.push(text)
+          return record
+        }),
+    },
+    host.keys,
+    now,
+  )
+  const begun = {
+    pin: pinOf(certificateOf(next)),
+    untilMs: now.getTime() + defaultLifeMs,
+    steps: stepsFor(host, old, next.servers, tokens, now),
+    isPrinted: false,
+  }
+  save(host, begun)
+  host.saveNext(next)
+  return begun
+}
+
+function stepsFor(
+  host: Host,
+  old: Authority,
+  servers: readonly Server[],
+  [ofServers, ofAgents]: readonly string[],
+  now: Date,
+): string {
+  const own = host.requireServer()
+  const others = servers.filter(({ id }) => id !== own.id).map(({ name }) => name)
+  const logins = formerLogins(old, servers, now)
+  const hasJoined = ({ role, name }: Issued) => role === 'agent' && name.startsWith(agentName(''))
+  const agents = logins
+    .filter(hasJoined)
+    .map(({ name }) => name.slice(agentName('').length))
+    .filter((name) => !servers.some((each) => each.name === name))
+  const more = agents.length > namesMax ? ` and ${agents.length - namesMax} more` : ''
+  const hosts = agents.length === 0 ? '' : ` (${agents.slice(0, namesMax).join(', ')}${more})`
+  const joinLine = (token = '') => `meseta join ${token} ${addressText(own)} --yes`
+  const meseta = commandOn(host)
+  return steps([
+    [
+      `Now, on each other server (${others.join(', ')}). The key of the secrets is replaced when a majority has joined`,
+      others.length === 0 ? [] : [joinLine(ofServers)],
+    ],
+    [`Within 30 minutes, on each agent${hosts}. Its tasks keep running`, [joinLine(ofAgents)]],
+    [
+      'Here, issue new logins and hand them over. A thief may have added names, so leave out those that you do not know',
+      loginLines(
+        logins.filter((each) => !hasJoined(each)),
+        formerTokens(old),
+        { meseta, dir: dirFlag(host) },
+      ),
+    ],
+    ['Check that all servers have the new keys', [`${meseta} doctor`]],
+    ...afterwards(meseta),
+  ])
+}
