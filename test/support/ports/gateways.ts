@@ -137,14 +137,14 @@ async function prepare(cluster: Cluster, port: number): Promise<Attempt> {
     return socket
   }
   const session = hasTls(port) ? await sessionOf(await used()) : undefined
-  const kept = new Map<string, Socket>()
+  let socket: Socket
   const values: Record<string, string> = cluster.target
   return async (route, credential, connection) => {
     const [line = '', form = 'Bearer'] = route.split(' as ')
-    if (connection === 'kept' && !kept.has(route)) kept.set(route, await used())
-    const socket =
-      (connection === 'kept' && kept.get(route)) ||
-      (await connectTo(cluster, port, connection === 'resumed' ? session : undefined))
+    // Handshakes cost most of the time, so the credentials of a route take turns on a connection.
+    if (connection === 'new') socket = await connectTo(cluster, port)
+    else if (credential === 'none')
+      socket = await (connection === 'kept' ? used() : connectTo(cluster, port, session))
     // Without a body, the changes of the right login fail after they are admitted.
     const filled = line.replaceAll(/\{(\w+)\}/g, (_, key) => values[key] as string)
     const answer = await send(socket, filled, presented(all[credential], form, port))
@@ -153,7 +153,7 @@ async function prepare(cluster: Cluster, port: number): Promise<Attempt> {
     const isAdmitted = status < 500 && ![401, 403, 429].includes(status)
     // An admitted request may be a stream.
     const body = isAdmitted && !answer.headers['content-length'] ? '' : await text(answer)
-    if (connection !== 'kept' || credential === 'right') socket.destroy()
+    if (connection === 'new' || credential === 'right') socket.destroy()
     return isRefused ? 'refused' : isAdmitted ? 'admitted' : `${status} ${body}`
   }
 }
