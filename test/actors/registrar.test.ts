@@ -197,7 +197,7 @@ test('a registry that needs an unknown capability is not recovered until it no l
   if (!refused.ok) {
     assert.is(refused.error.code, 'MISSING_CAPABILITY')
     assert.match(refused.error.message, 'MOON_PHASES')
-    assert.match(refused.error.message, 'AGENT_DRAINING, DISK_AGES, QUOTA_V2')
+    assert.match(refused.error.message, 'AGENT_DRAINING, DISK_AGES, QUOTA_V2, TEAMS')
   }
   const operations = [{ type: 'ADMIT_AGENT' as const, agent_info: agentInfo('S2') }]
   const later = await probe.ask(REGISTRAR, ApplyRegistry, { operations })
