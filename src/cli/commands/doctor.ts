@@ -68,8 +68,11 @@ export async function* examine(
   const authority = authorityOf(credentialsFileOf(options.nats_credentials))
   const host = authority && serverWith(authority.directory)
   const servers = host?.shared.servers ?? []
-  if (authority && host) yield* checkServers(host, authority)
-  if (authority !== undefined) yield* await checkBrokers(authority, new Date())
+  const ofServers = authority && host ? await checkServers(host, authority) : []
+  yield* ofServers
+  // Brokers with other keys would only fail again here, with the wrong advice.
+  if (authority !== undefined && !ofServers.some(({ check }) => check === 'other-keys'))
+    yield* await checkBrokers(authority, new Date())
   try {
     const client = await connectCluster(options)
     try {

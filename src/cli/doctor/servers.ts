@@ -35,8 +35,11 @@ export async function surveyServers(host: Host): Promise<Survey> {
   return { outdated: survey.outdated.sort(), withOtherKeys: survey.withOtherKeys.sort() }
 }
 
-export async function* checkServers(host: Host, authority: Authority): AsyncGenerator<Finding> {
-  yield* checkKeys(host, await surveyServers(host))
+export async function checkServers(host: Host, authority: Authority): Promise<Finding[]> {
+  return [...checkKeys(host, await surveyServers(host)), ...checkWaiting(host, authority)]
+}
+
+function* checkWaiting(host: Host, authority: Authority): Generator<Finding> {
   const names = [...new Set(waitingLogins(authority).map(({ name }) => name))]
   const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : ''
   if (names.length > 0)
@@ -48,7 +51,7 @@ export async function* checkServers(host: Host, authority: Authority): AsyncGene
     }
 }
 
-function* checkKeys(host: Host, { outdated, withOtherKeys }: Survey): Generator<Finding> {
+export function* checkKeys(host: Host, { outdated, withOtherKeys }: Survey): Generator<Finding> {
   const { keys_made_by, replacement } = host.shared
   const replace = `meseta security replace-keys${dirFlag(host)}`
   if (outdated.length > 0)
@@ -58,7 +61,8 @@ function* checkKeys(host: Host, { outdated, withOtherKeys }: Survey): Generator<
       what: `these servers run release 0.3.0 (it calls itself 0.2.0), which gives all keys to anyone who reaches it: ${outdated.join(', ')}`,
       next: 'Upgrade and restart them now. Until then, let only your own hosts reach their first port (4322).',
     }
-  if (keys_made_by === undefined || outdated.length > 0)
+  // With other keys on some server, their replacement has begun there.
+  if ((keys_made_by === undefined || outdated.length > 0) && withOtherKeys.length === 0)
     yield {
       check: 'exposed-keys',
       level: 'warn',

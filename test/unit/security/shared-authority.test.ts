@@ -1,5 +1,7 @@
 /** The authority that servers share, and the tokens with which hosts join. */
 import { X509Certificate } from 'node:crypto'
+import { Host } from '../../../src/cli/daemon/host.ts'
+import { checkKeys } from '../../../src/cli/doctor/servers.ts'
 import { claimsOf } from '../../../src/security/broker/tokens.ts'
 import {
   newJoinToken,
@@ -95,6 +97,20 @@ test('new keys share nothing with the old ones but the list of servers', () => {
   const forged = { ...old, files: { ...old.files, 'ca.pem': certificateOf(next) } }
   assert.ok(hasKeysOf(next, JSON.stringify(after(next, () => {}))))
   assert.not.ok(hasKeysOf(next, JSON.stringify(forged)))
+})
+
+test('doctor warns of the keys of 0.3.0 until they are replaced, also after a restore', () => {
+  const host = new Host(temporaryDirectory('host'), {})
+  const warnings = (shared: SharedAuthority, outdated: string[] = []) => {
+    host.saveShared(shared)
+    return [...checkKeys(host, { outdated, withOtherKeys: [] })].map(({ check }) => check)
+  }
+  const { keys_made_by: _, ...old } = first
+  assert.equal(warnings(first), [])
+  assert.equal(warnings(first, ['b']), ['server-versions', 'exposed-keys'])
+  assert.equal(warnings(old), ['exposed-keys'])
+  assert.equal(warnings(restoreShared(old, scratch, now)), ['exposed-keys'])
+  assert.equal(warnings(replaceShared(old, replacing, scratch, now)), ['replaced-keys'])
 })
 
 test('a forged document chooses neither the paths of files nor the settings of brokers', () => {
