@@ -83,7 +83,7 @@ function attempt(state: MasterState, change: Change, attempts: number, cx: Conte
   cx.ask(state.allocator, UpdateAvailable, update, {}, (outcome) => {
     if (outcome.ok) return answer(carryOut(state, change, resourceVersion, cx))
     const { code, message, details } = outcome.error
-    const shortage = details?.shortage as QuotaShortage | undefined
+    const { shortage } = (details ?? {}) as { readonly shortage?: QuotaShortage }
     const problem = shortage && makeRoom(state, shortage, REFUSE_SECONDS, cx)
     if (problem !== undefined) return answer(fail('NOT_AVAILABLE', { problem }))
     // Allocations that crossed the request arrived before its answer, and have become offers.

@@ -97,7 +97,7 @@ async function destroy(client: ClusterClient, home: WorkHome, terminal: Terminal
     stack.at(-1)?.labels?.labels?.some((label) => label.key === homeLabel && label.value === id),
   )
   for (const reservation of own) {
-    const resources = partOf(reservation, [])
+    const resources = partOf([reservation], [])
     if (resources.length > 0)
       await client.master(UnreserveResources, { unreserve_resources: { agent_id, resources } })
   }
