@@ -30,10 +30,7 @@ export function schedulerAsker(cx: Context): AskScheduler {
       const { code } = outcome.error
       if (code === 'DENIED') {
         if (refused === undefined && subject === workRoutes)
-          cx.log(
-            'warn',
-            'this login is not of the role proxy, which is safer: see "meseta security issue"',
-          )
+          cx.log('warn', 'this login can do more than a proxy needs: issue one of the role proxy')
         refused = subject
       }
       ask(['DENIED', 'NO_RESPONDERS'].includes(code) ? others : [], data, then)
