@@ -19,6 +19,7 @@ const requestOf: Record<Role, string> = {
   master: 'meseta.master.call',
   agent: 'meseta.leader',
   node: 'meseta.master.call',
+  proxy: 'meseta.work.routes',
   executor: 'meseta.executor.a.f.e.c.call',
   admin: 'meseta.master.call',
   operator: 'meseta.master.call',
@@ -138,7 +139,7 @@ test('a name keeps its account, and the command says when the spare accounts are
   const authority = Authority.open(secured.directory)!
   const accounts = () => new Set(authority.issued.flatMap(({ account }) => account ?? []))
   authority.issue({ role: 'operator', name: 'operator-1' }, new Date())
-  assert.is(accounts().size, 8)
+  assert.is(accounts().size, 10)
   while (accounts().size < 100)
     assert.not(authority.issue({ role: 'framework', name: `f${accounts().size}` }, new Date()))
   await plain('f99')
