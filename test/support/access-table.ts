@@ -393,7 +393,7 @@ export const pageRouteRows: readonly RouteRow[] = [
   ['GET /live?at=/actors?node=scheduler', 'reads', 'nothing'],
   ['GET /live?at=/actors?node=scheduler%26tab=log', 'reads', 'deny'],
   ['GET /live?at=/events', 'reads', 'nothing'],
-  ['GET /live?at=/metrics', 'reads', 'nothing'],
+  ['GET /live?at=/metrics', 'reads', 'deny'],
 ]
 
 /** The login of each role. Nodes that run in the test's cluster have these names. */
