@@ -119,6 +119,8 @@ const behaviour = table<State, typeof messages, Args>({
       else sendFirst(state, task, cx)
     },
     DRAIN_AGENT() {},
+    UPDATE_POLICY() {},
+    END_SESSIONS_OF() {},
     // Benchmarks use neither reservations nor volumes.
     APPLY_OPERATION() {},
     ACKNOWLEDGE_OPERATION() {},

@@ -224,15 +224,25 @@ function transportError(code: string, message: string, subject: string, timeoutM
   return new CommandError(code, message, advice(code))
 }
 
+const endOfLogin = /authorization violation|authentication (?:expired|revoked)/i
+const newLogin = 'Ask an administrator for a new one.'
+
 /**
  * Rejects when the broker refuses a publication or subscription of the command, or when the
- * connection ends unexpectedly. Nothing more would arrive then, and a command that follows
+ * connection or its login ends. Nothing more would arrive then, and a command that follows
  * something would wait for ever.
  */
 function failureOf(connection: Connection): Promise<never> {
   return new Promise((_, reject) => {
+    let wasCutOff = false
     connection.onStatus((status) => {
-      if (status.type === 'denied') {
+      if (status.type === 'reconnected') wasCutOff = false
+      else if (status.type === 'lost' && endOfLogin.test(status.reason)) {
+        // A broker also cuts off a login whose permissions have changed, but then takes it again.
+        if (wasCutOff && status.reason.includes('refuses'))
+          reject(new CommandError('DENIED', 'the login was revoked, or has expired', newLogin))
+        wasCutOff ||= status.reason.includes('reported')
+      } else if (status.type === 'denied') {
         const { code, message } = denied(status)
         reject(new CommandError(code, message, advice(code)))
       } else if (status.type === 'closed') {

@@ -10,6 +10,7 @@ import {
   httpCredentialsFile,
   parseShared,
   type SharedAuthority,
+  untaggedMembers,
   writeFiles,
 } from '../../security/servers/shared-authority.ts'
 import { withCluster } from '../cluster/connection.ts'
@@ -270,10 +271,11 @@ export class RunningServer implements Service, Copy {
     // Agents may have to join it by hand, so they get the usual time.
     const isRestoring = this.#server.stage === 'founding' && this.shared.removed.length > 0
     const returnMs = this.#isRejoining ? agentRejoinMs : agentReturnMs
+    const members = untaggedMembers(this.shared).map((login) => `--member-logins=${login}`)
     const parts: Record<Part, Partial<NodeCommand>> = {
       authority: { module: installedFile('actors/authority/index'), credentials: admin },
       master: {
-        flags: [...replica, '--log-dir=', '--authenticate'],
+        flags: [...replica, '--log-dir=', '--authenticate', ...members],
         defaults: isRestoring ? {} : { agent_reregister_timeout_ms: String(returnMs) },
       },
       // Tasks must not run as the user that can read the server's logins.

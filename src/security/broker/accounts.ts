@@ -27,6 +27,8 @@ export interface Issued {
   readonly issued: string
   readonly expires?: string
   readonly revoked?: string
+  /** The `loginTags` in its token. Members from release 0.3.0 have none. */
+  readonly tags?: readonly string[]
   /** The time of a restore. Brokers refuse the login until an administrator confirms it. */
   readonly waiting?: string
   /** The public key that signed it, if its role got another one in a restore (waiting.ts). */
@@ -126,7 +128,7 @@ export function revised<K extends Keys>(keys: K, change: string): K {
 /** A new user: its public key, and the sections of its `.creds` file. */
 export function loginOf(
   keys: Keys,
-  { name, role, account, expires }: Omit<Issued, 'key'>,
+  { name, role, account, expires, tags = [] }: Omit<Issued, 'key'>,
   now: Date,
 ): { readonly key: string; readonly sections: readonly string[] } {
   const accountName = accountOfRole(keys, role)
@@ -138,7 +140,7 @@ export function loginOf(
     account: accountName === 'own' ? account! : keyOf(keys.accounts[accountName]).getPublicKey(),
     expiresMs: expires === undefined ? undefined : Date.parse(expires),
     isolation: isIsolated(keys, role) ? isolation : undefined,
-    isMember: role === 'member',
+    tags,
   } as const
   const sections = [
     section('NATS USER JWT', userToken(keyOf(keys.roles[role]!), user, now.getTime())),

@@ -10,8 +10,10 @@
  * | `credentials/NAME.creds` | secret: the login of one user |
  * | `credentials/NAME.toml` | configuration of the command for this user |
  */
+
 import { chmodSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { loginTags } from '../../../protocol/teams.ts'
 import { nkeys } from '../../adapters/nats/nats-keys.ts'
 import {
   accountOfRole,
@@ -58,6 +60,8 @@ export interface NewUser {
   readonly role: Role
   readonly name: string
   readonly expires?: Date | undefined
+  /** For a member. Default: those of her present login. */
+  readonly tags?: readonly string[] | undefined
 }
 
 interface Holder extends NewUser {
@@ -302,10 +306,11 @@ export class Authority {
       }
       this.#keys = revised(rotated, `the rotation of the role ${role}`)
       names.push(...holders.map(({ name }) => name))
-      return holders.map(({ name, account, expires }) => ({
+      return holders.map(({ name, account, expires, tags }) => ({
         role,
         name,
         account,
+        tags,
         expires: expires === undefined ? undefined : new Date(expires),
       }))
     }, now)
@@ -349,10 +354,11 @@ export class Authority {
   }
 
   #credentialsOf(holder: Holder, now: Date): Files {
-    const { role, name, expires } = holder
+    const { role, name, expires, tags = this.find(name)?.tags ?? [loginTags.member] } = holder
     const account = this.#accountOf(holder)
     const terms = {
       ...(account !== undefined && { account }),
+      ...(role === 'member' && { tags }),
       issued: now.toISOString(),
       ...(expires && { expires: expires.toISOString() }),
     }

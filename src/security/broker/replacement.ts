@@ -15,10 +15,11 @@ import { changeState, type Files } from './store.ts'
 export function replaceAuthority(old: Authority, now: Date): void {
   const { directory, cluster, masters, brokers } = old
   const users = old.holders
-    .map(({ role, name, expires }) => ({
+    .map(({ role, name, expires, tags }) => ({
       role,
       name,
       expires: expires ? new Date(expires) : undefined,
+      tags,
     }))
     .filter(({ expires }) => expires === undefined || expires > now)
   const fresh = mkdtempSync(join(directory, 'draft-'))

@@ -5,7 +5,6 @@
  */
 
 import { createHash } from 'node:crypto'
-import { loginTags } from '../../../protocol/teams.ts'
 import type { KeyPair } from '../../adapters/nats/nats-client.ts'
 import { issuedTag, privateInboxTag } from '../../adapters/nats/user-token.ts'
 import { base32 } from './keys.ts'
@@ -103,19 +102,15 @@ export interface User {
   readonly expiresMs: number | undefined
   /** What keeps its answers from other users, if anything. */
   readonly isolation?: Isolation | undefined
-  readonly isMember?: boolean
+  readonly tags?: readonly string[]
 }
 
 /** @param signer the signing key of its role */
 export function userToken(signer: KeyPair, user: User, nowMs: number): string {
-  const { name, key, account, expiresMs, isolation, isMember } = user
+  const { name, key, account, expiresMs, isolation } = user
   const exp = expiresMs === undefined ? {} : { exp: Math.floor(expiresMs / 1000) }
   const claims = { name, sub: key.getPublicKey(), ...exp }
-  const tags = [
-    issuedTag,
-    ...(isolation ? [isolation] : []),
-    ...(isMember ? [loginTags.member] : []),
-  ]
+  const tags = [issuedTag, ...(isolation ? [isolation] : []), ...(user.tags ?? [])]
   return sign(signer, claims, { type: 'user', issuer_account: account, tags }, nowMs)
 }
 

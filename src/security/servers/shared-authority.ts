@@ -3,12 +3,14 @@
  * the join tokens. A change turns one version into the next. docs/internals/servers.md says how
  * versions reach the servers.
  */
+
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { MesetaError } from '../../../protocol/errors.ts'
 import { version } from '../../version.ts'
-import { Authority } from '../broker/authority.ts'
+import { Authority, type Issued } from '../broker/authority.ts'
 import { type Files, rewrite } from '../broker/store.ts'
+import type { Credential } from '../http/credentials.ts'
 import type { JoinTokenRecord } from './join-tokens.ts'
 import { agentName, clientPort, loginsOf, nodeName, type Server } from './server.ts'
 
@@ -71,6 +73,18 @@ export const certificateOf = ({ files }: SharedAuthority): string => files['ca.p
 /** Whether a stored document has these keys. Only a secret shows that: anyone can copy a certificate. */
 export const hasKeysOf = ({ files }: SharedAuthority, text: string): boolean =>
   text.includes(JSON.stringify(files['ca-key.pem']))
+
+/** The members whose login or token is from release 0.3.0, and does not say that it is a member's. */
+export function untaggedMembers({ files }: SharedAuthority): string[] {
+  const { issued } = JSON.parse(files['authority.json'] ?? '') as { issued: Issued[] }
+  const { credentials } = JSON.parse(files[httpCredentialsFile] ?? '') as {
+    credentials: Credential[]
+  }
+  const tokens = new Set(credentials.filter(({ tags }) => !tags).map(({ principal }) => principal))
+  const members = issued.filter(({ role, revoked }) => role === 'member' && revoked === undefined)
+  const untagged = members.filter(({ name, tags }) => !tags || tokens.has(name))
+  return [...new Set(untagged.map(({ name }) => name))]
+}
 
 /** @throws MesetaError CONFLICT for a document of a later release */
 export function parseShared(text: string): SharedAuthority {

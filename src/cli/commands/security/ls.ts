@@ -27,14 +27,19 @@ export const lsCommand = command({
   },
 })
 
-type Row = Partial<Omit<Issued, 'role'>> & { readonly name: string; readonly role: string }
+type Row = Partial<Omit<Issued, 'role' | 'waiting'>> & {
+  readonly name: string
+  readonly role: string
+  readonly waiting?: unknown
+}
 
 /** Without its secret, or the digest of that. */
-function rowOfToken({ principal, read_only, expires }: Credential): Row {
+function rowOfToken({ principal, read_only, expires, waiting }: Credential): Row {
   return {
     name: principal,
     role: read_only ? 'read-only token' : 'token',
     ...(expires && { expires }),
+    ...(waiting && { waiting }),
   }
 }
 
@@ -51,7 +56,8 @@ const listing: Listing<Row> = {
   ],
 }
 
-function validity({ expires, revoked }: Row): string {
+function validity({ expires, revoked, waiting }: Row): string {
   if (revoked !== undefined) return `revoked ${timestamp(Date.parse(revoked))}`
+  if (waiting !== undefined) return 'after "meseta security confirm"'
   return expires === undefined ? 'until revoked' : `until ${timestamp(Date.parse(expires))}`
 }

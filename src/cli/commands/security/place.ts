@@ -12,7 +12,7 @@ import { Host } from '../../daemon/host.ts'
 import { CommandError, usage } from '../../errors.ts'
 import type { Terminal } from '../../output/terminal.ts'
 
-const defaultDirectory = 'meseta-security'
+export const defaultDirectory = 'meseta-security'
 
 export const directorySetting = {
   dir: Type.String({

@@ -6,7 +6,7 @@ import { confirmed, yesSetting } from '../../options/shared-settings.ts'
 import type { Terminal } from '../../output/terminal.ts'
 import { findingsOf, reloadLine } from './brokers.ts'
 import { readTokens, removeToken, tokenFileOf } from './http-tokens.ts'
-import { directorySetting, type Place, placeOf, serverWith } from './place.ts'
+import { directorySetting, type Place, placeOf } from './place.ts'
 
 export const revokeCommand = command({
   name: 'revoke',
@@ -54,7 +54,7 @@ export async function revokeNames(
     for (const name of names) removeToken(tokenFileOf(authority), name)
     return issued
   })
-  const host = serverWith(place.directory)
+  const { host } = place
   if (host !== undefined) {
     // A shell also ends by itself, 20 s after its client has gone. So a failure is not an error.
     await withCluster(host.connection, async (client) => {

@@ -68,6 +68,6 @@ function tagsOf(name: string, path: string, authority: Authority | undefined) {
   const login = authority?.find(name)
   if (login !== undefined && login.role !== 'member') return {}
   const former = readTokens(path).find(({ principal }) => principal === name)?.tags ?? []
-  const tags = [...new Set([...former, ...(login ? [loginTags.member] : [])])]
+  const tags = [...new Set([...former, ...(login ? (login.tags ?? [loginTags.member]) : [])])]
   return tags.length === 0 ? {} : { tags }
 }

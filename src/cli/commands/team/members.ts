@@ -20,7 +20,13 @@ import { parseDuration } from '../../output/times.ts'
 import { reloadLine } from '../security/brokers.ts'
 import { newToken, readTokens, setToken, tokenFileOf } from '../security/http-tokens.ts'
 import { encodeJoinToken } from '../security/join-token.ts'
-import { checkName, directorySetting, type Place, placeOf, serverWith } from '../security/place.ts'
+import {
+  checkName,
+  defaultDirectory,
+  directorySetting,
+  type Place,
+  placeOf,
+} from '../security/place.ts'
 import { revokeNames } from '../security/revoke.ts'
 import { findTeam, teamsOf } from './teams.ts'
 
@@ -66,7 +72,12 @@ const add = clusterCommand({
         `warning: ${name} is an operator, and so hears the events of all teams. To end that, run "meseta security revoke ${name} --yes", and repeat this command.`,
       )
     if (!options.login || (present !== undefined && present.role !== 'member')) return
-    if (present !== undefined && isInAnother && lifeMs === undefined)
+    if (
+      present !== undefined &&
+      present.waiting === undefined &&
+      isInAnother &&
+      lifeMs === undefined
+    )
       return terminal.note('She keeps her login. For a new one, repeat this command.')
     if (place === undefined)
       throw new CommandError(
@@ -132,7 +143,7 @@ type KeyOptions = Pick<ConnectionOptions, 'nats_credentials'> & { readonly dir: 
 
 /** The authority that `--dir` names, else the one beside the command's own login. */
 function keysOf({ dir, nats_credentials }: KeyOptions, terminal: Terminal): Place | undefined {
-  const isNamed = dir !== directorySetting.dir.default
+  const isNamed = dir !== defaultDirectory
   const own = isNamed ? undefined : authorityOf(credentialsFileOf(nats_credentials))
   const place = placeOf(own?.directory ?? dir, terminal)
   try {
@@ -158,12 +169,12 @@ async function issueLogin(
   const needsReload = await place.change((authority: Authority) => {
     const terms = { principal: name, tags, ...(expires && { expires: expires.toISOString() }) }
     setToken(tokenFileOf(authority), token, terms)
-    return authority.issue({ role: 'member', name, expires }, now)
+    return authority.issue({ role: 'member', name, expires, tags }, now)
   })
   const authority = place.open()
   if (needsReload && !place.isShared)
     terminal.note(`She can log in only after a reload of the brokers. ${reloadLine(authority)}`)
-  const host = serverWith(place.directory)
+  const { host } = place
   return `meseta join ${encodeJoinToken({
     ...authority.memberOf('member', name),
     credentials: readFileSync(authority.credentialsPath(name), 'utf8'),
