@@ -277,6 +277,8 @@ export interface FrameworksView {
 
 export interface FrameworkView extends FrameworkRow {
   readonly page: 'framework'
+  /** It has roles that the login may not use, so the master does not explain its offers. */
+  readonly foreign?: boolean
   /** The login may not tear it down, or rescind its offers. */
   readonly locked?: boolean
   readonly user: string

@@ -61,7 +61,7 @@ export function FrameworkPage({ view }: { view: FrameworkView }) {
           `${sentence(stateLabel(condition)[1])}, ${plural(running, 'active task')}`
         )}
       </PageHeader>
-      {!isOver && <WhyPanel framework={id} name={name} />}
+      {!isOver && !view.foreign && <WhyPanel framework={id} name={name} />}
       <div class="columns">
         <div>
           <h2>Tasks</h2>
@@ -121,10 +121,12 @@ export function FrameworkPage({ view }: { view: FrameworkView }) {
             ]}
           />
           <Facts facts={factsOf(view.labels)} />
-          <section>
-            <h2>In a terminal</h2>
-            <Command>{`meseta framework why ${id}`}</Command>
-          </section>
+          {!view.foreign && (
+            <section>
+              <h2>In a terminal</h2>
+              <Command>{`meseta framework why ${id}`}</Command>
+            </section>
+          )}
         </aside>
       </div>
     </>

@@ -6,7 +6,7 @@ import type { FrameworksView, FrameworkView, MissingView } from '../../../../src
 import type { Contents } from '../../mirror/index.ts'
 import type { PageLocation } from '../location.ts'
 import { byText, textFilter } from '../pagination.ts'
-import { mayInterfere } from '../permissions.ts'
+import { allows, mayInterfere } from '../permissions.ts'
 import {
   amountsOf,
   clusterSums,
@@ -66,6 +66,7 @@ export function frameworkView(
     page: 'framework',
     ...row,
     ...(!mayInterfere(context, info) && { locked: true }),
+    ...(!row.roles.every((role) => allows(context, 'use_role', role)) && { foreign: true }),
     user: info.user,
     failoverSeconds: info.failover_timeout ?? 0,
     labels: (info.labels?.labels ?? []).map(({ key, value = '' }) => ({ name: key, value })),

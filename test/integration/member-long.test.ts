@@ -1,0 +1,114 @@
+/** The member of a team at work, with the command and in a browser. */
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { browserFor, browserMissing, findChromium } from '../support/browser.ts'
+import { meseta, Running, RunningUp } from '../support/meseta.ts'
+import { assert, suite } from '../support/suite.ts'
+
+const test = suite('the member of a team')
+const slow = { timeoutMs: 180_000 }
+const chromium = await findChromium()
+
+let up: RunningUp
+let gateway: Running
+let address = ''
+
+const configOf = (login: string) => ({
+  MESETA_CONFIG: join(up.directory, 'security', 'credentials', `${login}.toml`),
+})
+
+async function as(login: string, line: string, code = 0): Promise<string> {
+  const ended = await meseta(line.split(' '), configOf(login))
+  assert.is(ended.code, code, `${line}: ${ended.stderr}`)
+  return ended.stdout + ended.stderr
+}
+
+test.before(async () => {
+  const size = ['--agents', '1', '--resources', 'cpus:2;mem:1024;disk:1000']
+  up = await new RunningUp(['--secure', ...size]).ready()
+  const authority = `--dir ${join(up.directory, 'security')}`
+  await as('admin', 'team add lab --limit mem:128')
+  await as('admin', `team member add lab bob ${authority}`)
+  await as('admin', `security issue member bob ${authority}`)
+  await as('admin', `security issue node pages ${authority}`)
+  const credentials = ['bob', 'ops'].map((principal) => ({ principal, secret: principal }))
+  const logins = join(up.directory, 'logins.json')
+  writeFileSync(logins, JSON.stringify({ credentials }))
+  const options = ['--listen', '127.0.0.1:0', '--http-credentials', logins]
+  gateway = new Running(['start', '--log-format', 'json', 'gateway', ...options], configOf('pages'))
+  const url = /http:\/\/127\.0\.0\.1:\d+/
+  await gateway.says(url)
+  address = url.exec(gateway.stderr + gateway.stdout)?.[0] ?? ''
+}, slow)
+
+test.after(async () => {
+  for (const each of [gateway, up]) {
+    each?.child.kill('SIGINT')
+    await each?.ended
+  }
+})
+
+test('she sees the status and the usage without the metrics', slow, async () => {
+  assert.match(await as('bob', 'status'), /agents +1 active/)
+  assert.match(await as('bob', 'top --once'), 'No tasks are running')
+})
+
+test('she reserves within her quota, and can remove what she has made', slow, async () => {
+  assert.match(
+    await as('bob', 'reservation create agent-1 mem:129 --role lab', 1),
+    'The limit of the role lab leaves mem:128, but this needs mem:129.',
+  )
+  await as('bob', 'reservation create agent-1 mem:64;disk:100 --role lab')
+  await as('bob', 'volume create data 50 --agent agent-1 --role lab')
+  await as('bob', 'volume rm data')
+  await as('bob', 'reservation rm agent-1/lab')
+  assert.match(await as('bob', 'reservation ls'), 'There are no reservations')
+})
+
+if (chromium === undefined) {
+  test.skip(browserMissing)
+} else {
+  const open = browserFor(test, chromium)
+
+  /** The links to pages, and the buttons that change the cluster. */
+  async function offeredTo(login: string) {
+    const extraHTTPHeaders = { authorization: `Bearer ${login}` }
+    const { page, faults } = await open(address, { extraHTTPHeaders })
+    await page.getByRole('link', { name: '1 task failed in the last hour' }).waitFor()
+    const navigation = page.getByRole('navigation', { name: 'Pages' })
+    const words = [await navigation.innerText()]
+    for (const [path, heading] of [
+      ['', 'Overview'],
+      ['agents/agent-1', 'agent-1'],
+      ['maintenance', 'Maintenance'],
+      ['roles', 'Roles'],
+      ['offers', 'Offers'],
+      ['frameworks/services', 'services'],
+      ['services', 'Services'],
+      ['jobs', 'Jobs'],
+      ['queue', 'Queue'],
+      ['log', 'Log'],
+      ['events', 'Events'],
+    ] as const) {
+      await page.goto(`${address}/#/${path}`)
+      await page.getByRole('heading', { name: heading, level: 1 }).waitFor()
+      words.push(await page.getByRole('main').innerText())
+    }
+    assert.equal(faults, [])
+    return words.join('\n')
+  }
+
+  test('her pages show her failures, and only what she may do', slow, async () => {
+    await as('bob', 'job run --retries 0 --wait broken -- false', 1)
+    const [member, operator] = [await offeredTo('bob'), await offeredTo('ops')]
+    assert.match(member, /task lab~broken\S* failed/)
+    const forOperators = ['Drain', 'Mark gone', 'Deactivate', 'Schedule …', 'Change …', 'Tear down']
+    for (const words of [...forOperators, 'Metrics', 'Actors']) {
+      assert.match(operator, words)
+      assert.not.match(member, words)
+    }
+    assert.not.match(member, /The first values appear|may not/)
+  })
+}
+
+test.run()
