@@ -74,9 +74,10 @@ if (chromium === undefined) {
   async function offeredTo(login: string) {
     const extraHTTPHeaders = { authorization: `Bearer ${login}` }
     const { page, faults } = await open(address, { extraHTTPHeaders })
+    page.on('response', (each) => each.ok() || faults.push(`${each.status()} ${each.url()}`))
     await page.getByRole('link', { name: '1 task failed in the last hour' }).waitFor()
     const navigation = page.getByRole('navigation', { name: 'Pages' })
-    const words = [await navigation.innerText()]
+    const words = [await navigation.textContent()]
     for (const [path, heading] of [
       ['', 'Overview'],
       ['agents/agent-1', 'agent-1'],
@@ -92,7 +93,7 @@ if (chromium === undefined) {
     ] as const) {
       await page.goto(`${address}/#/${path}`)
       await page.getByRole('heading', { name: heading, level: 1 }).waitFor()
-      words.push(await page.getByRole('main').innerText())
+      words.push(await page.getByRole('main').textContent())
     }
     assert.equal(faults, [])
     return words.join('\n')

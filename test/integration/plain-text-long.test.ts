@@ -86,7 +86,9 @@ test.before(async () => {
   up = await new RunningUp(['--agents', '1']).ready()
   framework = await startFramework()
   writeDocuments(hostile)
-  await shown('apply', file)
+  // The scheduler starts after the cluster is ready.
+  await until(async () => (await up.run('job', 'ls')).code === 0, slow)
+  assert.not.match(await shown('apply', file), 'error:')
   await shown('job', 'run', '--wait', 'odd')
   await shown('store', 'set', 'odd', hostile)
   await shown('reservation', 'create', 'agent-1', 'disk:9', '--role', 'odd', '--principal', hostile)
