@@ -1,6 +1,7 @@
 /** What an agent does on its host for names: it stores the table, and keeps the resolver running. */
 import { basename, dirname, resolve } from 'node:path'
 import type { NameTable } from '../../protocol/names.ts'
+import { lateMountCommand } from '../../src/adapters/processes/perl-isolation.ts'
 import {
   documentOf,
   isUsed,
@@ -129,10 +130,7 @@ export class NamesHost {
       const present = await textOf(`/proc/${pid}/mountinfo`, disk)
       for (const { source, target } of mounts) {
         if (present.includes(`/${basename(dirname(source))}/${basename(source)} `)) continue
-        // Not nsenter, which would run a program from among the task's files as root.
-        const args = ['--namespace', String(pid), '--bind', '-o', 'ro', source, target]
-        const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' }
-        const options = { command: 'mount', args, env, cwd: '/', detached: false }
+        const options = { ...lateMountCommand(Number(pid), source, target), detached: false }
         await (await processes.spawn(options)).exited
       }
     }

@@ -52,3 +52,4 @@ export {
   parseIdentity,
   suffixes as recordSuffixes,
 } from './process-record.ts'
+export { rlimitNames } from './rlimits.ts'

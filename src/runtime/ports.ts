@@ -212,6 +212,13 @@ export interface Disk {
   readlink(path: string): Promise<string>
   /** Changes the owner of a file or directory. Follows symbolic links; needs root. */
   giveTo(path: string, user: { readonly uid: number; readonly gid: number }): Promise<void>
+  /** Changes the permissions. Follows symbolic links. Absent if the disk enforces none. */
+  setMode?(path: string, mode: number): Promise<void>
+  /**
+   * Opens a regular file for reading, in a tree that another user may be changing. NOT_FOUND if a
+   * link leads it out of `directory`. Absent if the disk has no other users.
+   */
+  openBelow?(directory: string, path: string): Promise<FileHandle>
   stat(path: string): Promise<FileStat | undefined>
   syncDirectory(path: string): Promise<void>
   /** Sizes of the file system that contains `path`, bytes. */
@@ -340,6 +347,11 @@ export interface SpawnOptions {
    * Linux. If one does not exist, the process ends with 126.
    */
   readonly mounts?: readonly Mount[]
+  /**
+   * Directories that it can reach although their parents are closed to its user. It sees nothing
+   * else in those parents. Those that do not exist are left out. Needs the same as `mounts`.
+   */
+  readonly reachable?: readonly string[]
   /** Paths of namespaces that it joins. Only with `record`; needs root on Linux. */
   readonly namespaces?: Partial<Readonly<Record<'net' | 'mount', string>>>
   /** Only with `record`; needs util-linux. If they cannot be granted, the process ends with 1. */
@@ -362,6 +374,8 @@ export interface Rights {
   }
   /** No program that it starts gets more rights, whatever the file says. */
   readonly noNewPrivileges?: boolean
+  /** Permissions that its new files lack. Absent: those that the files of its starter lack. */
+  readonly umask?: number
   /** By the kernel's name of the resource, such as `nofile`. */
   readonly limits?: Readonly<Record<string, ResourceLimit>>
 }

@@ -2,14 +2,15 @@
  * What a launcher is asked: frames of a length (4 bytes, big endian) and fields with NUL between. These are an
  * id, directory, record, files of standard output and error (or empty), user (`UID:GID,GROUP,...`, or empty),
  * control groups to begin in (with spaces between, or empty), files of control groups with their content (a line for
- * each, or empty), whether output goes through pipes (`1` or empty), the number of arguments, program and arguments,
- * variables.
+ * each, or empty), whether output goes through pipes (`1` or empty), the number of words in the steps of
+ * perl-isolation.ts, those words, the number of arguments, program and arguments, variables.
  *
  * It answers in lines: `ready contained` or `ready loose`, whether what a command leaves behind ends with it; `ID started PID STARTTIME`;
  * `ID failed ERRNO WHY`; `ID ended STATUS`.
  */
 import type { Readable } from 'node:stream'
 import type { SpawnOptions } from '../../runtime/ports.ts'
+import { stepsOf } from './perl-isolation.ts'
 
 /** Undefined if a field contains the separator. */
 export function encodeLaunch(id: number, options: SpawnOptions): Buffer | undefined {
@@ -18,7 +19,9 @@ export function encodeLaunch(id: number, options: SpawnOptions): Buffer | undefi
   const user = uid === undefined ? '' : `${uid}:${[gid ?? uid, ...groups].join(',')}`
   const fields = [String(id), cwd, record, stdoutPath, stderrPath, user, cgroups.join(' ')]
   fields.push(limits.map(([path, text]) => `${path} ${text}`).join('\n'))
-  fields.push(options.pipesOutput ? '1' : '', String(args.length + 1), command, ...args)
+  const steps = stepsOf(options)
+  fields.push(options.pipesOutput ? '1' : '', String(steps.length), ...steps)
+  fields.push(String(args.length + 1), command, ...args)
   for (const [name, value] of Object.entries(env)) fields.push(`${name}=${value}`)
   if (fields.some((field) => field.includes('\0'))) return undefined
   const payload = Buffer.from(fields.join('\0'))
@@ -33,11 +36,11 @@ export interface Launch {
   readonly options: SpawnOptions & { readonly record: string }
 }
 
-/** The payload of a frame. */
+/** The payload of a frame for the launcher in Node, which gets no steps. */
 export function decodeLaunch(payload: Buffer): Launch {
   const fields = payload.toString().split('\0')
   const take = () => fields.shift() ?? ''
-  const own = Array.from({ length: 9 }, take)
+  const own = Array.from({ length: 10 }, take)
   const [id, cwd, record, stdoutPath, stderrPath, user, cgroups, limits, pipes] = own
   const [command = '', ...args] = fields.splice(0, Number(take()))
   const [uid, gid, ...groups] = user === '' ? [] : (user ?? '').split(/[:,]/).map(Number)

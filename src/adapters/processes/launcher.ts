@@ -16,6 +16,8 @@ import {
   type SpawnOptions,
 } from '../../runtime/ports.ts'
 import { encodeLaunch } from './launch-frame.ts'
+import { needsNamespaces, withNamespaces } from './namespaces.ts'
+import { isolatesInPerl } from './perl-isolation.ts'
 import type { Exit } from './start-process.ts'
 
 /** What a launcher needs from the watcher of processes that are not its children. */
@@ -75,6 +77,9 @@ export class Launcher {
 
   start(options: SpawnOptions, isRepeated = false): Promise<ProcessHandle> {
     if (this.#broken && this.#instead !== undefined) return this.#instead.start(options)
+    // Only the launcher in Perl has a substitute.
+    if (needsNamespaces(options) && !(isolatesInPerl && this.#instead !== undefined))
+      return withNamespaces(options).then((wrapped) => this.start(wrapped))
     const id = ++this.#lastId
     const frame = encodeLaunch(id, options)
     if (frame === undefined) {

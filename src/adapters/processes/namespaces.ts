@@ -1,9 +1,12 @@
 /**
  * Wraps a command with programs of util-linux, so that it sees directories of the host in another
  * place or read-only, joins the namespaces of another process, or has other rights than its user.
+ * The launcher in Perl needs none of them (perl-isolation.ts).
  */
-import { closeSync, fchownSync, openSync } from 'node:fs'
+import { closeSync, fchownSync } from 'node:fs'
 import type { ResourceLimit, Rights, SpawnOptions } from '../../runtime/ports.ts'
+import { byParent } from './perl-isolation.ts'
+import { openOutput } from './start-process.ts'
 import { asUser, ownVariables, plain } from './user-command.ts'
 
 /**
@@ -26,15 +29,29 @@ done
 shift
 exec "$@"`
 
+/** Takes a parent and its names, with slashes between. The shell stays in the directory that it covers. */
+const showing = `
+if cd -- "$1" 2> /dev/null; then
+  mount -t tmpfs -o mode=755,size=4k,nosuid,nodev,noexec tmpfs "$1" || exit 126
+  set -f; IFS=/
+  for name in $2; do
+    [ -d "$name" ] || continue
+    mkdir -- "$1/$name" && mount --no-canonicalize --rbind -- "./$name" "$1/$name" || exit 126
+  done
+fi
+shift 2
+exec "$@"`
+
 /** The working directory must be entered again, because the process still uses that of the host. */
 const entering = 'cd "$1" || exit 126; shift; exec "$@"'
 
-export function needsNamespaces({ mounts, namespaces, rights }: SpawnOptions): boolean {
-  return mounts !== undefined || namespaces !== undefined || rights !== undefined
+export function needsNamespaces({ mounts, reachable, namespaces, rights }: SpawnOptions): boolean {
+  return (mounts ?? reachable ?? namespaces ?? rights) !== undefined
 }
 
 export async function withNamespaces(options: SpawnOptions): Promise<SpawnOptions> {
-  const { mounts, namespaces, rights = {}, uid, gid = uid, groups = [], ...rest } = options
+  const { mounts, reachable, namespaces, rights = {}, ...others } = options
+  const { uid, gid = uid, groups = [], ...rest } = others
   const privileges = privilegesOf(rights)
   let command = plain(rest)
   if (uid !== undefined && gid !== undefined) {
@@ -45,8 +62,13 @@ export async function withNamespaces(options: SpawnOptions): Promise<SpawnOption
   } else if (privileges.length > 0) command = ['setpriv', ...privileges, ...command]
   const limits = Object.entries(rights.limits ?? {})
   if (limits.length > 0) command = ['prlimit', ...limits.map(limitArgument), ...command]
-  if (mounts !== undefined) {
-    const places = mounts.flatMap(({ source, target, readOnly }) => [
+  if (rights.umask !== undefined)
+    command = ['/bin/sh', '-c', `umask ${rights.umask.toString(8)}; exec "$@"`, 'sh', ...command]
+  if (reachable !== undefined) command = ['/bin/sh', '-c', entering, 'sh', rest.cwd, ...command]
+  for (const [parent, names] of byParent(reachable ?? []))
+    command = ['/bin/sh', '-c', showing, 'sh', parent, names.join('/'), ...command]
+  if (mounts !== undefined || reachable !== undefined) {
+    const places = (mounts ?? []).flatMap(({ source, target, readOnly }) => [
       source,
       target,
       readOnly ? 'ro' : 'rw',
@@ -86,7 +108,7 @@ export function chownOutput(
   path: string,
   ids: { readonly uid: number; readonly gid: number },
 ): void {
-  const file = openSync(path, 'a', 0o644)
+  const file = openOutput(path)
   fchownSync(file, ids.uid, ids.gid)
   closeSync(file)
 }

@@ -24,6 +24,7 @@ import {
 import { Socket } from 'node:net'
 import type { RecordedOutput } from '../../runtime/ports.ts'
 import { pipeSuffixes } from '../../runtime/process-record.ts'
+import { openOutput } from './start-process.ts'
 import { ownVariables } from './user-command.ts'
 
 const { O_APPEND, O_NOFOLLOW, O_NONBLOCK, O_RDWR, O_WRONLY } = constants
@@ -43,7 +44,7 @@ export function makePipes(output: RecordedOutput): Omit<RecordedOutput, 'record'
   for (const name of outputs) {
     const [path, pipe] = [output[name], output.record + pipeSuffixes[name]]
     if (path === undefined) continue
-    const file = openSync(path, 'a', 0o644)
+    const file = openOutput(path)
     const { uid, gid } = fstatSync(file)
     closeSync(file)
     const { status } = spawnSync('mkfifo', ['-m', '666', '--', pipe], { env: ownVariables })
@@ -68,7 +69,7 @@ export function copyOutput(output: RecordedOutput): () => void {
 function copy(from: string, to: string | undefined): (() => void) | undefined {
   const pipe = attempt(() => openSync(from, O_RDWR | O_NONBLOCK))
   if (pipe === undefined) return undefined
-  const file = to === undefined ? undefined : openOutput(to, fstatSync(pipe).uid)
+  const file = to === undefined ? undefined : reopen(to, fstatSync(pipe).uid)
   // What cannot be written is dropped, or the process would wait for ever.
   const write = (data: Uint8Array) => file !== undefined && attempt(() => writeFileSync(file, data))
   const reader = new Socket({ fd: pipe, readable: true, writable: false }).unref()
@@ -86,7 +87,7 @@ function copy(from: string, to: string | undefined): (() => void) | undefined {
 }
 
 /** The user of the process owns the directory, and must not make root write to another's file. */
-function openOutput(path: string, user: number): number | undefined {
+function reopen(path: string, user: number): number | undefined {
   const file = attempt(() => openSync(path, O_WRONLY | O_APPEND | O_NOFOLLOW | O_NONBLOCK))
   if (file === undefined) return undefined
   const found = fstatSync(file)

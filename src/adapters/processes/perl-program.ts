@@ -14,6 +14,7 @@
  * one right after the other, and a child computes nothing that its parent can compute for it.
  */
 import { pipeSuffixes, suffixes } from '../../runtime/process-record.ts'
+import { perlIsolation } from './perl-isolation.ts'
 
 /** The number of execve(2), by the name of the architecture in Node. */
 const execve: Partial<Record<string, number>> = { x64: 59, arm64: 221 }
@@ -22,7 +23,7 @@ export const perlProgram = String.raw`
 use strict;
 use POSIX ();
 use Fcntl;
-use Errno qw(EAGAIN EEXIST EINTR ENOENT);
+use Errno qw(EAGAIN EEXIST EINTR ENOENT EPERM);
 $0 = 'meseta-launcher';
 chdir '/';
 my ($input, $output, $owned, %running, @full) = ('', '', 1);
@@ -59,7 +60,10 @@ my $pipesMax = (POSIX::sysconf(POSIX::_SC_OPEN_MAX()) - 32) / 2 - $batchMax;
 # The file, and its pipe if there can be one. Else the command gets the file, which is better than not to start.
 sub open_output {
   my ($path, $pipePath, $user) = @_;
-  sysopen my $handle, $path eq '' ? '/dev/null' : $path, O_WRONLY | O_CREAT | O_APPEND, 0644 or return;
+  # An archive that the task has fetched may have put a link there, which root would give to its user.
+  sysopen my $handle, $path eq '' ? '/dev/null' : $path, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_NONBLOCK, 0644 or return;
+  if ((stat $handle)[3] > 1) { $! = EPERM; return }
+  fcntl $handle, F_SETFL, O_APPEND;
   my $file = 0 + (fcntl($handle, $duplicate, 3) // return);
   defined $pipePath and keys %files < $pipesMax and -f $handle or return [$file];
   my @owner = $user ne '' ? (split /[:,]/, $user)[0, 1] : (stat _)[4, 5];
@@ -169,6 +173,8 @@ sub clear {
   return;
 }
 
+# ---- namespaces and rights
+${perlIsolation}
 # ---- commands
 
 sub begin_all {
@@ -185,10 +191,13 @@ sub begin_all {
 
 # Claims nothing yet, so that the next launcher can do the same again if this one is killed.
 sub prepare {
-  my ($records, $id, $directory, $record, $stdout, $stderr, $user, $into, $limits, $isPiped, $count, @variables) = @_;
+  my ($records, $id, $directory, $record, $stdout, $stderr, $user, $into, $limits, $isPiped, @variables) = @_;
+  my $count = shift @variables;
+  my @steps = splice @variables, 0, $count;
+  $count = shift @variables;
   my @arguments = splice @variables, 0, $count;
   my $command = {
-    id => $id, directory => $directory, record => $record, user => $user, pid => 0, outputs => [], made => [],
+    id => $id, directory => $directory, record => $record, user => $user, pid => 0, outputs => [], made => [], steps => \@steps,
     claimPath => "$record${suffixes.shim}", pidPath => "$record${suffixes.pid}",
     arguments => \@arguments, argv => pack('p*', @arguments, undef),
     variables => \@variables, envp => pack('p*', @variables, undef),
@@ -283,7 +292,9 @@ sub become {
   # A pipe is opened again, because the command's writes must block.
   POSIX::dup2(@$out > 1 && POSIX::open($$out[1], O_RDWR | $closeOnExec) || $$out[0], 1);
   POSIX::dup2(@$err > 1 && POSIX::open($$err[1], O_RDWR | $closeOnExec) || $$err[0], 2);
+  isolate($$command{directory}, @{ $$command{steps} }) if @{ $$command{steps} };
   switch($$command{user}, $$out[0], $$err[0]) if $$command{user} ne '';
+  grant();
   my $arguments = $$command{arguments};
   # Perl's own exec needs %ENV, which is slow to fill. It remains for the search in PATH, and for scripts without #!.
   syscall $execve, $$arguments[0], $$command{argv}, $$command{envp} if $execve && index($$arguments[0], '/') >= 0;

@@ -3,7 +3,7 @@
  * does not depend on this process.
  */
 import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process'
-import { closeSync, existsSync, openSync, statSync } from 'node:fs'
+import { closeSync, constants, existsSync, fstatSync, lstatSync, openSync } from 'node:fs'
 import { ProcessError, type ProcessHandle, type SpawnOptions } from '../../runtime/ports.ts'
 import { readProcess } from './process-table.ts'
 
@@ -46,11 +46,20 @@ export async function start(options: SpawnOptions): Promise<ProcessHandle> {
 
 function output(path: string | undefined, opened: number[]): number | 'ignore' {
   if (path === undefined) return 'ignore'
-  // See output-pipes.ts.
-  const isPipe = statSync(path, { throwIfNoEntry: false })?.isFIFO()
-  const file = openSync(path, isPipe ? 'r+' : 'a', 0o644)
+  const file = openOutput(path)
   opened.push(file)
   return file
+}
+
+/** An archive that a task has fetched may have put a link there, which root must not follow. */
+export function openOutput(path: string): number {
+  const { O_APPEND, O_CREAT, O_NOFOLLOW, O_RDWR, O_WRONLY } = constants
+  // See output-pipes.ts.
+  const isPipe = lstatSync(path, { throwIfNoEntry: false })?.isFIFO()
+  const file = openSync(path, O_NOFOLLOW | (isPipe ? O_RDWR : O_WRONLY | O_CREAT | O_APPEND), 0o644)
+  if (fstatSync(file).nlink <= 1) return file
+  closeSync(file)
+  throw Object.assign(new Error(`${path} is a hard link`), { syscall: 'open' })
 }
 
 function spawnError(error: unknown, options: SpawnOptions): ProcessError {

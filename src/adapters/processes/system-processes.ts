@@ -16,8 +16,8 @@ import {
 } from '../../runtime/ports.ts'
 import { clearGroup, groupFolders } from './cgroups.ts'
 import { Launcher } from './launcher.ts'
-import { needsNamespaces, withNamespaces } from './namespaces.ts'
 import { copyOutput, removePipes } from './output-pipes.ts'
+import { systemPerl } from './perl-isolation.ts'
 import { perlProgram } from './perl-program.ts'
 import { readProcName } from './proc-stat.ts'
 import { hasProc, isRunning, readProcess, someRunningInGroup } from './process-table.ts'
@@ -46,8 +46,6 @@ export interface SystemProcessesOptions {
 }
 
 const launcherName = 'meseta-launcher'
-
-const systemPerl = '/usr/bin/perl'
 
 const nodeProgram = installedFile('src/adapters/processes/launcher-main')
 
@@ -154,11 +152,7 @@ export function systemProcesses(options: SystemProcessesOptions): SystemProcesse
       const underWay = waiting.length + launcher.starting
       if (underWay >= waitingStartsMax)
         return Promise.reject(new ProcessError('SPAWN_FAILED', `${underWay} starts are waiting`))
-      if (spawnOptions.record !== undefined) {
-        return needsNamespaces(spawnOptions)
-          ? withNamespaces(spawnOptions).then((options) => launcher.start(options))
-          : launcher.start(spawnOptions)
-      }
+      if (spawnOptions.record !== undefined) return launcher.start(spawnOptions)
       return new Promise((resolve, reject) => {
         waiting.push(() => start(spawnOptions).then(resolve, reject))
         if (waiting.length === 1) clock.defer(startSome)

@@ -100,6 +100,20 @@ async function removeTree(path: string): Promise<void> {
   }
 }
 
+/** Checks the open file instead of its path, which may lead elsewhere a moment later. */
+async function openBelow(directory: string, path: string): Promise<FileHandle> {
+  const file = await fs.open(path, constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOCTTY)
+  try {
+    const opened = await fs.readlink(`/proc/self/fd/${file.fd}`).catch(() => fs.realpath(path))
+    if (opened.startsWith(`${await fs.realpath(directory)}/`) && (await file.stat()).isFile())
+      return new SystemFile(file, path, 'read')
+    throw new DiskError('NOT_FOUND', path, `${path} is not a file in ${directory}`)
+  } catch (error) {
+    await file.close()
+    throw error
+  }
+}
+
 /** The files of this machine. */
 export const systemDisk: Disk = {
   open: (path, mode) =>
@@ -127,6 +141,8 @@ export const systemDisk: Disk = {
   symlink: (target, path) => attempt(path, () => fs.symlink(target, path)),
   readlink: (path) => attempt(path, () => fs.readlink(path)),
   giveTo: (path, { uid, gid }) => attempt(path, () => fs.chown(path, uid, gid)),
+  setMode: (path, mode) => attempt(path, () => fs.chmod(path, mode)),
+  openBelow: (directory, path) => attempt(path, () => openBelow(directory, path)),
   stat: (path) =>
     attempt(path, async () => {
       try {

@@ -446,6 +446,24 @@ for (const [how, subject] of Object.entries(kinds)) {
       assert.equal(readdirSync(target), [])
     },
   )
+
+  withMounts(`${how}: a process reaches only its own part of a closed directory`, async () => {
+    const directory = temporaryDirectory('processes')
+    chmodSync(directory, 0o755)
+    const [closed, record] = [join(directory, 'closed'), join(directory, 'run')]
+    mkdirSync(closed, 0o700)
+    for (const name of ['own', 'other']) mkdirSync(join(closed, name), 0o755)
+    const cwd = join(closed, 'own')
+    chmodSync(cwd, 0o777)
+    const stdoutPath = `${record}.out`
+    const own = { cwd, reachable: [cwd, join(closed, 'missing')], rights: { umask: 0o027 } }
+    const script = `ls ${closed}; touch a; perl -e 'rename "a", "${cwd}/b" or die'; stat -c %a b`
+    const ids = { uid: 65534, gid: 65534, groups: [65534], env: { PATH: '/usr/bin:/bin' } }
+    const { exited } = await subject.spawn(shell(script, { record, stdoutPath, ...own, ...ids }))
+    assert.is((await exited).code, 0)
+    assert.is(readFileSync(stdoutPath, 'utf8'), 'own\n640\n')
+    assert.equal(readdirSync(closed), ['other', 'own'])
+  })
 }
 
 test('arguments that no process can take are refused', async () => {
