@@ -40,7 +40,7 @@ export async function readOutput(
   // The command's user owns the directory, and must not lead the agent elsewhere with a link.
   if ((await disk.stat(path))?.kind !== 'file') return new Uint8Array()
   try {
-    const file = await disk.open(path, 'read')
+    const file = await (disk.openBelow?.(directory, path) ?? disk.open(path, 'read'))
     try {
       const position = offset % segmentBytes
       const length = Math.min(bytesMax, (await file.size()) - position)

@@ -10,6 +10,8 @@ export interface FetchJob {
   readonly directory: string
   /** The user that writes there, if different from the user that starts the fetcher. */
   readonly user?: { readonly uid: number; readonly gid: number; readonly groups: readonly number[] }
+  /** Other processes of that user must not reach the sandbox through /proc, while root still works in it. */
+  readonly isApart?: boolean
   readonly uris: readonly CommandUri[]
   readonly cache: { readonly directory: string; readonly bytesMax: number }
   /** Where the agent has put files from the scheduler that are not in the cache, by their SHA-256. */

@@ -14,7 +14,7 @@ import { cacheKey, type FetchJob, variable } from './job.ts'
 import { type Source, sourceOf, withoutQuery } from './source.ts'
 import { unpack } from './unpack.ts'
 
-const { directory, user, uris, cache, stallMs, received, role } = JSON.parse(
+const { directory, user, uris, cache, stallMs, received, role, isApart } = JSON.parse(
   process.env[variable] ?? '',
 ) as FetchJob
 
@@ -55,7 +55,9 @@ async function loadCodeFor(sources: readonly Source[]): Promise<void> {
 
 function switchUser({ uid, gid, groups }: NonNullable<FetchJob['user']>): void {
   process.setgroups?.([...groups])
-  process.setgid?.(gid)
+  // Only processes with the same real group may look into this one and its children. Nobody has this group.
+  process.setgid?.(isApart ? 2_000_000_000 : gid)
+  process.setegid?.(gid)
   process.setuid?.(uid)
 }
 

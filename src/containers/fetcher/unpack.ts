@@ -1,6 +1,6 @@
 /** Unpacks an archive into a directory. */
 import { spawn } from 'node:child_process'
-import { chmod, stat } from 'node:fs/promises'
+import { chmod, open, stat } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { FetchError } from './error.ts'
 import type { Archive } from './source.ts'
@@ -24,9 +24,9 @@ const unpackers: Record<Archive, (archive: string, directory: string) => Promise
     const { unzip } = await import('./zip.ts')
     if (!(await unzip(archive, directory))) await run('unzip', ['-oq', archive], directory)
   },
-  gz(archive, directory) {
-    const target = join(directory, basename(archive).slice(0, -'.gz'.length))
-    return run('sh', ['-c', 'gzip -dc "$1" > "$2"', 'sh', archive, target], directory)
+  async gz(archive, directory) {
+    const target = await open(join(directory, basename(archive).slice(0, -'.gz'.length)), 'w')
+    await run('gzip', ['-dc', archive], directory, target.fd).finally(() => target.close())
   },
 }
 
@@ -34,12 +34,17 @@ const unpackers: Record<Archive, (archive: string, directory: string) => Promise
 const env = { PATH: '/usr/local/bin:/usr/bin:/bin', LC_ALL: 'C.UTF-8' }
 const messageMax = 1000
 
-function run(program: string, args: readonly string[], cwd: string): Promise<void> {
+function run(
+  program: string,
+  args: readonly string[],
+  cwd: string,
+  output?: number,
+): Promise<void> {
   const missing = (name: string) => new Error(`${name} is not installed on this host`)
   return new Promise((resolve, reject) => {
-    const child = spawn(program, args, { cwd, env, stdio: ['ignore', 'ignore', 'pipe'] })
+    const child = spawn(program, args, { cwd, env, stdio: ['ignore', output ?? 'ignore', 'pipe'] })
     let said = ''
-    child.stderr.setEncoding('utf8').on('data', (text: string) => {
+    child.stderr?.setEncoding('utf8').on('data', (text: string) => {
       // The error follows the warnings, of which archives from macOS cause one for each file.
       said = (said + text).replace(/^.*Ignoring unknown extended.*\n/gm, '').slice(-messageMax)
     })

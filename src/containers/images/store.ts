@@ -7,6 +7,7 @@ import { existsSync } from 'node:fs'
 import { chmod, mkdtemp, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { systemDisk } from '../../adapters/storage/disk.ts'
+import { removeDevices } from './devices.ts'
 import { evictLayers, lastUse, measure, recordUse, staging, verifiedPrefix } from './eviction.ts'
 import type { UnpackJob } from './job.ts'
 import { unpackLayer } from './layer.ts'
@@ -28,6 +29,7 @@ export async function unpackLayers(
       const temporary = await mkdtemp(join(staging(store, container), 'layer-'))
       try {
         await translate(temporary, folders.toReversed(), await unpackLayer(layer, temporary))
+        await removeDevices(Buffer.from(temporary))
         await chmod(temporary, 0o755)
         await rename(temporary, folder)
         await measure(folder)
