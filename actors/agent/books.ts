@@ -47,12 +47,14 @@ export function addExecutor(
   info: ExecutorInfo,
   container: string,
   command: boolean,
+  teams?: Executor['teams'],
 ): Executor {
   const executor: Executor = {
     framework,
     info,
     container,
     command,
+    teams,
     phase: 'registering',
     pid: undefined,
     used: command,

@@ -14,7 +14,7 @@ import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { resources } from '../../src/resources/index.ts'
 import type { Context, Pid } from '../../src/runtime/index.ts'
 import { type Access, noAcls } from '../../src/security/acl/index.ts'
-import type { HostSupport } from '../containers/index.ts'
+import type { HostSupport, TeamSettings } from '../containers/index.ts'
 import { type Counts, zeroCounts } from './counts.ts'
 import { type LaunchedContainers, noLaunchedContainers } from './operator/launched/state.ts'
 import type { OutputTimes } from './operator/output-times.ts'
@@ -64,6 +64,8 @@ export interface Executor {
   readonly container: string
   /** Created for a single command task. */
   readonly command: boolean
+  /** As they were at its launch. */
+  readonly teams?: TeamSettings | undefined
   phase: ExecutorPhase
   /** Its actor, while it lives. */
   pid: Pid | undefined
@@ -232,4 +234,9 @@ export function agentId(state: AgentState): string {
 
 export function executorsOf(state: AgentState): Executor[] {
   return [...state.frameworks.values()].flatMap(({ executors }) => [...executors.values()])
+}
+
+/** Whether it is a program of its framework. */
+export function isCustom({ command, info }: Executor): boolean {
+  return !command && info.type !== 'DEFAULT'
 }

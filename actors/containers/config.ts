@@ -4,6 +4,7 @@ import type { CommandInfo } from '../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../protocol/v1/container.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
+import type { Confinement, TeamUser } from './confinement.ts'
 
 /** What a program requests for its container. */
 export interface ContainerConfig {
@@ -15,6 +16,12 @@ export interface ContainerConfig {
   readonly limits?: TaskInfo['limits']
   /** Names of its check commands (isolators/checks.ts). */
   readonly checks?: readonly string[]
+  /** Set if it belongs to a team. */
+  readonly confinement?: Confinement | undefined
+  /** Set if it runs as the user of a team. */
+  readonly teamUser?: TeamUser | undefined
+  /** Persistent volumes, among other resources, that it reaches through links (access.ts). */
+  readonly linked?: readonly Resource[]
 }
 
 /** The role that its resources are allocated to. */

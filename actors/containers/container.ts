@@ -14,28 +14,28 @@ import {
   type ProcessHandle,
   recordSuffixes,
 } from '../../src/runtime/index.ts'
+import { withAccess } from './access.ts'
 import type { ContainerConfig } from './config.ts'
 import { fileRequestsOf } from './file-requests.ts'
 import type { HostSupport } from './host/support.ts'
 import { withImageUser } from './image-user.ts'
 import type { LaunchInfo, Limitation } from './isolator.ts'
 import { networksOf } from './isolators/network.ts'
+import { checkMounts } from './isolators/volumes.ts'
 import { awaitDockerStart, dockerLaunch, dockerNetworks, dockerState } from './launchers/docker.ts'
 import { ociLaunch } from './launchers/oci.ts'
 import type { ContainerPaths } from './paths.ts'
 import {
   destroyIsolators,
-  isolatorConfig,
   limitationOf,
   limitWatchesOf,
-  type Plan,
   planOf,
   prepareIsolators,
-  readPlan,
   removeSetup,
   updatedPlan,
   updateIsolators,
 } from './pipeline.ts'
+import { isolatorConfig, type Plan, readPlan } from './plan.ts'
 import {
   collectExitStatus,
   destroyRecord,
@@ -131,6 +131,7 @@ export function launch(
       const prepared = await withImageUser(context, () =>
         prepareIsolators(plan.value, { ...context, requestFile: files?.request }),
       )
+      await checkMounts(prepared, context)
       await fillStorage(context, prepared)
       return prepared
     },
@@ -166,26 +167,25 @@ function start(
   container.networks = networks
   cx.job(
     async () => {
-      const options = spawnOptions(
-        container.run,
-        withStopSignal(program),
-        await userOf(program, ports),
-      )
+      const { run, support } = container
+      const options = spawnOptions(run, withStopSignal(program), await userOf(program, ports))
       const plain = { ...options, ...added, env: { ...options.env, ...env } }
       if (docker !== undefined) {
-        const { run } = container
         const handle = await ports.processes.spawn(
           await dockerLaunch(plain, docker, program, run, ports),
         )
         container.networks = await awaitDockerStart(run, handle, ports)
         return handle
       }
-      if (image === undefined) return ports.processes.spawn(plain)
+      if (image === undefined)
+        return ports.processes.spawn(
+          await withAccess(plain, run, program.containerConfig, support, ports),
+        )
       const launch = await ociLaunch(
         plain,
         { ...image, relativeMounts, ...(seccomp && { seccomp }), ...(networks && { networks }) },
         program,
-        container.run,
+        run,
         ports.disk,
       )
       if (!launch.ok) throw new ProcessError('SPAWN_FAILED', launch.error)

@@ -7,6 +7,7 @@ import { findImageUser } from '../../src/containers/images/index.ts'
 import { isPersistentVolume } from '../../src/resources/index.ts'
 import { isStorageInImage } from '../../src/resources/service-storage.ts'
 import type { Disk } from '../../src/runtime/index.ts'
+import { isTeamId } from './confinement.ts'
 import type { IsolatorContext, LaunchInfo } from './isolator.ts'
 import { isImageVolume } from './isolators/image-volumes.ts'
 import { setupPath } from './paths.ts'
@@ -58,6 +59,9 @@ function chosenUser(
   const isRoot = found.value.uid === 0
   if (isRoot && !mayBeRoot)
     throw new Error(`the user ${wanted} is root in the image: ask for root, or set image_user`)
+  const { uid, groups } = found.value
+  if (!mayBeRoot && [uid, ...groups].some(isTeamId))
+    throw new Error(`the user ${wanted} has an id that is reserved for the users of teams`)
   if (!isRoot && !maySwitch)
     throw new Error(
       `cannot run a command as ${wanted}: the agent was started with --no-switch-user`,

@@ -1,6 +1,19 @@
 /** Containers, in which the commands of tasks run. See isolator.ts and container.ts. */
 
+export {
+  addPasser,
+  closedMode,
+  closeVolume,
+  hideContents,
+  isPassable,
+  type Passer,
+  reopenVolume,
+  setPassers,
+  sharesGroup,
+  volumesBelowRoles,
+} from './access.ts'
 export type { ContainerConfig } from './config.ts'
+export { mappedPortProblem, type TeamSettings } from './confinement.ts'
 export {
   type Container,
   type ContainerEvents,
@@ -34,11 +47,12 @@ export { makeInSandbox } from './folders.ts'
 export { detectHostSupport } from './host/detect.ts'
 export { featureDocuments } from './host/features.ts'
 export { hasOwnNetwork } from './host/networks.ts'
+export { processesOf } from './host/processes.ts'
 export { type HostSupport, sharingNetwork } from './host/support.ts'
 export { replaceSecretFile } from './isolators/secrets.ts'
 export { sandboxPath } from './launchers/oci-config.ts'
 export { type ContainerOptions, containerOptions } from './options.ts'
-export type { ContainerPaths } from './paths.ts'
+export { type ContainerPaths, type VolumeLocation, volumeLocation } from './paths.ts'
 export { containerProblem, containerUsage } from './pipeline.ts'
 
 export { progressOf } from './progress.ts'
@@ -46,4 +60,4 @@ export type { ExitStatus } from './record.ts'
 export { makeSharedNetwork, networkOwner, sharedNetworkProblem } from './shared-network.ts'
 export { signalContainer } from './signal.ts'
 export type { Program } from './spawn.ts'
-export { runsAs } from './user.ts'
+export { type RunsAs, runsAs, teamConfigOf, type UserRequest } from './user.ts'

@@ -77,8 +77,13 @@ export interface Isolator<Config> {
   /**
    * Returns what it adds to the start of the process. It may be interrupted at any point, and
    * `destroy` then follows.
+   * @param before what the earlier isolators have added
    */
-  readonly prepare: (config: Config, context: IsolatorContext) => Promise<LaunchInfo>
+  readonly prepare: (
+    config: Config,
+    context: IsolatorContext,
+    before: LaunchInfo,
+  ) => Promise<LaunchInfo>
   /** Its configuration after a running container is resized. Default: `next`. */
   readonly change?: (config: Config, next: Config) => Config
   /** Applies a changed configuration. */

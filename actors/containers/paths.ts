@@ -1,4 +1,7 @@
 /** The paths of a container, and of the files that its isolators need while it lives. */
+import { posix } from 'node:path'
+import type { Resource } from '../../protocol/v1/resources.ts'
+import { reservationRole } from '../../src/resources/index.ts'
 import { recordSuffixes } from '../../src/runtime/index.ts'
 
 /** The paths of one container: a "run" in the work directory, as Mesos calls it. */
@@ -23,4 +26,22 @@ export function planPath({ control }: ContainerPaths): string {
 /** Where the changes to a container's image are, and what the kernel needs for them. */
 export function imageChanges(run: ContainerPaths): readonly string[] {
   return ['upper', 'work'].map((name) => `${setupPath(run)}/${name}`)
+}
+
+/** The directory of a volume. */
+export interface VolumeLocation {
+  readonly path: string
+  /** It is the root of a file system, which remains after the volume is destroyed. */
+  readonly mounted: boolean
+}
+
+/** The directory of a volume. Roles contain no blanks, so a blank replaces each `/`. */
+export function volumeLocation(workDir: string, volume: Resource): VolumeLocation {
+  const { persistence, source } = volume.disk ?? {}
+  if (source?.type === 'MOUNT') {
+    return { path: posix.resolve(workDir, source.mount?.root ?? ''), mounted: true }
+  }
+  const role = reservationRole(volume).replaceAll('/', ' ')
+  const below = `volumes/roles/${role}/${persistence?.id ?? ''}`
+  return { path: posix.resolve(workDir, source?.path?.root ?? '', below), mounted: false }
 }

@@ -3,9 +3,11 @@ import { err, ok, type Result } from '../../protocol/result.ts'
 import type { ResourceStatistics } from '../../protocol/v1/state.ts'
 import { type Mount, type Ports, parseGroup, recordSuffixes } from '../../src/runtime/index.ts'
 import type { ContainerConfig } from './config.ts'
+import { confinementProblem } from './confinement.ts'
 import { cpuTimesOf } from './group-usage.ts'
 import type { HostSupport } from './host/support.ts'
 import type { Isolator, IsolatorContext, LaunchInfo, Limitation } from './isolator.ts'
+import { account } from './isolators/account.ts'
 import { checks } from './isolators/checks.ts'
 import { disk } from './isolators/disk.ts'
 import { docker } from './isolators/docker.ts'
@@ -15,6 +17,7 @@ import { gpus } from './isolators/gpus.ts'
 import { image } from './isolators/image.ts'
 import { imageVolumes } from './isolators/image-volumes.ts'
 import { limits } from './isolators/limits.ts'
+import { measuredLimits } from './isolators/measured-limits.ts'
 import { names } from './isolators/names.ts'
 import { network } from './isolators/network.ts'
 import { privileges } from './isolators/privileges.ts'
@@ -23,6 +26,7 @@ import { secrets } from './isolators/secrets.ts'
 import { volumes } from './isolators/volumes.ts'
 import type { ContainerPaths } from './paths.ts'
 import { planPath, setupPath } from './paths.ts'
+import { isolatorConfig, type Plan, readPlan } from './plan.ts'
 import { pause, readText } from './record.ts'
 import { unsupported } from './unsupported.ts'
 
@@ -30,7 +34,7 @@ import { unsupported } from './unsupported.ts'
 // biome-ignore lint/suspicious/noExplicitAny: each isolator gets the configuration that it planned.
 const isolators: readonly Isolator<any>[] = [
   ...[quota, secrets, volumes, fetch, files, image, imageVolumes],
-  ...[limits, privileges, disk, gpus, network, names],
+  ...[limits, privileges, measuredLimits, account, disk, gpus, network, names],
   ...[docker, checks],
 ]
 /** Docker handles the rest itself. */
@@ -44,9 +48,6 @@ const removalsMax = 250
 const cleanupAttemptsMax = 6
 const cleanupPauseMs = 50
 
-/** Names of isolators and their configurations, in order. Empty for a plain process. */
-export type Plan = ReadonlyArray<readonly [isolator: string, config: unknown]>
-
 /** Plans the isolators for a program, or returns what this agent cannot do. */
 export function planOf(
   containerConfig: ContainerConfig,
@@ -55,6 +56,8 @@ export function planOf(
 ): Result<Plan> {
   const missing = unsupported(containerConfig.container)
   if (missing !== undefined) return err(`this agent does not support ${missing}`)
+  const forbidden = confinementProblem(containerConfig, support)
+  if (forbidden !== undefined) return err(forbidden)
   const plan: Array<readonly [string, unknown]> = []
   const isDocker = containerConfig.container?.type === 'DOCKER'
   for (const isolator of isolators) {
@@ -84,7 +87,7 @@ export async function prepareIsolators(plan: Plan, context: IsolatorContext): Pr
   let added: LaunchInfo = {}
   for (const [isolator, config] of isolatorsOf(plan)) {
     signal.throwIfAborted()
-    const prepared = await isolator.prepare(config, context)
+    const prepared = await isolator.prepare(config, context, added)
     const { mounts = [], relativeMounts = [], env = {}, ...more } = prepared
     const all = mounts.reduce(withMount, added.mounts ?? [])
     const relative = [...(added.relativeMounts ?? []), ...relativeMounts]
@@ -104,11 +107,6 @@ export async function prepareIsolators(plan: Plan, context: IsolatorContext): Pr
 function withMount(mounts: readonly Mount[], mount: Mount): readonly Mount[] {
   const inside = mounts.findIndex(({ target }) => target.startsWith(`${mount.target}/`))
   return mounts.toSpliced(inside < 0 ? mounts.length : inside, 0, mount)
-}
-
-/** The planned configuration of an isolator. */
-export function isolatorConfig<Config>(plan: Plan, name: string): Config | undefined {
-  return plan.find(([isolator]) => isolator === name)?.[1] as Config | undefined
 }
 
 /** The plan of a running container after a resize. It keeps all of its isolators. */
@@ -224,16 +222,6 @@ export async function removeSetup(
     await pause(ports)
     await removeSetup(run, ports, attempts - 1)
   }
-}
-
-/** The plan of a container that may have been started before the agent restarted. */
-export async function readPlan(run: ContainerPaths, ports: Ports): Promise<Plan> {
-  const text =
-    (await readText(planPath(run), ports)) ||
-    // Where earlier versions wrote it.
-    (await readText(`${setupPath(run)}/plan`, ports))
-  // If the plan is incomplete, no isolator has begun.
-  return text.endsWith('\n') ? (JSON.parse(text) as Plan) : []
 }
 
 function isolatorsOf(plan: Plan) {

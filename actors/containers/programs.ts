@@ -14,6 +14,7 @@ interface OwnProgram {
   readonly args: readonly string[]
   readonly env: Readonly<Record<string, string>>
   readonly cwd: string
+  readonly reachable?: readonly string[]
   /** It may wait for a server for any length of time. */
   readonly isDownload?: boolean
 }

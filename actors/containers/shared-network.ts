@@ -6,13 +6,8 @@ import type { HostSupport } from './host/support.ts'
 import { hasNetwork } from './isolators/network.ts'
 import type { ContainerPaths } from './paths.ts'
 import { setupPath } from './paths.ts'
-import {
-  containerProblem,
-  destroyIsolators,
-  planOf,
-  prepareIsolators,
-  readPlan,
-} from './pipeline.ts'
+import { containerProblem, destroyIsolators, planOf, prepareIsolators } from './pipeline.ts'
+import { readPlan } from './plan.ts'
 
 /**
  * The container with the network.

@@ -6,6 +6,8 @@
 import { type Streams, withStreamHolder } from '../../src/containers/exec/input.ts'
 import type { RecordedOutput, SpawnOptions } from '../../src/runtime/index.ts'
 import type { ContainerConfig } from './config.ts'
+import type { HostSupport } from './host/support.ts'
+import { sandboxPath } from './launchers/oci-config.ts'
 import type { ContainerPaths } from './paths.ts'
 import type { RunsAs, UserRequest } from './user.ts'
 
@@ -16,20 +18,24 @@ export interface Program {
   readonly env: Readonly<Record<string, string>>
   readonly userRequest: UserRequest
   readonly containerConfig: ContainerConfig
+  /** Of its host, for further processes in the container. */
+  readonly support?: HostSupport | undefined
   /** Set if another program holds its standard streams. */
   readonly streams?: Streams
 }
 
 export function spawnOptions(
   run: ContainerPaths,
-  { argv, env, streams }: Program,
+  { argv, env, streams, containerConfig }: Program,
   user: RunsAs,
 ): SpawnOptions {
   const [command = '', ...args] = argv
+  const hasImage = containerConfig.container?.mesos?.image !== undefined
+  const home = user.isOfTeam && { HOME: hasImage ? sandboxPath : run.sandbox }
   return {
     ...holdStreams({ command, args }, streams),
     cwd: run.sandbox,
-    env: { ...user.variables, ...env },
+    env: { ...user.variables, ...home, ...env },
     ...recordedOutput(run),
     // The program that rotates the files needs them itself, and gives pipes to the command.
     pipesOutput: !streams?.outputBytesMax,

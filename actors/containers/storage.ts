@@ -21,7 +21,7 @@ const staging = '.meseta-filling'
 /** Runs in a mount namespace of its own. Relative paths, because mount options are limited. */
 const script = `
 set -e
-folder=$1 layers=$2 rest=$3 volume=$4 user=$5
+folder=$1 layers=$2 rest=$3 volume=$4 user=$5 heir=$6
 cd "$folder"
 LIBMOUNT_FORCE_MOUNT2=always mount -t overlay overlay -o "ro,lowerdir=$layers" root
 # Links must stay inside the image.
@@ -52,7 +52,10 @@ cd -P ${staging}
 if [ ! -d whole ]; then
   rm -rf part
   [ ! -d "$from" ] || cp -a "$from" part
-  mkdir -p part && sync -f . && mv part whole
+  mkdir -p part
+  # The user of a team cannot become the one that the image expects.
+  [ -z "$heir" ] || chown -hR "$heir" part
+  sync -f . && mv part whole
 fi
 find whole -mindepth 1 -maxdepth 1 -exec mv -t .. {} +
 # An init task may have chosen an owner.
@@ -81,7 +84,8 @@ export async function fillStorage(
     const folder = `${setupPath(run)}/${program}.files`
     const layers = await linkLayers(folder, image.layers, disk)
     const owner = `${uid ?? user.ids?.uid ?? 0}:${gid ?? user.ids?.gid ?? 0}`
-    const shell = ['/bin/sh', '-c', script, 'sh', folder, layers, path, volume, owner]
+    const heir = user.isOfTeam ? owner : ''
+    const shell = ['/bin/sh', '-c', script, 'sh', folder, layers, path, volume, owner, heir]
     const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' }
     const args = ['--mount', '--propagation', 'slave', ...shell]
     await forgetProgram(program, run, ports)

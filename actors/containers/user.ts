@@ -2,13 +2,14 @@
  * The user of a framework's programs: the one in the command, else the framework's. Only an agent
  * that runs as root can switch users. Any other runs programs without a named user, and refuses the
  * rest, so that no command gets rights that were not requested. A user of the host wins over one of
- * the image, unless the container sets `image_user`.
+ * the image, unless the container sets `image_user`. The user of a team wins over both.
  */
 import { err, ok, type Result } from '../../protocol/result.ts'
 import type { CommandInfo } from '../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../protocol/v1/container.ts'
 import type { FrameworkInfo } from '../../protocol/v1/framework.ts'
 import type { Host, User } from '../../src/runtime/index.ts'
+import { confinementOf, relaxing, type TeamSettings, type TeamUser } from './confinement.ts'
 
 export interface RunsAs {
   /** Undefined: the agent's user. */
@@ -17,6 +18,8 @@ export interface RunsAs {
   readonly variables: Readonly<Record<string, string>>
   /** Set if the image decides. The ids are then provisional, until it is there (image-user.ts). */
   readonly inImage?: UserInImage
+  /** The user of a team, whose home is the sandbox. */
+  readonly isOfTeam?: true
 }
 
 export interface UserInImage {
@@ -39,15 +42,33 @@ export interface UserRequest {
   readonly framework: FrameworkInfo
   /** The agent's option `switch_user`. */
   readonly switchUser: boolean
+  readonly teams?: TeamSettings | undefined
+}
+
+/** What its team means for a program. */
+export function teamConfigOf(request: UserRequest) {
+  const { container, teams } = request
+  if (teams === undefined) return {}
+  const confinement = confinementOf(teams, askedUser(request), container)
+  return { confinement, teamUser: teamUserOf(request) }
+}
+
+/** Without switching, the framework's user means nothing. */
+function askedUser({ command, framework, switchUser }: UserRequest): string {
+  return command?.user || (switchUser ? framework.user : '')
+}
+
+function teamUserOf({ command, framework, teams }: UserRequest): TeamUser | undefined {
+  return teams?.users.find(({ name }) => name === (command?.user || framework.user))
 }
 
 /** The user, or why the program cannot run. */
-export async function runsAs(
-  { command, container, framework, switchUser }: UserRequest,
-  host: Host,
-): Promise<Result<RunsAs>> {
+export async function runsAs(request: UserRequest, host: Host): Promise<Result<RunsAs>> {
+  const { command, container, framework, switchUser } = request
   const own = await host.user()
   const isRoot = own?.uid === 0
+  const teamUser = teamUserOf(request)
+  if (teamUser !== undefined) return asTeamUser(teamUser, own, request)
   const named = command?.user ?? ''
   const hasImage = isRoot && container?.mesos?.image !== undefined
   if (hasImage && container.image_user) {
@@ -68,6 +89,20 @@ export async function runsAs(
   }
   const { uid, gid, groups } = user
   return ok({ ids: { uid, gid, groups }, variables: loginVariables(user) })
+}
+
+function asTeamUser(
+  { name, uid }: TeamUser,
+  own: User | undefined,
+  { switchUser, teams }: UserRequest,
+): Result<RunsAs> {
+  if (own?.uid === 0 && switchUser) {
+    const variables = { USER: name, LOGNAME: name, SHELL: '/bin/sh' }
+    return ok({ ids: { uid, gid: uid, groups: [uid] }, variables, isOfTeam: true })
+  }
+  const why = switchUser ? `runs as ${own?.name}, not as root` : 'was started with --no-switch-user'
+  const advice = teams?.team && `; ${relaxing(teams.team, '--no-own-user')}`
+  return err(`cannot run a command as ${name}: the agent ${why}${advice ?? ''}`)
 }
 
 /** Until the image is there, it reads only those files of the host that everybody may read. */

@@ -20,6 +20,7 @@ import {
   recover,
   signal,
   stop,
+  teamConfigOf,
   withStreams,
 } from '../containers/index.ts'
 import { checkNames, startChecks } from './checks.ts'
@@ -123,17 +124,21 @@ export function programOf(task: TaskInfo, context: ExecutorContext): Result<Prog
     ...(role === undefined ? {} : { MESOS_ALLOCATION_ROLE: role }),
     ...variables.value,
   }
-  const { framework, switchUser } = context
+  const { framework, switchUser, teams, support, shared = [] } = context
+  const userRequest = { command, container, framework, switchUser, teams }
   return ok({
     argv: argv.value,
     env,
-    userRequest: { command, container, framework, switchUser },
+    userRequest,
+    support,
     containerConfig: {
       command,
       container: withoutInput(container),
       resources,
       limits,
       checks: checkNames(task),
+      linked: [...resources, ...shared],
+      ...teamConfigOf(userRequest),
     },
   })
 }

@@ -41,6 +41,8 @@ import {
   recover,
   resize,
   signal,
+  teamConfigOf,
+  type UserRequest,
 } from '../containers/index.ts'
 import { customMachine } from './custom-machine.ts'
 import type { Cause, CustomArgs, CustomState } from './custom-state.ts'
@@ -184,17 +186,22 @@ function programOf(state: CustomState, cx: Context): Result<Program> {
     ...(state.login && loginVariables(state.args)),
     ...variables.value,
   }
-  const { framework, switchUser } = state.args.context
-  const userRequest = { command, container: state.args.executor.container, framework, switchUser }
+  const userRequest = userRequestOf(state.args)
   return ok({ argv: argv.value, env, userRequest, containerConfig: containerConfigOf(state) })
 }
 
-function containerConfigOf({ args: { executor }, tasks, login }: CustomState): ContainerConfig {
-  const { command, container: asked, resources = [] } = executor
+function userRequestOf({ executor: { command, container }, context }: CustomArgs): UserRequest {
+  const { framework, switchUser, teams } = context
+  return { command, container, framework, switchUser, teams }
+}
+
+function containerConfigOf({ args, tasks, login }: CustomState): ContainerConfig {
+  const { command, container: asked, resources = [] } = args.executor
   const theirs = [...tasks.values()].flatMap((task) => task.resources ?? [])
   const volumes = [...(asked?.volumes ?? []), ...(login ? [login] : [])]
   const container = login ? { type: 'MESOS' as const, ...asked, volumes } : asked
-  return { command, container, resources: [...resources, ...theirs] }
+  const ofTeam = teamConfigOf(userRequestOf(args))
+  return { command, container, resources: [...resources, ...theirs], ...ofTeam }
 }
 
 // ---- calls

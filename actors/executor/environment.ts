@@ -4,7 +4,8 @@ import type { AgentInfo } from '../../protocol/v1/agent.ts'
 import type { CommandInfo } from '../../protocol/v1/command.ts'
 import type { FrameworkInfo } from '../../protocol/v1/framework.ts'
 import type { DurationInfo } from '../../protocol/v1/ids.ts'
-import type { HostSupport } from '../containers/index.ts'
+import type { Resource } from '../../protocol/v1/resources.ts'
+import type { HostSupport, TeamSettings } from '../containers/index.ts'
 
 /** Where and for whom an executor runs. It determines the variables of its programs. */
 export interface ExecutorContext {
@@ -22,6 +23,10 @@ export interface ExecutorContext {
   readonly subscriptionBackoffMs: number
   /** What the host supports for its container. Absent: it is a plain process. */
   readonly support?: HostSupport | undefined
+  /** Absent if no team concerns it. */
+  readonly teams?: TeamSettings | undefined
+  /** Resources of its group or its parent, whose volumes it can reach. */
+  readonly shared?: readonly Resource[]
 }
 
 const path = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'

@@ -123,10 +123,10 @@ export function taskSandboxOf(
 
 async function idsOf(
   { command, container }: TaskInfo,
-  { framework, switchUser }: ExecutorContext,
+  { framework, switchUser, teams }: ExecutorContext,
   host: Ports['host'],
 ) {
-  const user = await runsAs({ command, container, framework, switchUser }, host)
+  const user = await runsAs({ command, container, framework, switchUser, teams }, host)
   return user.ok && user.value.inImage === undefined ? user.value.ids : undefined
 }
 

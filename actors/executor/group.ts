@@ -191,7 +191,7 @@ function begin(state: State, member: Member, cx: Context): void {
   const started = { ...record, ...(record.order && { order: { ...record.order, waits: false } }) }
   cx.job(
     async (signal) => {
-      const parent = { ...state.args, volumes: volumePaths(state) }
+      const parent = { ...state.args, volumes: volumesOf(state).map(linkOfVolume) }
       const taskSandbox = await makeTaskSandbox(parent, task, started, cx.ports).catch((error) => {
         throw sandboxError(error)
       })
@@ -213,12 +213,9 @@ function launchFailure(message: string): Report {
   return { state: 'TASK_FAILED', reason: 'REASON_CONTAINER_LAUNCH_FAILED', message }
 }
 
-function volumePaths({ args, members }: State): string[] {
+function volumesOf({ args, members }: State): Resource[] {
   const consumers = [args, ...[...members.values()].map(({ task }) => task)]
-  return consumers
-    .flatMap(({ resources = [] }) => resources)
-    .filter(isPersistentVolume)
-    .map(linkOfVolume)
+  return consumers.flatMap(({ resources = [] }) => resources).filter(isPersistentVolume)
 }
 
 /** @param members in their order */
@@ -309,6 +306,7 @@ function start(
       context: {
         ...args.context,
         sandbox: taskSandbox.run.sandbox,
+        shared: volumesOf(state),
         ...(shared && { support: shared }),
       },
       container_id: taskSandbox.id,

@@ -14,4 +14,4 @@ export { customExecutor } from './custom.ts'
 
 export { argvOf, type ExecutorContext } from './environment.ts'
 export { groupExecutor } from './group.ts'
-export { destroy, nestedPaths } from './group-sandboxes.ts'
+export { destroy, findTaskRecord, nestedPaths } from './group-sandboxes.ts'

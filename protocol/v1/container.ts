@@ -88,6 +88,11 @@ const linuxInfo = Type.Object({
   capability_info: Type.Optional(CapabilityInfo),
   bounding_capabilities: Type.Optional(CapabilityInfo),
   effective_capabilities: Type.Optional(CapabilityInfo),
+  /**
+   * Meseta only: those of the bounding ones that were asked for by name. A team's task needs its
+   * team's permission for them, and has them from its start on.
+   */
+  added_capabilities: Type.Optional(CapabilityInfo),
   share_pid_namespace: Type.Optional(Type.Boolean()),
   seccomp: Type.Optional(
     Type.Object({

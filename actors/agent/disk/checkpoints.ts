@@ -25,6 +25,7 @@ import type { ExecutorInfo } from '../../../protocol/v1/command.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/framework.ts'
 import type { TaskInfo } from '../../../protocol/v1/task.ts'
 import type { Store, StoreOperation } from '../../../src/runtime/index.ts'
+import type { TeamSettings } from '../../containers/index.ts'
 
 export interface ExecutorRecord {
   readonly framework_id: string
@@ -32,6 +33,7 @@ export interface ExecutorRecord {
   readonly container_id: string
   /** It has been given a task. */
   readonly used?: boolean
+  readonly teams?: TeamSettings
 }
 
 export interface TaskRecord {
@@ -40,6 +42,8 @@ export interface TaskRecord {
   readonly info: TaskInfo
   /** Container of a command task; for other tasks the executor's record has it. */
   readonly container_id?: string
+  /** Of a command task, too. */
+  readonly teams?: TeamSettings
 }
 
 interface Identity {

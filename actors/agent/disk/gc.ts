@@ -5,6 +5,7 @@
  */
 import { basename, dirname } from 'node:path'
 import { type Context, type Disk, recordSuffixes } from '../../../src/runtime/index.ts'
+import { closedMode } from '../../containers/index.ts'
 import { type AgentState, agentId, type Executor } from '../state.ts'
 import { agentPath, executorPath, frameworkPath, type RunIds, runPaths } from './paths.ts'
 
@@ -65,7 +66,7 @@ interface Leftover {
   readonly mtimeMs: number
 }
 
-/** The directories of executors, and those of earlier agents. */
+/** The directories of executors, and those of earlier agents. Closes them to other users on its way. */
 async function leftovers(
   disk: Disk,
   workDir: string,
@@ -74,7 +75,10 @@ async function leftovers(
   const found: Leftover[] = []
   const add = async (path: string) => {
     const stat = await disk.stat(path)
-    if (stat !== undefined) found.push({ path, mtimeMs: stat.mtimeMs })
+    if (stat === undefined) return
+    found.push({ path, mtimeMs: stat.mtimeMs })
+    // Earlier releases left it open. Those of running tasks are no longer listable (close.ts).
+    if (stat.kind === 'directory' && stat.mode & 0o004) await disk.setMode?.(path, closedMode)
   }
   const list = async (path: string) =>
     (await disk.stat(path))?.kind === 'directory' ? disk.list(path) : []

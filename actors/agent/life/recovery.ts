@@ -17,6 +17,7 @@ import {
   putBoot,
   readCheckpoints,
 } from '../disk/checkpoints.ts'
+import { closeWhenUnused, closeWorkDirectory } from '../disk/close.ts'
 import { watchDisk } from '../disk/gc.ts'
 import { listen } from '../operator/operator.ts'
 import { isLive } from '../phases.ts'
@@ -62,11 +63,17 @@ export const recovery = {
           if (orphans > 0)
             cx.log('warn', 'ended containers of an agent without records', { orphans })
         }
-        return [found, await recoverLedger(disk, state.store)] as const
+        const ledger = await recoverLedger(disk, state.store)
+        return [
+          found,
+          ledger,
+          await closeWorkDirectory(state, found, ledger.resources, cx),
+        ] as const
       },
       (outcome) => {
         if (!outcome.ok) throw outcome.error
-        const [found, ledger] = outcome.value
+        const [found, ledger, leftOpen] = outcome.value
+        closeWhenUnused(state, leftOpen, cx)
         restoreLedger(state, ledger, found.info?.id?.value)
         restore(state, found, streams, cx)
       },
@@ -146,19 +153,19 @@ function rebuild(state: AgentState, found: Checkpoints, streams: Streams): void 
   const statuses = new Map<string, readonly TaskStatus[]>(
     streams.map((each) => [`${each.framework_id.value}/${each.task_id.value}`, each.statuses]),
   )
-  for (const { framework_id, info, container_id, used = false } of found.executors) {
+  for (const { framework_id, info, container_id, used = false, teams } of found.executors) {
     const framework = infos.get(framework_id)
     if (framework === undefined) continue
-    addExecutor(frameworkOf(state, framework), info, container_id, false).used = used
+    addExecutor(frameworkOf(state, framework), info, container_id, false, teams).used = used
   }
-  for (const { framework_id, executor_id, info, container_id } of found.tasks) {
+  for (const { framework_id, executor_id, info, container_id, teams } of found.tasks) {
     const frameworkInfo = infos.get(framework_id)
     if (frameworkInfo === undefined) continue
     const framework = frameworkOf(state, frameworkInfo)
     const executor =
       container_id === undefined
         ? framework.executors.get(executor_id)
-        : addExecutor(framework, commandInfo(info), container_id, true)
+        : addExecutor(framework, commandInfo(info), container_id, true, teams)
     if (executor === undefined) continue
     executor.used = true
     const task = addTask(state, executor, info, undefined)

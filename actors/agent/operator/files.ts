@@ -1,8 +1,7 @@
 /**
  * Files of sandboxes for operators. Nothing outside the directory of one executor's runs is
  * accessible, whatever `..` and symbolic links say. Every component of a path is checked before it
- * is followed. A task could still change it between the check and the read, because the port has no
- * `openat`.
+ * is followed. A task could change it after that, so a file is checked again when it is open.
  */
 import { posix } from 'node:path'
 import { type Failure, fail } from '../../../protocol/errors.ts'
@@ -150,7 +149,9 @@ export async function readFile(
     const stat = await disk.stat(resolved.value)
     if (stat?.kind !== 'file') return fail('NOT_FOUND', { kind: 'file', id: path })
     const offset = begins?.(resolved.value, stat) ?? asked
-    const file = await disk.open(resolved.value, 'read')
+    const { within = '' } = locate(path) ?? {}
+    const file = await (disk.openBelow?.(within, resolved.value) ??
+      disk.open(resolved.value, 'read'))
     try {
       const size = await file.size()
       const wanted = Math.max(0, Math.min(length, bytesMax, size - offset))

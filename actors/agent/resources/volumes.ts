@@ -4,28 +4,17 @@
  */
 import { posix } from 'node:path'
 import type { Resource } from '../../../protocol/v1/resources.ts'
-import { isPersistentVolume, reservationRole } from '../../../src/resources/index.ts'
+import { isPersistentVolume } from '../../../src/resources/index.ts'
 import { isStorageInImage, linkOfVolume } from '../../../src/resources/service-storage.ts'
 import { type Disk, DiskError } from '../../../src/runtime/index.ts'
-import { makeInSandbox } from '../../containers/index.ts'
+import {
+  closedMode,
+  makeInSandbox,
+  type VolumeLocation,
+  volumeLocation,
+} from '../../containers/index.ts'
 
-/** The directory of a volume. */
-export interface VolumeLocation {
-  readonly path: string
-  /** It is the root of a file system, which remains after the volume is destroyed. */
-  readonly mounted: boolean
-}
-
-/** The directory of a volume. Roles contain no blanks, so a blank replaces each `/`. */
-export function volumeLocation(workDir: string, volume: Resource): VolumeLocation {
-  const { persistence, source } = volume.disk ?? {}
-  if (source?.type === 'MOUNT') {
-    return { path: posix.resolve(workDir, source.mount?.root ?? ''), mounted: true }
-  }
-  const role = reservationRole(volume).replaceAll('/', ' ')
-  const below = `volumes/roles/${role}/${persistence?.id ?? ''}`
-  return { path: posix.resolve(workDir, source?.path?.root ?? '', below), mounted: false }
-}
+export { type VolumeLocation, volumeLocation }
 
 /** Why a volume cannot be a directory; undefined if it can. */
 export function volumeProblem({ disk, provider_id }: Resource): string | undefined {
@@ -56,6 +45,8 @@ export async function changeVolumes(disk: Disk, { remove, make }: VolumeChanges)
   }
   for (const { path, mounted } of make) {
     if (mounted) continue
+    await disk.makeDirectory(posix.join(path, '../..'))
+    await disk.makeDirectory(posix.dirname(path), closedMode)
     await disk.makeDirectory(path)
     // New parent directories must survive a crash of the host, too.
     let parent = path
@@ -118,6 +109,8 @@ export interface VolumeConsumer {
   readonly sandbox: string
   /** The user that it runs as, if not the agent's. */
   readonly owner: { readonly uid: number; readonly gid: number } | undefined
+  /** All tasks of a team have its user, so it can own their shared volumes too. */
+  readonly isOfTeam?: boolean
 }
 
 /**
@@ -126,7 +119,7 @@ export interface VolumeConsumer {
  */
 export async function linkVolumes(
   disk: Disk,
-  { workDir, sandbox, owner }: VolumeConsumer,
+  { workDir, sandbox, owner, isOfTeam }: VolumeConsumer,
   list: readonly Resource[],
 ): Promise<void> {
   for (const volume of list.filter(isPersistentVolume)) {
@@ -134,7 +127,8 @@ export async function linkVolumes(
     const { path } = volumeLocation(workDir, volume)
     const heir = isStorageInImage(volume) ? undefined : owner
     await makeInSandbox({ disk, sandbox, owner: heir }, posix.dirname(link))
-    if (heir !== undefined && volume.shared === undefined) await disk.giveTo(path, heir)
+    if (heir !== undefined && (volume.shared === undefined || isOfTeam))
+      await disk.giveTo(path, heir)
     try {
       // The user may have no access to the directories above the work directory, so the link starts
       // inside it.

@@ -85,6 +85,7 @@ export function executorContext(state: AgentState, executor: Executor): Executor
     recoveryTimeoutMs: options.recovery_timeout_ms,
     subscriptionBackoffMs: options.executor_reregistration_timeout_ms,
     support: state.support,
+    teams: executor.teams,
   }
 }
 
@@ -217,10 +218,10 @@ function sent(task: AgentTask, launch: number): void {
 
 /** From now on it is not ended for being idle, not even after a restart of the agent. */
 function use(state: AgentState, executor: Executor, cx: Context): void {
-  const { framework, info, container } = executor
+  const { framework, info, container, teams } = executor
   executor.used = true
   const record = { framework_id: framework.id, info, container_id: container, used: true }
-  cx.job(() => state.store.commit([putExecutor(record)]))
+  cx.job(() => state.store.commit([putExecutor({ ...record, ...(teams && { teams }) })]))
 }
 
 /**

@@ -11,13 +11,20 @@ import { idProblem } from '../../../protocol/v1/ids.ts'
 import type { TaskState, TaskStatus } from '../../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../../protocol/v1/task.ts'
 import { withoutInput } from '../../../src/containers/exec/input.ts'
-import { containerProblem, sharedNetworkProblem } from '../../containers/index.ts'
+import {
+  type ContainerConfig,
+  containerProblem,
+  mappedPortProblem,
+  sharedNetworkProblem,
+  teamConfigOf,
+} from '../../containers/index.ts'
 import { executorPath, frameworkPath } from '../disk/paths.ts'
 import { isEnding } from '../phases.ts'
 import { unknownResources } from '../resources/ledger.ts'
 import { containerPathProblem } from '../resources/volumes.ts'
-import { type AgentState, agentId, type Framework, tasksMax } from '../state.ts'
+import { type AgentState, agentId, type Executor, type Framework, tasksMax } from '../state.ts'
 import { forFramework } from './outcomes.ts'
+import { teamSettingsOf, teamUserProblem } from './teams.ts'
 
 export type Launch = Payload<typeof RunTasks>
 
@@ -81,7 +88,7 @@ export function refusalOf(
   if ([executorPath, frameworkPath].some((pathOf) => state.removing.has(pathOf(work_dir, ids)))) {
     return drop('REASON_GC_ERROR', 'old sandboxes of this executor are being removed; try again')
   }
-  const missing = unsupported(state, launch, task)
+  const missing = unsupported(state, launch, task, framework?.executors.get(executorId))
   if (missing !== undefined) return invalid(missing)
   const unknown =
     unknownResources(state.ledger, task.resources) ??
@@ -108,11 +115,31 @@ export function refusalOf(
 
 /** Features of a task that this agent does not support. */
 function unsupported(
-  { support }: AgentState,
-  { executor, group }: Launch,
+  { support, access: { acls }, options }: AgentState,
+  launch: Launch,
   task: TaskInfo,
+  running: Executor | undefined,
 ): string | undefined {
-  if (executor?.type === 'DEFAULT') return unsupportedMember(executor, task, support)
+  const { executor, group, framework_info: framework } = launch
+  const tasks = executor === undefined ? [task] : launch.tasks
+  const teams = running === undefined ? teamSettingsOf(acls, { ...launch, tasks }) : running.teams
+  const own = executor === undefined || executor.type === 'DEFAULT' ? task : executor
+  const ofTeam = teamConfigOf({
+    ...own,
+    command: own.command,
+    framework,
+    switchUser: options.switch_user,
+    teams,
+  })
+  const all = [...tasks, executor].flatMap((each) => each?.resources ?? [])
+  const forbidden =
+    teamUserProblem(acls, teams, own.command?.user || framework.user) ??
+    (ofTeam.confinement && running === undefined
+      ? mappedPortProblem(executor?.container, all)
+      : undefined) ??
+    (ofTeam.confinement && mappedPortProblem(task.container, all))
+  if (forbidden !== undefined) return forbidden
+  if (executor?.type === 'DEFAULT') return unsupportedMember(executor, task, ofTeam, support)
   if (executor === undefined && group) return 'a group of tasks needs an executor'
   if (executor === undefined && task.command === undefined)
     return 'the task has neither a command nor an executor'
@@ -124,13 +151,13 @@ function unsupported(
   const { command, resources = [] } = executor ?? task
   const container = executor === undefined ? withoutInput(task.container) : executor.container
   return (
-    containerProblem({ command, container, resources, limits: task.limits }, support) ??
+    containerProblem({ command, container, resources, limits: task.limits, ...ofTeam }, support) ??
     containerPathProblem(task.resources, hasImage(container)) ??
     containerPathProblem(executor?.resources, hasImage(container))
   )
 }
 
-function hasImage(container: ContainerInfo | undefined): boolean {
+export function hasImage(container: ContainerInfo | undefined): boolean {
   return container?.type === 'DOCKER' || container?.mesos?.image !== undefined
 }
 
@@ -138,6 +165,7 @@ function hasImage(container: ContainerInfo | undefined): boolean {
 function unsupportedMember(
   { container: shared, resources }: ExecutorInfo,
   { command, container, resources: own = [], limits }: TaskInfo,
+  ofTeam: Pick<ContainerConfig, 'confinement' | 'teamUser'>,
   support: AgentState['support'],
 ): string | undefined {
   if (command === undefined) return 'the task has no command'
@@ -155,7 +183,7 @@ function unsupportedMember(
   }
   return (
     (shared && sharedNetworkProblem(shared, support)) ??
-    containerProblem({ command, container: rest, resources: own, limits }, support) ??
+    containerProblem({ command, container: rest, resources: own, limits, ...ofTeam }, support) ??
     containerPathProblem(own, hasImage(container)) ??
     containerPathProblem(resources)
   )

@@ -14,11 +14,12 @@ import {
   type StoreOperation,
 } from '../../../src/runtime/index.ts'
 import { seal } from '../../../src/security/secrets/index.ts'
-import { runsAs } from '../../executor/index.ts'
+import { closedMode, runsAs } from '../../containers/index.ts'
 import { addExecutor, addTask, frameworkOf, moveExecutor, moveTask } from '../books.ts'
 import { putExecutor, putFramework, putTask } from '../disk/checkpoints.ts'
+import { guardVolumes } from '../disk/close.ts'
 import { keep } from '../disk/gc.ts'
-import { latestPath, runPaths } from '../disk/paths.ts'
+import { executorPath, latestPath, runPaths } from '../disk/paths.ts'
 import { isLive } from '../phases.ts'
 import { whenWritten } from '../resources/operations.ts'
 import { linkVolumes, MissingVolume, requireVolumes } from '../resources/volumes.ts'
@@ -29,6 +30,7 @@ import { isSilent, refusalOf } from './launch-checks.ts'
 import { end } from './orders.ts'
 import { forFramework } from './outcomes.ts'
 import { endTask, storeStatus } from './statuses.ts'
+import { teamSettingsOf } from './teams.ts'
 
 type Launch = Payload<typeof RunTasks>
 
@@ -48,9 +50,11 @@ export const launching = {
     const framework = frameworkOf(state, launch.framework_info)
     framework.info = launch.framework_info
     const { executor: info, group } = launch
+    const { acls } = state.access
     if (info === undefined) {
       for (const task of accepted) {
-        const executor = addExecutor(framework, commandInfo(task), cx.newId(), true)
+        const teams = teamSettingsOf(acls, { ...launch, tasks: [task] })
+        const executor = addExecutor(framework, commandInfo(task), cx.newId(), true, teams)
         checkpoint(state, executor, [addTask(state, executor, task, undefined)], cx)
       }
       return
@@ -58,7 +62,7 @@ export const launching = {
     const ids = group ? taken : undefined
     const executor =
       framework.executors.get(info.executor_id.value) ??
-      addExecutor(framework, info, cx.newId(), false)
+      addExecutor(framework, info, cx.newId(), false, teamSettingsOf(acls, launch))
     const tasks = accepted.map((task) => addTask(state, executor, task, ids))
     checkpoint(state, executor, tasks, cx)
   },
@@ -115,7 +119,7 @@ function checkpoint(
   tasks: readonly AgentTask[],
   cx: Context,
 ): void {
-  const { framework, info } = executor
+  const { framework, info, teams } = executor
   const isFirst = executor.pid === undefined && executor.tasks.size === tasks.length
   const ids = idsOf(state, executor)
   const { work_dir } = state.options
@@ -126,15 +130,22 @@ function checkpoint(
   const { disk, host } = cx.ports
   const switchUser = state.options.switch_user
   const makePlace = async () => {
-    if (isFirst) await makeSandbox(disk, sandbox, latestPath(work_dir, ids))
+    if (isFirst) {
+      await makeSandbox(disk, sandbox, latestPath(work_dir, ids))
+      await disk.setMode?.(executorPath(work_dir, ids), closedMode)
+    }
     // An executor that cannot run is refused at its start, with the reason.
     const { container } = (executor.command && tasks[0]?.info) || info
     const userRequest = { command: info.command, container, framework: framework.info, switchUser }
-    const user = await runsAs(userRequest, host)
+    const user = await runsAs({ ...userRequest, teams }, host)
     const owner = user.ok ? user.value.ids : undefined
-    if (isFirst && owner !== undefined) await disk.giveTo(sandbox, owner)
+    // Root creates the sandboxes of a group there, while other tasks of the group run.
+    const isGuarded = info.type === 'DEFAULT' && teams?.isInTeam === true
+    if (isFirst && owner !== undefined && !isGuarded) await disk.giveTo(sandbox, owner)
     await requireVolumes(disk, work_dir, used)
-    await linkVolumes(disk, { workDir: work_dir, sandbox, owner }, used)
+    const isOfTeam = user.ok && user.value.isOfTeam === true
+    await linkVolumes(disk, { workDir: work_dir, sandbox, owner, isOfTeam }, used)
+    await guardVolumes(state, executor, { container, owner }, used, disk)
   }
   const start = () => {
     // The record of a task that was killed meanwhile would stay, because it may already be
@@ -165,19 +176,19 @@ function checkpoint(
 }
 
 function recordsOf(
-  { framework, command, info, container }: Executor,
+  { framework, command, info, container, teams }: Executor,
   tasks: readonly AgentTask[],
   isFirst: boolean,
 ): StoreOperation[] {
   const framework_id = framework.id
   const executor_id = info.executor_id.value
   const operations = [putFramework(framework.info)]
-  if (isFirst && !command)
-    operations.push(putExecutor({ framework_id, info, container_id: container }))
+  const own = { container_id: container, ...(teams && { teams }) }
+  if (isFirst && !command) operations.push(putExecutor({ framework_id, info, ...own }))
   for (const task of tasks) {
     if (task.phase !== 'pending') continue
     const record = { framework_id, executor_id, info: task.info }
-    operations.push(putTask(command ? { ...record, container_id: container } : record))
+    operations.push(putTask(command ? { ...record, ...own } : record))
   }
   return operations
 }

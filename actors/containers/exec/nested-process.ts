@@ -3,15 +3,17 @@
  * check or a shell. It ends with the container at the latest.
  */
 import { type Ports, recordSuffixes, type SpawnOptions } from '../../../src/runtime/index.ts'
+import { withAccess } from '../access.ts'
 import type { DockerConfig } from '../isolator.ts'
 import { type LimitsConfig, nestedCgroups } from '../isolators/limits.ts'
+import { nestedRights } from '../isolators/measured-limits.ts'
 import type { PrivilegesConfig } from '../isolators/privileges.ts'
 import { readSecretVariables } from '../isolators/secrets.ts'
 import type { VolumesConfig } from '../isolators/volumes.ts'
 import { dockerExec } from '../launchers/docker.ts'
 import { ociExec } from '../launchers/oci.ts'
 import type { ContainerPaths } from '../paths.ts'
-import { isolatorConfig, readPlan } from '../pipeline.ts'
+import { isolatorConfig, readPlan } from '../plan.ts'
 import { recordOf } from '../programs.ts'
 import { readIdentity } from '../record.ts'
 import { holdStreams, type Program, spawnOptions } from '../spawn.ts'
@@ -33,13 +35,15 @@ export async function nestedProcess(
   const plan = await readPlan(run, ports)
   const limits = isolatorConfig<LimitsConfig>(plan, 'limits')
   const secrets = isolatorConfig(plan, 'secrets') ? await readSecretVariables(run, ports.disk) : {}
-  const rights = isolatorConfig<PrivilegesConfig>(plan, 'rights')?.rights
+  const planned = isolatorConfig<PrivilegesConfig>(plan, 'rights')?.rights
+  const isMeasured = isolatorConfig(plan, 'measured-limits') !== undefined
+  const rights = isMeasured ? await nestedRights(planned ?? {}, run, ports) : planned
   const options: SpawnOptions = {
     ...plain,
     ...(rights && { rights }),
     env: { ...plain.env, ...secrets },
     record: recordOf(run, name),
-    ...(limits && { cgroups: await nestedCgroups(limits, name, ports.disk) }),
+    ...(limits && { cgroups: await nestedCgroups(limits, name, ports) }),
   }
   const docker = isolatorConfig<DockerConfig>(plan, 'docker')
   if (docker !== undefined) return holdStreams(dockerExec(options, docker, run), streams)
@@ -47,11 +51,13 @@ export async function nestedProcess(
     return ociExec(options, run, name, streams, ports.disk)
   const volumes = isolatorConfig<VolumesConfig>(plan, 'volumes') ?? []
   const isApart =
-    ['network', 'names'].some((isolator) => isolatorConfig(plan, isolator) !== undefined) ||
-    volumes.some(({ how }) => how !== 'link')
+    ['network', 'names', 'account'].some(
+      (isolator) => isolatorConfig(plan, isolator) !== undefined,
+    ) || volumes.some(({ how }) => how !== 'link')
   const first = await readIdentity(`${run.control}${recordSuffixes.pid}`, ports)
   const held = holdStreams(options, streams)
-  if (!isApart || first === undefined) return held
+  if (!isApart || first === undefined)
+    return withAccess(held, run, program.containerConfig, program.support, ports)
   const of = (kind: string) => `/proc/${first.pid}/ns/${kind}`
   return { ...held, namespaces: { net: of('net'), mount: of('mnt') } }
 }

@@ -5,7 +5,7 @@
 import type { Ports } from '../../../src/runtime/index.ts'
 import { namespaceFor } from '../isolators/network.ts'
 import type { ContainerPaths } from '../paths.ts'
-import { isolatorConfig, readPlan } from '../pipeline.ts'
+import { isolatorConfig, readPlan } from '../plan.ts'
 import { recordOf } from '../programs.ts'
 import { readText } from '../record.ts'
 import { execInContainer } from './check.ts'

@@ -4,6 +4,7 @@
  * the agent, and ends without the agent's help when the client or the task is gone.
  */
 
+import { posix } from 'node:path'
 import { perl, type Streams, type WindowSize } from '../../../src/containers/exec/input.ts'
 import { type InputChunk, readOutput, writeChunk } from '../../../src/containers/exec/streams.ts'
 import {
@@ -15,6 +16,7 @@ import {
   recordSuffixes,
   type SpawnOptions,
 } from '../../../src/runtime/index.ts'
+import { closedMode } from '../access.ts'
 import type { ContainerPaths } from '../paths.ts'
 import { forgetProgram } from '../programs.ts'
 import { readText } from '../record.ts'
@@ -187,6 +189,7 @@ async function makeStreams(
   { uid, gid = uid }: Pick<SpawnOptions, 'uid' | 'gid'>,
   disk: Disk,
 ): Promise<void> {
-  await disk.makeDirectory(directory)
+  await disk.makeDirectory(posix.dirname(directory))
+  await disk.makeDirectory(directory, closedMode)
   if (uid !== undefined && gid !== undefined) await disk.giveTo(directory, { uid, gid })
 }

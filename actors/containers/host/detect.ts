@@ -2,11 +2,13 @@
 
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import { LinuxCapability } from '../../../protocol/v1/container.ts'
+import { isolatesInPerl, systemPerl } from '../../../src/adapters/processes/perl-isolation.ts'
 import { readJsonSetting } from '../../../src/input/json-setting.ts'
-import type { Ports } from '../../../src/runtime/index.ts'
+import { type Ports, rlimitNames } from '../../../src/runtime/index.ts'
 import { findQuotas } from '../isolators/quota.ts'
 import { findDocker } from '../launchers/docker.ts'
 import type { ContainerOptions } from '../options.ts'
+import { readText } from '../record.ts'
 import { type Controller, hasController, openTree } from './cgroup-tree.ts'
 import type { Feature, MissingFeatures } from './features.ts'
 import { hasProgram, mountingProblem } from './mounting.ts'
@@ -89,6 +91,7 @@ export async function detectHostSupport(
   const cpu = wanted.includes('cpu')
   return ok({
     missing,
+    workDir: options.work_dir,
     fetcher: {
       directory: `${options.work_dir}/fetch`,
       cacheBytes: options.fetcher_cache_size * 2 ** 20,
@@ -102,7 +105,12 @@ export async function detectHostSupport(
     networks,
     secretsDirectory: options.secrets_dir,
     ...(docker.ok && { docker: docker.value }),
-    rights: rights.value,
+    rights: {
+      ...rights.value,
+      isRoot: (await ports.host.user())?.uid === 0,
+      runsHelpers: !isolatesInPerl || (await ports.disk.stat(systemPerl)) === undefined,
+      limitsMax: await readHardLimits(ports),
+    },
     variables: variables.value,
     gpus: { ...(await findGpus(options, ports)), claims: `${options.work_dir}/gpus` },
     disk: {
@@ -152,6 +160,13 @@ function parsePrivileges(
   }
   const { seccomp_config_dir: profiles, seccomp_profile_name: profile } = options
   return ok({ ...lists, noNewPrivileges, profiles, profile })
+}
+
+async function readHardLimits(ports: Ports): Promise<Record<string, number>> {
+  const [, ...lines] = (await readText('/proc/self/limits', ports)).split('\n')
+  const hard = lines.map((line) => Number(/ (?:\d+|unlimited) +(\d+|unlimited)\b/.exec(line)?.[1]))
+  const all = rlimitNames.map((name, index) => [name, hard[index] ?? Number.NaN] as const)
+  return Object.fromEntries(all.filter(([, most]) => Number.isFinite(most)))
 }
 
 /** Those in the options, else all NVIDIA GPUs. */

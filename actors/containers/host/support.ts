@@ -8,6 +8,8 @@ import type { Networks } from './networks.ts'
 export interface HostSupport {
   /** Missing features, with the reasons. */
   readonly missing: MissingFeatures
+  /** Absent: nothing is closed to other users. */
+  readonly workDir?: string
   readonly fetcher: Fetcher
   readonly images: Images
   readonly networks: Networks
@@ -95,6 +97,11 @@ export interface AgentPrivileges {
   /** For tasks that do not say what they need. */
   readonly effective?: readonly string[]
   readonly noNewPrivileges: boolean
+  readonly isRoot?: boolean
+  /** Whether root still runs programs of the host after it has made the mounts of a task. */
+  readonly runsHelpers?: boolean
+  /** The agent's own hard rlimits by name, except the unlimited ones. */
+  readonly limitsMax?: Readonly<Record<string, number>>
   readonly profiles: string
   /** Name of the seccomp profile for tasks that do not name one; empty: none. */
   readonly profile: string

@@ -1,6 +1,8 @@
 /** Downloads the files of a command into its sandbox before it starts. */
 import { ok } from '../../../protocol/result.ts'
 import { fetcherCommand, sourceOf } from '../../../src/containers/fetcher/index.ts'
+import { isPersistentVolume } from '../../../src/resources/index.ts'
+import { withAccess } from '../access.ts'
 import { roleOf } from '../config.ts'
 import type { Isolator } from '../isolator.ts'
 import { destroyProgram, runProgram } from '../programs.ts'
@@ -18,7 +20,7 @@ export const fetch: Isolator<FetchConfig> = {
     return ok(uris.length === 0 ? undefined : { files: uris.length })
   },
   async prepare(_config, context) {
-    const { run, user, containerConfig, support } = context
+    const { run, user, containerConfig, support, ports } = context
     const { directory, cacheBytes: bytesMax, stallMs } = support.fetcher
     const job = {
       directory: run.sandbox,
@@ -27,9 +29,21 @@ export const fetch: Isolator<FetchConfig> = {
       stallMs,
       role: roleOf(containerConfig),
       ...(user.ids !== undefined && { user: user.ids }),
+      ...(user.isOfTeam && { isApart: true }),
     }
+    // Files may go into a volume.
+    const linked = containerConfig.resources.filter(isPersistentVolume)
+    const { reachable } =
+      user.ids === undefined || linked.length === 0
+        ? {}
+        : await withAccess({ gid: user.ids.gid }, run, { linked }, support, ports)
+    const env = ports.host.env()
     await withSentFiles(context, (received) =>
-      runProgram('fetch', fetcherCommand({ ...job, received }, context.ports.host.env()), context),
+      runProgram(
+        'fetch',
+        { ...fetcherCommand({ ...job, received }, env), ...(reachable && { reachable }) },
+        context,
+      ),
     )
     return {}
   },

@@ -7,13 +7,16 @@
 import { basename, dirname } from 'node:path'
 import { err, ok } from '../../../protocol/result.ts'
 import { isRevocable, resources, scalarMillis } from '../../../src/resources/index.ts'
-import type { Disk, Ports } from '../../../src/runtime/index.ts'
+import type { Ports } from '../../../src/runtime/index.ts'
 import type { ContainerConfig } from '../config.ts'
+import { teamLimits } from '../confinement.ts'
 import { groupUsage } from '../group-usage.ts'
 import { writeText } from '../host/cgroup-tree.ts'
 import { featureRefusal } from '../host/features.ts'
 import type { Limits } from '../host/support.ts'
 import type { Isolator, Limitation } from '../isolator.ts'
+import type { ContainerPaths } from '../paths.ts'
+import { isolatorConfig, readPlan } from '../plan.ts'
 import { pause, readText } from '../record.ts'
 
 export interface LimitsConfig {
@@ -27,11 +30,13 @@ export interface LimitsConfig {
   readonly memory?: { readonly folder: string; readonly version: 1 | 2; readonly limitMb: number }
   /** The group whose swap the agent measures, because the kernel cannot limit it. */
   readonly measured?: string
+  /** The container in whose groups it runs, instead of having any. */
+  readonly within?: ContainerPaths
 }
 
 const periodUs = 100_000
 const quotaMinUs = 1000
-const memoryMinMb = 32
+export const memoryMinMb = 32
 const mebibyte = 2 ** 20
 const hardMemory = /\/memory\.(max|limit_in_bytes|memsw\.limit_in_bytes)$/
 /** Version 1 limits the sum of memory and swap. */
@@ -45,8 +50,20 @@ const clearingMaxMs = 60_000
 export const limits: Isolator<LimitsConfig> = {
   name: 'limits',
   isFileless: true,
-  plan({ container, resources: list, limits: given }, { limits, missing }, run) {
+  plan(containerConfig, { limits, missing }, run) {
+    const { container, resources: list, limits: given, confinement } = containerConfig
+    const required = teamLimits(containerConfig)
+    const { within } = confinement ?? {}
+    if (within !== undefined && Object.keys(required).length > 0)
+      return ok(limits && { groups: [], enter: [], files: [], within })
     const asked = { ...given }
+    for (const name of ['mem', 'pids'] as const) {
+      const value = required[name]
+      if (value === undefined) continue
+      // See measured-limits.ts.
+      if (missing[name] !== undefined) delete asked[name]
+      else asked[name] = { value }
+    }
     for (const name of ['cpus', 'mem', 'pids'] as const) {
       const reason = asked[name] && featureRefusal(name, missing)
       if (reason === undefined) continue
@@ -58,7 +75,10 @@ export const limits: Isolator<LimitsConfig> = {
     const isHidden = limits?.tree.version === 2 && container?.mesos?.image !== undefined
     return ok(config && isHidden ? repeatedInside(config) : config)
   },
-  prepare: async ({ enter, files }) => ({ cgroups: enter, limits: files }),
+  async prepare(config, { run, ports }) {
+    if (config.within === undefined) return { cgroups: config.enter, limits: config.files }
+    return { cgroups: await nestedCgroups(config, `nested-${basename(run.control)}`, ports) }
+  },
   change(config, next) {
     const { memory } = config
     if (memory === undefined || (next.memory?.limitMb ?? 0) >= memory.limitMb) return next
@@ -83,7 +103,9 @@ export const limits: Isolator<LimitsConfig> = {
       const killed = await memoryLimitation(memory, ports)
       if (killed !== undefined || measured === undefined) return killed
       const usedMb = await swappingMb(measured, ports)
-      return usedMb > memory.limitMb ? limitation(memory.limitMb, Math.ceil(usedMb)) : undefined
+      return usedMb > memory.limitMb
+        ? memoryLimitExceeded(memory.limitMb, Math.ceil(usedMb))
+        : undefined
     },
   },
   usage: (config, _run, ports) => groupUsage(config, ports),
@@ -101,12 +123,16 @@ export const limits: Isolator<LimitsConfig> = {
 
 /** Groups for another process with the same limits that can end without the container. */
 export async function nestedCgroups(
-  { groups, enter }: LimitsConfig,
+  config: LimitsConfig,
   name: string,
-  disk: Disk,
+  ports: Ports,
 ): Promise<string[]> {
+  const { within } = config
+  const shared = within && isolatorConfig<LimitsConfig>(await readPlan(within, ports), 'limits')
+  const { groups, enter } = shared ?? config
+  if (groups.length === 0) throw new Error('the limits of its task are gone')
   const own = `${groups[0]}/${name}`
-  await disk.makeDirectory(own)
+  await ports.disk.makeDirectory(own)
   return [own, ...enter.slice(1)]
 }
 
@@ -216,7 +242,7 @@ async function memoryLimitation(
   const killed = /^oom_kill (\d+)$/m.exec(await readText(`${folder}/${counts}`, ports))?.[1]
   if (killed === undefined || killed === '0') return undefined
   const peak = Number(await readText(`${folder}/${peaks}`, ports))
-  return limitation(limitMb, peak > 0 ? Math.round(peak / mebibyte) : limitMb)
+  return memoryLimitExceeded(limitMb, peak > 0 ? Math.round(peak / mebibyte) : limitMb)
 }
 
 /**
@@ -236,7 +262,7 @@ async function swappingMb(group: string, ports: Ports): Promise<number> {
   return kilobytes / 1024
 }
 
-function limitation(limitMb: number, usedMb: number): Limitation {
+export function memoryLimitExceeded(limitMb: number, usedMb: number): Limitation {
   return {
     reason: 'REASON_CONTAINER_LIMITATION_MEMORY',
     message: `Memory limit exceeded: limit ${limitMb} MB, peak ${usedMb} MB`,

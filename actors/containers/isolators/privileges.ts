@@ -8,6 +8,7 @@ import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { ContainerInfo, LinuxInfo, RlimitInfo } from '../../../protocol/v1/container.ts'
 import { imageCapabilities, seccompFilter } from '../../../src/containers/images/index.ts'
 import type { ResourceLimit, Rights } from '../../../src/runtime/index.ts'
+import { confinedRights, rlimitProblem } from '../confinement.ts'
 import { featureRefusal } from '../host/features.ts'
 import type { AgentPrivileges } from '../host/support.ts'
 import type { Isolator } from '../isolator.ts'
@@ -22,18 +23,28 @@ export interface PrivilegesConfig {
 export const privileges: Isolator<PrivilegesConfig> = {
   name: 'rights',
   isFileless: true,
-  plan({ container }, { missing, rights: own }) {
+  plan({ container, confinement, teamUser }, support) {
+    const { missing, rights: own } = support
     const hasImage = container?.mesos?.image !== undefined
-    const capabilities = capabilitiesOf(container?.linux_info, own, hasImage)
+    const confined = confinement ? confinedRights(confinement, container, support) : ok({})
+    if (!confined.ok) return confined
+    const capabilities = confinement
+      ? ok(undefined)
+      : capabilitiesOf(container?.linux_info, own, hasImage)
     if (!capabilities.ok) return capabilities
     const limits = limitsOf(container?.rlimit_info)
     if (!limits.ok) return limits
+    const raised = confinement && rlimitProblem(confinement, limits.value, support)
+    if (raised !== undefined) return err(raised)
     const profile = hasImage ? profileOf(container, own) : ok(undefined)
     if (!profile.ok) return profile
     const rights: Rights = {
       ...(capabilities.value !== undefined && { capabilities: capabilities.value }),
       ...(limits.value !== undefined && { limits: limits.value }),
       ...(own.noNewPrivileges && { noNewPrivileges: true }),
+      ...confined.value,
+      // Without an image it shares /tmp and /dev/shm with other teams.
+      ...(teamUser !== undefined && !hasImage && { umask: 0o027 }),
     }
     if (Object.keys(rights).length === 0 && profile.value === undefined) return ok(undefined)
     const reason = !hasImage && capabilities.value && featureRefusal('capabilities', missing)

@@ -13,7 +13,7 @@ import { linkOfVolume } from '../../../src/resources/service-storage.ts'
 import { type Disk, DiskError, type Mount } from '../../../src/runtime/index.ts'
 import type { ContainerConfig } from '../config.ts'
 import { makeInSandbox, type SandboxFolders, statInSandbox } from '../folders.ts'
-import type { Isolator } from '../isolator.ts'
+import type { Isolator, IsolatorContext, LaunchInfo } from '../isolator.ts'
 import { sandboxPath } from '../launchers/oci-config.ts'
 import type { RelativeMount } from '../launchers/working-directory.ts'
 import type { ContainerPaths } from '../paths.ts'
@@ -120,6 +120,31 @@ export const volumes: Isolator<VolumesConfig> = {
     return mounts.length === 0 ? {} : { mounts, relativeMounts }
   },
   destroy: (_config, run, ports) => stopFilling(run, ports),
+}
+
+/**
+ * Root follows links when it mounts. So after the downloads, which may have unpacked some, no path of a
+ * mount may lead through a link in the sandbox, except those of the agent.
+ */
+export async function checkMounts(
+  { mounts = [], relativeMounts = [] }: LaunchInfo,
+  { run, containerConfig, ports: { disk } }: IsolatorContext,
+): Promise<void> {
+  if (containerConfig.confinement === undefined) return
+  const hasImage = containerConfig.container?.mesos?.image !== undefined
+  // The tasks of a group share directories of their executor.
+  const top = run.sandbox.replace(/(\/runs\/[^/]+)\/containers\/[^/]+$/, '$1')
+  // In an image, the runtime keeps the targets inside.
+  const targets = hasImage ? [] : mounts.map(({ target }) => target)
+  const sources = [...mounts, ...relativeMounts].map(({ source }) => source)
+  // See storage.ts.
+  const filled = hasImage ? persistentLinks(containerConfig.resources, run) : []
+  for (const path of [...sources, ...targets, ...filled]) {
+    for (let at = path; at.startsWith(`${top}/`); at = posix.dirname(at)) {
+      const { kind, uid } = (await disk.stat(at)) ?? {}
+      if (kind === 'symlink' && uid !== 0) throw new Error(`cannot mount ${path}: ${at} is a link`)
+    }
+  }
 }
 
 /** Whether it is the `storage` of a service's instance. */

@@ -103,6 +103,10 @@ export async function ociLaunch(
   if (options.uid !== undefined) {
     for (const path of [options.stdoutPath, options.stderrPath]) {
       if (path === undefined) continue
+      // An archive that the task has fetched may have put a link there.
+      const { kind = 'file', links = 1 } = (await disk.stat(path)) ?? {}
+      if (kind !== 'file' || links > 1)
+        return err(`cannot open output ${path}: it is not a regular file`)
       const file = await disk.open(path, 'append')
       await file.close()
       await disk.giveTo(path, { uid, gid })

@@ -20,5 +20,8 @@ export function boundingCapabilities(
     : LinuxCapability.enum.filter((name) => name !== 'UNKNOWN')
   const kept = usual.filter((name) => !dropped.includes(name))
   // Not the effective ones: only root gets them from the start, as in docker.
-  return { bounding_capabilities: { capabilities: [...new Set([...kept, ...added])] } }
+  return {
+    bounding_capabilities: { capabilities: [...new Set([...kept, ...added])] },
+    ...(added.length > 0 && { added_capabilities: { capabilities: [...added] } }),
+  }
 }

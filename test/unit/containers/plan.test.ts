@@ -1,4 +1,4 @@
-import { readPlan } from '../../../actors/containers/pipeline.ts'
+import { readPlan } from '../../../actors/containers/plan.ts'
 import { memoryDisk } from '../../../src/adapters/memory/memory-disk.ts'
 import { virtualClock } from '../../../src/adapters/memory/virtual-clock.ts'
 import type { Ports } from '../../../src/runtime/index.ts'

@@ -11,15 +11,29 @@ import type { AnyOf } from '../../../../protocol/family.ts'
 import type { ContainerEnded, containerCalls } from '../../../../protocol/operator-containers.ts'
 import { ok, type Result } from '../../../../protocol/result.ts'
 import type { ContainerId } from '../../../../protocol/v1/ids.ts'
+import type { Resource } from '../../../../protocol/v1/resources.ts'
 import { exitStatusLabel, isTerminal, type TaskStatus } from '../../../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../../../protocol/v1/task.ts'
 import { withoutInput } from '../../../../src/containers/exec/input.ts'
+import { isPersistentVolume } from '../../../../src/resources/index.ts'
 import { type Context, type ProcessSignal, processSignals } from '../../../../src/runtime/index.ts'
-import { containerProblem } from '../../../containers/index.ts'
+import {
+  containerProblem,
+  mappedPortProblem,
+  type TeamSettings,
+  teamConfigOf,
+} from '../../../containers/index.ts'
 import { signalContainer } from '../../../executor/index.ts'
 import { isLive } from '../../phases.ts'
 import { type AgentState, agentId } from '../../state.ts'
-import { completedTaskIn, containerOf, executorOf, taskOf } from '../find-container.ts'
+import { settingsOfAdmin, teamUserProblem } from '../../tasks/teams.ts'
+import {
+  type Container,
+  completedTaskIn,
+  containerOf,
+  executorOf,
+  taskOf,
+} from '../find-container.ts'
 import { findOpen, type Sessions, signalSession } from '../sessions.ts'
 import {
   forget,
@@ -145,15 +159,33 @@ function recordOf(state: AgentState, request: Launch): Result<ContainerRecord, F
     return invalid(`container_id.parent: the container ${containerName(id.parent)} is not running`)
   if (parent?.task?.container?.type === 'DOCKER')
     return invalid('container_id.parent: containers cannot be nested in a Docker container')
+  const user = command.user || parent?.command?.user
+  const { id: _, ...framework } = parent?.context.framework ?? { name: '', user: '' }
+  const { acls } = state.access
+  const name = user || framework.user
+  const teams = nestedSettings(parent) ?? settingsOfAdmin(acls, [name])
+  if (
+    teams?.team !== undefined &&
+    parent?.executor?.info.type === 'DEFAULT' &&
+    parent.task === undefined
+  )
+    return invalid(
+      'container_id.parent: a team can nest containers in its tasks, but not in their group',
+    )
+  const switchUser = state.options.switch_user
+  const ofTeam = teamConfigOf({ command: { user: name }, container, framework, switchUser, teams })
   const containerConfig = {
+    ...ofTeam,
     command,
     container: withoutInput(container),
     resources: resources ?? [],
     limits,
   }
-  const missing = containerProblem(containerConfig, state.support)
+  const missing =
+    teamUserProblem(acls, teams, name) ??
+    (ofTeam.confinement && unaccounted(request)) ??
+    containerProblem(containerConfig, state.support)
   if (missing !== undefined) return invalid(missing)
-  const user = command.user || parent?.command?.user
   const task: TaskInfo = {
     name: containerName(id),
     task_id: { value: containerName(id) },
@@ -163,9 +195,34 @@ function recordOf(state: AgentState, request: Launch): Result<ContainerRecord, F
     ...(resources !== undefined && { resources }),
     ...(limits !== undefined && { limits }),
   }
-  const { id: _, ...framework } = parent?.context.framework ?? { name: '', user: '' }
-  const run = launchedPaths(state.options.work_dir, id, parent?.run)
-  return ok({ id, task, framework, run, network: parent?.network, boot: state.bootId })
+  const run = launchedPaths(state.options.work_dir, id, teams?.isInTeam ? undefined : parent?.run)
+  const shared =
+    parent &&
+    [...(parent.task?.resources ?? []), ...(parent.context.shared ?? [])].filter(isPersistentVolume)
+  return ok({
+    id,
+    task,
+    framework,
+    run,
+    network: parent?.network,
+    teams,
+    shared,
+    boot: state.bootId,
+  })
+}
+
+/** A container in a team's task belongs to the team, and shares the limits of that task. */
+function nestedSettings(parent: Container | undefined): TeamSettings | undefined {
+  const { teams } = parent?.context ?? {}
+  return teams?.isInTeam ? { ...teams, within: teams.within ?? parent?.run } : undefined
+}
+
+/** No master has allocated the resources that a nested container names. */
+function unaccounted({ container, resources = [] }: Launch): string | undefined {
+  const isExclusive = (each: Resource) => each.name === 'gpus' || isPersistentVolume(each)
+  if (resources.some(isExclusive))
+    return 'resources: a nested container of a team cannot have GPUs or volumes'
+  return mappedPortProblem(container, [])
 }
 
 /** Answers when it runs or has failed, or after a while if it is still being prepared. */

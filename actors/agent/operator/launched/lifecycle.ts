@@ -43,7 +43,7 @@ export function launchedOf(
 /** The context of a container, with the framework whose user it runs as. */
 export function contextOfLaunched(
   state: AgentState,
-  { id, run, framework, network }: ContainerRecord,
+  { id, run, framework, network, teams, shared = [] }: ContainerRecord,
 ): ExecutorContext {
   const { options, support } = state
   return {
@@ -56,6 +56,8 @@ export function contextOfLaunched(
     recoveryTimeoutMs: options.recovery_timeout_ms,
     subscriptionBackoffMs: options.executor_reregistration_timeout_ms,
     support: network === undefined ? support : sharingNetwork(support, network),
+    teams,
+    shared,
   }
 }
 
@@ -79,6 +81,7 @@ export function launch(
         container,
         framework: record.framework,
         switchUser: state.options.switch_user,
+        teams: record.teams,
       }
       const user = await runsAs(userRequest, host)
       if (!user.ok) throw new Error(user.error)

@@ -1,7 +1,8 @@
 /**
  * The persistent data of operators' containers: one record for each in the agent's store, under
  * `container/NAME`, and their sandboxes. A standalone container uses `containers/ID` in the work
- * directory. A nested one has its sandbox in that of its parent, as in Mesos.
+ * directory. A nested one has its sandbox in that of its parent, as in Mesos, unless it belongs to a
+ * team: the parent could divert what root does there.
  */
 
 import { createHash } from 'node:crypto'
@@ -10,6 +11,7 @@ import { pack, unpack } from '../../../../protocol/codec.ts'
 import { containerName } from '../../../../protocol/container-names.ts'
 import type { FrameworkInfo } from '../../../../protocol/v1/framework.ts'
 import type { ContainerId } from '../../../../protocol/v1/ids.ts'
+import type { Resource } from '../../../../protocol/v1/resources.ts'
 import type { TaskStatus } from '../../../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../../../protocol/v1/task.ts'
 import {
@@ -18,7 +20,7 @@ import {
   type Store,
   type StoreOperation,
 } from '../../../../src/runtime/index.ts'
-import type { ContainerPaths } from '../../../executor/index.ts'
+import { type ContainerPaths, closedMode, type TeamSettings } from '../../../containers/index.ts'
 
 export interface ContainerRecord {
   readonly id: ContainerId
@@ -29,6 +31,9 @@ export interface ContainerRecord {
   readonly run: ContainerPaths
   /** The container whose network it shares, if not the host's. */
   readonly network?: ContainerPaths | undefined
+  readonly teams?: TeamSettings | undefined
+  /** Resources of its parent, whose volumes it can reach. */
+  readonly shared?: readonly Resource[] | undefined
   /** Boot id of the host: after a reboot the container has ended. */
   readonly boot: string
   /** Its final status, once it has ended. */
@@ -45,7 +50,7 @@ export function containersPath(workDir: string): string {
 
 /**
  * The files of a container.
- * @param parent of a nested one
+ * @param parent whose sandbox is to contain its own
  */
 export function launchedPaths(
   workDir: string,
@@ -87,14 +92,15 @@ export async function makeSandbox(
   disk: Disk,
 ): Promise<void> {
   const directory = posix.dirname(run.sandbox)
-  await disk.makeDirectory(posix.dirname(run.control))
+  await disk.makeDirectory(posix.dirname(run.control), closedMode)
   // Processes in the parent could have put a link there.
-  const found = await disk.stat(directory)
-  if (found !== undefined && found.kind !== 'directory')
-    throw new Error(`${directory} is not a directory`)
+  for (const path of [directory, run.sandbox]) {
+    const { kind = 'directory' } = (await disk.stat(path)) ?? {}
+    if (kind !== 'directory') throw new Error(`${path} is not a directory`)
+  }
   await disk.makeDirectory(run.sandbox)
   if (owner !== undefined) await disk.giveTo(run.sandbox, owner)
-  if (id.parent === undefined) return
+  if (run.sandbox === run.control) return
   const link = `${directory}/${id.value}`
   if ((await disk.stat(link)) === undefined) await disk.symlink(posix.basename(run.sandbox), link)
 }
@@ -103,7 +109,9 @@ export async function makeSandbox(
 export async function removeFiles({ run, id }: ContainerRecord, hasSandbox: boolean, disk: Disk) {
   for (const suffix of Object.values(recordSuffixes))
     await disk.removeTree(`${run.control}${suffix}`)
-  if (!hasSandbox) return
+  const isInParent = run.sandbox !== run.control
+  // Nothing else would remove the sandbox of a nested container that is outside its parent's.
+  if (!hasSandbox && (isInParent || id.parent === undefined)) return
   await disk.removeTree(run.sandbox)
-  if (id.parent !== undefined) await disk.removeTree(`${posix.dirname(run.sandbox)}/${id.value}`)
+  if (isInParent) await disk.removeTree(`${posix.dirname(run.sandbox)}/${id.value}`)
 }

@@ -1,0 +1,49 @@
+/** What the teams of the cluster mean for a launch. Pure. */
+import type { RunTasks } from '../../../protocol/agent.ts'
+import type { Payload } from '../../../protocol/message.ts'
+import {
+  type Acls,
+  allocatedRole,
+  isRoleOfTeam,
+  teamOfRole,
+} from '../../../src/security/acl/index.ts'
+import type { TeamSettings } from '../../containers/index.ts'
+
+type Launch = Pick<Payload<typeof RunTasks>, 'framework_info' | 'executor' | 'tasks'>
+
+/** Undefined if it has nothing to do with them. */
+export function teamSettingsOf(acls: Acls, launch: Launch): TeamSettings | undefined {
+  if (acls.teamRoles.size === 0) return undefined
+  const { framework_info: framework, executor, tasks } = launch
+  const consumers = [...tasks, ...(executor === undefined ? [] : [executor])]
+  const role = consumers.map(allocatedRole).find((each) => isRoleOfTeam(acls, each))
+  const named = consumers.map(({ command }) => command?.user || framework.user)
+  // The scheduler of services has no principal either, and checks its callers.
+  if (role === undefined) return framework.principal ? undefined : settingsOfAdmin(acls, named)
+  const team = teamOfRole(acls, role)
+  const names = team === undefined ? [] : [team.user.name, ...team.users]
+  return { isInTeam: true, team, users: usersNamed(acls, names) }
+}
+
+/** For a container outside all teams, whose starter may use any user. */
+export function settingsOfAdmin(acls: Acls, names: readonly string[]): TeamSettings | undefined {
+  const users = usersNamed(acls, names)
+  return users.length === 0 ? undefined : { isInTeam: false, users }
+}
+
+function usersNamed({ teamRoles }: Acls, names: readonly string[]): TeamSettings['users'] {
+  return [...teamRoles.values()].flatMap((team) =>
+    team && names.includes(team.user.name) ? team.user : [],
+  )
+}
+
+/** Why it may not run as this user. A user of the host with the same name must not stand in. */
+export function teamUserProblem(
+  acls: Acls,
+  settings: TeamSettings | undefined,
+  name: string,
+): string | undefined {
+  const owner = [...acls.teamRoles.values()].find((team) => team?.user.name === name)
+  if (owner === undefined || settings?.users.some((user) => user.name === name)) return undefined
+  return `the user ${name} is only for tasks in the role ${owner.name}`
+}

@@ -1,0 +1,189 @@
+/**
+ * What the tasks of a team may have (docs/isolation.md). Pure. The agent takes the settings from its
+ * rules when it launches an executor, and stores them with it.
+ */
+import { err, ok, type Result } from '../../protocol/result.ts'
+import type { Team } from '../../protocol/teams.ts'
+import type { ContainerInfo, LinuxInfo } from '../../protocol/v1/container.ts'
+import type { Resource } from '../../protocol/v1/resources.ts'
+import { imageCapabilities } from '../../src/containers/images/index.ts'
+import { resources, scalarMillis } from '../../src/resources/index.ts'
+import type { Rights } from '../../src/runtime/index.ts'
+import type { ContainerConfig } from './config.ts'
+import { featureRefusal } from './host/features.ts'
+import type { HostSupport } from './host/support.ts'
+import type { ContainerPaths } from './paths.ts'
+
+export type TeamUser = Team['user']
+
+/** What the teams of the cluster mean for an executor and its tasks. */
+export interface TeamSettings {
+  /** Whether its role belongs to a team. */
+  readonly isInTeam: boolean
+  /** Absent for a team from a file. */
+  readonly team?: Team | undefined
+  /** The users of teams that it may run as. */
+  readonly users: readonly TeamUser[]
+  /** For a nested container: that of the task whose limits it shares. */
+  readonly within?: ContainerPaths | undefined
+}
+
+/** The same for one container. */
+export interface Confinement extends Pick<TeamSettings, 'team' | 'within'> {
+  /** Whether it may start as root. */
+  readonly isRoot: boolean
+}
+
+/** `meseta team add` takes the ids of users from this range. */
+export function isTeamId(id: number): boolean {
+  return id >= 1_900_000_000 && id < 2_000_000_000
+}
+
+/**
+ * Undefined outside teams, and for a task of a team from a file that may run as root.
+ * @param user its name; empty for the agent's user
+ */
+export function confinementOf(
+  settings: TeamSettings | undefined,
+  user: string,
+  container: ContainerInfo | undefined,
+): Confinement | undefined {
+  if (!settings?.isInTeam) return undefined
+  const isRoot = /^(|root|0)(:|$)/.test(user) || container?.image_user === true
+  const { team, within } = settings
+  return isRoot && team === undefined ? undefined : { team, within, isRoot }
+}
+
+/** How an administrator allows what a team's task was refused. */
+export function relaxing({ name }: Pick<Team, 'name'>, option: string): string {
+  return `an administrator can change that with "meseta team set ${name} ${option}"`
+}
+
+/** Features that would lead around the team's settings. */
+export function confinementProblem(
+  { confinement, container, limits = {}, resources: list }: ContainerConfig,
+  { rights }: HostSupport,
+): string | undefined {
+  if (confinement === undefined) return undefined
+  const { team, within } = confinement
+  // Its options, and the variables of its command, can run anything as root.
+  if (container?.type === 'DOCKER')
+    return 'a team cannot use containers of type DOCKER: use the type MESOS with the same image'
+  const { share_pid_namespace, ipc_mode, seccomp } = container?.linux_info ?? {}
+  if (container?.mesos?.image !== undefined) {
+    if (share_pid_namespace || ipc_mode === 'SHARE_PARENT')
+      return "an image of a team cannot share the host's processes or memory"
+    const profile = seccomp && (seccomp.profile_name ?? '')
+    if (rights.profile !== '' && profile !== undefined && profile !== rights.profile)
+      return `the tasks of a team must use the agent's seccomp profile ${rights.profile}`
+  } else if (
+    rights.runsHelpers &&
+    container?.volumes?.some((each) => each.container_path.startsWith('/'))
+  )
+    return 'without an image, this agent can give a team only volumes in the sandbox: it needs Perl, on x86-64 or arm64'
+  if (team === undefined) return undefined
+  // A nested container has the limits of its task, whatever it asks for.
+  if (within !== undefined) return undefined
+  const requestedMb = memoryMbOf(list)
+  if (team.memory_limit && Number(limits.mem?.value ?? 0) > requestedMb)
+    return `the team ${team.name} limits a task to the memory that it requests, here ${requestedMb} MB: raise mem instead of its limit, or ${relaxing(team, '--no-memory-limit')}`
+  if (team.processes > 0 && Number(limits.pids?.value ?? 0) > team.processes)
+    return `the team ${team.name} limits a task to ${team.processes} processes and threads; ${relaxing(team, '--processes COUNT')}`
+  return undefined
+}
+
+function memoryMbOf(list: readonly Resource[]): number {
+  return (scalarMillis(resources(list), 'mem') ?? 0) / 1000
+}
+
+/** The limits that a team requires, or the task's own where they are lower. */
+export function teamLimits({ confinement, limits = {}, resources: list }: ContainerConfig) {
+  const { memory_limit = false, processes = 0 } = confinement?.team ?? {}
+  return {
+    ...(memory_limit && { mem: Number(limits.mem?.value ?? memoryMbOf(list)) }),
+    ...(processes > 0 && { pids: Number(limits.pids?.value ?? processes) }),
+  }
+}
+
+/** A mapped port is taken from the host, so it must be one of the task's own. */
+export function mappedPortProblem(
+  container: ContainerInfo | undefined,
+  list: readonly Resource[],
+): string | undefined {
+  const ranges = list.flatMap(({ name, ranges }) => (name === 'ports' && ranges?.range) || [])
+  const foreign = (container?.network_infos ?? [])
+    .flatMap(({ port_mappings = [] }) => port_mappings)
+    .find(
+      ({ host_port }) => !ranges.some(({ begin, end }) => begin <= host_port && host_port <= end),
+    )
+  return foreign && `the host port ${foreign.host_port} is not among the ports of the task`
+}
+
+/** Its capabilities, and whether it can gain more. */
+export function confinedRights(
+  { team, isRoot }: Confinement,
+  container: ContainerInfo | undefined,
+  { missing, rights: own }: HostSupport,
+): Result<Pick<Rights, 'capabilities' | 'noNewPrivileges'>> {
+  const hasImage = container?.mesos?.image !== undefined
+  const { asked, most } = askedCapabilities(container?.linux_info, hasImage)
+  const allowed = team?.capabilities ?? []
+  const excess = asked.find((name) => !allowed.includes(name))
+  if (excess !== undefined) {
+    if (team === undefined)
+      return err(`the tasks of a team get the capability ${excess} only if they run as root`)
+    const option = `--capabilities ${[...allowed, excess].join(',')}`
+    return err(
+      `the team ${team.name} may not have the capability ${excess}; ${relaxing(team, option)}`,
+    )
+  }
+  const ofAgent = own.bounding ?? own.effective
+  const excluded = ofAgent && asked.find((name) => !ofAgent.includes(name))
+  if (excluded !== undefined)
+    return err(`this agent does not give tasks the capability ${excluded}`)
+  const noNewPrivileges = own.noNewPrivileges || !team?.new_privileges
+  const frozen = noNewPrivileges && { noNewPrivileges }
+  const reason = !hasImage && featureRefusal('capabilities', missing)
+  if (reason) {
+    // Without root at its start and without new privileges, it can never have any.
+    const hasNone = asked.length === 0 && (own.isRoot === false || (noNewPrivileges && !isRoot))
+    return hasNone
+      ? ok({ ...frozen })
+      : err(`the capabilities of a team's task need limits, but ${reason}`)
+  }
+  const bounding = allowed.filter((name) =>
+    [most, ofAgent].every((list) => list === undefined || list.includes(name)),
+  )
+  return ok({ capabilities: { bounding, ...(!isRoot && { effective: asked }) }, ...frozen })
+}
+
+/** What it asks for by name, and the most that it wants to have. */
+function askedCapabilities(info: LinuxInfo = {}, hasImage: boolean) {
+  const listOf = (given: LinuxInfo['capability_info']): readonly string[] | undefined =>
+    given && (given.capabilities ?? [])
+  const effective = listOf(info.effective_capabilities ?? info.capability_info)
+  const bounding = listOf(info.bounding_capabilities)
+  // Older clients do not say what they have added to the usual ones.
+  const usual: readonly string[] = imageCapabilities
+  const unusual = hasImage ? (bounding ?? []).filter((name) => !usual.includes(name)) : []
+  const added = listOf(info.added_capabilities) ?? []
+  const asked = [...new Set([...(effective ?? []), ...added, ...unusual])]
+  return { asked, most: bounding ? [...bounding, ...asked] : effective && asked }
+}
+
+/** Root sets the rlimits of a task, and could raise them beyond what its user could. */
+export function rlimitProblem(
+  { team }: Confinement,
+  limits: Rights['limits'] = {},
+  { rights: { limitsMax = {} } }: HostSupport,
+): string | undefined {
+  if (team?.capabilities.includes('SYS_RESOURCE')) return undefined
+  for (const [name, { hard = Number.POSITIVE_INFINITY }] of Object.entries(limits)) {
+    const most = limitsMax[name]
+    if (most === undefined || hard <= most) continue
+    const option = `--capabilities ${[...(team?.capabilities ?? []), 'SYS_RESOURCE'].join(',')}`
+    const advice = team === undefined ? '' : `; ${relaxing(team, option)}`
+    return `the tasks of a team cannot raise the rlimit ${name} above the agent's ${most}${advice}`
+  }
+  return undefined
+}

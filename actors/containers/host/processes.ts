@@ -1,0 +1,134 @@
+/**
+ * Finds the processes of a container without control groups: its first ones, their sessions and mount
+ * namespaces, and all descendants. It remembers the origin of each process, so a daemon stays with its
+ * container, and most processes of the host are read only once.
+ */
+import type { Disk, Identity, Ports } from '../../../src/runtime/index.ts'
+import { readText } from '../record.ts'
+
+interface Origin extends Identity {
+  readonly session: number
+  readonly namespace: string
+  parent: Origin | undefined
+}
+
+export interface ProcessLoad {
+  readonly pid: number
+  readonly gid: number
+  readonly threads: number
+  /** What it has allocated. A page that it shares with others counts for each of them. */
+  readonly memoryMb: number
+}
+
+interface Table {
+  readonly atMs: number
+  readonly origins: Promise<Map<number, Origin>>
+}
+
+/** All containers of a host share one table, and read it again after this time. */
+const freshMs = 100
+const tables = new WeakMap<Disk, Table>()
+
+function originsOf(ports: Ports): Table['origins'] {
+  const [before, atMs] = [tables.get(ports.disk), ports.clock.monotonic()]
+  if (before !== undefined && atMs - before.atMs < freshMs) return before.origins
+  const known = before?.origins.catch(() => undefined) ?? Promise.resolve(undefined)
+  const origins = known.then((found) => readOrigins(found ?? new Map(), ports))
+  tables.set(ports.disk, { atMs, origins })
+  return origins
+}
+
+async function readOrigins(known: ReadonlyMap<number, Origin>, ports: Ports) {
+  const origins = new Map<number, Origin>()
+  const parents = new Map<Origin, number>()
+  for (const pid of await listPids(ports)) {
+    const before = known.get(pid)
+    if (before !== undefined) {
+      origins.set(pid, before)
+      continue
+    }
+    const [text, namespace] = await Promise.all([read(pid, 'stat', ports), namespaceOf(pid, ports)])
+    // The program's name in parentheses may contain any character.
+    const [, parent, , session, ...rest] = text.slice(text.lastIndexOf(')') + 2).split(' ')
+    const [startTime] = rest.slice(15)
+    if (startTime === undefined) continue
+    const origin = { pid, startTime, session: Number(session), namespace, parent: undefined }
+    origins.set(pid, origin)
+    parents.set(origin, Number(parent))
+  }
+  for (const [origin, pid] of parents) {
+    const parent = origins.get(pid) ?? known.get(pid)
+    // Its id may have been reused.
+    if (Number(parent?.startTime) <= Number(origin.startTime)) origin.parent = parent
+  }
+  return origins
+}
+
+export async function processesOf(
+  firsts: readonly Identity[],
+  ports: Ports,
+): Promise<ProcessLoad[]> {
+  const origins = await originsOf(ports)
+  const own = await namespaceOf('self', ports)
+  const roots = firsts.filter(({ pid, startTime }) => origins.get(pid)?.startTime === startTime)
+  const pids = new Set(roots.map(({ pid }) => pid))
+  // Read now, because a first process may have been seen before it had its own.
+  const namespaces = new Set(await Promise.all([...pids].map((pid) => namespaceOf(pid, ports))))
+  for (const shared of [own, '']) namespaces.delete(shared)
+  const belongs = (origin: Origin | undefined) => {
+    for (let at = origin; at !== undefined; at = at.parent)
+      if (pids.has(at.pid) || pids.has(at.session) || namespaces.has(at.namespace)) return true
+    return false
+  }
+  const loads: ProcessLoad[] = []
+  for (const { pid } of [...origins.values()].filter(belongs)) {
+    const status = await read(pid, 'status', ports)
+    const memoryMb = sumOf(status, /^(?:RssAnon|RssShmem|VmSwap):\s+(\d+)/gm) / 1024
+    const gid = sumOf(status, /^Gid:\s+\d+\s+(\d+)/gm)
+    loads.push({ pid, gid, threads: threadsIn(status), memoryMb })
+  }
+  return loads
+}
+
+/** Counts a shared page once, which is much slower. */
+export async function exactMemoryMb(all: readonly ProcessLoad[], ports: Ports): Promise<number> {
+  let total = 0
+  for (const { pid, memoryMb } of all) {
+    const text = await read(pid, 'smaps_rollup', ports)
+    const exactMb = sumOf(text, /^(?:Pss_Anon|Pss_Shmem|SwapPss):\s+(\d+)/gm) / 1024
+    if (text.includes('Pss_Anon')) total += exactMb
+    // Root in a container may not read it.
+    else if ((await read(pid, 'stat', ports)) !== '') total += memoryMb
+  }
+  return total
+}
+
+export async function threadsOfUser(uid: number, ports: Ports): Promise<number> {
+  let threads = 0
+  for (const pid of await listPids(ports)) {
+    const status = await read(pid, 'status', ports)
+    if (status.includes(`\nUid:\t${uid}\t`)) threads += threadsIn(status)
+  }
+  return threads
+}
+
+async function listPids({ disk }: Ports): Promise<number[]> {
+  return (await disk.list('/proc')).map(Number).filter(Number.isInteger)
+}
+
+function threadsIn(status: string): number {
+  return sumOf(status, /^Threads:\s+(\d+)/gm)
+}
+
+function sumOf(text: string, numbers: RegExp): number {
+  return [...text.matchAll(numbers)].reduce((sum, [, number]) => sum + Number(number), 0)
+}
+
+/** Empty if the process has ended. */
+function read(pid: number, file: string, ports: Ports): Promise<string> {
+  return readText(`/proc/${pid}/${file}`, ports).catch(() => '')
+}
+
+function namespaceOf(pid: number | 'self', { disk }: Ports): Promise<string> {
+  return disk.readlink(`/proc/${pid}/ns/mnt`).catch(() => '')
+}

@@ -1,0 +1,199 @@
+/** What the tasks of a team are refused, and which users a launch may have. */
+import { teamSettingsOf, teamUserProblem } from '../../../actors/agent/tasks/teams.ts'
+import { mappedPortProblem, type TeamSettings } from '../../../actors/containers/confinement.ts'
+import type { HostSupport } from '../../../actors/containers/host/support.ts'
+import type { PrivilegesConfig } from '../../../actors/containers/isolators/privileges.ts'
+import { planOf } from '../../../actors/containers/pipeline.ts'
+import { isolatorConfig } from '../../../actors/containers/plan.ts'
+import { runsAs, teamConfigOf } from '../../../actors/containers/user.ts'
+import type { Team } from '../../../protocol/teams.ts'
+import type { ContainerInfo, Resource, TaskInfo } from '../../../protocol/v1/index.ts'
+import { boundingCapabilities } from '../../../src/containers/images/index.ts'
+import type { Host } from '../../../src/runtime/index.ts'
+import { noAcls } from '../../../src/security/acl/index.ts'
+import { assert, suite } from '../../support/suite.ts'
+
+const test = suite('confinement')
+
+const shop: Team = {
+  ...{ name: 'shop', user: { name: 'team-shop', uid: 1_900_000_001 }, own_user: true, users: [] },
+  ...{ new_privileges: false, capabilities: [], memory_limit: true, processes: 100, hosts: [] },
+}
+const ofTeam = (changes: Partial<Team> = {}): TeamSettings => ({
+  isInTeam: true,
+  team: { ...shop, ...changes },
+  users: [shop.user],
+})
+const ofFile: TeamSettings = { isInTeam: true, users: [] }
+const framework = { name: 'f', user: 'root' }
+const mesos = { image: { type: 'DOCKER', docker: { name: '/image.tar' } } } as const
+const memory: Resource = { name: 'mem', type: 'SCALAR', scalar: { value: 64 } }
+const noGroups = { mem: 'no control groups', pids: 'no control groups' }
+
+interface Given extends Pick<TaskInfo, 'limits'> {
+  readonly user?: string
+  readonly container?: Partial<ContainerInfo>
+  readonly missing?: HostSupport['missing']
+  readonly agent?: Partial<HostSupport['rights']>
+}
+
+/** The rights of a task, or why it is refused. */
+function rightsOf(
+  teams: TeamSettings,
+  { user = 'team-shop', limits, missing, agent, ...given }: Given = {},
+) {
+  const [command, container] = [{ user }, { type: 'MESOS' as const, ...given.container }]
+  const own = teamConfigOf({ command, container, framework, switchUser: true, teams })
+  const rights = {
+    noNewPrivileges: false,
+    profiles: '/p',
+    profile: '',
+    isRoot: true,
+    limitsMax: { memlock: 65_536 },
+    ...agent,
+  }
+  const rest = { images: { store: '/images' }, disk: {}, gpus: { devices: [] }, networks: {} }
+  const support = {
+    missing: { ...noGroups, ...missing },
+    rights,
+    ...rest,
+  } as unknown as HostSupport
+  const plan = planOf({ command, container, resources: [memory], limits, ...own }, support, {
+    sandbox: '/s',
+    control: '/s',
+  })
+  return plan.ok ? isolatorConfig<PrivilegesConfig>(plan.value, 'rights')?.rights : plan.error
+}
+
+const none = { capabilities: { bounding: [], effective: [] }, noNewPrivileges: true }
+
+test('a team from a file gains nothing, unless its task runs as root', () => {
+  assert.equal(rightsOf(ofFile, { user: 'shop' }), none)
+  assert.is(rightsOf(ofFile, { user: 'root' }), undefined)
+  const container = { mesos, linux_info: boundingCapabilities(true, ['SYS_ADMIN']) }
+  assert.match(
+    String(rightsOf(ofFile, { user: 'shop', container })),
+    /SYS_ADMIN only if they run as root/,
+  )
+})
+
+test("root in a team has only the team's capabilities", () => {
+  const rights = rightsOf(ofTeam({ capabilities: ['SETUID'] }), { user: 'root' })
+  assert.equal(rights, { capabilities: { bounding: ['SETUID'] }, noNewPrivileges: true })
+})
+
+test('a task has a capability of its team only if it asks for it', () => {
+  const teams = ofTeam({ capabilities: ['NET_RAW', 'KILL'] })
+  for (const image of [{}, { mesos }]) {
+    const linux_info = boundingCapabilities('mesos' in image, ['NET_RAW'])
+    const rights = rightsOf(teams, {
+      container: { ...image, linux_info },
+    }) as PrivilegesConfig['rights']
+    assert.equal(rights.capabilities, { bounding: ['NET_RAW', 'KILL'], effective: ['NET_RAW'] })
+  }
+})
+
+const memlock = { rlimit_info: { rlimits: [{ type: 'RLMT_MEMLOCK' as const }] } }
+const refusals: ReadonlyArray<readonly [string, Given, RegExp]> = [
+  [
+    'docker',
+    { container: { type: 'DOCKER', docker: { image: 'x', privileged: true } } },
+    /type DOCKER/,
+  ],
+  [
+    'an effective capability',
+    { container: { linux_info: { effective_capabilities: { capabilities: ['KILL'] } } } },
+    /meseta team set shop --capabilities KILL/,
+  ],
+  [
+    "the host's processes",
+    { container: { mesos, linux_info: { share_pid_namespace: true } } },
+    /cannot share/,
+  ],
+  [
+    "the host's memory",
+    { container: { mesos, linux_info: { ipc_mode: 'SHARE_PARENT' } } },
+    /cannot share/,
+  ],
+  [
+    'all system calls',
+    {
+      container: { mesos, linux_info: { seccomp: { unconfined: true } } },
+      agent: { profile: 'p.json' },
+    },
+    /profile p.json/,
+  ],
+  [
+    'a higher rlimit',
+    { container: memlock },
+    /memlock above the agent's 65536; .* --capabilities SYS_RESOURCE/,
+  ],
+  [
+    'more memory than it requests',
+    { limits: { mem: { value: 65 } } },
+    /here 64 MB: .* --no-memory-limit/,
+  ],
+  ['more processes', { limits: { pids: { value: 'Infinity' } } }, /100 processes .* --processes/],
+  [
+    'a host that can neither limit nor measure',
+    { agent: { limitsMax: {} } },
+    /--no-memory-limit --processes none/,
+  ],
+]
+for (const [what, given, message] of refusals)
+  test(`a team is refused ${what}`, () => assert.match(String(rightsOf(ofTeam(), given)), message))
+
+test('an agent that cannot drop capabilities runs the tasks that can never have any', () => {
+  const missing = { capabilities: 'it does not run as root', mounts: 'it does not run as root' }
+  assert.equal(rightsOf(ofTeam(), { missing }), { noNewPrivileges: true, umask: 0o027 })
+  assert.match(String(rightsOf(ofTeam(), { missing, user: 'root' })), /need limits/)
+})
+
+test('a team maps only ports of its task', () => {
+  const container = {
+    type: 'MESOS' as const,
+    network_infos: [{ port_mappings: [{ host_port: 22, container_port: 22 }] }],
+  }
+  const ports = (begin: number): Resource[] => [
+    { name: 'ports', type: 'RANGES', ranges: { range: [{ begin, end: 99 }] } },
+  ]
+  assert.is(mappedPortProblem(container, ports(22)), undefined)
+  assert.match(mappedPortProblem(container, ports(23)) ?? '', /host port 22/)
+})
+
+test('an agent that is not root says how a team can do without its user', async () => {
+  const host = { user: async () => ({ name: 'agent', uid: 1000 }) } as unknown as Host
+  const user = await runsAs(
+    { command: { user: 'team-shop' }, framework, switchUser: true, teams: ofTeam() },
+    host,
+  )
+  assert.match(
+    user.ok ? '' : user.error,
+    /runs as agent, not as root; .*meseta team set shop --no-own-user/,
+  )
+})
+
+test("a team's user is for its role, the roles below it, and admins", () => {
+  const acls = {
+    ...noAcls,
+    teamRoles: new Map([
+      ['shop', shop],
+      ['lab', undefined],
+    ]),
+  }
+  const mayUse = (role: string, principal?: string) => {
+    const task = {
+      command: { user: 'team-shop' },
+      resources: [{ ...memory, allocation_info: { role } }],
+    } as TaskInfo
+    const settings = teamSettingsOf(acls, {
+      framework_info: { ...framework, ...(principal && { principal }) },
+      tasks: [task],
+    })
+    return teamUserProblem(acls, settings, 'team-shop') === undefined
+  }
+  assert.equal([mayUse('shop', 'ann'), mayUse('shop/web', 'ann'), mayUse('*')], [true, true, true])
+  assert.equal([mayUse('lab'), mayUse('*', 'spark')], [false, false])
+})
+
+test.run()
