@@ -15,6 +15,9 @@ import { err, ok, type Result } from '../../../protocol/result.ts'
 
 /** Incremented when older readers would misread the file. New kinds of parts do not need that. */
 const format = 'meseta backup 1'
+/** For a registry with teams or rules. Older readers would drop them, and so free their members. */
+const formatWithPolicy = 'meseta backup 2'
+const formats = [format, formatWithPolicy] as const
 const beginning = Buffer.from('{"format":"meseta backup ')
 
 const cipher = 'aes-256-gcm'
@@ -32,7 +35,7 @@ const Encryption = Type.Object({
 })
 
 const Header = Type.Object({
-  format: Type.Literal(format),
+  format: Type.Enum(formats),
   cluster: Type.String(),
   /** When the backup began, in ISO 8601. */
   saved: Type.String(),
@@ -77,7 +80,7 @@ export function encodeBackup(
   const nonce = randomBytes(12)
   const encryption = { cipher, kdf: 'scrypt', salt, nonce: nonce.toString('base64') } as const
   const header: Header = {
-    format,
+    format: parts.some(hasPolicy) ? formatWithPolicy : format,
     cluster,
     saved,
     ...(release !== undefined && { release }),
@@ -93,6 +96,10 @@ export function encodeBackup(
   return Buffer.concat([head, body, checksumOf(head, body)])
 }
 
+function hasPolicy({ kind, content }: Part): boolean {
+  return kind === 'registry' && (content as { readonly policy?: unknown }).policy !== undefined
+}
+
 /** Whether the bytes begin like a backup of any release. */
 export function isBackup(bytes: Buffer): boolean {
   return bytes.subarray(0, beginning.length).equals(beginning)
@@ -102,7 +109,7 @@ export function isBackup(bytes: Buffer): boolean {
 export function decodeHeader(bytes: Buffer): Result<Header> {
   if (!isBackup(bytes)) return err('it is not a file of "meseta backup save"')
   const [found = ''] = /(?<=^{"format":")[^"]*/.exec(bytes.subarray(0, 64).toString()) ?? []
-  if (found !== format && /^meseta backup \d+$/.test(found))
+  if (!formats.some((each) => each === found) && /^meseta backup \d+$/.test(found))
     return err(`its format, "${found}", needs a later release of Meseta`)
   const { head, body, checksum } = split(bytes)
   if (!checksumOf(head, body).equals(checksum))

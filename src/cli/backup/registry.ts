@@ -21,8 +21,13 @@ const restoreMs = 60_000
 export const registry: PartKind<Registry> = {
   kind: 'registry',
   check: checker('registry', Registry),
-  describe: ({ admitted, unreachable, quotas }) =>
-    `${counted(admitted.length + unreachable.length, 'agent')}, ${counted(quotas.length, 'quota')}`,
+  describe: ({ admitted, unreachable, quotas, policy }) =>
+    [
+      counted(admitted.length + unreachable.length, 'agent'),
+      counted(quotas.length, 'quota'),
+      ...(policy?.teams.length ? [counted(policy.teams.length, 'team')] : []),
+      ...(policy?.acls ? ['rules'] : []),
+    ].join(', '),
 
   async save(cluster, { stale, wants }) {
     if (!wants('registry')) return []
