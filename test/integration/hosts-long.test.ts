@@ -78,7 +78,7 @@ onHosts('a route leads to instances on other hosts', slow, async () => {
     'MESETA_MASTER_AGENT_PING_TIMEOUT_MS=6000',
   ])
   await startNode(server, 'meseta@scheduler', 'node scheduler')
-  await startNode(server, 'meseta@proxy', 'proxy proxy', ['MESETA_PROXY_LISTEN=0.0.0.0:80'])
+  await startNode(server, 'meseta@proxy', 'node proxy', ['MESETA_PROXY_LISTEN=0.0.0.0:80'])
   for (const host of agents) {
     const resources = 'MESETA_AGENT_RESOURCES="cpus:2.5;mem:1024;ports:[31000-31999]"'
     await startNode(host, 'meseta-agent', `agent ${host.name}`, [resources])
