@@ -218,6 +218,22 @@ channels:
         $ref: "#/components/messages/masterCall.UPDATE_WEIGHTS"
       REMOVE_WEIGHTS:
         $ref: "#/components/messages/masterCall.REMOVE_WEIGHTS"
+      GET_TEAMS:
+        $ref: "#/components/messages/masterCall.GET_TEAMS"
+      ADD_TEAM:
+        $ref: "#/components/messages/masterCall.ADD_TEAM"
+      REMOVE_TEAM:
+        $ref: "#/components/messages/masterCall.REMOVE_TEAM"
+      ADD_MEMBER:
+        $ref: "#/components/messages/masterCall.ADD_MEMBER"
+      REMOVE_MEMBER:
+        $ref: "#/components/messages/masterCall.REMOVE_MEMBER"
+      FORGET_MEMBER:
+        $ref: "#/components/messages/masterCall.FORGET_MEMBER"
+      SET_ACLS:
+        $ref: "#/components/messages/masterCall.SET_ACLS"
+      END_SESSIONS:
+        $ref: "#/components/messages/masterCall.END_SESSIONS"
   agentCall:
     address: "{cluster}.agent.{agent_id}.call"
     description: "Calls of operators to an agent."
@@ -367,6 +383,16 @@ channels:
         $ref: "#/components/messages/workEvent.SCALING_FAILED"
       SCALING_RESUMED:
         $ref: "#/components/messages/workEvent.SCALING_RESUMED"
+  workRoutes:
+    address: "{cluster}.work.routes"
+    description: "Requests of proxies for the routes to services, and for their certificates."
+    parameters:
+      cluster: {}
+    messages:
+      GET_ROUTES:
+        $ref: "#/components/messages/workRoutes.GET_ROUTES"
+      GET_CERTIFICATE:
+        $ref: "#/components/messages/workRoutes.GET_CERTIFICATE"
   workFile:
     address: "{cluster}.work.file"
     description: "Requests of agents for files that were sent with a job."
@@ -567,6 +593,22 @@ channels:
         $ref: "#/components/messages/masterCall.UPDATE_WEIGHTS.reply"
       masterCall.REMOVE_WEIGHTS.reply:
         $ref: "#/components/messages/masterCall.REMOVE_WEIGHTS.reply"
+      masterCall.GET_TEAMS.reply:
+        $ref: "#/components/messages/masterCall.GET_TEAMS.reply"
+      masterCall.ADD_TEAM.reply:
+        $ref: "#/components/messages/masterCall.ADD_TEAM.reply"
+      masterCall.REMOVE_TEAM.reply:
+        $ref: "#/components/messages/masterCall.REMOVE_TEAM.reply"
+      masterCall.ADD_MEMBER.reply:
+        $ref: "#/components/messages/masterCall.ADD_MEMBER.reply"
+      masterCall.REMOVE_MEMBER.reply:
+        $ref: "#/components/messages/masterCall.REMOVE_MEMBER.reply"
+      masterCall.FORGET_MEMBER.reply:
+        $ref: "#/components/messages/masterCall.FORGET_MEMBER.reply"
+      masterCall.SET_ACLS.reply:
+        $ref: "#/components/messages/masterCall.SET_ACLS.reply"
+      masterCall.END_SESSIONS.reply:
+        $ref: "#/components/messages/masterCall.END_SESSIONS.reply"
       agentCall.GET_HEALTH.reply:
         $ref: "#/components/messages/agentCall.GET_HEALTH.reply"
       agentCall.GET_FLAGS.reply:
@@ -687,6 +729,10 @@ channels:
         $ref: "#/components/messages/workCall.GET_QUEUE.reply"
       workCall.GET_SCHEDULER.reply:
         $ref: "#/components/messages/workCall.GET_SCHEDULER.reply"
+      workRoutes.GET_ROUTES.reply:
+        $ref: "#/components/messages/workRoutes.GET_ROUTES.reply"
+      workRoutes.GET_CERTIFICATE.reply:
+        $ref: "#/components/messages/workRoutes.GET_CERTIFICATE.reply"
       workFile.GET_SENT_FILE.reply:
         $ref: "#/components/messages/workFile.GET_SENT_FILE.reply"
       workNames.GET_NAMES.reply:
@@ -1641,6 +1687,110 @@ operations:
       messages:
         - $ref: "#/channels/replies/messages/masterCall.REMOVE_WEIGHTS.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
+  masterCall.GET_TEAMS:
+    action: "receive"
+    summary: "The teams and their members. A member gets only her own teams."
+    channel:
+      $ref: "#/channels/masterCall"
+    messages:
+      - $ref: "#/channels/masterCall/messages/GET_TEAMS"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/masterCall.GET_TEAMS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  masterCall.ADD_TEAM:
+    action: "receive"
+    summary: "Adds a team, or changes the given settings of one."
+    channel:
+      $ref: "#/channels/masterCall"
+    messages:
+      - $ref: "#/channels/masterCall/messages/ADD_TEAM"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/masterCall.ADD_TEAM.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  masterCall.REMOVE_TEAM:
+    action: "receive"
+    summary: "Removes a team, and its members from it."
+    channel:
+      $ref: "#/channels/masterCall"
+    messages:
+      - $ref: "#/channels/masterCall/messages/REMOVE_TEAM"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/masterCall.REMOVE_TEAM.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  masterCall.ADD_MEMBER:
+    action: "receive"
+    summary: "Adds a login to a team. From then on, it is limited to its teams."
+    channel:
+      $ref: "#/channels/masterCall"
+    messages:
+      - $ref: "#/channels/masterCall/messages/ADD_MEMBER"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/masterCall.ADD_MEMBER.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  masterCall.REMOVE_MEMBER:
+    action: "receive"
+    summary: "Removes a login from a team."
+    channel:
+      $ref: "#/channels/masterCall"
+    messages:
+      - $ref: "#/channels/masterCall/messages/REMOVE_MEMBER"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/masterCall.REMOVE_MEMBER.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  masterCall.FORGET_MEMBER:
+    action: "receive"
+    summary: "Makes a login that has left all its teams an ordinary one again."
+    channel:
+      $ref: "#/channels/masterCall"
+    messages:
+      - $ref: "#/channels/masterCall/messages/FORGET_MEMBER"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/masterCall.FORGET_MEMBER.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  masterCall.SET_ACLS:
+    action: "receive"
+    summary: "Stores the ACL document of the cluster, or removes it if none is given."
+    channel:
+      $ref: "#/channels/masterCall"
+    messages:
+      - $ref: "#/channels/masterCall/messages/SET_ACLS"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/masterCall.SET_ACLS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  masterCall.END_SESSIONS:
+    action: "receive"
+    summary: "Ends the sessions that a login has in tasks, on all connected agents."
+    channel:
+      $ref: "#/channels/masterCall"
+    messages:
+      - $ref: "#/channels/masterCall/messages/END_SESSIONS"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/masterCall.END_SESSIONS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.GET_HEALTH:
     action: "receive"
     summary: "Asks whether it is healthy."
@@ -2456,6 +2606,32 @@ operations:
       $ref: "#/channels/workEvent"
     messages:
       - $ref: "#/channels/workEvent/messages/SCALING_RESUMED"
+  workRoutes.GET_ROUTES:
+    action: "receive"
+    summary: "The routes of all services, for proxies."
+    channel:
+      $ref: "#/channels/workRoutes"
+    messages:
+      - $ref: "#/channels/workRoutes/messages/GET_ROUTES"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workRoutes.GET_ROUTES.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workRoutes.GET_CERTIFICATE:
+    action: "receive"
+    summary: "The chain and key of a certificate that a route names, encrypted for the proxy that asks."
+    channel:
+      $ref: "#/channels/workRoutes"
+    messages:
+      - $ref: "#/channels/workRoutes/messages/GET_CERTIFICATE"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workRoutes.GET_CERTIFICATE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   workFile.GET_SENT_FILE:
     action: "receive"
     summary: "A chunk of a sent file, counted from 0, for a task that runs on resources of `role`."
@@ -4498,6 +4674,8 @@ components:
                 type: "object"
                 properties: {}
                 additionalProperties: true
+              policy:
+                $ref: "#/components/schemas/Policy"
     masterCall.TEARDOWN:
       name: "TEARDOWN"
       summary: "Ends a framework and kills its tasks."
@@ -5198,6 +5376,259 @@ components:
     masterCall.REMOVE_WEIGHTS.reply:
       name: "REMOVE_WEIGHTS reply"
       summary: "Answers REMOVE_WEIGHTS."
+      payload:
+        $ref: "#/components/schemas/Accepted"
+    masterCall.GET_TEAMS:
+      name: "GET_TEAMS"
+      summary: "The teams and their members. A member gets only her own teams."
+      payload:
+        type: "object"
+        required:
+          - "type"
+        properties:
+          type:
+            type: "string"
+            const: "GET_TEAMS"
+    masterCall.GET_TEAMS.reply:
+      name: "GET_TEAMS reply"
+      summary: "Answers GET_TEAMS."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_teams"
+        properties:
+          type:
+            type: "string"
+            const: "GET_TEAMS"
+          get_teams:
+            type: "object"
+            required:
+              - "teams"
+              - "former_members"
+            properties:
+              teams:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/TeamState"
+              former_members:
+                type: "array"
+                items:
+                  type: "string"
+    masterCall.ADD_TEAM:
+      name: "ADD_TEAM"
+      summary: "Adds a team, or changes the given settings of one."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "add_team"
+        properties:
+          type:
+            type: "string"
+            const: "ADD_TEAM"
+          add_team:
+            type: "object"
+            required:
+              - "name"
+              - "settings"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+              settings:
+                type: "object"
+                properties:
+                  own_user:
+                    type: "boolean"
+                  users:
+                    type: "array"
+                    items:
+                      type: "string"
+                      minLength: 1
+                  new_privileges:
+                    type: "boolean"
+                  capabilities:
+                    type: "array"
+                    items:
+                      type: "string"
+                      minLength: 1
+                  memory_limit:
+                    type: "boolean"
+                  processes:
+                    type: "integer"
+                    minimum: 0
+                    maximum: 4194304
+                  files_mib:
+                    type: "integer"
+                    minimum: 0
+                  hosts:
+                    type: "array"
+                    items:
+                      type: "string"
+                      minLength: 1
+    masterCall.ADD_TEAM.reply:
+      name: "ADD_TEAM reply"
+      summary: "Answers ADD_TEAM."
+      payload:
+        $ref: "#/components/schemas/Accepted"
+    masterCall.REMOVE_TEAM:
+      name: "REMOVE_TEAM"
+      summary: "Removes a team, and its members from it."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "remove_team"
+        properties:
+          type:
+            type: "string"
+            const: "REMOVE_TEAM"
+          remove_team:
+            type: "object"
+            required:
+              - "name"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+    masterCall.REMOVE_TEAM.reply:
+      name: "REMOVE_TEAM reply"
+      summary: "Answers REMOVE_TEAM."
+      payload:
+        $ref: "#/components/schemas/Accepted"
+    masterCall.ADD_MEMBER:
+      name: "ADD_MEMBER"
+      summary: "Adds a login to a team. From then on, it is limited to its teams."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "add_member"
+        properties:
+          type:
+            type: "string"
+            const: "ADD_MEMBER"
+          add_member:
+            type: "object"
+            required:
+              - "team"
+              - "name"
+            properties:
+              team:
+                type: "string"
+                minLength: 1
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 256
+    masterCall.ADD_MEMBER.reply:
+      name: "ADD_MEMBER reply"
+      summary: "Answers ADD_MEMBER."
+      payload:
+        $ref: "#/components/schemas/Accepted"
+    masterCall.REMOVE_MEMBER:
+      name: "REMOVE_MEMBER"
+      summary: "Removes a login from a team."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "remove_member"
+        properties:
+          type:
+            type: "string"
+            const: "REMOVE_MEMBER"
+          remove_member:
+            type: "object"
+            required:
+              - "team"
+              - "name"
+            properties:
+              team:
+                type: "string"
+                minLength: 1
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 256
+    masterCall.REMOVE_MEMBER.reply:
+      name: "REMOVE_MEMBER reply"
+      summary: "Answers REMOVE_MEMBER."
+      payload:
+        $ref: "#/components/schemas/Accepted"
+    masterCall.FORGET_MEMBER:
+      name: "FORGET_MEMBER"
+      summary: "Makes a login that has left all its teams an ordinary one again."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "forget_member"
+        properties:
+          type:
+            type: "string"
+            const: "FORGET_MEMBER"
+          forget_member:
+            type: "object"
+            required:
+              - "name"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 256
+    masterCall.FORGET_MEMBER.reply:
+      name: "FORGET_MEMBER reply"
+      summary: "Answers FORGET_MEMBER."
+      payload:
+        $ref: "#/components/schemas/Accepted"
+    masterCall.SET_ACLS:
+      name: "SET_ACLS"
+      summary: "Stores the ACL document of the cluster, or removes it if none is given."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "set_acls"
+        properties:
+          type:
+            type: "string"
+            const: "SET_ACLS"
+          set_acls:
+            type: "object"
+            properties:
+              acls:
+                type: "object"
+                properties: {}
+                additionalProperties: true
+    masterCall.SET_ACLS.reply:
+      name: "SET_ACLS reply"
+      summary: "Answers SET_ACLS."
+      payload:
+        $ref: "#/components/schemas/Accepted"
+    masterCall.END_SESSIONS:
+      name: "END_SESSIONS"
+      summary: "Ends the sessions that a login has in tasks, on all connected agents."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "end_sessions"
+        properties:
+          type:
+            type: "string"
+            const: "END_SESSIONS"
+          end_sessions:
+            type: "object"
+            required:
+              - "principal"
+            properties:
+              principal:
+                type: "string"
+    masterCall.END_SESSIONS.reply:
+      name: "END_SESSIONS reply"
+      summary: "Answers END_SESSIONS."
       payload:
         $ref: "#/components/schemas/Accepted"
     agentCall.GET_HEALTH:
@@ -7806,6 +8237,99 @@ components:
             properties:
               service:
                 type: "string"
+    workRoutes.GET_ROUTES:
+      name: "GET_ROUTES"
+      summary: "The routes of all services, for proxies."
+      payload:
+        type: "object"
+        required:
+          - "type"
+        properties:
+          type:
+            type: "string"
+            const: "GET_ROUTES"
+          page_size:
+            type: "integer"
+            minimum: 1
+            maximum: 9007199254740991
+          page_token:
+            type: "string"
+    workRoutes.GET_ROUTES.reply:
+      name: "GET_ROUTES reply"
+      summary: "Answers GET_ROUTES."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_routes"
+        properties:
+          type:
+            type: "string"
+            const: "GET_ROUTES"
+          get_routes:
+            type: "object"
+            required:
+              - "routes"
+            properties:
+              routes:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.Route"
+              shadowed:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.ShadowedRoute"
+              framework_id:
+                type: "string"
+          next_page_token:
+            type: "string"
+    workRoutes.GET_CERTIFICATE:
+      name: "GET_CERTIFICATE"
+      summary: "The chain and key of a certificate that a route names, encrypted for the proxy that asks."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_certificate"
+        properties:
+          type:
+            type: "string"
+            const: "GET_CERTIFICATE"
+          get_certificate:
+            type: "object"
+            required:
+              - "sha256"
+              - "public_key"
+            properties:
+              sha256:
+                type: "string"
+              public_key:
+                type: "string"
+                contentEncoding: "base64"
+    workRoutes.GET_CERTIFICATE.reply:
+      name: "GET_CERTIFICATE reply"
+      summary: "Answers GET_CERTIFICATE."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_certificate"
+        properties:
+          type:
+            type: "string"
+            const: "GET_CERTIFICATE"
+          get_certificate:
+            type: "object"
+            required:
+              - "public_key"
+              - "data"
+            properties:
+              public_key:
+                type: "string"
+                contentEncoding: "base64"
+              data:
+                type: "string"
+                contentEncoding: "base64"
     workFile.GET_SENT_FILE:
       name: "GET_SENT_FILE"
       summary: "A chunk of a sent file, counted from 0, for a task that runs on resources of `role`."
@@ -9541,6 +10065,8 @@ components:
           $ref: "#/components/schemas/CapabilityInfo"
         effective_capabilities:
           $ref: "#/components/schemas/CapabilityInfo"
+        added_capabilities:
+          $ref: "#/components/schemas/CapabilityInfo"
         share_pid_namespace:
           type: "boolean"
         seccomp:
@@ -10049,6 +10575,41 @@ components:
           type: "array"
           items:
             $ref: "#/components/schemas/Parameter"
+    Policy:
+      type: "object"
+      required:
+        - "teams"
+        - "members"
+      properties:
+        teams:
+          type: "array"
+          items:
+            $ref: "#/components/schemas/Team"
+        members:
+          type: "array"
+          items:
+            type: "object"
+            required:
+              - "name"
+              - "teams"
+            properties:
+              name:
+                type: "string"
+              teams:
+                type: "array"
+                items:
+                  type: "string"
+        acls:
+          type: "object"
+          required:
+            - "document"
+          properties:
+            document:
+              type: "object"
+              properties: {}
+              additionalProperties: true
+            file_of:
+              type: "string"
     Port:
       type: "object"
       required:
@@ -10684,6 +11245,79 @@ components:
         - "SOURCE_MASTER"
         - "SOURCE_AGENT"
         - "SOURCE_EXECUTOR"
+    Team:
+      type: "object"
+      required:
+        - "name"
+        - "user"
+        - "own_user"
+        - "users"
+        - "new_privileges"
+        - "capabilities"
+        - "memory_limit"
+        - "processes"
+        - "hosts"
+      properties:
+        name:
+          type: "string"
+        user:
+          type: "object"
+          required:
+            - "name"
+            - "uid"
+          properties:
+            name:
+              type: "string"
+            uid:
+              type: "integer"
+              minimum: 1
+        own_user:
+          type: "boolean"
+        users:
+          type: "array"
+          items:
+            type: "string"
+            minLength: 1
+        new_privileges:
+          type: "boolean"
+        capabilities:
+          type: "array"
+          items:
+            type: "string"
+            minLength: 1
+        memory_limit:
+          type: "boolean"
+        processes:
+          type: "integer"
+          minimum: 0
+          maximum: 4194304
+        files_mib:
+          type: "integer"
+          minimum: 0
+        hosts:
+          type: "array"
+          items:
+            type: "string"
+            minLength: 1
+    TeamState:
+      type: "object"
+      required:
+        - "name"
+        - "members"
+        - "members_in_acls"
+      properties:
+        name:
+          type: "string"
+        members:
+          type: "array"
+          items:
+            type: "string"
+        members_in_acls:
+          type: "array"
+          items:
+            type: "string"
+        settings:
+          $ref: "#/components/schemas/Team"
     TimeInfo:
       type: "object"
       required:

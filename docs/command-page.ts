@@ -28,6 +28,7 @@ const groups = [
     title: 'Sharing resources',
     commands: ['role', 'quota', 'weight', 'reservation', 'volume'],
   },
+  { name: 'teams', title: 'Teams and rules', commands: ['team', 'acl'] },
   { name: 'security', title: 'Security', commands: ['security', 'secret'] },
   { name: 'data', title: 'Replicated data', commands: ['backup', 'registry', 'log', 'store'] },
   {

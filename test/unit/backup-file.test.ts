@@ -44,9 +44,16 @@ test('an encrypted backup needs its passphrase, and only its header can be read 
 test('other files, and those of a later format, are named as such', () => {
   assert.match(errorOf(decodeBackup(Buffer.from('{}'))), 'not a file of "meseta backup save"')
   assert.match(
-    errorOf(decodeBackup(Buffer.from('{"format":"meseta backup 2"}\n'))),
+    errorOf(decodeBackup(Buffer.from('{"format":"meseta backup 3"}\n'))),
     'later release',
   )
+})
+
+test('a backup with teams has a format that release 0.3.0 refuses', () => {
+  const parts = [{ name: 'registry', kind: 'registry', content: { policy: { teams: [] } } }]
+  const bytes = encodeBackup({ ...contents, parts })
+  assert.match(bytes.toString('latin1'), /^{"format":"meseta backup 2"/)
+  assert.equal(decodeBackup(bytes).value.parts, parts)
 })
 
 test('a backup of release 0.3.0 opens', () => {
