@@ -45,6 +45,8 @@ interface Wanted extends Pick<TaskInfo, 'container' | 'limits'> {
   readonly uris?: readonly string[]
   /** Id of a new volume at `data`. */
   readonly volume?: string
+  /** The command is that of a custom executor. */
+  readonly isExecutor?: boolean
 }
 
 const frameworkId = 'tenants'
@@ -111,6 +113,7 @@ async function launch(value: string, wanted: Wanted = {}): Promise<string> {
     on = 'agent-1',
     uris = [],
     volume,
+    isExecutor,
     ...rest
   } = wanted
   const offer = await offerFor(role, on)
@@ -127,10 +130,11 @@ async function launch(value: string, wanted: Wanted = {}): Promise<string> {
   } as const
   const volumes = volume === undefined ? [] : [{ ...reserved, disk }]
   const id = `task-${++tasks}`
+  const command = { value, user, uris: uris.map((value) => ({ value })) }
   const task: TaskInfo = {
     ...{ name: id, task_id: { value: id }, agent_id: offer.agent_id, ...rest },
     resources: [amount('cpus', 0.1), amount('mem', 64), ...volumes],
-    command: { value, user, uris: uris.map((value) => ({ value })) },
+    ...(isExecutor ? { executor: { executor_id: { value: id }, command } } : { command }),
   }
   const creation = [
     { type: 'RESERVE' as const, reserve: { resources: [reserved] } },
@@ -285,6 +289,18 @@ asRoot(
       await failureOf('true', { role: 'lab', user: 'team-shop' }),
       /only for tasks in the role shop/,
     )
+  },
+)
+
+asRoot(
+  'a custom executor of a team is confined like its tasks, and reaches its volume',
+  slow,
+  async () => {
+    const command = `id -un > data/who; cat $MESOS_SANDBOX/data/who; ${statusOf('CapBnd|NoNewPrivs')}; echo private-custom > data/db`
+    const id = await launch(command, { role: 'shop', volume: 'custom', isExecutor: true })
+    await ended(id)
+    assert.is(outputOf(id), `team-shop\n${noCapabilities} 1`, outputOf(id, 'stderr'))
+    assert.equal(readableBy(stranger), [])
   },
 )
 

@@ -89,6 +89,32 @@ limited(
   },
 )
 
+limited(
+  'a task has the limits of its team, and shares them with a nested container',
+  slow,
+  async () => {
+    const lab = await start({ isolation: 'cgroups/cpu,cgroups/mem,cgroups/pids' })
+    const team = {
+      ...{
+        name: 'shop',
+        user: { name: 'team-shop', uid: 1_900_000_001 },
+        own_user: false,
+        users: [],
+      },
+      ...{ new_privileges: false, capabilities: [], memory_limit: true, processes: 20, hosts: [] },
+    }
+    lab.teams = { isInTeam: true, team, users: [] }
+    const task = await lab.run('task', 'sleep 600', amounts(0.1, 64))
+    await task.running()
+    const limitsOf = (file: string) =>
+      groupsOf('task').map((group) => read(`${group}/${file}`).trim())
+    assert.ok(limitsOf('pids.max').includes('20'))
+    lab.teams = { ...lab.teams, within: { sandbox: task.sandbox, control: task.sandbox } }
+    await lab.run('nested', fill, amounts(0.1, 4096))
+    assert.match((await task.ended()).message ?? '', /^Memory limit exceeded: limit 64 MB/)
+  },
+)
+
 limited('an exit status like that of a kill is no matter of memory', slow, async () => {
   const lab = await start({ isolation: 'cgroups/mem' })
   const task = await lab.run('killed', 'kill -9 $$', amounts(0.1, 64))

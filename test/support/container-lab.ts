@@ -12,6 +12,7 @@ import {
   destroy,
   detectHostSupport,
   type HostSupport,
+  type TeamSettings,
 } from '../../actors/containers/index.ts'
 import { type CommandArgs, commandExecutor, groupExecutor } from '../../actors/executor/index.ts'
 import { EndTask, executorToAgent, SendEvent, StatusTaken } from '../../protocol/container.ts'
@@ -71,6 +72,8 @@ export class ContainerLab {
   outputBytesMax = 0
   /** Whether tasks may name a user, who can then enter the lab's directory. */
   switchUser = false
+  /** For tasks that start from now on. */
+  teams: TeamSettings | undefined
   /** The network namespace of the agent, if it differs from that of the test. */
   readonly #network: ChildProcess | undefined
 
@@ -230,6 +233,7 @@ export class ContainerLab {
         agent_id: 'A1',
         framework: testFramework,
         switchUser: this.switchUser,
+        teams: this.teams,
         executor_id: id,
         sandbox,
         shutdownGraceMs: 5000,

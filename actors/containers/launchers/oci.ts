@@ -94,7 +94,7 @@ export async function ociLaunch(
     window: program.streams?.window,
     ...(namespaces?.net !== undefined && { network: namespaces.net }),
     hasCgroups: (await disk.list('/sys/fs/cgroup').catch(() => [])).length > 0,
-    hasOpenPorts: image_user === true,
+    hasOpenPorts: image_user === true || program.containerConfig.teamUser !== undefined,
     ...{ rights, linux: linux_info ?? {} },
     ...(hostname !== undefined && { hostname }),
     ...(image.seccomp !== undefined && { seccomp: image.seccomp }),
