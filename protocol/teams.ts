@@ -5,8 +5,11 @@
 import Type, { type Static } from 'typebox'
 import { named } from './schema.ts'
 
-/** As the login of a person is named. */
-export const loginNamePattern = '^[A-Za-z0-9_-]{1,64}$'
+/**
+ * The ids of the users of teams: above those that distributions and systemd give to users and
+ * containers, and below 2^31.
+ */
+export const teamUids = { first: 1_900_000_000, count: 100_000_000 } as const
 
 /** What an administrator can change for a team. Its tasks are those in its role, or below it. */
 export const teamSettings = {

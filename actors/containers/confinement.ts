@@ -2,13 +2,15 @@
  * What the tasks of a team may have (docs/isolation.md). Pure. The agent takes the settings from its
  * rules when it launches an executor, and stores them with it.
  */
+
 import { err, ok, type Result } from '../../protocol/result.ts'
-import type { Team } from '../../protocol/teams.ts'
+import { type Team, teamUids } from '../../protocol/teams.ts'
 import type { ContainerInfo, LinuxInfo } from '../../protocol/v1/container.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
 import { imageCapabilities } from '../../src/containers/images/index.ts'
 import { resources, scalarMillis } from '../../src/resources/index.ts'
 import type { Rights } from '../../src/runtime/index.ts'
+import { relaxing } from '../../src/security/acl/index.ts'
 import type { ContainerConfig } from './config.ts'
 import { featureRefusal } from './host/features.ts'
 import type { HostSupport } from './host/support.ts'
@@ -36,7 +38,7 @@ export interface Confinement extends Pick<TeamSettings, 'team' | 'within'> {
 
 /** `meseta team add` takes the ids of users from this range. */
 export function isTeamId(id: number): boolean {
-  return id >= 1_900_000_000 && id < 2_000_000_000
+  return id >= teamUids.first && id < teamUids.first + teamUids.count
 }
 
 /**
@@ -52,11 +54,6 @@ export function confinementOf(
   const isRoot = /^(|root|0)(:|$)/.test(user) || container?.image_user === true
   const { team, within } = settings
   return isRoot && team === undefined ? undefined : { team, within, isRoot }
-}
-
-/** How an administrator allows what a team's task was refused. */
-export function relaxing({ name }: Pick<Team, 'name'>, option: string): string {
-  return `an administrator can change that with "meseta team set ${name} ${option}"`
 }
 
 /** Features that would lead around the team's settings. */

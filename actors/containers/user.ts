@@ -4,12 +4,14 @@
  * rest, so that no command gets rights that were not requested. A user of the host wins over one of
  * the image, unless the container sets `image_user`. The user of a team wins over both.
  */
+
 import { err, ok, type Result } from '../../protocol/result.ts'
 import type { CommandInfo } from '../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../protocol/v1/container.ts'
 import type { FrameworkInfo } from '../../protocol/v1/framework.ts'
 import type { Host, User } from '../../src/runtime/index.ts'
-import { confinementOf, relaxing, type TeamSettings, type TeamUser } from './confinement.ts'
+import { relaxing } from '../../src/security/acl/index.ts'
+import { confinementOf, type TeamSettings, type TeamUser } from './confinement.ts'
 
 export interface RunsAs {
   /** Undefined: the agent's user. */

@@ -4,17 +4,14 @@
  */
 import { createHash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import type { StoredAcls, Team } from '../../protocol/teams.ts'
+import { type StoredAcls, type Team, teamUids } from '../../protocol/teams.ts'
 import { aclsId, put, remove } from './contents.ts'
 import { changed, type Decisions, refused, unchanged } from './decision.ts'
 
-/** Above the ids that distributions and systemd give to users and containers, and below 2^31. */
-const uidMin = 1_900_000_000
-const uids = 200_000_000
-
 /** The id follows from the name, so a team that is added again owns the files that it had. */
 export function newTeam(name: string): Team {
-  const uid = uidMin + (createHash('sha256').update(name).digest().readUInt32BE() % uids)
+  const uid =
+    teamUids.first + (createHash('sha256').update(name).digest().readUInt32BE() % teamUids.count)
   return {
     name,
     user: { name: `team-${name.replaceAll('/', '-')}`, uid },

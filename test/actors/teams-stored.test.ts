@@ -108,6 +108,24 @@ test("a team's documents get its user, and name another only if an admin allows 
   await w.stop()
 })
 
+test('a document that asks for more than its team may have is refused, with the option for it', async () => {
+  const { w, admin, apply } = await cluster()
+  await admin('ADD_TEAM', { name: 'shop', settings: {} })
+  await admin('ADD_MEMBER', { team: 'shop', name: 'ann' })
+  const asking = (more: object) =>
+    apply('ann', { job: { j: { command: 'true', mem: 64, ...more } } })
+  assert.match(await asking({ user: 'postgres' }), 'meseta team set shop --users postgres')
+  for (const mem of ['none', 65])
+    assert.match(await asking({ limits: { mem } }), 'meseta team set shop --no-memory-limit')
+  const raw = { image: 'busybox', cap_add: ['NET_RAW'] }
+  assert.match(await asking(raw), 'meseta team set shop --capabilities NET_RAW')
+  assert.is(await asking({ limits: { mem: 64, cpus: 'none' } }), undefined)
+  const settings = { memory_limit: false, capabilities: ['NET_RAW'] }
+  await admin('ADD_TEAM', { name: 'shop', settings })
+  assert.is(await asking({ ...raw, limits: { mem: 'none' } }), undefined)
+  await w.stop()
+})
+
 test('the rules of a file hold under a leader without it, and a name that leaves it gains nothing', async () => {
   const options = { acls: JSON.stringify({ teams: { shop: ['ann'], lab: ['bob'] } }) }
   // The agent keeps the old file.

@@ -4,10 +4,12 @@
  * between two measurements. RLIMIT_DATA cannot stand in for a memory limit, because runtimes such as
  * Java's reserve far more than they use.
  */
+
 import { basename } from 'node:path'
 import { err, ok } from '../../../protocol/result.ts'
 import { type Ports, type Rights, recordSuffixes } from '../../../src/runtime/index.ts'
-import { relaxing, teamLimits } from '../confinement.ts'
+import { relaxing } from '../../../src/security/acl/index.ts'
+import { teamLimits } from '../confinement.ts'
 import { exactMemoryMb, processesOf, threadsOfUser } from '../host/processes.ts'
 import type { Isolator } from '../isolator.ts'
 import { type ContainerPaths, setupPath } from '../paths.ts'

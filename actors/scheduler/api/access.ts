@@ -22,6 +22,8 @@ import {
   type Permission,
   permissionForHostPath,
   refusalOf,
+  relaxing,
+  teamOfRole,
 } from '../../../src/security/acl/index.ts'
 import { partsOf, tasksOf } from '../../../src/workloads/parts.ts'
 import { serviceToRunIn } from '../../../src/workloads/scale.ts'
@@ -112,10 +114,26 @@ export function refusalOfCall(
       if (present !== undefined && !maySee(caller, present))
         return hiddenRefusal(caller, call, subject)
       const place = field === undefined ? subject : `${subject}.${field}`
-      return { ...refusal, message: `${place}: ${refusal.message}` }
+      return {
+        ...refusal,
+        message: `${place}: ${refusal.message}${adviceOnUser(caller, subject, [permission, field])}`,
+      }
     }
   }
   return undefined
+}
+
+/** For a member whose document names a user that her team does not have. */
+function adviceOnUser(
+  caller: Caller,
+  subject: string,
+  [[action, user], field]: readonly [Permission, string | undefined],
+): string {
+  const team = teamOfRole(caller.acls, roleOf(caller, subject.slice(subject.indexOf('.') + 1)))
+  if (action !== 'run_tasks' || !field?.endsWith('user') || !team?.own_user) return ''
+  if (user === team.user.name || !isInTeam(caller)) return ''
+  const option = `--users ${[...team.users, user].join(',')}`
+  return ` Without a user, it runs as ${team.user.name}; ${relaxing(team, option)}.`
 }
 
 /** Names neither the user nor the owner of a service or job that lists hide from the caller. */

@@ -25,7 +25,7 @@ import { answerIn, answerTo, recordAnswer, recordRemoval, removalsRecord } from 
 import { documentsOf, namespacesFor, resolveNames } from './names.ts'
 import { serveProxies } from './proxies.ts'
 import { queueCalls } from './queue.ts'
-import { hasTeamDocuments, withTeamUsers } from './team-users.ts'
+import { hasTeamDocuments, refusalOfSettings, withTeamUsers } from './team-documents.ts'
 
 const handlers: Handlers = {
   APPLY_WORK(state, call, answer, caller) {
@@ -105,9 +105,10 @@ export function serveCalls(state: SchedulerState, defaultUser: string): void {
       const send = withAuditLog(resolved.ok ? resolved.value : call, principal, respond, cx)
       if (!resolved.ok) return send(resolved)
       const whole = acls ? withTeamUsers(resolved.value, acls, defaultRole) : resolved.value
-      const refusal =
+      const denial =
         caller &&
         (refusalOfLogin(caller.acls, principal, callerTags) ?? refusalOfCall(state, caller, whole))
+      const refusal = denial ?? (acls && refusalOfSettings(whole, acls, defaultRole))
       if (refusal !== undefined) send(err(refusal))
       else dispatch(state, whole, caller, format, send)
     }

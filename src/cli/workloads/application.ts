@@ -1,5 +1,7 @@
 /** What `plan` and `apply` work on: the contents of our own documents, or of a Compose project. */
+
 import { GetTeams } from '../../../protocol/operator.ts'
+import type { Team } from '../../../protocol/teams.ts'
 import { ApplyWork, GetService, GetServices } from '../../../protocol/work.ts'
 import { type Namespaces, qualifyName } from '../../../protocol/work-names.ts'
 import { teamOfRole } from '../../security/acl/index.ts'
@@ -10,7 +12,7 @@ import { codeOf, usage } from '../errors.ts'
 import type { Terminal } from '../output/terminal.ts'
 import { callScheduler, roleOf } from './client.ts'
 import { type ComposeOptions, convert, projectIn, roleOfProject } from './compose.ts'
-import { withoutRoot } from './compose-users.ts'
+import { withinMemory, withoutRoot } from './compose-teams.ts'
 import { packFiles, withSourcesFrom } from './local-files.ts'
 import { namesInRole } from './names.ts'
 import { openFiles, workIn } from './reading.ts'
@@ -60,11 +62,13 @@ export async function readApplication(
           `warning: service ${full(name)} is not in the file, and stays: meseta service rm ${full(name)}`,
         )
     }
-    const documents = withSourcesFrom(read.value, project.directory)
+    const team = await teamOf(client, role)
+    const whole = withSourcesFrom(read.value, project.directory)
+    const documents = team?.memory_limit ? withinMemory(whole, terminal) : whole
     return {
       documents: (await mayUseRoot(client, documents))
         ? documents
-        : withoutRoot(documents, converted, role, terminal, await hasTeamUser(client, role)),
+        : withoutRoot(documents, converted, role, terminal, team?.own_user),
       secrets: new Map(secrets.map(({ name, bytes }) => [full(name), bytes])),
       needs: new Map(converted.map(({ name, needs }) => [full(name), needs.map(full)])),
     }
@@ -87,10 +91,10 @@ function mayUseRoot(client: ClusterClient, documents: WorkloadDocuments): Promis
 }
 
 /** A master before 0.4.0 does not know the call. */
-async function hasTeamUser(client: ClusterClient, role: string): Promise<boolean> {
+async function teamOf(client: ClusterClient, role: string): Promise<Team | undefined> {
   const answer = await client.master(GetTeams).catch(() => undefined)
   const teamRoles = new Map(answer?.get_teams.teams.map(({ name, settings }) => [name, settings]))
-  return teamOfRole({ teamRoles }, role)?.own_user === true
+  return teamOfRole({ teamRoles }, role)
 }
 
 async function withKnownPorts(client: ClusterClient, name: string, { document }: Converted) {

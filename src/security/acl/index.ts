@@ -27,4 +27,11 @@ export {
   noPolicy,
 } from './policy.ts'
 export { type Acls, decide, noAcls, parseAcls } from './rules.ts'
-export { allocatedRole, isRoleOfTeam, rolesOfFramework, teamOfRole, teamProblem } from './teams.ts'
+export {
+  allocatedRole,
+  isRoleOfTeam,
+  relaxing,
+  rolesOfFramework,
+  teamOfRole,
+  teamProblem,
+} from './teams.ts'

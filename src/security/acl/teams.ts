@@ -67,6 +67,11 @@ export function teamOfRole({ teamRoles }: WithTeams, role: string | undefined): 
   return teamRoles.get(role) ?? teamOfRole({ teamRoles }, parent)
 }
 
+/** How an administrator allows what a team was refused. */
+export function relaxing({ name }: Pick<Team, 'name'>, option: string): string {
+  return `an administrator can change that with "meseta team set ${name} ${option}"`
+}
+
 /** The role of a task or an executor: the one that its resources are allocated to. */
 export function allocatedRole(
   holder: { readonly resources?: readonly Resource[] } | undefined,

@@ -65,7 +65,7 @@ test('a registry with teams needs a master that knows them', () => {
 })
 
 test('a team keeps the id of its user, which owns its files', () => {
-  assert.equal(newTeam('shop').user, { name: 'team-shop', uid: 2_075_025_107 })
+  assert.equal(newTeam('shop').user, { name: 'team-shop', uid: 1_975_025_107 })
 })
 
 test('a member needs a team where there are any, and one that was issued for a team always does', () => {

@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { roleOfProject } from '../../../src/cli/workloads/compose.ts'
-import { withoutRoot } from '../../../src/cli/workloads/compose-users.ts'
+import { withoutRoot } from '../../../src/cli/workloads/compose-teams.ts'
 import { openFiles, readWork } from '../../../src/cli/workloads/reading.ts'
 import {
   convertProject,

@@ -4,7 +4,6 @@ import Type from 'typebox'
 import { AddMember, ForgetMember, RemoveMember } from '../../../../protocol/operator.ts'
 import { loginTags } from '../../../../protocol/teams.ts'
 import type { Authority } from '../../../security/broker/authority.ts'
-import { roles } from '../../../security/broker/roles.ts'
 import { clusterCommand } from '../../cluster/cluster-command.ts'
 import {
   type ClusterClient,
@@ -59,9 +58,9 @@ const add = clusterCommand({
     const isInAnother = !isInTeam && teams.some(({ members }) => members.includes(name))
     const place = keysOf(options, terminal)
     const present = place?.open().find(name)
-    if (present !== undefined && roles[present.role].account === 'nodes')
+    if (present !== undefined && !['member', 'operator', 'framework'].includes(present.role))
       throw usage(
-        `${name} is a login of the role ${present.role}, to which no rule applies`,
+        `${name} is a login of the role ${present.role}, which a team cannot limit`,
         'Choose another name.',
       )
     // The team first, so that the login never exists without it.

@@ -1,15 +1,40 @@
-/**
- * Compose projects of a login that may not run tasks as root. It cannot have `image_user`, because an
- * image may give any id to any name. A plain `user` is checked by its name, and never becomes root.
- */
+/** Compose projects of a team, or of another login that may not run tasks as root. */
 import { qualifyName } from '../../../protocol/work-names.ts'
 import { type Converted, findingText } from '../../workloads/import/compose/index.ts'
-import { partsOf } from '../../workloads/parts.ts'
+import { partsOf, tasksOf } from '../../workloads/parts.ts'
 import type { TaskDocument, WorkloadDocuments } from '../../workloads/spec.ts'
 import { CommandError } from '../errors.ts'
 import type { Terminal } from '../output/terminal.ts'
 
+/** A team's tasks get only the memory that they request, so a limit in the file becomes the request. */
+export function withinMemory(
+  documents: WorkloadDocuments,
+  terminal: Pick<Terminal, 'note'>,
+): WorkloadDocuments {
+  const result = structuredClone(documents)
+  const unlimited: string[] = []
+  for (const [name, document] of [
+    ...Object.entries(result.service),
+    ...Object.entries(result.job),
+  ]) {
+    for (const task of tasksOf(document)) {
+      const { limits } = task
+      if (limits?.mem === undefined) continue
+      if (limits.mem === 'none') unlimited.push(`${name} (${task.mem} MB)`)
+      const mem = limits.mem === 'none' ? task.mem : limits.mem
+      Object.assign(task, { mem, limits: { ...limits, mem } })
+    }
+  }
+  if (unlimited.length > 0)
+    terminal.note(
+      `warning: the team limits the memory of ${unlimited.join(', ')}. For more, set mem_limit.`,
+    )
+  return result
+}
+
 /**
+ * Such a login cannot have `image_user`, because an image may give any id to any name. A plain `user`
+ * is checked by its name, and never becomes root.
  * @param hasTeamUser whether the scheduler gives the user of a team to tasks that name none
  * @throws CommandError DENIED with a line for each service without a user
  */

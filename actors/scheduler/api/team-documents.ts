@@ -1,12 +1,12 @@
-/**
- * Writes the user of a team into its documents that do not name one. It is stored with them, so no
- * later change of the team can make their tasks run as the scheduler's default user, which may be root.
- */
-
+/** What the settings of a team mean for the documents that are applied in its role. */
+import { type Failure, failure } from '../../../protocol/errors.ts'
+import type { Team } from '../../../protocol/teams.ts'
 import type { WorkCall } from '../../../protocol/work.ts'
 import { roleOfName } from '../../../protocol/work-names.ts'
-import { type Acls, teamOfRole } from '../../../src/security/acl/index.ts'
+import { type Acls, relaxing, teamOfRole } from '../../../src/security/acl/index.ts'
 import { isTable } from '../../../src/workloads/literal.ts'
+import { tasksOf } from '../../../src/workloads/parts.ts'
+import type { TaskDocument } from '../../../src/workloads/spec.ts'
 import type { SchedulerState } from '../state.ts'
 import { documentsOf } from './names.ts'
 
@@ -25,7 +25,11 @@ export function hasTeamDocuments({ roles }: SchedulerState, call: WorkCall): boo
   )
 }
 
-/** @param call with resolved names */
+/**
+ * Writes the user of a team into its documents that do not name one. It is stored with them, so no
+ * later change of the team can make their tasks run as the scheduler's default user, which may be root.
+ * @param call with resolved names
+ */
 export function withTeamUsers(call: WorkCall, acls: Acls, defaultRole: string): WorkCall {
   if (acls.teamRoles.size === 0) return call
   const ofTeam = (name: string, document: unknown) => {
@@ -40,6 +44,38 @@ export function withTeamUsers(call: WorkCall, acls: Acls, defaultRole: string): 
   const { service, job, ...rest } = documentsOf(call)
   const work = { ...rest, service: mapValues(service, ofTeam), job: mapValues(job, ofTeam) }
   return { ...call, apply_work: { ...call.apply_work, work } }
+}
+
+/** Agents refuse such tasks. This says so before a document is stored, and its tasks begin to fail. */
+export function refusalOfSettings(
+  call: WorkCall,
+  acls: Acls,
+  defaultRole: string,
+): Failure | undefined {
+  if (call.type !== 'APPLY_WORK') return undefined
+  for (const kind of ['service', 'job'] as const) {
+    for (const [name, document] of Object.entries(documentsOf(call)[kind])) {
+      const team = teamOfRole(acls, roleOfName(name) ?? defaultRole)
+      const problem =
+        team &&
+        tasksOf(document)
+          .map((task) => excessOf(task, team))
+          .find(Boolean)
+      if (problem) return failure('INVALID_MESSAGE', { problem: `${kind}.${name} ${problem}` })
+    }
+  }
+  return undefined
+}
+
+function excessOf({ mem, limits, cap_add = [] }: TaskDocument, team: Team): string | undefined {
+  const capability = cap_add.find((each) => !team.capabilities.includes(each))
+  if (capability !== undefined) {
+    const option = `--capabilities ${[...team.capabilities, capability].join(',')}`
+    return `asks for the capability ${capability}, which the team ${team.name} may not have; ${relaxing(team, option)}`
+  }
+  const limit = limits?.mem ?? mem
+  if (!team.memory_limit || (limit !== 'none' && limit <= mem)) return undefined
+  return `has a limit above its mem of ${mem} MB, but the team ${team.name} holds each task to that: raise mem instead, or ${relaxing(team, '--no-memory-limit')}`
 }
 
 /** The document of a run has not been parsed yet, and may be anything. */
