@@ -126,6 +126,24 @@ test('a document that asks for more than its team may have is refused, with the 
   await w.stop()
 })
 
+test('rules for everybody neither make a member root, nor lock her out of her team', async () => {
+  const { w, admin, apply } = await cluster()
+  await admin('ADD_TEAM', { name: 'shop', settings: {} })
+  await admin('ADD_MEMBER', { team: 'shop', name: 'ann' })
+  const as = (user: string) => apply('ann', { job: { j: { command: 'true', user } } })
+  const any = { type: 'ANY' }
+  await admin('SET_ACLS', {
+    acls: { permissive: false, run_tasks: [{ principals: any, users: any }] },
+  })
+  assert.is(await as('team-shop'), undefined)
+  assert.match(await as('root'), 'ann may not run_tasks root')
+  await admin('SET_ACLS', { acls: { run_tasks: [{ principals: named('ann'), users: any }] } })
+  assert.is(await as('root'), undefined)
+  await admin('SET_ACLS', { acls: { run_tasks: [{ principals: any, users: none }] } })
+  assert.match(await as('team-shop'), 'ann may not run_tasks')
+  await w.stop()
+})
+
 test('the rules of a file hold under a leader without it, and a name that leaves it gains nothing', async () => {
   const options = { acls: JSON.stringify({ teams: { shop: ['ann'], lab: ['bob'] } }) }
   // The agent keeps the old file.

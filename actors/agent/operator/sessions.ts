@@ -131,8 +131,8 @@ export function endSessions(
     if (container_id === undefined || found.exitCode !== undefined) continue
     cx.log('info', 'ended the session of a login that has lost its access', { login, session: key })
     write(sessions, found.session, { container_id, end: true }, cx, () => undefined, found.wake)
-    // The command may ignore the signals, or have too much unread input to get them.
-    cx.after(`session ${key}`, hangUpMs, found.forget)
+    // The command may ignore the signals, or leave processes behind.
+    cx.after(`hang up ${key}`, hangUpMs, found.forget)
   }
 }
 

@@ -65,10 +65,13 @@ export async function readApplication(
     const team = await teamOf(client, role)
     const whole = withSourcesFrom(read.value, project.directory)
     const documents = team?.memory_limit ? withinMemory(whole, terminal) : whole
+    // An admin could, but the members could then not change or restart what runs.
+    const isRootless = team?.own_user && !team.users.includes('root')
     return {
-      documents: (await mayUseRoot(client, documents))
-        ? documents
-        : withoutRoot(documents, converted, role, terminal, team?.own_user),
+      documents:
+        !isRootless && (await mayUseRoot(client, documents))
+          ? documents
+          : withoutRoot(documents, converted, role, terminal, team?.own_user),
       secrets: new Map(secrets.map(({ name, bytes }) => [full(name), bytes])),
       needs: new Map(converted.map(({ name, needs }) => [full(name), needs.map(full)])),
     }

@@ -22,7 +22,9 @@ export function withinMemory(
       if (limits?.mem === undefined) continue
       if (limits.mem === 'none') unlimited.push(`${name} (${task.mem} MB)`)
       const mem = limits.mem === 'none' ? task.mem : limits.mem
-      Object.assign(task, { mem, limits: { ...limits, mem } })
+      // The team enforces it, also on agents that do not take limits from tasks.
+      const { mem: _, ...others } = limits
+      Object.assign(task, { mem, limits: others })
     }
   }
   if (unlimited.length > 0)

@@ -62,18 +62,41 @@ export function mayDo(
   if (team?.length === 0) return false
   if (action === 'use_role') return team === undefined || isWithin(team, object)
   if (team !== undefined && actions.get(action) === 'roles' && !isWithin(team, object)) return false
+  if (team !== undefined) return mayMemberDo(acls, principal, team, action, object)
   const decision = decide(acls, principal, action, object)
   if (decision !== undefined) return decision.allowed
-  if (team !== undefined) {
-    // Whoever may run tasks as root by a rule may also enter them.
-    const followed = followedActions.get(action)
-    const isGranted = followed !== undefined && decide(acls, principal, followed, object)?.allowed
-    return acls.permissive !== false && (isGranted || isOfTeam(acls, team, action, object))
-  }
   // Documents that were written for Mesos cannot allow this action, so they do not deny it.
   if (action === 'mount_host_paths') return acls.permissive !== false || !acls.rules.has(action)
   if (acls.permissive !== undefined) return acls.permissive
   return !authenticate || kind === 'operator' || isOwn(principal ?? '', action, object)
+}
+
+/**
+ * A document that was written without teams in mind must neither free nor lock out those from
+ * `meseta team add`. So a rule for everybody grants their members nothing, and `permissive` does not apply.
+ */
+function mayMemberDo(
+  acls: Acls,
+  principal: string | undefined,
+  roles: readonly string[],
+  action: Action,
+  object: string | undefined,
+): boolean {
+  const added = roles.filter((role) => acls.teamRoles.get(role) !== undefined)
+  const ruling = (asked: Action) => {
+    const decision = decide(acls, principal, asked, object)
+    const isForAll =
+      decision?.allowed && acls.rules.get(asked)?.[decision.rule]?.principals === 'ANY'
+    return isForAll && added.length === roles.length ? undefined : decision?.allowed
+  }
+  const isAllowed = ruling(action)
+  if (isAllowed !== undefined) return isAllowed
+  const open = acls.permissive === false ? added : roles
+  if (open.length === 0 || (actions.get(action) === 'roles' && !isWithin(open, object)))
+    return false
+  // A member who may run tasks as root by a rule may also enter them.
+  const followed = followedActions.get(action)
+  return (followed !== undefined && ruling(followed)) || isOfTeam(acls, open, action, object)
 }
 
 /**

@@ -12,8 +12,8 @@ test('a limit of memory becomes the request, and a service without one gets a wa
   const notes = []
   const documents = withinMemory({ service, job: {} }, { note: (line) => notes.push(line) })
   assert.equal(documents.service, {
-    db: { mem: 512, limits: { cpus: 'none', mem: 512 } },
-    web: { mem: 128, limits: { cpus: 2, mem: 128 } },
+    db: { mem: 512, limits: { cpus: 'none' } },
+    web: { mem: 128, limits: { cpus: 2 } },
   })
   assert.equal(notes, [
     'warning: the team limits the memory of web (128 MB). For more, set mem_limit.',
