@@ -1,6 +1,7 @@
 /**
- * Every way into a cluster, and who may use it. test/integration/access-long.test.ts tries each row
- * with each login, and fails if the product declares a call, a route or a subject that has no row.
+ * Every way into a cluster, and who may use it. access/trials.ts tries each row with each login.
+ * test/integration/access-long.test.ts fails if the product declares a call, a route or a subject
+ * that has no row.
  */
 import { subjects } from '../../protocol/subjects.ts'
 import type { Role } from '../../src/security/broker/roles.ts'
@@ -396,6 +397,22 @@ export const pageRouteRows: readonly RouteRow[] = [
   ['GET /live?at=/metrics', 'reads', 'deny'],
 ]
 
+/**
+ * The member of a team is refused all that a rule can deny, because none of it belongs to her team.
+ * These rows differ.
+ */
+export const memberRows: ReadonlyArray<readonly [row: RegExp, outcome: string]> = [
+  // These tell about other roles.
+  [/^workCall GET_(SERVICE|INSTANCES|JOB)$/, 'denied'],
+  [/ (GET_METRICS|EXPLAIN_OFFERS)$|\/ui\/why|\/actors/, 'denied'],
+  // Maintenance concerns her tasks too.
+  [/ GET_MAINTENANCE_|^GET .*\/maintenance/, 'answered'],
+  // What these name does not exist.
+  [/ (KILL_TASK|(WAIT|KILL|REMOVE)_CONTAINER)$/, 'fails'],
+  // A page that says that it does not exist, and an empty list of killed tasks.
+  [/at=\/(services|jobs)\/|\/tasks\/delete/, 'answered'],
+]
+
 /** The login of each role. Nodes that run in the test's cluster have these names. */
 export const loginOfRole: Readonly<Record<Role, string>> = {
   master: 'm1',
@@ -416,7 +433,9 @@ const of = subjects('meseta')
 const executor = { agent: 'A', framework: 'F', executor: 'E', container: 'C' }
 
 /** By the name in protocol/subjects.ts. Several rows if the names in a subject matter. */
-export const subjectRows: Readonly<Record<string, readonly SubjectRow[]>> = {
+export const subjectRows = (
+  master = loginOfRole.master,
+): Readonly<Record<string, readonly SubjectRow[]>> => ({
   masterCall: [[of.masterCall, ['master', 'node', 'operator', 'member'], ['master']]],
   agentCall: [[of.agentCall('A'), ['node', 'operator', 'member'], ['agent']]],
   workCall: [[of.workCall, ['node', 'operator', 'member'], ['node']]],
@@ -442,15 +461,15 @@ export const subjectRows: Readonly<Record<string, readonly SubjectRow[]>> = {
   executorCall: [[of.executorCall(executor), ['node', 'executor'], ['agent']]],
   executorEvent: [[of.executorEvent(executor), ['agent'], ['node', 'executor']]],
   pid: [
-    [of.pid('m1', 'log'), [], ['master']],
+    [of.pid(master, 'log'), [], ['master']],
     [of.pid('a1', 'agent'), ['master', 'node'], ['agent']],
     [of.pid('scheduler', 'scheduler-state'), ['node'], []],
   ],
-  near: [[of.near('m1', 'log'), ['master'], ['master']]],
+  near: [[of.near(master, 'log'), ['master'], ['master']]],
   vouched: [
-    [of.vouched('a1', 'm1', 'master'), ['agent'], ['master']],
-    [of.vouched('a2', 'm1', 'master'), [], ['master']],
+    [of.vouched('a1', master, 'master'), ['agent'], ['master']],
+    [of.vouched('a2', master, 'master'), [], ['master']],
   ],
   nodeActors: [[of.nodeActors('scheduler'), ['node'], []]],
   nodeLog: [[of.nodeLog('a1'), ['node'], ['agent']]],
-}
+})
