@@ -47,12 +47,19 @@ export default nodeModule({
       description: 'default user of tasks (default: the user that starts the scheduler)',
       default: '',
     }),
+    reserved_ports: Type.Optional(
+      Type.Array(Type.String({ pattern: '^[1-9][0-9]{0,4}$' }), {
+        description:
+          "PORT, ...: ports of the proxies' hosts that no team may route, besides 22 and the usual ones of Meseta",
+      }),
+    ),
   }),
   async children(options, { node, ports }) {
     const { work_dir, lease_ms: leaseMs, role, framework_name: name } = options
     const replicas = logOptions(options, node)
     const user = options.user || (await ports.host.user())?.name || 'root'
-    const args = { state: pid(schedulerStateId, node), name, role, user }
+    const reservedPorts = (options.reserved_ports ?? []).map(Number)
+    const args = { state: pid(schedulerStateId, node), name, role, user, reservedPorts }
     const candidate = election({
       node,
       log: ELECTION_LOG,

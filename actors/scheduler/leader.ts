@@ -67,6 +67,8 @@ export interface LeaderArgs {
   readonly role: string
   /** Default user of tasks. */
   readonly user: string
+  /** Ports that no team may route. */
+  readonly reservedPorts?: readonly number[]
 }
 
 interface Leader extends LeaderArgs {
@@ -271,7 +273,7 @@ function subscribe(
     created.names.serve(created.workloads.values())
     const restore = restoreIn(loaded)
     if (restore !== undefined) created.adoption = new Adoption(created, restore)
-    serveCalls(created, args.user)
+    serveCalls(created, args.user, args.reservedPorts)
     exclusive.check()
     startAutoscaler(created)
   }

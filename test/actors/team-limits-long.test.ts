@@ -139,7 +139,11 @@ test('offers do not count as taken, and a framework of a member has the same par
   const agent = await m.agent('a', parsed.ok ? parsed.value : [])
   const quota_configs = [{ role: 'lab', limits: mem(300) }]
   await m.operate({ type: 'UPDATE_QUOTA', update_quota: { quota_configs } })
-  const framework = await m.framework({ roles: ['lab'], capabilities: [{ type: 'MULTI_ROLE' }], principal: 'bob' })
+  const framework = await m.framework({
+    roles: ['lab'],
+    capabilities: [{ type: 'MULTI_ROLE' }],
+    principal: 'bob',
+  })
   const reservedInLab = async () =>
     (await m.operate({ type: 'GET_ROLES' })).get_roles.roles.find(({ name }) => name === 'lab')
       .reserved
@@ -222,6 +226,8 @@ test('wildcards and routes for all hosts need a grant, and granted names belong 
     ['bob', { path: '/api' }, 'may not route /api for all hosts'],
     ['bob', 80, 'may not route the port 80, which proxies share'],
     ['bob', { kind: 'tcp', listen: 443 }, 'may not route the port 443'],
+    ['bob', { kind: 'tcp', listen: 4323 }, 'the port 4323, which the hosts need'],
+    ['bob', { listen: 5050 }, 'the port 5050, which the hosts need'],
     ['bob', 'PAY.Example', 'pay.example, which belongs to another team'],
     ['bob', 'pay.example.', 'a host name'],
     ['bob', { host: 'a.b.shop.example', tls: 'own' }, 'belongs to another team'],

@@ -106,7 +106,7 @@ onHosts('a replacement goes on after a power failure, with the same keys', slow,
   printed = await h1.run('meseta security replace-keys --yes')
   assert.match(printed, /on each other server \(h2, h3\)/)
   assert.match(printed, /on each agent \(h4\)/)
-  assert.match(printed, 'meseta team member add TEAM ann')
+  assert.match(printed, 'meseta team member login ann')
   assert.is(await h1.run('meseta security replace-keys --yes'), printed)
   assert.ok((await findings(h1)).includes('other-keys'))
 })
@@ -150,7 +150,7 @@ onHosts('no old login, token or certificate works at any server', slow, async ()
 })
 
 onHosts('the secret, the volumes and the team have stayed', slow, async () => {
-  await h4.run(`${(await h3.run('meseta team member add shop ann')).trim()} --dir /root/ann`)
+  await h4.run(`${(await h3.run('meseta team member login ann')).trim()} --dir /root/ann`)
   assert.is((await as('ann', 'meseta service ls')).code, 0)
   assert.match(await h1.run('meseta quota ls'), /shop/)
   await h1.run('meseta service restart db')
@@ -179,7 +179,7 @@ onHosts('after a restore, only confirmed logins work', slow, async () => {
 
   const restoring = h1.start('meseta init --from-backup backup --timeout 0s')
   await restoring.ended
-  assert.match((await h1.try('meseta security confirm --yes')).stderr, /registry is not restored/)
+  assert.match((await h1.try('meseta security confirm --yes')).stderr, /restore is not complete/)
   const { stderr } = await h1.try('meseta init --from-backup backup')
   assert.match(stderr, 'meseta security confirm')
   const working = async () => {

@@ -13,6 +13,7 @@ import type { Context } from '../../../src/runtime/index.ts'
 import {
   actions,
   decide,
+  inTeamOf,
   type Permission,
   permissionsForContainer,
   permissionsForMetrics,
@@ -49,7 +50,8 @@ export function admit(
   const permissions = requiredPermissions(state, call, principal)
   const isInTeam = state.access.acls.teams.has(principal ?? '')
   const inRole = isInTeam ? permissionsForRole(state, call) : []
-  const denial = refusalOf(state, askerOf(principal), [...inRole, ...permissions], cx)
+  const access = { ...state.access, acls: inTeamOf(state.access.acls, principal, inRole[0]?.[1]) }
+  const denial = refusalOf({ access }, askerOf(principal), [...inRole, ...permissions], cx)
   // Rules for some users refuse an unknown one, but the real cause is that the object is missing.
   const ofUsers = permissions.filter(([action]) => actions.get(action) === 'users')
   const isUnknown = [...ofUsers, ...inRole].some(([, object]) => object === undefined)

@@ -3,9 +3,10 @@
  */
 
 import type { OfferOperation, TaskInfo } from '../../../protocol/v1/index.ts'
+import { inTeamOf } from '../../../src/security/acl/index.ts'
 import type { Acceptance } from '../offers/accept-state.ts'
 import { taskError } from '../offers/launch.ts'
-import { askerOf, refusalOf } from './index.ts'
+import { allocatedRole, askerOf, refusalOf } from './index.ts'
 import { permissionsForTask } from './permissions.ts'
 import { permissionsForServiceStorage } from './service-storage.ts'
 
@@ -35,5 +36,7 @@ function refused({ state, framework, agent, cx }: Acceptance, task: TaskInfo): s
     ...permissionsForTask(framework, task),
     ...permissionsForServiceStorage(resources, agent, framework.info.principal),
   ]
-  return refusalOf(state, askerOf(framework), permissions, cx)?.message
+  const acls = inTeamOf(state.access.acls, framework.info.principal, allocatedRole(task))
+  const guarded = acls === state.access.acls ? state : { access: { ...state.access, acls } }
+  return refusalOf(guarded, askerOf(framework), permissions, cx)?.message
 }

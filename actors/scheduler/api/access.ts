@@ -17,6 +17,7 @@ import {
   type Acls,
   aclsTimeoutMs,
   decide,
+  inTeamOf,
   MasterAcls,
   mayDo,
   type Permission,
@@ -49,6 +50,8 @@ export interface Caller {
   readonly defaultUser: string
   /** The role of names that do not have one. */
   readonly defaultRole: string
+  /** Ports that no team may route. */
+  readonly reservedPorts?: readonly number[]
 }
 
 /** The fields of a document that need permissions. */
@@ -102,34 +105,38 @@ export function refusalOfCall(
   const foreign = refusalOf(guarded, asker, inRoles, state.cx)
   if (foreign !== undefined) return foreign
   const taken = isInTeam(caller)
-    ? foreignHostIn(state, caller.acls, call, (name) => mayUse(caller, name))
+    ? foreignHostIn(state, caller.acls, call, (name) => mayUse(caller, name), caller.reservedPorts)
     : undefined
   if (taken !== undefined) return failure('DENIED', { principal: caller.principal, action: taken })
   const full = isInTeam(caller) && refusalOfStorage(state, caller.acls, call, namesIn(call))
   if (full) return full
   for (const [subject, needs, present] of needsOfCall(state, caller, call)) {
+    const acls = inTeamOf(caller.acls, caller.principal, roleOfSubject(caller, subject))
+    const [inRole] = asked({ ...caller, acls })
     for (const [permission, field] of needs) {
-      const refusal = refusalOf(guarded, asker, [permission], state.cx)
+      const refusal = refusalOf(inRole, asker, [permission], state.cx)
       if (refusal === undefined) continue
       if (present !== undefined && !maySee(caller, present))
         return hiddenRefusal(caller, call, subject)
       const place = field === undefined ? subject : `${subject}.${field}`
       return {
         ...refusal,
-        message: `${place}: ${refusal.message}${adviceOnUser(caller, subject, [permission, field])}`,
+        message: `${place}: ${refusal.message}${adviceToMember(caller, subject, [permission, field])}`,
       }
     }
   }
   return undefined
 }
 
-/** For a member whose document names a user that her team does not have. */
-function adviceOnUser(
+/** For a member whose document names a user or a path that her team does not have. */
+function adviceToMember(
   caller: Caller,
   subject: string,
   [[action, user], field]: readonly [Permission, string | undefined],
 ): string {
-  const team = teamOfRole(caller.acls, roleOf(caller, subject.slice(subject.indexOf('.') + 1)))
+  const team = teamOfRole(caller.acls, roleOfSubject(caller, subject))
+  if (field?.endsWith('volumes') && isInTeam(caller))
+    return ' A path of the host needs a rule for mount_host_paths; "storage" needs none.'
   if (action !== 'run_tasks' || !field?.endsWith('user') || !team?.own_user) return ''
   if (user === team.user.name || !isInTeam(caller)) return ''
   const option = `--users ${[...team.users, user].join(',')}`
@@ -165,6 +172,10 @@ export function mayUse(caller: Caller | undefined, name: string): boolean {
 
 function roleOf({ defaultRole }: Caller, name: string): string {
   return roleOfName(name) ?? defaultRole
+}
+
+function roleOfSubject(caller: Caller, subject: string): string {
+  return roleOf(caller, subject.slice(subject.indexOf('.') + 1))
 }
 
 function isInTeam({ acls, principal }: Caller): boolean {

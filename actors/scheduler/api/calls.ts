@@ -76,7 +76,11 @@ type Respond = (outcome: Result<object, Failure>) => void
  * Answers operators until the scheduler's actor ends.
  * @param defaultUser the user of tasks that do not name one
  */
-export function serveCalls(state: SchedulerState, defaultUser: string): void {
+export function serveCalls(
+  state: SchedulerState,
+  defaultUser: string,
+  reservedPorts: readonly number[] = [],
+): void {
   const { cx, lists } = state
   const rules = masterAcls(cx)
   serveProxies(state, (call, format, send) => dispatch(state, call, undefined, format, send))
@@ -100,7 +104,7 @@ export function serveCalls(state: SchedulerState, defaultUser: string): void {
       const caller =
         principal === undefined || acls === undefined
           ? undefined
-          : { principal, acls, defaultUser, defaultRole }
+          : { principal, acls, defaultUser, defaultRole, reservedPorts }
       const resolved = resolveNames(call, namespacesFor(state, caller))
       const send = withAuditLog(resolved.ok ? resolved.value : call, principal, respond, cx)
       if (!resolved.ok) return send(resolved)

@@ -16,6 +16,11 @@ import { teamOfName } from './team-storage.ts'
 const ALL = '*'
 /** The usual ports that proxies share among hosts. A route that listens there is for all of them. */
 const SHARED_PORTS = [80, 443, 5080, 5443, 8000, 8443]
+/**
+ * Those of SSH, and the usual ones of brokers, servers and gateways. A proxy on the same host would
+ * take such a port while its owner restarts, and give its traffic to the team.
+ */
+const HOST_PORTS = [22, 4222, 4322, 4323, 4324, 5050, 5051, 6222]
 /** So that one team cannot claim all ports of the proxies. */
 const PORTS_MAX = 100
 
@@ -34,12 +39,14 @@ interface Claims {
 /**
  * What the call may not do, as the end of "NAME may not ..."; undefined if its routes are allowed.
  * @param isOwn whether the caller may use the role of a full name
+ * @param reservedPorts further ports that no team may route
  */
 export function foreignHostIn(
   state: SchedulerState,
   acls: Acls,
   call: WorkCall,
   isOwn: (name: string) => boolean,
+  reservedPorts: readonly number[] = [],
 ): string | undefined {
   if (call.type !== 'APPLY_WORK' && call.type !== 'REVERT_SERVICE') return undefined
   const services = servicesOf(state)
@@ -71,6 +78,10 @@ export function foreignHostIn(
     for (const [name, document] of changed) {
       const refusal = refusalOfHosts(claims, before.get(name), document)
       if (refusal !== undefined) return refusal
+      const port = tcpPortsOf(document)
+        .filter((each) => !tcpPortsOf(before.get(name)).includes(each))
+        .find((each) => HOST_PORTS.includes(each) || reservedPorts.includes(each))
+      if (port !== undefined) return `route the port ${port}, which the hosts need for themselves`
     }
     const ports = portsIn(new Map([...before, ...changed]).values())
     if (ports > Math.max(PORTS_MAX, portsIn(before.values())))
@@ -145,6 +156,10 @@ function hostsOf(document: Routed | undefined) {
     const words = `the port ${listen}, which proxies share among all hosts`
     return [...named, { host: ALL, claim: portClaim(route), words }]
   })
+}
+
+function tcpPortsOf(document: Routed | undefined): number[] {
+  return routesOf(document).flatMap(({ kind, listen }) => (kind === 'udp' ? [] : (listen ?? [])))
 }
 
 function portsIn(documents: Iterable<Routed | undefined>): number {

@@ -2,6 +2,7 @@
  * The leader keeps files, secrets and documents in memory, so each kind has a total. A team has its
  * part of each, and cannot fill the store for the others.
  */
+
 import { type Failure, failure } from '../../../protocol/errors.ts'
 import type { WorkCall } from '../../../protocol/work.ts'
 import { roleOfName } from '../../../protocol/work-names.ts'
@@ -11,6 +12,7 @@ import { otherDocumentOf } from '../jobs/changes.ts'
 import { STORED_BYTES_MAX, storedBytes } from '../jobs/files.ts'
 import type { Job } from '../jobs/job.ts'
 import { jobOf } from '../jobs/workload.ts'
+import { TOTAL_BYTES_MAX as SECRETS_BYTES } from '../secrets/calls.ts'
 import { servicesOf } from '../services/routing.ts'
 import { ServiceWorkload } from '../services/workload.ts'
 import type { SchedulerState } from '../state.ts'
@@ -18,8 +20,6 @@ import type { Workload } from '../workload.ts'
 import { documentsOf } from './names.ts'
 
 const MIB = 1024 * 1024
-/** The same as the limit for all secrets. */
-const SECRETS_BYTES = 64 * MIB
 const DOCUMENTS_BYTES = 256 * MIB
 /** Each file, secret and document is also a record, so that countless tiny ones fill a part too. */
 const RECORD_BYTES = 1024

@@ -32,7 +32,7 @@ import { activeVersions, secretOf, secretsIn, usersOfSecrets } from './uses.ts'
 /** With its role, it must fit the name of a variable of the state. */
 const NAME_LENGTH_MAX = 100
 /** The leader keeps them in memory. */
-const TOTAL_BYTES_MAX = 64 * 1024 * 1024
+export const TOTAL_BYTES_MAX = 64 * 1024 * 1024
 
 export const secretCalls: Handlers<'GET_SECRETS' | 'SET_SECRET' | 'REMOVE_SECRET'> = {
   GET_SECRETS(state, _call, answer, caller) {

@@ -5,7 +5,13 @@ import { type ServerList, serverPaths } from '../../../protocol/servers.ts'
 import { installedFile } from '../../installed.ts'
 import type { Log } from '../../runtime/ports.ts'
 import { writeBrokerFiles } from '../../security/servers/broker-files.ts'
-import { loginsOf, nodeName, type Part } from '../../security/servers/server.ts'
+import {
+  clientPort,
+  loginsOf,
+  nodeName,
+  type Part,
+  routePort,
+} from '../../security/servers/server.ts'
 import {
   httpCredentialsFile,
   parseShared,
@@ -279,7 +285,9 @@ export class RunningServer implements Service, Copy {
         defaults: isRestoring ? {} : { agent_reregister_timeout_ms: String(returnMs) },
       },
       // Tasks must not run as the user that can read the server's logins.
-      scheduler: { defaults: this.#user ? { user: 'root' } : {} },
+      scheduler: {
+        defaults: { ...(this.#user && { user: 'root' }), reserved_ports: this.#ports().join(',') },
+      },
       gateway: {
         flags: [],
         defaults: { http_credentials: this.#path('credentials', httpCredentialsFile) },
@@ -293,6 +301,17 @@ export class RunningServer implements Service, Copy {
     })
     const isUnprivileged = this.#user !== undefined && part !== 'authority'
     return isUnprivileged ? ['setpriv', ...asUser(this.#user), ...command] : command
+  }
+
+  /** Those of all servers, and of this gateway, which may not be the usual ones. */
+  #ports(): number[] {
+    const own = this.shared.servers.flatMap((each) => [
+      each.port,
+      clientPort(each),
+      routePort(each),
+    ])
+    const [gateway] = /\d+$/.exec(String(configured(this.#host, 'gateway', 'listen'))) ?? []
+    return [...new Set([...own, ...(Number(gateway) > 0 ? [Number(gateway)] : [])])]
   }
 
   /** Only a founding server starts new logs: a replica that has lost its disk must not. */

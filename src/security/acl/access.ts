@@ -159,6 +159,21 @@ function isUserOfTeam(acls: Acls, roles: readonly string[], user: string): boole
 }
 
 /**
+ * The rules for what a login does in one role. A member of several teams has there only what the teams
+ * of that role have, such as their users.
+ */
+export function inTeamOf(
+  acls: Acls,
+  principal: string | undefined,
+  role: string | undefined,
+): Acls {
+  const all = acls.teams.get(principal ?? '') ?? []
+  const own = all.filter((team) => isWithin([team], role))
+  if (principal === undefined || own.length === 0 || own.length === all.length) return acls
+  return { ...acls, teams: new Map(acls.teams).set(principal, own) }
+}
+
+/**
  * Refuses every call of a member without a team.
  * @param tags of its login, as the broker or a gateway knows them
  */

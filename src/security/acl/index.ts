@@ -4,6 +4,7 @@ export {
   type Asked,
   type Asker,
   denied,
+  inTeamOf,
   type May,
   mayDo,
   mayOf,

@@ -20,6 +20,7 @@ export { type Login, Logins, parseCredentials } from './credentials.ts'
 export type AccessLevel = 'free' | 'read' | 'write' | 'call' | 'sign-in' | 'sign-out'
 
 const unreadable = 'The gateway cannot read its logins. Its log says why.'
+const unguessableLength = 32
 const formBytesMax = 4096
 
 const logins = new WeakMap<Request, Login>()
@@ -116,8 +117,10 @@ export class HttpAccess {
     secret: string,
     client: string,
   ): Login | 'wait' | undefined {
-    if (this.#attempts.mustWait(client)) return 'wait'
     const login = present.find(principal, secret, this.#deps.clock.now())
+    // People behind one tunnel or proxy share an address, and nobody guesses a secret this long.
+    if (login !== undefined && secret.length >= unguessableLength) return login
+    if (this.#attempts.mustWait(client)) return 'wait'
     if (login === undefined) {
       this.#attempts.wrong(client)
       this.#deps.warn('wrong login', { client })

@@ -94,6 +94,14 @@ test('after five wrong guesses a client waits, even with the right secret', asyn
   assert.is((await w.ask(basic('ops:right'))).status, undefined)
 })
 
+test('a long token passes while others at its address guess', async () => {
+  const secret = 't'.repeat(43)
+  const w = world([{ principal: 'dan', secret }])
+  for (let guesses = 0; guesses < 5; guesses++) await w.ask(bearer('r'.repeat(43)))
+  assert.is((await w.ask(bearer('r'.repeat(43)))).status, 429)
+  assert.is((await w.ask(bearer(secret))).status, undefined)
+})
+
 test('a read-only login is refused everything else with the reason', async () => {
   const w = world()
   const { status, answer } = await w.ask(bearer('token'), 'write')

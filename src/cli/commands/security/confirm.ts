@@ -58,7 +58,7 @@ export const confirmCommand = command({
     if (place.host?.shared.restoring && !options.force)
       throw new CommandError(
         'CONFLICT',
-        'the registry is not restored, so no team or rule would limit these logins',
+        'the restore is not complete, so teams and rules may not limit these logins',
         'Repeat "meseta init --from-backup". If the backup has no registry, add the teams again, and use --force.',
       )
     const verdictOn = ({ name }: { readonly name: string }) => {

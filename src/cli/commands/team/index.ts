@@ -47,7 +47,11 @@ const add = clusterCommand({
     await client.master(AddTeam, { add_team: { name, settings } })
     const existed = teams.some((each) => each.name === name && each.settings !== undefined)
     terminal.out(`${existed ? 'updated' : 'added'} the team ${name}\n`)
-    if (!existed) terminal.note(`To add a member: meseta team member add ${name} PERSON`)
+    if (!existed && teams.some((each) => each.name === name))
+      terminal.note(
+        `Its new documents run as a user of its own. Remove the rules for run_tasks that deny that user, and see "meseta team set --help" to keep the former one.`,
+      )
+    else if (!existed) terminal.note(`To add a member: meseta team member add ${name} PERSON`)
   },
 })
 

@@ -29,6 +29,16 @@ import {
 import { revokeNames } from '../security/revoke.ts'
 import { findTeam, teamsOf } from './teams.ts'
 
+const ttlSetting = {
+  ttl: Type.String({
+    description: 'period of validity of her login, as in 90d (default: until revoked)',
+    default: '',
+    placeholder: 'DURATION',
+  }),
+}
+
+const lifeMsOf = (ttl: string) => (ttl === '' ? undefined : parseDuration(ttl, '--ttl'))
+
 const add = clusterCommand({
   name: 'add',
   operands: '<team> <name>',
@@ -43,16 +53,12 @@ const add = clusterCommand({
   ],
   own: {
     ...directorySetting,
-    ttl: Type.String({
-      description: 'period of validity of her login, as in 90d (default: until revoked)',
-      default: '',
-      placeholder: 'DURATION',
-    }),
+    ...ttlSetting,
     login: Type.Boolean({ description: 'issue a login and a token', default: true }),
   },
   async run({ client, options, operands: [team = '', name = ''], terminal }) {
     if (options.login) checkName(name)
-    const lifeMs = options.ttl === '' ? undefined : parseDuration(options.ttl, '--ttl')
+    const lifeMs = lifeMsOf(options.ttl)
     const { teams } = await teamsOf(client)
     const isInTeam = findTeam(teams, team).members.includes(name)
     const isInAnother = !isInTeam && teams.some(({ members }) => members.includes(name))
@@ -77,16 +83,36 @@ const add = clusterCommand({
       isInAnother &&
       lifeMs === undefined
     )
-      return terminal.note('She keeps her login. For a new one, repeat this command.')
-    if (place === undefined)
+      return terminal.note(`She keeps her login. For a new one: meseta team member login ${name}`)
+    await printLogin(place, name, lifeMs, terminal)
+  },
+})
+
+const login = clusterCommand({
+  name: 'login',
+  operands: '<name>',
+  summary: 'Print a new line that logs a member in.',
+  about:
+    'Her teams stay as they are. Her former token for the web UI ends, and her former login stays valid until it is revoked.',
+  examples: [
+    ['meseta team member login ann', 'for another machine, or after new keys'],
+    ['meseta team member login ann --ttl 90d', 'valid for 90 days'],
+  ],
+  own: { ...directorySetting, ...ttlSetting },
+  async run({ client, options, operands: [name = ''], terminal }) {
+    checkName(name)
+    const lifeMs = lifeMsOf(options.ttl)
+    if (!(await teamsOf(client)).teams.some(({ members }) => members.includes(name)))
       throw new CommandError(
         'NOT_FOUND',
-        `${name} has no login yet, because the keys of the cluster are not on this machine`,
-        'Repeat the command on a server, or with --dir where "meseta security init" keeps them.',
+        `${name} is not in a team`,
+        `To add her: meseta team member add TEAM ${name}`,
       )
-    const line = await issueLogin(place, name, lifeMs, terminal)
-    terminal.note('Send her this line privately. It logs her in, on her own machine:')
-    terminal.out(`${line}\n`)
+    const place = keysOf(options, terminal)
+    const { role = 'member' } = place?.open().find(name) ?? {}
+    if (role !== 'member')
+      throw usage(`${name} is a login of the role ${role}`, `meseta security issue ${role} ${name}`)
+    await printLogin(place, name, lifeMs, terminal)
   },
 })
 
@@ -134,6 +160,7 @@ const forget = clusterCommand({
 
 export const memberCommand = noun('member', 'Add and remove the members of a team.', [
   add,
+  login,
   rm,
   forget,
 ])
@@ -154,13 +181,19 @@ function keysOf({ dir, nats_credentials }: KeyOptions, terminal: Terminal): Plac
   }
 }
 
-/** Returns the command that installs the login. */
-async function issueLogin(
-  place: Place,
+/** Issues a login and a token, and prints the command that installs both. */
+async function printLogin(
+  place: Place | undefined,
   name: string,
   lifeMs: number | undefined,
   terminal: Terminal,
-): Promise<string> {
+): Promise<void> {
+  if (place === undefined)
+    throw new CommandError(
+      'NOT_FOUND',
+      `${name} gets no login, because the keys of the cluster are not on this machine`,
+      'Repeat the command on a server, or with --dir where "meseta security init" keeps them.',
+    )
   const now = new Date()
   const expires = lifeMs === undefined ? undefined : new Date(now.getTime() + lifeMs)
   const token = newToken()
@@ -174,12 +207,14 @@ async function issueLogin(
   if (needsReload && !place.isShared)
     terminal.note(`She can log in only after a reload of the brokers. ${reloadLine(authority)}`)
   const { host } = place
-  return `meseta join ${encodeJoinToken({
+  const line = encodeJoinToken({
     ...authority.memberOf('member', name),
     credentials: readFileSync(authority.credentialsPath(name), 'utf8'),
     http_token: token,
     ...(host && { web: webAddress(host) }),
-  })}`
+  })
+  terminal.note('Send her this line privately. It logs her in, on her own machine:')
+  terminal.out(`meseta join ${line}\n`)
 }
 
 /** Revokes those of these logins that have no team left, unless they are more than members. */

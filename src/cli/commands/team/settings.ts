@@ -5,7 +5,7 @@ import type { Team } from '../../../../protocol/teams.ts'
 import type { QuotaConfig } from '../../../../protocol/v1/quota.ts'
 import { parseAmount } from '../../../resources/amount.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
-import { usage } from '../../errors.ts'
+import { CommandError, codeOf, usage } from '../../errors.ts'
 import type { Values } from '../../options/command.ts'
 import type { Terminal } from '../../output/terminal.ts'
 import { parseAmounts, warnOfUnknownResources } from '../quota.ts'
@@ -99,7 +99,12 @@ export async function setShare(
       guarantees: amounts(guarantee, '--guarantee', present?.guarantees),
       limits: amounts(limit, '--limit', present?.limits),
     }
-    await client.master(UpdateQuota, { update_quota: { force, quota_configs: [config] } })
+    await client
+      .master(UpdateQuota, { update_quota: { force, quota_configs: [config] } })
+      .catch((error) => {
+        if (codeOf(error) !== 'NOT_AVAILABLE') throw error
+        throw new CommandError('NOT_AVAILABLE', error.message, 'To set it anyway, add --force.')
+      })
     await warnOfUnknownResources(client, config, terminal)
   }
   if (weight !== undefined)

@@ -20,7 +20,11 @@ export function formerLogins(old: Authority, servers: readonly Server[], now: Da
 }
 
 export function formerTokens(old: Authority): Credential[] {
-  return readTokens(old).filter(({ principal }) => nameProblem(principal) === undefined)
+  return readTokens(old).filter(
+    ({ principal, expires }) =>
+      nameProblem(principal) === undefined &&
+      (expires === undefined || new Date(expires) > new Date()),
+  )
 }
 
 const ttlFor = (expires: string | undefined) => (expires === undefined ? '' : ' --ttl DURATION')
@@ -36,14 +40,13 @@ export function loginLines(
   tokens: readonly Credential[],
   { meseta, dir }: { readonly meseta: string; readonly dir: string },
 ): string[] {
-  // `team member add` makes a login and a token.
-  const members = tokens
-    .filter(({ tags }) => tags?.includes(loginTags.team))
-    .map(({ principal }) => principal)
+  // `team member login` makes a login and a token.
+  const ofTeams = logins.filter(({ tags }) => tags?.includes(loginTags.team))
+  const members = ofTeams.map(({ name }) => name)
   const issueLine = ({ role, name, expires }: Issued) =>
     `meseta security issue ${role} ${name} --join${ttlFor(expires)}${dir}`
   return [
-    ...members.map((name) => `${meseta} team member add TEAM ${name}`),
+    ...ofTeams.map(({ name, expires }) => `${meseta} team member login ${name}${ttlFor(expires)}`),
     ...logins.filter(({ name }) => !members.includes(name)).map(issueLine),
     ...tokens.filter(({ principal }) => !members.includes(principal)).map((x) => tokenLine(x, dir)),
   ]
