@@ -25,7 +25,8 @@ async function cluster(resources = 'cpus:6;mem:3000;disk:900;ports:[31000-31089]
   const setTeam = (name: string, settings = {}) => admin('ADD_TEAM', { name, settings })
   await w.until(async () => (await master(undefined, 'GET_AGENTS'))?.get_agents?.agents.length > 0)
   for (const [team, name] of Object.entries({ shop: 'ann', lab: 'bob' })) {
-    await setTeam(team, { users: ['nobody'] })
+    // Hosts in memory cannot enforce limits.
+    await setTeam(team, { users: ['nobody'], memory_limit: false, processes: 0 })
     await admin('ADD_MEMBER', { team, name })
   }
   const agent_id = (await master(undefined, 'GET_AGENTS')).get_agents.agents[0].agent_info.id

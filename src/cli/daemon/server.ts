@@ -286,7 +286,8 @@ export class RunningServer implements Service, Copy {
       },
       // Tasks must not run as the user that can read the server's logins.
       scheduler: {
-        defaults: { ...(this.#user && { user: 'root' }), reserved_ports: this.#ports().join(',') },
+        flags: [...replica, ...this.#reservedPorts().map((port) => `--reserved-ports=${port}`)],
+        defaults: this.#user ? { user: 'root' } : {},
       },
       gateway: {
         flags: [],
@@ -303,15 +304,13 @@ export class RunningServer implements Service, Copy {
     return isUnprivileged ? ['setpriv', ...asUser(this.#user), ...command] : command
   }
 
-  /** Those of all servers, and of this gateway, which may not be the usual ones. */
-  #ports(): number[] {
-    const own = this.shared.servers.flatMap((each) => [
-      each.port,
-      clientPort(each),
-      routePort(each),
-    ])
-    const [gateway] = /\d+$/.exec(String(configured(this.#host, 'gateway', 'listen'))) ?? []
-    return [...new Set([...own, ...(Number(gateway) > 0 ? [Number(gateway)] : [])])]
+  /** Those of all servers and of this gateway, which may not be the usual ones, and the operator's. */
+  #reservedPorts(): string[] {
+    const own = this.shared.servers.flatMap((one) => [one.port, clientPort(one), routePort(one)])
+    const gateway =
+      /(?<=:)[1-9]\d*$/.exec(String(configured(this.#host, 'gateway', 'listen'))) ?? []
+    const more = String(configured(this.#host, 'scheduler', 'reserved_ports') ?? '').match(/\d+/g)
+    return [...new Set([...own.map(String), ...gateway, ...(more ?? [])])]
   }
 
   /** Only a founding server starts new logs: a replica that has lost its disk must not. */
