@@ -140,8 +140,8 @@ test('a table keeps its colours and its columns, with one line for each row', sl
   assert.match(text, '\u001b[2m')
   const [head = '', ...rows] = text.replace(ownColours, '').trimEnd().split('\n')
   assert.not.ok(rows.some((row) => row.startsWith('forged')))
-  const last = head.lastIndexOf(' ') + 1
-  for (const row of rows) assert.is(row[last - 1], ' ', text)
+  const afterName = head.indexOf('STATE')
+  for (const row of rows) assert.match(row.slice(afterName - 1), /^ [a-z]/, text)
 })
 
 test('JSON and exported documents still have the very same text', slow, async () => {
