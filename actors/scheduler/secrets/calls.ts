@@ -1,4 +1,5 @@
 /** Operators' calls about secrets (protocol/work-secrets.ts). */
+
 import { timingSafeEqual } from 'node:crypto'
 import { failure } from '../../../protocol/errors.ts'
 import { roleOfName, shortName } from '../../../protocol/work-names.ts'
@@ -20,7 +21,13 @@ import { reassignRoutes, servicesOf } from '../services/routing.ts'
 import { ServiceWorkload } from '../services/workload.ts'
 import type { SchedulerState } from '../state.ts'
 import type { Workload } from '../workload.ts'
-import { hasSecret, type StoredSecret, secretPrefix, secretValue } from './store.ts'
+import {
+  hasSecret,
+  type StoredSecret,
+  secretPrefix,
+  secretValue,
+  TOTAL_BYTES_MAX,
+} from './store.ts'
 import {
   beginUpdates,
   formerValueOf,
@@ -31,8 +38,6 @@ import { activeVersions, secretOf, secretsIn, usersOfSecrets } from './uses.ts'
 
 /** With its role, it must fit the name of a variable of the state. */
 const NAME_LENGTH_MAX = 100
-/** The leader keeps them in memory. */
-export const TOTAL_BYTES_MAX = 64 * 1024 * 1024
 
 export const secretCalls: Handlers<'GET_SECRETS' | 'SET_SECRET' | 'REMOVE_SECRET'> = {
   GET_SECRETS(state, _call, answer, caller) {

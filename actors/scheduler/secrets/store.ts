@@ -2,6 +2,9 @@
 import { decrypt, type Encrypted } from '../../../src/security/secrets/index.ts'
 import type { Keys } from './keys.ts'
 
+/** The leader keeps them in memory. */
+export const TOTAL_BYTES_MAX = 64 * 1024 * 1024
+
 export const secretPrefix = 'secret/'
 
 export interface StoredSecret {
