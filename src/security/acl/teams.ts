@@ -55,7 +55,7 @@ interface WithTeams {
   readonly teamRoles: ReadonlyMap<string, Team | undefined>
 }
 
-/** Whether a role is that of any team, or below it. */
+/** Whether a role belongs to any team, or is below one that does. */
 export function isRoleOfTeam({ teamRoles }: WithTeams, role: string | undefined): boolean {
   return teamRoles.size > 0 && isWithin([...teamRoles.keys()], role)
 }

@@ -86,7 +86,7 @@ export class Logins {
   }
 
   /** @param principal empty: the secret alone identifies the login */
-  find(principal: string, secret: string, nowMs = 0): Login | undefined {
+  find(principal: string, secret: string, nowMs: number): Login | undefined {
     const digest = digestOf(secret)
     if (principal === '') return unexpired(this.#byDigest.get(digest), nowMs)
     const login = this.#byName.get(principal)
@@ -96,7 +96,7 @@ export class Logins {
   }
 
   /** The current login; undefined if it was removed, has expired or has another secret. */
-  present({ principal, digest }: Login, nowMs = 0): Login | undefined {
+  present({ principal, digest }: Login, nowMs: number): Login | undefined {
     const login = this.#byName.get(principal)
     return login?.digest === digest ? unexpired(login, nowMs) : undefined
   }
