@@ -21,6 +21,7 @@ import {
   withDefault,
   withRule,
 } from './fields.ts'
+import { login } from './login.ts'
 import { net, ports, tcpPortNames, validateNetwork } from './network.ts'
 import { args, capabilities, stopSignal, workdir } from './process-spec.ts'
 import { files, validateFiles } from './task-files.ts'
@@ -216,6 +217,8 @@ export const template = {
   /** Default: that of the host, or `bridge` if a port leads to another one. */
   net: optional(net),
   ...surroundings,
+  /** What the main task may do on the cluster's brokers. */
+  login: optional(login),
   health: optional(health),
   /** For programs that read the tasks of the cluster. Names that begin with `meseta.` are ours. */
   labels: optional(
