@@ -201,6 +201,7 @@ function entryPoints() {
     'src/cli/load.ts',
     'src/containers/fetcher/main.ts',
     'src/containers/images/main.ts',
+    'src/input/shared-packages.ts',
     'src/names/main.ts',
     'src/adapters/processes/launcher-main.ts',
     ...drivers

@@ -245,6 +245,13 @@ export class DiskError extends Error {
     this.code = code
     this.path = path
   }
+
+  /** An actor and the ports of its node may come from two copies of the package. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    // biome-ignore lint/complexity/noThisInStatic: subclasses keep the usual meaning
+    if (this !== DiskError) return super[Symbol.hasInstance](value)
+    return value instanceof Error && value.name === 'DiskError'
+  }
 }
 
 /** One change of a store. Values are bytes, encoded by the caller. */

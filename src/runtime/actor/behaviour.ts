@@ -7,8 +7,9 @@
 import type { ActorLogic, AnyMachineSnapshot, AnyStateMachine, Snapshot } from 'xstate'
 import type { Message, Payload } from '../../../protocol/message.ts'
 import type { Context } from './context.ts'
-import { CALL, DOWN, Envelope, EXIT, STOPPING } from './envelope.ts'
+import { CALL, DOWN, type Envelope, EXIT, isEnvelope, STOPPING } from './envelope.ts'
 import type { DownNotice, ExitNotice, ExitReason } from './exit.ts'
+import { requireOwnNode } from './versions.ts'
 
 /** One function for each message name; `body` has the declared type. */
 export type Handlers<S, Ms extends readonly Message[], Cx = Context> = {
@@ -129,16 +130,18 @@ export function table<S, const Ms extends readonly Message[], A = undefined>(
 ): Behaviour<A> {
   const dispatch = dispatcher(options)
   const logic: ActorLogic<TableSnapshot<S>, Envelope | XStateEvent, { cx: Context; args: A }> = {
-    getInitialSnapshot: (_scope, { cx, args }) =>
-      ({
+    getInitialSnapshot: (_scope, { cx, args }) => {
+      requireOwnNode(options.label, (cx as RuntimeContext).version)
+      return {
         status: 'active',
         output: undefined,
         error: undefined,
         context: { state: options.init(args, cx), cx },
-      }) as TableSnapshot<S>,
+      } as TableSnapshot<S>
+    },
     transition(snapshot, event) {
       const { state, cx } = snapshot.context as { state: S; cx: RuntimeContext }
-      if (event instanceof Envelope) {
+      if (isEnvelope(event)) {
         if (!dispatch(state, event, cx)) cx.unhandled(event, 'NOT_UNDERSTOOD')
       } else if (!event.type.startsWith('xstate.')) {
         throw new Error(`${event.type} was raised, but ${options.label} is not a statechart`)
@@ -157,6 +160,12 @@ export function table<S, const Ms extends readonly Message[], A = undefined>(
   }
 }
 
+/** XState's types are classes, so a machine from a project's own copy is no `AnyStateMachine`. */
+interface MachineOfAnotherCopy {
+  readonly root: object
+  readonly getInitialSnapshot: (...args: never[]) => unknown
+}
+
 export interface StatechartOptions<S, Ms extends readonly Message[]> extends Hooks<S> {
   readonly label: string
   readonly messages: Ms
@@ -165,7 +174,7 @@ export interface StatechartOptions<S, Ms extends readonly Message[]> extends Hoo
    * messages it accepts in `meta: { accepts: [...] }` (parents' count for their children too); others
    * are refused. Messages without a handler are events of the machine: `{type, body, from}`.
    */
-  readonly machine: AnyStateMachine
+  readonly machine: AnyStateMachine | MachineOfAnotherCopy
   readonly handlers: Partial<Handlers<S, Ms>>
   /** Answers a message that the current state does not accept; default: refused as NOT_ACCEPTED. */
   readonly refused?: (state: S, type: string, cx: Context) => void
@@ -180,16 +189,25 @@ export interface Accepts {
 export function statechart<S, const Ms extends readonly Message[], A = undefined>(
   options: StatechartOptions<S, Ms>,
 ): Behaviour<A> {
-  const { machine } = options
+  const machine = options.machine as AnyStateMachine
+  if (typeof machine?.getInitialSnapshot !== 'function') {
+    throw new TypeError(
+      `${options.label} needs a machine of XState 5. Make it with the functions of "meseta/xstate"`,
+    )
+  }
   const dispatch = dispatcher(options as unknown as TableOptions<S, Ms, A>)
   const declared = new Map<string, Message>(
     options.messages.map((message) => [message.name, message]),
   )
   const transition = machine.transition.bind(machine)
   const logic = Object.create(machine) as AnyStateMachine
+  logic.getInitialSnapshot = (scope, input) => {
+    requireOwnNode(options.label, input.cx.version)
+    return machine.getInitialSnapshot(scope, input)
+  }
   logic.transition = (snapshot, event, scope) => {
     // Raised events, timers and answers of invoked actors are the machine's own.
-    if (!((event as XStateEvent) instanceof Envelope)) return transition(snapshot, event, scope)
+    if (!isEnvelope(event)) return transition(snapshot, event, scope)
     const envelope = event as unknown as Envelope
     const { state, cx } = snapshot.context as { state: S; cx: RuntimeContext }
     const { type, body, from } = envelope
@@ -221,6 +239,8 @@ export function statechart<S, const Ms extends readonly Message[], A = undefined
 
 /** What the runtime's own context has besides the public one. */
 export interface RuntimeContext extends Context {
+  /** Of the package that runs the node. */
+  readonly version: string
   /** Counts a message that no handler took and answers it, if it was a request. */
   unhandled(
     envelope: Envelope,

@@ -3,6 +3,7 @@
  * carries out after the turn. If the turn throws, the effects are dropped.
  */
 import type { Message, Payload, Reply } from '../../../protocol/message.ts'
+import { version } from '../../version.ts'
 import type { Node } from '../node.ts'
 import { exactPid, nameOf, type Pid, parsePid } from '../pid.ts'
 import type { Delivery, Host, LogLevel, Ports, Random, Subscription } from '../ports.ts'
@@ -110,6 +111,10 @@ export abstract class EffectRecorder implements RuntimeContext {
 
   get subscriptions(): number {
     return this.#subscriptions.size
+  }
+
+  get version(): string {
+    return version
   }
 
   // ---- Context
