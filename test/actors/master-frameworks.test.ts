@@ -178,6 +178,11 @@ test('TEARDOWN ends a framework; operators can call it too', async () => {
   const teardown = { framework_id: { value: two.id } }
   assert.equal(await m.operate({ type: 'TEARDOWN', teardown }), {})
   assert.equal(await states(m), [])
+  assert.equal(one.of('ERROR'), [], 'it knows of its own teardown')
+  assert.equal(
+    two.of('ERROR').map(({ error }) => error),
+    [{ message: 'Framework has been removed', code: 'FRAMEWORK_REMOVED' }],
+  )
   const { get_frameworks } = await m.operate({ type: 'GET_FRAMEWORKS' })
   assert.is(get_frameworks.completed_frameworks.length, 2)
   const again = await m.operate({ type: 'TEARDOWN', teardown })

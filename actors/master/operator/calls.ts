@@ -15,7 +15,7 @@ import { count } from '../books/counters.ts'
 import { offerDocument } from '../books/encoding.ts'
 import type { MasterState } from '../books/state.ts'
 import type { Usage } from '../books/surveys.ts'
-import { removeFramework } from '../frameworks/end.ts'
+import { tearDownFramework } from '../frameworks/end.ts'
 import type { Answer } from './answer.ts'
 import {
   agentsDocument,
@@ -229,6 +229,6 @@ function flags({ options }: MasterState) {
 function teardown(state: MasterState, id: string, cx: Context): Result<object, Failure> {
   const framework = state.frameworks.get(id)
   if (framework === undefined) return err(failure('NOT_FOUND', { kind: 'framework', id }))
-  removeFramework(state, framework, 'torn down by an operator', cx)
+  tearDownFramework(state, framework, cx)
   return ok({})
 }

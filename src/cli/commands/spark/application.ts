@@ -12,7 +12,7 @@ import { sandboxPath } from '../../cluster/sandbox.ts'
 import { CommandError } from '../../errors.ts'
 import type { Terminal } from '../../output/terminal.ts'
 import { containerOf } from '../run/container.ts'
-import { frameworkOf } from '../run/framework.ts'
+import { frameworkError, frameworkOf } from '../run/framework.ts'
 import { type Explanation, explainWaiting } from '../run/waiting.ts'
 import type { Channel } from './channel.ts'
 import { Executors } from './executors.ts'
@@ -136,7 +136,7 @@ export async function runApplication(submission: Submission, channel: Channel): 
     note(`${name} is the framework ${frameworkId}${webUrl === null ? '' : `; see ${webUrl}`}`)
     await Promise.race([serve(), failed, removed])
   } catch (error) {
-    if (error instanceof CallError) throw new CommandError(error.code, error.message, error.advice)
+    if (error instanceof CallError) throw frameworkError(error, 'application')
     throw error
   } finally {
     executors.close()
