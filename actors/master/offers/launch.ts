@@ -13,6 +13,7 @@ import { addExecutor, hasExecutor } from '../books/executors.ts'
 import type { Framework } from '../books/state.ts'
 import { masterStatus } from '../books/statuses.ts'
 import { addTask, countRefusal } from '../books/tasks.ts'
+import { repeatAcknowledgement } from '../tasks/statuses.ts'
 import { type Acceptance, availableTo, use } from './accept-state.ts'
 import {
   type Claimed,
@@ -155,6 +156,7 @@ function run(
   launch_executor: boolean,
   group: boolean,
 ): void {
+  for (const { task_id } of tasks) repeatAcknowledgement(state, framework, agent, task_id.value, cx)
   cx.send(agent.pid, RunTasks, {
     epoch: state.epoch,
     framework_info: framework.info,
