@@ -75,6 +75,11 @@ export function untoken(encoded: string): string | undefined {
   }
 }
 
+/** Where the members of a group of actors announce themselves. */
+export function groupSubject(cluster: string, group: string): string {
+  return `${cluster}.group.${token(group)}`
+}
+
 /**
  * Builders, patterns and parsers for the subjects of one cluster. Parsers return undefined for
  * other subjects.

@@ -40,6 +40,8 @@ export {
   supervisor,
 } from './actor/supervisor.ts'
 export { ownCgroups } from './cgroup-folders.ts'
+export { GroupChanged, joinGroup, watchGroup } from './groups/group.ts'
+export { singleton } from './groups/singleton.ts'
 export type { DeadLetter } from './inspect/dead-letters.ts'
 export { type ClusterView, type HostContext, type NodeModule, nodeModule } from './module.ts'
 export { type Interceptor, Node, type NodeOptions, startNode } from './node.ts'
