@@ -15,6 +15,7 @@ import { problemOfSources } from '../jobs/files.ts'
 import { secretCalls } from '../secrets/calls.ts'
 import { serviceCalls } from '../services/calls.ts'
 import { answerCertificateCall } from '../services/certificates.ts'
+import { problemOfServices } from '../services/changes.ts'
 import { storageCalls } from '../services/storage-calls.ts'
 import { trafficCalls } from '../services/traffic-calls.ts'
 import { type SchedulerState, saveWorkload, whenSaved } from '../state.ts'
@@ -39,7 +40,10 @@ const handlers: Handlers = {
       answer.refused(invalid(`each of these services waits for the next one: ${cycle}`).error)
       return
     }
-    const problem = problemOfSources(state, documents, plan) ?? problemOfJobs(state, documents.job)
+    const problem =
+      problemOfSources(state, documents, plan) ??
+      problemOfServices(state, documents.service) ??
+      problemOfJobs(state, documents.job)
     if (problem !== undefined) {
       answer.refused(invalid(problem).error)
       return

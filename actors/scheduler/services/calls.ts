@@ -15,6 +15,7 @@ import { rebalance } from './rebalance.ts'
 import { forgetRoute, reassignRoutes } from './routing.ts'
 import { removeInstances } from './scale-down.ts'
 import { hasStorage, type Service } from './service.ts'
+import { problemOfCount } from './state-replicas.ts'
 import {
   instances,
   movingCount,
@@ -113,6 +114,8 @@ export const serviceCalls: Handlers<Types> = {
         return refusal(
           `${name} is scaled by demand, and its instances may be busy: lower scale.max in its document, and they end when they are idle`,
         )
+      const problem = problemOfCount(service.document, count, service.state_holders)
+      if (problem !== undefined) return refusal(`${name} ${problem}`)
       if (remove !== undefined && count < service.count) {
         if (hasStorage(service))
           return refusal(`${name} has storage, so only its last instances can be removed`)

@@ -23,6 +23,7 @@ import {
   type Service,
   versionToLaunch,
 } from './service.ts'
+import { settleReplicas } from './state-replicas.ts'
 import { advanceTurn, turnTimes } from './turns.ts'
 import { advanceUpdate } from './updates.ts'
 import { renumberInstances } from './versions.ts'
@@ -49,6 +50,7 @@ export function settle(service: Service, nowMs: number, isBlocked = false): bool
   return (
     changes.includes(true) ||
     renumberInstances(service) ||
+    settleReplicas(service, nowMs) ||
     advanceUpdate(service, nowMs) ||
     (!isBlocked && !isGlobal(service) && advanceTurn(service, nowMs))
   )
