@@ -66,6 +66,8 @@ export interface Executor {
   readonly command: boolean
   /** As they were at its launch. */
   readonly teams?: TeamSettings | undefined
+  /** The brokers for its programs, once its actor has started. */
+  natsUrl?: string
   phase: ExecutorPhase
   /** Its actor, while it lives. */
   pid: Pid | undefined

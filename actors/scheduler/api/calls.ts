@@ -12,6 +12,7 @@ import { type Acls, refusalOfLogin } from '../../../src/security/acl/index.ts'
 import { jobCalls } from '../jobs/calls.ts'
 import { problemOfJobs } from '../jobs/changes.ts'
 import { problemOfSources } from '../jobs/files.ts'
+import { problemOfLogins } from '../logins/launching.ts'
 import { secretCalls } from '../secrets/calls.ts'
 import { serviceCalls } from '../services/calls.ts'
 import { answerCertificateCall } from '../services/certificates.ts'
@@ -43,7 +44,8 @@ const handlers: Handlers = {
     const problem =
       problemOfSources(state, documents, plan) ??
       problemOfServices(state, documents.service) ??
-      problemOfJobs(state, documents.job)
+      problemOfJobs(state, documents.job) ??
+      problemOfLogins(state, documents)
     if (problem !== undefined) {
       answer.refused(invalid(problem).error)
       return

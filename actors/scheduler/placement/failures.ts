@@ -1,5 +1,7 @@
 /** Explains to operators why a group of tasks cannot be placed. */
+
 import { roleOfName } from '../../../protocol/work-names.ts'
+import { missingLoginOf } from '../logins/launching.ts'
 import { rolesOfName } from '../roles.ts'
 import { lockedSecretOf } from '../secrets/launching.ts'
 import type { SchedulerState } from '../state.ts'
@@ -17,9 +19,8 @@ export function explainPlacementFailure(state: SchedulerState, group: string): s
   const { placementFailures, feasibility, roles, hold, waits } = state
   const refusal = roles.refusals.get(rolesOfName(roles, group).main)
   if (refusal !== undefined) return `the masters refuse its role: ${refusal}`
-  const locked = lockedSecretIn(state, group)
-  if (locked !== undefined)
-    return `waits for the key to the secret ${locked}; if the key is lost, set the secret again`
+  const lack = lackOf(state, group)
+  if (lack !== undefined) return lack
   const never = feasibility.reasons.get(group)
   if (never !== undefined) {
     // `never` already says which amounts are lacking.
@@ -39,11 +40,15 @@ export function explainPlacementFailure(state: SchedulerState, group: string): s
   return `no agent fits now; ${listed.join('; ')}`
 }
 
-function lockedSecretIn(state: SchedulerState, name: string): string | undefined {
-  if (state.secrets.stored.size === 0 || state.waits.has(name)) return undefined
+/** What keeps a group out of the queue: the key to a secret, or a login. */
+function lackOf(state: SchedulerState, name: string): string | undefined {
+  const mayLack = state.secrets.stored.size > 0 || state.logins.mode !== 'none'
+  if (!mayLack || state.waits.has(name)) return undefined
   const groups = [...state.plans.values()].flatMap((plan) => plan.groups)
   const group = groups.find((each) => each.name === name)
-  return group && lockedSecretOf(state, group)
+  const locked = group && lockedSecretOf(state, group)
+  if (locked === undefined) return group && missingLoginOf(state, group)
+  return `waits for the key to the secret ${locked}; if the key is lost, set the secret again`
 }
 
 /** Undefined unless its next task would exceed the limit of its role. */

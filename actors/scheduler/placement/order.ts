@@ -3,7 +3,9 @@
  * role: the higher class, services before jobs, the owner and then the job with the smallest share,
  * and the oldest. A share is the largest fraction that somebody has of any resource.
  */
+
 import { ancestorsOf } from '../../../src/resources/index.ts'
+import { missingLoginOf } from '../logins/launching.ts'
 import { rolesOfName } from '../roles.ts'
 import { lockedSecretOf } from '../secrets/launching.ts'
 import { servicePrefix } from '../services/workload.ts'
@@ -20,6 +22,7 @@ export function waitersOf(state: SchedulerState): Waiter[] {
   for (const [record, { groups }] of state.plans) {
     for (const group of groups) {
       if (group.pending.length === 0 || lockedSecretOf(state, group) !== undefined) continue
+      if (missingLoginOf(state, group) !== undefined) continue
       const workload = state.workloads.get(record) as Workload
       const wait = before.get(group.name) ?? {
         submittedMs: group.submittedMs ?? state.cx.now(),
