@@ -14,6 +14,9 @@ import { systemClock, systemPorts } from '../src/adapters/index.ts'
 import { memoryBroker } from '../src/adapters/memory/memory-broker.ts'
 import { natsTransport } from '../src/adapters/nats/nats.ts'
 import { startNatsServer } from '../src/adapters/nats/nats-server.ts'
+import { asker, Enough, Flood, sink, source } from '../src/bench/actor-load.ts'
+import { rawThroughput } from '../src/bench/raw-nats.ts'
+import { inWindows, median, spread } from '../src/bench/statistics.ts'
 import { installedFile } from '../src/installed.ts'
 import {
   type ChildSpec,
@@ -24,9 +27,6 @@ import {
   startNode,
   table,
 } from '../src/runtime/index.ts'
-import { asker, Enough, Flood, sink, source } from './support/actor-load.ts'
-import { rawThroughput } from './support/raw-nats.ts'
-import { inWindows, median, spread } from './support/statistics.ts'
 
 const { values: flags } = parseArgs({
   options: {
@@ -182,7 +182,7 @@ function breakLinks(node: Node, done: (operations: number) => void): void {
 
 async function betweenTwoNodes(): Promise<Line[]> {
   const server = await startNatsServer()
-  const path = installedFile('benchmarks/support/actor-peer')
+  const path = installedFile('src/bench/peer-main')
   const peer = spawn(process.execPath, [...process.execArgv, path, server.url], {
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
   })

@@ -17,6 +17,10 @@ import { spawn } from 'node:child_process'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { subjects } from '../protocol/subjects.ts'
+import { lightScheduler } from '../src/bench/light-scheduler.ts'
+import { rawThroughput } from '../src/bench/raw-nats.ts'
+import { median } from '../src/bench/statistics.ts'
+import { TaskStream } from '../src/bench/task-stream.ts'
 import {
   agentsAdded,
   type BenchCluster,
@@ -25,11 +29,7 @@ import {
   startBenchCluster,
 } from './support/bench-cluster.ts'
 import { interruptions } from './support/interruptions.ts'
-import { lightScheduler } from './support/light-scheduler.ts'
 import { type FailOver, Masters } from './support/masters.ts'
-import { rawThroughput } from './support/raw-nats.ts'
-import { median } from './support/statistics.ts'
-import { TaskStream } from './support/task-stream.ts'
 
 const { values: flags } = parseArgs({
   options: {

@@ -14,6 +14,9 @@ import { get, type IncomingMessage } from 'node:http'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { wires } from '../actors/gateway/v1/protobuf/index.ts'
+import { httpScheduler, readRecords } from '../src/bench/http-scheduler.ts'
+import { lightScheduler } from '../src/bench/light-scheduler.ts'
+import { inWindows, median, spread } from '../src/bench/statistics.ts'
 import { freePort } from '../src/cli/commands/up/occupied.ts'
 import { installedFile } from '../src/installed.ts'
 import {
@@ -22,10 +25,7 @@ import {
   simulatedAgentsModule,
   startBenchCluster,
 } from './support/bench-cluster.ts'
-import { httpScheduler, readRecords } from './support/http-scheduler.ts'
-import { lightScheduler } from './support/light-scheduler.ts'
 import { drawOffers, mesos } from './support/offers-chart.ts'
-import { inWindows, median, spread } from './support/statistics.ts'
 
 const { values: flags } = parseArgs({
   options: {

@@ -12,13 +12,17 @@
  *
  *     node build/benchmarks/launch.js [--quick] [--json] [--profile DIR] [--part NAME]
  *
- * The scheduler is a bare client in this process (support/light-scheduler.ts). An ext4 disk is slow to create
+ * The scheduler is a bare client in this process (src/bench/light-scheduler.ts). An ext4 disk is slow to create
  * files for minutes after many were deleted nearby: let some time pass between two runs, or give each a
  * TMPDIR of its own.
  */
 import { spawn } from 'node:child_process'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
+import { lightScheduler } from '../src/bench/light-scheduler.ts'
+import { rawThroughput } from '../src/bench/raw-nats.ts'
+import { inWindows, median, percentile, spread } from '../src/bench/statistics.ts'
+import { TaskStream, type TaskStreamOptions } from '../src/bench/task-stream.ts'
 import { dockerArchive, hasImages } from '../test/support/image.ts'
 import { bareBundle } from './support/bare-bundle.ts'
 import { bareLimits } from './support/bare-limits.ts'
@@ -30,10 +34,6 @@ import {
   simulatedAgentsModule,
   startBenchCluster,
 } from './support/bench-cluster.ts'
-import { lightScheduler } from './support/light-scheduler.ts'
-import { rawThroughput } from './support/raw-nats.ts'
-import { inWindows, median, percentile, spread } from './support/statistics.ts'
-import { TaskStream, type TaskStreamOptions } from './support/task-stream.ts'
 
 const { values: flags } = parseArgs({
   options: {

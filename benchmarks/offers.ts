@@ -1,7 +1,7 @@
 /**
  * Measures offers per second, end to end: a broker, a master, simulated agents, and frameworks that
  * decline every offer at once. All are separate processes, except that the frameworks share this
- * one. They are bare clients (support/light-scheduler.ts), so that the master is the bottleneck.
+ * one. They are bare clients (src/bench/light-scheduler.ts), so that the master is the bottleneck.
  *
  * node build/benchmarks/offers.js [--quick] [--json] [--agents N] [--frameworks N] [--profile DIR]
  * [--interval-ms N]
@@ -13,6 +13,9 @@
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import type { Offer } from '../protocol/v1/offer.ts'
+import { type LightScheduler, lightScheduler } from '../src/bench/light-scheduler.ts'
+import { rawThroughput } from '../src/bench/raw-nats.ts'
+import { inWindows, median, percentile, spread } from '../src/bench/statistics.ts'
 import {
   agentsAdded,
   type BenchCluster,
@@ -21,9 +24,6 @@ import {
   simulatedAgentsModule,
   startBenchCluster,
 } from './support/bench-cluster.ts'
-import { type LightScheduler, lightScheduler } from './support/light-scheduler.ts'
-import { rawThroughput } from './support/raw-nats.ts'
-import { inWindows, median, percentile, spread } from './support/statistics.ts'
 
 const { values: flags } = parseArgs({
   options: {

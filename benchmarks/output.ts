@@ -10,11 +10,11 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { followFileBytesMax, GetAgents } from '../protocol/operator.ts'
+import { rawThroughput } from '../src/bench/raw-nats.ts'
+import { median, spread } from '../src/bench/statistics.ts'
 import { connectCluster } from '../src/cli/cluster/connection.ts'
 import { followFile } from '../src/cli/cluster/sandbox.ts'
 import { agentsAdded, startBenchCluster } from './support/bench-cluster.ts'
-import { rawThroughput } from './support/raw-nats.ts'
-import { median, spread } from './support/statistics.ts'
 
 const { values: flags } = parseArgs({
   options: {

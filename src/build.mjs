@@ -203,6 +203,9 @@ function entryPoints() {
     'src/containers/images/main.ts',
     'src/input/shared-packages.ts',
     'src/names/main.ts',
+    'src/bench/peer-main.ts',
+    'src/bench/publisher-main.ts',
+    'actors/simulated-agents/index.ts',
     'src/adapters/processes/launcher-main.ts',
     ...drivers
       .flatMap((folder) => below(join(root, folder)))

@@ -1,6 +1,9 @@
 /** The measurements of benchmarks/answers.ts, part by part. */
 import { encode, type Format } from '../../protocol/codec.ts'
 import { subjects } from '../../protocol/subjects.ts'
+import { type LightEvents, lightScheduler } from '../../src/bench/light-scheduler.ts'
+import { rawThroughput } from '../../src/bench/raw-nats.ts'
+import { median, percentile } from '../../src/bench/statistics.ts'
 import {
   agentsAdded,
   type BenchCluster,
@@ -8,10 +11,7 @@ import {
   simulatedAgentsModule,
   startBenchCluster,
 } from './bench-cluster.ts'
-import { type LightEvents, lightScheduler } from './light-scheduler.ts'
 import { type Latencies, Prober, type Question } from './prober.ts'
-import { rawThroughput } from './raw-nats.ts'
-import { median, percentile } from './statistics.ts'
 import type { Turn } from './turn-probe.ts'
 
 /** One line of the report; times in ms. */

@@ -16,7 +16,7 @@ import type { Turn } from './turn-probe.ts'
 
 const command = installedFile('src/cli/main')
 /** The module of simulated agents for `meseta start`. */
-export const simulatedAgentsModule = installedFile('benchmarks/support/simulated-agents')
+export const simulatedAgentsModule = installedFile('actors/simulated-agents/index')
 
 /** Arguments with which Node loads a probe into a process. */
 const probes = {

@@ -1,14 +1,7 @@
 /** Actors that create load for `benchmarks/actors.ts`, and those that receive it. */
 import Type from 'typebox'
 import { message } from '../../protocol/message.ts'
-import {
-  type ChildSpec,
-  type Context,
-  child,
-  type Pid,
-  pid,
-  table,
-} from '../../src/runtime/index.ts'
+import { type ChildSpec, type Context, child, type Pid, pid, table } from '../runtime/index.ts'
 
 const body = Type.Object({ data: Type.Unknown() })
 

@@ -2,7 +2,7 @@
 import type { Offer } from '../../protocol/v1/offer.ts'
 import { isTerminal, type TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
-import { type Request, Room } from '../../src/framework/placement.ts'
+import { type Request, Room } from '../framework/placement.ts'
 import type { LightScheduler } from './light-scheduler.ts'
 
 export interface TaskStreamOptions {

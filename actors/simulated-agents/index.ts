@@ -3,7 +3,6 @@
  * 1000`. One actor finds the leader for all of them, unless each has a node of its own.
  */
 import Type from 'typebox'
-import { detector } from '../../actors/detector/index.ts'
 import { Detect, detectorToOwner, LeaderFound } from '../../protocol/detector.ts'
 import { formatFault, parseResources, resources, toWire } from '../../src/resources/index.ts'
 import {
@@ -15,7 +14,8 @@ import {
   startNode,
   table,
 } from '../../src/runtime/index.ts'
-import { type Script, simulatedAgent } from './simulated-agent.ts'
+import { detector } from '../detector/index.ts'
+import { type Script, simulatedAgent } from './agent.ts'
 
 /** Number of nodes that start at a time. */
 const STARTS_MAX = 250

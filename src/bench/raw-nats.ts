@@ -1,10 +1,10 @@
 /** The machine's limit for messages over NATS, from one bare client to another. */
 import { spawn } from 'node:child_process'
 import type { NatsConnection } from 'nats'
-import { installedFile } from '../../src/installed.ts'
+import { installedFile } from '../installed.ts'
 import { inWindows } from './statistics.ts'
 
-const publisher = installedFile('benchmarks/support/raw-publisher')
+const publisher = installedFile('src/bench/publisher-main')
 const subject = 'raw.benchmark'
 
 /** Payloads of `bytes` per second from another process to this one, in each of several windows. */

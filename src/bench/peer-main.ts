@@ -3,9 +3,9 @@
  * a bare client that answers requests. Argument: the broker's URL.
  */
 import { connect } from 'nats'
-import { systemPorts } from '../../src/adapters/index.ts'
-import { natsTransport } from '../../src/adapters/nats/nats.ts'
-import { startNode } from '../../src/runtime/index.ts'
+import { systemPorts } from '../adapters/index.ts'
+import { natsTransport } from '../adapters/nats/nats.ts'
+import { startNode } from '../runtime/index.ts'
 import { sink, source } from './actor-load.ts'
 
 const [url = ''] = process.argv.slice(2)
