@@ -15,7 +15,7 @@ import { memoryBroker } from '../src/adapters/memory/memory-broker.ts'
 import { natsTransport } from '../src/adapters/nats/nats.ts'
 import { startNatsServer } from '../src/adapters/nats/nats-server.ts'
 import { asker, Enough, Flood, sink, source } from '../src/bench/actor-load.ts'
-import { rawThroughput } from '../src/bench/raw-nats.ts'
+import { rawThroughput } from '../src/bench/bare-nats.ts'
 import { inWindows, median, spread } from '../src/bench/statistics.ts'
 import { installedFile } from '../src/installed.ts'
 import {

@@ -18,7 +18,7 @@ import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { subjects } from '../protocol/subjects.ts'
 import { lightScheduler } from '../src/bench/light-scheduler.ts'
-import { rawThroughput } from '../src/bench/raw-nats.ts'
+import { rawThroughput } from '../src/bench/bare-nats.ts'
 import { median } from '../src/bench/statistics.ts'
 import { TaskStream } from '../src/bench/task-stream.ts'
 import {

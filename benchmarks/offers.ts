@@ -14,7 +14,7 @@ import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import type { Offer } from '../protocol/v1/offer.ts'
 import { type LightScheduler, lightScheduler } from '../src/bench/light-scheduler.ts'
-import { rawThroughput } from '../src/bench/raw-nats.ts'
+import { rawThroughput } from '../src/bench/bare-nats.ts'
 import { inWindows, median, percentile, spread } from '../src/bench/statistics.ts'
 import {
   agentsAdded,

@@ -16,7 +16,7 @@
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { type LightScheduler, lightScheduler } from '../src/bench/light-scheduler.ts'
-import { rawThroughput } from '../src/bench/raw-nats.ts'
+import { rawThroughput } from '../src/bench/bare-nats.ts'
 import { median, percentile } from '../src/bench/statistics.ts'
 import { TaskStream } from '../src/bench/task-stream.ts'
 import { agentsAdded, simulatedAgentsModule, startBenchCluster } from './support/bench-cluster.ts'
