@@ -18,7 +18,6 @@ import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { subjects } from '../protocol/subjects.ts'
 import { lightScheduler } from '../src/bench/light-scheduler.ts'
-import { rawThroughput } from '../src/bench/bare-nats.ts'
 import { median } from '../src/bench/statistics.ts'
 import { TaskStream } from '../src/bench/task-stream.ts'
 import {
@@ -129,7 +128,7 @@ async function agentsBack(): Promise<Line[]> {
       throw new Error(`after the failover there are ${agents} agents with ${running} tasks`)
     }
     const windows = { count: 5, ms: 200 }
-    const raw = median(await rawThroughput(bench.nats, bench.url, reregistrationBytes, windows))
+    const raw = median(await bench.rawThroughput(reregistrationBytes, windows))
     const limit = simulatedAgents / raw
     const line = (what: string, seconds: number) => ({ what, median: seconds, max: seconds })
     const returned = `${simulatedAgents} agents with ${tasks} tasks back`

@@ -16,7 +16,6 @@
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { type LightScheduler, lightScheduler } from '../src/bench/light-scheduler.ts'
-import { rawThroughput } from '../src/bench/bare-nats.ts'
 import { median, percentile } from '../src/bench/statistics.ts'
 import { TaskStream } from '../src/bench/task-stream.ts'
 import { agentsAdded, simulatedAgentsModule, startBenchCluster } from './support/bench-cluster.ts'
@@ -167,7 +166,7 @@ async function run(): Promise<Report> {
     const total = sums.reduce((sum, value) => sum + value, 0)
     const weightSum = weights.reduce((sum, value) => sum + value, 0)
     const rawWindows = { count: 5, ms: quick ? 100 : 200 }
-    const raw = median(await rawThroughput(bench.nats, bench.url, taskMessageBytes, rawWindows))
+    const raw = median(await bench.rawThroughput(taskMessageBytes, rawWindows))
     return {
       benchmark: 'scale',
       agents,

@@ -9,12 +9,12 @@
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { lightScheduler } from '../src/bench/light-scheduler.ts'
+import { ownUsage } from '../src/bench/processes.ts'
 import { inWindows, median, spread } from '../src/bench/statistics.ts'
 import { connectScheduler } from '../src/framework/index.ts'
 import {
   agentsAdded,
   type BenchCluster,
-  ownUsage,
   simulatedAgentsModule,
   startBenchCluster,
 } from './support/bench-cluster.ts'

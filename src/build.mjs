@@ -205,6 +205,8 @@ function entryPoints() {
     'src/names/main.ts',
     'src/bench/peer-main.ts',
     'src/bench/publisher-main.ts',
+    'src/cli/commands/bench/runs.ts',
+    'actors/gateway/v1/protobuf/index.ts',
     'actors/simulated-agents/index.ts',
     'src/adapters/processes/launcher-main.ts',
     ...drivers

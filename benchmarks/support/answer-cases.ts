@@ -2,7 +2,6 @@
 import { encode, type Format } from '../../protocol/codec.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import { type LightEvents, lightScheduler } from '../../src/bench/light-scheduler.ts'
-import { rawThroughput } from '../../src/bench/bare-nats.ts'
 import { median, percentile } from '../../src/bench/statistics.ts'
 import {
   agentsAdded,
@@ -237,7 +236,7 @@ async function stateOf(population: Population): Promise<Line[]> {
   return withMaster(async (bench, master, prober) => {
     const flags = ['--registration-backoff-ms', '0', ...populationFlags(population)]
     await agentsAdded(bench, agents, () => startAgents(bench, agents, flags))
-    const raw = median(await rawThroughput(bench.nats, bench.url, pageBytes, { count: 5, ms: 100 }))
+    const raw = median(await bench.rawThroughput(pageBytes, { count: 5, ms: 100 }))
     const lines: Line[] = []
     const measure = async (what: string, more: Partial<Line>, read: () => Promise<number>) => {
       const times: number[] = []
@@ -317,7 +316,7 @@ async function returnOf(population: Population, quick: boolean): Promise<Line[]>
     })
     const turn = await longestTurn(master)
     const bytes = each * tasks * taskBytes
-    const raw = median(await rawThroughput(bench.nats, bench.url, bytes, { count: 5, ms: 100 }))
+    const raw = median(await bench.rawThroughput(bytes, { count: 5, ms: 100 }))
     return [
       {
         what: `${nameOf(population)}, from the first to the last one back`,

@@ -1,90 +1,83 @@
-/**
- * A minimal HTTP scheduler with only `node:http`, which declines each offer at once. So a benchmark
- * measures the gateway, not the client.
- */
+/** The channel of a light scheduler to a gateway, with only `node:http`. */
 import { Agent, type IncomingMessage, request } from 'node:http'
-import {
-  fromProtobuf,
-  type TopMessage,
-  toProtobuf,
-  type Wire,
-} from '../../actors/gateway/v1/protobuf/index.ts'
+import { text } from 'node:stream/consumers'
+import type { Result } from '../../protocol/result.ts'
+import { importFile } from '../bundled.ts'
+import { installedFile } from '../installed.ts'
+import { BenchError } from './failure.ts'
+import type { Channel, LightEvent } from './light-scheduler.ts'
 
-interface Event {
+export interface HttpFormat {
   readonly type: string
-  readonly offers?: { readonly offers: ReadonlyArray<{ readonly id: object }> }
-  readonly subscribed?: { readonly framework_id: object }
-  readonly error?: { readonly message: string }
+  write(call: object): string | Uint8Array
+  read(record: Buffer): LightEvent
 }
 
-export interface HttpScheduler {
-  /** Totals since the start. */
-  readonly seen: { offers: number; events: number; bytes: number }
-  /** Ends the framework and the stream. */
-  teardown(): Promise<void>
+/** What the gateway has for protobuf. */
+interface Protobuf {
+  toProtobuf(name: 'scheduler.Call', document: object): Uint8Array
+  fromProtobuf(name: 'scheduler.Event', bytes: Uint8Array): Result<LightEvent>
 }
 
-/** Resolves when the stream is open. */
-export async function httpScheduler(
-  port: number,
-  wire: Wire,
-  name: string,
-): Promise<HttpScheduler> {
-  const agent = new Agent({ keepAlive: true })
-  const seen = { offers: 0, events: 0, bytes: 0 }
-  let framework_id: object | undefined
-  let streamId: string | undefined
-  let ending = false
-  const send = (type: string, body: object): Promise<IncomingMessage> => {
-    const document = { type, framework_id, ...body }
-    const headers = {
-      'content-type': wire,
-      accept: wire,
-      ...(streamId !== undefined && { 'mesos-stream-id': streamId }),
-    }
-    const options = { port, path: '/api/v1/scheduler', method: 'POST', headers, agent }
-    return new Promise((resolve, reject) => {
-      const call = request({ host: '127.0.0.1', ...options }, resolve)
-      call.on('error', reject)
-      call.end(written(wire, 'scheduler.Call', document))
-    })
+export async function httpFormat(name: 'json' | 'protobuf'): Promise<HttpFormat> {
+  if (name === 'json') {
+    const read = (record: Buffer) => JSON.parse(record.toString())
+    return { type: 'application/json', write: JSON.stringify, read }
   }
-  const hear = (event: Event) => {
-    if (event.type === 'ERROR') throw new Error(event.error?.message)
-    if (event.type === 'SUBSCRIBED') framework_id = event.subscribed?.framework_id
-    if (event.type !== 'OFFERS') return
-    const { offers = [] } = event.offers ?? {}
-    seen.offers += offers.length
-    seen.events++
-    const decline = { offer_ids: offers.map(({ id }) => id), filters: { refuse_seconds: 0 } }
-    send('DECLINE', { decline }).then(
-      (answer) => answer.resume(),
-      (error) => {
-        if (!ending) throw error
-      },
-    )
-  }
-  const framework_info = { user: 'root', name, roles: ['bench'], capabilities }
-  const stream = await send('SUBSCRIBE', { subscribe: { framework_info } })
-  if (stream.statusCode !== 200) throw new Error(`SUBSCRIBE was answered ${stream.statusCode}`)
-  streamId = String(stream.headers['mesos-stream-id'])
-  const ended = new Promise<void>((resolve) => stream.once('close', resolve))
-  readRecords(stream, (record) => {
-    seen.bytes += record.length
-    hear(read(wire, record))
-  })
+  const file = installedFile('actors/gateway/v1/protobuf/index')
+  const { toProtobuf, fromProtobuf } = (await importFile(file)) as Protobuf
   return {
-    seen,
-    async teardown() {
-      ending = true
-      ;(await send('TEARDOWN', {})).resume()
-      await ended
-      agent.destroy()
+    type: 'application/x-protobuf',
+    write: (call) => toProtobuf('scheduler.Call', call),
+    read(record) {
+      const event = fromProtobuf('scheduler.Event', record)
+      if (!event.ok) throw new BenchError(`an event in protobuf: ${event.error}`)
+      return event.value
     },
   }
 }
 
-const capabilities = [{ type: 'MULTI_ROLE' }, { type: 'RESERVATION_REFINEMENT' }]
+/** For the calls of all schedulers. Without a limit, each call in flight would open a connection. */
+const calls = new Agent({ keepAlive: true, maxSockets: 128, scheduling: 'fifo', timeout: 2000 })
+
+/** @param port of a gateway on loopback */
+export function httpChannel(port: number, format: HttpFormat): Channel {
+  const headers: Record<string, string> = { 'content-type': format.type, accept: format.type }
+  const target = { host: '127.0.0.1', port, path: '/api/v1/scheduler', method: 'POST', headers }
+  let stream: IncomingMessage | undefined
+  let isEnding = false
+  let failed: (error: unknown) => void = () => {}
+  const post = async (call: object, agent: Agent | false) => {
+    const answer = await new Promise<IncomingMessage>((resolve, reject) => {
+      request({ ...target, agent }, resolve)
+        .on('error', ({ message }) => reject(new BenchError(`a call to the gateway: ${message}`)))
+        .end(format.write(call))
+    })
+    if ((answer.statusCode ?? 0) < 300) return answer
+    throw new BenchError(`the gateway answered ${answer.statusCode}: ${await text(answer)}`)
+  }
+  return {
+    async subscribe(call, hear, fail) {
+      failed = (error) => {
+        if (!isEnding) fail(error)
+      }
+      stream = await post(call, false)
+      headers['mesos-stream-id'] = String(stream.headers['mesos-stream-id'])
+      stream.once('close', () => failed(new BenchError('the gateway ended a stream of events')))
+      readRecords(stream, (record) => hear(format.read(record), record.length))
+    },
+    send: (call) => void post(call, calls).then((answer) => answer.resume(), failed),
+    async request(call) {
+      // The only such call is TEARDOWN, which ends the stream.
+      isEnding = true
+      return (await post(call, calls)).resume()
+    },
+    close() {
+      isEnding = true
+      stream?.destroy()
+    },
+  }
+}
 
 /** Calls `take` for each record of a stream. */
 export function readRecords(stream: IncomingMessage, take: (record: Buffer) => void): void {
@@ -99,15 +92,4 @@ export function readRecords(stream: IncomingMessage, take: (record: Buffer) => v
       rest = rest.subarray(end)
     }
   })
-}
-
-function written(wire: Wire, message: TopMessage, document: object): string | Uint8Array {
-  return wire === 'application/json' ? JSON.stringify(document) : toProtobuf(message, document)
-}
-
-function read(wire: Wire, record: Buffer): Event {
-  if (wire === 'application/json') return JSON.parse(record.toString())
-  const event = fromProtobuf('scheduler.Event', record)
-  if (!event.ok) throw new Error(event.error)
-  return event.value as unknown as Event
 }

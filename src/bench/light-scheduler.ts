@@ -1,24 +1,25 @@
 /**
- * A minimal scheduler with only `nats` and `msgpackr`, so that a benchmark measures the cluster,
- * not the framework. Many schedulers share one connection.
+ * A minimal scheduler without the SDK, so that a benchmark measures the cluster, not the framework.
+ * Over NATS it needs only `nats` and `msgpackr`, and many schedulers share one connection.
  */
 import { Packr, Unpackr } from 'msgpackr'
-import type { NatsConnection } from 'nats'
-import type { SubscribeReply } from '../../protocol/scheduler.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import type { Offer, OfferOperation } from '../../protocol/v1/offer.ts'
 import type { TaskStatus } from '../../protocol/v1/status.ts'
+import type { NatsConnection } from './bare-nats.ts'
+import { BenchError } from './failure.ts'
 
 export interface LightEvents {
   /** Includes the event's size in bytes, for comparison with other ways to send the same amount. */
   readonly offers?: (offers: readonly Offer[], scheduler: LightScheduler, bytes: number) => void
   /** The status is acknowledged afterwards. */
   readonly update?: (status: TaskStatus, scheduler: LightScheduler) => void
+  /** Hears of an ERROR event, a lost stream, and what the others throw. Default: the process crashes. */
+  readonly failed?: (error: unknown) => void
 }
 
 export interface LightScheduler {
   readonly id: string
-  /** Declines offers. */
   decline(offers: readonly Offer[], refuseSeconds: number): void
   accept(
     offers: readonly Offer[],
@@ -29,35 +30,81 @@ export interface LightScheduler {
   revive(): void
   /** Ends the framework. Resolves when the master has accepted the call. */
   teardown(): Promise<void>
+  /** Stops listening, without a word to the master. */
+  close(): void
+}
+
+/** The events that a scheduler reads. */
+export type LightEvent =
+  | { readonly type: 'OFFERS'; readonly offers: { readonly offers: readonly Offer[] } }
+  | { readonly type: 'UPDATE'; readonly update: { readonly status: TaskStatus } }
+  | { readonly type: 'ERROR'; readonly error: { readonly message: string } }
+
+/** A way to the master for one framework. */
+export interface Channel {
+  /** Sends SUBSCRIBE, and resolves when the master has accepted it. */
+  subscribe(
+    call: object,
+    hear: (event: LightEvent, bytes: number) => void,
+    fail: (error: unknown) => void,
+  ): Promise<void>
+  send(call: object): void
+  /** Resolves when the master has accepted the call. */
+  request(call: object): Promise<unknown>
+  close(): void
 }
 
 const packr = new Packr({ useRecords: false, variableMapSize: true })
 const unpackr = new Unpackr({ useRecords: false, mapsAsObjects: true })
-const replyTimeoutMs = 10_000
+const replyTimeoutMs = 60_000
 
-/** Subscribes a framework under its own id. It listens first, so that it misses no event. */
-export async function lightScheduler(
+export function natsChannel(nats: NatsConnection, cluster: string, id: string): Channel {
+  const names = subjects(cluster)
+  const subject = names.frameworkCall(id)
+  let stream_id: string | undefined
+  let close = () => {}
+  const pack = (call: object) => packr.pack(stream_id === undefined ? call : { ...call, stream_id })
+  const request = async (call: object) => {
+    const { data } = await nats.request(subject, pack(call), { timeout: replyTimeoutMs })
+    const reply = unpackr.unpack(data)
+    if (reply.error !== undefined) throw new BenchError(`${id}: ${reply.error.message}`)
+    return reply
+  }
+  return {
+    async subscribe(call, hear) {
+      // It listens first, so that it misses no event.
+      const subscription = nats.subscribe(names.frameworkEvent(id), {
+        callback: (_error, { data }) => hear(unpackr.unpack(data), data.length),
+      })
+      close = () => subscription.unsubscribe()
+      stream_id = (await request(call)).stream_id
+    },
+    send: (call) => nats.publish(subject, pack(call)),
+    request,
+    close: () => close(),
+  }
+}
+
+/** Subscribes a framework under its own id, over NATS. */
+export function lightScheduler(
   nats: NatsConnection,
   cluster: string,
   id: string,
   events: LightEvents,
+  role?: string,
+): Promise<LightScheduler> {
+  return subscribeOn(natsChannel(nats, cluster, id), id, events, role)
+}
+
+export async function subscribeOn(
+  channel: Channel,
+  id: string,
+  events: LightEvents,
   role = 'bench',
 ): Promise<LightScheduler> {
-  const names = subjects(cluster)
-  const callSubject = names.frameworkCall(id)
+  const { failed = crash } = events
   const framework_id = { value: id }
-  let streamId: string | undefined
-  const call = (type: string, fields: object) =>
-    packr.pack({ type, framework_id, ...(streamId && { stream_id: streamId }), ...fields })
-  const publish = (type: string, fields: object) => nats.publish(callSubject, call(type, fields))
-  const request = async (type: string, fields: object) => {
-    const message = await nats.request(callSubject, call(type, fields), {
-      timeout: replyTimeoutMs,
-    })
-    const reply = unpackr.unpack(message.data)
-    if (reply.error !== undefined) throw new Error(`${type}: ${reply.error.message}`)
-    return reply
-  }
+  const send = (type: string, fields: object) => channel.send({ type, framework_id, ...fields })
   const withOffers = (offers: readonly Offer[], refuse_seconds: number) => ({
     offer_ids: offers.map((offer) => offer.id),
     filters: { refuse_seconds },
@@ -65,39 +112,42 @@ export async function lightScheduler(
   const scheduler: LightScheduler = {
     id,
     decline: (offers, refuseSeconds) =>
-      publish('DECLINE', { decline: withOffers(offers, refuseSeconds) }),
+      send('DECLINE', { decline: withOffers(offers, refuseSeconds) }),
     accept: (offers, operations, refuseSeconds) =>
-      publish('ACCEPT', { accept: { ...withOffers(offers, refuseSeconds), operations } }),
-    suppress: () => publish('SUPPRESS', { suppress: {} }),
-    revive: () => publish('REVIVE', { revive: {} }),
+      send('ACCEPT', { accept: { ...withOffers(offers, refuseSeconds), operations } }),
+    suppress: () => send('SUPPRESS', { suppress: {} }),
+    revive: () => send('REVIVE', { revive: {} }),
     async teardown() {
-      await request('TEARDOWN', {})
-      subscription.unsubscribe()
+      await channel.request({ type: 'TEARDOWN', framework_id })
+      channel.close()
     },
+    close: () => channel.close(),
   }
-  const subscription = nats.subscribe(names.frameworkEvent(id), {
-    callback(_error, { data }) {
-      const event = unpackr.unpack(data)
-      if (event.type === 'OFFERS') events.offers?.(event.offers.offers, scheduler, data.length)
+  const hear = (event: LightEvent, bytes: number) => {
+    try {
+      if (event.type === 'OFFERS') events.offers?.(event.offers.offers, scheduler, bytes)
       else if (event.type === 'UPDATE') {
         const { status } = event.update
         events.update?.(status, scheduler)
         const { agent_id, task_id, uuid } = status
-        if (uuid !== undefined) publish('ACKNOWLEDGE', { acknowledge: { agent_id, task_id, uuid } })
-      } else if (event.type === 'ERROR') throw new Error(`${id}: ${event.error.message}`)
-    },
-  })
-  await nats.flush()
-  const subscribe = {
-    framework_info: {
-      id: framework_id,
-      user: 'root',
-      name: id,
-      roles: [role],
-      capabilities: [{ type: 'MULTI_ROLE' }, { type: 'RESERVATION_REFINEMENT' }],
-    },
+        if (uuid !== undefined) send('ACKNOWLEDGE', { acknowledge: { agent_id, task_id, uuid } })
+      } else if (event.type === 'ERROR') throw new BenchError(`${id}: ${event.error.message}`)
+    } catch (error) {
+      failed(error)
+    }
   }
-  const reply: SubscribeReply = await request('SUBSCRIBE', { subscribe })
-  streamId = reply.stream_id
+  const framework_info = {
+    ...{ id: framework_id, user: 'root', name: id, roles: [role] },
+    capabilities: [{ type: 'MULTI_ROLE' }, { type: 'RESERVATION_REFINEMENT' }],
+  }
+  const call = { type: 'SUBSCRIBE', framework_id, subscribe: { framework_info } }
+  await channel.subscribe(call, hear, failed)
   return scheduler
+}
+
+/** Outside the client library, which would catch it. */
+function crash(error: unknown): void {
+  queueMicrotask(() => {
+    throw error
+  })
 }

@@ -3,6 +3,7 @@ import type { Offer } from '../../protocol/v1/offer.ts'
 import { isTerminal, type TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { type Request, Room } from '../framework/placement.ts'
+import { BenchError } from './failure.ts'
 import type { LightScheduler } from './light-scheduler.ts'
 
 export interface TaskStreamOptions {
@@ -20,19 +21,20 @@ export interface TaskStreamOptions {
 }
 
 /**
- * Launches tasks on all offers until it is stopped. A task that does not finish ends the process.
+ * Launches tasks on all offers until it is stopped. A task that does not finish is a failure.
  */
 export class TaskStream {
   finished = 0
   /** Time from publishing an ACCEPT to its task's TASK_RUNNING, ms. */
-  readonly runningMs: number[] = []
+  readonly runningMs: number[]
   readonly #options: TaskStreamOptions
   readonly #acceptedAt = new Map<string, number>()
   #inFlight = 0
   #next = 0
   #stopped: (() => void) | undefined
 
-  constructor(options: TaskStreamOptions) {
+  constructor(options: TaskStreamOptions, runningMs: number[] = []) {
+    this.runningMs = runningMs
     this.#options = options
   }
 
@@ -54,10 +56,7 @@ export class TaskStream {
       this.#acceptedAt.delete(id)
     }
     if (!isTerminal(state)) return
-    if (state !== 'TASK_FINISHED') {
-      process.stderr.write(`task ${id} is ${state}: ${message}\n`)
-      process.exit(1)
-    }
+    if (state !== 'TASK_FINISHED') throw new BenchError(`task ${id} is ${state}: ${message}`)
     this.finished++
     this.#inFlight--
     if (this.#inFlight === 0) this.#stopped?.()
