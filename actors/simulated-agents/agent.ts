@@ -7,7 +7,9 @@
  * figure depends on them.
  */
 import {
+  ExitedExecutor,
   masterToAgent,
+  OperationUpdate,
   Pong,
   RegisterAgent,
   ReregisterAgent,
@@ -21,7 +23,12 @@ import type { Payload } from '../../protocol/message.ts'
 import type { ExecutorInfo } from '../../protocol/v1/command.ts'
 import type { FrameworkInfo } from '../../protocol/v1/framework.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
-import { isTerminal, type TaskState, type TaskStatus } from '../../protocol/v1/status.ts'
+import {
+  isTerminal,
+  type OperationStatus,
+  type TaskState,
+  type TaskStatus,
+} from '../../protocol/v1/status.ts'
 import type { Task, TaskInfo } from '../../protocol/v1/task.ts'
 import { type ChildSpec, type Context, type Pid, table } from '../../src/runtime/index.ts'
 
@@ -115,14 +122,28 @@ const behaviour = table<State, typeof messages, Args>({
       if (task === undefined || first?.uuid === undefined || !obeys(state, epoch)) return
       if (Buffer.compare(first.uuid, uuid) !== 0) return
       task.statuses.shift()
-      if (isTerminal(first.state)) state.tasks?.delete(key)
-      else sendFirst(state, task, cx)
+      if (!isTerminal(first.state)) return sendFirst(state, task, cx)
+      state.tasks?.delete(key)
+      // The executor of task groups ends with its last task. A custom one waits for SHUTDOWN.
+      if (task.executor?.type !== 'DEFAULT') return
+      const { executor_id } = task.executor
+      if (tasksOf(state, framework_id.value, executor_id.value).length === 0)
+        cx.send(cx.from, ExitedExecutor, { framework_id, executor_id, status: 0 })
     },
     DRAIN_AGENT() {},
     UPDATE_POLICY() {},
     END_SESSIONS_OF() {},
-    // Benchmarks use neither reservations nor volumes.
-    APPLY_OPERATION() {},
+    // The master has applied it already. The agent forgets it, so it lasts until that master ends.
+    APPLY_OPERATION(state, { epoch, info: _, resource_version: __, ...reference }, cx) {
+      if (!obeys(state, epoch)) return
+      const { operation_id } = reference
+      const status: OperationStatus = {
+        ...(operation_id !== undefined && { operation_id }),
+        state: 'OPERATION_FINISHED',
+        uuid: { value: cx.random.bytes(16) },
+      }
+      cx.send(cx.from, OperationUpdate, { ...reference, status })
+    },
     ACKNOWLEDGE_OPERATION() {},
     FRAMEWORK_MESSAGE() {},
     UPDATE_FRAMEWORK_INFO(state, { epoch, framework_info }, cx) {
@@ -133,11 +154,9 @@ const behaviour = table<State, typeof messages, Args>({
     },
     SHUTDOWN_EXECUTOR(state, { epoch, framework_id, executor_id }, cx) {
       if (!obeys(state, epoch)) return
-      for (const task of tasksOf(state, framework_id.value)) {
-        if (task.executor?.executor_id.value === executor_id.value) {
-          end(state, task, 'TASK_KILLED', cx)
-        }
-      }
+      for (const task of tasksOf(state, framework_id.value, executor_id.value))
+        end(state, task, 'TASK_KILLED', cx)
+      cx.send(cx.from, ExitedExecutor, { framework_id, executor_id, status: 0 })
     },
     SHUTDOWN_FRAMEWORK(state, { epoch, framework_id }, cx) {
       if (!obeys(state, epoch)) return
@@ -168,8 +187,12 @@ function keyOf(frameworkId: string, taskId: string): string {
   return `${frameworkId} ${taskId}`
 }
 
-function tasksOf({ tasks }: State, frameworkId: string): SimulatedTask[] {
-  return [...(tasks?.values() ?? [])].filter(({ framework }) => framework.id?.value === frameworkId)
+function tasksOf({ tasks }: State, frameworkId: string, executorId?: string): SimulatedTask[] {
+  return [...(tasks?.values() ?? [])].filter(
+    ({ framework, executor }) =>
+      framework.id?.value === frameworkId &&
+      (executorId === undefined || executor?.executor_id.value === executorId),
+  )
 }
 
 // ---- registration
@@ -307,6 +330,7 @@ function report(state: State, task: SimulatedTask, next: TaskState, cx: Context)
     agent_id: task.info.agent_id,
     timestamp: cx.now() / 1000,
     uuid: cx.random.bytes(16),
+    ...(next === 'TASK_RUNNING' && task.info.health_check !== undefined && { healthy: true }),
     ...(task.info.resources?.some(({ name }) => name === 'ports') && { container_status }),
   })
   if (task.statuses.length === 1) sendFirst(state, task, cx)

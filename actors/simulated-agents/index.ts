@@ -1,6 +1,6 @@
 /**
- * A node with many simulated agents: `meseta start benchmarks/support/simulated-agents.js --count
- * 1000`. One actor finds the leader for all of them, unless each has a node of its own.
+ * A node with many simulated agents, which `meseta bench` starts. One actor finds the leader for all
+ * of them, unless each has a node of its own.
  */
 import Type from 'typebox'
 import { Detect, detectorToOwner, LeaderFound } from '../../protocol/detector.ts'
