@@ -125,4 +125,14 @@ test('the instances of a service are one framework, and each task of a job is it
   assert.equal([idsWith('MESETA_SERVICE'), idsWith('MESETA_JOB')], [1, 2])
 })
 
+test('an update never runs two instances of a framework at once', async () => {
+  const { w, variables } = await cluster({ scheduler: {} })
+  const framework = { ...web, count: 1, login: 'framework' }
+  await w.apply({ service: { web: framework } })
+  await w.reaches('web', 'running')
+  await w.apply({ service: { web: { ...framework, env: { NEW: 'yes' } } } })
+  await w.until(async () => variables().some(({ NEW }) => NEW === 'yes'))
+  assert.is(variables().length, 1)
+})
+
 test.run()
