@@ -17,8 +17,6 @@ export function withNodeCommand(placed: PlacedTask): TaskDocument {
   return {
     ...task,
     command: ['/bin/sh', '-c', script, 'meseta', ...options, `./${module}`],
-    // The configuration file of the host belongs to its own nodes.
-    env: { MESETA_CONFIG: '/dev/null', ...task.env },
     ...(group.run === undefined && { health: healthOf(template) }),
   }
 }

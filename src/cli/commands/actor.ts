@@ -5,7 +5,7 @@ import type { ActorInfo, NodeInfo } from '../../../protocol/node.ts'
 import { nameOf, type Pid } from '../../runtime/index.ts'
 import { clusterCommand, viewCommand } from '../cluster/cluster-command.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
-import { resolveId } from '../cluster/ids.ts'
+import { notFound, resolveId } from '../cluster/ids.ts'
 import { asNode, nodesOf } from '../cluster/nodes.ts'
 import { usage } from '../errors.ts'
 import { noun } from '../options/command.ts'
@@ -37,7 +37,7 @@ const info = clusterCommand({
   ],
   shared: outputSettings,
   async run({ client, options, operands, terminal }) {
-    const { actor, node } = await findActor(client, operands[0]!)
+    const { actor, node } = resolveId('actor', operands[0]!, await actorsOf(client))
     if (options.output === 'json') return terminal.out(renderJson(actor))
     if (options.output === 'name') return terminal.out(`${actor.pid}\n`)
     terminal.out(renderFacts(factsOf(actor, node), terminal))
@@ -51,11 +51,15 @@ const ask = clusterCommand({
   about: 'The body is JSON; the default is {}. Exits with 1 if the actor refuses the request.',
   examples: [
     [`meseta actor ask greeter GREET '{"name": "world"}'`, 'if only one node has such an actor'],
-    ['meseta actor ask lock@locks-1 STATUS', 'by id and node'],
+    ['meseta actor ask lock@locks-1 RELEASE', 'by id and node'],
   ],
   async run({ client, options, operands: [given = '', name = '', text = '{}'], terminal }) {
     const body = bodyOf(text)
-    const { actor } = await findActor(client, given)
+    const all = await actorsOf(client)
+    // Not by a prefix: while an actor restarts, that would match another one.
+    const named = all.filter(({ id, names }) => id === given || names.includes(given))
+    if (named.length === 0) throw notFound('actor', given, all)
+    const { actor } = resolveId('actor', given, named)
     const request = message(name, 'A request from a shell.', Type.Unknown(), Type.Unknown())
     const answer = await asNode(options, (ask) => ask(nameOf(actor.pid as Pid), request, body))
     terminal.out(renderJson(answer ?? null))
@@ -68,14 +72,13 @@ export const actorCommand = noun('actor', 'Inspect the actors that the nodes con
   ask,
 ])
 
-async function findActor(client: ClusterClient, given: string) {
-  const candidates = (await nodesOf(client)).flatMap((node) =>
+async function actorsOf(client: ClusterClient) {
+  return (await nodesOf(client)).flatMap((node) =>
     node.actors.map((actor) => {
       const name = `${actor.id}@${node.node}`
       return { id: name, names: [actor.id, actor.pid], label: name, actor, node }
     }),
   )
-  return resolveId('actor', given, candidates)
 }
 
 function bodyOf(text: string): unknown {
