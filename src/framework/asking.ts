@@ -80,7 +80,14 @@ export async function connectAsker(
           reject(new CallError(code, message, advice(code, details as Details)))
         }
       }
-      node.call(cell, () => context && begin(context, settle))
+      node.call(cell, () => {
+        try {
+          if (context) begin(context, settle)
+        } catch (error) {
+          // A body that cannot be sent is the caller's fault, and must not end the other requests.
+          reject(error)
+        }
+      })
     })
   return {
     ask: (to, message, body, timeoutMs = 5000) =>

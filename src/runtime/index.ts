@@ -1,14 +1,11 @@
 /** The actor runtime, a separate library. Its contract: docs/runtime.md. */
 export {
-  type Accepts,
   type Behaviour,
   type ChildSpec,
   child,
   type Handlers,
   type Hooks,
   type RestartKind,
-  type StatechartOptions,
-  statechart,
   type TableOptions,
   table,
 } from './actor/behaviour.ts'
@@ -19,6 +16,7 @@ export type {
   RawPublish,
   RawSubscribe,
   ReplyTo,
+  RequestContext,
 } from './actor/context.ts'
 export type { AskError, Outcome } from './actor/envelope.ts'
 export {
@@ -32,6 +30,12 @@ export {
 export { deepFreeze } from './actor/freeze.ts'
 export { Ring } from './actor/ring.ts'
 export { inSlices } from './actor/slices.ts'
+export {
+  type Accepts,
+  type StatechartInput,
+  type StatechartOptions,
+  statechart,
+} from './actor/statechart.ts'
 export {
   StartChild,
   StopChild,

@@ -71,7 +71,7 @@ export type Outcome<T> =
 
 /**
  * A refusal by the other side, or by the runtime: TIMEOUT, NO_ACTOR, ACTOR_DIED, DISCONNECTED,
- * MAILBOX_FULL, NOT_UNDERSTOOD, NOT_ACCEPTED, INVALID_MESSAGE.
+ * MAILBOX_FULL, NOT_UNDERSTOOD, NOT_ACCEPTED, INVALID_MESSAGE, INVALID_REPLY.
  */
 export interface AskError {
   readonly code: string

@@ -122,7 +122,7 @@ const behaviour: Behaviour<Args> = table<State, typeof messages, Args>({
       if (error !== undefined) cx.refuse({ code: 'START_FAILED', message: String(error) })
       else {
         state.children.push(child)
-        cx.reply(child.cell?.self)
+        cx.reply(child.cell!.self)
       }
     },
     STOP_CHILD(state, id, cx) {
