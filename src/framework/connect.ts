@@ -86,6 +86,7 @@ export async function connectScheduler(options: SchedulerConnectOptions): Promis
   })
   const node = await startNode({
     name: `framework-${ports.random.uuid().slice(0, 8)}`,
+    kind: 'framework',
     cluster,
     ports,
     children: [spec],

@@ -468,6 +468,8 @@ export interface Host {
   cpus(): number
   /** Bytes of memory that the process may use. */
   memory(): number
+  /** The node's process, if it has one of the system. */
+  ownProcess?(): { readonly pid: number; readonly residentBytes: number }
   /** Changes at each boot of the machine. */
   bootId(): Promise<string>
   /**

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect, credsAuthenticator, JSONCodec, type NatsConnection } from 'nats'
-import { meseta } from '../support/meseta.ts'
+import { meseta, Running } from '../support/meseta.ts'
 import { freePorts, patientCommands, patiently, Server } from '../support/servers.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
@@ -64,7 +64,7 @@ async function taskOf(name: string) {
     connections.push(connection)
     return connection
   }
-  return { env, logIn, connection: await logIn() }
+  return { env, credentials, logIn, connection: await logIn() }
 }
 type Task = Awaited<ReturnType<typeof taskOf>>
 
@@ -129,6 +129,28 @@ asRoot('actors reach no part of the cluster', slow, async () => {
   // The broker allows these, but nobody listens in its account.
   for (const subject of ['meseta.work.logins', 'meseta.work.file', '$SRV.PING'])
     assert.is(await ask(tasks['lab/a'], subject, {}), '503', subject)
+})
+
+asRoot('each login lists the nodes that it may see, and is told of the others', slow, async () => {
+  const all = await server.try('node ls')
+  for (const kind of ['master', 'agent', 'scheduler'])
+    assert.match(all.stdout, new RegExp(`^\\S+ +${kind} .* \\d+ MB$`, 'm'))
+  assert.match(all.stderr, 'cannot see proxies, or nodes with the login of a task')
+  const ofMember = await meseta(['node', 'ls'], { MESETA_CONFIG: join(home, 'config.toml') })
+  assert.match(ofMember.stderr, 'DENIED: this login may not list nodes')
+  const file = join(home, 'task.creds')
+  writeFileSync(file, tasks['shop/a'].credentials)
+  const env = { ...tasks['shop/a'].env, MESETA_NATS_CREDENTIALS: file, ...patientCommands }
+  const greeter = new Running(['start', '--name', 'g1', 'examples/greeter.mjs'], env)
+  try {
+    await greeter.says(/g1 is up/)
+    const { stdout, stderr } = await meseta(['node', 'ls'], env)
+    assert.match(stdout, /^NAME .*\ng1 +greeter .*\n$/)
+    assert.match(stderr, "sees only the nodes of the task's role")
+  } finally {
+    greeter.child.kill()
+    await greeter.ended
+  }
 })
 
 function call(type: string, body: object, id = tasks['shop/f'].env.MESETA_FRAMEWORK_ID) {

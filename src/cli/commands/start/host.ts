@@ -138,6 +138,7 @@ export async function hostModule(
   try {
     const node = await startNode({
       name,
+      kind: module.name,
       cluster,
       ports,
       children,
