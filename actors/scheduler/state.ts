@@ -15,6 +15,7 @@ import type { Exclusive } from './exclusive.ts'
 import type { SentFile } from './jobs/files.ts'
 import type { Logins } from './logins/list.ts'
 import type { Names } from './names/table.ts'
+import { Holders } from './placement/holders.ts'
 import type { Surveyor } from './placement/survey.ts'
 import type { Hold, Wait } from './placement/waiting.ts'
 import type { Adoption } from './restore/adoption.ts'
@@ -97,6 +98,7 @@ export interface SchedulerState {
   /** When each role last got a task (monotonic). */
   readonly servedMs: Map<string, number>
   readonly surveyor: Surveyor
+  readonly holders: Holders
 }
 
 interface Feasibility {
@@ -134,6 +136,7 @@ export function createState(
   return {
     ...given,
     frameworkIds: [],
+    holders: new Holders(given.cx),
     lists: noLists(),
     workloads: new Map(),
     dirty: new Set(),

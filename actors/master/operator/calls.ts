@@ -120,7 +120,13 @@ function carryOut(
       return answer(ok({ type, get_master: masterDocument(state) }))
     case 'GET_STATE':
       return listUsage(function* (usage) {
-        const get_frameworks = yield* frameworksDocument(state, usage, isPaged(call), may)
+        const get_frameworks = yield* frameworksDocument(
+          state,
+          usage,
+          isPaged(call),
+          may,
+          cx.monotonic(),
+        )
         return {
           get_state: {
             get_tasks: tasksDocument(state, may),
@@ -135,7 +141,15 @@ function carryOut(
       return list({ get_agents: agentsDocument(state, may) })
     case 'GET_FRAMEWORKS':
       return listUsage(function* (usage) {
-        return { get_frameworks: yield* frameworksDocument(state, usage, isPaged(call), may) }
+        return {
+          get_frameworks: yield* frameworksDocument(
+            state,
+            usage,
+            isPaged(call),
+            may,
+            cx.monotonic(),
+          ),
+        }
       })
     case 'GET_TASKS':
       return list({ get_tasks: tasksDocument(state, may) })

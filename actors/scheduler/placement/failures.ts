@@ -7,6 +7,7 @@ import { lockedSecretOf } from '../secrets/launching.ts'
 import type { SchedulerState } from '../state.ts'
 import { addAmounts, excessOf } from './amounts.ts'
 import type { TaskGroup } from './groups.ts'
+import type { SeesFramework } from './holders.ts'
 import { Shares, topRoleOf } from './order.ts'
 import { REASONS_MAX } from './search.ts'
 import { OUTDATED_MS } from './survey.ts'
@@ -14,9 +15,13 @@ import type { Hold } from './waiting.ts'
 
 const LISTED_MAX = 5
 
-/** Undefined if no placement has failed. */
-export function explainPlacementFailure(state: SchedulerState, group: string): string | undefined {
-  const { placementFailures, feasibility, roles, hold, waits } = state
+/** Undefined if no placement has failed, and no framework holds the offers. */
+export function explainPlacementFailure(
+  state: SchedulerState,
+  group: string,
+  sees: SeesFramework = () => false,
+): string | undefined {
+  const { placementFailures, feasibility, roles, waits, holders } = state
   const refusal = roles.refusals.get(rolesOfName(roles, group).main)
   if (refusal !== undefined) return `the masters refuse its role: ${refusal}`
   const lack = lackOf(state, group)
@@ -29,6 +34,15 @@ export function explainPlacementFailure(state: SchedulerState, group: string): s
       .slice(0, LISTED_MAX)
     return `fits nowhere: ${never}${causes.length > 0 ? ` (${causes.join('; ')})` : ''}`
   }
+  const waiting = waits.get(group)?.group
+  const reasons = [waiting && holders.explain(waiting, sees), lackOfRoom(state, group)]
+  return reasons.filter((each) => each !== undefined).join('; ') || undefined
+}
+
+function lackOfRoom(
+  { placementFailures, hold, waits }: SchedulerState,
+  group: string,
+): string | undefined {
   if (hold?.waiter.group.name === group) return holdText(hold)
   if (hold !== undefined && waits.get(group)?.isBehind) return behindText(hold, group)
   const all = [...(placementFailures.get(group) ?? [])]

@@ -25,6 +25,7 @@ export function waitersOf(state: SchedulerState): Waiter[] {
       if (missingLoginOf(state, group) !== undefined) continue
       const workload = state.workloads.get(record) as Workload
       const wait = before.get(group.name) ?? {
+        group,
         submittedMs: group.submittedMs ?? state.cx.now(),
         tries: 0,
         againMs: 0,
@@ -32,6 +33,7 @@ export function waitersOf(state: SchedulerState): Waiter[] {
         deferrals: 0,
         running: 0,
       }
+      wait.group = group
       state.waits.set(group.name, wait)
       const role = rolesOfName(state.roles, group.name).main
       waiters.push({ group, workload, role, isService: record.startsWith(servicePrefix), wait })

@@ -1,7 +1,7 @@
 /** Calls about services. */
 import { type Failure, failure } from '../../../protocol/errors.ts'
 import { entries } from '../../../src/paging/index.ts'
-import { type Caller, existingService, maySee } from '../api/access.ts'
+import { type Caller, existingService, frameworksSeenBy, maySee } from '../api/access.ts'
 import type { Answer, Handlers } from '../api/handlers.ts'
 import { removeWorkload, type SchedulerState } from '../state.ts'
 import { onRestored } from './context.ts'
@@ -48,17 +48,21 @@ export const serviceCalls: Handlers<Types> = {
   GET_SERVICES(state, _call, answer, caller) {
     const all = visibleServices(state, caller)
     answer.listed({
-      get_services: { services: entries(all, (workload) => serviceState(state, workload)) },
+      get_services: {
+        services: entries(all, (workload) =>
+          serviceState(state, workload, frameworksSeenBy(caller)),
+        ),
+      },
     })
   },
 
-  GET_SERVICE(state, { get_service: { name } }, answer) {
+  GET_SERVICE(state, { get_service: { name } }, answer, caller) {
     withService(state, name, answer, (workload) => {
       const { document: service } = workload
       const previous = revertTarget(service)?.number
       answer.done({
         get_service: {
-          service: serviceState(state, workload),
+          service: serviceState(state, workload, frameworksSeenBy(caller)),
           document: documentOf(service),
           versions: service.versions.map(({ number }) => number),
           ...(previous !== undefined && previous !== service.target && { reverts_to: previous }),
