@@ -116,7 +116,17 @@ function statusProblem(status: TaskStatus, executor: ExecutorId): string | undef
   if (statesOfMasters.has(status.state)) return `state: must not be ${status.state}`
   const taskProblem = idProblem(status.task_id.value)
   if (taskProblem) return `task_id.value: ${taskProblem}`
+  if (depthOf(status.container_status?.container_id) > NESTING_MAX) {
+    return `container_status.container_id: must not have more than ${NESTING_MAX} levels`
+  }
   return status.check_status && checkStatusProblem(status.check_status)
+}
+
+/** Messages have at most 64 levels, and those that pass a status on add some. */
+const NESTING_MAX = 48
+
+function depthOf(id: ContainerId | undefined): number {
+  return id === undefined ? 0 : 1 + depthOf(id.parent)
 }
 
 function checkStatusProblem(check: CheckStatusInfo): string | undefined {

@@ -26,7 +26,7 @@ import { linkVolumes, MissingVolume, requireVolumes } from '../resources/volumes
 import type { AgentState, AgentTask, Executor } from '../state.ts'
 import { deliver, hasWork, idsOf, reportExited, startExecutor } from './executors.ts'
 import { shutDownExecutor } from './kill.ts'
-import { isSilent, refusalOf } from './launch-checks.ts'
+import { capacityRefusal, isSilent, refusalOf } from './launch-checks.ts'
 import { end } from './orders.ts'
 import { forFramework } from './outcomes.ts'
 import { awaitsIds, inOrder } from './reused-ids.ts'
@@ -82,7 +82,8 @@ function runTasks(state: AgentState, launch: Launch, cx: Context): void {
 function refuse(state: AgentState, launch: Launch, cx: Context): readonly TaskInfo[] {
   const id = launch.framework_info.id?.value ?? ''
   const framework = state.frameworks.get(id)
-  const refusals = launch.tasks.map((task) => refusalOf(state, framework, launch, task))
+  const full = capacityRefusal(state, launch)
+  const refusals = launch.tasks.map((task) => refusalOf(state, framework, launch, task) ?? full)
   const first = refusals.find((refusal) => refusal !== undefined)
   const accepted = launch.tasks.filter((task, index) => {
     const refusal = launch.group ? first : refusals[index]
