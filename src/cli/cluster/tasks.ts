@@ -66,6 +66,17 @@ export async function findRunningTask(
   throw new CommandError('NOT_FOUND', `${main.task_id.value} has no part ${part}`, next)
 }
 
+/** `web-0` means the instance that runs now, although the ids of those before it begin alike. */
+export function withoutPredecessors(tasks: readonly Task[], given: readonly string[]): Task[] {
+  const matches = ({ task_id }: Task, each: string) =>
+    /-\d+$/.test(each) && task_id.value.startsWith(`${each}-`)
+  const live = tasks.filter(({ state }) => !isTerminal(state))
+  const replaced = given.filter((each) => live.some((task) => matches(task, each)))
+  return tasks.filter(
+    (task) => !isTerminal(task.state) || !replaced.some((each) => matches(task, each)),
+  )
+}
+
 /** An init task or sidecar counts only if it is named, because its id begins with its main task's. */
 export function candidatesOf(tasks: readonly Task[], given: readonly string[]) {
   const mayBeMeant = (task: Task) => {
