@@ -1,5 +1,5 @@
 /** Draws a chart of bars as the text of an SVG file. */
-import { drawPage, margin, text } from './svg.ts'
+import { drawPage, margin, text, width } from './svg.ts'
 
 export interface BarChart {
   readonly title: string
@@ -24,6 +24,8 @@ const barHeight = 22
 const barPitch = 27
 const firstGroup = 88
 const groupGap = 42
+/** A little more than the average of common fonts. */
+const letterWidth = 9.5
 
 const style = `
   .reference + text { fill: #59636e }
@@ -54,5 +56,7 @@ export function drawBars({ title, subtitle, groups }: BarChart): string {
     }
     y += groupGap - barPitch
   }
-  return drawPage({ title, subtitle, height: y, style }, lines)
+  const letters = Math.max(subtitle.length, ...groups.map(({ name }) => name.length))
+  const needed = Math.ceil(2 * margin + letters * letterWidth)
+  return drawPage({ title, subtitle, width: Math.max(width, needed), height: y, style }, lines)
 }

@@ -104,6 +104,7 @@ export async function subscribeOn(
 ): Promise<LightScheduler> {
   const { failed = crash } = events
   const framework_id = { value: id }
+  let isEnding = false
   const send = (type: string, fields: object) => channel.send({ type, framework_id, ...fields })
   const withOffers = (offers: readonly Offer[], refuse_seconds: number) => ({
     offer_ids: offers.map((offer) => offer.id),
@@ -118,6 +119,7 @@ export async function subscribeOn(
     suppress: () => send('SUPPRESS', { suppress: {} }),
     revive: () => send('REVIVE', { revive: {} }),
     async teardown() {
+      isEnding = true
       await channel.request({ type: 'TEARDOWN', framework_id })
       channel.close()
     },
@@ -131,7 +133,8 @@ export async function subscribeOn(
         events.update?.(status, scheduler)
         const { agent_id, task_id, uuid } = status
         if (uuid !== undefined) send('ACKNOWLEDGE', { acknowledge: { agent_id, task_id, uuid } })
-      } else if (event.type === 'ERROR') throw new BenchError(`${id}: ${event.error.message}`)
+      } else if (event.type === 'ERROR' && !isEnding)
+        throw new BenchError(`${id}: ${event.error.message}`)
     } catch (error) {
       failed(error)
     }

@@ -73,7 +73,11 @@ export class Processes {
   }
 
   async broker(options: NatsServerOptions = {}): Promise<NatsServer & BenchProcess> {
-    const server = await startNatsServer({ ...options, directory: this.#root })
+    const server = await startNatsServer({ ...options, directory: this.#root }).catch(
+      ({ message }: Error) => {
+        throw new BenchError(message)
+      },
+    )
     const broker = { ...server, ...this.#watch('the broker', server, server.exited) }
     if (this.#isClosed) await broker.kill()
     return broker

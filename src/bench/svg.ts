@@ -23,18 +23,20 @@ export interface Page {
   readonly title: string
   /** The conditions of the measurement. */
   readonly subtitle: string
+  /** Default: `width`. */
+  readonly width?: number
   readonly height: number
   readonly style: string
 }
 
 /** The text of the file. */
 export function drawPage(
-  { title, subtitle, height, style }: Page,
+  { title, subtitle, width: wide = width, height, style }: Page,
   elements: readonly string[],
 ): string {
-  const size = `width="${width}" height="${height}"`
+  const size = `width="${wide}" height="${height}"`
   return [
-    `<svg xmlns="http://www.w3.org/2000/svg" ${size} viewBox="0 0 ${width} ${height}" role="img">`,
+    `<svg xmlns="http://www.w3.org/2000/svg" ${size} viewBox="0 0 ${wide} ${height}" role="img">`,
     `<title>${escaped(title)}</title>`,
     `<style>${baseStyle}${style}</style>`,
     `<rect class="page" ${size} rx="6"/>`,

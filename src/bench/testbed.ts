@@ -105,7 +105,7 @@ export async function reach(
   let [last, sinceMs] = [count(), performance.now()]
   while (count() < target) {
     const detail = `${figure(count())} of ${figure(target)}`
-    progress(step, detail)
+    progress(step, target > 1 ? detail : '')
     if (count() > last) [last, sinceMs] = [count(), performance.now()]
     else if (performance.now() - sinceMs > stallMs)
       throw new BenchError(
