@@ -3,7 +3,6 @@ import { createHistogram, type Histogram } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type BareLoad, receiveFlood } from './bare-nats.ts'
 import { ownUsage } from './processes.ts'
-import { spread } from './statistics.ts'
 import { clear, figure, reach, type Testbed } from './testbed.ts'
 
 export type Unit = 'offers' | 'tasks' | 'messages' | 'requests'
@@ -30,7 +29,7 @@ export interface Figures {
   readonly count: number
   readonly seconds: number
   readonly per_second: number
-  /** Half the range of the rates in five equal windows, as a fraction of their median. */
+  /** Half the range of the rates in five equal windows, as a fraction of `per_second`. */
   readonly spread: number
   readonly latency_ms?: Latency
   readonly cpu: Readonly<Record<string, Cpu>>
@@ -115,7 +114,7 @@ export async function measure(
   const cpu = cpuBetween(before, await cpuMsOf(testbed, part), seconds, count)
   return {
     ...{ unit, count, seconds, per_second: count / seconds },
-    spread: Number.isFinite(spread(rates)) ? spread(rates) : 1,
+    spread: (Math.max(...rates) - Math.min(...rates)) / 2 / (count / seconds),
     ...(latenciesMs && { latency_ms: latencyOf(histogram) }),
     cpu,
   }
