@@ -40,7 +40,7 @@ export async function framework({ options, operands, terminal }: Invocation<Opti
   const durationMs = options.duration === '' ? Number.POSITIVE_INFINITY : durationOf(options)
   await checkPorts(options)
   if (words.length > 0) Program.check(words[0]!)
-  const progress = new Progress(terminal, words.length === 0)
+  const progress = new Progress(terminal)
   let program: Program | undefined
   let summary: Summary | undefined
   let exitCode: number | undefined
@@ -55,9 +55,10 @@ export async function framework({ options, operands, terminal }: Invocation<Opti
     progress.note(`The simulated cluster has ${several(agents, 'agent')}.`)
     progress.note(`  NATS  ${url}, cluster ${defaultCluster}`)
     progress.note(`  HTTP  http://${master}/api/v1/scheduler`)
-    if (words.length > 0)
+    if (words.length > 0) {
+      progress.share()
       program = new Program(words, { ...environmentFor(url), MESOS_MASTER: master })
-    else {
+    } else {
       progress.note('For the SDK and the meseta command, type in another terminal:')
       progress.note(
         `  export MESETA_NATS_URL=${url} MESETA_CLUSTER=${defaultCluster} MESETA_NATS_CREDENTIALS= MESETA_CONFIG=/dev/null`,

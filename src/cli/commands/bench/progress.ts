@@ -7,14 +7,21 @@ const pauseMs = { live: 100, lines: 2000 }
 
 export class Progress {
   readonly #terminal: Terminal
-  readonly #live: LiveLines | undefined
-  readonly #isDue: (step: string) => boolean
+  #live: LiveLines | undefined
+  #isDue = throttle(pauseMs.lines)
 
-  /** @param isAlone false if another program writes to the terminal too */
-  constructor(terminal: Terminal, isAlone = true) {
+  constructor(terminal: Terminal) {
     this.#terminal = terminal
-    this.#live = terminal.live && isAlone ? new LiveLines(terminal) : undefined
-    this.#isDue = throttle(this.#live ? pauseMs.live : pauseMs.lines)
+    if (!terminal.live) return
+    this.#live = new LiveLines(terminal)
+    this.#isDue = throttle(pauseMs.live)
+  }
+
+  /** Redraws nothing from now on, because another program writes to the terminal too. */
+  share(): void {
+    this.clear()
+    this.#live = undefined
+    this.#isDue = throttle(pauseMs.lines)
   }
 
   show(step: string, detail = ''): void {
