@@ -18,8 +18,6 @@ import type { Turn } from './turn-probe.ts'
 
 export { simulatedAgentsModule } from '../../src/bench/hosts.ts'
 
-const command = installedFile('src/cli/main')
-
 /** Arguments with which Node loads a probe into a process. */
 const probes = {
   memory: ['--expose-gc', '--import', installedFile('benchmarks/support/memory-probe')],
@@ -98,6 +96,9 @@ export async function startBenchCluster(cluster = 'bench', secured = false): Pro
   return {
     ...{ url, cluster, nats, broker: server, directory },
     async start(module, flags, { name = `node-${started++}`, execArgv = [], probe } = {}) {
+      const command = installedFile(
+        probe === 'turns' ? 'benchmarks/support/unbundled-main' : 'src/cli/main',
+      )
       const args = [...(probe === undefined ? [] : probes[probe]), ...execArgv, command, 'start']
       args.push('--cluster', cluster, '--name', name, ...login, '--log-level', 'warn')
       const { child, ...node } = await processes.start(name, [...args, module, ...flags], url)
