@@ -310,7 +310,8 @@ function hasBadInput({ command }: TaskInfo): boolean {
 
 /** The duration of a command that only sleeps, ms. */
 function durationOf({ command }: TaskInfo): number | undefined {
-  const seconds = /^sleep (\d+(?:\.\d+)?)$/.exec(command?.value ?? '')?.[1]
+  const line = command?.shell === false ? command.arguments?.join(' ') : command?.value
+  const seconds = /^sleep (\d+(?:\.\d+)?)$/.exec(line ?? '')?.[1]
   return seconds === undefined ? undefined : Number(seconds) * 1000
 }
 
