@@ -23,7 +23,11 @@ const test = suite('valid messages with extreme values')
 /** NATS' default. With a larger one, cases only take longer. */
 const maxPayload = 1024 * 1024
 /** `npm run fuzz` chooses the seed, and has more time. */
-const runs = { numRuns: seedVariable in process.env ? 25 : 4, endOnFailure: true }
+const runs = {
+  numRuns: seedVariable in process.env ? 25 : 4,
+  endOnFailure: true,
+  includeErrorInReport: true,
+}
 const slow = { timeoutMs: 600_000 }
 const encoding = fc.constantFrom(...encodings)
 

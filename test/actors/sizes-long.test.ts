@@ -130,6 +130,14 @@ test('an id with half of a character is refused', async () => {
   assert.is(cluster.updates[0].message, 'task_id.value: must be valid Unicode')
 })
 
+test('a grace period beyond 64 bits of nanoseconds drains an agent like a long one', async () => {
+  const cluster = await ExtremeCluster.start(MiB)
+  const max_grace_period = { seconds: Number.MAX_SAFE_INTEGER }
+  const drain_agent = { agent_id: cluster.agentId, max_grace_period }
+  assert.is(await cluster.operate('json', { type: 'DRAIN_AGENT', drain_agent }), undefined)
+  await cluster.check()
+})
+
 test('shortening keeps whole characters, the last item of a list, and the named fields', () => {
   assert.is(clipped('😀'.repeat(10), 9), '😀...😀')
   const list = Array.from({ length: 100 }, (_, index) => index)
