@@ -1,3 +1,4 @@
+import { KnownTasks } from '../../src/framework/known-tasks.ts'
 import { realAgent } from '../support/gateway-world.ts'
 import { type Document, launch, masterWorld, scalar, task } from '../support/master-world.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -118,6 +119,24 @@ test('a repetition of the former end does not end the new task', async () => {
   const { tasks } = (await m.operate({ type: 'GET_TASKS' })).get_tasks
   assert.is(tasks[0].state, 'TASK_STAGING')
   await m.stop()
+})
+
+test('the SDK tells the end of the former task from that of the new one', () => {
+  const endWith = (byte: number) =>
+    ({
+      task_id: { value: 'web' },
+      state: 'TASK_FAILED',
+      uuid: new Uint8Array(16).fill(byte),
+    }) as const
+  const tasks = new KnownTasks()
+  tasks.launched('web', 'a1', 0)
+  tasks.heard(endWith(1), 1)
+  assert.not(tasks.isEndOfFormer(endWith(1)), 'without a new task, it is an ordinary repetition')
+  tasks.launched('web', 'a1', 2)
+  assert.equal(
+    [1, 2].map(endWith).map((end) => tasks.isEndOfFormer(end)),
+    [true, false],
+  )
 })
 
 test.run()

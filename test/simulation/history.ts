@@ -45,6 +45,7 @@ export interface TaskHistory {
   readonly heard: Set<string>
   /** A former task had its id. */
   readonly isReused: boolean
+  readonly formerEnd: TaskEnd | undefined
 }
 
 /**
@@ -86,7 +87,9 @@ export class History {
     this.#instances.set(instance, this.#begun++)
   }
 
-  launched(task: Omit<TaskHistory, 'starts' | 'end' | 'lastState' | 'heard' | 'isReused'>): void {
+  launched(
+    task: Omit<TaskHistory, 'starts' | 'end' | 'lastState' | 'heard' | 'isReused' | 'formerEnd'>,
+  ): void {
     const former = this.tasks.get(task.id)
     const launched: TaskHistory = {
       ...task,
@@ -96,6 +99,7 @@ export class History {
       // Statuses of the former task may be delivered again.
       heard: new Set(former?.heard),
       isReused: former !== undefined,
+      formerEnd: former?.end,
     }
     this.#note(task.framework, 'launches', task.id)
     this.tasks.set(task.id, launched)
@@ -167,6 +171,10 @@ export class History {
     if (status.reason !== undefined) this.#mark(status.reason)
     if (task.heard.has(uuid)) {
       this.#mark('a status delivered again')
+      // A later instance cannot tell the end of the former task from that of the new one.
+      const { end, formerEnd } = task
+      if (end === undefined && formerEnd?.uuid === uuid && formerEnd.instance !== instance)
+        this.#end(task, { state: 'TASK_LOST', uuid: '', instance })
       return
     }
     if (uuid !== '') task.heard.add(uuid)
