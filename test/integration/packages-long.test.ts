@@ -99,14 +99,15 @@ lease_ms = 30000
 [agent]
 resources = "cpus:2;mem:2048"
 `
-const three = new Hosts()
+let three: Hosts | undefined
 const slowest = { timeoutMs: 900_000 }
-test.after(() => three.close())
+test.after(() => three?.close())
 
 onHosts(
   'three hosts with only the Debian package make the cluster of the manual',
   slow,
   async () => {
+    three = new Hosts()
     for (const host of await three.add(3, { empty: true })) {
       await host.copy(file('.deb'), '/root')
       await host.run('dpkg -i /root/meseta_*.deb')
