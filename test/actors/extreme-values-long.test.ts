@@ -117,12 +117,19 @@ async function withTask(via: Encoding, kind: Kind): Promise<ExtremeCluster> {
 
 const executorSubscribe = { type: 'SUBSCRIBE', framework_id, executor_id, subscribe: {} }
 
+/** The tasks that the executor has received. It reports nothing of them, so they stay staging. */
+function deliveredIds({ executorEvents }: ExtremeCluster): string[] {
+  return executorEvents
+    .flatMap(({ launch, launch_group }) => launch?.task ?? launch_group?.task_group.tasks ?? [])
+    .map(({ task_id }) => task_id.value)
+}
+
 /** Lets the executor take its tasks, if there is one. After that no task may be staging. */
 async function runTasks(cluster: ExtremeCluster, via: Encoding, ofExecutor: Encoding) {
   await cluster.world.advance(500)
   if (cluster.hasExecutor) await cluster.execute(ofExecutor, executorSubscribe)
   await cluster.acknowledgeAll(via)
-  const delivered = cluster.executorEvents.map((event) => event.launch?.task.task_id.value)
+  const delivered = deliveredIds(cluster)
   const staging = (await cluster.tasks()).filter(
     ({ state, task_id }) => state === 'TASK_STAGING' && !delivered.includes(task_id.value),
   )
@@ -183,8 +190,7 @@ test(
         )
         await runTasks(cluster, via, own)
         if (refusal === undefined && accepts[kind].within.startsWith('launch')) {
-          const isAnswered =
-            cluster.updates.length > 0 || cluster.executorEvents.some((each) => each.launch)
+          const isAnswered = cluster.updates.length > 0 || deliveredIds(cluster).length > 0
           assert.ok(isAnswered, 'the framework hears nothing of its task')
         } else if (refusal === undefined) assert.ok(await cluster.offer(), 'no more offers')
         await cluster.check()
