@@ -26,12 +26,7 @@ export const RunningExecutor = Type.Object({
 export type RunningExecutor = Static<typeof RunningExecutor>
 
 /** Identifies a task whose state the other side does not know. */
-export const TaskReference = Type.Object({
-  framework_id: FrameworkId,
-  task_id: TaskId,
-  /** The framework has the capability PARTITION_AWARE. Absent from masters before 0.4.0. */
-  partition_aware: Type.Optional(Type.Boolean()),
-})
+export const TaskReference = Type.Object({ framework_id: FrameworkId, task_id: TaskId })
 export type TaskReference = Static<typeof TaskReference>
 
 /** Identifies an operation whose state the other side does not know. */
@@ -234,7 +229,8 @@ export const KillTask = message(
   'Kills a task: SIGTERM, then SIGKILL after the grace period.',
   Type.Object({
     epoch: Epoch,
-    ...TaskReference.properties,
+    framework_id: FrameworkId,
+    task_id: TaskId,
     kill_policy: Type.Optional(KillPolicy),
     /** The role for which the task is preempted. Its last status says so. */
     preempted_for: Type.Optional(Type.String()),

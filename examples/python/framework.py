@@ -3,12 +3,10 @@
     pip install -r requirements.txt
     python framework.py NAME COUNT COMMAND
 
-Meseta's docs/scheduler-api.md explains each step. As a service or job with a login of its own,
-it takes its id, its role and its user from the environment (docs/task-logins.md).
+Meseta's docs/scheduler-api.md explains each step.
 """
 
 import asyncio
-import os
 import signal
 import sys
 import time
@@ -54,10 +52,9 @@ class Framework:
 
     async def subscribe(self):
         info = {
-            "id": {"value": self.broker.framework_id},
+            "id": {"value": self.name},
             "name": self.name,
-            "role": os.environ.get("MESETA_FRAMEWORK_ROLE", "*"),
-            "user": os.environ.get("MESETA_FRAMEWORK_USER", "nobody"),
+            "user": "nobody",
             "checkpoint": True,
             "failover_timeout": 600,
             "capabilities": [{"type": "PARTITION_AWARE"}],
@@ -193,7 +190,7 @@ class Framework:
         await self.broker.send(self.call(kind, body))
 
     def call(self, kind, body=None):
-        call = {"type": kind, "framework_id": {"value": self.broker.framework_id}}
+        call = {"type": kind, "framework_id": {"value": self.name}}
         if self.stream_id is not None:
             call["stream_id"] = self.stream_id
         if body is not None:
@@ -206,7 +203,7 @@ def amount_in(offer, name):
 
 
 async def main(name, count, command):
-    broker = Broker(os.environ.get("MESETA_FRAMEWORK_ID", name))
+    broker = Broker(name)
     framework = Framework(broker, name, count, command)
 
     def stop(number):

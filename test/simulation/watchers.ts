@@ -25,7 +25,6 @@ import { type Settings, settingsOf } from './pace.ts'
 import { preemptionWatchers } from './preemption-rules.ts'
 import { RegistryHistory } from './registry-rules.ts'
 import { ReignHistory } from './reign-rules.ts'
-import { StagingHistory } from './staging-rules.ts'
 import { UpdateHistory } from './update-rules.ts'
 import { agentStateOf, isIn, stateOf } from './views.ts'
 
@@ -38,7 +37,6 @@ export interface Watched {
   readonly updates: UpdateHistory
   readonly reigns: ReignHistory
   readonly limits: RoleLimits
-  readonly staging: StagingHistory
 }
 
 const known = new WeakMap<Cluster, Watched>()
@@ -55,7 +53,6 @@ export function watch(cluster: Cluster): Watched {
     updates: new UpdateHistory(),
     reigns: new ReignHistory(),
     limits: new RoleLimits(),
-    staging: new StagingHistory(),
   }
   new MessageLog(cluster, [
     ...registryWatchers(cluster, histories.registry, histories.reigns),

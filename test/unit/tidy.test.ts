@@ -65,7 +65,6 @@ test('imports run downward inside src', () => {
       'workloads',
       'proxy',
       'testing',
-      'bench',
       'ui',
       'cli',
       'packages',
@@ -122,12 +121,9 @@ test('actors and the runtime reach the world through ports only', () => {
   assert.equal(offenders(files, forbidden), [])
 })
 
-test('one file adapts the NATS client, and one measures it as it is', () => {
+test('one file knows the NATS client', () => {
   const files = sources.filter(({ path }) => !/^(?:test|examples|benchmarks)\//.test(path))
-  assert.equal(offenders(files, /from ['"]nats['"/]/).sort(), [
-    'src/adapters/nats/nats-client.ts',
-    'src/bench/bare-nats.ts',
-  ])
+  assert.equal(offenders(files, /from ['"]nats['"/]/), ['src/adapters/nats/nats-client.ts'])
 })
 
 test('files are named in kebab-case, and not after catch-alls', () => {

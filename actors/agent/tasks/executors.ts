@@ -86,7 +86,6 @@ export function executorContext(state: AgentState, executor: Executor): Executor
     subscriptionBackoffMs: options.executor_reregistration_timeout_ms,
     support: state.support,
     teams: executor.teams,
-    natsUrl: executor.natsUrl,
   }
 }
 
@@ -99,11 +98,6 @@ export function startExecutor(
 ): void {
   const { options } = state
   const run = runPaths(options.work_dir, idsOf(state, executor))
-  // This node's login has far more permissions than programs of frameworks may have.
-  executor.natsUrl =
-    options.nats_url ||
-    withoutCredentials(cx.host.env().MESETA_NATS_URL ?? '') ||
-    'nats://127.0.0.1:4222'
   const context = executorContext(state, executor)
   const shared = { owner: cx.self, context, container_id: executor.container, run }
   const outputBytesMax = options.task_output_max * 1e6
@@ -123,7 +117,11 @@ export function startExecutor(
         executor: executor.info,
         tasks: [...executor.tasks.values()].filter(isLive).map(({ info }) => info),
         agent: state.info,
-        natsUrl: executor.natsUrl,
+        // This node's login has far more permissions than programs of frameworks may have.
+        natsUrl:
+          options.nats_url ||
+          withoutCredentials(cx.host.env().MESETA_NATS_URL ?? '') ||
+          'nats://127.0.0.1:4222',
         registrationTimeoutMs: options.executor_registration_timeout_ms,
         reregistrationTimeoutMs: options.executor_reregistration_timeout_ms,
         heartbeatMs: options.executor_heartbeat_ms,

@@ -36,7 +36,6 @@ export interface OpenFramework extends Writable<Framework> {
   tasks: Map<string, Task>
   unreachable: LRUCache<string, Task>
   completed: Task[]
-  acknowledged: Map<string, Task>
   operations: Map<string, Operation>
   offers: Chain<Offer>
 }

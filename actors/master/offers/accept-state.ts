@@ -22,8 +22,6 @@ export interface Acceptance extends Outcome {
   shared: Resources
   /** Number of operations on resources so far, including failed ones. */
   attempts: number
-  /** Size of the launches so far, as the agent gets them, bytes. */
-  launchBytes: number
 }
 
 /** The resources available to a task, including shared volumes. */
@@ -54,7 +52,6 @@ export function newAcceptance(
     copies: none,
     conversions: [],
     attempts: 0,
-    launchBytes: 0,
     ...parts,
   }
 }

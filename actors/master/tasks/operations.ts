@@ -2,7 +2,6 @@
  * Sends operations on resources to agents, and forwards their statuses. Frameworks acknowledge the
  * end of operations with an id. The master acknowledges all others itself.
  */
-
 import {
   AcknowledgeOperation,
   ApplyOperation,
@@ -12,7 +11,6 @@ import {
 import { type Failure, failure } from '../../../protocol/errors.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import type { CallOf } from '../../../protocol/scheduler.ts'
-import { clipped, excessText, ORDINARY_BYTES, sizeLimits, sizeOf } from '../../../protocol/sizes.ts'
 import type {
   OfferOperation,
   Operation,
@@ -35,15 +33,9 @@ import { type Agent, type Framework, isAwaited, type MasterState } from '../book
 const OPERATIONS_MAX = 1000
 
 /** Why the agent cannot accept another operation; undefined if it can. */
-export function capacityProblem(agent: Agent, operation: OfferOperation): string | undefined {
-  if (agent.operations.size >= OPERATIONS_MAX) {
-    return `the agent is at its limit of ${OPERATIONS_MAX} unacknowledged operations`
-  }
-  let size = sizeOf(operation)
-  if (size < ORDINARY_BYTES) return undefined
-  for (const { info } of agent.operations.values()) size += sizeOf(info)
-  if (size <= sizeLimits.agentOperations) return undefined
-  return `the agent's unacknowledged operations would have ${excessText(size, sizeLimits.agentOperations)}`
+export function capacityProblem(agent: Agent): string | undefined {
+  if (agent.operations.size < OPERATIONS_MAX) return undefined
+  return `the agent is at its limit of ${OPERATIONS_MAX} unacknowledged operations`
 }
 
 /** Why the id of an operation is invalid; undefined if it is valid. */
@@ -53,8 +45,6 @@ export function operationIdProblem(
   { id }: OfferOperation,
 ): string | undefined {
   if (id === undefined) return undefined
-  const size = Buffer.byteLength(id.value)
-  if (size > sizeLimits.name) return `id: has ${excessText(size, sizeLimits.name)}`
   if (!agent.capabilities.includes('AGENT_OPERATION_FEEDBACK')) {
     return 'id: needs an agent with the capability AGENT_OPERATION_FEEDBACK'
   }
@@ -73,8 +63,7 @@ export function operationError(
 ): void {
   count(state, 'master/operations_error')
   if (operation_id === undefined) return
-  const status = { operation_id, state: 'OPERATION_ERROR', message: clipped(message) } as const
-  sendOperationStatus(state, framework, status, cx)
+  sendOperationStatus(state, framework, { operation_id, state: 'OPERATION_ERROR', message }, cx)
 }
 
 /** Sends an operation to the agent. Its resources are without allocation. */

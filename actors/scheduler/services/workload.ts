@@ -20,7 +20,6 @@ import {
 } from './preemption.ts'
 import { decide, settle } from './reconciler.ts'
 import { hasStorage, isReady, type Service, type Version, versionOf } from './service.ts'
-import { stateVariables } from './state-replicas.ts'
 import type { VolumeBinding } from './storage.ts'
 import { recoverOutcomes } from './versions.ts'
 
@@ -220,7 +219,6 @@ export class ServiceWorkload implements Workload {
         MESETA_SERVICE: name,
         MESETA_INDEX: String(index),
         MESETA_VERSION: String(version),
-        ...stateVariables(this.document, version),
       }),
     }
   }

@@ -28,7 +28,6 @@ export const systemHost: Host = {
   },
   cpus: () => usableCpus(),
   memory: usableMemory,
-  ownProcess: () => ({ pid: process.pid, residentBytes: process.memoryUsage.rss() }),
   bootId,
   user(name) {
     const isOwn = name === undefined || name === String(process.getuid?.())

@@ -38,8 +38,7 @@ export interface Account {
   readonly name: string
   /** Public key. */
   readonly key: string
-  /** A bare public key signs users whose tokens have their permissions. */
-  readonly signingKeys: ReadonlyArray<SigningKey | string>
+  readonly signingKeys: readonly SigningKey[]
   readonly exports?: Offered
   /** `from` is the public key of the account that exports them. */
   readonly imports?: Offered & { readonly from: string }
@@ -74,23 +73,21 @@ export function accountToken(operator: KeyPair, account: Account, nowMs: number)
       ...each(imports?.services, 'service', share),
       ...each(imports?.streams, 'stream', { account: from }),
     ],
-    signing_keys: signingKeys.map((each) => (typeof each === 'string' ? each : scopeOf(each))),
+    signing_keys: signingKeys.map(scopeOf),
     revocations,
   }
   return sign(operator, { name, sub: key }, nats, nowMs)
 }
 
 function scopeOf({ role, key, permissions }: SigningKey): object {
-  return { kind: 'user_scope', key, role, template: claimsFor(permissions) }
-}
-
-function claimsFor({ publish, subscribe, deny, answers = false }: Permissions): object {
-  return {
+  const { publish, subscribe, deny, answers = false } = permissions
+  const template = {
     pub: { allow: publish, ...(deny && { deny }) },
     sub: { allow: subscribe },
     ...(answers && { resp: responses }),
     ...noLimits,
   }
+  return { kind: 'user_scope', key, role, template }
 }
 
 const isolations = [privateInboxTag, 'own-account'] as const
@@ -106,8 +103,6 @@ export interface User {
   /** What keeps its answers from other users, if anything. */
   readonly isolation?: Isolation | undefined
   readonly tags?: readonly string[]
-  /** Only if the signing key has none. */
-  readonly permissions?: Permissions
 }
 
 /** @param signer the signing key of its role */
@@ -116,8 +111,7 @@ export function userToken(signer: KeyPair, user: User, nowMs: number): string {
   const exp = expiresMs === undefined ? {} : { exp: Math.floor(expiresMs / 1000) }
   const claims = { name, sub: key.getPublicKey(), ...exp }
   const tags = [issuedTag, ...(isolation ? [isolation] : []), ...(user.tags ?? [])]
-  const own = user.permissions && claimsFor(user.permissions)
-  return sign(signer, claims, { type: 'user', issuer_account: account, tags, ...own }, nowMs)
+  return sign(signer, claims, { type: 'user', issuer_account: account, tags }, nowMs)
 }
 
 /** Whether Meseta issued a `.creds` file. */
@@ -130,7 +124,7 @@ export function sharesInbox(credentials: string): boolean {
   return isIssued(credentials) && !isolations.some((tag) => tagsOf(credentials).includes(tag))
 }
 
-export function tagsOf(credentials: string): readonly unknown[] {
+function tagsOf(credentials: string): readonly unknown[] {
   const { nats } = claimsOf(credentials) as { readonly nats?: { readonly tags?: unknown } }
   return Array.isArray(nats?.tags) ? nats.tags : []
 }

@@ -34,8 +34,6 @@ interface Failure {
   readonly problem: string
   /** Whether another start would end in the same way, until an operator mends the cause. */
   readonly isLasting: boolean
-  /** A significant child has ended normally. */
-  readonly isFinished?: boolean
 }
 
 /** A running node. */
@@ -127,18 +125,14 @@ export async function hostModule(
   const failed = new Promise<Failure>((resolve) => {
     fail = resolve
   })
-  const end =
-    (verb: string, isOrderly = false) =>
-    (reason: ExitReason) =>
-      fail({
-        problem: `the node ${name} ${verb}: ${describe(reason)}`,
-        isLasting: reason.lasting ?? false,
-        isFinished: isOrderly && !reason.lasting,
-      })
+  const end = (verb: string) => (reason: ExitReason) =>
+    fail({
+      problem: `the node ${name} ${verb}: ${describe(reason)}`,
+      isLasting: reason.lasting ?? false,
+    })
   try {
     const node = await startNode({
       name,
-      kind: module.name,
       cluster,
       ports,
       children,
@@ -147,7 +141,7 @@ export async function hostModule(
       ...(issued && module.vouched && { vouched: module.vouched }),
       ...(module.near && { near: module.near(options, name) }),
       onFailure: end('gave up'),
-      onEnd: end('has nothing left to do', true),
+      onEnd: end('has nothing left to do'),
       onReplaced: () =>
         fail({
           problem: `another node took the name ${name} while this one did not answer`,
