@@ -1,20 +1,15 @@
 /**
- * Measures the actor runtime: messages, requests, starts, timers and links on one node, and
- * messages and requests between two nodes in two processes over NATS. Bare NATS clients are
- * measured in the same run.
+ * Measures the actor runtime: the messages and requests of `meseta bench actors`, and starts, timers
+ * and links on one node.
  *
  * node build/benchmarks/actors.js [--quick] [--json] [--part NAME]
  */
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
-import { connect, type NatsConnection } from 'nats'
 import { systemClock, systemPorts } from '../src/adapters/index.ts'
 import { memoryBroker } from '../src/adapters/memory/memory-broker.ts'
-import { natsTransport } from '../src/adapters/nats/nats.ts'
-import { startNatsServer } from '../src/adapters/nats/nats-server.ts'
-import { installedFile } from '../src/installed.ts'
+import type { ActorsCase } from '../src/bench/actors.ts'
+import { median, spread } from '../src/bench/statistics.ts'
 import {
   type ChildSpec,
   type Context,
@@ -24,9 +19,7 @@ import {
   startNode,
   table,
 } from '../src/runtime/index.ts'
-import { asker, Enough, Flood, sink, source } from './support/actor-load.ts'
-import { rawThroughput } from './support/raw-nats.ts'
-import { inWindows, median, spread } from './support/statistics.ts'
+import { measurePlan } from './support/plans.ts'
 
 const { values: flags } = parseArgs({
   options: {
@@ -37,13 +30,12 @@ const { values: flags } = parseArgs({
   },
 })
 const { quick, json } = flags
-const windows = { count: quick ? 5 : 3, ms: quick ? 100 : 300 }
+const durationMs = quick ? 300 : 2000
 /** Pairs of actors in libprocess' benchmark LargeNumberOfLinks. */
 const pairs = quick ? 1000 : 5000
 const rounds = 5
 /** For a figure and its limit, in turns. */
 const turns = quick ? 1 : 5
-const inFlight = 250
 
 interface Line {
   readonly what: string
@@ -61,7 +53,7 @@ interface Line {
 const idle = table({ label: 'idle', messages: [], init: () => null, handlers: {} })
 
 const runs = (part: string) => (flags.part ?? part) === part
-const lines = [...(runs('local') ? await onOneNode() : []), ...(await betweenTwoNodes())]
+const lines = [...(await exchanges()), ...(runs('local') ? await onOneNode() : [])]
 if (json) process.stdout.write(`${JSON.stringify({ benchmark: 'actors', lines }, null, 2)}\n`)
 else print(lines)
 
@@ -95,19 +87,10 @@ async function startStage(node: Node): Promise<(run: (cx: Context) => void) => v
 async function onOneNode(): Promise<Line[]> {
   const broker = memoryBroker({ clock: systemClock })
   const ports = systemPorts({ transport: broker.transport('one'), log: { level: 'error' } })
-  const count = { items: 0, answers: 0 }
-  const node = await startNode({ name: 'one', ports, children: [sink(count), source()] })
+  const node = await startNode({ name: 'one', ports, children: [] })
   const turn = await startStage(node)
   try {
-    turn((cx) => cx.send(pid('source', 'one'), Flood, { to: pid('sink', 'one'), bytes: 16 }))
-    const sends = await inWindows(windows, () => count.items)
-    turn((cx) => cx.send(pid('source', 'one'), Enough, {}))
-    const stop = host(node, asker({ id: 'sink', node: 'one' }, inFlight, 16, count))
-    const asks = await inWindows(windows, () => count.answers)
-    stop()
     return [
-      rate('local messages, one way', sends, '1 M/s'),
-      rate(`local requests, ${inFlight} in flight`, asks),
       rate('start and stop of an actor', await repeated((done) => startAndStop(turn, done))),
       rate('timer set and cancelled', await repeated((done) => setTimers(turn, done))),
       rate(`exits told, ${pairs} linked pairs`, await repeated((done) => breakLinks(node, done))),
@@ -180,93 +163,49 @@ function breakLinks(node: Node, done: (operations: number) => void): void {
   for (const stop of stops) stop()
 }
 
-async function betweenTwoNodes(): Promise<Line[]> {
-  const server = await startNatsServer()
-  const path = installedFile('benchmarks/support/actor-peer')
-  const peer = spawn(process.execPath, [...process.execArgv, path, server.url], {
-    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-  })
-  try {
-    await once(peer, 'message')
-    const nats = await connect({ servers: server.url, noAsyncTraces: true })
-    const ports = systemPorts({
-      transport: natsTransport({ servers: [server.url] }),
-      log: { level: 'error' },
+/** Messages and requests. Each is measured in turns with its limit, because the load of the machine changes. */
+async function exchanges(): Promise<Line[]> {
+  const all: ReadonlyArray<readonly [part: string, what: string, target: string, ActorsCase]> = [
+    ['local', 'local messages, one way', '1 M/s', { nodes: 1, bytes: 16 }],
+    ['local', 'local requests, 250 in flight', '', { nodes: 1, bytes: 16, in_flight: 250 }],
+    ['messages', 'two nodes, one way, 128 B', '80 %', { nodes: 2, bytes: 128 }],
+    ['messages', 'two nodes, one way, 1024 B', '80 %', { nodes: 2, bytes: 1024 }],
+    [
+      'requests',
+      'two nodes, requests, 250 in flight',
+      '80 %',
+      { nodes: 2, bytes: 128, in_flight: 250 },
+    ],
+    [
+      'requests',
+      'two nodes, requests, 1 in flight',
+      '80 %',
+      { nodes: 2, bytes: 128, in_flight: 1 },
+    ],
+  ]
+  const measured: Line[] = []
+  for (const [part, what, target, given] of all) {
+    if (!runs(part)) continue
+    const cases = Array.from({ length: turns }, () => given)
+    const { results } = await measurePlan({ benchmark: 'actors', cases, durationMs })
+    const limits = results.flatMap(({ bare_nats }) => bare_nats ?? [])
+    measured.push({
+      ...rate(
+        what,
+        results.map(({ per_second }) => per_second),
+      ),
+      target,
+      ...(limits.length > 0 && {
+        limit: median(limits.map(({ per_second }) => per_second)),
+        ratio: median(limits.map(({ ratio }) => ratio)),
+      }),
     })
-    const count = { items: 0, answers: 0 }
-    const node = await startNode({ name: 'here', ports, children: [sink(count)] })
-    const turn = await startStage(node)
-    const measured: Line[] = []
-    for (const bytes of runs('messages') ? [128, 1024] : []) {
-      const ours = async () => {
-        turn((cx) => cx.send(pid('source', 'peer'), Flood, { to: pid('sink', 'here'), bytes }))
-        const rates = await inWindows(windows, () => count.items)
-        turn((cx) => cx.send(pid('source', 'peer'), Enough, {}))
-        return rates
-      }
-      const raw = () => rawThroughput(nats, server.url, bytes, windows)
-      measured.push(await besides(`two nodes, one way, ${bytes} B`, ours, raw, '80 %'))
-    }
-    for (const window of runs('requests') ? [inFlight, 1] : []) {
-      const ours = async () => {
-        const stop = host(node, asker({ id: 'sink', node: 'peer' }, window, 128, count))
-        const rates = await inWindows(windows, () => count.answers)
-        stop()
-        return rates
-      }
-      const raw = () => rawRequests(nats, window)
-      measured.push(await besides(`two nodes, requests, ${window} in flight`, ours, raw, '80 %'))
-    }
-    await node.stop()
-    await nats.close()
-    return measured
-  } finally {
-    peer.kill('SIGKILL')
-    await server.stop()
   }
+  return measured
 }
 
-/** Requests per second from one bare client to another in the other process. */
-async function rawRequests(nats: NatsConnection, window: number): Promise<number[]> {
-  const payload = new Uint8Array(128)
-  let answers = 0
-  let stopping = false
-  const one = async (): Promise<void> => {
-    while (!stopping) {
-      await nats.request('raw.echo', payload, { timeout: 5000 })
-      answers++
-    }
-  }
-  const all = Array.from({ length: window }, one)
-  const rates = await inWindows(windows, () => answers)
-  stopping = true
-  await Promise.all(all)
-  return rates
-}
-
-function rate(what: string, rates: readonly number[], target?: string): Line {
-  const line = { what, value: median(rates), unit: '/s' as const, spread: spread(rates) }
-  return target === undefined ? line : { ...line, target }
-}
-
-/**
- * Measures a figure and its limit in turns, because the load of the machine changes under both. The
- * ratio is the median over the turns.
- */
-async function besides(
-  what: string,
-  ours: () => Promise<number[]>,
-  raw: () => Promise<number[]>,
-  target?: string,
-): Promise<Line> {
-  const rates: number[] = []
-  const limits: number[] = []
-  for (let turn = 0; turn < turns; turn++) {
-    rates.push(median(await ours()))
-    limits.push(median(await raw()))
-  }
-  const ratio = median(rates.map((value, turn) => value / (limits[turn] ?? Number.NaN)))
-  return { ...rate(what, rates, target), limit: median(limits), ratio }
+function rate(what: string, rates: readonly number[]): Line {
+  return { what, value: median(rates), unit: '/s', spread: spread(rates) }
 }
 
 function print(lines: readonly Line[]): void {

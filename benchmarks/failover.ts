@@ -17,6 +17,9 @@ import { spawn } from 'node:child_process'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { subjects } from '../protocol/subjects.ts'
+import { lightScheduler } from '../src/bench/light-scheduler.ts'
+import { median } from '../src/bench/statistics.ts'
+import { TaskStream } from '../src/bench/task-stream.ts'
 import {
   agentsAdded,
   type BenchCluster,
@@ -25,11 +28,7 @@ import {
   startBenchCluster,
 } from './support/bench-cluster.ts'
 import { interruptions } from './support/interruptions.ts'
-import { lightScheduler } from './support/light-scheduler.ts'
 import { type FailOver, Masters } from './support/masters.ts'
-import { rawThroughput } from './support/raw-nats.ts'
-import { median } from './support/statistics.ts'
-import { TaskStream } from './support/task-stream.ts'
 
 const { values: flags } = parseArgs({
   options: {
@@ -129,7 +128,7 @@ async function agentsBack(): Promise<Line[]> {
       throw new Error(`after the failover there are ${agents} agents with ${running} tasks`)
     }
     const windows = { count: 5, ms: 200 }
-    const raw = median(await rawThroughput(bench.nats, bench.url, reregistrationBytes, windows))
+    const raw = median(await bench.rawThroughput(reregistrationBytes, windows))
     const limit = simulatedAgents / raw
     const line = (what: string, seconds: number) => ({ what, median: seconds, max: seconds })
     const returned = `${simulatedAgents} agents with ${tasks} tasks back`

@@ -13,19 +13,12 @@ import { writeFileSync } from 'node:fs'
 import { get, type IncomingMessage } from 'node:http'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
-import { wires } from '../actors/gateway/v1/protobuf/index.ts'
-import { freePort } from '../src/cli/commands/up/occupied.ts'
+import { type OffersResult, transports } from '../src/bench/frameworks.ts'
+import { readRecords } from '../src/bench/http-scheduler.ts'
+import { inWindows, median } from '../src/bench/statistics.ts'
 import { installedFile } from '../src/installed.ts'
-import {
-  agentsAdded,
-  type BenchNode,
-  simulatedAgentsModule,
-  startBenchCluster,
-} from './support/bench-cluster.ts'
-import { httpScheduler, readRecords } from './support/http-scheduler.ts'
-import { lightScheduler } from './support/light-scheduler.ts'
 import { drawOffers, mesos } from './support/offers-chart.ts'
-import { inWindows, median, spread } from './support/statistics.ts'
+import { measurePlan } from './support/plans.ts'
 
 const { values: flags } = parseArgs({
   options: {
@@ -45,12 +38,6 @@ if (flags.chart !== undefined && agents !== mesos.agents) {
   process.exit(2)
 }
 
-interface Seen {
-  readonly offers: number
-  readonly events: number
-  readonly bytes: number
-}
-
 interface Figures {
   readonly way: string
   readonly offersPerSecond: number
@@ -64,23 +51,17 @@ interface Figures {
   readonly limit: number | undefined
 }
 
-async function measure(way: string, seen: () => Seen, gateway: BenchNode): Promise<Figures> {
-  while (seen().offers < 3 * agents) await new Promise((resolve) => setTimeout(resolve, 10))
-  const [begin, cpuMs, before] = [performance.now(), gateway.usage().cpuMs, { ...seen() }]
-  const rates = await inWindows(windows, () => seen().offers)
-  const usedMs = gateway.usage().cpuMs - cpuMs
-  const offers = seen().offers - before.offers
-  const overHttp = way !== 'NATS'
-  const bytesPerEvent = (seen().bytes - before.bytes) / (seen().events - before.events)
-  const offersPerEvent = offers / (seen().events - before.events)
+async function figuresOf(result: OffersResult): Promise<Figures> {
+  const { transport, per_second, spread, cpu, offers_per_event, bytes_per_event } = result
   return {
-    way,
-    offersPerSecond: median(rates),
-    spread: spread(rates),
-    gatewayCpu: usedMs / (performance.now() - begin),
-    gatewayMicros: (usedMs * 1000) / offers,
-    bytesPerOffer: bytesPerEvent / offersPerEvent,
-    limit: overHttp ? (await bareRecords(Math.round(bytesPerEvent))) * offersPerEvent : undefined,
+    way: transport,
+    offersPerSecond: per_second,
+    spread,
+    gatewayCpu: cpu.gateway?.cores ?? 0,
+    gatewayMicros: cpu.gateway?.microseconds_each ?? 0,
+    bytesPerOffer: bytes_per_event / offers_per_event,
+    limit:
+      transport === 'nats' ? undefined : (await bareRecords(bytes_per_event)) * offers_per_event,
   }
 }
 
@@ -105,41 +86,15 @@ async function bareRecords(bytes: number): Promise<number> {
   }
 }
 
+const cases = transports.map((transport) => ({ agents, frameworks: 1, transport, interval_ms: 10 }))
+const plan = { benchmark: 'offers', cases, durationMs: windows.count * windows.ms } as const
+const { results } = await measurePlan(plan, flags.profile, 'gateway')
 const figures: Figures[] = []
-const bench = await startBenchCluster()
-try {
-  const interval = ['--allocation-interval-ms', '10']
-  await bench.start('master', ['--work-dir', bench.directory(), ...interval])
-  const port = await freePort(0)
-  const execArgv = flags.profile ? ['--cpu-prof', `--cpu-prof-dir=${flags.profile}`] : []
-  const listen = ['--listen', `127.0.0.1:${port}`]
-  const gateway = await bench.start('gateway', listen, { execArgv })
-  await agentsAdded(bench, agents, () =>
-    bench.start(simulatedAgentsModule, ['--count', flags.agents, '--registration-backoff-ms', '0']),
-  )
-  const seen = { offers: 0, events: 0, bytes: 0 }
-  const light = await lightScheduler(bench.nats, bench.cluster, 'nats', {
-    offers(offers, scheduler, bytes) {
-      seen.offers += offers.length
-      seen.events++
-      seen.bytes += bytes
-      scheduler.decline(offers, 0)
-    },
-  })
-  figures.push(await measure('NATS', () => seen, gateway))
-  await light.teardown()
-  for (const wire of wires) {
-    const scheduler = await httpScheduler(port, wire, 'http')
-    figures.push(await measure(wire, () => scheduler.seen, gateway))
-    await scheduler.teardown()
-  }
-} finally {
-  await bench.stop()
-}
+for (const result of results) figures.push(await figuresOf(result as OffersResult))
 
 if (flags.chart !== undefined) {
   const rate = (wanted: string) => figures.find(({ way }) => way === wanted)!.offersPerSecond
-  const rates = { json: rate(wires[0]), protobuf: rate(wires[1]), nats: rate('NATS') }
+  const rates = { json: rate('json'), protobuf: rate('protobuf'), nats: rate('nats') }
   writeFileSync(flags.chart, drawOffers(rates))
 }
 if (flags.json) process.stdout.write(`${JSON.stringify({ benchmark: 'gateway', figures })}\n`)

@@ -14,8 +14,8 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
+import { usageOf } from '../src/bench/processes.ts'
 import { installedFile } from '../src/installed.ts'
-import { usageOf } from './support/bench-cluster.ts'
 
 const { values: flags } = parseArgs({
   options: {

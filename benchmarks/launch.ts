@@ -6,19 +6,21 @@
  * - the same with one in flight, for the latency;
  * - the same with limits, and in an image; the limits are a program that makes, uses and removes the same
  *   control groups, and `crun run` of the same files;
- * - simulated tasks on simulated agents, which measures the master; the limit is a bare client's messages to
- *   another one, of which a task takes nine (launch, and for each of two statuses: agent to master, master to
- *   framework, and the acknowledgement back over both).
+ * - simulated tasks on simulated agents, as in `meseta bench tasks`.
  *
  *     node build/benchmarks/launch.js [--quick] [--json] [--profile DIR] [--part NAME]
  *
- * The scheduler is a bare client in this process (support/light-scheduler.ts). An ext4 disk is slow to create
+ * The scheduler is a bare client in this process (src/bench/light-scheduler.ts). An ext4 disk is slow to create
  * files for minutes after many were deleted nearby: let some time pass between two runs, or give each a
  * TMPDIR of its own.
  */
 import { spawn } from 'node:child_process'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
+import type { TasksResult } from '../src/bench/frameworks.ts'
+import { lightScheduler } from '../src/bench/light-scheduler.ts'
+import { inWindows, median, percentile, spread } from '../src/bench/statistics.ts'
+import { TaskStream, type TaskStreamOptions } from '../src/bench/task-stream.ts'
 import { dockerArchive, hasImages } from '../test/support/image.ts'
 import { bareBundle } from './support/bare-bundle.ts'
 import { bareLimits } from './support/bare-limits.ts'
@@ -26,14 +28,9 @@ import {
   agentsAdded,
   type BenchCluster,
   type BenchNode,
-  ownUsage,
-  simulatedAgentsModule,
   startBenchCluster,
 } from './support/bench-cluster.ts'
-import { lightScheduler } from './support/light-scheduler.ts'
-import { rawThroughput } from './support/raw-nats.ts'
-import { inWindows, median, percentile, spread } from './support/statistics.ts'
-import { TaskStream, type TaskStreamOptions } from './support/task-stream.ts'
+import { measurePlan } from './support/plans.ts'
 
 const { values: flags } = parseArgs({
   options: {
@@ -55,11 +52,6 @@ const warmTasks = quick ? 1 : 2000
 const latencySamples = quick ? 10 : 100
 const simulatedAgents = quick ? 500 : 5000
 const simulatedInFlight = 2000
-/** The same for simulated tasks, where the compiler has to share two busy cores. */
-const warmSimulatedTasks = quick ? simulatedInFlight : 20_000
-/** Approximate size of a message about a task, bytes. */
-const taskMessageBytes = 400
-const messagesPerTask = 9
 
 interface Line {
   readonly what: string
@@ -133,8 +125,7 @@ async function streamed<T>(
 async function startMaster(bench: BenchCluster, intervalMs: number): Promise<BenchNode> {
   const options = ['--work-dir', bench.directory()]
   options.push('--allocation-interval-ms', String(intervalMs))
-  const execArgv = flags.profile ? ['--cpu-prof', `--cpu-prof-dir=${flags.profile}`] : []
-  return bench.start('master', options, { execArgv })
+  return bench.start('master', options)
 }
 
 async function realCommands(): Promise<Line[]> {
@@ -248,59 +239,27 @@ async function containers(): Promise<Line[]> {
 }
 
 async function simulatedTasks(): Promise<Line[]> {
-  const bench = await startBenchCluster()
-  try {
-    const master = await startMaster(bench, 100)
-    const processes: Record<string, () => { readonly cpuMs: number }> = {
-      master: master.usage,
-      broker: bench.broker.usage,
-      framework: ownUsage,
-    }
-    await agentsAdded(bench, simulatedAgents, async () => {
-      const agents = await bench.start(simulatedAgentsModule, ['--count', String(simulatedAgents)])
-      processes.agents = agents.usage
-    })
-    const options = {
-      name: 'simulated',
-      inFlight: simulatedInFlight,
-      perOffer: 10,
-      each: { cpus: 1, mem: 32 },
-      command: 'true',
-      refuseSeconds: 1,
-    }
-    const cpuMs = () => Object.values(processes).map((usage) => usage().cpuMs)
-    const seen = await streamed(bench, options, async (stream) => {
-      while (stream.finished < warmSimulatedTasks) await pause()
-      const [before, done] = [cpuMs(), stream.finished]
-      const rates = await inWindows(windows, () => stream.finished)
-      return {
-        rates,
-        spentMs: cpuMs().map((ms, at) => (ms - before[at]!) / (stream.finished - done)),
-      }
-    })
+  const given = { agents: simulatedAgents, frameworks: 1, in_flight: simulatedInFlight }
+  const cases = [{ ...given, transport: 'nats', interval_ms: 100 }] as const
+  const plan = { benchmark: 'tasks', cases, durationMs: windows.count * windows.ms } as const
+  const { results } = await measurePlan(plan, flags.profile)
+  return (results as TasksResult[]).map(({ per_second, spread, bare_nats, cpu }) => {
     const cpuMsByProcess = Object.fromEntries(
-      Object.keys(processes).map((name, at) => [name, seen.spentMs[at]!]),
+      Object.entries(cpu).map(([part, used]) => [part, used.microseconds_each / 1000]),
     )
-    const rawWindows = { count: 5, ms: 200 }
-    const raw = median(await rawThroughput(bench.nats, bench.url, taskMessageBytes, rawWindows))
-    const limit = raw / messagesPerTask
-    return [
-      {
-        what: `simulated tasks, ${simulatedAgents} agents, ${simulatedInFlight} in flight`,
-        value: median(seen.rates),
-        unit: 'tasks/s',
-        spread: spread(seen.rates),
-        limit,
-        ratio: median(seen.rates) / limit,
-        target: '10000/s',
-        mesos: 990,
-        cpuMsPerTask: cpuMsByProcess.master! + cpuMsByProcess.broker!,
-        cpuMsByProcess,
-      },
-    ]
-  } finally {
-    await bench.stop()
-  }
+    return {
+      what: `simulated tasks, ${simulatedAgents} agents, ${simulatedInFlight} in flight`,
+      value: per_second,
+      unit: 'tasks/s',
+      spread,
+      limit: bare_nats.per_second,
+      ratio: bare_nats.ratio,
+      target: '10000/s',
+      mesos: 990,
+      cpuMsPerTask: cpuMsByProcess.master! + cpuMsByProcess.broker!,
+      cpuMsByProcess,
+    }
+  })
 }
 
 function pause(): Promise<void> {

@@ -13,6 +13,8 @@ import { readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { encode } from '../protocol/codec.ts'
+import { lightScheduler } from '../src/bench/light-scheduler.ts'
+import { TaskStream } from '../src/bench/task-stream.ts'
 import {
   agentsAdded,
   type BenchCluster,
@@ -20,8 +22,6 @@ import {
   simulatedAgentsModule,
   startBenchCluster,
 } from './support/bench-cluster.ts'
-import { lightScheduler } from './support/light-scheduler.ts'
-import { TaskStream } from './support/task-stream.ts'
 
 const { values: flags } = parseArgs({
   options: {

@@ -10,11 +10,10 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { followFileBytesMax, GetAgents } from '../protocol/operator.ts'
+import { median, spread } from '../src/bench/statistics.ts'
 import { connectCluster } from '../src/cli/cluster/connection.ts'
 import { followFile } from '../src/cli/cluster/sandbox.ts'
 import { agentsAdded, startBenchCluster } from './support/bench-cluster.ts'
-import { rawThroughput } from './support/raw-nats.ts'
-import { median, spread } from './support/statistics.ts'
 
 const { values: flags } = parseArgs({
   options: {
@@ -56,7 +55,7 @@ try {
   }
   await client.close()
   const windows = { count: runs, ms: flags.quick ? 300 : 1000 }
-  const raw = await rawThroughput(bench.nats, bench.url, followFileBytesMax, windows)
+  const raw = await bench.rawThroughput(followFileBytesMax, windows)
   const limit = (median(raw) * followFileBytesMax) / 1e6
   const line = { value: median(rates), spread: spread(rates), limit, ratio: median(rates) / limit }
   if (flags.json) process.stdout.write(`${JSON.stringify([{ what: 'output, MB/s', ...line }])}\n`)

@@ -1,7 +1,7 @@
 /**
  * Runs a million short tasks on thousands of agents, for frameworks with different weights.
  * Measures the rate, the latency, the fairness, and the master's resources. Agents and executors
- * are simulated (support/simulated-agents.ts); broker, master, offers and statuses are real.
+ * are simulated (actors/simulated-agents/index.ts); broker, master, offers and statuses are real.
  *
  * node build/benchmarks/scale.js [--quick] [--json] [--tasks N] [--agents N]
  *
@@ -15,11 +15,10 @@
  */
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
+import { type LightScheduler, lightScheduler } from '../src/bench/light-scheduler.ts'
+import { median, percentile } from '../src/bench/statistics.ts'
+import { TaskStream } from '../src/bench/task-stream.ts'
 import { agentsAdded, simulatedAgentsModule, startBenchCluster } from './support/bench-cluster.ts'
-import { type LightScheduler, lightScheduler } from './support/light-scheduler.ts'
-import { rawThroughput } from './support/raw-nats.ts'
-import { median, percentile } from './support/statistics.ts'
-import { TaskStream } from './support/task-stream.ts'
 
 const { values: flags } = parseArgs({
   options: {
@@ -167,7 +166,7 @@ async function run(): Promise<Report> {
     const total = sums.reduce((sum, value) => sum + value, 0)
     const weightSum = weights.reduce((sum, value) => sum + value, 0)
     const rawWindows = { count: 5, ms: quick ? 100 : 200 }
-    const raw = median(await rawThroughput(bench.nats, bench.url, taskMessageBytes, rawWindows))
+    const raw = median(await bench.rawThroughput(taskMessageBytes, rawWindows))
     return {
       benchmark: 'scale',
       agents,

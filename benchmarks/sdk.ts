@@ -3,21 +3,21 @@
  *
  * node build/benchmarks/sdk.js [--quick] [--json] [--agents N]
  *
- * The reference is the bare client of the other benchmarks (support/light-scheduler.ts). The two take turns on one
+ * The reference is the bare client of the other benchmarks (src/bench/light-scheduler.ts). The two take turns on one
  * cluster.
  */
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
+import { lightScheduler } from '../src/bench/light-scheduler.ts'
+import { ownUsage } from '../src/bench/processes.ts'
+import { inWindows, median, spread } from '../src/bench/statistics.ts'
 import { connectScheduler } from '../src/framework/index.ts'
 import {
   agentsAdded,
   type BenchCluster,
-  ownUsage,
   simulatedAgentsModule,
   startBenchCluster,
 } from './support/bench-cluster.ts'
-import { lightScheduler } from './support/light-scheduler.ts'
-import { inWindows, median, spread } from './support/statistics.ts'
 
 const { values: flags } = parseArgs({
   options: {

@@ -11,11 +11,11 @@
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { ApplyWork, ScaleService } from '../protocol/work.ts'
+import { lightScheduler } from '../src/bench/light-scheduler.ts'
+import { median } from '../src/bench/statistics.ts'
+import { TaskStream } from '../src/bench/task-stream.ts'
 import { callScheduler } from '../src/cli/workloads/client.ts'
 import { agentsAdded, simulatedAgentsModule, startBenchCluster } from './support/bench-cluster.ts'
-import { lightScheduler } from './support/light-scheduler.ts'
-import { median } from './support/statistics.ts'
-import { TaskStream } from './support/task-stream.ts'
 import { applyWork, schedulerClient, untilRunning } from './support/work.ts'
 
 const { values: flags } = parseArgs({

@@ -393,6 +393,14 @@ channels:
         $ref: "#/components/messages/workRoutes.GET_ROUTES"
       GET_CERTIFICATE:
         $ref: "#/components/messages/workRoutes.GET_CERTIFICATE"
+  workLogins:
+    address: "{cluster}.work.logins"
+    description: "Requests of servers for the logins of tasks."
+    parameters:
+      cluster: {}
+    messages:
+      GET_TASK_LOGINS:
+        $ref: "#/components/messages/workLogins.GET_TASK_LOGINS"
   workFile:
     address: "{cluster}.work.file"
     description: "Requests of agents for files that were sent with a job."
@@ -733,6 +741,8 @@ channels:
         $ref: "#/components/messages/workRoutes.GET_ROUTES.reply"
       workRoutes.GET_CERTIFICATE.reply:
         $ref: "#/components/messages/workRoutes.GET_CERTIFICATE.reply"
+      workLogins.GET_TASK_LOGINS.reply:
+        $ref: "#/components/messages/workLogins.GET_TASK_LOGINS.reply"
       workFile.GET_SENT_FILE.reply:
         $ref: "#/components/messages/workFile.GET_SENT_FILE.reply"
       workNames.GET_NAMES.reply:
@@ -2631,6 +2641,19 @@ operations:
         $ref: "#/channels/replies"
       messages:
         - $ref: "#/channels/replies/messages/workRoutes.GET_CERTIFICATE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workLogins.GET_TASK_LOGINS:
+    action: "receive"
+    summary: "The logins that the broker of a server must accept. It is answered when they change, or after a few seconds."
+    channel:
+      $ref: "#/channels/workLogins"
+    messages:
+      - $ref: "#/channels/workLogins/messages/GET_TASK_LOGINS"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workLogins.GET_TASK_LOGINS.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
   workFile.GET_SENT_FILE:
     action: "receive"
@@ -8330,6 +8353,86 @@ components:
               data:
                 type: "string"
                 contentEncoding: "base64"
+    workLogins.GET_TASK_LOGINS:
+      name: "GET_TASK_LOGINS"
+      summary: "The logins that the broker of a server must accept. It is answered when they change, or after a few seconds."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_task_logins"
+        properties:
+          type:
+            type: "string"
+            const: "GET_TASK_LOGINS"
+          get_task_logins:
+            type: "object"
+            required:
+              - "server"
+              - "issuer"
+              - "certificate"
+            properties:
+              server:
+                type: "string"
+              issuer:
+                type: "string"
+                pattern: "^A[A-Z2-7]{55}$"
+              certificate:
+                type: "string"
+              loaded:
+                type: "object"
+                required:
+                  - "leader"
+                  - "number"
+                properties:
+                  leader:
+                    type: "string"
+                  number:
+                    type: "integer"
+                    minimum: 0
+                    maximum: 4294967295
+    workLogins.GET_TASK_LOGINS.reply:
+      name: "GET_TASK_LOGINS reply"
+      summary: "Answers GET_TASK_LOGINS."
+      payload:
+        type: "object"
+        required:
+          - "revision"
+        properties:
+          revision:
+            type: "object"
+            required:
+              - "leader"
+              - "number"
+            properties:
+              leader:
+                type: "string"
+              number:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+          logins:
+            type: "array"
+            items:
+              type: "object"
+              required:
+                - "key"
+                - "issuer"
+                - "role"
+                - "actors"
+              properties:
+                key:
+                  type: "string"
+                  pattern: "^A[A-Z2-7]{55}$"
+                issuer:
+                  type: "string"
+                  pattern: "^A[A-Z2-7]{55}$"
+                role:
+                  type: "string"
+                actors:
+                  type: "boolean"
+                framework:
+                  type: "string"
     workFile.GET_SENT_FILE:
       name: "GET_SENT_FILE"
       summary: "A chunk of a sent file, counted from 0, for a task that runs on resources of `role`."
@@ -9856,6 +9959,16 @@ components:
             $ref: "#/components/schemas/Resource"
         offer_constraints:
           $ref: "#/components/schemas/OfferConstraints"
+        held_offers:
+          type: "object"
+          required:
+            - "count"
+            - "seconds"
+          properties:
+            count:
+              type: "integer"
+            seconds:
+              type: "number"
     HealthCheck:
       type: "object"
       properties:

@@ -36,6 +36,7 @@ const groups = [
     title: 'Status and diagnostics',
     commands: ['status', 'top', 'events', 'leader', 'node', 'actor', 'doctor', 'debug'],
   },
+  { name: 'bench', title: 'Benchmarks', commands: ['bench'] },
   { name: 'shell', title: 'Completion and version', commands: ['completion', 'version'] },
 ]
 

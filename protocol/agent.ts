@@ -26,7 +26,12 @@ export const RunningExecutor = Type.Object({
 export type RunningExecutor = Static<typeof RunningExecutor>
 
 /** Identifies a task whose state the other side does not know. */
-export const TaskReference = Type.Object({ framework_id: FrameworkId, task_id: TaskId })
+export const TaskReference = Type.Object({
+  framework_id: FrameworkId,
+  task_id: TaskId,
+  /** The framework has the capability PARTITION_AWARE. Absent from masters before 0.4.0. */
+  partition_aware: Type.Optional(Type.Boolean()),
+})
 export type TaskReference = Static<typeof TaskReference>
 
 /** Identifies an operation whose state the other side does not know. */
@@ -229,8 +234,7 @@ export const KillTask = message(
   'Kills a task: SIGTERM, then SIGKILL after the grace period.',
   Type.Object({
     epoch: Epoch,
-    framework_id: FrameworkId,
-    task_id: TaskId,
+    ...TaskReference.properties,
     kill_policy: Type.Optional(KillPolicy),
     /** The role for which the task is preempted. Its last status says so. */
     preempted_for: Type.Optional(Type.String()),

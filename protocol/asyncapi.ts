@@ -2,6 +2,7 @@
  * Generates the AsyncAPI 3 document from the declarations: all messages that frameworks, executors,
  * operators and observers can send and receive. `docs/generate.ts` writes it to a file.
  */
+
 import type { TSchema } from 'typebox'
 import { ErrorReply } from './errors.ts'
 import { clusterEvents } from './events.ts'
@@ -13,6 +14,7 @@ import { agentCalls, masterCalls } from './operator.ts'
 import { workEvents } from './routes.ts'
 import { OffersEvent, RescindEvent, schedulerCalls, schedulerEvents } from './scheduler.ts'
 import { defaultCluster, type ExecutorAddress, subjects } from './subjects.ts'
+import { GetTaskLogins } from './task-logins.ts'
 import * as documents from './v1/index.ts'
 import { GetRoutes, workCalls } from './work.ts'
 import { GetCertificate } from './work-certificates.ts'
@@ -122,6 +124,13 @@ function channels(): Channel[] {
       description: 'Requests of proxies for the routes to services, and for their certificates.',
       action: 'receive',
       messages: [GetRoutes, GetCertificate],
+    },
+    {
+      name: 'workLogins',
+      address: of.workLogins,
+      description: 'Requests of servers for the logins of tasks.',
+      action: 'receive',
+      messages: [GetTaskLogins],
     },
     {
       name: 'workFile',

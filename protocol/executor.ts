@@ -19,7 +19,7 @@ import {
   idProblem,
   TaskId,
 } from './v1/ids.ts'
-import { type CheckStatusInfo, TaskStatus } from './v1/status.ts'
+import { type CheckStatusInfo, type TaskState, TaskStatus } from './v1/status.ts'
 import { TaskGroupInfo, TaskInfo } from './v1/task.ts'
 
 // --- Calls ---
@@ -103,6 +103,9 @@ function callProblem(call: Call): string | undefined {
   return undefined
 }
 
+/** They describe what a master knows of a task, not the task itself. */
+const statesOfMasters = new Set<TaskState>(['TASK_STAGING', 'TASK_UNREACHABLE', 'TASK_UNKNOWN'])
+
 /** Why an executor may not report this status. `source` has no safe default, so it is required. */
 function statusProblem(status: TaskStatus, executor: ExecutorId): string | undefined {
   if (status.uuid?.length !== 16) return 'uuid: must have 16 bytes'
@@ -110,10 +113,20 @@ function statusProblem(status: TaskStatus, executor: ExecutorId): string | undef
     return 'executor_id: must be the executor that sends this, or absent'
   }
   if (status.source !== 'SOURCE_EXECUTOR') return 'source: must be SOURCE_EXECUTOR'
-  if (status.state === 'TASK_STAGING') return 'state: must not be TASK_STAGING'
+  if (statesOfMasters.has(status.state)) return `state: must not be ${status.state}`
   const taskProblem = idProblem(status.task_id.value)
   if (taskProblem) return `task_id.value: ${taskProblem}`
+  if (depthOf(status.container_status?.container_id) > NESTING_MAX) {
+    return `container_status.container_id: must not have more than ${NESTING_MAX} levels`
+  }
   return status.check_status && checkStatusProblem(status.check_status)
+}
+
+/** Messages have at most 64 levels, and those that pass a status on add some. */
+const NESTING_MAX = 48
+
+function depthOf(id: ContainerId | undefined): number {
+  return id === undefined ? 0 : 1 + depthOf(id.parent)
 }
 
 function checkStatusProblem(check: CheckStatusInfo): string | undefined {

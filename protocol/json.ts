@@ -126,7 +126,8 @@ function fieldNormaliser(
   return (value) => (typeof value === 'string' && !names.has(value) ? undefined : value)
 }
 
-const numberText = /^\s*[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?\s*$/
+/** Each digit can match in only one way, so a long text takes linear time. */
+const numberText = /^\s*[+-]?(\d+(\.\d*)?|\.\d+)([eE][+-]?\d+)?\s*$/
 
 function numberOf(value: unknown): unknown {
   if (typeof value === 'bigint') return Number(value)
@@ -138,8 +139,11 @@ function booleanOf(value: unknown): unknown {
   return value === 'false' ? false : value
 }
 
-/** Standard alphabet with padding, without white space. */
-const base64Text = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/
+/**
+ * Standard alphabet with padding, without white space. It repeats no group, because the engine
+ * would need stack for each repetition.
+ */
+const base64Text = /^[A-Za-z0-9+/]*={0,2}$/
 
 function bytesOf(value: unknown): unknown {
   if (typeof value !== 'string' || value.length % 4 !== 0 || !base64Text.test(value)) return value

@@ -57,6 +57,14 @@ const nodeInfo = Type.Object({
   cluster: Type.String(),
   incarnation: Type.String(),
   age_seconds: Type.Number(),
+  /** The name of its module, or `program`. This and the next four are absent before 0.4.0. */
+  kind: Type.Optional(Type.String()),
+  host: Type.Optional(Type.String()),
+  /** Of Meseta. */
+  version: Type.Optional(Type.String()),
+  /** The id and the resident memory of its process, which may host other nodes too. */
+  pid: Type.Optional(Type.Integer()),
+  memory_bytes: Type.Optional(Type.Integer()),
   /** Number of messages waiting in all mailboxes. */
   backlog: Type.Integer(),
   dead_letters: Type.Object({

@@ -96,3 +96,6 @@ export const ExplainOffers = list(
 
 /** All of these calls, which a master accepts. */
 export const offerCalls = [GetOffers, RescindOffers, WatchOffers, ExplainOffers] as const
+
+/** An offer counts as held once its framework has left it unanswered for this long. */
+export const HELD_OFFER_MS = 10_000

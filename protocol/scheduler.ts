@@ -415,7 +415,10 @@ export const FailureEvent = event(
 export const ErrorEvent = event('ERROR', 'The subscription has ended. This is the last event.', {
   error: Type.Object({
     message: Type.String(),
-    /** Meseta only: RATE_LIMITED if calls were dropped because too many were waiting. */
+    /**
+     * Meseta only: FRAMEWORK_REMOVED if an operator tore the framework down, RATE_LIMITED if calls
+     * were dropped because too many were waiting.
+     */
     code: Type.Optional(Type.String()),
   }),
 })

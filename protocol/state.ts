@@ -64,3 +64,7 @@ export const LocateState = message(
 
 /** Messages that a state accepts. */
 export const stateMessages = [FetchVariable, StoreVariable, ExpungeVariable, ListVariables] as const
+
+/** Variables of an instance with `state_replicas`: the nodes that should have a replica, and all that may have one. */
+export const STATE_REPLICAS = 'MESETA_STATE_REPLICAS'
+export const STATE_NODES = 'MESETA_STATE_NODES'

@@ -75,6 +75,11 @@ export function untoken(encoded: string): string | undefined {
   }
 }
 
+/** Where the members of a group of actors announce themselves. */
+export function groupSubject(cluster: string, group: string): string {
+  return `${cluster}.group.${token(group)}`
+}
+
 /**
  * Builders, patterns and parsers for the subjects of one cluster. Parsers return undefined for
  * other subjects.
@@ -139,6 +144,8 @@ export interface Subjects {
   readonly workEvent: string
   /** Where proxies ask that scheduler for routes and their certificates, and for nothing else. */
   readonly workRoutes: string
+  /** Where servers ask that scheduler for the logins of tasks. */
+  readonly workLogins: string
   /** Where agents request files that were sent to that scheduler. */
   readonly workFile: string
   /** Where agents request the names of services from that scheduler. */
@@ -230,6 +237,7 @@ export function subjects(cluster: string): Subjects {
     workCall: `${cluster}.work.call`,
     workEvent: `${cluster}.work.event`,
     workRoutes: `${cluster}.work.routes`,
+    workLogins: `${cluster}.work.logins`,
     workFile: `${cluster}.work.file`,
     workNames: `${cluster}.work.names`,
     namesEvent: `${cluster}.names.event`,

@@ -87,9 +87,16 @@ export const StreamAcknowledged = message(
   Type.Object({ ...stream, state: TaskState, closed: Type.Boolean() }),
 )
 
+export const AcknowledgementIgnored = message(
+  'ACKNOWLEDGEMENT_IGNORED',
+  'An acknowledgement was a repetition, or not for the status in flight.',
+  Type.Object(stream),
+)
+
 export const updatesToAgent = [
   StreamsRecovered,
   UpdateStored,
   ForwardUpdate,
   StreamAcknowledged,
+  AcknowledgementIgnored,
 ] as const

@@ -41,6 +41,11 @@ export function idPrefixOf(fullName: string): string {
   return fullName.replaceAll('/', '~')
 }
 
+/** The name of an actor node, from a full name or the id of a task. It may not contain `/`, `~` and `.`. */
+export function nodeNameOf(name: string): string {
+  return name.replaceAll(/[/~]/g, ':').replaceAll('.', '+')
+}
+
 /** The role in the id of a task of a service or job, unless that is the default role. */
 export function roleOfTaskId(id: string): string | undefined {
   return /^(.+)~[\w-]+-\d+-[0-9a-f]{8}$/.exec(id)?.[1]?.replaceAll('~', '/')

@@ -201,7 +201,13 @@ function entryPoints() {
     'src/cli/load.ts',
     'src/containers/fetcher/main.ts',
     'src/containers/images/main.ts',
+    'src/input/shared-packages.ts',
     'src/names/main.ts',
+    'src/bench/peer-main.ts',
+    'src/bench/publisher-main.ts',
+    'src/cli/commands/bench/runs.ts',
+    'actors/gateway/v1/protobuf/index.ts',
+    'actors/simulated-agents/index.ts',
     'src/adapters/processes/launcher-main.ts',
     ...drivers
       .flatMap((folder) => below(join(root, folder)))

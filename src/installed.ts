@@ -1,4 +1,5 @@
 /** The location of Meseta's own files: TypeScript in the sources, JavaScript in the package. */
+import { createRequire } from 'node:module'
 import { extname, join, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
@@ -15,6 +16,12 @@ const base = here.slice(0, here.lastIndexOf(`${sep}src${sep}`))
  */
 export function installedFile(module: string): string {
   return join(base, `${module}${extname(here)}`)
+}
+
+/** The program and arguments that start this installation's `meseta`, from any directory. */
+export function installedCommand(): string[] {
+  const loader = extname(here) === '.ts' ? ['--import', createRequire(here).resolve('tsx')] : []
+  return [process.execPath, ...loader, installedFile('src/cli/main')]
 }
 
 /** A source file in another language, which the build copies. */

@@ -37,7 +37,12 @@ import { type Report, reportVariable } from './support/report.ts'
 const isLong = (path: string) => path.endsWith('-long.test.ts')
 const isEngine = (path: string) => path.startsWith(join('test', 'engines'))
 /** The slowest files start first, so that none of them runs alone at the end. */
-const slowness = [/^test.engines/, /^test.simulation.*-long/, /-long/, /^test.integration/]
+const slowness = [
+  /^test.engines|packages-long/,
+  /^test.simulation.*-long/,
+  /-long/,
+  /^test.integration/,
+]
 /** How much of the end of a file's output is kept, in characters. */
 const outputKept = 1_000_000
 /**

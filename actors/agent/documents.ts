@@ -3,6 +3,7 @@
 import type { RegisterAgent, ReregisterAgent } from '../../protocol/agent.ts'
 import type { Payload } from '../../protocol/message.ts'
 import type { AgentTasks } from '../../protocol/operator.ts'
+import { abridged, sizeLimits, sizeOf } from '../../protocol/sizes.ts'
 import type { AgentCapabilityType } from '../../protocol/v1/agent.ts'
 import type { Operation } from '../../protocol/v1/offer.ts'
 import type { TaskState, TaskStatus } from '../../protocol/v1/status.ts'
@@ -99,10 +100,7 @@ export function firstRegistration({
 /** The registration of a returning agent. */
 export function reregistration(state: AgentState): Payload<typeof ReregisterAgent> {
   const frameworks = [...state.frameworks.values()].filter(({ terminating }) => !terminating)
-  return {
-    ...firstRegistration(state),
-    disk_age: state.diskAge,
-    operations: operationDocuments(state),
+  const work = {
     tasks: frameworks.flatMap(({ tasks }) => [...tasks.values()].map(documentOf)),
     executors: frameworks.flatMap(({ id, executors }) =>
       [...executors.values()]
@@ -111,6 +109,25 @@ export function reregistration(state: AgentState): Payload<typeof ReregisterAgen
     ),
     frameworks: frameworks.map(({ info }) => info),
   }
+  const rest = {
+    ...firstRegistration(state),
+    disk_age: state.diskAge,
+    operations: operationDocuments(state),
+  }
+  return { ...rest, ...fitting(work, sizeLimits.message - sizeOf(rest)) }
+}
+
+/** The master's books depend on these fields, and on every entry of the report. */
+const essential = ['resources', 'role', 'roles', 'principal', 'capabilities']
+
+/** Shortens descriptions and statuses if the report would not fit into one message. */
+function fitting<Lists extends Record<string, readonly object[]>>(lists: Lists, bytesMax: number) {
+  if (sizeOf(lists) <= bytesMax) return lists
+  const share = bytesMax / Object.values(lists).flat().length
+  const fits = (entry: object) => sizeOf(entry) <= share
+  const short = (entry: object) => (fits(entry) ? entry : abridged(entry, fits, essential))
+  const shortened = Object.entries(lists).map(([name, list]) => [name, list.map(short)])
+  return Object.fromEntries(shortened) as Lists
 }
 
 /** Operations whose outcome is not acknowledged. */

@@ -83,7 +83,8 @@ export const AgentOptions = Type.Object({
   }),
   nats_url: Type.String({
     default: '',
-    description: 'address of the broker for executors; default: MESETA_NATS_URL, or loopback',
+    description:
+      'address of the broker for executors, and for tasks with a login; default: MESETA_NATS_URL, or loopback',
   }),
   registration_backoff_ms: ms(1000, 'longest wait before the first registration attempt'),
   executor_registration_timeout_ms: ms(60_000, 'time a new executor has to subscribe'),

@@ -66,6 +66,8 @@ export interface Executor {
   readonly command: boolean
   /** As they were at its launch. */
   readonly teams?: TeamSettings | undefined
+  /** The brokers for its programs, once its actor has started. */
+  natsUrl?: string
   phase: ExecutorPhase
   /** Its actor, while it lives. */
   pid: Pid | undefined
@@ -178,6 +180,17 @@ export interface AgentState {
   moved: boolean
   /** Executors that have ended, and may be removed at the end of this turn. */
   readonly ended: Set<Executor>
+  /** `framework/task` -> number of acknowledgements that the update streams have yet to handle. */
+  readonly acknowledging: Map<string, number>
+  /** Commands that wait for a task id, by framework; oldest first (tasks/reused-ids.ts). */
+  readonly held: Map<string, HeldCommand[]>
+}
+
+export interface HeldCommand {
+  /** Of the master that sent it. */
+  readonly epoch: number
+  readonly run: () => void
+  readonly mustWait: (() => boolean) | undefined
 }
 
 export function newAgentState(args: AgentArgs, startedMs: number): AgentState {
@@ -222,6 +235,8 @@ export function newAgentState(args: AgentArgs, startedMs: number): AgentState {
     restored: false,
     moved: false,
     ended: new Set(),
+    acknowledging: new Map(),
+    held: new Map(),
   }
 }
 

@@ -98,7 +98,8 @@ function repeat(
         cx.cancel(`${name} time-out`)
         if (checked.isOver()) return
         take(outcome.ok ? outcome.value : undefined)
-        cx.after(name, interval_seconds * 1000, check)
+        // At least a moment, so that a check that fails at once cannot occupy the agent.
+        cx.after(name, Math.max(1, interval_seconds * 1000), check)
       },
     )
   }

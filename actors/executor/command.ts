@@ -40,6 +40,7 @@ import {
   type ExecutorContext,
   executorVariables,
 } from './environment.ts'
+import { taskLoginVariables } from './login.ts'
 import { watchProgress } from './progress.ts'
 
 const behaviour = statechart<CommandState, typeof agentToExecutor, CommandArgs>({
@@ -122,6 +123,7 @@ export function programOf(task: TaskInfo, context: ExecutorContext): Result<Prog
     ...executorVariables(context),
     MESOS_TASK_ID: task.task_id.value,
     ...(role === undefined ? {} : { MESOS_ALLOCATION_ROLE: role }),
+    ...taskLoginVariables(task, context),
     ...variables.value,
   }
   const { framework, switchUser, teams, support, shared = [] } = context

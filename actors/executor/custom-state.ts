@@ -76,3 +76,19 @@ export function newCustomState(args: CustomArgs): CustomState {
     exit: undefined,
   }
 }
+
+export function addressOf({ args }: CustomState) {
+  return {
+    agent: args.context.agent_id,
+    framework: args.context.framework.id?.value ?? '',
+    executor: args.context.executor_id,
+    container: args.container_id,
+  }
+}
+
+export function idsOf({ args }: CustomState) {
+  return {
+    framework_id: args.context.framework.id ?? { value: '' },
+    executor_id: args.executor.executor_id,
+  }
+}

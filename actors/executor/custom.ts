@@ -8,6 +8,7 @@
  * only logged; the end of the container decides.
  */
 
+import { decodeLimits } from '../../protocol/codec.ts'
 import {
   agentToExecutor,
   ExecutorEnded,
@@ -27,12 +28,10 @@ import {
   subjects,
 } from '../../protocol/index.ts'
 import type { Payload } from '../../protocol/message.ts'
+import { sizeLimits } from '../../protocol/sizes.ts'
 import { isTerminal } from '../../protocol/v1/status.ts'
-import type { TaskInfo } from '../../protocol/v1/task.ts'
 import type { ChildSpec, Context, Delivery } from '../../src/runtime/index.ts'
 import { statechart } from '../../src/runtime/index.ts'
-import { hasLost, unseal } from '../../src/security/secrets/index.ts'
-import { uuidBytes } from '../../src/uuid.ts'
 import {
   type ContainerConfig,
   type ContainerEvents,
@@ -44,8 +43,9 @@ import {
   teamConfigOf,
   type UserRequest,
 } from '../containers/index.ts'
+import { launchesSeen, publish, publishLaunch } from './custom-events.ts'
 import { customMachine } from './custom-machine.ts'
-import type { Cause, CustomArgs, CustomState } from './custom-state.ts'
+import { addressOf, type Cause, type CustomArgs, type CustomState, idsOf } from './custom-state.ts'
 import { argvOf, commandVariables, endpointVariables, executorVariables } from './environment.ts'
 import { loginVariables, makeLogin, needsLogin, renewLogin } from './login.ts'
 
@@ -53,6 +53,7 @@ import { loginVariables, makeLogin, needsLogin, renewLogin } from './login.ts'
 const resubscribeMs = 250
 /** How long a broker may take to deliver the last messages of an ended program, ms. */
 const flushTimeoutMs = 1000
+const limits = Object.freeze({ ...decodeLimits, bytesMax: sizeLimits.message })
 
 const behaviour = statechart<CustomState, typeof agentToExecutor, CustomArgs>({
   label: 'custom executor',
@@ -63,8 +64,7 @@ const behaviour = statechart<CustomState, typeof agentToExecutor, CustomArgs>({
       publish(state, { type: 'ACKNOWLEDGED', acknowledged: { task_id, uuid } }, cx)
     },
     SEND_EVENT(state, { event }, cx) {
-      if ((event as api.Event).type === 'HEARTBEAT') askToSubscribe(state, cx)
-      else publish(state, event as api.Event, cx)
+      sendEvent(state, event as api.Event, cx)
     },
     END_EXECUTOR(state, { max_grace_ms = Number.POSITIVE_INFINITY }, cx) {
       const graceMs = Math.min(state.args.context.shutdownGraceMs, max_grace_ms)
@@ -83,19 +83,17 @@ export function customExecutor(args: CustomArgs): ChildSpec<CustomArgs> {
   return { id: `executor-${args.container_id}`, behaviour, args }
 }
 
-function addressOf({ args }: CustomState) {
-  return {
-    agent: args.context.agent_id,
-    framework: args.context.framework.id?.value ?? '',
-    executor: args.context.executor_id,
-    container: args.container_id,
-  }
-}
-
-function idsOf({ args }: CustomState) {
-  return {
-    framework_id: args.context.framework.id ?? { value: '' },
-    executor_id: args.executor.executor_id,
+function sendEvent(state: CustomState, event: api.Event, cx: Context): void {
+  if (event.type === 'HEARTBEAT') askToSubscribe(state, cx)
+  else if (event.type === 'LAUNCH' || event.type === 'LAUNCH_GROUP') {
+    const sent = publishLaunch(state, event, cx)
+    for (const task of sent) state.tasks.set(task.task_id.value, task)
+    if (sent.length > 0) resize(state.container, containerConfigOf(state), cx)
+  } else {
+    const message = publish(state, event, cx)
+    if (message === undefined || event.type !== 'SUBSCRIBED') return
+    // It would wait for this event for ever.
+    destroy(state, { reason: 'REASON_CONTAINER_LAUNCH_FAILED', message }, cx)
   }
 }
 
@@ -207,7 +205,7 @@ function containerConfigOf({ args, tasks, login }: CustomState): ContainerConfig
 // ---- calls
 
 function receive(state: CustomState, { data, reply }: Delivery, cx: Context): void {
-  const decoded = decode(data)
+  const decoded = decode(data, limits)
   if (decoded.ok) state.format = decoded.value.format
   const call = decoded.ok
     ? api.validateCall(decoded.value.value)
@@ -266,65 +264,6 @@ function subscribe(state: CustomState, call: api.CallOf<'SUBSCRIBE'>, cx: Contex
   }
   cx.raise({ type: 'SUBSCRIBED' })
   cx.send(state.args.owner, ExecutorSubscribed, body)
-}
-
-// ---- events
-
-function publish(
-  state: CustomState,
-  event: api.Event,
-  cx: Context,
-  options?: { readonly reply: string },
-): void {
-  if (event.type === 'LAUNCH' || event.type === 'LAUNCH_GROUP') {
-    const tasks =
-      event.type === 'LAUNCH' ? [event.launch.task] : (event.launch_group.task_group.tasks ?? [])
-    if (hasLost(tasks)) {
-      failWithoutSecrets(state, tasks, cx)
-      return
-    }
-    state.launches++
-    for (const task of tasks) state.tasks.set(task.task_id.value, task)
-    resize(state.container, containerConfigOf(state), cx)
-  }
-  const subject = subjects(cx.cluster).executorEvent(addressOf(state))
-  cx.publish(
-    subject,
-    encode({ ...unseal(event), mark: `${markPrefix(cx)}${state.launches}` }, state.format),
-    options,
-  )
-}
-
-/** The agent restarted before it could deliver them, and their secrets are never stored. */
-function failWithoutSecrets(state: CustomState, tasks: readonly TaskInfo[], cx: Context): void {
-  for (const { task_id } of tasks) {
-    const status = {
-      task_id,
-      state: 'TASK_FAILED',
-      source: 'SOURCE_AGENT',
-      reason: 'REASON_AGENT_RESTARTED',
-      message: 'the secrets of the task were lost when the agent restarted',
-      timestamp: cx.now() / 1000,
-      uuid: uuidBytes(cx.newId()),
-    } as const
-    cx.send(state.args.owner, ReportStatus, { ...idsOf(state), status })
-  }
-}
-
-/** Prefix of this actor's marks, followed by the number of launches that it has published. */
-function markPrefix({ self }: Context): string {
-  return `${self} `
-}
-
-/**
- * Number of launches by this actor that precede the event with that mark. The broker keeps the
- * order of one actor's messages, so launches that did not arrive before the event are lost.
- */
-function launchesSeen(mark: string | undefined, cx: Context): number | undefined {
-  const life = markPrefix(cx)
-  if (!mark?.startsWith(life)) return undefined
-  const launches = Number(mark.slice(life.length))
-  return Number.isSafeInteger(launches) ? launches : undefined
 }
 
 function registered(state: CustomState, cx: Context): void {

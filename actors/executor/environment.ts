@@ -25,6 +25,8 @@ export interface ExecutorContext {
   readonly support?: HostSupport | undefined
   /** Absent if no team concerns it. */
   readonly teams?: TeamSettings | undefined
+  /** The brokers, for a task that has asked for a login. */
+  readonly natsUrl?: string | undefined
   /** Resources of its group or its parent, whose volumes it can reach. */
   readonly shared?: readonly Resource[]
 }

@@ -1,7 +1,9 @@
 /**
  * Logins for custom executors, if brokers require them: the agent creates credentials for each run,
- * which are a secret of its container.
+ * which are a secret of its container. Tasks get theirs from the scheduler of services, in the same file.
  */
+import { loginFile, loginVariable } from '../../protocol/task-logins.ts'
+import type { ContainerInfo, TaskInfo } from '../../protocol/v1/index.ts'
 import type { Volume } from '../../protocol/v1/resources.ts'
 import { parseAddress } from '../../src/adapters/nats/address.ts'
 import type { Ports } from '../../src/runtime/index.ts'
@@ -9,8 +11,8 @@ import { runCredentials } from '../../src/security/broker/runs.ts'
 import { seal } from '../../src/security/secrets/index.ts'
 import { replaceSecretFile, sandboxPath } from '../containers/index.ts'
 import type { CustomArgs } from './custom-state.ts'
+import type { ExecutorContext } from './environment.ts'
 
-const fileName = '.nats.creds'
 const variable = 'MESETA_NATS_CREDENTIALS'
 
 /** Whether it gets one. Its framework or operator may have provided another. */
@@ -29,7 +31,7 @@ export async function makeLogin(subject: string, ports: Ports): Promise<Volume |
   const data = await contentFor(subject, ports)
   if (data === undefined) return undefined
   const source = { type: 'SECRET', secret: { type: 'VALUE', value: { data } } } as const
-  return seal({ mode: 'RW', container_path: fileName, source })
+  return seal({ mode: 'RW', container_path: loginFile, source })
 }
 
 async function contentFor(subject: string, { disk, host, clock }: Ports) {
@@ -53,6 +55,22 @@ export async function renewLogin(
 }
 
 export function loginVariables({ executor, context }: CustomArgs): Record<string, string> {
-  const sandbox = executor.container?.mesos?.image === undefined ? context.sandbox : sandboxPath
-  return { [variable]: `${sandbox}/${fileName}` }
+  return { [variable]: loginPath(executor.container, context) }
+}
+
+/** For a task that has asked for a login. Only its agent knows its sandbox, and how its host reaches the brokers. */
+export function taskLoginVariables(
+  { command, container }: TaskInfo,
+  context: ExecutorContext,
+): Record<string, string> {
+  if (!command?.environment?.variables?.some(({ name }) => name === loginVariable)) return {}
+  const hasFile = container?.volumes?.some(({ container_path }) => container_path === loginFile)
+  return {
+    ...(context.natsUrl !== undefined && { MESETA_NATS_URL: context.natsUrl }),
+    ...(hasFile && { [variable]: loginPath(container, context) }),
+  }
+}
+
+function loginPath(container: ContainerInfo | undefined, { sandbox }: ExecutorContext): string {
+  return `${container?.mesos?.image === undefined ? sandbox : sandboxPath}/${loginFile}`
 }

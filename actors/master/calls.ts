@@ -3,10 +3,11 @@
  * the format of the call. An invalid call is refused and changes nothing.
  */
 
-import { answerFormat, decode, type Format } from '../../protocol/codec.ts'
-import { errorReply, type Failure, failure } from '../../protocol/errors.ts'
+import { answerFormat, decode, decodeLimits, type Format } from '../../protocol/codec.ts'
+import { type ErrorReply, errorReply, type Failure, failure } from '../../protocol/errors.ts'
 import { err, ok, type Result } from '../../protocol/result.ts'
 import { type Call, validateCall } from '../../protocol/scheduler.ts'
+import { abridged, sizeLimits, sizeOf } from '../../protocol/sizes.ts'
 import { forPrincipalOf } from '../../protocol/speaker.ts'
 import { newFramework as newSubject } from '../../protocol/subjects.ts'
 import { encodeAnswer } from '../../src/paging/index.ts'
@@ -33,6 +34,9 @@ import { acknowledge } from './tasks/statuses.ts'
 
 const callCounter = counterNames((type) => `master/calls/${type}`)
 
+const REFUSAL_BYTES_MAX = 64 * 1024
+const limits = Object.freeze({ ...decodeLimits, bytesMax: sizeLimits.message })
+
 export function serveCall(state: MasterState, raw: RawCall, cx: Context): void {
   const format = answerFormat(raw.data, raw.reply)
   const answer: Answer = (outcome) => {
@@ -41,10 +45,10 @@ export function serveCall(state: MasterState, raw: RawCall, cx: Context): void {
       cx.log('debug', 'call refused', { subject: raw.subject, code: outcome.error.code })
     }
     if (raw.reply === undefined) return
-    const body = outcome.ok ? outcome.value : errorReply(outcome.error)
+    const body = outcome.ok ? outcome.value : refusalReply(outcome.error)
     cx.publish(raw.reply, encodeAnswer(body, format, cx), { lane: laneOf(state.subjects, raw) })
   }
-  const decoded = decode(raw.data)
+  const decoded = decode(raw.data, limits)
   if (!decoded.ok) answer(err(failure('INVALID_MESSAGE', { problem: decoded.error })))
   else if (raw.subject === state.subjects.masterCall) {
     const { value } = decoded.value
@@ -53,6 +57,13 @@ export function serveCall(state: MasterState, raw: RawCall, cx: Context): void {
     if (refusal !== undefined) answer(err(refusal))
     else handleOperatorCall(state, value, caller, format, answer, cx)
   } else serveFramework(state, raw, decoded.value.value, format, answer, cx)
+}
+
+/** Refusals quote the call, which may have megabytes. */
+function refusalReply(refusal: Failure): ErrorReply {
+  const fits = (reply: ErrorReply) => sizeOf(reply) <= REFUSAL_BYTES_MAX
+  const reply = errorReply(refusal)
+  return fits(reply) ? reply : abridged(reply, fits)
 }
 
 function serveFramework(

@@ -121,7 +121,7 @@ function decideAll(state: SchedulerState, nowMs: number): boolean {
 
 /** Kills a task when it has had time to finish its requests. */
 function drainAndKill(
-  { cx, driver, tasks, records }: SchedulerState,
+  { cx, driver, tasks, records, logins }: SchedulerState,
   workload: Workload,
   task: TaskRecord,
   leastMs: number,
@@ -134,8 +134,10 @@ function drainAndKill(
     records.whenWritten(workload.record, () => {
       if (!tasks.has(task_id)) return
       driver.kill(task_id, { agentId: agent_id })
-      // If it is unreachable, the SDK repeats the kill when its agent returns.
-      if (task.state !== 'unreachable') cx.after(`end ${task_id}`, KILL_AGAIN_MS, kill)
+      // If it is unreachable, the SDK repeats the kill when its agent returns. Until then, it
+      // must not act beside its successor.
+      if (task.state === 'unreachable') logins.end(task_id)
+      else cx.after(`end ${task_id}`, KILL_AGAIN_MS, kill)
     })
   if (drainMs === 0) kill()
   else cx.after(`end ${task_id}`, drainMs, kill)

@@ -47,6 +47,12 @@ export default nodeModule({
       description: 'default user of tasks (default: the user that starts the scheduler)',
       default: '',
     }),
+    task_logins: Type.Optional(
+      Type.Boolean({
+        description: 'issue logins to tasks, which only the servers of "meseta init" accept',
+        default: false,
+      }),
+    ),
     reserved_ports: Type.Optional(
       Type.Array(Type.String({ pattern: '^[1-9][0-9]{0,4}$' }), {
         description:
@@ -59,7 +65,10 @@ export default nodeModule({
     const replicas = logOptions(options, node)
     const user = options.user || (await ports.host.user())?.name || 'root'
     const reservedPorts = (options.reserved_ports ?? []).map(Number)
-    const args = { state: pid(schedulerStateId, node), name, role, user, reservedPorts }
+    const without = hasLogin(ports.host.env()) ? 'unavailable' : 'none'
+    const logins = options.task_logins ? 'issued' : without
+    const records = pid(schedulerStateId, node)
+    const args = { state: records, name, role, user, reservedPorts, logins } as const
     const candidate = election({
       node,
       log: ELECTION_LOG,
@@ -81,3 +90,8 @@ export default nodeModule({
     ]
   },
 })
+
+/** Whether this node needs one for its broker. `meseta start` sets these variables. */
+function hasLogin(env: Readonly<Record<string, string | undefined>>): boolean {
+  return Boolean(env.MESETA_NATS_CREDENTIALS) || Boolean(env.MESETA_NATS_URL?.includes('@'))
+}

@@ -6,6 +6,7 @@
  * It is supervised together with its election: if one of them fails, both start again. If the
  * cluster has an unrelated scheduler, it may end, and its node with it (exclusive.ts).
  */
+
 import { Elected } from '../../protocol/election.ts'
 import { frameworkRecord, ReloadRecords, schedulerLeaderId } from '../../protocol/restore.ts'
 import type { InverseOffer, Offer } from '../../protocol/v1/index.ts'
@@ -28,6 +29,7 @@ import { Exclusive, whenAlone } from './exclusive.ts'
 import { serveFiles } from './jobs/files.ts'
 import { jobFrom } from './jobs/records.ts'
 import { JobWorkload, jobPrefix } from './jobs/workload.ts'
+import { type LoginMode, Logins } from './logins/list.ts'
 import { Names } from './names/table.ts'
 import { onUnsatisfiable } from './placement/feasibility.ts'
 import { usageByAgent } from './placement/hold.ts'
@@ -69,6 +71,8 @@ export interface LeaderArgs {
   readonly user: string
   /** Ports that no team may route. */
   readonly reservedPorts?: readonly number[]
+  /** Default: `none`. */
+  readonly logins?: LoginMode
 }
 
 interface Leader extends LeaderArgs {
@@ -253,6 +257,7 @@ function subscribe(
       surveyor,
       secrets: { stored: new Map(), keys: new Keys(own, () => onKeysAdded(created)) },
       begin,
+      logins: new Logins(own, args.logins ?? 'none', args.user),
       names: new Names(own, records, [args.role, storageRole]),
     })
     state = created
@@ -271,6 +276,11 @@ function subscribe(
     loadSecrets(created, loaded)
     serveKeyReplacement(created, loaded)
     created.names.serve(created.workloads.values())
+    created.logins.serve((outdated) => {
+      // They can never log in again, and their successors get new logins.
+      for (const { task_id, agent_id } of outdated) driver.kill(task_id, { agentId: agent_id })
+      scheduleEvaluation(created)
+    })
     const restore = restoreIn(loaded)
     if (restore !== undefined) created.adoption = new Adoption(created, restore)
     serveCalls(created, args.user, args.reservedPorts)
@@ -285,6 +295,7 @@ function callbacks(state: () => SchedulerState): SchedulerCallbacks {
   return {
     subscribed({ masterInfo, preempts }) {
       state().isMasterPreempting = preempts
+      state().logins.isMasterReady = !/^0\.[0-3]\./.test(masterInfo?.version ?? '0.0.0')
       state().region = masterInfo?.domain?.fault_domain?.region.name
       // It may have been cut off while another scheduler started.
       state().exclusive.check()

@@ -13,7 +13,9 @@ import { noLists, type OpenLists } from '../../src/paging/index.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import type { Exclusive } from './exclusive.ts'
 import type { SentFile } from './jobs/files.ts'
+import type { Logins } from './logins/list.ts'
 import type { Names } from './names/table.ts'
+import { Holders } from './placement/holders.ts'
 import type { Surveyor } from './placement/survey.ts'
 import type { Hold, Wait } from './placement/waiting.ts'
 import type { Adoption } from './restore/adoption.ts'
@@ -85,6 +87,7 @@ export interface SchedulerState {
   /** Files that were sent for jobs, by `ROLE/SHA-256`; the default role has no prefix. */
   readonly files: Map<string, SentFile>
   readonly secrets: Secrets
+  readonly logins: Logins
   /** Oldest first. */
   removals: Removal[]
   /** Until this monotonic time, offers are only collected, so that there is a choice. */
@@ -95,6 +98,7 @@ export interface SchedulerState {
   /** When each role last got a task (monotonic). */
   readonly servedMs: Map<string, number>
   readonly surveyor: Surveyor
+  readonly holders: Holders
 }
 
 interface Feasibility {
@@ -124,6 +128,7 @@ export function createState(
     | 'roles'
     | 'surveyor'
     | 'secrets'
+    | 'logins'
     | 'begin'
     | 'names'
   >,
@@ -131,6 +136,7 @@ export function createState(
   return {
     ...given,
     frameworkIds: [],
+    holders: new Holders(given.cx),
     lists: noLists(),
     workloads: new Map(),
     dirty: new Set(),
@@ -166,9 +172,13 @@ export function addWorkload(state: SchedulerState, workload: Workload): void {
   state.dirty.add(workload.record)
   for (const task of workload.members()) {
     state.tasks.set(task.task_id, { workload, task })
+    state.logins.add(task)
     if (task.leaving) state.maintenance.set(task.agent_id, 0)
   }
 }
+
+/** How long the task of a removed service or job keeps its login at most, to stop in order. */
+const STOPPING_MS = 60_000
 
 /** Removes a service or job, and kills its tasks. */
 export function removeWorkload(
@@ -185,6 +195,7 @@ export function removeWorkload(
     // Only now: until the removal is written, the next scheduler would go on with the service.
     for (const task of workload.members()) {
       state.tasks.delete(task.task_id)
+      state.logins.end(task.task_id, STOPPING_MS)
       state.driver.kill(task.task_id, { agentId: task.agent_id })
     }
     done()
@@ -243,6 +254,7 @@ export function onStatusUpdate(
   const nowMs = state.cx.now()
   // TASK_UNKNOWN: the master no longer knows the agent.
   const isOver = isTerminal(status.state) || status.state === 'TASK_UNKNOWN'
+  if (isOver) state.logins.end(taskId)
   if (known === undefined) {
     // Its service was removed while the agent was unreachable.
     if (!isOver) state.driver.kill(taskId)

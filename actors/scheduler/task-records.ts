@@ -1,4 +1,5 @@
 /** The scheduler's records of tasks. */
+import type { TaskLogin } from '../../protocol/task-logins.ts'
 import type { TaskStatus } from '../../protocol/v1/status.ts'
 
 /** A task from the moment it is recorded until it has ended. */
@@ -41,6 +42,8 @@ export interface TaskRecord {
   leaving?: boolean
   /** The role for which the master last wanted it back. */
   preempted_for?: string
+  /** The brokers accept it until the task ends. */
+  login?: TaskLogin
   /** It is about to end. */
   ending?: boolean
 }

@@ -1,6 +1,7 @@
 /** Stores statuses and acknowledgements, and forwards the first status of each stream. */
 import type { Payload } from '../../protocol/message.ts'
 import {
+  AcknowledgementIgnored,
   type agentToUpdates,
   ForwardUpdate,
   StreamAcknowledged,
@@ -99,6 +100,7 @@ export function acknowledge(
   const entry = stream?.pending[0]
   if (kind !== 'ACKNOWLEDGE' || stream === undefined || entry === undefined) {
     cx.log('debug', 'ignored an acknowledgement', { key, judgement: kind })
+    cx.send(state.args.owner, AcknowledgementIgnored, { framework_id, task_id })
     return
   }
   stream.acknowledging = true

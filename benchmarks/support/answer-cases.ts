@@ -1,6 +1,8 @@
 /** The measurements of benchmarks/answers.ts, part by part. */
 import { encode, type Format } from '../../protocol/codec.ts'
 import { subjects } from '../../protocol/subjects.ts'
+import { type LightEvents, lightScheduler } from '../../src/bench/light-scheduler.ts'
+import { median, percentile } from '../../src/bench/statistics.ts'
 import {
   agentsAdded,
   type BenchCluster,
@@ -8,10 +10,7 @@ import {
   simulatedAgentsModule,
   startBenchCluster,
 } from './bench-cluster.ts'
-import { type LightEvents, lightScheduler } from './light-scheduler.ts'
 import { type Latencies, Prober, type Question } from './prober.ts'
-import { rawThroughput } from './raw-nats.ts'
-import { median, percentile } from './statistics.ts'
 import type { Turn } from './turn-probe.ts'
 
 /** One line of the report; times in ms. */
@@ -237,7 +236,7 @@ async function stateOf(population: Population): Promise<Line[]> {
   return withMaster(async (bench, master, prober) => {
     const flags = ['--registration-backoff-ms', '0', ...populationFlags(population)]
     await agentsAdded(bench, agents, () => startAgents(bench, agents, flags))
-    const raw = median(await rawThroughput(bench.nats, bench.url, pageBytes, { count: 5, ms: 100 }))
+    const raw = median(await bench.rawThroughput(pageBytes, { count: 5, ms: 100 }))
     const lines: Line[] = []
     const measure = async (what: string, more: Partial<Line>, read: () => Promise<number>) => {
       const times: number[] = []
@@ -317,7 +316,7 @@ async function returnOf(population: Population, quick: boolean): Promise<Line[]>
     })
     const turn = await longestTurn(master)
     const bytes = each * tasks * taskBytes
-    const raw = median(await rawThroughput(bench.nats, bench.url, bytes, { count: 5, ms: 100 }))
+    const raw = median(await bench.rawThroughput(bytes, { count: 5, ms: 100 }))
     return [
       {
         what: `${nameOf(population)}, from the first to the last one back`,

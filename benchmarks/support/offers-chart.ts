@@ -1,5 +1,5 @@
 /** Draws offers per second beside those of Mesos, for the README. */
-import { drawBars } from './bar-chart.ts'
+import { drawBars } from '../../src/bench/bar-chart.ts'
 
 /**
  * The C++ master of Mesos 1.12.0-dev in another run on the same kind of machine: v1 HTTP API,

@@ -17,10 +17,10 @@ class Failure(Exception):
 class Broker:
     """Sends the calls of one framework, and puts its events into one queue."""
 
-    def __init__(self, name):
-        self.name = name
+    def __init__(self, framework_id):
+        self.framework_id = framework_id
         self.cluster = os.environ.get("MESETA_CLUSTER") or "meseta"
-        self.call_subject = f"{self.cluster}.framework.{name}.call"
+        self.call_subject = f"{self.cluster}.framework.{framework_id}.call"
         self.events = asyncio.Queue()
         self.client = nats.NATS()
         self.last_error = None
@@ -50,14 +50,14 @@ class Broker:
             ) from error
         # The first login had to fail quickly. From now on, wait as long as it takes.
         self.client.options["max_reconnect_attempts"] = -1
-        for subject in (f"framework.{self.name}.event", "events.leader.*"):
+        for subject in (f"framework.{self.framework_id}.event", "events.leader.*"):
             await self.client.subscribe(f"{self.cluster}.{subject}", cb=self.on_message)
         # A broker reports a forbidden subject only later. The round trip waits for that.
         # It takes two, because the library sends the first one ahead of the subscriptions.
         await self.client.flush()
         await self.client.flush()
         if "permissions violation" in str(self.last_error).lower():
-            raise Failure(f"the login is not for the framework {self.name} of {self.cluster}")
+            raise Failure(f"the login is not for the framework {self.framework_id} of {self.cluster}")
 
     async def send(self, call):
         await self.client.publish(self.call_subject, json.dumps(call).encode())

@@ -3,10 +3,12 @@
     pip install -r requirements.txt
     python framework.py NAME COUNT COMMAND
 
-Meseta's docs/scheduler-api.md explains each step.
+Meseta's docs/scheduler-api.md explains each step. As a service or job with a login of its own,
+it takes its id, its role and its user from the environment (docs/task-logins.md).
 """
 
 import asyncio
+import os
 import signal
 import sys
 import time
@@ -52,9 +54,10 @@ class Framework:
 
     async def subscribe(self):
         info = {
-            "id": {"value": self.name},
+            "id": {"value": self.broker.framework_id},
             "name": self.name,
-            "user": "nobody",
+            "role": os.environ.get("MESETA_FRAMEWORK_ROLE", "*"),
+            "user": os.environ.get("MESETA_FRAMEWORK_USER", "nobody"),
             "checkpoint": True,
             "failover_timeout": 600,
             "capabilities": [{"type": "PARTITION_AWARE"}],
@@ -190,7 +193,7 @@ class Framework:
         await self.broker.send(self.call(kind, body))
 
     def call(self, kind, body=None):
-        call = {"type": kind, "framework_id": {"value": self.name}}
+        call = {"type": kind, "framework_id": {"value": self.broker.framework_id}}
         if self.stream_id is not None:
             call["stream_id"] = self.stream_id
         if body is not None:
@@ -203,7 +206,7 @@ def amount_in(offer, name):
 
 
 async def main(name, count, command):
-    broker = Broker(name)
+    broker = Broker(os.environ.get("MESETA_FRAMEWORK_ID", name))
     framework = Framework(broker, name, count, command)
 
     def stop(number):

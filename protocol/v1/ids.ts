@@ -102,6 +102,7 @@ export const idBytesMax = 255
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what it looks for
 const unfitForPath = /[/\\\u0000-\u001f\u007f]/
+const loneSurrogate = /\p{Surrogate}/u
 
 /**
  * Why a text cannot be the id of a task, executor, agent or framework; undefined if it can. Ids are
@@ -114,6 +115,8 @@ export function idProblem(id: string): string | undefined {
   if (3 * id.length > idBytesMax && Buffer.byteLength(id) > idBytesMax)
     return `must have at most ${idBytesMax} bytes`
   if (id === '.' || id === '..') return 'must not be "." or ".."'
+  // Encodings differ in what they make of it, so the id would not stay the same.
+  if (loneSurrogate.test(id)) return 'must be valid Unicode'
   if (unfitForPath.test(id)) return 'must not contain "/", "\\" or control characters'
   return undefined
 }

@@ -45,6 +45,8 @@ const frameworkState = Type.Object({
   allocated_resources: resources,
   offered_resources: resources,
   offer_constraints: Type.Optional(OfferConstraints),
+  /** Meseta only: the offers that it has not answered in time, and the age of the oldest. */
+  held_offers: Type.Optional(Type.Object({ count: Type.Integer(), seconds: Double })),
 })
 /** A framework as the master sees it. */
 export interface FrameworkState extends Static<typeof frameworkState> {}

@@ -156,10 +156,15 @@ const operationStatus = Type.Object({
 export interface OperationStatus extends Static<typeof operationStatus> {}
 export const OperationStatus = named<OperationStatus>('OperationStatus', operationStatus)
 
+/** An executor may change between two states without end. */
+const STATUSES_MAX = 100
+
 /** A task's statuses after another one, which replaces the last if it has the same state. */
 export function withStatus(statuses: readonly TaskStatus[], status: TaskStatus): TaskStatus[] {
   const last = statuses.at(-1)
-  if (last?.state !== status.state) return [...statuses, status]
+  if (last?.state !== status.state) {
+    return [...(statuses.length < STATUSES_MAX ? statuses : statuses.toSpliced(-2, 1)), status]
+  }
   const first_timestamp = enteredAt(last)
   const isLater = first_timestamp !== undefined && first_timestamp !== status.timestamp
   return statuses.with(-1, isLater ? { ...status, first_timestamp } : status)

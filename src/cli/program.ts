@@ -50,6 +50,7 @@ const commands: Readonly<Record<string, () => Promise<CliCommand>>> = {
   wait: async () => (await import('./commands/wait.ts')).waitCommand,
   doctor: async () => (await import('./commands/doctor.ts')).doctorCommand,
   debug: async () => (await import('./commands/debug.ts')).debugCommand,
+  bench: async () => (await import('./commands/bench/index.ts')).benchCommand,
   completion: async () => (await import('./commands/completion.ts')).completionCommand,
   version: async () => (await import('./commands/version.ts')).versionCommand,
 }

@@ -64,7 +64,7 @@ export async function connectAsker(
   }
   const name = `asker-${ports.random.uuid().slice(0, 8)}`
   const children = [child({ id: 'asker', behaviour, args: attach, restart: 'permanent' })]
-  const node = await startNode({ name, cluster, ports, children, reachable })
+  const node = await startNode({ name, kind: 'client', cluster, ports, children, reachable })
   /** Sends the request in a separate turn of the actor. `settle` gets the result. */
   const inTurn = <T>(begin: (cx: Context, settle: (outcome: Outcome<T>) => void) => void) =>
     new Promise<T>((resolve, reject) => {
@@ -80,7 +80,14 @@ export async function connectAsker(
           reject(new CallError(code, message, advice(code, details as Details)))
         }
       }
-      node.call(cell, () => context && begin(context, settle))
+      node.call(cell, () => {
+        try {
+          if (context) begin(context, settle)
+        } catch (error) {
+          // A body that cannot be sent is the caller's fault, and must not end the other requests.
+          reject(error)
+        }
+      })
     })
   return {
     ask: (to, message, body, timeoutMs = 5000) =>

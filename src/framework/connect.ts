@@ -1,5 +1,7 @@
 /** Runs a scheduler on its own node: everything that a framework's program needs. */
+
 import { defaultCluster } from '../../protocol/subjects.ts'
+import { frameworkVariables } from '../../protocol/task-logins.ts'
 import { systemPorts } from '../adapters/index.ts'
 import { splitAddresses } from '../adapters/nats/address.ts'
 import { natsTransport } from '../adapters/nats/nats.ts'
@@ -75,7 +77,7 @@ export async function connectScheduler(options: SchedulerConnectOptions): Promis
   let driver: Driver | undefined
   const thrown: unknown[] = []
   const callbacks = noting(options.callbacks, (error) => thrown.push(error))
-  const spec = scheduler({ ...options, callbacks }, (started) => {
+  const spec = scheduler({ ...asTask(options, ports.host.env()), callbacks }, (started) => {
     driver = started
   })
   let crash = () => {}
@@ -84,6 +86,7 @@ export async function connectScheduler(options: SchedulerConnectOptions): Promis
   })
   const node = await startNode({
     name: `framework-${ports.random.uuid().slice(0, 8)}`,
+    kind: 'framework',
     cluster,
     ports,
     children: [spec],
@@ -121,6 +124,21 @@ export async function connectScheduler(options: SchedulerConnectOptions): Promis
     settle?.resolve()
   }
   return { driver, frameworkId: driver.frameworkId, ended, close }
+}
+
+/** The login of a task is for one id and one role, so these are the defaults there. */
+function asTask(
+  options: SchedulerOptions,
+  env: Readonly<Record<string, string | undefined>>,
+): SchedulerOptions {
+  const [id, role] = [env[frameworkVariables.id], env[frameworkVariables.role]]
+  const { framework } = options
+  if (!id || !role || framework.id !== undefined) return options
+  const isMultiRole = framework.capabilities?.some(({ type }) => type === 'MULTI_ROLE')
+  const hasRole = framework.role !== undefined || framework.roles !== undefined
+  const own = hasRole ? {} : isMultiRole ? { roles: [role] } : { role }
+  // An earlier instance may have torn it down.
+  return { reuseId: true, ...options, framework: { ...framework, id: { value: id }, ...own } }
 }
 
 /** The same callbacks, which also record their exceptions. */

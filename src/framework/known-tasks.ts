@@ -2,6 +2,7 @@
  * The live tasks of a scheduler, and those being reconciled. All unfinished tasks are reconciled
  * explicitly, with truncated exponential back-off until each has an answer.
  */
+import { LRUCache } from 'lru-cache'
 import type { KillPolicy } from '../../protocol/v1/command.ts'
 import { type TaskState, type TaskStatus, terminalTaskStates } from '../../protocol/v1/status.ts'
 
@@ -33,11 +34,17 @@ interface Known {
   asked: boolean
   /** The last kill, if there was one. */
   kill?: Kill
+  /** The uuid of the final status of a former task with its id. */
+  readonly formerEnd?: Uint8Array | undefined
 }
+
+/** Number of final statuses that are remembered, in case their ids are used again. */
+const ENDS_MAX = 1000
 
 /** Limited by the number of unfinished tasks that the owner launched. */
 export class KnownTasks {
   readonly #tasks = new Map<string, Known>()
+  readonly #ends = new LRUCache<string, Uint8Array>({ max: ENDS_MAX })
 
   get size(): number {
     return this.#tasks.size
@@ -48,7 +55,15 @@ export class KnownTasks {
   }
 
   launched(taskId: string, agentId: string, nowMs: number): void {
-    this.#tasks.set(taskId, { agentId, state: 'TASK_STAGING', heardMs: nowMs, asked: false })
+    const formerEnd = this.#ends.get(taskId)
+    const state = 'TASK_STAGING'
+    this.#tasks.set(taskId, { agentId, state, heardMs: nowMs, asked: false, formerEnd })
+  }
+
+  /** Whether a status repeats the end of a task whose id has been launched again since. */
+  isEndOfFormer({ task_id, uuid }: TaskStatus): boolean {
+    const end = this.#tasks.get(task_id.value)?.formerEnd
+    return end !== undefined && uuid !== undefined && Buffer.compare(end, uuid) === 0
   }
 
   killed(taskId: string, kill: Kill): void {
@@ -70,6 +85,8 @@ export class KnownTasks {
     const taskId = status.task_id.value
     if (terminalTaskStates.has(status.state)) {
       this.#tasks.delete(taskId)
+      // A copy, because the uuid may be a view into a whole message.
+      if (status.uuid !== undefined) this.#ends.set(taskId, new Uint8Array(status.uuid))
       return
     }
     const known = this.#tasks.get(taskId)

@@ -8,6 +8,11 @@ import type { SchedulerState } from './scheduler-state.ts'
 
 export function takeStatus(state: SchedulerState, status: TaskStatus, cx: Context): void {
   const { driver } = state
+  // Its acknowledgement was lost. The author would take it for the end of the new task.
+  if (state.tasks.isEndOfFormer(status)) {
+    driver.acknowledge(status)
+    return
+  }
   state.tasks.heard(status, cx.monotonic())
   const kill = state.tasks.killToRepeat(status)
   if (kill !== undefined) driver.kill(status.task_id.value, kill)

@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url'
 import { importFile, importModule } from '../bundled.ts'
 
 /** Files that represent a directory, in order of preference. */
-const indexNames = ['index.js', 'index.mjs', 'index.ts']
+const indexNames = ['index.js', 'index.mjs', 'index.ts', 'index.mts']
 
 /** The file of the module called `name`, or undefined if there is none. */
 export function findModuleFile(name: string, workingDirectory = process.cwd()): string | undefined {

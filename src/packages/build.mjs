@@ -85,6 +85,8 @@ function debian(directory) {
   rmSync(join(tree, 'usr/lib/meseta/share'), { recursive: true })
   mkdirSync(join(tree, 'usr/bin'), { recursive: true })
   symlinkSync('../lib/meseta/bin/meseta', join(tree, 'usr/bin/meseta'))
+  mkdirSync(join(tree, 'usr/share/meseta'), { recursive: true })
+  symlinkSync('../../lib/meseta/lib/examples', join(tree, 'usr/share/meseta/examples'))
   for (const unit of units) place(join(files, unit), `lib/systemd/system/${unit}`)
   place(join(files, 'meseta.sysusers'), 'usr/lib/sysusers.d/meseta.conf')
   place(join(files, 'config.toml'), 'etc/meseta/config.toml')

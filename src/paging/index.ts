@@ -8,9 +8,11 @@
  * number, and open lists in number and time. A request for a list that was dropped is answered with
  * PAGE_EXPIRED, and the client may start again.
  */
+
 import type { Format } from '../../protocol/codec.ts'
 import { errorReply, type Failure, fail, failure } from '../../protocol/errors.ts'
 import { err, ok, type Result } from '../../protocol/result.ts'
+import { abridged } from '../../protocol/sizes.ts'
 import { type Context, inSlices } from '../runtime/index.ts'
 import { EncodedList, encodePiece, encodeSpliced, type Piece, sizeOf } from './encoding.ts'
 
@@ -137,7 +139,7 @@ function answerWhole(
     return
   }
   open.whole++
-  const work = partOf(answer, 0, Number.POSITIVE_INFINITY, wholeMax(cx), format)
+  const work = partOf(answer, 0, Number.POSITIVE_INFINITY, wholeMax(cx), format, cx)
   inSlices(work, cx, (whole) => {
     open.whole--
     tell(whole.next === undefined ? ok(whole.answer) : err(tooLarge(wholeMax(cx))))
@@ -195,15 +197,9 @@ interface Part {
   readonly next?: number
 }
 
-function pageOf(
-  answer: object,
-  from: number,
-  sizeMax: number,
-  format: Format,
-  { maxPayload }: Context,
-): Part {
-  const bytesMax = Math.min(PAGE_BYTES_MAX, maxPayload - FRAME_BYTES)
-  const work = partOf(answer, from, sizeMax, bytesMax, format)
+function pageOf(answer: object, from: number, sizeMax: number, format: Format, cx: Context): Part {
+  const bytesMax = Math.min(PAGE_BYTES_MAX, cx.maxPayload - FRAME_BYTES)
+  const work = partOf(answer, from, sizeMax, bytesMax, format, cx)
   for (;;) {
     const { done, value } = work.next()
     if (done) return value
@@ -220,6 +216,7 @@ function* partOf(
   sizeMax: number,
   bytesMax: number,
   format: Format,
+  { maxPayload }: Context,
 ): Generator<void, Part> {
   let skip = from
   let bytes = 0
@@ -231,10 +228,9 @@ function* partOf(
     let at = Math.min(skip, items.length)
     skip -= at
     for (; at < items.length && !full; at++) {
-      const piece = encodePiece(document(items[at]), format)
+      const piece = entryPiece(document(items[at]), format, maxPayload - FRAME_BYTES)
       bytes += sizeOf(piece) + 1
-      // Always at least one entry, so that pages make progress. An entry that does not fit alone is
-      // refused like any answer.
+      // Always at least one entry, so that pages make progress.
       full = taken > 0 && (taken >= sizeMax || bytes > bytesMax)
       if (full) break
       pieces.push(piece)
@@ -245,6 +241,14 @@ function* partOf(
   }
   const part = withLists(answer, () => lists.shift())
   return full ? { answer: part, next: from + taken } : { answer: part }
+}
+
+/** An entry that no message could hold is shortened, so that it does not hide the whole list. */
+function entryPiece(entry: unknown, format: Format, bytesMax: number): Piece {
+  const piece = encodePiece(entry, format)
+  if (sizeOf(piece) <= bytesMax) return piece
+  const fits = (shorter: unknown) => sizeOf(encodePiece(shorter, format)) <= bytesMax
+  return encodePiece(abridged(entry, fits), format)
 }
 
 function listsIn(answer: object): Entries[] {

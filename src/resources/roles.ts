@@ -1,4 +1,5 @@
 /** Role names and their hierarchy. */
+import { excessText, sizeLimits } from '../../protocol/sizes.ts'
 
 /** Tab, line feed, vertical tab, form feed, carriage return, space, DEL. */
 const FORBIDDEN = /[\t\n\v\f\r \x7f]/
@@ -7,6 +8,8 @@ const FORBIDDEN = /[\t\n\v\f\r \x7f]/
 export function roleNameError(role: string): string | undefined {
   if (role === '*') return undefined
   if (role === '') return 'a role must not be empty'
+  const size = Buffer.byteLength(role)
+  if (size > sizeLimits.name) return `a role has ${excessText(size, sizeLimits.name)}`
   if (role.startsWith('/')) return `role '${role}' must not start with a slash`
   if (role.endsWith('/')) return `role '${role}' must not end with a slash`
   for (const component of role.split('/')) {

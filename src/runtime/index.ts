@@ -1,14 +1,11 @@
 /** The actor runtime, a separate library. Its contract: docs/runtime.md. */
 export {
-  type Accepts,
   type Behaviour,
   type ChildSpec,
   child,
   type Handlers,
   type Hooks,
   type RestartKind,
-  type StatechartOptions,
-  statechart,
   type TableOptions,
   table,
 } from './actor/behaviour.ts'
@@ -19,6 +16,7 @@ export type {
   RawPublish,
   RawSubscribe,
   ReplyTo,
+  RequestContext,
 } from './actor/context.ts'
 export type { AskError, Outcome } from './actor/envelope.ts'
 export {
@@ -33,6 +31,12 @@ export { deepFreeze } from './actor/freeze.ts'
 export { Ring } from './actor/ring.ts'
 export { inSlices } from './actor/slices.ts'
 export {
+  type Accepts,
+  type StatechartInput,
+  type StatechartOptions,
+  statechart,
+} from './actor/statechart.ts'
+export {
   StartChild,
   StopChild,
   type Strategy,
@@ -40,6 +44,8 @@ export {
   supervisor,
 } from './actor/supervisor.ts'
 export { ownCgroups } from './cgroup-folders.ts'
+export { GroupChanged, joinGroup, watchGroup } from './groups/group.ts'
+export { singleton } from './groups/singleton.ts'
 export type { DeadLetter } from './inspect/dead-letters.ts'
 export { type ClusterView, type HostContext, type NodeModule, nodeModule } from './module.ts'
 export { type Interceptor, Node, type NodeOptions, startNode } from './node.ts'

@@ -45,6 +45,8 @@ export type Vouched = 'sends' | 'hears'
 export interface NodeOptions extends ConnectionOptions {
   /** Unique in the cluster. One subject token. */
   readonly name: string
+  /** Shown by `meseta node ls`. Default `program`. */
+  readonly kind?: string
   readonly cluster?: string
   readonly ports: Ports
   /** Default 2000. A peer with links is given up after `silenceMs`, default 10000. */
@@ -94,6 +96,7 @@ export async function startNode(options: NodeOptions): Promise<Node> {
 
 export class Node {
   readonly name: string
+  readonly kind: string
   readonly cluster: string
   /** New at each start. */
   readonly incarnation: string
@@ -128,6 +131,7 @@ export class Node {
     const { clock, random } = options.ports
     this.#options = options
     this.name = options.name
+    this.kind = options.kind ?? 'program'
     this.vouched = options.vouched
     this.cluster = options.cluster ?? 'meseta'
     this.ports = options.ports

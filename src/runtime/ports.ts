@@ -245,6 +245,13 @@ export class DiskError extends Error {
     this.code = code
     this.path = path
   }
+
+  /** An actor and the ports of its node may come from two copies of the package. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    // biome-ignore lint/complexity/noThisInStatic: subclasses keep the usual meaning
+    if (this !== DiskError) return super[Symbol.hasInstance](value)
+    return value instanceof Error && value.name === 'DiskError'
+  }
 }
 
 /** One change of a store. Values are bytes, encoded by the caller. */
@@ -461,6 +468,8 @@ export interface Host {
   cpus(): number
   /** Bytes of memory that the process may use. */
   memory(): number
+  /** The node's process, if it has one of the system. */
+  ownProcess?(): { readonly pid: number; readonly residentBytes: number }
   /** Changes at each boot of the machine. */
   bootId(): Promise<string>
   /**

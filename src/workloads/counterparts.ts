@@ -3,7 +3,7 @@
 /** Their words for fields of our documents. */
 const words: Readonly<Record<string, readonly string[]>> = {
   command: ['cmd', 'entrypoint'],
-  args: ['arguments'],
+  args: ['arguments', 'options'],
   workdir: ['workingDir'],
   cap_add: ['capabilities'],
   init: ['initContainers'],

@@ -14,6 +14,7 @@ import {
   withRule,
 } from './fields.ts'
 import { validateSize } from './limits.ts'
+import { withNodeMemory } from './module.ts'
 import { schedule, zone } from './schedule-syntax.ts'
 import { handling, name, template, validateTemplate } from './task-spec.ts'
 import { withShortForm } from './traffic.ts'
@@ -39,31 +40,33 @@ const each = withRule(text('the address of a list that was sent with --each'), (
 )
 
 export const job = withRule(
-  table({
-    ...template,
-    ...handling,
-    /** When it runs: one of these, or only on request. */
-    schedule: optional(schedule),
-    after: withDefault(after, []),
-    zone: withDefault(zone, 'UTC'),
-    /** Number of tasks in a run; all must succeed. */
-    count: withDefault(integer(1, COUNT_MAX), 1),
-    /** A list with one line for each task. */
-    each: optional(each),
-    /** Maximum number of tasks of one run at a time; default: all. */
-    parallelism: optional(integer(1)),
-    /** All tasks start together or not at all, and end when one fails. */
-    together: withDefault(flag(), false),
-    /** Maximum number of runs at a time; default: 1, or any number if they may overlap. */
-    concurrency: optional(integer(1, 1000)),
-    overlap: withDefault(oneOf('wait', 'skip', 'replace', 'allow'), 'wait'),
-    /** A run that has not started this long after its due time is missed. */
-    start_within: withDefault(duration(), START_WITHIN_DEFAULT),
-    time_limit: optional(duration()),
-    retries: withDefault(integer(0, 100), 2),
-    /** Number of runs that are kept. */
-    keep: withDefault(integer(1, 1000), 10),
-  }),
+  withNodeMemory(
+    table({
+      ...template,
+      ...handling,
+      /** When it runs: one of these, or only on request. */
+      schedule: optional(schedule),
+      after: withDefault(after, []),
+      zone: withDefault(zone, 'UTC'),
+      /** Number of tasks in a run; all must succeed. */
+      count: withDefault(integer(1, COUNT_MAX), 1),
+      /** A list with one line for each task. */
+      each: optional(each),
+      /** Maximum number of tasks of one run at a time; default: all. */
+      parallelism: optional(integer(1)),
+      /** All tasks start together or not at all, and end when one fails. */
+      together: withDefault(flag(), false),
+      /** Maximum number of runs at a time; default: 1, or any number if they may overlap. */
+      concurrency: optional(integer(1, 1000)),
+      overlap: withDefault(oneOf('wait', 'skip', 'replace', 'allow'), 'wait'),
+      /** A run that has not started this long after its due time is missed. */
+      start_within: withDefault(duration(), START_WITHIN_DEFAULT),
+      time_limit: optional(duration()),
+      retries: withDefault(integer(0, 100), 2),
+      /** Number of runs that are kept. */
+      keep: withDefault(integer(1, 1000), 10),
+    }),
+  ),
   (document) => {
     const { schedule, after, together, count, parallelism = count } = document
     if (schedule !== undefined && after.length > 0)

@@ -20,6 +20,7 @@ import {
 } from './fields.ts'
 import { validateSize } from './limits.ts'
 import { isTable } from './literal.ts'
+import { stateReplicas, validateState, withNodeMemory } from './module.ts'
 import { partsOf } from './parts.ts'
 import { scale } from './scale.ts'
 import {
@@ -55,7 +56,12 @@ function withoutLastSlashes(sizes: object): object {
 
 const ALIAS = /^(?=.{1,200}$)[A-Za-z0-9][\w-]{0,63}(?:\.[A-Za-z0-9][\w-]{0,63})*$/
 
-const serviceTemplate = { ...template, storage: optional(storage) }
+const serviceTemplate = {
+  ...template,
+  storage: optional(storage),
+  /** How many of the first instances keep a replica of the module's replicated state. */
+  state_replicas: optional(stateReplicas),
+}
 
 const update = table({
   /** Number of new instances that run beside all old ones until they are promoted. */
@@ -84,7 +90,9 @@ interface ServiceParts extends Values<typeof serviceTemplate>, Routed {
 }
 
 function validateService(given: ServiceParts): string | undefined {
-  return validateStorage(given) ?? validateMode(given) ?? validateRoutes(given)
+  return (
+    validateStorage(given) ?? validateMode(given) ?? validateState(given) ?? validateRoutes(given)
+  )
 }
 
 /** What the sandbox of an instance with init tasks or sidecars contains. */
@@ -114,24 +122,26 @@ function validateMode({ mode, count, scale, update }: ServiceParts): string | un
 }
 
 export const service = withRule(
-  table({
-    ...serviceTemplate,
-    ...handling,
-    /** Default: the current count, or 1. */
-    count: optional(integer(0, 10_000)),
-    /** `global`: one instance on every host that matches `place`. Default: `replicated`. */
-    mode: optional(oneOf('replicated', 'global')),
-    /** More names by which the tasks of its role reach it. */
-    aliases: optional(list(text(`a name: ${NAME_TAKES}, or several joined by "."`, ALIAS))),
-    /** Adjusts the count to the load, or to the demand of an engine. */
-    scale: optional(scale),
-    /** How clients reach it through proxies. */
-    route: optional(route),
-    routes: optional(routes),
-    /** Its instances wait until these services have an available one. */
-    after: withDefault(list(name), []),
-    update: withDefault(update, updateDefaults),
-  }),
+  withNodeMemory(
+    table({
+      ...serviceTemplate,
+      ...handling,
+      /** Default: the current count, or 1. */
+      count: optional(integer(0, 10_000)),
+      /** `global`: one instance on every host that matches `place`. Default: `replicated`. */
+      mode: optional(oneOf('replicated', 'global')),
+      /** More names by which the tasks of its role reach it. */
+      aliases: optional(list(text(`a name: ${NAME_TAKES}, or several joined by "."`, ALIAS))),
+      /** Adjusts the count to the load, or to the demand of an engine. */
+      scale: optional(scale),
+      /** How clients reach it through proxies. */
+      route: optional(route),
+      routes: optional(routes),
+      /** Its instances wait until these services have an available one. */
+      after: withDefault(list(name), []),
+      update: withDefault(update, updateDefaults),
+    }),
+  ),
   (document) => validateTemplate(document) ?? validateService(document) ?? validateSize(document),
 )
 export type ServiceDocument = Read<typeof service>

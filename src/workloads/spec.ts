@@ -26,6 +26,7 @@ import { type ServiceDocument, service } from './service-spec.ts'
 import { FULL_NAME, NAME_TAKES, ROLE, ROLE_TAKES } from './task-spec.ts'
 
 export * from './job-spec.ts'
+export { type Login, loginsOf } from './login.ts'
 export * from './service-spec.ts'
 export {
   type HealthDocument,

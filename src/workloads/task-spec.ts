@@ -21,6 +21,8 @@ import {
   withDefault,
   withRule,
 } from './fields.ts'
+import { login } from './login.ts'
+import { module } from './module.ts'
 import { net, ports, tcpPortNames, validateNetwork } from './network.ts'
 import { args, capabilities, stopSignal, workdir } from './process-spec.ts'
 import { files, validateFiles } from './task-files.ts'
@@ -211,11 +213,15 @@ const sidecar = withRule(
 /** The definition of an instance. Changing one of these fields replaces the instances. */
 export const template = {
   ...program,
+  /** Runs an actor node with this module, in place of a command. `args` are its options. */
+  module: optional(module),
   gpus: optional(integer(0, 1000)),
   ports: withDefault(ports, {}),
   /** Default: that of the host, or `bridge` if a port leads to another one. */
   net: optional(net),
   ...surroundings,
+  /** What the main task may do on the cluster's brokers. */
+  login: optional(login),
   health: optional(health),
   /** For programs that read the tasks of the cluster. Names that begin with `meseta.` are ours. */
   labels: optional(
@@ -236,9 +242,13 @@ export function validateTemplate(given: Values<typeof template>): string | undef
 }
 
 /** An error in the combination of a task's fields: the end of a sentence. */
-export function validateTask(given: Partial<TaskDocument>): string | undefined {
-  const { command, args, image, limits, env = {}, secrets = {} } = given
-  if (command === undefined && image === undefined) return 'needs a command or an image'
+export function validateTask(
+  given: Partial<TaskDocument> & { readonly module?: string | undefined },
+): string | undefined {
+  const { command, args, image, module, limits, env = {}, secrets = {} } = given
+  if ((command ?? image ?? module) === undefined) return 'needs a command or an image'
+  if (module !== undefined && (command ?? image) !== undefined)
+    return `has a module, which the agent's own meseta runs: leave out ${image ? 'image' : 'command'}`
   if (args !== undefined && typeof command === 'string')
     return 'has args for a shell command: put them into the command, or make it a list'
   if (image === undefined) {

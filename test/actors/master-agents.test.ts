@@ -280,7 +280,7 @@ test('the master asks for tasks that a returning agent does not list, and does n
   await agent.start()
   const back = await agent.reregister([], [framework.info])
   assert.equal(back.ok && back.value.reconcile, [
-    { framework_id: { value: framework.id }, task_id: { value: 't1' } },
+    { framework_id: { value: framework.id }, task_id: { value: 't1' }, partition_aware: true },
   ])
   assert.equal(framework.fates, ['TASK_RUNNING'])
   await m.stop()

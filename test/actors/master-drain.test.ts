@@ -175,7 +175,7 @@ test('tasks of an agent marked gone are gone by operator, or lost, depending on 
   await unaware.accept(offer, [launch(task('t2', offer))])
   assert.equal(await administer(m, 'MARK_AGENT_GONE', agent), {})
   assert.is(aware.fates.at(-1), 'TASK_GONE_BY_OPERATOR/REASON_AGENT_REMOVED_BY_OPERATOR')
-  assert.is(unaware.fates.at(-1), 'TASK_LOST/REASON_AGENT_REMOVED_BY_OPERATOR')
+  assert.is(unaware.fates.at(-1), 'TASK_LOST/REASON_AGENT_REMOVED')
   assert.equal(await administer(m, 'MARK_AGENT_GONE', agent), {})
   await m.stop()
 })

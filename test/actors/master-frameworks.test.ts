@@ -1,6 +1,7 @@
 /** Frameworks as a master sees them. */
 import { ShutdownFramework } from '../../protocol/agent.ts'
 import { encode } from '../../protocol/codec.ts'
+import { gatewayWorld } from '../support/gateway-world.ts'
 import { launch, type MasterWorld, masterWorld, task } from '../support/master-world.ts'
 import { assert, suite } from '../support/suite.ts'
 
@@ -178,10 +179,32 @@ test('TEARDOWN ends a framework; operators can call it too', async () => {
   const teardown = { framework_id: { value: two.id } }
   assert.equal(await m.operate({ type: 'TEARDOWN', teardown }), {})
   assert.equal(await states(m), [])
+  assert.equal(one.of('ERROR'), [], 'it knows of its own teardown')
+  assert.equal(
+    two.of('ERROR').map(({ error }) => error),
+    [{ message: 'Framework has been removed', code: 'FRAMEWORK_REMOVED' }],
+  )
   const { get_frameworks } = await m.operate({ type: 'GET_FRAMEWORKS' })
   assert.is(get_frameworks.completed_frameworks.length, 2)
   const again = await m.operate({ type: 'TEARDOWN', teardown })
   assert.is(again.error.code, 'NOT_FOUND')
+  await m.stop()
+})
+
+test("a scheduler over HTTP learns of an operator's teardown before its stream ends", async () => {
+  const m = await masterWorld()
+  await gatewayWorld(m)
+  const id = { value: 'shop' }
+  const subscribe = { framework_info: { id, name: 'shop', user: 'nobody' } }
+  const request = new Request('http://127.0.0.1:5050/api/v1/scheduler', {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ type: 'SUBSCRIBE', framework_id: id, subscribe }),
+  })
+  const stream = await m.world.run(m.world.ports('g').http.fetch(request))
+  await m.operate({ type: 'TEARDOWN', teardown: { framework_id: id } })
+  const events = await m.world.run(stream.text(), 1000)
+  assert.match(events, /{"type":"ERROR","error":{"message":"Framework has been removed"}}$/)
   await m.stop()
 })
 

@@ -188,7 +188,7 @@ test('a message above 64 MiB fails in the turn that sends it', async () => {
     () => assert.unreachable('it was sent'),
     () => undefined,
   )
-  assert.match(w.troubles('a').at(-1)?.fields.stack as string, /67108864 at most can be sent/)
+  assert.match(w.troubles('a').at(-1)?.fields.stack as string, /at most 67108864 bytes/)
   await w.stop()
 })
 

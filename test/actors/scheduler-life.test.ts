@@ -163,8 +163,8 @@ test('with reuseId a framework starts again after a teardown, but does not undo 
     const outcome = ended.catch(({ code }) => code)
     await m.world.until(() => said.includes('offered 1'), 60_000)
     await m.operate({ type: 'TEARDOWN', teardown: { framework_id: framework.id } })
-    await m.world.advance(60_000)
-    assert.is(await m.world.run(outcome), 'FRAMEWORK_REMOVED')
+    // Long before the next heartbeat.
+    assert.is(await m.world.run(outcome, 1000), 'FRAMEWORK_REMOVED')
   }
   await m.stop()
 })

@@ -101,24 +101,36 @@ cluster.test('nothing is left after kill -9 of the command', async () => {
   assert.is(await tasks(), '')
 })
 
-cluster.test('a driver in the cluster gets its files and a login of its own', async () => {
+async function submitReport(...options: string[]): Promise<void> {
   const { server } = cluster
   await server.write('/root/my data/sales.txt', '5\n37\n')
   await server.write('/root/prices.py', 'def parse(line):\n    return (int(line),)\n')
-  const submit = () =>
-    spark.start(
-      server,
-      'submit',
-      ...['--deploy-mode', 'cluster', '--role', 'lab', '--py-files', 'prices.py'],
-      ...['--files', 'my data/sales.txt', `${sparkPrograms}/report.py`, '$HOME {}', ''],
-    ).ended
-  assert.match((await submit()).stderr, /needs a login of its own.*secret set --exact --role lab/s)
-
-  await server.run(`meseta security issue operator spark-lab &&
-    meseta secret set --exact --role lab spark-credentials <$(find /var/lib/meseta -name spark-lab.creds)`)
-  const { code, stdout, stderr } = await submit()
+  const { code, stdout, stderr } = await spark.start(
+    server,
+    'submit',
+    ...['--deploy-mode', 'cluster', ...options, '--py-files', 'prices.py'],
+    ...['--files', 'my data/sales.txt', `${sparkPrograms}/report.py`, '$HOME {}', ''],
+  ).ended
   assert.equal({ code, stdout }, { code: 7, stdout: "total: 42 ['$HOME {}', '']\n" }, stderr)
   assert.is(await cluster.meseta('job ls -o name'), '')
+}
+
+cluster.test("the driver of a team's member gets her files and the login of its task", async () => {
+  const { server } = cluster
+  await cluster.meseta('team add shop')
+  await server.run('$(meseta team member add shop ann) --dir /root/ann')
+  const asAnn = ['--config', '/root/ann/config.toml']
+  const { stderr } = await spark.start(server, 'submit', ...asAnn, words, 'a').ended
+  assert.match(stderr, '--deploy-mode cluster')
+  await submitReport(...asAnn)
+  assert.match(await cluster.meseta('framework ls --all -o json'), '"task:shop:team-shop"')
+})
+
+cluster.test('a driver in the cluster prefers the login that is stored for it', async () => {
+  await cluster.server.run(`meseta security issue operator spark-lab &&
+    meseta secret set --exact --role lab spark-credentials <$(find /var/lib/meseta -name spark-lab.creds)`)
+  await submitReport('--role', 'lab')
+  assert.match(await cluster.meseta('framework ls --all -o json'), '"spark-lab"')
 })
 
 cluster.test('a detached driver runs as another user, and ends with its job', async () => {

@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { copiedExamples } from '../support/examples.ts'
@@ -43,6 +44,14 @@ test("a separate program starts a node with the package's exports alone", async 
 
 test('authors test their actors without a broker', async () => {
   const lines = await run(copies, 'greeter.test.mjs')
+  assert.ok(lines.includes('# pass 1') && lines.includes('# fail 0'), lines.join('\n'))
+})
+
+test('the statechart of the manual passes its test', async () => {
+  const page = readFileSync(join(root, 'docs', 'statecharts.md'), 'utf8')
+  for (const [, name, code] of page.matchAll(/ as `(\S+\.mjs)`[\s\S]*?```js\n([\s\S]*?)```/g))
+    writeFileSync(join(copies, name), code)
+  const lines = await run(copies, 'lock.test.mjs')
   assert.ok(lines.includes('# pass 1') && lines.includes('# fail 0'), lines.join('\n'))
 })
 

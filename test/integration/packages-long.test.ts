@@ -1,8 +1,12 @@
 /** The packages for hosts without Node, unpacked and run. */
+
 import { execFile } from 'node:child_process'
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { promisify } from 'node:util'
+import { followActorsTutorial, makeTutorialCluster } from '../support/actors-tutorial.ts'
+import { benchAcrossHosts } from '../support/bench-across-hosts.ts'
+import { runFrameworkAsService } from '../support/framework-service.ts'
 import { Hosts, hostsProblem } from '../support/hosts/index.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
@@ -85,5 +89,41 @@ onHosts('on an empty host, the Debian package and one command make a cluster', s
     await hosts.close()
   }
 })
+
+/** A busy machine must not cause elections. */
+const patientNodes = `[master]
+lease_ms = 30000
+allocation_interval_ms = 100
+[scheduler]
+lease_ms = 30000
+[agent]
+resources = "cpus:2;mem:2048"
+`
+let three: Hosts | undefined
+const slowest = { timeoutMs: 900_000 }
+test.after(() => three?.close())
+
+onHosts(
+  'three hosts with only the Debian package make the cluster of the manual',
+  slow,
+  async () => {
+    three = new Hosts()
+    for (const host of await three.add(3, { empty: true })) {
+      await host.copy(file('.deb'), '/root')
+      await host.run('dpkg -i /root/meseta_*.deb')
+      await host.makeCommandsPatient()
+      await host.write('/etc/meseta/config.toml', patientNodes)
+    }
+    await makeTutorialCluster(three.all)
+  },
+)
+
+onHosts('the tutorial for actors works there', slowest, () => followActorsTutorial(three.all))
+
+onHosts('a framework in Python runs there as a service, with its own login', slowest, () =>
+  runFrameworkAsService(three.all),
+)
+
+onHosts('the benchmark of offers runs across them', slowest, () => benchAcrossHosts(three.all))
 
 test.run()

@@ -106,6 +106,8 @@ test.after(async () => {
 const readers = /^(?:ls|info|tasks|runs|history|export|routes|storage|status|queue|top|get|why)$/
 
 function* linesOf(command: Command, path: readonly string[]): Iterable<string[]> {
+  // `bench tasks` is no listing.
+  if (command.name() === 'bench') return
   for (const each of command.commands) yield* linesOf(each, [...path, each.name()])
   if (command.commands.length > 0 || !readers.test(command.name())) return
   const has = (flag: string) => command.options.some(({ long }) => long === flag)

@@ -207,6 +207,17 @@ test('an agent can neither vote nor speak as another agent', async () => {
     )
 })
 
+test('custom nodes hear the announcements of their groups', async () => {
+  await security('issue', 'node', 'worker')
+  const transport = natsTransport({ servers, credentialsFile: file('worker') })
+  const connection = await transport.connect({ name: 'worker' })
+  let isHeard = false
+  connection.subscribe('meseta.group.workers', () => (isHeard = true))
+  connection.publish('meseta.group.workers', new Uint8Array())
+  await until(() => isHeard, { what: 'the announcement' })
+  await connection.close()
+})
+
 test('an executor has credentials for its own subjects, and for no others', async () => {
   const value =
     'echo $MESETA_EXECUTOR_CALL > call; cat $MESETA_NATS_CREDENTIALS > copy.new && mv copy.new copy; exec sleep 600'

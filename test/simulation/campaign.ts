@@ -3,7 +3,7 @@
  * next. They share nothing.
  */
 import type { ChildProcess } from 'node:child_process'
-import { calmSeed, membersSeed, preemptionSeed, stormSeed } from './draw.ts'
+import { calmSeed, membersSeed, preemptionSeed, reuseSeed, stormSeed } from './draw.ts'
 import { interruptedCode } from './interruption.ts'
 import { Progress } from './progress.ts'
 import { Summary } from './report.ts'
@@ -29,6 +29,8 @@ export interface CampaignOptions {
   readonly members?: boolean
   /** Only simulations with preemption. */
   readonly preemption?: boolean
+  /** Only simulations in which task ids are used again. */
+  readonly reuse?: boolean
   /** Number of processes. */
   readonly jobs: number
   /** Ends the campaign when it is aborted. Unfinished simulations do not count. */
@@ -62,7 +64,9 @@ export async function campaign(
         ? membersSeed
         : options.preemption
           ? preemptionSeed
-          : ''
+          : options.reuse
+            ? reuseSeed
+            : ''
   const isOpen = minutes !== undefined || hours !== undefined
   const end = from + (options.seeds ?? (isOpen ? Number.POSITIVE_INFINITY : 100))
   const started = performance.now()

@@ -92,6 +92,9 @@ const calm: Kind = {
   allocationMs: [1000, 5000],
 }
 
+/** The prefix of seeds whose frameworks use task ids again. */
+export const reuseSeed = 'reuse:'
+
 const roles = ['*', 'web', 'db']
 
 /** Draws everything that a seed decides before the run begins. */
@@ -100,10 +103,21 @@ export function drawPlan(seed: string): Plan {
   if (seed.startsWith(stormSeed)) return drawWorld(seed, storm)
   if (seed.startsWith(membersSeed)) return drawWorld(seed, changing)
   if (seed.startsWith(preemptionSeed)) return withPreemption(drawWorld(seed, contested))
+  if (seed.startsWith(reuseSeed)) return withReusedIds(drawWorld(seed, brisk))
   // A long simulation is kept shorter when it runs among others.
   if (stream(seed, 'pace').int(calmOf) === 0)
     return drawWorld(seed, { ...calm, chaosMs: [hourMs, 2 * hourMs] })
   return drawWorld(seed, stream(seed, 'changes').int(membersOf) === 0 ? changing : brisk)
+}
+
+/** Frameworks that hoard have an offer at hand when a task ends. */
+function withReusedIds(plan: Plan): Plan {
+  const frameworks = plan.frameworks.map((each, index) => ({
+    ...each,
+    ...(index === 0 && { habit: 'hoarding' as const }),
+    reusesIds: true,
+  }))
+  return { ...plan, frameworks }
 }
 
 function drawWorld(seed: string, kind: Kind): Plan {

@@ -43,6 +43,9 @@ export interface TaskHistory {
   lastState: string
   /** Uuids of the reported statuses. */
   readonly heard: Set<string>
+  /** A former task had its id. */
+  readonly isReused: boolean
+  readonly formerEnd: TaskEnd | undefined
 }
 
 /**
@@ -84,13 +87,19 @@ export class History {
     this.#instances.set(instance, this.#begun++)
   }
 
-  launched(task: Omit<TaskHistory, 'starts' | 'end' | 'lastState' | 'heard'>): void {
+  launched(
+    task: Omit<TaskHistory, 'starts' | 'end' | 'lastState' | 'heard' | 'isReused' | 'formerEnd'>,
+  ): void {
+    const former = this.tasks.get(task.id)
     const launched: TaskHistory = {
       ...task,
       starts: 0,
       end: undefined,
       lastState: 'TASK_STAGING',
-      heard: new Set(),
+      // Statuses of the former task may be delivered again.
+      heard: new Set(former?.heard),
+      isReused: former !== undefined,
+      formerEnd: former?.end,
     }
     this.#note(task.framework, 'launches', task.id)
     this.tasks.set(task.id, launched)
@@ -108,9 +117,9 @@ export class History {
     this.#removed.add(agentId)
   }
 
-  /** Whether a task was lost with its agent. */
-  #isGivenUp({ agentId, end }: TaskHistory): boolean {
-    return end?.reason === 'REASON_AGENT_REMOVED' || this.#removed.has(agentId)
+  /** Whether a task was lost with its agent, or a master may have meant the former one with its id. */
+  #isGivenUp({ agentId, end, isReused }: TaskHistory): boolean {
+    return isReused || end?.reason === 'REASON_AGENT_REMOVED' || this.#removed.has(agentId)
   }
 
   /**
@@ -135,9 +144,10 @@ export class History {
     if (task === undefined)
       throw new Violation('T1', `${taskId} runs on ${host}, launched by nobody`)
     task.starts++
+    if (task.isReused) this.#mark('a task runs under a former id')
     if (task.starts > 1)
       throw new Violation('T1', `${taskId} was started a second time, on ${host}`)
-    if (task.end?.state === 'TASK_DROPPED')
+    if (task.end?.state === 'TASK_DROPPED' && !(task.isReused && task.end.uuid === ''))
       throw new Violation('T2', `${taskId} was said to be dropped, and starts on ${host}`)
   }
 
@@ -161,6 +171,10 @@ export class History {
     if (status.reason !== undefined) this.#mark(status.reason)
     if (task.heard.has(uuid)) {
       this.#mark('a status delivered again')
+      // A later instance cannot tell the end of the former task from that of the new one.
+      const { end, formerEnd } = task
+      if (end === undefined && formerEnd?.uuid === uuid && formerEnd.instance !== instance)
+        this.#end(task, { state: 'TASK_LOST', uuid: '', instance })
       return
     }
     if (uuid !== '') task.heard.add(uuid)
@@ -208,6 +222,7 @@ export class History {
     const before = task.end
     if (before === undefined) {
       this.#end(task, { state, uuid, instance, ...(reason && { reason }) })
+      if (task.isReused && uuid === '') return
       if (state === 'TASK_FINISHED' && task.starts === 0)
         throw new Violation('T2', `${task.id} finished and never ran`)
       if (state === 'TASK_DROPPED' && task.starts > 0)

@@ -17,7 +17,7 @@ import { run } from './run.ts'
 import { shrink } from './shrink.ts'
 
 const usage = `npm run simulate -- --seed S [--until SECONDS] [--trace full] [--no-shrink]
-npm run simulate -- [--seeds N | --minutes M | --hours H] [--calm | --storm | --members | --preemption]
+npm run simulate -- [--seeds N | --minutes M | --hours H] [--calm | --storm | --members | --preemption | --reuse]
                     [--until SECONDS] [--from SEED] [--jobs N] [--json]
 npm run simulate -- --plan NAME|FILE [--until SECONDS] [--trace full] [--no-shrink]
 npm run simulate -- --mutant NAME (--seed S | --plan NAME|FILE) ...
@@ -83,6 +83,7 @@ function readSettings() {
         storm: flag,
         members: flag,
         preemption: flag,
+        reuse: flag,
         from: text,
         until: text,
         trace: text,
@@ -103,6 +104,8 @@ function readSettings() {
       return '--members asks for worlds of its own'
     if (values.preemption && (values.calm || values.storm || values.members))
       return '--preemption asks for worlds of its own'
+    if (values.reuse && (values.calm || values.storm || values.members || values.preemption))
+      return '--reuse asks for worlds of its own'
     if (values.trace !== undefined && values.trace !== 'full') return '--trace can only be full'
     return {
       ...values,

@@ -42,6 +42,8 @@ export interface FrameworkPlan {
   /** Shortest run time of a task, and the time before it wants the first, ms. Default 0. */
   readonly runMsMin?: number
   readonly startMs?: number
+  /** It launches a task's id again as soon as it has acknowledged the end. */
+  readonly reusesIds?: boolean
   /** Of each task, if its habit is to launch equal ones. */
   readonly size?: { readonly cpus: number; readonly mem: number }
 }

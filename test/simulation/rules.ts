@@ -32,6 +32,7 @@ export function scan(cluster: Cluster): void {
   checkAgents(cluster)
   checkStores(cluster)
   checkBooks(cluster)
+  checkStaging(cluster)
   checkObedience(cluster)
   checkActors(cluster)
   checkLogs(cluster)
@@ -126,6 +127,14 @@ function checkBooks(cluster: Cluster): void {
   })
   const known = { admitted: master.agents.keys(), gone: master.registry.gone.keys() }
   reigns.admits(known, isForgetful(master))
+}
+
+/** T6. An agent counts as healthy while it is connected to the leader, once the faults are over. */
+function checkStaging(cluster: Cluster): void {
+  const agents = cluster.air.isBad ? [] : (leaderOf(cluster)?.master.agents.values() ?? [])
+  const tasks = [...agents].flatMap(({ connected, tasks }) => (connected ? [...tasks] : []))
+  const staging = tasks.filter(({ state }) => state === 'TASK_STAGING')
+  watch(cluster).staging.look(staging, cluster.clock.monotonic())
 }
 
 /** E2: no agent has accepted a task from a former leader. */

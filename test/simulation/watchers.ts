@@ -25,6 +25,7 @@ import { type Settings, settingsOf } from './pace.ts'
 import { preemptionWatchers } from './preemption-rules.ts'
 import { RegistryHistory } from './registry-rules.ts'
 import { ReignHistory } from './reign-rules.ts'
+import { StagingHistory } from './staging-rules.ts'
 import { UpdateHistory } from './update-rules.ts'
 import { agentStateOf, isIn, stateOf } from './views.ts'
 
@@ -37,6 +38,7 @@ export interface Watched {
   readonly updates: UpdateHistory
   readonly reigns: ReignHistory
   readonly limits: RoleLimits
+  readonly staging: StagingHistory
 }
 
 const known = new WeakMap<Cluster, Watched>()
@@ -53,6 +55,7 @@ export function watch(cluster: Cluster): Watched {
     updates: new UpdateHistory(),
     reigns: new ReignHistory(),
     limits: new RoleLimits(),
+    staging: new StagingHistory(),
   }
   new MessageLog(cluster, [
     ...registryWatchers(cluster, histories.registry, histories.reigns),

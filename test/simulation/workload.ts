@@ -3,6 +3,7 @@
  * their actions and all answers, like the database of a real framework.
  */
 import type { Offer, OfferOperation } from '../../protocol/v1/offer.ts'
+import { isTerminal, type TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { stream } from '../../src/adapters/index.ts'
 import type { RunInTurn } from '../../src/framework/driver.ts'
@@ -81,6 +82,8 @@ export class Framework {
   #isCollecting = false
   readonly #timers = new Set<TimerHandle>()
   #held: Offer[] = []
+  /** Ids of tasks whose end it has acknowledged, by agent. */
+  readonly #freeIds = new Map<string, string[]>()
 
   constructor(plan: FrameworkPlan, options: FrameworkOptions) {
     const { seed, history, clock } = options
@@ -166,6 +169,7 @@ export class Framework {
     this.#history.tornDown(this.id)
     this.#options.abandon(this.id)
     this.#generation++
+    this.#freeIds.clear()
   }
 
   /** Launches nothing any more. */
@@ -264,7 +268,9 @@ export class Framework {
         else driver.declineInverse(offers)
       },
       update: (status, driver) => {
+        const wasOpen = this.#history.tasks.get(status.task_id.value)?.end === undefined
         this.#watch(() => this.#history.told(id, driver, status))
+        if (this.plan.reusesIds && wasOpen && id === this.id) this.#reuseId(status, driver)
         if (habit !== 'slow') return
         return new Promise((resolve) => this.#clock.setTimeout(resolve, this.#draw.int(3000)))
       },
@@ -286,6 +292,20 @@ export class Framework {
         if (executorId !== undefined) this.#options.mark('an executor is said to have ended')
       },
     }
+  }
+
+  /** Acknowledges an end, and launches under its id at once if it holds an offer of that agent. */
+  #reuseId(status: TaskStatus, driver: Driver): void {
+    const { task_id, agent_id, state, uuid } = status
+    const hasEnded = this.#history.tasks.get(task_id.value)?.end !== undefined
+    if (!hasEnded || !isTerminal(state) || uuid === undefined || agent_id === undefined) return
+    if (driver !== this.driver || this.#quiet) return
+    driver.acknowledge(status)
+    this.#freeIds.set(agent_id.value, [...(this.#freeIds.get(agent_id.value) ?? []), task_id.value])
+    const offers = this.#held.filter((offer) => offer.agent_id.value === agent_id.value)
+    this.#held = this.#held.filter((offer) => !offers.includes(offer))
+    if (this.#wanted === 0 && this.#launched < this.plan.tasks) this.#wanted = 1
+    this.#use(offers, driver)
   }
 
   /** A violation is not an error of the framework. */
@@ -400,9 +420,10 @@ export class Framework {
     { cpus, mem, port }: { cpus: number; mem: number; port: number | undefined },
   ): TaskInfo {
     const { name } = this.plan
-    const id = `${name}.${this.#launched++}`
-    this.#wanted--
     const agentId = offer.agent_id.value
+    const id = this.#freeIds.get(agentId)?.pop() ?? `${name}.${this.#launched}`
+    this.#launched++
+    this.#wanted--
     this.#history.launched({ id, framework: this.id, agentId, cpus, mem, port })
     const role = offer.allocation_info?.role
     const portResource = {

@@ -441,6 +441,7 @@ export const subjectRows = (
   workCall: [[of.workCall, ['node', 'operator', 'member'], ['node']]],
   workEvent: [[of.workEvent, ['node'], ['node', 'proxy', 'operator']]],
   workRoutes: [[of.workRoutes, ['proxy'], ['node']]],
+  workLogins: [[of.workLogins, [], ['node']]],
   workFile: [[of.workFile, ['agent'], ['node']]],
   workNames: [[of.workNames, ['agent'], ['node']]],
   namesEvent: [[of.namesEvent, ['node'], ['agent']]],

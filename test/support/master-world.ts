@@ -28,7 +28,7 @@ import type {
 } from '../../protocol/v1/index.ts'
 import { type Node, pid } from '../../src/runtime/index.ts'
 import type { Connection, Subscription } from '../../src/runtime/ports.ts'
-import { type Probe, type Received, type World, world } from './nodes.ts'
+import { type Probe, type Received, type World, type WorldOptions, world } from './nodes.ts'
 import { assert } from './suite.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: documents of the wire, looked into by tests
@@ -77,8 +77,11 @@ interface FrameworkOptions {
 }
 
 /** Starts a leading master with the real registrar and allocator. */
-export async function masterWorld(options: Partial<MasterOptions> = {}): Promise<MasterWorld> {
-  const w = world()
+export async function masterWorld(
+  options: Partial<MasterOptions> = {},
+  worldOptions: WorldOptions = {},
+): Promise<MasterWorld> {
+  const w = world(worldOptions)
   const connections: Connection[] = []
   const told: Received[] = []
   let frameworks = 0

@@ -52,7 +52,7 @@ function exportsOf(file: string, label: string): string[] {
   const spaces = [...text.matchAll(/^export \* as (\w+) from '([^']+)'/gm)].flatMap(
     ([, name = '', path = '']) => [...lines([name]), ...exportsOf(at(path), `${label}.${name}`)],
   )
-  const all = [...text.matchAll(/^export \* from '([^']+)'/gm)].flatMap(([, path = '']) =>
+  const all = [...text.matchAll(/^export \* from '(\.[^']+)'/gm)].flatMap(([, path = '']) =>
     exportsOf(at(path), label),
   )
   const main = /^export default /m.test(text) ? ['default'] : []

@@ -1,6 +1,6 @@
 /** A scheduler on a virtual clock, with many agents whose tasks run nothing. */
 import Value from 'typebox/value'
-import simulatedAgents from '../../benchmarks/support/simulated-agents.ts'
+import simulatedAgents from '../../actors/simulated-agents/index.ts'
 import { WorkWorld } from './work-world.ts'
 
 export const small = { command: 'sleep infinity', cpus: 0.1, mem: 32, update: { healthy_after: 0 } }

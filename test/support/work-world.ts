@@ -24,6 +24,8 @@ export interface WorkWorldOptions {
   readonly seed?: number
   /** Options of the master, read at each of its starts. */
   readonly master?: object
+  /** More options of the schedulers. */
+  readonly scheduler?: object
   /** More options of the agents. */
   readonly agent?: object
 }
@@ -61,6 +63,7 @@ export class WorkWorld {
       await this.#host(name, schedulerModule, {
         work_dir: '/s',
         replicas: this.#schedulers.join(','),
+        ...this.#options.scheduler,
       })
     } else {
       const { resources = 'cpus:4;mem:4096;disk:1000;ports:[31000-31099]', attributes } =

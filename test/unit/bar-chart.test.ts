@@ -1,4 +1,4 @@
-import { drawBars } from '../../benchmarks/support/bar-chart.ts'
+import { drawBars } from '../../src/bench/bar-chart.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('bar-chart')

@@ -16,7 +16,7 @@ const pages = [
 /** The fenced blocks of one language. */
 function blocks(page: string, language: string): string[] {
   const text = readFileSync(join(root, page), 'utf8')
-  return [...text.matchAll(/^```(\w*)\n(.*?)^```/gms)]
+  return [...text.matchAll(/^```([^\n]*)\n(.*?)^```/gms)]
     .filter(([, tag]) => tag === language)
     .map(([, , body]) => body ?? '')
 }
@@ -47,8 +47,7 @@ test('a master accepts every JSON call in the guides', () => {
   const calls = pages.flatMap((page) => blocks(page, 'json'))
   assert.ok(calls.length >= 3, 'the guides show calls')
   for (const text of calls) {
-    // An uuid is 16 bytes in Base64; the guide can only say where it comes from.
-    const call = JSON.parse(text.replace("<the status' uuid>", Buffer.alloc(16).toString('base64')))
+    const call = JSON.parse(text)
     const checked = scheduler.validateCall(call)
     assert.ok(checked.ok, `${text}\n${JSON.stringify(checked)}`)
   }

@@ -65,6 +65,7 @@ test('imports run downward inside src', () => {
       'workloads',
       'proxy',
       'testing',
+      'bench',
       'ui',
       'cli',
       'packages',
@@ -121,9 +122,12 @@ test('actors and the runtime reach the world through ports only', () => {
   assert.equal(offenders(files, forbidden), [])
 })
 
-test('one file knows the NATS client', () => {
+test('one file adapts the NATS client, and one measures it as it is', () => {
   const files = sources.filter(({ path }) => !/^(?:test|examples|benchmarks)\//.test(path))
-  assert.equal(offenders(files, /from ['"]nats['"/]/), ['src/adapters/nats/nats-client.ts'])
+  assert.equal(offenders(files, /from ['"]nats['"/]/).sort(), [
+    'src/adapters/nats/nats-client.ts',
+    'src/bench/bare-nats.ts',
+  ])
 })
 
 test('files are named in kebab-case, and not after catch-alls', () => {

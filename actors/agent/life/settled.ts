@@ -1,16 +1,22 @@
 /**
  * The end of each turn: removes executors that have ended, and then ends the recovery or the agent
- * itself, if they were waiting for nothing else.
+ * itself, if they were waiting for nothing else. Commands that waited for a task id go on.
  */
 import type { Context, StoreOperation } from '../../../src/runtime/index.ts'
 import { removeExecutor, removeTask } from '../books.ts'
 import { deleteExecutor, deleteFramework, deleteTask } from '../disk/checkpoints.ts'
 import { discard } from '../disk/gc.ts'
 import type { AgentState, Executor } from '../state.ts'
+import { releaseCommand } from '../tasks/reused-ids.ts'
 import { endRecovery } from './recovery.ts'
 import { endStop } from './stop.ts'
 
 export function settled(state: AgentState, cx: Context): void {
+  do removeEnded(state, cx)
+  while (releaseCommand(state))
+}
+
+function removeEnded(state: AgentState, cx: Context): void {
   if (!state.moved) return
   for (const executor of state.ended) removeIfAcknowledged(state, executor, cx)
   state.ended.clear()

@@ -30,7 +30,8 @@ import { listen } from '../operator/operator.ts'
 import { watchOutputs } from '../operator/watch-outputs.ts'
 import { answerForOperation, reportResources, resendOperations } from '../resources/operations.ts'
 import type { AgentState } from '../state.ts'
-import { forFramework } from '../tasks/outcomes.ts'
+import { unknownTaskState } from '../tasks/outcomes.ts'
+import { inOrder, isIdReleasing } from '../tasks/reused-ids.ts'
 import { storeStatus } from '../tasks/statuses.ts'
 import { reportRevocable, watchUsage } from '../usage/oversubscription.ts'
 import { advanceDiskAge, endIfOld } from './disk-age.ts'
@@ -266,7 +267,11 @@ function registered(
   const enter = () => {
     if (state.attempt !== attempt) return
     cx.raise({ type: 'REGISTERED' })
-    for (const reference of reconcile) answerFor(state, reference, cx)
+    for (const reference of reconcile) {
+      const { framework_id, task_id } = reference
+      const mustWait = () => isIdReleasing(state, framework_id.value, task_id.value)
+      inOrder(state, framework_id.value, () => answerFor(state, reference, cx), mustWait)
+    }
     for (const reference of reconcile_operations) answerForOperation(state, reference, cx)
   }
   if (known !== undefined) {
@@ -287,13 +292,12 @@ function answerFor(state: AgentState, reference: TaskReference, cx: Context): vo
   const { framework_id, task_id } = reference
   const framework = state.frameworks.get(framework_id.value)
   if (framework?.tasks.has(task_id.value)) return
-  const lost = framework === undefined ? 'TASK_LOST' : forFramework(framework.info, 'TASK_DROPPED')
   storeStatus(
     state,
     framework_id.value,
     {
       task_id,
-      state: lost,
+      state: unknownTaskState(state, reference),
       reason: 'REASON_RECONCILIATION',
       message: 'the agent does not know this task',
     },

@@ -37,6 +37,7 @@ import type { AgentOptions } from '../options.ts'
 import { readCheckpointed } from '../resources/ledger-store.ts'
 import { loadEstimator, type ResourceEstimator } from '../usage/estimators.ts'
 import { loadController, type QosController } from '../usage/qos.ts'
+import { commandVariable } from './command.ts'
 import { usedBy, withHeld } from './detected.ts'
 import { reclaimDisk } from './reclaim-disk.ts'
 import { differenceOf } from './reconfiguration.ts'
@@ -97,7 +98,11 @@ export async function prepareAgent(
       throw new MesetaError('INCOMPATIBLE_AGENT', { agent_id, difference: incompatibility })
     }
     const differs = difference !== undefined
-    const variables = { MESETA_IP: info.ip ?? options.ip, ...support.value.variables }
+    const variables = {
+      MESETA_IP: info.ip ?? options.ip,
+      ...(await commandVariable(options.work_dir, ports)),
+      ...support.value.variables,
+    }
     const given = { support: { ...support.value, variables }, access, ...plugIns }
     return { options, info, store, bootId, differs, ...given }
   } catch (error) {

@@ -86,6 +86,7 @@ export function executorContext(state: AgentState, executor: Executor): Executor
     subscriptionBackoffMs: options.executor_reregistration_timeout_ms,
     support: state.support,
     teams: executor.teams,
+    natsUrl: executor.natsUrl,
   }
 }
 
@@ -98,6 +99,11 @@ export function startExecutor(
 ): void {
   const { options } = state
   const run = runPaths(options.work_dir, idsOf(state, executor))
+  // This node's login has far more permissions than programs of frameworks may have.
+  executor.natsUrl =
+    options.nats_url ||
+    withoutCredentials(cx.host.env().MESETA_NATS_URL ?? '') ||
+    'nats://127.0.0.1:4222'
   const context = executorContext(state, executor)
   const shared = { owner: cx.self, context, container_id: executor.container, run }
   const outputBytesMax = options.task_output_max * 1e6
@@ -117,11 +123,7 @@ export function startExecutor(
         executor: executor.info,
         tasks: [...executor.tasks.values()].filter(isLive).map(({ info }) => info),
         agent: state.info,
-        // This node's login has far more permissions than programs of frameworks may have.
-        natsUrl:
-          options.nats_url ||
-          withoutCredentials(cx.host.env().MESETA_NATS_URL ?? '') ||
-          'nats://127.0.0.1:4222',
+        natsUrl: executor.natsUrl,
         registrationTimeoutMs: options.executor_registration_timeout_ms,
         reregistrationTimeoutMs: options.executor_reregistration_timeout_ms,
         heartbeatMs: options.executor_heartbeat_ms,

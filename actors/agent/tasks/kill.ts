@@ -18,7 +18,8 @@ import { isLive, isUndelivered } from '../phases.ts'
 import { resendOperations } from '../resources/operations.ts'
 import type { AgentState, AgentTask, Executor, Framework } from '../state.ts'
 import { end, event } from './orders.ts'
-import { forFramework } from './outcomes.ts'
+import { unknownTaskState } from './outcomes.ts'
+import { inOrder } from './reused-ids.ts'
 import { endTask, storeStatus } from './statuses.ts'
 
 /** Time after which a custom executor is told again to end a task, ms. */
@@ -27,31 +28,37 @@ const killAgainMs = 10_000
 export const ending = {
   KILL_TASK(state: AgentState, body: Payload<typeof KillTask>, cx: Context): void {
     const { framework_id, task_id, kill_policy, preempted_for } = body
-    const framework = state.frameworks.get(framework_id.value)
-    if (framework?.terminating) return
-    const task = framework?.tasks.get(task_id.value)
-    if (task === undefined) {
-      killUnknown(state, body, cx)
-      return
-    }
-    if (preempted_for !== undefined) task.preemptedFor = preempted_for
-    killTask(state, task, kill_policy, cx)
+    inOrder(state, framework_id.value, () => {
+      const framework = state.frameworks.get(framework_id.value)
+      if (framework?.terminating) return
+      const task = framework?.tasks.get(task_id.value)
+      if (task === undefined) {
+        killUnknown(state, body, cx)
+        return
+      }
+      if (preempted_for !== undefined) task.preemptedFor = preempted_for
+      killTask(state, task, kill_policy, cx)
+    })
   },
   SHUTDOWN_EXECUTOR(state: AgentState, body: Payload<typeof ShutdownExecutor>, cx: Context): void {
     const { framework_id, executor_id } = body
-    const executor = state.frameworks.get(framework_id.value)?.executors.get(executor_id.value)
-    if (executor !== undefined) shutDownExecutor(state, executor, cx)
+    inOrder(state, framework_id.value, () => {
+      const executor = state.frameworks.get(framework_id.value)?.executors.get(executor_id.value)
+      if (executor !== undefined) shutDownExecutor(state, executor, cx)
+    })
   },
   SHUTDOWN_FRAMEWORK(
     state: AgentState,
     body: Payload<typeof ShutdownFramework>,
     cx: Context,
   ): void {
-    const framework = state.frameworks.get(body.framework_id.value)
-    if (framework !== undefined) shutDownFramework(state, framework, cx)
-    else if (state.updates !== undefined) {
-      cx.send(state.updates, CleanUpStreams, { framework_id: body.framework_id })
-    }
+    inOrder(state, body.framework_id.value, () => {
+      const framework = state.frameworks.get(body.framework_id.value)
+      if (framework !== undefined) shutDownFramework(state, framework, cx)
+      else if (state.updates !== undefined) {
+        cx.send(state.updates, CleanUpStreams, { framework_id: body.framework_id })
+      }
+    })
   },
   SHUTDOWN_AGENT(state: AgentState, body: Payload<typeof ShutdownAgent>, cx: Context): void {
     cx.log('fatal', `the master shut this agent down: ${body.message}`)
@@ -76,21 +83,27 @@ export const frameworkUpdates = {
   ): void {
     const { id } = framework_info
     if (id === undefined) return
-    const framework = state.frameworks.get(id.value)
-    if (framework !== undefined && !framework.terminating) {
-      framework.info = framework_info
-      cx.job(() => state.store.commit([putFramework(framework_info)]))
-    }
-    if (state.updates !== undefined) cx.send(state.updates, ResumeUpdates, { framework_id: id })
-    resendOperations(state, id.value, cx)
+    inOrder(state, id.value, () => {
+      const framework = state.frameworks.get(id.value)
+      if (framework !== undefined && !framework.terminating) {
+        framework.info = framework_info
+        cx.job(() => state.store.commit([putFramework(framework_info)]))
+      }
+      if (state.updates !== undefined) cx.send(state.updates, ResumeUpdates, { framework_id: id })
+      resendOperations(state, id.value, cx)
+    })
   },
   FRAMEWORK_MESSAGE(state: AgentState, body: Payload<typeof FrameworkMessage>, cx: Context): void {
-    const framework = state.frameworks.get(body.framework_id.value)
-    const executor = framework?.executors.get(body.executor_id.value)
-    const isHeard = executor?.phase === 'running' && !executor.command
-    state.counts[isHeard ? 'slave/valid_framework_messages' : 'slave/invalid_framework_messages']++
-    if (!isHeard) return
-    event(executor, { type: 'MESSAGE', message: { data: body.data } }, cx)
+    inOrder(state, body.framework_id.value, () => {
+      const framework = state.frameworks.get(body.framework_id.value)
+      const executor = framework?.executors.get(body.executor_id.value)
+      const isHeard = executor?.phase === 'running' && !executor.command
+      state.counts[
+        isHeard ? 'slave/valid_framework_messages' : 'slave/invalid_framework_messages'
+      ]++
+      if (!isHeard) return
+      event(executor, { type: 'MESSAGE', message: { data: body.data } }, cx)
+    })
   },
 }
 
@@ -180,13 +193,12 @@ function killUnknown(state: AgentState, body: Payload<typeof KillTask>, cx: Cont
     (completed) => completed.framework === framework && completed.info.task_id.value === task,
   )
   if (over) return
-  const info = state.frameworks.get(framework)?.info
   storeStatus(
     state,
     framework,
     {
       task_id: body.task_id,
-      state: info === undefined ? 'TASK_LOST' : forFramework(info, 'TASK_DROPPED'),
+      state: unknownTaskState(state, body),
       reason: 'REASON_EXECUTOR_TERMINATED',
       message: 'the agent does not know this task',
     },

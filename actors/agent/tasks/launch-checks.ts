@@ -5,6 +5,7 @@
 
 import type { RunTasks } from '../../../protocol/agent.ts'
 import type { Payload } from '../../../protocol/message.ts'
+import { clipped, excessText, ORDINARY_BYTES, sizeLimits, sizeOf } from '../../../protocol/sizes.ts'
 import type { ExecutorInfo } from '../../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../../protocol/v1/container.ts'
 import { idProblem } from '../../../protocol/v1/ids.ts'
@@ -22,7 +23,14 @@ import { executorPath, frameworkPath } from '../disk/paths.ts'
 import { isEnding } from '../phases.ts'
 import { unknownResources } from '../resources/ledger.ts'
 import { containerPathProblem } from '../resources/volumes.ts'
-import { type AgentState, agentId, type Executor, type Framework, tasksMax } from '../state.ts'
+import {
+  type AgentState,
+  agentId,
+  type Executor,
+  executorsOf,
+  type Framework,
+  tasksMax,
+} from '../state.ts'
 import { forFramework } from './outcomes.ts'
 import { teamSettingsOf, teamUserProblem } from './teams.ts'
 
@@ -64,7 +72,7 @@ export function refusalOf(
   const invalid = (message: string): Refusal => ({
     state: 'TASK_ERROR' satisfies TaskState,
     reason: launch.group ? 'REASON_TASK_GROUP_INVALID' : 'REASON_TASK_INVALID',
-    message,
+    message: clipped(message),
   })
   const { executor } = launch
   const executorId = executor?.executor_id.value ?? task.task_id.value
@@ -111,6 +119,23 @@ export function refusalOf(
   return isEnding(known)
     ? drop('REASON_EXECUTOR_TERMINATED', `the executor ${executorId} is terminating`)
     : undefined
+}
+
+/** Refuses all tasks of a launch if the agent could no longer report their resources to a master. */
+export function capacityRefusal(state: AgentState, launch: Launch): Refusal | undefined {
+  const sizes = [...launch.tasks, launch.executor].map((each) => sizeOf(each?.resources))
+  if (sizes.every((size) => size < ORDINARY_BYTES)) return undefined
+  let total = sizes.reduce((sum, size) => sum + size)
+  for (const { info, tasks } of executorsOf(state)) {
+    total += sizeOf(info.resources)
+    for (const task of tasks.values()) total += sizeOf(task.info.resources)
+  }
+  if (total <= sizeLimits.agentResources) return undefined
+  return {
+    state: forFramework(launch.framework_info, 'TASK_DROPPED'),
+    reason: launch.group ? 'REASON_TASK_GROUP_INVALID' : 'REASON_TASK_INVALID',
+    message: `the resources of the agent's tasks would have ${excessText(total, sizeLimits.agentResources)}`,
+  }
 }
 
 /** Features of a task that this agent does not support. */

@@ -26,9 +26,10 @@ import { linkVolumes, MissingVolume, requireVolumes } from '../resources/volumes
 import type { AgentState, AgentTask, Executor } from '../state.ts'
 import { deliver, hasWork, idsOf, reportExited, startExecutor } from './executors.ts'
 import { shutDownExecutor } from './kill.ts'
-import { isSilent, refusalOf } from './launch-checks.ts'
+import { capacityRefusal, isSilent, refusalOf } from './launch-checks.ts'
 import { end } from './orders.ts'
 import { forFramework } from './outcomes.ts'
+import { awaitsIds, inOrder } from './reused-ids.ts'
 import { endTask, storeStatus } from './statuses.ts'
 import { teamSettingsOf } from './teams.ts'
 
@@ -37,35 +38,41 @@ type Launch = Payload<typeof RunTasks>
 export const launching = {
   RUN_TASKS(state: AgentState, order: Launch, cx: Context): void {
     const launch = seal(order)
-    const silence = isSilent(state, launch)
-    if (silence !== undefined) {
-      const tasks = launch.tasks.map(({ task_id }) => task_id.value)
-      cx.log('warn', `ignoring a launch: ${silence}`, { tasks })
-      return
-    }
-    const accepted = refuse(state, launch, cx)
-    if (accepted.length === 0) return
-    const taken = accepted.map(({ task_id }) => task_id.value)
-    cx.log('debug', 'launches', { epoch: launch.epoch, tasks: taken })
-    const framework = frameworkOf(state, launch.framework_info)
-    framework.info = launch.framework_info
-    const { executor: info, group } = launch
-    const { acls } = state.access
-    if (info === undefined) {
-      for (const task of accepted) {
-        const teams = teamSettingsOf(acls, { ...launch, tasks: [task] })
-        const executor = addExecutor(framework, commandInfo(task), cx.newId(), true, teams)
-        checkpoint(state, executor, [addTask(state, executor, task, undefined)], cx)
-      }
-      return
-    }
-    const ids = group ? taken : undefined
-    const executor =
-      framework.executors.get(info.executor_id.value) ??
-      addExecutor(framework, info, cx.newId(), false, teamSettingsOf(acls, launch))
-    const tasks = accepted.map((task) => addTask(state, executor, task, ids))
-    checkpoint(state, executor, tasks, cx)
+    const id = launch.framework_info.id?.value ?? ''
+    const run = () => runTasks(state, launch, cx)
+    inOrder(state, id, run, () => awaitsIds(state, launch))
   },
+}
+
+function runTasks(state: AgentState, launch: Launch, cx: Context): void {
+  const silence = isSilent(state, launch)
+  if (silence !== undefined) {
+    const tasks = launch.tasks.map(({ task_id }) => task_id.value)
+    cx.log('warn', `ignoring a launch: ${silence}`, { tasks })
+    return
+  }
+  const accepted = refuse(state, launch, cx)
+  if (accepted.length === 0) return
+  const taken = accepted.map(({ task_id }) => task_id.value)
+  cx.log('debug', 'launches', { epoch: launch.epoch, tasks: taken })
+  const framework = frameworkOf(state, launch.framework_info)
+  framework.info = launch.framework_info
+  const { executor: info, group } = launch
+  const { acls } = state.access
+  if (info === undefined) {
+    for (const task of accepted) {
+      const teams = teamSettingsOf(acls, { ...launch, tasks: [task] })
+      const executor = addExecutor(framework, commandInfo(task), cx.newId(), true, teams)
+      checkpoint(state, executor, [addTask(state, executor, task, undefined)], cx)
+    }
+    return
+  }
+  const ids = group ? taken : undefined
+  const executor =
+    framework.executors.get(info.executor_id.value) ??
+    addExecutor(framework, info, cx.newId(), false, teamSettingsOf(acls, launch))
+  const tasks = accepted.map((task) => addTask(state, executor, task, ids))
+  checkpoint(state, executor, tasks, cx)
 }
 
 /**
@@ -75,7 +82,8 @@ export const launching = {
 function refuse(state: AgentState, launch: Launch, cx: Context): readonly TaskInfo[] {
   const id = launch.framework_info.id?.value ?? ''
   const framework = state.frameworks.get(id)
-  const refusals = launch.tasks.map((task) => refusalOf(state, framework, launch, task))
+  const full = capacityRefusal(state, launch)
+  const refusals = launch.tasks.map((task) => refusalOf(state, framework, launch, task) ?? full)
   const first = refusals.find((refusal) => refusal !== undefined)
   const accepted = launch.tasks.filter((task, index) => {
     const refusal = launch.group ? first : refusals[index]

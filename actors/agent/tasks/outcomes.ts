@@ -2,6 +2,7 @@
  * Determines the final status of a task, with the states that its framework knows, and the most
  * important reason.
  */
+import type { TaskReference } from '../../../protocol/agent.ts'
 import type { ExecutorEnded } from '../../../protocol/container.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import type { FrameworkCapabilityType, FrameworkInfo } from '../../../protocol/v1/framework.ts'
@@ -18,6 +19,16 @@ function hasCapability(info: FrameworkInfo, type: FrameworkCapabilityType): bool
 export function forFramework(info: FrameworkInfo, state: TaskState): TaskState {
   const newer = state === 'TASK_DROPPED' || state === 'TASK_GONE'
   return newer && !hasCapability(info, 'PARTITION_AWARE') ? 'TASK_LOST' : state
+}
+
+/** For a task that never reached the agent, which may then not know its framework either. */
+export function unknownTaskState(
+  { frameworks }: AgentState,
+  { framework_id, partition_aware }: TaskReference,
+): TaskState {
+  if (partition_aware === true) return 'TASK_DROPPED'
+  const info = frameworks.get(framework_id.value)?.info
+  return info === undefined ? 'TASK_LOST' : forFramework(info, 'TASK_DROPPED')
 }
 
 /** For tasks of an executor that must return its revocable resources. */

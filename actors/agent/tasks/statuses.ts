@@ -6,6 +6,7 @@ import { type AcknowledgeUpdate, StatusUpdate } from '../../../protocol/agent.ts
 import { StatusTaken } from '../../../protocol/container.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import {
+  type AcknowledgementIgnored,
   AcknowledgeStream,
   type ForwardUpdate,
   StoreUpdate,
@@ -21,6 +22,7 @@ import { isLive, isUndelivered } from '../phases.ts'
 import { type AgentState, type AgentTask, agentId, type Executor } from '../state.ts'
 import { event } from './orders.ts'
 import { preemption, whileDraining, whilePreempted } from './outcomes.ts'
+import { countAcknowledgement } from './reused-ids.ts'
 
 export const statuses = {
   UPDATE_STORED(state: AgentState, body: Payload<typeof UpdateStored>, cx: Context): void {
@@ -42,16 +44,23 @@ export const statuses = {
   ): void {
     const task = taskOfStream(state, framework_id.value, task_id.value)
     if (closed && task !== undefined) removeTask(state, task)
+    countAcknowledgement(state, framework_id.value, task_id.value, -1)
     state.moved = true
+  },
+  ACKNOWLEDGEMENT_IGNORED(
+    state: AgentState,
+    { framework_id, task_id }: Payload<typeof AcknowledgementIgnored>,
+  ): void {
+    countAcknowledgement(state, framework_id.value, task_id.value, -1)
   },
   ACKNOWLEDGE_UPDATE(
     state: AgentState,
     { framework_id, task_id, uuid }: Payload<typeof AcknowledgeUpdate>,
     cx: Context,
   ): void {
-    if (state.updates !== undefined) {
-      cx.send(state.updates, AcknowledgeStream, { framework_id, task_id, uuid })
-    }
+    if (state.updates === undefined) return
+    countAcknowledgement(state, framework_id.value, task_id.value, 1)
+    cx.send(state.updates, AcknowledgeStream, { framework_id, task_id, uuid })
   },
 }
 

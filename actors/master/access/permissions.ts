@@ -1,6 +1,8 @@
 /** The permissions that calls of frameworks and operators require, in the terms of the ACLs. */
+
 import type { MasterCall } from '../../../protocol/operator.ts'
 import type { Call } from '../../../protocol/scheduler.ts'
+import { taskOfPrincipal } from '../../../protocol/task-logins.ts'
 import type { OfferOperation, Resource, TaskInfo } from '../../../protocol/v1/index.ts'
 import { reservationRole, topReservation, upgrade } from '../../../src/resources/index.ts'
 import {
@@ -97,12 +99,22 @@ export function permissionsForOperationOn(
   ]
 }
 
+/** What a framework with the login of a task may ask, to learn why it gets no offers. */
+const callsOfTasks: ReadonlyArray<MasterCall['type']> = [
+  'GET_AGENTS',
+  'GET_QUOTA',
+  'EXPLAIN_OFFERS',
+]
+
 /** The permissions that a call of an operator requires. Lists are filtered instead, by `mayOf`. */
 export function requiredPermissions(
   state: MasterState,
   call: MasterCall,
   caller?: string,
 ): Permission[] {
+  const task = taskOfPrincipal(caller)
+  if (task !== undefined && (task.user === undefined || !callsOfTasks.includes(call.type)))
+    return [['use_operator_api', undefined, 'it is the login of a task']]
   switch (call.type) {
     case 'GET_FLAGS':
       return [['view_flags', undefined]]

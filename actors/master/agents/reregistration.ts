@@ -35,12 +35,13 @@ import { addOperation } from '../books/operations.ts'
 import { storeTransition } from '../books/registry.ts'
 import { adoptReport } from '../books/reports.ts'
 import { type Agent, downProblem, isActive, isAwaited, type MasterState } from '../books/state.ts'
-import { lastReportedState, masterStatus } from '../books/statuses.ts'
+import { lastReportedState, masterStatus, referenceTo } from '../books/statuses.ts'
 import { addTask, takeFormerTask } from '../books/tasks.ts'
 import { awaitFailover, failoverMsOf } from '../frameworks/end.ts'
 import { sendDrain } from '../operator/drain.ts'
 import { inheritKill, repeatKills } from '../tasks/kill.ts'
 import { missingOperations } from '../tasks/operations.ts'
+import { isEndOfFormer, repeatAcknowledgement } from '../tasks/statuses.ts'
 import { refuseOldCopy } from './disk-ages.ts'
 import { startPings } from './health.ts'
 import { leaveIfDown, refuseAgent, registered } from './registration.ts'
@@ -215,7 +216,12 @@ function readmit(
     disconnectAgent(state, agent, cx)
   }
   const { operations = [], resource_version } = back
-  const reconcile = missingAt(agent, back)
+  const reconcile = missingAt(state, agent, back)
+  // Before the answer, so that the agent does not mistake a former task for the missing one.
+  for (const { framework_id, task_id } of reconcile) {
+    const framework = state.frameworks.get(framework_id.value)
+    if (framework) repeatAcknowledgement(state, framework, { id: agent.id, pid }, task_id.value, cx)
+  }
   const reconcile_operations: OperationReference[] = []
   // A repeated request does not contain operations that were sent after the first one.
   if (
@@ -242,13 +248,18 @@ function readmit(
 }
 
 /** Tasks that the agent did not list. It must report their states. */
-function missingAt(agent: Agent, back: Return): TaskReference[] {
+function missingAt(state: MasterState, agent: Agent, back: Return): TaskReference[] {
   const key = ({ framework_id, task_id }: TaskReference) =>
     JSON.stringify([framework_id.value, task_id.value])
-  const listed = new Set(back.tasks.map(key))
+  const isFormer = ({ framework_id, statuses }: Task) => {
+    const framework = state.frameworks.get(framework_id.value)
+    const last = statuses?.at(-1)
+    return framework !== undefined && last !== undefined && isEndOfFormer(framework, agent, last)
+  }
+  const listed = new Set(back.tasks.filter((task) => !isFormer(task)).map(key))
   return [...agent.tasks]
     .filter((task) => !listed.has(key(task)))
-    .map(({ framework_id, task_id }) => ({ framework_id, task_id }))
+    .map((task) => referenceTo(state, task))
 }
 
 function forgetExecutors(state: MasterState, agent: Agent, back: Return, cx: Context): void {

@@ -7,6 +7,7 @@ import { encode } from '../../../protocol/codec.ts'
 import type { ClusterEvent } from '../../../protocol/events.ts'
 import { jsonBytes } from '../../../protocol/json-bytes.ts'
 import type { Event } from '../../../protocol/scheduler.ts'
+import { abridged, excessText } from '../../../protocol/sizes.ts'
 import type { EventKind } from '../../../protocol/subjects.ts'
 import type { OperationStatus, TaskStatus } from '../../../protocol/v1/index.ts'
 import { extended } from '../../../src/extended.ts'
@@ -29,9 +30,26 @@ export function sendEvent(
 ): void {
   if (framework.phase !== 'connected' && framework.phase !== 'subscribing') return
   const whole = extended(event, { epoch: state.epoch, stream_id: framework.streamId })
-  const data = encode(whole, framework.format)
+  let data = encode(whole, framework.format)
+  if (data.length > cx.maxPayload) {
+    const fields = { framework: framework.id, bytes: data.length, limit: cx.maxPayload }
+    cx.log('warn', `the event ${event.type} is too large for the broker`, fields)
+    // A part of an executor's message is of no use.
+    if (event.type === 'MESSAGE') return
+    const fits = (shorter: Event) => encode(shorter, framework.format).length <= cx.maxPayload
+    data = encode(abridged<Event>(withNotice(whole, data.length, cx), fits), framework.format)
+  }
   cx.publish(state.subjects.frameworkEvent(framework.id), data, { reply })
   count(state, sentCounter(event.type))
+}
+
+/** A status says that parts of it are missing. */
+function withNotice(event: Event, size: number, { maxPayload }: Context): Event {
+  if (event.type !== 'UPDATE') return event
+  const { status } = event.update
+  const notice = `(shortened: the status has ${excessText(size, maxPayload)})`
+  const message = status.message === undefined ? notice : `${status.message} ${notice}`
+  return { ...event, update: { status: { ...status, message } } }
 }
 
 /** Sends a status if the framework is connected. Returns whether it is. */
@@ -76,7 +94,11 @@ export function announce(
 ): void {
   const { epoch } = state
   const whole = extended(event, { epoch, sequence: ++state.lastEvent, timestamp: cx.now() / 1000 })
-  cx.publish(state.subjects.event(kind, id), jsonBytes(whole))
+  const fits = (shorter: object) => jsonBytes(shorter).length <= cx.maxPayload
+  let data = jsonBytes(whole)
+  // Without it, subscribers would find a gap in the sequence.
+  if (data.length > cx.maxPayload) data = jsonBytes(abridged(whole, fits))
+  cx.publish(state.subjects.event(kind, id), data)
 }
 
 /** Prefix of the subjects on which the broker reports events without a subscriber. */

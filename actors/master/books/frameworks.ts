@@ -49,6 +49,7 @@ function newFramework(state: MasterState, info: FrameworkInfo): Framework {
     tasks: new Map(),
     unreachable: new LRUCache({ max: state.options.max_unreachable_tasks_per_framework }),
     completed: [],
+    acknowledged: new Map(),
     operations: new Map(operationsOf(state, id)),
     offers: new Chain(),
     probe: undefined,

@@ -156,6 +156,8 @@ export interface Framework {
   readonly unreachable: Recent<Task>
   /** Oldest first; bounded. */
   readonly completed: readonly Task[]
+  /** The last of those with each id whose end was acknowledged. */
+  readonly acknowledged: ReadonlyMap<string, Task>
   /** Unacknowledged operations with an id, by that id. */
   readonly operations: ReadonlyMap<string, Operation>
   readonly offers: Iterable<Offer>

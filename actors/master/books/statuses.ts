@@ -1,7 +1,8 @@
 /** Task statuses created by the master. */
+import type { TaskReference } from '../../../protocol/agent.ts'
 import { isTerminal, type TaskState, type TaskStatus } from '../../../protocol/v1/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
-import { type Framework, isPartitionAware, type Task } from './state.ts'
+import { type Framework, isPartitionAware, type MasterState, type Task } from './state.ts'
 
 /** Has no uuid, because it needs no acknowledgement. */
 export function masterStatus(taskId: string, state: TaskState, cx: Context): TaskStatus {
@@ -16,6 +17,14 @@ export function masterStatus(taskId: string, state: TaskState, cx: Context): Tas
 /** `aware` for frameworks with PARTITION_AWARE, otherwise TASK_LOST. */
 export function stateForFramework(framework: Framework, aware: TaskState): TaskState {
   return isPartitionAware(framework) ? aware : 'TASK_LOST'
+}
+
+/** Names a task to an agent, which must choose its last state if the launch never arrived. */
+export function referenceTo({ frameworks }: MasterState, task: Task): TaskReference {
+  const { framework_id, task_id } = task
+  const framework = frameworks.get(framework_id.value)
+  const isAware = framework !== undefined && isPartitionAware(framework)
+  return { framework_id, task_id, ...(isAware && { partition_aware: true }) }
 }
 
 /**

@@ -131,9 +131,11 @@ export function declareTask(
   { state: next, reason, message, unreachableMs }: TaskOutcome,
   cx: Context,
 ): void {
+  // As in Mesos, frameworks that lack the state TASK_GONE_BY_OPERATOR do not get its reason either.
+  const isPlain = next === 'TASK_LOST' && reason === 'REASON_AGENT_REMOVED_BY_OPERATOR'
   const status: TaskStatus = {
     ...masterStatus(task.task_id.value, next, cx),
-    reason,
+    reason: isPlain ? 'REASON_AGENT_REMOVED' : reason,
     message,
     agent_id: task.agent_id,
     ...(task.executor_id !== undefined && { executor_id: task.executor_id }),
@@ -146,13 +148,22 @@ export function declareTask(
 /** Moves an active or unreachable task to the completed ones. */
 export function completeTask(state: MasterState, framework: Framework, task: Task): void {
   const id = task.task_id.value
-  const { tasks, unreachable, completed } = open(framework)
+  const { tasks, unreachable, completed, acknowledged } = open(framework)
   tasks.delete(id)
   unreachable.delete(id)
   completed.push(task)
-  if (completed.length > state.options.max_completed_tasks_per_framework) completed.shift()
+  if (completed.length > state.options.max_completed_tasks_per_framework) {
+    const oldest = completed.shift()!
+    if (acknowledged.get(oldest.task_id.value) === oldest) acknowledged.delete(oldest.task_id.value)
+  }
   const agent = state.agents.get(task.agent_id.value)
   if (agent !== undefined) open(agent).tasks.delete(task)
+}
+
+/** Completes a task whose end its framework has acknowledged. */
+export function acknowledgeEnd(state: MasterState, framework: Framework, task: Task): void {
+  open(framework).acknowledged.set(task.task_id.value, task)
+  completeTask(state, framework, task)
 }
 
 /**
@@ -170,7 +181,8 @@ export function keepUnreachable(framework: Framework, task: Task): void {
  * completed entry.
  */
 export function takeFormerTask(framework: Framework, id: string): Task | undefined {
-  const { unreachable, completed } = open(framework)
+  const { unreachable, completed, acknowledged } = open(framework)
+  acknowledged.delete(id)
   const index = completed.findIndex(({ task_id }) => task_id.value === id)
   const former = unreachable.get(id) ?? completed[index]
   unreachable.delete(id)

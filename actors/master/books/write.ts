@@ -36,6 +36,7 @@ export interface OpenFramework extends Writable<Framework> {
   tasks: Map<string, Task>
   unreachable: LRUCache<string, Task>
   completed: Task[]
+  acknowledged: Map<string, Task>
   operations: Map<string, Operation>
   offers: Chain<Offer>
 }

@@ -3,7 +3,9 @@
  * or they are torn down.
  */
 import { ShutdownFramework } from '../../../protocol/agent.ts'
+import { failure } from '../../../protocol/errors.ts'
 import { type Context, inSlices } from '../../../src/runtime/index.ts'
+import { sendEvent } from '../books/events.ts'
 import * as books from '../books/frameworks.ts'
 import type { Framework, MasterState } from '../books/state.ts'
 import { noteFramework } from '../intake/intake.ts'
@@ -43,6 +45,13 @@ export function awaitFailover(
     if (leftMs > stepMs) awaitFailover(state, framework, leftMs - stepMs, cx)
     else removeFramework(state, framework, 'failover time-out', cx)
   })
+}
+
+/** Removes a framework on an operator's order, and tells its scheduler. */
+export function tearDownFramework(state: MasterState, framework: Framework, cx: Context): void {
+  const { code, message } = failure('FRAMEWORK_REMOVED')
+  sendEvent(state, framework, { type: 'ERROR', error: { message, code } }, cx)
+  removeFramework(state, framework, 'torn down by an operator', cx)
 }
 
 /** Removes a framework and kills its tasks, without notifying it. */

@@ -1,4 +1,5 @@
 /** Validates the description of a framework in SUBSCRIBE. */
+import { clipped, excessText, sizeLimits, sizeOf } from '../../../protocol/sizes.ts'
 import type { AttributeConstraint } from '../../../protocol/v1/framework.ts'
 import type { FrameworkInfo, OfferConstraints } from '../../../protocol/v1/index.ts'
 import { compilePattern } from '../../../src/input/regex.ts'
@@ -22,6 +23,7 @@ export function subscriptionProblem(subscription: Subscription): string | undefi
   const { framework_info: info, suppressed_roles, offer_constraints } = subscription
   const roles = rolesOf(info)
   return (
+    sizeProblem(info) ??
     rolesProblem(info, isMultiRole(info), roles) ??
     failoverProblem(info.failover_timeout) ??
     filtersProblem(info) ??
@@ -45,6 +47,14 @@ export function changeProblem(former: FrameworkInfo, next: FrameworkInfo): strin
   return 'framework_info.principal: must not change'
 }
 
+function sizeProblem(info: FrameworkInfo): string | undefined {
+  const user = Buffer.byteLength(info.user)
+  if (user > sizeLimits.name) return `framework_info.user: has ${excessText(user, sizeLimits.name)}`
+  const size = sizeOf(info)
+  if (size <= sizeLimits.frameworkInfo) return undefined
+  return `framework_info: has ${excessText(size, sizeLimits.frameworkInfo)}`
+}
+
 function rolesProblem(
   info: FrameworkInfo,
   multiRole: boolean,
@@ -61,7 +71,7 @@ function rolesProblem(
   if (new Set(roles).size < roles.length) return 'framework_info.roles: must not have duplicates'
   for (const role of roles) {
     const problem = roleNameError(role)
-    if (problem !== undefined) return `framework_info.roles: '${role}' ${problem}`
+    if (problem !== undefined) return `framework_info.roles: '${clipped(role, 100)}' ${problem}`
   }
   return undefined
 }

@@ -22,6 +22,8 @@ export interface Acceptance extends Outcome {
   shared: Resources
   /** Number of operations on resources so far, including failed ones. */
   attempts: number
+  /** Size of the launches so far, as the agent gets them, bytes. */
+  launchBytes: number
 }
 
 /** The resources available to a task, including shared volumes. */
@@ -52,6 +54,7 @@ export function newAcceptance(
     copies: none,
     conversions: [],
     attempts: 0,
+    launchBytes: 0,
     ...parts,
   }
 }

@@ -2,9 +2,11 @@
  * ACCEPT: checks the offers, applies the operations, and declines the rest. All of this happens in
  * one turn, so no agent can leave between the check and the use of its offers.
  */
+
 import { type Failure, fail } from '../../../protocol/errors.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
 import type { CallOf } from '../../../protocol/scheduler.ts'
+import { clipped } from '../../../protocol/sizes.ts'
 import type { OfferId, OfferOperation, TaskInfo } from '../../../protocol/v1/index.ts'
 import { merge } from '../../../src/resources/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
@@ -85,9 +87,10 @@ function refuse(
   framework: Framework,
   ids: readonly OfferId[],
   operations: readonly OfferOperation[],
-  { message }: Failure,
+  refusal: Failure,
   cx: Context,
 ): void {
+  const message = clipped(refusal.message)
   const own = ids.flatMap(({ value }) => {
     const offer = state.offers.get(value)
     return offer?.framework === framework ? [offer] : []

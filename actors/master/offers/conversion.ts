@@ -2,7 +2,9 @@
  * Operations on resources, for ACCEPT and for operators. The master checks an operation, assumes
  * that it will succeed, and sends it to the agent.
  */
+import { encode } from '../../../protocol/codec.ts'
 import { err } from '../../../protocol/result.ts'
+import { excessText, ORDINARY_BYTES, sizeOf } from '../../../protocol/sizes.ts'
 import type { OfferOperation, Resource } from '../../../protocol/v1/index.ts'
 import {
   add,
@@ -67,7 +69,7 @@ function carryOut(acceptance: Acceptance, operation: OfferOperation): string | u
     return `an ACCEPT can have at most ${OPERATIONS_PER_ACCEPT_MAX} operations on resources`
   }
   const problem =
-    capacityProblem(agent) ??
+    capacityProblem(agent, operation) ??
     operationIdProblem(agent, framework, operation) ??
     problemOf(operation, contextOf(agent, framework)) ??
     foreignRoleProblem(operation, role) ??
@@ -84,7 +86,7 @@ function carryOut(acceptance: Acceptance, operation: OfferOperation): string | u
   // The offer is within the quotas already.
   const excess = isMember(state, framework.info.principal) ? partProblem(state, plain) : undefined
   if (excess !== undefined) return excess
-  const applied = applyToTotal(agent, plain)
+  const applied = applyToTotal(agent, plain, cx)
   if (!applied.ok) return formatFault(applied.error)
   const conversions = applied.value
   acceptance.conversions.push(...conversions)
@@ -105,11 +107,21 @@ function carryOut(acceptance: Acceptance, operation: OfferOperation): string | u
 /**
  * Applies an operation to the agent's total. Returns the conversions, or the reason for a refusal.
  */
-export function applyToTotal(agent: Agent, plain: OfferOperation): Checked<readonly Conversion[]> {
+export function applyToTotal(
+  agent: Agent,
+  plain: OfferOperation,
+  { maxPayload }: Context,
+): Checked<readonly Conversion[]> {
   const total = applyOperation(agent.total, plain)
   if (!total.ok) return total
   if (total.value.length > Math.max(RESOURCES_MAX, agent.total.length)) {
     return err(fault('LIMIT', '', `the agent would have more than ${RESOURCES_MAX} resources`))
+  }
+  // An offer of all of them must fit into one event, with the fields that it adds.
+  const limit = Math.floor(maxPayload / 2)
+  const size = sizeOf(total.value) < ORDINARY_BYTES ? 0 : encode(total.value, 'json').length
+  if (size > limit && size > encode(agent.total, 'json').length) {
+    return err(fault('LIMIT', '', `the agent's resources would have ${excessText(size, limit)}`))
   }
   expectTotal(agent, total.value)
   return conversionsOf(plain)

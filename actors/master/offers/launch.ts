@@ -1,7 +1,10 @@
 /** LAUNCH and LAUNCH_GROUP: checks tasks, adds them to the books and sends them to their agent. */
+
 import { RunTasks } from '../../../protocol/agent.ts'
+import { clipped, excessText, sizeLimits, sizeOf } from '../../../protocol/sizes.ts'
 import type {
   ExecutorInfo,
+  FrameworkInfo,
   OfferOperation,
   Task,
   TaskInfo,
@@ -13,6 +16,7 @@ import { addExecutor, hasExecutor } from '../books/executors.ts'
 import type { Framework } from '../books/state.ts'
 import { masterStatus } from '../books/statuses.ts'
 import { addTask, countRefusal } from '../books/tasks.ts'
+import { repeatAcknowledgement } from '../tasks/statuses.ts'
 import { type Acceptance, availableTo, use } from './accept-state.ts'
 import {
   type Claimed,
@@ -44,9 +48,15 @@ export function launch(acceptance: Acceptance, { id, launch }: OfferOperation): 
     }
     const { executor } = task
     const key = executor?.executor_id.value ?? ''
+    const batch = batches.get(key)
+    const head = batch === undefined ? headSize(acceptance, executor) : 0
+    const excess = countLaunch(acceptance, head + sizeOf(task))
+    if (excess !== undefined) {
+      taskError(acceptance, task, 'REASON_TASK_INVALID', excess)
+      continue
+    }
     const start = key !== '' && context.runningExecutor(key) === undefined
     enter(acceptance, [task], executor, verdict.claimed)
-    const batch = batches.get(key)
     if (batch !== undefined) batch.tasks.push(task)
     else batches.set(key, { tasks: [task], start, ...(executor !== undefined && { executor }) })
   }
@@ -70,16 +80,44 @@ export function launchGroup(
     id === undefined
       ? validateTaskGroup(executor, tasks, context, acceptance.remaining)
       : ({ ok: false, problem: 'operation.id: must not be set for LAUNCH_GROUP' } as const)
+  const refuse = (problem: string) => {
+    for (const task of tasks) taskError(acceptance, task, 'REASON_TASK_GROUP_INVALID', problem)
+  }
   if (!verdict.ok) {
-    for (const task of tasks) {
-      taskError(acceptance, task, 'REASON_TASK_GROUP_INVALID', verdict.problem)
-    }
+    refuse(verdict.problem)
+    return
+  }
+  // Each task of a group has a copy of its executor.
+  const size = headSize(acceptance, executor) + sizeOf(tasks) + tasks.length * sizeOf(executor)
+  const excess = countLaunch(acceptance, size)
+  if (excess !== undefined) {
+    refuse(excess)
     return
   }
   const start = context.runningExecutor(executor.executor_id.value) === undefined
   const whole = tasks.map((task) => ({ ...task, executor }))
   enter(acceptance, whole, executor, verdict.claimed)
   run(acceptance, whole, executor, start, true)
+}
+
+/** Size of what a message to the agent has besides its tasks. */
+function headSize({ framework }: Acceptance, executor: ExecutorInfo | undefined): number {
+  const size = infoSizes.get(framework.info) ?? sizeOf(framework.info)
+  infoSizes.set(framework.info, size)
+  return size + sizeOf(executor)
+}
+
+const infoSizes = new WeakMap<FrameworkInfo, number>()
+
+/** Counts the size of a launch, or returns why the ACCEPT has no room for it. */
+function countLaunch(acceptance: Acceptance, size: number): string | undefined {
+  const total = acceptance.launchBytes + size
+  if (total > sizeLimits.message) {
+    const sizes = excessText(total, sizeLimits.message)
+    return `with their framework and executors, the tasks of this ACCEPT have ${sizes}`
+  }
+  acceptance.launchBytes = total
+  return undefined
 }
 
 function launchContext({ framework, agent, role }: Acceptance): LaunchContext {
@@ -102,7 +140,7 @@ export function taskError(
   const status = {
     ...masterStatus(task_id.value, 'TASK_ERROR', cx),
     reason,
-    message,
+    message: clipped(message),
     agent_id: { value: agent.id },
     ...(executor !== undefined && { executor_id: executor.executor_id }),
   }
@@ -155,6 +193,7 @@ function run(
   launch_executor: boolean,
   group: boolean,
 ): void {
+  for (const { task_id } of tasks) repeatAcknowledgement(state, framework, agent, task_id.value, cx)
   cx.send(agent.pid, RunTasks, {
     epoch: state.epoch,
     framework_info: framework.info,

@@ -21,6 +21,8 @@ import {
 const EVENT_OFFERS_MAX = 128
 /** Maximum payload, which every broker accepts (NATS' default limit is 1 MiB). */
 const EVENT_BYTES_MAX = 512 * 1024
+/** How long other frameworks get the resources of an offer that could not be sent. */
+const UNSENDABLE_SECONDS = 60
 
 /**
  * ALLOCATION: makes one offer for each share. Shares whose framework or agent has left are
@@ -90,10 +92,19 @@ function publishOffers(
   const data = canSplice(framework, offers)
     ? encodeOffers(state, offers)
     : encode(offersEvent(state, framework, offers), framework.format)
-  if (data.length > EVENT_BYTES_MAX && offers.length > 1) {
+  if (data.length > Math.min(EVENT_BYTES_MAX, cx.maxPayload) && offers.length > 1) {
     const middle = offers.length >> 1
     publishOffers(state, framework, offers.slice(0, middle), cx)
     publishOffers(state, framework, offers.slice(middle), cx)
+    return
+  }
+  if (data.length > cx.maxPayload) {
+    // The framework would hold it without knowing.
+    const [offer] = offers as [Offer]
+    const fields = { framework: framework.id, agent: offer.agent.id, bytes: data.length }
+    cx.log('warn', 'an offer is too large for the broker', fields)
+    takeOffer(state, offer)
+    returnShares(state, [offer.share], UNSENDABLE_SECONDS, cx)
     return
   }
   const subject = state.subjects.frameworkEvent(framework.id)

@@ -15,7 +15,7 @@ import { count } from '../books/counters.ts'
 import { offerDocument } from '../books/encoding.ts'
 import type { MasterState } from '../books/state.ts'
 import type { Usage } from '../books/surveys.ts'
-import { removeFramework } from '../frameworks/end.ts'
+import { tearDownFramework } from '../frameworks/end.ts'
 import type { Answer } from './answer.ts'
 import {
   agentsDocument,
@@ -120,7 +120,13 @@ function carryOut(
       return answer(ok({ type, get_master: masterDocument(state) }))
     case 'GET_STATE':
       return listUsage(function* (usage) {
-        const get_frameworks = yield* frameworksDocument(state, usage, isPaged(call), may)
+        const get_frameworks = yield* frameworksDocument(
+          state,
+          usage,
+          isPaged(call),
+          may,
+          cx.monotonic(),
+        )
         return {
           get_state: {
             get_tasks: tasksDocument(state, may),
@@ -135,7 +141,15 @@ function carryOut(
       return list({ get_agents: agentsDocument(state, may) })
     case 'GET_FRAMEWORKS':
       return listUsage(function* (usage) {
-        return { get_frameworks: yield* frameworksDocument(state, usage, isPaged(call), may) }
+        return {
+          get_frameworks: yield* frameworksDocument(
+            state,
+            usage,
+            isPaged(call),
+            may,
+            cx.monotonic(),
+          ),
+        }
       })
     case 'GET_TASKS':
       return list({ get_tasks: tasksDocument(state, may) })
@@ -229,6 +243,6 @@ function flags({ options }: MasterState) {
 function teardown(state: MasterState, id: string, cx: Context): Result<object, Failure> {
   const framework = state.frameworks.get(id)
   if (framework === undefined) return err(failure('NOT_FOUND', { kind: 'framework', id }))
-  removeFramework(state, framework, 'torn down by an operator', cx)
+  tearDownFramework(state, framework, cx)
   return ok({})
 }

@@ -1,5 +1,7 @@
 /** Lists for operators. */
+
 import type { MasterTasks } from '../../../protocol/operator.ts'
+import { HELD_OFFER_MS } from '../../../protocol/operator-offers.ts'
 import type {
   ExecutorState,
   FrameworkInfo,
@@ -55,7 +57,13 @@ type Holdings = Pick<FrameworkState, 'allocated_resources' | 'offered_resources'
  * GET_FRAMEWORKS, whole or in pages. Pages omit the offers, because there may be any number of
  * them; GET_OFFERS lists them. One step per list of resources.
  */
-export function* frameworksDocument(state: MasterState, usage: Usage, paged: boolean, may: May) {
+export function* frameworksDocument(
+  state: MasterState,
+  usage: Usage,
+  paged: boolean,
+  may: May,
+  nowMs: number,
+) {
   const sees = ({ info }: { readonly info: FrameworkInfo }) => seesFramework(may, info)
   const seen = (all: Resource[]) =>
     all.filter(({ allocation_info }) => may('use_role', allocation_info?.role))
@@ -77,6 +85,7 @@ export function* frameworksDocument(state: MasterState, usage: Usage, paged: boo
     frameworks: entries([...state.frameworks.values()].filter(sees), (framework) => ({
       ...frameworkDocument(framework),
       ...(holdings.get(framework.id) ?? NOTHING),
+      ...heldOffers(seenOffers(framework.offers, may), nowMs),
       ...(!paged && {
         offers: seenOffers(framework.offers, may).map(offerDocument),
         inverse_offers: inverse.get(framework) ?? [],
@@ -87,6 +96,14 @@ export function* frameworksDocument(state: MasterState, usage: Usage, paged: boo
       completedDocument,
     ),
   }
+}
+
+/** @param nowMs monotonic */
+function heldOffers(offers: readonly Offer[], nowMs: number): Pick<FrameworkState, 'held_offers'> {
+  const ages = offers.map(({ createdMs }) => nowMs - createdMs).filter((ms) => ms >= HELD_OFFER_MS)
+  if (ages.length === 0) return {}
+  const oldestMs = ages.reduce((a, b) => Math.max(a, b))
+  return { held_offers: { count: ages.length, seconds: oldestMs / 1000 } }
 }
 
 const NOTHING: Holdings = { allocated_resources: [], offered_resources: [] }

@@ -18,6 +18,9 @@ import type { Agent, MasterState } from '../books/state.ts'
 import type { Answer, Body } from './answer.ts'
 import { markGone } from './gone.ts'
 
+/** About 285 years. The registry stores durations in 64 bits. */
+const GRACE_NS_MAX = 9e18
+
 /** DRAIN_AGENT. A repeated call replaces the previous one. */
 export function drainAgent(
   state: MasterState,
@@ -28,7 +31,7 @@ export function drainAgent(
   const id = agent_id.value
   const problem = drainProblem(state, id)
   if (problem !== undefined) return answer(problem)
-  const nanoseconds = grace && grace.seconds * 1e9 + (grace.nanos ?? 0)
+  const nanoseconds = grace && Math.min(grace.seconds * 1e9 + (grace.nanos ?? 0), GRACE_NS_MAX)
   const config: DrainConfig = {
     ...(nanoseconds !== undefined && { max_grace_period: { nanoseconds } }),
     mark_gone: mark_gone ?? false,

@@ -50,7 +50,8 @@ export function changeResources(
   const agent = state.agents.get(agent_id)
   if (agent === undefined) return answer(fail('UNKNOWN_AGENT', { agent_id }))
   if (!agent.connected) return answer(fail('AGENT_DISCONNECTED', { agent_id }))
-  const problem = capacityProblem(agent) ?? problemOf(operation, contextOf(agent, undefined))
+  const problem =
+    capacityProblem(agent, operation) ?? problemOf(operation, contextOf(agent, undefined))
   if (problem !== undefined) return answer(fail('INVALID_RESOURCES', { problem }))
   if (operation.type !== 'RESERVE' || !isMember(state, caller))
     return attempt(state, { agent, operation, answer, isLimited: false }, 1, cx)
@@ -133,7 +134,7 @@ function carryOut(
     const problem = 'the agent has re-registered in the meantime'
     return fail('NOT_AVAILABLE', { problem })
   }
-  const applied = applyToTotal(agent, operation)
+  const applied = applyToTotal(agent, operation, cx)
   if (!applied.ok) return fail('NOT_AVAILABLE', { problem: formatFault(applied.error) })
   sendOperation(state, agent, undefined, operation, cx)
   return ok({})

@@ -7,6 +7,7 @@ import type { CallOf } from '../../../protocol/scheduler.ts'
 import { type ExecutorInfo, isTerminal, type KillPolicy } from '../../../protocol/v1/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import type { Agent, Framework, MasterState, Task } from '../books/state.ts'
+import { referenceTo } from '../books/statuses.ts'
 import { reconcileTask } from './reconcile.ts'
 
 /** KILL of a scheduler. For an inactive task, the answer is the same as to RECONCILE. */
@@ -77,7 +78,6 @@ export function inheritKill({ kills }: MasterState, task: Task, former: Task | u
 }
 
 function sendKill(state: MasterState, agent: Agent, task: Task, cx: Context): void {
-  const { framework_id, task_id } = task
   const order = state.kills.get(task)
-  cx.send(agent.pid, KillTask, { epoch: state.epoch, framework_id, task_id, ...order })
+  cx.send(agent.pid, KillTask, { epoch: state.epoch, ...referenceTo(state, task), ...order })
 }

@@ -2,6 +2,7 @@
  * Sends operations on resources to agents, and forwards their statuses. Frameworks acknowledge the
  * end of operations with an id. The master acknowledges all others itself.
  */
+
 import {
   AcknowledgeOperation,
   ApplyOperation,
@@ -11,6 +12,7 @@ import {
 import { type Failure, failure } from '../../../protocol/errors.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import type { CallOf } from '../../../protocol/scheduler.ts'
+import { clipped, excessText, ORDINARY_BYTES, sizeLimits, sizeOf } from '../../../protocol/sizes.ts'
 import type {
   OfferOperation,
   Operation,
@@ -33,9 +35,15 @@ import { type Agent, type Framework, isAwaited, type MasterState } from '../book
 const OPERATIONS_MAX = 1000
 
 /** Why the agent cannot accept another operation; undefined if it can. */
-export function capacityProblem(agent: Agent): string | undefined {
-  if (agent.operations.size < OPERATIONS_MAX) return undefined
-  return `the agent is at its limit of ${OPERATIONS_MAX} unacknowledged operations`
+export function capacityProblem(agent: Agent, operation: OfferOperation): string | undefined {
+  if (agent.operations.size >= OPERATIONS_MAX) {
+    return `the agent is at its limit of ${OPERATIONS_MAX} unacknowledged operations`
+  }
+  let size = sizeOf(operation)
+  if (size < ORDINARY_BYTES) return undefined
+  for (const { info } of agent.operations.values()) size += sizeOf(info)
+  if (size <= sizeLimits.agentOperations) return undefined
+  return `the agent's unacknowledged operations would have ${excessText(size, sizeLimits.agentOperations)}`
 }
 
 /** Why the id of an operation is invalid; undefined if it is valid. */
@@ -45,6 +53,8 @@ export function operationIdProblem(
   { id }: OfferOperation,
 ): string | undefined {
   if (id === undefined) return undefined
+  const size = Buffer.byteLength(id.value)
+  if (size > sizeLimits.name) return `id: has ${excessText(size, sizeLimits.name)}`
   if (!agent.capabilities.includes('AGENT_OPERATION_FEEDBACK')) {
     return 'id: needs an agent with the capability AGENT_OPERATION_FEEDBACK'
   }
@@ -63,7 +73,8 @@ export function operationError(
 ): void {
   count(state, 'master/operations_error')
   if (operation_id === undefined) return
-  sendOperationStatus(state, framework, { operation_id, state: 'OPERATION_ERROR', message }, cx)
+  const status = { operation_id, state: 'OPERATION_ERROR', message: clipped(message) } as const
+  sendOperationStatus(state, framework, status, cx)
 }
 
 /** Sends an operation to the agent. Its resources are without allocation. */

@@ -4,13 +4,13 @@ import { AcknowledgeUpdate, ShutdownFramework, type StatusUpdate } from '../../.
 import { type Failure, failure } from '../../../protocol/errors.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import type { CallOf } from '../../../protocol/scheduler.ts'
-import { isTerminal } from '../../../protocol/v1/index.ts'
+import { isTerminal, type TaskStatus } from '../../../protocol/v1/index.ts'
 import { extended } from '../../../src/extended.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { count } from '../books/counters.ts'
 import { sendStatus } from '../books/events.ts'
 import type { Agent, Framework, MasterState } from '../books/state.ts'
-import { completeTask, reportTask } from '../books/tasks.ts'
+import { acknowledgeEnd, reportTask } from '../books/tasks.ts'
 
 /** STATUS_UPDATE of a registered agent: forwards it to the framework, then updates the books. */
 export function updateStatus(
@@ -25,6 +25,10 @@ export function updateStatus(
     if (state.completedFrameworks.has(framework_id.value)) {
       cx.send(agent.pid, ShutdownFramework, { epoch: state.epoch, framework_id })
     }
+    return
+  }
+  if (isEndOfFormer(framework, agent, reported)) {
+    repeatAcknowledgement(state, framework, agent, reported.task_id.value, cx)
     return
   }
   const status = extended(reported, { agent_id: { value: agent.id } })
@@ -57,11 +61,41 @@ export function acknowledge(
     // A previous master forwarded this status. The agent will send it again, and this master will
     // forward it.
     if (told === undefined || toldUuid === undefined) return undefined
-    if (isTerminal(told) && sameBytes(toldUuid, uuid)) completeTask(state, framework, task)
+    if (isTerminal(told) && sameBytes(toldUuid, uuid)) acknowledgeEnd(state, framework, task)
   }
   const framework_id = { value: framework.id }
   cx.send(agent.pid, AcknowledgeUpdate, { epoch: state.epoch, framework_id, task_id, uuid })
   return undefined
+}
+
+/** Whether a status repeats an acknowledged end. It would pass for the end of the next task with the id. */
+export function isEndOfFormer(
+  { acknowledged }: Framework,
+  agent: Agent,
+  { task_id, uuid }: Pick<TaskStatus, 'task_id' | 'uuid'>,
+): boolean {
+  const former = acknowledged.get(task_id.value)
+  if (former?.agent_id.value !== agent.id) return false
+  const end = former.status_update_uuid
+  return end !== undefined && uuid !== undefined && sameBytes(end, uuid)
+}
+
+/**
+ * Acknowledges the end of the former task with this id again, if it ran on this agent. The first
+ * acknowledgement may be lost, and the agent needs it before it can use the id for another task.
+ */
+export function repeatAcknowledgement(
+  state: MasterState,
+  framework: Framework,
+  agent: Pick<Agent, 'id' | 'pid'>,
+  taskId: string,
+  cx: Context,
+): void {
+  const former = framework.acknowledged.get(taskId)
+  if (former?.agent_id.value !== agent.id) return
+  const { framework_id, task_id, status_update_uuid: uuid } = former
+  if (uuid === undefined) return
+  cx.send(agent.pid, AcknowledgeUpdate, { epoch: state.epoch, framework_id, task_id, uuid })
 }
 
 function sameBytes(left: Uint8Array, right: Uint8Array): boolean {

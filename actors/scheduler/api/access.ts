@@ -4,6 +4,7 @@
  * login. A service or job belongs to the login that created it, as a framework does. For the
  * logins of a team, everything in their role is their own, and nothing else exists.
  */
+
 import { decode, encode } from '../../../protocol/codec.ts'
 import { type Failure, fail, failure } from '../../../protocol/errors.ts'
 import type { Reply } from '../../../protocol/message.ts'
@@ -32,6 +33,7 @@ import type { JobDocument, ServiceDocument } from '../../../src/workloads/spec.t
 import type { Routed } from '../../../src/workloads/traffic.ts'
 import { otherDocumentOf } from '../jobs/changes.ts'
 import { jobOf } from '../jobs/workload.ts'
+import type { SeesFramework } from '../placement/holders.ts'
 import { rolesOfName, type WorkloadRoles } from '../roles.ts'
 import { usersOfSecrets } from '../secrets/uses.ts'
 import { newShadowedClaims } from '../services/routing.ts'
@@ -161,6 +163,15 @@ export function maySee(caller: Caller | undefined, present: ExistingWorkload): b
   const [{ access }, asker] = asked(caller)
   if (present.name !== undefined && !mayUse(caller, present.name)) return false
   return toRead(caller, present).every(([permission]) => mayDo(access, asker, permission))
+}
+
+/** The frameworks that the masters would list for the caller. */
+export function frameworksSeenBy(caller: Caller | undefined): SeesFramework {
+  if (caller === undefined) return () => true
+  const [{ access }, asker] = asked(caller)
+  return ({ user, role = '*', roles = [role] }) =>
+    mayDo(access, asker, ['view_frameworks', user]) &&
+    roles.some((each) => mayDo(access, asker, ['use_role', each]))
 }
 
 /** Whether a full name is in a role that the caller may use. */

@@ -2,6 +2,7 @@
 
 import { decode, type Format, formatOf } from '../../../protocol/codec.ts'
 import { errorReply, type Failure, fail } from '../../../protocol/errors.ts'
+import { HELD_OFFER_MS } from '../../../protocol/operator-offers.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import { forPrincipalOf } from '../../../protocol/speaker.ts'
 import { subjects } from '../../../protocol/subjects.ts'
@@ -12,9 +13,12 @@ import { type Acls, refusalOfLogin } from '../../../src/security/acl/index.ts'
 import { jobCalls } from '../jobs/calls.ts'
 import { problemOfJobs } from '../jobs/changes.ts'
 import { problemOfSources } from '../jobs/files.ts'
+import { problemOfLogins } from '../logins/launching.ts'
+import type { Wait } from '../placement/waiting.ts'
 import { secretCalls } from '../secrets/calls.ts'
 import { serviceCalls } from '../services/calls.ts'
 import { answerCertificateCall } from '../services/certificates.ts'
+import { problemOfServices } from '../services/changes.ts'
 import { storageCalls } from '../services/storage-calls.ts'
 import { trafficCalls } from '../services/traffic-calls.ts'
 import { type SchedulerState, saveWorkload, whenSaved } from '../state.ts'
@@ -39,7 +43,11 @@ const handlers: Handlers = {
       answer.refused(invalid(`each of these services waits for the next one: ${cycle}`).error)
       return
     }
-    const problem = problemOfSources(state, documents, plan) ?? problemOfJobs(state, documents.job)
+    const problem =
+      problemOfSources(state, documents, plan) ??
+      problemOfServices(state, documents.service) ??
+      problemOfJobs(state, documents.job) ??
+      problemOfLogins(state, documents)
     if (problem !== undefined) {
       answer.refused(invalid(problem).error)
       return
@@ -114,7 +122,7 @@ export function serveCalls(
         (refusalOfLogin(caller.acls, principal, callerTags) ?? refusalOfCall(state, caller, whole))
       const refusal = denial ?? (acls && refusalOfSettings(whole, acls, defaultRole))
       if (refusal !== undefined) send(err(refusal))
-      else dispatch(state, whole, caller, format, send)
+      else withHolders(state, whole, () => dispatch(state, whole, caller, format, send))
     }
     // Admins and nodes could launch anything without the scheduler, so they need not wait for rules.
     if (principal === undefined && !hasTeamDocuments(state, call)) return serve(rules.known)
@@ -124,6 +132,15 @@ export function serveCalls(
       else withAuditLog(call, principal, respond, cx)(acls)
     })
   })
+}
+
+/** Answers that say why work waits need to know who holds the offers, once it has waited for long. */
+function withHolders(state: SchedulerState, { type }: WorkCall, then: () => void): void {
+  const { cx, waits, holders, driver } = state
+  const isExplained = /^GET_(?:QUEUE|JOBS?|RUN|SERVICES?)$/.test(type)
+  const isLong = ({ submittedMs }: Wait) => cx.now() - submittedMs >= HELD_OFFER_MS
+  if (isExplained && [...waits.values()].some(isLong)) holders.whenFresh(driver.frameworkId, then)
+  else then()
 }
 
 /** Logs each change with its caller and its outcome, as the masters do. */

@@ -8,7 +8,7 @@ import { rolesOfName } from '../roles.ts'
 import type { ServiceWorkload } from '../services/workload.ts'
 import type { SchedulerState } from '../state.ts'
 import type { Workload } from '../workload.ts'
-import { type Caller, existingJob, existingService, maySee } from './access.ts'
+import { type Caller, existingJob, existingService, frameworksSeenBy, maySee } from './access.ts'
 import type { Handlers } from './handlers.ts'
 
 /** Somebody who has just changed a weight or a quota expects to see it. */
@@ -51,7 +51,7 @@ function queueOf(state: SchedulerState, caller: Caller | undefined): QueueEntry[
     const startMs = state.hold?.waiter.wait === wait ? state.hold.forecast.startMs : undefined
     const reason =
       explainQuota(state, group, shares) ??
-      explainPlacementFailure(state, group.name) ??
+      explainPlacementFailure(state, group.name, frameworksSeenBy(caller)) ??
       'waits for free resources'
     const entry = {
       position: index + 1,

@@ -1,9 +1,11 @@
 /** Calls about jobs. */
+
 import { failure } from '../../../protocol/errors.ts'
 import type { JobState, workJobCalls } from '../../../protocol/work.ts'
 import { entries } from '../../../src/paging/index.ts'
-import { existingJob, maySee } from '../api/access.ts'
+import { existingJob, frameworksSeenBy, maySee } from '../api/access.ts'
 import type { Answer, Handlers } from '../api/handlers.ts'
+import type { SeesFramework } from '../placement/holders.ts'
 import { removeWorkload, type SchedulerState } from '../state.ts'
 import { documentOfRun } from './changes.ts'
 import { fileCalls, linesOf, problemOfFiles } from './files.ts'
@@ -24,25 +26,26 @@ export const jobCalls: Handlers<(typeof workJobCalls)[number]['name']> = {
       .filter((workload) => workload instanceof JobWorkload)
       .filter((workload) => maySee(caller, existingJob(workload.document)))
       .sort((a, b) => (a.record < b.record ? -1 : 1))
-    const describe = (workload: JobWorkload) => jobState(state, workload, new RunDescriber(state))
+    const describe = (workload: JobWorkload) =>
+      jobState(state, workload, new RunDescriber(state, frameworksSeenBy(caller)))
     answer.listed({ get_jobs: { jobs: entries(all, describe) } })
   },
 
-  GET_JOB(state, { get_job: { name } }, answer) {
+  GET_JOB(state, { get_job: { name } }, answer, caller) {
     withJob(state, name, answer, (workload) => {
       const { document, runs, paused } = workload.document
       const next = paused ? [] : nextDueTimes(workload.schedule, state.cx.now(), NEXT_SHOWN)
-      const describer = new RunDescriber(state)
+      const describer = new RunDescriber(state, frameworksSeenBy(caller))
       const summary = runs.toReversed().map((run) => describer.describe(workload.document, run))
       const job = jobState(state, workload, describer)
       answer.done({ get_job: { job, document, next, runs: summary } })
     })
   },
 
-  GET_RUN(state, { get_run }, answer) {
+  GET_RUN(state, { get_run }, answer, caller) {
     withRun(state, get_run, answer, (workload, run) => {
       workload.watch(run, state.cx.now())
-      answer.done({ get_run: briefly(state, workload.document, run) })
+      answer.done({ get_run: briefly(state, workload.document, run, frameworksSeenBy(caller)) })
     })
   },
 
@@ -151,8 +154,8 @@ function refusedAsFull(job: Job, answer: Answer): boolean {
 }
 
 /** With only its first tasks, because answers to changes are stored. */
-function briefly(state: SchedulerState, job: Job, run: Run) {
-  return { run: new RunDescriber(state, 0).describe(job, run) }
+function briefly(state: SchedulerState, job: Job, run: Run, sees?: SeesFramework) {
+  return { run: new RunDescriber(state, sees, 0).describe(job, run) }
 }
 
 function jobState(state: SchedulerState, workload: JobWorkload, describer: RunDescriber): JobState {

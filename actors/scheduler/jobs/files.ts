@@ -3,6 +3,7 @@
  * checked, and then written as a record with its chunks as parts. It is removed when no version of a
  * service and no job needs it any more.
  */
+
 import { createHash } from 'node:crypto'
 import { decode, encode, formatOf } from '../../../protocol/codec.ts'
 import { errorReply, type Failure, fail, failure } from '../../../protocol/errors.ts'
@@ -15,6 +16,7 @@ import {
   validateFileCall,
 } from '../../../protocol/work-files.ts'
 import { qualifyName, roleOfName } from '../../../protocol/work-names.ts'
+import { localModuleOf } from '../../../src/workloads/module.ts'
 import type { JobDocument, Template, WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import { isLocal, sourcesIn } from '../../../src/workloads/task-files.ts'
 import type { Handlers } from '../api/handlers.ts'
@@ -249,6 +251,8 @@ function problemOfSource(
   document: Template | JobDocument,
   isPlan = false,
 ): string | undefined {
+  if (localModuleOf(document) !== undefined)
+    return `has the module ${document.module}, which is not in its files: use "meseta apply", or add it there`
   const sources = sourcesIn(document)
   const local = sources.find(isLocal)
   if (local !== undefined)

@@ -1,6 +1,8 @@
 /** Describes runs and their tasks to operators. */
+
 import type { RunState, RunTask } from '../../../protocol/work.ts'
 import { explainPlacementFailure } from '../placement/failures.ts'
+import type { SeesFramework } from '../placement/holders.ts'
 import { preemptionText } from '../preemptions.ts'
 import type { SchedulerState } from '../state.ts'
 import type { TaskRecord } from '../task-records.ts'
@@ -32,10 +34,12 @@ export function preemptionsOf({ preemptions }: Run): string | undefined {
 /** Describes the runs of one answer. Those that come first get their tasks listed. */
 export class RunDescriber {
   readonly #state: SchedulerState
+  readonly #sees: SeesFramework | undefined
   #room: number
   readonly #queueReasons = new Map<Job, string>()
 
-  constructor(state: SchedulerState, room = TASKS_MAX) {
+  constructor(state: SchedulerState, sees?: SeesFramework, room = TASKS_MAX) {
+    this.#sees = sees
     this.#state = state
     this.#room = room
   }
@@ -71,7 +75,7 @@ export class RunDescriber {
 
   #waitReason(job: Job, run: Run): string | undefined {
     if (!isActive(run) || run.members.length > 0) return undefined
-    if (!isQueued(run)) return explainPlacementFailure(this.#state, groupName(job, run))
+    if (!isQueued(run)) return explainPlacementFailure(this.#state, groupName(job, run), this.#sees)
     if (!this.#queueReasons.has(job)) this.#queueReasons.set(job, queueReason(job))
     return this.#queueReasons.get(job)
   }

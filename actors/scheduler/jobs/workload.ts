@@ -102,7 +102,11 @@ export class JobWorkload implements Workload {
   }
 
   templateOf(task: TaskRecord): Template {
-    return { ...(this.#runOf(task) ?? this.document).document, storage: undefined }
+    return {
+      ...(this.#runOf(task) ?? this.document).document,
+      storage: undefined,
+      state_replicas: undefined,
+    }
   }
 
   deadlineMs(task: TaskRecord): number | undefined {
@@ -160,7 +164,12 @@ export class JobWorkload implements Workload {
   #group(run: Run, pending: readonly PendingTask[]): TaskGroup {
     const { name, owner } = this.document
     const { document } = run
-    const template = { ...document, storage: undefined, env: { ...document.env, ...run.env } }
+    const template = {
+      ...document,
+      storage: undefined,
+      state_replicas: undefined,
+      env: { ...document.env, ...run.env },
+    }
     const lines = linesOf(this.#state, name, document)
     return {
       record: this.record,

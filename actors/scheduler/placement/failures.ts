@@ -1,10 +1,13 @@
 /** Explains to operators why a group of tasks cannot be placed. */
+
 import { roleOfName } from '../../../protocol/work-names.ts'
+import { missingLoginOf } from '../logins/launching.ts'
 import { rolesOfName } from '../roles.ts'
 import { lockedSecretOf } from '../secrets/launching.ts'
 import type { SchedulerState } from '../state.ts'
 import { addAmounts, excessOf } from './amounts.ts'
 import type { TaskGroup } from './groups.ts'
+import type { SeesFramework } from './holders.ts'
 import { Shares, topRoleOf } from './order.ts'
 import { REASONS_MAX } from './search.ts'
 import { OUTDATED_MS } from './survey.ts'
@@ -12,14 +15,17 @@ import type { Hold } from './waiting.ts'
 
 const LISTED_MAX = 5
 
-/** Undefined if no placement has failed. */
-export function explainPlacementFailure(state: SchedulerState, group: string): string | undefined {
-  const { placementFailures, feasibility, roles, hold, waits } = state
+/** Undefined if no placement has failed, and no framework holds the offers. */
+export function explainPlacementFailure(
+  state: SchedulerState,
+  group: string,
+  sees: SeesFramework = () => false,
+): string | undefined {
+  const { placementFailures, feasibility, roles, waits, holders } = state
   const refusal = roles.refusals.get(rolesOfName(roles, group).main)
   if (refusal !== undefined) return `the masters refuse its role: ${refusal}`
-  const locked = lockedSecretIn(state, group)
-  if (locked !== undefined)
-    return `waits for the key to the secret ${locked}; if the key is lost, set the secret again`
+  const lack = lackOf(state, group)
+  if (lack !== undefined) return lack
   const never = feasibility.reasons.get(group)
   if (never !== undefined) {
     // `never` already says which amounts are lacking.
@@ -28,6 +34,15 @@ export function explainPlacementFailure(state: SchedulerState, group: string): s
       .slice(0, LISTED_MAX)
     return `fits nowhere: ${never}${causes.length > 0 ? ` (${causes.join('; ')})` : ''}`
   }
+  const waiting = waits.get(group)?.group
+  const reasons = [waiting && holders.explain(waiting, sees), lackOfRoom(state, group)]
+  return reasons.filter((each) => each !== undefined).join('; ') || undefined
+}
+
+function lackOfRoom(
+  { placementFailures, hold, waits }: SchedulerState,
+  group: string,
+): string | undefined {
   if (hold?.waiter.group.name === group) return holdText(hold)
   if (hold !== undefined && waits.get(group)?.isBehind) return behindText(hold, group)
   const all = [...(placementFailures.get(group) ?? [])]
@@ -39,11 +54,15 @@ export function explainPlacementFailure(state: SchedulerState, group: string): s
   return `no agent fits now; ${listed.join('; ')}`
 }
 
-function lockedSecretIn(state: SchedulerState, name: string): string | undefined {
-  if (state.secrets.stored.size === 0 || state.waits.has(name)) return undefined
+/** What keeps a group out of the queue: the key to a secret, or a login. */
+function lackOf(state: SchedulerState, name: string): string | undefined {
+  const mayLack = state.secrets.stored.size > 0 || state.logins.mode !== 'none'
+  if (!mayLack || state.waits.has(name)) return undefined
   const groups = [...state.plans.values()].flatMap((plan) => plan.groups)
   const group = groups.find((each) => each.name === name)
-  return group && lockedSecretOf(state, group)
+  const locked = group && lockedSecretOf(state, group)
+  if (locked === undefined) return group && missingLoginOf(state, group)
+  return `waits for the key to the secret ${locked}; if the key is lost, set the secret again`
 }
 
 /** Undefined unless its next task would exceed the limit of its role. */

@@ -1,9 +1,11 @@
 /** Turns offers into tasks: finds a place for each wanted task, records it, and launches it. */
+
 import type { Offer } from '../../../protocol/v1/index.ts'
 import { idPrefixOf } from '../../../protocol/work-names.ts'
 import { groupBy } from '../../../src/group-by.ts'
 import { resources } from '../../../src/resources/index.ts'
 import { networkOf } from '../../../src/workloads/network.ts'
+import { withinLoginLimit, withLogin } from '../logins/launching.ts'
 import { PeerVariables } from '../names/variables.ts'
 import { labelsOf } from '../restore/labels.ts'
 import { rolesOfName } from '../roles.ts'
@@ -69,7 +71,9 @@ export function launchAll(
   const variables = new PeerVariables(state.workloads)
   for (const [offer, own] of groupBy(assignment.launches, ({ placed }) => placed.offer)) {
     const role = offer.allocation_info?.role ?? ''
-    launchOn(state, take(offer), withinOneMessage(state, own), variables, nowMs, () => {
+    const launches = withinLoginLimit(state, withinOneMessage(state, own))
+    if (launches.length === 0) continue
+    launchOn(state, take(offer), launches, variables, nowMs, () => {
       if (assignment.yielded.has(role)) reviveSoon(state, role)
     })
   }
@@ -162,21 +166,30 @@ function launchOn(
       const template = group.template(task.version)
       const main = { group, pendingTask, taskId: id, placed, template, task: template }
       const operation = launchOf(main, others, (info) =>
-        withSecretValues(state, group, task.version, {
-          ...info,
-          labels: { labels: [...(labels.labels ?? []), ...(info.labels?.labels ?? [])] },
-        }),
+        withLogin(
+          state,
+          group,
+          task,
+          withSecretValues(state, group, task.version, {
+            ...info,
+            labels: { labels: [...(labels.labels ?? []), ...(info.labels?.labels ?? [])] },
+          }),
+        ),
       )
       return { workload, task, placed, operation }
     },
   )
   const workloads = new Set(all.map(({ workload }) => workload))
-  let left = workloads.size
+  const hasLogins = all.some(({ task }) => task.login !== undefined)
+  let left = workloads.size + Number(hasLogins)
+  let areLoginsAccepted = false
   const launch = () => {
     if (--left > 0) return
     // Some may have been cancelled while they were written.
     const isOver = ({ workload, task }: (typeof all)[number]) =>
-      task.ending === true || state.workloads.get(workload.record) !== workload
+      task.ending === true ||
+      state.workloads.get(workload.record) !== workload ||
+      (task.login !== undefined && !areLoginsAccepted)
     const wanted = all.filter((each) => !isOver(each))
     const before = wanted.flatMap(({ placed }) => placed.operations)
     const launches = joinLaunches(wanted.map(({ operation }) => operation))
@@ -186,12 +199,20 @@ function launchOn(
     then()
   }
   for (const workload of workloads) saveWorkload(state, workload, launch)
+  if (!hasLogins) return
+  // Many clients give up if their first login is refused.
+  state.logins.whenAccepted((isAccepted) => {
+    if (!isAccepted) state.cx.log('warn', 'no broker has loaded the logins of new tasks')
+    areLoginsAccepted = isAccepted
+    launch()
+  })
 }
 
 /** Removes a task that was never launched. */
 function dropUnlaunched(state: SchedulerState, workload: Workload, task: TaskRecord): void {
   const status = { task_id: { value: task.task_id }, state: 'TASK_DROPPED' } as const
   state.tasks.delete(task.task_id)
+  state.logins.end(task.task_id)
   workload.ended(task, status, state.cx.now())
   saveWorkload(state, workload)
 }

@@ -3,7 +3,9 @@
  * role: the higher class, services before jobs, the owner and then the job with the smallest share,
  * and the oldest. A share is the largest fraction that somebody has of any resource.
  */
+
 import { ancestorsOf } from '../../../src/resources/index.ts'
+import { missingLoginOf } from '../logins/launching.ts'
 import { rolesOfName } from '../roles.ts'
 import { lockedSecretOf } from '../secrets/launching.ts'
 import { servicePrefix } from '../services/workload.ts'
@@ -20,8 +22,10 @@ export function waitersOf(state: SchedulerState): Waiter[] {
   for (const [record, { groups }] of state.plans) {
     for (const group of groups) {
       if (group.pending.length === 0 || lockedSecretOf(state, group) !== undefined) continue
+      if (missingLoginOf(state, group) !== undefined) continue
       const workload = state.workloads.get(record) as Workload
       const wait = before.get(group.name) ?? {
+        group,
         submittedMs: group.submittedMs ?? state.cx.now(),
         tries: 0,
         againMs: 0,
@@ -29,6 +33,7 @@ export function waitersOf(state: SchedulerState): Waiter[] {
         deferrals: 0,
         running: 0,
       }
+      wait.group = group
       state.waits.set(group.name, wait)
       const role = rolesOfName(state.roles, group.name).main
       waiters.push({ group, workload, role, isService: record.startsWith(servicePrefix), wait })

@@ -16,6 +16,7 @@ import type { HealthDocument, TaskDocument, Template } from '../../../src/worklo
 import { additionsFor, type PlacedTask } from './additions.ts'
 import type { Placement } from './fit.ts'
 import type { TaskGroup } from './groups.ts'
+import { withNodeCommand } from './node-task.ts'
 
 /** The directory that all tasks of an instance see, in each of their sandboxes. */
 const SHARED = 'shared'
@@ -25,12 +26,13 @@ export function taskInfoOf(
   placedTask: PlacedTask,
   peers: Readonly<Record<string, string>>,
 ): TaskInfo {
-  const { group, pendingTask, taskId, placed, template, task, part } = placedTask
+  const { group, pendingTask, taskId, placed, template, part } = placedTask
+  const task = withNodeCommand(placedTask)
   const { offer, resources, ports } = placed
   const own = ownPorts(template.ports, ports)
   const { command, args, env, user, health, fetch = [] } = task
   const added = additionsFor(placedTask)
-  const container = containerOf(placedTask, added.volumes)
+  const container = containerOf({ ...placedTask, task }, added.volumes)
   const uris = [...fetch.map((value) => ({ value })), ...added.uris]
   const labels = Object.entries(added.labels).map(([key, value]) => ({ key, value }))
   const limits = Object.entries(task.limits ?? {})

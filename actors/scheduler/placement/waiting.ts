@@ -15,6 +15,8 @@ export interface Waiter {
 /** Lasts as long as the group wants tasks. Times are monotonic, except the first. */
 export interface Wait {
   readonly submittedMs: number
+  /** As of the last evaluation. */
+  group: TaskGroup
   /** From when on it may hold resources, since smaller tasks have passed it. */
   impatientMs?: number
   /** When it first had offers to choose from. */

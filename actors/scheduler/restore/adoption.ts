@@ -241,6 +241,7 @@ export class Adoption {
     }
     service.members.push(task)
     state.tasks.set(task.task_id, { workload, task })
+    state.logins.add(task)
     const binding = bindingOf(running)
     if (binding !== undefined) workload.onBound(task, binding)
     this.#orphans.delete(task.task_id)

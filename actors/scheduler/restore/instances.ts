@@ -54,6 +54,7 @@ export function recordOf(service: Service, running: RunningTask, nowMs: number):
     ports: Object.fromEntries(ports),
     launched_ms: Math.min(nowMs, (statuses[0]?.timestamp ?? Number.POSITIVE_INFINITY) * 1000),
     ...(resources.some(({ revocable }) => revocable !== undefined) && { borrowed: true }),
+    ...(origin.login !== undefined && { login: origin.login }),
     ...(isMapped && { mapped: true }),
     // The version that it counts as may have a health check, which would never pass.
     ...(version === undefined && health_check === undefined && { healthy: true }),

@@ -2,7 +2,9 @@
  * Labels by which a scheduler recognises tasks that its records lack, because the records are from a
  * backup. Masters list the labels of a task, but not its command or its environment.
  */
+
 import { createHash } from 'node:crypto'
+import type { TaskLogin } from '../../../protocol/task-logins.ts'
 import { gangLabel, type Task, type TaskInfo } from '../../../protocol/v1/task.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import type { PendingTask, TaskGroup } from '../placement/groups.ts'
@@ -11,6 +13,7 @@ const WORKLOAD = 'meseta.workload'
 const INDEX = 'meseta.index'
 const TEMPLATE = 'meseta.template'
 const RESTORED = 'meseta.restored'
+const LOGIN = 'meseta.login'
 
 export interface Origin {
   /** The record of its service or job. */
@@ -20,6 +23,7 @@ export interface Origin {
   readonly template?: string | undefined
   /** The time of the last restore before its launch. */
   readonly restoredMs: number
+  readonly login?: TaskLogin | undefined
 }
 
 export function labelsOf(
@@ -46,6 +50,10 @@ export function labelsOf(
   return { labels: Object.entries(values).map(([key, value]) => ({ key, value: String(value) })) }
 }
 
+export function loginLabel(login: TaskLogin): { readonly key: string; readonly value: string } {
+  return { key: LOGIN, value: JSON.stringify(login) }
+}
+
 export function originOf({ labels, name, task_id }: Task): Origin {
   const value = (key: string) => labels?.labels?.find((each) => each.key === key)?.value
   // Release 0.2.0 set no labels. Its ids are NAME-INDEX-RANDOM, where NAME is JOB-RUN for a run.
@@ -55,6 +63,7 @@ export function originOf({ labels, name, task_id }: Task): Origin {
     index: Number(value(INDEX) ?? index),
     template: value(TEMPLATE),
     restoredMs: Number(value(RESTORED) ?? 0),
+    login: JSON.parse(value(LOGIN) ?? 'null') ?? undefined,
   }
 }
 

@@ -1,7 +1,7 @@
 /** Calls about services. */
 import { type Failure, failure } from '../../../protocol/errors.ts'
 import { entries } from '../../../src/paging/index.ts'
-import { type Caller, existingService, maySee } from '../api/access.ts'
+import { type Caller, existingService, frameworksSeenBy, maySee } from '../api/access.ts'
 import type { Answer, Handlers } from '../api/handlers.ts'
 import { removeWorkload, type SchedulerState } from '../state.ts'
 import { onRestored } from './context.ts'
@@ -15,6 +15,7 @@ import { rebalance } from './rebalance.ts'
 import { forgetRoute, reassignRoutes } from './routing.ts'
 import { removeInstances } from './scale-down.ts'
 import { hasStorage, type Service } from './service.ts'
+import { problemOfCount } from './state-replicas.ts'
 import {
   instances,
   movingCount,
@@ -47,17 +48,21 @@ export const serviceCalls: Handlers<Types> = {
   GET_SERVICES(state, _call, answer, caller) {
     const all = visibleServices(state, caller)
     answer.listed({
-      get_services: { services: entries(all, (workload) => serviceState(state, workload)) },
+      get_services: {
+        services: entries(all, (workload) =>
+          serviceState(state, workload, frameworksSeenBy(caller)),
+        ),
+      },
     })
   },
 
-  GET_SERVICE(state, { get_service: { name } }, answer) {
+  GET_SERVICE(state, { get_service: { name } }, answer, caller) {
     withService(state, name, answer, (workload) => {
       const { document: service } = workload
       const previous = revertTarget(service)?.number
       answer.done({
         get_service: {
-          service: serviceState(state, workload),
+          service: serviceState(state, workload, frameworksSeenBy(caller)),
           document: documentOf(service),
           versions: service.versions.map(({ number }) => number),
           ...(previous !== undefined && previous !== service.target && { reverts_to: previous }),
@@ -113,6 +118,8 @@ export const serviceCalls: Handlers<Types> = {
         return refusal(
           `${name} is scaled by demand, and its instances may be busy: lower scale.max in its document, and they end when they are idle`,
         )
+      const problem = problemOfCount(service.document, count, service.state_holders)
+      if (problem !== undefined) return refusal(`${name} ${problem}`)
       if (remove !== undefined && count < service.count) {
         if (hasStorage(service))
           return refusal(`${name} has storage, so only its last instances can be removed`)

@@ -9,10 +9,25 @@ import { trackDeployments } from './deployments.ts'
 import { holdersOf, recordClaims, shadowedClaims } from './route-claims.ts'
 import { reassignRoutes, servicesOf } from './routing.ts'
 import { type Service, versionOf } from './service.ts'
+import { problemOfCount } from './state-replicas.ts'
 import { adoptRetainedVolumes, forgetRetainedVolumes } from './storage-calls.ts'
 import { applyDocument } from './updates.ts'
 import { renumberInstances } from './versions.ts'
 import { ServiceWorkload, servicePrefix } from './workload.ts'
+
+/** Why these documents cannot be applied; undefined if they can. */
+export function problemOfServices(
+  state: SchedulerState,
+  services: WorkloadDocuments['service'],
+): string | undefined {
+  const all = servicesOf(state)
+  for (const [name, document] of Object.entries(services)) {
+    const { count = 1, state_holders } = all.get(name) ?? {}
+    const problem = problemOfCount(document, document.count ?? count, state_holders)
+    if (problem !== undefined) return `service.${name} ${problem}`
+  }
+  return undefined
+}
 
 export function serviceChanges(
   state: SchedulerState,

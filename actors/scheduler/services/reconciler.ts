@@ -10,6 +10,7 @@
  */
 
 import { budgetOf, minimumAvailable } from '../../../src/workloads/budget.ts'
+import { loginsOf } from '../../../src/workloads/spec.ts'
 import type { PendingTask } from '../placement/groups.ts'
 import type { TaskRecord } from '../task-records.ts'
 import type { EvaluationContext } from '../workload.ts'
@@ -23,6 +24,7 @@ import {
   type Service,
   versionToLaunch,
 } from './service.ts'
+import { settleReplicas } from './state-replicas.ts'
 import { advanceTurn, turnTimes } from './turns.ts'
 import { advanceUpdate } from './updates.ts'
 import { renumberInstances } from './versions.ts'
@@ -49,6 +51,7 @@ export function settle(service: Service, nowMs: number, isBlocked = false): bool
   return (
     changes.includes(true) ||
     renumberInstances(service) ||
+    settleReplicas(service, nowMs) ||
     advanceUpdate(service, nowMs) ||
     (!isBlocked && !isGlobal(service) && advanceTurn(service, nowMs))
   )
@@ -84,7 +87,11 @@ function decideReplicated(service: Service, conditions: Conditions): Decision {
   const { count, target, update, document } = service
   // Instances with data cannot move, and cannot run beside their replacement.
   const isStateful = hasStorage(service)
-  const surge = isStateful ? 0 : budgetOf(document.update, count).surge
+  // A new instance of a framework would take it over, and the old one would fail and take it back.
+  const surge =
+    isStateful || loginsOf(document).includes('framework')
+      ? 0
+      : budgetOf(document.update, count).surge
   const normal = versionToLaunch(service)
   const isOnTrial = normal !== target && update?.paused === undefined
   const indexes = indexesOf(service)

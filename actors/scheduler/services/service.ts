@@ -1,4 +1,5 @@
 /** The stored record of a service, and what can be read from it. */
+import { healthOf } from '../../../src/workloads/module.ts'
 import type { ServiceDocument, Template } from '../../../src/workloads/spec.ts'
 import type { Preemptions } from '../preemptions.ts'
 import type { TaskRecord } from '../task-records.ts'
@@ -114,6 +115,8 @@ export interface Service extends HasIdempotencyRecords {
   preemptions?: Preemptions
   /** Where its instances keep their data. */
   homes?: Record<string, VolumeBinding>
+  /** How many of its first instances may be members of its replicated state (state-replicas.ts). */
+  state_holders?: number
   /** Positions in the range of addresses: its own, then one for each instance (names/addresses.ts). */
   addresses?: readonly number[]
   /** Percentages of the traffic by version, set by an operator. The next update resets them. */
@@ -162,7 +165,7 @@ export function isScaledToZero({ count, document }: Service): boolean {
 /** Whether it can serve requests. */
 export function isReady(service: Service, task: TaskRecord): boolean {
   if (task.state !== 'running' || task.ending === true) return false
-  return task.healthy ?? versionOf(service, task.version)?.template.health === undefined
+  return task.healthy ?? healthOf(versionOf(service, task.version)?.template ?? {}) === undefined
 }
 
 /** Whether it is ready, and has proved that it works. */

@@ -1,4 +1,5 @@
 /** Describes services to operators. */
+
 import type {
   ServiceDetails,
   ServiceFailure,
@@ -8,6 +9,7 @@ import type {
   WorkVersion,
 } from '../../../protocol/work.ts'
 import { explainPlacementFailure, explainQuota } from '../placement/failures.ts'
+import type { SeesFramework } from '../placement/holders.ts'
 import type { Preemptions } from '../preemptions.ts'
 import { rolesOfName } from '../roles.ts'
 import type { SchedulerState } from '../state.ts'
@@ -28,14 +30,18 @@ import { awaitsPromotion } from './updates.ts'
 import { documentOfVersion } from './versions.ts'
 import { checkText, type ServiceWorkload, servicePrefix } from './workload.ts'
 
-export function serviceState(state: SchedulerState, workload: ServiceWorkload): ServiceState {
+export function serviceState(
+  state: SchedulerState,
+  workload: ServiceWorkload,
+  sees: SeesFramework,
+): ServiceState {
   const nowMs = state.cx.now()
   const service = workload.document
   const { name, owner, document, count, members, target, outcome } = service
   const demand = document.scale?.demand === undefined ? undefined : workload.demand
   const reasons = [
     explainPreempted(service),
-    reasonOf(state, workload) ?? demand?.problem ?? idlenessOf(service),
+    reasonOf(state, workload, sees) ?? demand?.problem ?? idlenessOf(service),
   ]
   const reason = reasons.filter((each) => each !== undefined).join('; ')
   const [failing] = failureOf(service.failures, target, nowMs) ?? []
@@ -110,7 +116,11 @@ function stateOf(service: Service, nowMs: number): ServiceState['state'] {
 }
 
 /** Why the service is not running as it should. The most direct cause wins. */
-function reasonOf(state: SchedulerState, workload: ServiceWorkload): string | undefined {
+function reasonOf(
+  state: SchedulerState,
+  workload: ServiceWorkload,
+  sees: SeesFramework,
+): string | undefined {
   const { name, failures, target, update } = workload.document
   if (update?.paused !== undefined) return update.paused
   const wanted = state.plans.get(workload.record)?.groups.find(({ pending }) => pending.length > 0)
@@ -128,7 +138,7 @@ function reasonOf(state: SchedulerState, workload: ServiceWorkload): string | un
   const hosts = explainHosts(workload.document)
   if (hosts !== undefined) return uncheckedOf(workload) ?? hosts
   if (!wanted) return uncheckedOf(workload) ?? movesOf(workload.document)
-  const placement = explainQuota(state, wanted) ?? explainPlacementFailure(state, name)
+  const placement = explainQuota(state, wanted) ?? explainPlacementFailure(state, name, sees)
   const [crowded] = workload.crowded(state.cx.now())
   if (crowded === undefined) return placement ?? 'waits for an offer'
   const stuck = `the new instance ${crowded} does not fit beside the old one, which update.min_available keeps running`

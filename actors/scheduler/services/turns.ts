@@ -5,6 +5,7 @@
  * so all of them fail their checks while one restarts. The turn is therefore recorded.
  */
 import { minimumAvailable } from '../../../src/workloads/budget.ts'
+import { healthOf } from '../../../src/workloads/module.ts'
 import type { TaskRecord } from '../task-records.ts'
 import { indexesOf } from './indexes.ts'
 import { hasStorage, hasWantedVersion, isAvailable, type Service, versionOf } from './service.ts'
@@ -58,7 +59,7 @@ export function turnTimes(service: Service): number[] {
 
 /** When an instance has had all the time that its document gives it to become available. */
 function startedMs(service: Service, { version, running_ms }: TaskRecord): number {
-  const grace = versionOf(service, version)?.template.health?.grace ?? 0
+  const grace = healthOf(versionOf(service, version)?.template ?? {})?.grace ?? 0
   const seconds = grace + service.document.update.healthy_after
   return (running_ms ?? Number.POSITIVE_INFINITY) + seconds * 1000
 }

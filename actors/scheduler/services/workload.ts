@@ -20,6 +20,7 @@ import {
 } from './preemption.ts'
 import { decide, settle } from './reconciler.ts'
 import { hasStorage, isReady, type Service, type Version, versionOf } from './service.ts'
+import { stateVariables } from './state-replicas.ts'
 import type { VolumeBinding } from './storage.ts'
 import { recoverOutcomes } from './versions.ts'
 
@@ -219,6 +220,7 @@ export class ServiceWorkload implements Workload {
         MESETA_SERVICE: name,
         MESETA_INDEX: String(index),
         MESETA_VERSION: String(version),
+        ...stateVariables(this.document, version),
       }),
     }
   }

@@ -1,5 +1,5 @@
 /** Draws the cpus of each role over time as the text of an SVG file: fixed partitions above, shared below. */
-import { drawPage, margin, text, width } from '../svg.ts'
+import { drawPage, margin, text, width } from '../../../src/bench/svg.ts'
 import { allocatedCpus, endOf, sum, type Trial, workingCpus } from './figures.ts'
 import { AGENTS, CPUS, type Role, roles } from './workload.ts'
 

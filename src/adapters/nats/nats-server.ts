@@ -22,6 +22,8 @@ export interface NatsServerOptions {
   readonly config?: string
   /** Path of the program. Default: see `findNatsServer`. */
   readonly binary?: string
+  /** Where it makes a directory for its configuration. Default: the system's temporary one. */
+  readonly directory?: string
 }
 
 /** A running server. */
@@ -91,7 +93,7 @@ export async function startNatsServer(options: NatsServerOptions = {}): Promise<
       'there is no nats-server: install it (Debian: apt-get install nats-server), or set NATS_SERVER_BIN to its path',
     )
   }
-  const directory = mkdtempSync(join(tmpdir(), 'meseta-nats-'))
+  const directory = mkdtempSync(join(options.directory ?? tmpdir(), 'meseta-nats-'))
   const config = join(directory, 'nats-server.conf')
   writeFileSync(config, configuration(options))
   const child = spawnBound(binary, ['-c', config])

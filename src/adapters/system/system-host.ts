@@ -28,6 +28,7 @@ export const systemHost: Host = {
   },
   cpus: () => usableCpus(),
   memory: usableMemory,
+  ownProcess: () => ({ pid: process.pid, residentBytes: process.memoryUsage.rss() }),
   bootId,
   user(name) {
     const isOwn = name === undefined || name === String(process.getuid?.())

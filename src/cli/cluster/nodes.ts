@@ -25,7 +25,23 @@ export async function nodesOf(
   { thorough = false } = {},
 ): Promise<NodeInfo[]> {
   const names = await discover(client, thorough ? patient : quick)
-  const ask = (name: string) => client.request(client.subjects.nodeActors(name), {})
+  return askEach(names, (name) => client.request(client.subjects.nodeActors(name), {}))
+}
+
+/** All nodes that answer, by name. Only those before 0.4.0, which do not tell their kind, come with their actors. */
+export async function briefNodesOf(client: ClusterClient): Promise<NodeInfo[]> {
+  const names = await discover(client, { ...patient, first: quick.first, next: quick.next })
+  return askEach(names, async (name) => {
+    const subject = client.subjects.nodeActors(name)
+    const brief = (await client.request(subject, { actors_max: 0 })) as NodeInfo
+    return brief.version === undefined ? client.request(subject, {}) : brief
+  })
+}
+
+async function askEach(
+  names: string[],
+  ask: (name: string) => Promise<unknown>,
+): Promise<NodeInfo[]> {
   const answers: PromiseSettledResult<unknown>[] = []
   while (names.length > 0)
     answers.push(...(await Promise.allSettled(names.splice(0, askedMax).map(ask))))

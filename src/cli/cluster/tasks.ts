@@ -3,7 +3,13 @@ import { GetTasks } from '../../../protocol/operator.ts'
 import type { ContainerId } from '../../../protocol/v1/ids.ts'
 import { isTerminal } from '../../../protocol/v1/status.ts'
 import type { Task } from '../../../protocol/v1/task.ts'
-import { partTaskId, splitTaskId } from '../../../protocol/work-names.ts'
+import {
+  idPrefixOf,
+  partTaskId,
+  qualifyName,
+  roleOfTaskId,
+  splitTaskId,
+} from '../../../protocol/work-names.ts'
 import { MAIN_PART } from '../../workloads/spec.ts'
 import { CommandError } from '../errors.ts'
 import type { ClusterClient } from './connection.ts'
@@ -17,7 +23,18 @@ export async function allTasks(client: ClusterClient): Promise<Task[]> {
 
 /** Finds a task by unique prefix of its id, or as FRAMEWORK/TASK. */
 export async function findTask(client: ClusterClient, given: string): Promise<Task> {
-  return resolveTask(await allTasks(client), given)
+  const all = await allTasks(client)
+  return resolveTask(all, withRole(all, given))
+}
+
+/** A member of a team sees the tasks of one role, and may leave it out, as in the names of services. */
+export function withRole(tasks: readonly Task[], given: string): string {
+  const ids = tasks.map(({ task_id }) => task_id.value)
+  if (given === '' || ids.some((id) => id.startsWith(given))) return given
+  const [role, ...others] = new Set(ids.map((id) => roleOfTaskId(splitTaskId(id).task_id)))
+  if (role === undefined || others.length > 0) return given
+  const full = idPrefixOf(qualifyName(given, role))
+  return ids.some((id) => id.startsWith(full)) ? full : given
 }
 
 function resolveTask(tasks: readonly Task[], given: string): Task {
@@ -27,10 +44,11 @@ function resolveTask(tasks: readonly Task[], given: string): Task {
 /** The same for commands that need a running task: those that have ended count only without one. */
 export async function findRunningTask(
   client: ClusterClient,
-  given: string,
+  typed: string,
   part = '',
 ): Promise<Task> {
   const all = await allTasks(client)
+  const given = withRole(all, typed)
   const isMain = part === '' || part === MAIN_PART
   // A main task has not started while its init tasks run.
   const running = all.filter(({ state }) =>
@@ -46,6 +64,17 @@ export async function findRunningTask(
   if (found !== undefined) return found
   const next = `Its parts: ${[MAIN_PART, ...parts.map(nameOf)].join(', ')}`
   throw new CommandError('NOT_FOUND', `${main.task_id.value} has no part ${part}`, next)
+}
+
+/** `web-0` means the instance that runs now, although the ids of those before it begin alike. */
+export function withoutPredecessors(tasks: readonly Task[], given: readonly string[]): Task[] {
+  const matches = ({ task_id }: Task, each: string) =>
+    /-\d+$/.test(each) && task_id.value.startsWith(`${each}-`)
+  const live = tasks.filter(({ state }) => !isTerminal(state))
+  const replaced = given.filter((each) => live.some((task) => matches(task, each)))
+  return tasks.filter(
+    (task) => !isTerminal(task.state) || !replaced.some((each) => matches(task, each)),
+  )
 }
 
 /** An init task or sidecar counts only if it is named, because its id begins with its main task's. */

@@ -1,8 +1,13 @@
 /** `meseta actor`: the actors of every node, as reported by the nodes. */
+import Type from 'typebox'
+import { message } from '../../../protocol/message.ts'
 import type { ActorInfo, NodeInfo } from '../../../protocol/node.ts'
+import { nameOf, type Pid } from '../../runtime/index.ts'
 import { clusterCommand, viewCommand } from '../cluster/cluster-command.ts'
-import { resolveId } from '../cluster/ids.ts'
-import { nodesOf } from '../cluster/nodes.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
+import { notFound, resolveId } from '../cluster/ids.ts'
+import { asNode, nodesOf } from '../cluster/nodes.ts'
+import { usage } from '../errors.ts'
 import { noun } from '../options/command.ts'
 import { outputSettings } from '../options/shared-settings.ts'
 import { type Listing, renderFacts, renderJson, renderListing } from '../output/listing.ts'
@@ -32,23 +37,60 @@ const info = clusterCommand({
   ],
   shared: outputSettings,
   async run({ client, options, operands, terminal }) {
-    const candidates = (await nodesOf(client)).flatMap((node) =>
-      node.actors.map((actor) => {
-        const name = `${actor.id}@${node.node}`
-        return { id: name, names: [actor.id, actor.pid], label: name, actor, node }
-      }),
-    )
-    const { actor, node } = resolveId('actor', operands[0]!, candidates)
+    const { actor, node } = resolveId('actor', operands[0]!, await actorsOf(client))
     if (options.output === 'json') return terminal.out(renderJson(actor))
     if (options.output === 'name') return terminal.out(`${actor.pid}\n`)
     terminal.out(renderFacts(factsOf(actor, node), terminal))
   },
 })
 
+const ask = clusterCommand({
+  name: 'ask',
+  operands: '<id> <message> [body]',
+  summary: 'Send a request to an actor, and print its answer as JSON.',
+  about: 'The body is JSON; the default is {}. Exits with 1 if the actor refuses the request.',
+  examples: [
+    [`meseta actor ask greeter GREET '{"name": "world"}'`, 'if only one node has such an actor'],
+    ['meseta actor ask lock@locks-1 RELEASE', 'by id and node'],
+  ],
+  async run({ client, options, operands: [given = '', name = '', text = '{}'], terminal }) {
+    const body = bodyOf(text)
+    const all = await actorsOf(client)
+    // Not by a prefix: while an actor restarts, that would match another one.
+    const named = all.filter(({ id, names }) => id === given || names.includes(given))
+    if (named.length === 0) throw notFound('actor', given, all)
+    const { actor } = resolveId('actor', given, named)
+    const request = message(name, 'A request from a shell.', Type.Unknown(), Type.Unknown())
+    const answer = await asNode(options, (ask) => ask(nameOf(actor.pid as Pid), request, body))
+    terminal.out(renderJson(answer ?? null))
+  },
+})
+
 export const actorCommand = noun('actor', 'Inspect the actors that the nodes consist of.', [
   tree,
   info,
+  ask,
 ])
+
+async function actorsOf(client: ClusterClient) {
+  return (await nodesOf(client)).flatMap((node) =>
+    node.actors.map((actor) => {
+      const name = `${actor.id}@${node.node}`
+      return { id: name, names: [actor.id, actor.pid], label: name, actor, node }
+    }),
+  )
+}
+
+function bodyOf(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch (error) {
+    throw usage(
+      `the body is not JSON: ${(error as Error).message}`,
+      `Put it in single quotes, as in '{"name": "world"}'.`,
+    )
+  }
+}
 
 /** One line of the tree. */
 interface Row {

@@ -1,8 +1,9 @@
 /** `meseta doctor`: checks the host and the cluster, with advice for each problem. */
+
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { GetAgents, GetFrameworks, GetMaster, GetVersion } from '../../../protocol/operator.ts'
-import type { AgentState } from '../../../protocol/v1/index.ts'
+import type { AgentState, FrameworkState } from '../../../protocol/v1/index.ts'
 import { systemClock } from '../../adapters/index.ts'
 import { hostOf, parseAddress } from '../../adapters/nats/address.ts'
 import { findNatsServer } from '../../adapters/nats/nats-server.ts'
@@ -24,6 +25,7 @@ import { checkExpiries } from '../doctor/expiries.ts'
 import type { Finding } from '../doctor/finding.ts'
 import { checkDisk, checkSecrecy, checkService, stateDirectories } from '../doctor/host.ts'
 import { checkMasters, checkSilentMasters, checkVersions } from '../doctor/masters.ts'
+import { checkOffers } from '../doctor/offers.ts'
 import { checkRules } from '../doctor/rules.ts'
 import { checkServers } from '../doctor/servers.ts'
 import { CommandError, commandError, exitCodes } from '../errors.ts'
@@ -232,11 +234,15 @@ async function* checkCluster(
   } else yield { check: 'agents', level: 'ok', what: `${active} agents, all active` }
   yield* checkFeatures(agents)
   yield* await checkRules(client)
-  yield* checkScheduler(client)
+  const { frameworks } = (await client.master(GetFrameworks)).get_frameworks
+  yield* checkOffers(frameworks)
+  yield* checkScheduler(client, frameworks)
 }
 
-async function* checkScheduler(client: ClusterClient): AsyncGenerator<Finding> {
-  const { frameworks } = (await client.master(GetFrameworks)).get_frameworks
+async function* checkScheduler(
+  client: ClusterClient,
+  frameworks: FrameworkState[],
+): AsyncGenerator<Finding> {
   const { scheduler } = await readWork(client, frameworks)
   const check = 'scheduler'
   const who = 'the scheduler of services and jobs'

@@ -7,6 +7,7 @@ import { CommandError, usage } from '../errors.ts'
 import { command, noun } from '../options/command.ts'
 import { connectionSettings } from '../options/shared-settings.ts'
 import { parseDuration, timestamp } from '../output/times.ts'
+import { listNodes } from './node-list.ts'
 
 type Line = Reply<typeof ReadLog>['lines'][number]
 
@@ -17,7 +18,7 @@ const log = command({
   name: 'log',
   operands: '<name>',
   summary: 'Show the log of a node, or change its log level.',
-  about: 'A node keeps its last 1000 lines. "meseta actor tree" lists the nodes.',
+  about: 'A node keeps its last 1000 lines. "meseta node ls" lists the nodes.',
   examples: [
     ['meseta node log -f master-1', 'the last lines, then new ones until Ctrl-C'],
     ['meseta node log agent-7 --level debug --for 10m', 'at level debug for ten minutes'],
@@ -59,7 +60,7 @@ const log = command({
         } catch (error) {
           if (!(error instanceof CommandError) || error.code !== 'NO_RESPONDERS') throw error
           const message = `the node ${name} does not answer`
-          throw new CommandError('NOT_FOUND', message, 'List the nodes with: meseta actor tree')
+          throw new CommandError('NOT_FOUND', message, 'List the nodes with: meseta node ls')
         }
       }
       const changes = level !== undefined && {
@@ -84,7 +85,7 @@ const log = command({
 export const nodeCommand = noun(
   'node',
   'Inspect the nodes, which are the processes of the cluster.',
-  [log],
+  [listNodes, log],
 )
 
 /** One line, with its fields as `name=value`. */

@@ -1,10 +1,14 @@
 /** The server of a host: its processes, and its copy of the authority, which follows the others. */
+
 import { chmodSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { type ServerList, serverPaths } from '../../../protocol/servers.ts'
+import type { TaskLogin } from '../../../protocol/task-logins.ts'
 import { installedFile } from '../../installed.ts'
 import type { Log } from '../../runtime/ports.ts'
-import { writeBrokerFiles } from '../../security/servers/broker-files.ts'
+import { issuerOf } from '../../security/broker/accounts.ts'
+import { keysOf, writeBrokerFiles } from '../../security/servers/broker-files.ts'
 import {
   clientPort,
   loginsOf,
@@ -13,6 +17,7 @@ import {
   routePort,
 } from '../../security/servers/server.ts'
 import {
+  certificateOf,
   httpCredentialsFile,
   parseShared,
   type SharedAuthority,
@@ -38,6 +43,7 @@ import {
 import { finishReplacement } from './replacement.ts'
 import { callServer, listOf, trustOfServer } from './requests.ts'
 import { pauseUnless, type Service, type Waiting, waitingFor } from './service.ts'
+import { followTaskLogins, type LoginsFollower } from './task-logins.ts'
 
 const followMs = 5000
 /** The files are written this often even without a change, which renews the certificate. */
@@ -70,8 +76,11 @@ export class RunningServer implements Service, Copy {
   /** Versions are applied one at a time. */
   #applying: Promise<unknown> = Promise.resolve()
   #mustReload = false
+  /** Not stored: after a restart, the broker accepts none until the scheduler has listed them. */
+  #taskLogins: readonly TaskLogin[] = []
   /** When the files were last written and loaded; undefined if that is still to do. */
   #appliedMs: number | undefined
+  #appliedLogins: readonly TaskLogin[] = []
 
   /** @param onRemoved called when it learns that it no longer belongs to the cluster */
   constructor(host: Host, log: Log, onRemoved: () => void) {
@@ -120,6 +129,7 @@ export class RunningServer implements Service, Copy {
       for (const node of this.#nodes) void node.start()
       void finishReplacement(this.#host, this.#log, signal)
       void this.#endRejoining()
+      void followTaskLogins(this.#host, this.#loginsFollower(), signal)
       return this.#becomeMember()
     })
     void this.#follow()
@@ -150,6 +160,20 @@ export class RunningServer implements Service, Copy {
     return applied
   }
 
+  #loginsFollower(): LoginsFollower {
+    return {
+      describe: () => ({
+        server: this.#server.id,
+        issuer: issuerOf(keysOf(this.shared)),
+        certificate: certificateOf(this.shared),
+      }),
+      load: async (logins) => {
+        this.#taskLogins = logins
+        await this.accept(this.shared)
+      },
+    }
+  }
+
   async #apply(shared: SharedAuthority): Promise<void> {
     if (this.#stopping.signal.aborted || this.#isRemovedIn(shared)) return
     if (shared.version > this.shared.version) {
@@ -158,7 +182,9 @@ export class RunningServer implements Service, Copy {
       this.list = serverListOf(shared)
       this.#appliedMs = undefined
     }
-    if (this.#appliedMs !== undefined && performance.now() - this.#appliedMs < rewriteMs) return
+    const logins = this.#taskLogins
+    const isFresh = this.#appliedMs !== undefined && performance.now() - this.#appliedMs < rewriteMs
+    if (isFresh && isDeepStrictEqual(logins, this.#appliedLogins)) return
     this.#mustReload = this.#writeFiles() || this.#mustReload
     if (this.#mustReload) {
       this.#listener?.reloadCertificate()
@@ -166,6 +192,7 @@ export class RunningServer implements Service, Copy {
       this.#mustReload = false
     }
     this.#appliedMs = performance.now()
+    this.#appliedLogins = logins
   }
 
   /** Returns whether the broker's files have changed. */
@@ -185,7 +212,8 @@ export class RunningServer implements Service, Copy {
       ),
     })
     mkdirSync(this.#path('broker'), { recursive: true, mode: 0o700 })
-    const changed = writeBrokerFiles(this.#path('broker'), this.#server, shared, keys, new Date())
+    const [broker, now] = [this.#path('broker'), new Date()]
+    const changed = writeBrokerFiles(broker, this.#server, shared, keys, now, this.#taskLogins)
     for (const name of ['credentials', 'broker']) shareDirectory(this.#path(name), this.#user)
     return changed
   }
@@ -286,7 +314,11 @@ export class RunningServer implements Service, Copy {
       },
       // Tasks must not run as the user that can read the server's logins.
       scheduler: {
-        flags: [...replica, ...this.#reservedPorts().map((port) => `--reserved-ports=${port}`)],
+        flags: [
+          ...replica,
+          '--task-logins',
+          ...this.#reservedPorts().map((port) => `--reserved-ports=${port}`),
+        ],
         defaults: this.#user ? { user: 'root' } : {},
       },
       gateway: {

@@ -1,4 +1,4 @@
-/** Reads the files and folders that documents name in `files`, and sends them to the scheduler. */
+/** Reads the files and folders that documents name in `files` and `module`, and sends them to the scheduler. */
 import { readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { join, posix, resolve } from 'node:path'
 import { roleOfName } from '../../../protocol/work-names.ts'
@@ -9,6 +9,7 @@ import {
   type PackedEntry,
   packEntries,
 } from '../../../protocol/work-task-files.ts'
+import { localModuleOf } from '../../workloads/module.ts'
 import type {
   JobDocument,
   ServiceDocument,
@@ -16,14 +17,18 @@ import type {
   WorkloadDocuments,
 } from '../../workloads/spec.ts'
 import { substituteAll } from '../../workloads/substitution.ts'
-import { isLocal, mapFiles } from '../../workloads/task-files.ts'
+import { isBelow, isLocal, mapFiles } from '../../workloads/task-files.ts'
 import { variablesOf } from '../../workloads/task-variables.ts'
 import { tomlKey } from '../../workloads/toml-text.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { usage } from '../errors.ts'
+import { moduleFiles } from './module-files.ts'
 import { type FileToSend, fileToSend, sendFile } from './sending.ts'
 
 type Document = ServiceDocument | JobDocument
+
+/** Where a task finds the module that was beside its document. */
+const MODULE_FOLDER = 'module'
 
 /** Documents whose sources are addresses, and what must be sent for them. */
 export interface PackedWork<Documents = Partial<WorkloadDocuments>> {
@@ -50,12 +55,15 @@ export function withSourcesFrom<Documents extends Partial<WorkloadDocuments>>(
   documents: Documents,
   directory: string,
 ): Documents {
-  return mapDocuments(documents, (document) =>
-    mapFiles(document, ({ source, ...rest }) => ({
+  return mapDocuments(documents, (document) => {
+    const module = localModuleOf(document)
+    const own =
+      module === undefined ? document : { ...document, module: resolve(directory, module) }
+    return mapFiles(own, ({ source, ...rest }) => ({
       ...rest,
       source: source !== undefined && isLocal(source) ? resolve(directory, source) : source,
-    })),
-  )
+    }))
+  })
 }
 
 /** @throws CommandError USAGE with a line for each source that cannot be used */
@@ -66,7 +74,12 @@ export function packFiles<Documents extends Partial<WorkloadDocuments>>(
   const problems: string[] = []
   const documents = mapDocuments(given, (document, kind, name) => {
     const room = { bytes: FILES_BYTES_MAX, count: FILES_COUNT_MAX }
-    return mapFiles<Document, TaskDocument>(document, (file, path, task) => {
+    const send = (entries: readonly PackedEntry[], place: string) => {
+      const packed = fileToSend(packEntries(entries), PACKED_NAME, place)
+      files.push([name, packed])
+      return packed.address
+    }
+    const sent = mapFiles<Document, TaskDocument>(document, (file, path, task) => {
       const { source, content = '', substitute } = file
       if (source !== undefined && !isLocal(source)) return file
       const place = [kind, name, ...path].map(tomlKey).join('.')
@@ -75,15 +88,26 @@ export function packFiles<Documents extends Partial<WorkloadDocuments>>(
           source === undefined ? [{ path: '', data: Buffer.from(content) }] : read(source, room)
         const tried = substitute ? substituteAll(entries, variablesOf(document, task)) : undefined
         if (tried?.ok === false) throw new Error(`${source ?? 'content'}${tried.error}`)
-        if (source === undefined) return file
-        const packed = fileToSend(packEntries(entries), PACKED_NAME, place)
-        files.push([name, packed])
-        return { ...file, source: packed.address }
+        return source === undefined ? file : { ...file, source: send(entries, place) }
       } catch (error) {
         problems.push(`${place}: ${(error as Error).message}`)
         return file
       }
     })
+    const module = localModuleOf(document)
+    if (module === undefined) return sent
+    const place = [kind, name, 'module'].map(tomlKey).join('.')
+    try {
+      if (Object.hasOwn(sent.files ?? {}, MODULE_FOLDER))
+        throw new Error(`it is sent as "${MODULE_FOLDER}", so files cannot have that path too`)
+      const { root, main, paths } = moduleFiles(module)
+      const address = send(read(root, room, paths), place)
+      const files = { ...sent.files, [MODULE_FOLDER]: address }
+      return { ...sent, module: posix.join(MODULE_FOLDER, main), files }
+    } catch (error) {
+      problems.push(`${place}: ${(error as Error).message}`)
+      return sent
+    }
   })
   if (problems.length > 0) throw usage(problems.join('\n'), 'docs/files.md describes the field.')
   return { documents, files }
@@ -93,8 +117,15 @@ export function packFiles<Documents extends Partial<WorkloadDocuments>>(
  * Links are followed, because their targets are not on the agents. Times and owners are left out, so
  * that the same files make the same version on every machine.
  * @param room what the service or job may still have
+ * @param only the files below `root` to take; default: all
  */
-function read(root: string, room: { bytes: number; count: number }): PackedEntry[] {
+function read(
+  root: string,
+  room: { bytes: number; count: number },
+  only?: readonly string[],
+): PackedEntry[] {
+  const isTaken = (path: string) =>
+    only?.some((each) => each === path || isBelow(each, path)) ?? true
   const entries: PackedEntry[] = []
   const add = (path: string, above: readonly string[]) => {
     const source = join(root, path)
@@ -112,7 +143,10 @@ function read(root: string, room: { bytes: number; count: number }): PackedEntry
     const real = realpathSync(source)
     if (above.includes(real)) throw new Error(`${source} is a link to a folder above it`)
     entries.push({ path })
-    for (const name of readdirSync(source).sort()) add(posix.join(path, name), [...above, real])
+    const below = readdirSync(source)
+      .sort()
+      .map((name) => posix.join(path, name))
+    for (const each of below.filter(isTaken)) add(each, [...above, real])
   }
   add('', [])
   return entries

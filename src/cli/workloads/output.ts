@@ -17,7 +17,7 @@ export async function followTask(
   client: ClusterClient,
   taskId: string,
   { follow, stderr }: { readonly follow: boolean; readonly stderr: boolean },
-  terminal: Terminal,
+  terminal: Pick<Terminal, 'out' | 'note'>,
 ): Promise<void> {
   // The master may not know the task yet, although the scheduler has recorded it, or another is being elected.
   const untilMs = performance.now() + (follow ? retryTimeoutMs : 0)

@@ -1,4 +1,4 @@
-/** The command of a service or job, its user and its variables, as given on a command line. */
+/** The command of a service or job, its user, login and variables, as given on a command line. */
 import Type from 'typebox'
 import { checkVariableName, referencesOf } from '../commands/run/secrets.ts'
 import { usage } from '../errors.ts'
@@ -22,6 +22,11 @@ export function variableSettings(owner: string) {
       default: [],
       placeholder: 'K=SECRET',
     }),
+    login: Type.Array(Type.String(), {
+      description: `give the ${owner} a login in their role: actors or framework`,
+      default: [],
+      placeholder: 'KIND',
+    }),
   }
 }
 
@@ -36,7 +41,13 @@ export function commandFields(
     user,
     env,
     secret,
-  }: { readonly user: string; readonly env: readonly string[]; readonly secret: readonly string[] },
+    login = [],
+  }: {
+    readonly user: string
+    readonly env: readonly string[]
+    readonly secret: readonly string[]
+    readonly login?: readonly string[]
+  },
 ) {
   const secrets = referencesOf({ env, secret })
   return {
@@ -44,6 +55,7 @@ export function commandFields(
     ...(user !== '' && { user }),
     env: variablesOf(env),
     ...(Object.keys(secrets).length > 0 && { secrets }),
+    ...(login.length > 0 && { login }),
   }
 }
 

@@ -3,6 +3,8 @@
  * answered. When it dies, the former are dropped and the latter are refused with ACTOR_DIED.
  */
 
+import { type Check, checker, type Message } from '../../../protocol/message.ts'
+import type { Pid } from '../pid.ts'
 import type { Clock, TimerHandle } from '../ports.ts'
 import type { ReplyTo } from './context.ts'
 import type { AskError, Envelope, Outcome } from './envelope.ts'
@@ -18,6 +20,7 @@ export interface PendingAsk {
 }
 
 interface Pending extends PendingAsk {
+  readonly message: Message
   readonly then: (outcome: Outcome<never>) => void
   readonly timer: TimerHandle
   /** All pending requests to the same peer node. */
@@ -46,7 +49,8 @@ export class Asks {
   expect(
     ask: number,
     timeoutMs: number,
-    what: string,
+    message: Message,
+    to: Pid,
     then: (outcome: Outcome<never>) => void,
     group: Set<PendingAsk> | undefined,
   ): void {
@@ -56,10 +60,14 @@ export class Asks {
       this.#deliver(ask, { ok: false, error })
     }
     const timer = this.#clock.setTimeout(
-      () => fail({ code: 'TIMEOUT', message: `no answer to ${what} in ${timeoutMs} ms` }),
+      () =>
+        fail({
+          code: 'TIMEOUT',
+          message: `no answer to ${message.name} from ${to} in ${timeoutMs} ms`,
+        }),
       timeoutMs,
     )
-    const pending: Pending = { then, timer, group, ended: false, fail }
+    const pending: Pending = { message, then, timer, group, ended: false, fail }
     this.#pending.set(ask, pending)
     group?.add(pending)
   }
@@ -72,12 +80,14 @@ export class Asks {
     return true
   }
 
-  /** Ends a request whose outcome is being handled. */
-  take(ask: number): ((outcome: Outcome<never>) => void) | undefined {
+  /** Ends a request whose outcome is being handled. Returns the turn that handles it. */
+  take({ ask, body, remote }: Envelope): (() => void) | undefined {
     const pending = this.#pending.get(ask)
     if (pending === undefined) return undefined
     this.#forget(ask, pending)
-    return pending.then
+    const { message, then } = pending
+    const outcome = body as Outcome<never>
+    return () => then(remote ? checked(message, outcome) : outcome)
   }
 
   #forget(ask: number, pending: Pending): void {
@@ -109,4 +119,19 @@ export class Asks {
     this.#unanswered.clear()
     return left
   }
+}
+
+const replyChecks = new WeakMap<Message, Check>()
+
+/** The outcome from another node, or INVALID_REPLY if its value is not as the request declares. */
+function checked(message: Message, outcome: Outcome<never>): Outcome<never> {
+  if (!outcome.ok || message.reply === undefined) return outcome
+  let check = replyChecks.get(message)
+  if (check === undefined) {
+    check = checker(`${message.name}.reply`, message.reply)
+    replyChecks.set(message, check)
+  }
+  const wrong = check(outcome.value)
+  if (wrong === undefined) return outcome
+  return { ok: false, error: { code: 'INVALID_REPLY', message: wrong } }
 }

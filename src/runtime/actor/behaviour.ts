@@ -4,20 +4,35 @@
  * messages they accept, with the same kind of handler table for the conversations. Both are XState
  * actor logic underneath.
  */
-import type { ActorLogic, AnyMachineSnapshot, AnyStateMachine, Snapshot } from 'xstate'
-import type { Message, Payload } from '../../../protocol/message.ts'
-import type { Context } from './context.ts'
-import { CALL, DOWN, Envelope, EXIT, STOPPING } from './envelope.ts'
+import type { ActorLogic, Snapshot } from 'xstate'
+import type { Message, Payload, Reply } from '../../../protocol/message.ts'
+import type { Context, RequestContext } from './context.ts'
+import { CALL, DOWN, type Envelope, EXIT, isEnvelope, STOPPING } from './envelope.ts'
 import type { DownNotice, ExitNotice, ExitReason } from './exit.ts'
+import { requireOwnNode } from './versions.ts'
 
-/** One function for each message name; `body` has the declared type. */
+/** What a handler or hook may return. It must not wait, because its turn ends when it returns. */
+export type NoPromise =
+  // biome-ignore lint/suspicious/noConfusingVoidType: on its own, `void` would accept a promise
+  void | null | string | number | boolean | bigint | (object & { readonly then?: never })
+
+/** One function for each message name; `body` and the argument of `cx.reply` have the declared types. */
 export type Handlers<S, Ms extends readonly Message[], Cx = Context> = {
   [K in Ms[number]['name']]: (
     state: S,
     body: Payload<Extract<Ms[number], { name: K }>>,
-    cx: Cx,
-  ) => void
+    cx: Context extends Cx ? RequestContext<Answer<Extract<Ms[number], { name: K }>>> : Cx,
+  ) => NoPromise
 }
+
+/** An answer is copied, so it may be read-only. Without a declaration it may be anything. */
+type Answer<M extends Message> = M['reply'] extends undefined ? unknown : DeepReadonly<Reply<M>>
+
+type DeepReadonly<T> = T extends string | number | Uint8Array
+  ? T
+  : T extends object
+    ? { readonly [K in keyof T]: DeepReadonly<T[K]> }
+    : T
 
 /** A message before its handler. */
 interface Admissible {
@@ -38,20 +53,20 @@ export interface Hooks<S> {
    * of the new state, so that handlers need not. Its effects belong to the turn. If it raises
    * events, it is called again after them.
    */
-  readonly settled?: (state: S, cx: Context) => void
+  readonly settled?: (state: S, cx: Context) => NoPromise
   /**
    * A linked actor is gone, or messages to or from it were lost. Without this hook the actor dies with
    * it, unless the reason was orderly.
    */
-  readonly exited?: (state: S, notice: ExitNotice, cx: Context) => void
-  readonly down?: (state: S, notice: DownNotice, cx: Context) => void
+  readonly exited?: (state: S, notice: ExitNotice, cx: Context) => NoPromise
+  readonly down?: (state: S, notice: DownNotice, cx: Context) => NoPromise
   /**
    * Called when the actor must stop. It then has `shutdownMs` to finish, and calls `cx.stop()` when ready.
    * Without this hook it stops immediately.
    */
-  readonly stopping?: (state: S, cx: Context) => void
+  readonly stopping?: (state: S, cx: Context) => NoPromise
   /** Last turn of an orderly end: may send, answer and publish. Not called after a crash or a kill. */
-  readonly terminate?: (state: S, reason: ExitReason, cx: Context) => void
+  readonly terminate?: (state: S, reason: ExitReason, cx: Context) => NoPromise
 }
 
 /** What a node needs to run an actor. Made by `table` and `statechart`. */
@@ -127,18 +142,21 @@ type TableSnapshot<S> = Snapshot<undefined> & { readonly context: { readonly sta
 export function table<S, const Ms extends readonly Message[], A = undefined>(
   options: TableOptions<S, Ms, A>,
 ): Behaviour<A> {
-  const dispatch = dispatcher(options)
+  const dispatch = dispatcher<S>(options)
+  const init = synchronous('init', options.init).bind(options)
   const logic: ActorLogic<TableSnapshot<S>, Envelope | XStateEvent, { cx: Context; args: A }> = {
-    getInitialSnapshot: (_scope, { cx, args }) =>
-      ({
+    getInitialSnapshot: (_scope, { cx, args }) => {
+      requireOwnNode(options.label, (cx as RuntimeContext).version)
+      return {
         status: 'active',
         output: undefined,
         error: undefined,
-        context: { state: options.init(args, cx), cx },
-      }) as TableSnapshot<S>,
+        context: { state: init(args, cx), cx },
+      } as TableSnapshot<S>
+    },
     transition(snapshot, event) {
       const { state, cx } = snapshot.context as { state: S; cx: RuntimeContext }
-      if (event instanceof Envelope) {
+      if (isEnvelope(event)) {
         if (!dispatch(state, event, cx)) cx.unhandled(event, 'NOT_UNDERSTOOD')
       } else if (!event.type.startsWith('xstate.')) {
         throw new Error(`${event.type} was raised, but ${options.label} is not a statechart`)
@@ -147,80 +165,17 @@ export function table<S, const Ms extends readonly Message[], A = undefined>(
     },
     getPersistedSnapshot: (snapshot) => snapshot,
   }
-  return {
-    label: options.label,
-    logic,
-    traps: options.exited !== undefined,
-    graceful: options.stopping !== undefined,
-    terminate: terminator(options.terminate),
-    settled: settler(options.settled),
-  }
-}
-
-export interface StatechartOptions<S, Ms extends readonly Message[]> extends Hooks<S> {
-  readonly label: string
-  readonly messages: Ms
-  /**
-   * Its input is `{cx, args}`; its context must hold `cx` and the data as `state`. A state names the
-   * messages it accepts in `meta: { accepts: [...] }` (parents' count for their children too); others
-   * are refused. Messages without a handler are events of the machine: `{type, body, from}`.
-   */
-  readonly machine: AnyStateMachine
-  readonly handlers: Partial<Handlers<S, Ms>>
-  /** Answers a message that the current state does not accept; default: refused as NOT_ACCEPTED. */
-  readonly refused?: (state: S, type: string, cx: Context) => void
-}
-
-/** Carried by a state's `meta`. */
-export interface Accepts {
-  readonly accepts: readonly string[]
-}
-
-/** An actor that is a statechart, with handler tables for the conversations that its states accept. */
-export function statechart<S, const Ms extends readonly Message[], A = undefined>(
-  options: StatechartOptions<S, Ms>,
-): Behaviour<A> {
-  const { machine } = options
-  const dispatch = dispatcher(options as unknown as TableOptions<S, Ms, A>)
-  const declared = new Map<string, Message>(
-    options.messages.map((message) => [message.name, message]),
-  )
-  const transition = machine.transition.bind(machine)
-  const logic = Object.create(machine) as AnyStateMachine
-  logic.transition = (snapshot, event, scope) => {
-    // Raised events, timers and answers of invoked actors are the machine's own.
-    if (!((event as XStateEvent) instanceof Envelope)) return transition(snapshot, event, scope)
-    const envelope = event as unknown as Envelope
-    const { state, cx } = snapshot.context as { state: S; cx: RuntimeContext }
-    const { type, body, from } = envelope
-    const message = declared.get(type)
-    if (message !== undefined && !accepted(snapshot).has(type)) {
-      if (options.refused) options.refused(state, type, cx)
-      else cx.unhandled(envelope, 'NOT_ACCEPTED')
-      return snapshot
-    }
-    if (dispatch(state, envelope, cx)) return snapshot
-    if (message === undefined) {
-      cx.unhandled(envelope, 'NOT_UNDERSTOOD')
-      return snapshot
-    }
-    const wrong = envelope.remote ? message.check(body) : undefined
-    if (wrong === undefined) return transition(snapshot, { type, body, from } as never, scope)
-    cx.unhandled(envelope, 'INVALID_MESSAGE', wrong)
-    return snapshot
-  }
-  return {
-    label: options.label,
-    logic: logic as unknown as Behaviour<A>['logic'],
-    traps: options.exited !== undefined,
-    graceful: options.stopping !== undefined,
-    terminate: terminator(options.terminate),
-    settled: settler(options.settled),
-  }
+  return behaviourOf(options, logic, (snapshot) => (snapshot as TableSnapshot<S>).context.state)
 }
 
 /** What the runtime's own context has besides the public one. */
 export interface RuntimeContext extends Context {
+  /** Of the package that runs the node. */
+  readonly version: string
+  /** Number of steps that statecharts have taken in this turn. */
+  steps: number
+  /** Takes what the actor's code has returned. If that is a promise, its rejection crashes the actor. */
+  watch(result: unknown): void
   /** Counts a message that no handler took and answers it, if it was a request. */
   unhandled(
     envelope: Envelope,
@@ -229,44 +184,64 @@ export interface RuntimeContext extends Context {
   ): void
 }
 
-type AnyHandler<S> = (state: S, body: unknown, cx: Context) => void
+/** What the options of both kinds have in common. */
+interface Common<S> extends Hooks<S> {
+  readonly label: string
+  readonly messages: readonly Message[]
+  readonly handlers: object
+}
 
-/** Returns whether the envelope was taken. */
-function dispatcher<S, Ms extends readonly Message[], A>(options: TableOptions<S, Ms, A>) {
+export function behaviourOf<S, A>(
+  options: Common<S>,
+  logic: Behaviour<A>['logic'],
+  stateOf: (snapshot: unknown) => S,
+): Behaviour<A> {
+  const terminate = synchronous('terminate', options.terminate)
+  const settled = synchronous('settled', options.settled)
+  return {
+    label: options.label,
+    logic,
+    traps: options.exited !== undefined,
+    graceful: options.stopping !== undefined,
+    terminate: terminate && ((snapshot, reason, cx) => terminate(stateOf(snapshot), reason, cx)),
+    settled: settled && ((snapshot, cx) => settled(stateOf(snapshot), cx)),
+  }
+}
+
+type AnyHandler<S> = (state: S, body: unknown, cx: Context) => unknown
+
+/** The function returns whether the envelope was taken. */
+export function dispatcher<S>(options: Common<S>) {
   // Without prototype, so that a message called `constructor` finds nothing.
-  const handlers: Record<string, AnyHandler<S>> = Object.assign(
-    Object.create(null),
-    options.handlers,
-  )
-  const checks = new Map(options.messages.map((message) => [message.name, message]))
+  const handlers: Record<string, AnyHandler<S>> = Object.create(null)
+  for (const [name, handler] of Object.entries(options.handlers))
+    handlers[name] = synchronous(`the handler of ${name}`, handler)
+  const declared = new Map(options.messages.map((message) => [message.name, message]))
+  const admits = synchronous('admits', options.admits)?.bind(options)
+  const exited = synchronous('exited', options.exited)?.bind(options)
+  const down = synchronous('down', options.down)?.bind(options)
+  const stopping = synchronous('stopping', options.stopping)?.bind(options)
   return (state: S, envelope: Envelope, cx: RuntimeContext): boolean => {
-    const handler = handlers[envelope.type]
+    const { type: name } = envelope
+    const handler = handlers[name]
     if (handler !== undefined) {
-      if (envelope.remote) {
-        const wrong = checks.get(envelope.type)?.check(envelope.body)
-        if (wrong !== undefined) {
-          cx.unhandled(envelope, 'INVALID_MESSAGE', wrong)
-          return true
-        }
-      }
-      const { type: name, body } = envelope
-      if (options.admits?.(state, { name, body }, cx) !== false) handler(state, body, cx)
+      if (envelope.remote && !isValid(envelope, declared.get(name), cx)) return true
+      const { body } = envelope
+      if (admits?.(state, { name, body }, cx) !== false) cx.watch(handler(state, body, cx))
       return true
     }
-    switch (envelope.type) {
+    switch (name) {
       case CALL:
-        ;(envelope.body as () => void)()
+        cx.watch((envelope.body as () => unknown)())
         return true
       case EXIT:
-        if (options.exited === undefined) return false
-        options.exited(state, envelope.body as ExitNotice, cx)
-        return true
+        cx.watch(exited?.(state, envelope.body as ExitNotice, cx))
+        return exited !== undefined
       case DOWN:
-        if (options.down === undefined) return false
-        options.down(state, envelope.body as DownNotice, cx)
-        return true
+        cx.watch(down?.(state, envelope.body as DownNotice, cx))
+        return down !== undefined
       case STOPPING:
-        options.stopping?.(state, cx)
+        cx.watch(stopping?.(state, cx))
         return true
       default:
         return false
@@ -274,24 +249,31 @@ function dispatcher<S, Ms extends readonly Message[], A>(options: TableOptions<S
   }
 }
 
-function terminator<S>(hook: Hooks<S>['terminate']): Behaviour<unknown>['terminate'] {
-  if (hook === undefined) return undefined
-  return (snapshot, reason, cx) => hook((snapshot as TableSnapshot<S>).context.state, reason, cx)
+/** Checks a body from another node, and refuses it if it is not as declared. */
+export function isValid(
+  envelope: Envelope,
+  message: Message | undefined,
+  cx: RuntimeContext,
+): boolean {
+  const wrong = envelope.remote ? message?.check(envelope.body) : undefined
+  if (wrong === undefined) return true
+  // MessagePack has only nil for both.
+  if (envelope.body === null && message?.check(undefined) === undefined) {
+    Object.assign(envelope, { body: undefined })
+    return true
+  }
+  cx.unhandled(envelope, 'INVALID_MESSAGE', wrong)
+  return false
 }
 
-function settler<S>(hook: Hooks<S>['settled']): Behaviour<unknown>['settled'] {
-  if (hook === undefined) return undefined
-  return (snapshot, cx) => hook((snapshot as TableSnapshot<S>).context.state, cx)
-}
-
-const acceptedNames = new WeakMap<AnyMachineSnapshot, ReadonlySet<string>>()
-
-/** The union of `meta.accepts` over the active states; computed once per state. */
-function accepted(snapshot: AnyMachineSnapshot): ReadonlySet<string> {
-  const known = acceptedNames.get(snapshot)
-  if (known !== undefined) return known
-  const metas = Object.values(snapshot.getMeta()) as Array<Partial<Accepts> | undefined>
-  const names = new Set(metas.flatMap((meta) => meta?.accepts ?? []))
-  acceptedNames.set(snapshot, names)
-  return names
+/** Replaces an async function with one that throws: after an `await`, it would act outside of its turn. */
+export function synchronous<F extends ((...args: never[]) => unknown) | undefined>(
+  name: string,
+  run: F,
+): F {
+  if (Object.prototype.toString.call(run) !== '[object AsyncFunction]') return run
+  const refuse = (): unknown => {
+    throw new TypeError(`${name} is async, but must not wait: use cx.job(start, then)`)
+  }
+  return refuse as F
 }

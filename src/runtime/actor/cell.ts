@@ -4,13 +4,14 @@
  * turns.
  */
 import { type Actor, createActor, type Snapshot } from 'xstate'
+import { version } from '../../version.ts'
 import { Meter } from '../inspect/meter.ts'
 import type { Node } from '../node.ts'
 import type { Pid } from '../pid.ts'
-import type { Behaviour, ChildSpec } from './behaviour.ts'
+import type { Behaviour, ChildSpec, RuntimeContext } from './behaviour.ts'
 import type { ReplyTo } from './context.ts'
 import { EffectRecorder } from './effects.ts'
-import { call, type Envelope, type Outcome, REPLY } from './envelope.ts'
+import { call, type Envelope, REPLY } from './envelope.ts'
 import type { ExitReason } from './exit.ts'
 import type { Link } from './links.ts'
 import { Mailbox } from './mailbox.ts'
@@ -34,7 +35,7 @@ interface ActorInternals {
   readonly system: { _relay(source: unknown, target: unknown, event: unknown): void }
 }
 
-export class Cell extends EffectRecorder {
+export class Cell extends EffectRecorder implements RuntimeContext {
   readonly serial: number
   readonly spec: ChildSpec
   readonly parent: Cell | undefined
@@ -57,6 +58,7 @@ export class Cell extends EffectRecorder {
   /** How often its supervisor has restarted the actor with this id. */
   readonly restarts: number
   handled = 0
+  steps = 0
   readonly startedMs: number
   readonly meter: Meter
 
@@ -95,6 +97,36 @@ export class Cell extends EffectRecorder {
     if (spec.steadyClock !== undefined) node.steadyClock.advanceTo(spec.steadyClock.notBeforeMs)
     this.startedMs = this.monotonic()
     this.meter = new Meter(this.startedMs)
+  }
+
+  // ---- RuntimeContext
+
+  get version(): string {
+    return version
+  }
+
+  watch(result: unknown): void {
+    if (!(result instanceof Promise)) return
+    result.catch((error: unknown) => {
+      if (this.phase === 'dead') this.owner.report(this, 'a promise', error)
+      this.owner.call(this, () => {
+        throw error
+      })
+    })
+  }
+
+  unhandled(
+    envelope: Envelope,
+    code: 'NOT_UNDERSTOOD' | 'NOT_ACCEPTED' | 'INVALID_MESSAGE',
+    why?: string,
+  ): void {
+    this.owner.deadLetters.add(envelope, code)
+    if (envelope.ask === 0) return
+    const held = { to: envelope.from, ask: envelope.ask }
+    this.deny(held, {
+      code,
+      message: why ?? `${this.id} does not accept ${envelope.type} in its current state`,
+    })
   }
 
   // ---- life cycle, driven by the registry and the run queue
@@ -147,12 +179,13 @@ export class Cell extends EffectRecorder {
     let event = envelope
     if (envelope.ask !== 0) {
       if (envelope.type === REPLY) {
-        const then = this.asks.take(envelope.ask)
+        const then = this.asks.take(envelope)
         if (then === undefined) return undefined
-        event = call(() => then(envelope.body as Outcome<never>), this.self)
+        event = call(then, this.self)
       } else this.asks.received(envelope)
     }
     this.#inTurn = true
+    this.steps = 0
     this.current = event
     ;(this.#actor as unknown as ActorInternals).send(event)
     this.#drainRaised()
@@ -172,7 +205,7 @@ export class Cell extends EffectRecorder {
   #settle(hook: NonNullable<Behaviour<unknown>['settled']>): void {
     while (this.#failure === undefined && !this.#done) {
       try {
-        hook(this.snapshot, this)
+        this.watch(hook(this.snapshot, this))
       } catch (error) {
         this.#failure = { error }
       }
@@ -188,7 +221,7 @@ export class Cell extends EffectRecorder {
     this.#terminated = true
     this.#inTurn = true
     try {
-      hook(this.snapshot, reason, this)
+      this.watch(hook(this.snapshot, reason, this))
       this.flush()
     } catch (error) {
       this.discardEffects()
@@ -200,6 +233,8 @@ export class Cell extends EffectRecorder {
   /** Releases everything that the actor owns, so that none of its code runs again. Returns the unanswered requests. */
   release(): ReplyTo[] {
     this.phase = 'dead'
+    // Stopping is a step too.
+    this.steps = 0
     const owed = this.releaseOwned()
     const children = (this.snapshot as { children?: object } | undefined)?.children ?? {}
     // A machine that threw leaves its invoked children running.

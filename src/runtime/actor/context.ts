@@ -26,11 +26,13 @@ export interface RawPublish {
 }
 
 /** The right to answer one request later. Plain data; it dies with the actor. */
-export interface ReplyTo {
+export interface ReplyTo<Answer = unknown> {
   readonly to: Pid
   readonly ask: number
   /** As the request was. */
   readonly urgent?: boolean
+  /** Only for the compiler. */
+  readonly '~answer'?: Answer
 }
 
 export interface AskOptions {
@@ -78,7 +80,7 @@ export interface Context {
    * not a request.
    */
   hold(): ReplyTo | undefined
-  answer(held: ReplyTo | undefined, body: unknown): void
+  answer<Answer = unknown>(held: ReplyTo<Answer> | undefined, body: NoInfer<Answer>): void
   deny(held: ReplyTo | undefined, error: AskError): void
   /** A request. `then` runs as a turn of this actor, once, unless the actor dies before. */
   ask<M extends Message>(
@@ -150,6 +152,12 @@ export interface Context {
 
   /** Sends an event to the actor's own statechart, after this turn's handler; still part of the turn. */
   raise(event: { readonly type: string } & Record<string, unknown>): void
+}
+
+/** The context of a handler, whose answers have the type that its message declares. */
+export interface RequestContext<Answer> extends Context {
+  reply(body: Answer): void
+  hold(): ReplyTo<Answer> | undefined
 }
 
 export type JobOutcome<T> =

@@ -7,10 +7,19 @@ import type { Node } from '../node.ts'
 import { exactPid, nameOf, type Pid, parsePid } from '../pid.ts'
 import type { Delivery, Host, LogLevel, Ports, Random, Subscription } from '../ports.ts'
 import { denied, type Refusal } from '../remote/refusals.ts'
+import { writeValues } from '../remote/value-writer.ts'
 import { Asks } from './asks.ts'
-import type { ChildSpec, RuntimeContext } from './behaviour.ts'
+import type { ChildSpec } from './behaviour.ts'
 import type { Cell } from './cell.ts'
-import type { AskOptions, JobOutcome, RawPublish, RawSubscribe, ReplyTo } from './context.ts'
+import type {
+  AskOptions,
+  Context,
+  JobOutcome,
+  RawPublish,
+  RawSubscribe,
+  ReplyTo,
+} from './context.ts'
+import { payloadOf } from './copy.ts'
 import {
   type AskError,
   DEMONITOR,
@@ -29,7 +38,7 @@ const ASK_TIMEOUT_MS = 5000
 /** A recorded effect: an envelope to route, or a function to call. */
 type Effect = Envelope | (() => void)
 
-export abstract class EffectRecorder implements RuntimeContext {
+export abstract class EffectRecorder implements Context {
   readonly self: Pid
   readonly id: string
   readonly owner: Node
@@ -210,9 +219,15 @@ export abstract class EffectRecorder implements RuntimeContext {
       options.urgent,
     )
     this.#effects.push(() => {
-      const what = `${message.name} from ${to}`
       const group = this.owner.router.asksTo(to)
-      this.asks.expect(ask, timeoutMs, what, then as (outcome: Outcome<never>) => void, group)
+      this.asks.expect(
+        ask,
+        timeoutMs,
+        message,
+        to,
+        then as (outcome: Outcome<never>) => void,
+        group,
+      )
       this.owner.router.route(envelope)
     })
   }
@@ -234,6 +249,8 @@ export abstract class EffectRecorder implements RuntimeContext {
   }
 
   stop(target: Pid = this.self, reason: ExitReason = NORMAL): void {
+    // Linked actors on other nodes get it as a message, when a throw could crash nobody.
+    if (reason !== NORMAL) writeValues([{ reason }])
     if (target === this.self || target === nameOf(this.self)) this.#stopReason ??= reason
     else this.#effects.push(() => this.owner.registry.stopChild(this.cell, target, reason))
   }
@@ -280,8 +297,8 @@ export abstract class EffectRecorder implements RuntimeContext {
   ): void {
     const settle = (outcome: JobOutcome<T>) =>
       this.owner.call(this.cell, () => {
-        if (then !== undefined) then(outcome)
-        else if (!outcome.ok) throw outcome.error
+        if (then === undefined && !outcome.ok) throw outcome.error
+        return then?.(outcome)
       })
     this.#effects.push(() => {
       // Created on demand, because a signal is expensive and few jobs use it.
@@ -358,7 +375,8 @@ export abstract class EffectRecorder implements RuntimeContext {
   }
 
   publish(subject: string, data: Uint8Array, options: RawPublish = {}): void {
-    this.#effects.push(() => this.owner.router.publish(this.cell, subject, data, options))
+    const bytes = payloadOf(data)
+    this.#effects.push(() => this.owner.router.publish(this.cell, subject, bytes, options))
   }
 
   request(
@@ -368,8 +386,9 @@ export abstract class EffectRecorder implements RuntimeContext {
     then: (outcome: Outcome<Uint8Array>) => void,
   ): void {
     const timeoutMs = options.timeoutMs ?? ASK_TIMEOUT_MS
+    const bytes = payloadOf(data)
     this.#effects.push(() => {
-      const forget = this.owner.requests.request(subject, data, timeoutMs, (outcome) => {
+      const forget = this.owner.requests.request(subject, bytes, timeoutMs, (outcome) => {
         this.#requests.delete(forget)
         this.owner.call(this.cell, () => then(outcome))
       })
@@ -379,19 +398,5 @@ export abstract class EffectRecorder implements RuntimeContext {
 
   raise(event: { readonly type: string } & Record<string, unknown>): void {
     this.raised.push(event)
-  }
-
-  unhandled(
-    envelope: Envelope,
-    code: 'NOT_UNDERSTOOD' | 'NOT_ACCEPTED' | 'INVALID_MESSAGE',
-    why?: string,
-  ): void {
-    this.owner.deadLetters.add(envelope, code)
-    if (envelope.ask === 0) return
-    const held = { to: envelope.from, ask: envelope.ask }
-    this.deny(held, {
-      code,
-      message: why ?? `${this.id} does not accept ${envelope.type} in its current state`,
-    })
   }
 }

@@ -12,6 +12,8 @@ export const EXIT = '@exit'
 export const DOWN = '@down'
 export const STOPPING = '@stopping'
 
+const mark: unique symbol = Symbol.for('meseta.envelope')
+
 export class Envelope {
   readonly type: string
   readonly body: unknown
@@ -46,6 +48,15 @@ export class Envelope {
     this.remote = remote
     this.urgent = urgent
   }
+
+  get [mark](): true {
+    return true
+  }
+}
+
+/** Also true for an envelope of another copy of the package, unlike `instanceof`. */
+export function isEnvelope(event: object): event is Envelope {
+  return (event as Partial<Envelope>)[mark] === true
 }
 
 /** A turn of `to`: a function of the runtime, a timer or a job. */
@@ -60,7 +71,7 @@ export type Outcome<T> =
 
 /**
  * A refusal by the other side, or by the runtime: TIMEOUT, NO_ACTOR, ACTOR_DIED, DISCONNECTED,
- * MAILBOX_FULL, NOT_UNDERSTOOD, NOT_ACCEPTED, INVALID_MESSAGE.
+ * MAILBOX_FULL, NOT_UNDERSTOOD, NOT_ACCEPTED, INVALID_MESSAGE, INVALID_REPLY.
  */
 export interface AskError {
   readonly code: string

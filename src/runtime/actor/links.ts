@@ -30,6 +30,9 @@ function linkKey(other: Pid, me: Pid): string {
 
 const CONTROL: ReadonlySet<string> = new Set([LINK, UNLINK, MONITOR, DEMONITOR, EXIT, DOWN])
 
+/** In place of `ask`, it says that the sender knows opening streams (see peers.ts). Earlier releases ignore it. */
+export const KNOWS_OPENING = 1
+
 export function isControl(type: string): boolean {
   return type.startsWith('@') && CONTROL.has(type)
 }
@@ -203,6 +206,7 @@ export function overload(node: Node, cell: Cell, sender: Pid): void {
 }
 
 function tell(node: Node, type: string, body: unknown, from: Pid, to: Pid): void {
-  if (node.router.isRemote(to)) node.peers.send(node.router.toEnvelope(type, body, from, to, 0))
+  const ask = type === LINK || type === MONITOR ? KNOWS_OPENING : 0
+  if (node.router.isRemote(to)) node.peers.send(node.router.toEnvelope(type, body, from, to, ask))
   else receive(node, node.registry.find(to), new Envelope(type, body, from, to, 0))
 }

@@ -11,6 +11,7 @@ import { Cell } from './cell.ts'
 import { Envelope, REPLY, STOPPING } from './envelope.ts'
 import { crashed, describe, type ExitReason, KILLED, SHUTDOWN } from './exit.ts'
 import * as links from './links.ts'
+import { earlierVersion } from './versions.ts'
 
 const SHUTDOWN_MS = 5000
 
@@ -73,6 +74,8 @@ export class Registry {
     if (!isToken(spec.id)) return this.#refuse(spec, `'${spec.id}' is not a valid actor id`)
     if (this.#cells.has(spec.id))
       return this.#refuse(spec, `${node.name} already has an actor with the id ${spec.id}`)
+    const mismatch = earlierVersion(spec.behaviour)
+    if (mismatch !== undefined) return this.#refuse(spec, mismatch)
     const cell = new Cell(node, spec, serial, parent, restarts)
     this.#cells.set(cell.id, cell)
     if (parent !== undefined) {

@@ -8,7 +8,7 @@ import Type from 'typebox'
 import { message } from '../../../protocol/message.ts'
 import { parsePid } from '../pid.ts'
 import { type Behaviour, type ChildSpec, table } from './behaviour.ts'
-import { Cell } from './cell.ts'
+import type { Cell } from './cell.ts'
 import type { Context } from './context.ts'
 import { type ExitReason, isOrderly, SHUTDOWN } from './exit.ts'
 
@@ -122,7 +122,7 @@ const behaviour: Behaviour<Args> = table<State, typeof messages, Args>({
       if (error !== undefined) cx.refuse({ code: 'START_FAILED', message: String(error) })
       else {
         state.children.push(child)
-        cx.reply(child.cell?.self)
+        cx.reply(child.cell!.self)
       }
     },
     STOP_CHILD(state, id, cx) {
@@ -157,8 +157,7 @@ const behaviour: Behaviour<Args> = table<State, typeof messages, Args>({
 })
 
 function cellOf(cx: Context): Cell {
-  if (!(cx instanceof Cell)) throw new Error('a supervisor needs a node')
-  return cx
+  return cx as Cell
 }
 
 function newChild(spec: ChildSpec): Child {

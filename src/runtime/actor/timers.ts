@@ -27,7 +27,7 @@ export class Timers {
       this.#turn(() => {
         if (this.#named.get(id) !== handle) return
         this.#named.delete(id)
-        run()
+        return run()
       })
     }, delayMs)
     this.#named.set(id, handle)

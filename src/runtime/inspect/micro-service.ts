@@ -12,6 +12,7 @@ import {
   nodeServiceName,
   nodeServiceVersion,
 } from '../../../protocol/node.ts'
+import { version } from '../../version.ts'
 import type { Cell } from '../actor/cell.ts'
 import type { Node } from '../node.ts'
 import type { Delivery, Subscription } from '../ports.ts'
@@ -134,11 +135,17 @@ function describeNode(node: Node, actorsMax: number = ACTORS_MAX): NodeInfo {
     actors.push(describeCell(node, cell))
   }
   const { gaps, breaks, malformed } = node.peers
+  const { host } = node.ports
+  const usage = host.ownProcess?.()
   return {
     node: node.name,
     cluster: node.cluster,
     incarnation: node.incarnation,
     age_seconds: ageMs(node) / 1000,
+    kind: node.kind,
+    host: host.hostname,
+    version,
+    ...(usage && { pid: usage.pid, memory_bytes: usage.residentBytes }),
     backlog: node.backlog,
     dead_letters: {
       count: node.deadLetters.count,

@@ -11,6 +11,10 @@
  * one side would know them, and the sender is about to end them. So are the requests that follow from the
  * same actor: they are about to fail there, and must not take effect here as if the link held.
  *
+ * A node that has just started cannot know of earlier breaks, and has lost nothing in them. So a stream that begins
+ * before the peer's incarnation was heard is an *opening* one, which has ended nothing of the peer. Its sender keeps
+ * the links that the peer made before it heard of the stream, and so does the peer.
+ *
  * Duplicates and frames that arrive late are dropped, so delivery is in order and at most once.
  */
 
@@ -44,6 +48,9 @@ const BEAT_PEERS_MAX = 500
  * second.
  */
 const FORMER_MAX = 64
+
+/** The numbers of opening streams are multiples of this. Releases before 0.4 see only that they are higher. */
+const OPENING = 2 ** 20
 
 /** The id on which a node itself is addressed. */
 const NODE_ID = '_node'
@@ -84,6 +91,8 @@ export interface Peer extends Address {
   readonly asks: Set<PendingAsk>
   /** The last actor there whose link was ignored, as long as its node does not know of the break. */
   unlinked?: Pid | undefined
+  /** Whether its release knows opening streams. */
+  knowsOpening?: boolean
 }
 
 export interface PeerOptions {
@@ -163,9 +172,8 @@ export class Peers {
   #forget(peer: Peer): void {
     this.#sender.discard(peer)
     this.#reassembler.drop(peer.name)
-    peer.stream++
-    peer.sent = 0
     peer.incarnation = ''
+    beginStream(peer)
     peer.seen = 0
     peer.received = 0
   }
@@ -261,8 +269,7 @@ export class Peers {
     }
     if (header.stream < peer.seen) return this.#drop()
     if (header.stream > peer.seen) {
-      // The first frame ends nothing, because there cannot be a link yet.
-      if (peer.received > 0 || isWatched(peer)) this.#end(peer, 'told')
+      this.#hearStream(peer, header.stream)
       peer.seen = header.stream
       peer.received = 0
     }
@@ -275,6 +282,16 @@ export class Peers {
       this.#heartbeat(peer, complaint)
     }
     return peer
+  }
+
+  /** The peer has begun a new stream. */
+  #hearStream(peer: Peer, stream: number): void {
+    const isFirst = peer.received === 0
+    // The first frame ends nothing if there is no link yet, or if the peer has kept them all.
+    if (isFirst && (isOpening(stream) || !isWatched(peer))) return
+    // In an opening stream, the peer may have kept links that end here.
+    if (isOpening(stream) && isWatched(peer)) this.#breakAloud(peer, 'told')
+    else this.#end(peer, 'told')
   }
 
   /**
@@ -298,11 +315,13 @@ export class Peers {
   /** It has a new incarnation, so the previous one is over. */
   #renew(peer: Peer, incarnation: string): void {
     if (peer.incarnation !== '') {
-      this.#break(peer, 'incarnation')
-      this.#sender.discard(peer)
       peer.former.push(peer.incarnation)
       if (peer.former.length > FORMER_MAX) peer.former.shift()
+      peer.incarnation = ''
+      this.#break(peer, 'incarnation')
+      this.#sender.discard(peer)
     }
+    peer.knowsOpening = false
     peer.incarnation = incarnation
     peer.seen = 0
     peer.received = 0
@@ -319,7 +338,9 @@ export class Peers {
     let repeat = false
     for (const value of content) {
       const envelope = reader.read(value)
-      const stale = header.seen !== peer.stream
+      if (envelope.ask === links.KNOWS_OPENING && links.isControl(envelope.type))
+        peer.knowsOpening = true
+      const stale = header.seen !== peer.stream && !isKept(peer, header)
       if (id === NODE_ID) {
         repeat ||= stale || envelope.ask !== 0
         if (envelope.body === LOST && peer.asks.size > 0) this.#end(peer, 'told')
@@ -377,8 +398,7 @@ export class Peers {
   }
 
   #break(peer: Peer, detail: string, error?: AskError): void {
-    peer.stream++
-    peer.sent = 0
+    beginStream(peer)
     this.#end(peer, detail, error)
   }
 
@@ -406,6 +426,21 @@ export class Peers {
     peer.asks.clear()
     peer.heardMs = node.ports.clock.monotonic()
   }
+}
+
+function beginStream(peer: Peer): void {
+  if (peer.incarnation === '') peer.stream += OPENING - (peer.stream % OPENING)
+  else peer.stream += isOpening(peer.stream + 1) ? 2 : 1
+  peer.sent = 0
+}
+
+function isOpening(stream: number): boolean {
+  return stream % OPENING === 0
+}
+
+/** Whether the peer will keep the links of this frame when it hears of the current stream. */
+function isKept({ stream, knowsOpening }: Peer, { seen }: Header): boolean {
+  return knowsOpening === true && seen === 0 && isOpening(stream)
 }
 
 function isRequest({ type, ask }: WireEnvelope): boolean {

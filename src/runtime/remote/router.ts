@@ -11,7 +11,7 @@ import * as links from '../actor/links.ts'
 import type { Node } from '../node.ts'
 import { exactPid, type Pid, parsePid, pid } from '../pid.ts'
 import type { Connection } from '../ports.ts'
-import { encodeEnvelope, FRAME_BYTES_MAX, type WireEnvelope } from './wire.ts'
+import { encodeEnvelope, type WireEnvelope } from './wire.ts'
 
 /** How frames reach a node. */
 interface Way {
@@ -57,11 +57,6 @@ export class Router {
     this.#node.connections.addressed(target)
     const { incarnation } = this.#node.peers.addressed(to)
     const wire = encodeEnvelope(type, from, to, ask, body, incarnation)
-    if (wire.length > FRAME_BYTES_MAX) {
-      throw new Error(
-        `${type} to ${to} is ${wire.length} bytes, ${FRAME_BYTES_MAX} at most can be sent`,
-      )
-    }
     return new Envelope(type, undefined, from, to, ask, wire)
   }
 

@@ -12,23 +12,15 @@
  * `stream`, `sequence` and `seen` detect loss: see peers.ts.
  */
 import { crc32 } from 'node:zlib'
-import { type DecodeLimits, decodeLimits, pack } from '../../../protocol/codec.ts'
-import { readMessagePack } from '../../../protocol/codec-read.ts'
 import { exactPid, isToken, type Pid, parsePid, pid } from '../pid.ts'
+import { readValue } from './value-reader.ts'
+import { writeValues } from './value-writer.ts'
 
 const WIRE_VERSION = 2
 export const KIND_ENVELOPES = 0
 export const KIND_PIECE = 1
 
-/** Maximum size of a frame with all of its pieces. Sending a larger one fails with an error. */
-export const FRAME_BYTES_MAX = 64 * 1024 * 1024
-
-/** Room in a frame for its header and two levels of nesting. */
-const limits: DecodeLimits = Object.freeze({
-  ...decodeLimits,
-  bytesMax: FRAME_BYTES_MAX + 4096,
-  depthMax: decodeLimits.depthMax + 2,
-})
+export { FRAME_BYTES_MAX } from './value-writer.ts'
 
 export interface Header {
   readonly node: string
@@ -63,11 +55,11 @@ export function encodeEnvelope(
   const sender = parsePid(from)
   const { serial, incarnation } = parsePid(to)
   const receiver = serial === 0 || incarnation === known ? serial : `${incarnation}.${serial}`
-  return pack([type, sender.id, sender.serial, receiver, ask, body])
+  return writeValues([type, sender.id, sender.serial, receiver, ask, body])
 }
 
 export function encodeFrame(header: Header, values: readonly Uint8Array[]): Uint8Array {
-  const head = pack([
+  const head = writeValues([
     WIRE_VERSION,
     header.node,
     header.incarnation,
@@ -98,7 +90,7 @@ export function encodePieces(
   const frames: Uint8Array[] = []
   for (let index = 0; index < count; index++) {
     const bytes = content.subarray(index * room, (index + 1) * room)
-    frames.push(encodeFrame(nextHeader(), [pack([count, index, bytes])]))
+    frames.push(encodeFrame(nextHeader(), [writeValues([count, index, bytes])]))
   }
   return frames
 }
@@ -196,7 +188,7 @@ export function readPiece(value: unknown): Piece {
 
 /** The elements of an encoded array. @throws Error if the bytes are not one. */
 export function decodeArray(data: Uint8Array): unknown[] {
-  const value = readMessagePack(data, limits, 'exact')
+  const value = readValue(data)
   if (!Array.isArray(value)) throw new Error('not an array')
   return value
 }

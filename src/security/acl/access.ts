@@ -8,6 +8,7 @@
  */
 
 import { type Failure, failure, MesetaError } from '../../../protocol/errors.ts'
+import { type TaskPrincipal, taskOfPrincipal } from '../../../protocol/task-logins.ts'
 import { loginTags } from '../../../protocol/teams.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
 import { readJsonSetting } from '../../input/json-setting.ts'
@@ -18,11 +19,11 @@ import { type Acls, decide, followedActions, isNumber, noAcls, parseAcls } from 
 import { isWithin, rolesOfFramework, teamOfRole } from './teams.ts'
 
 /**
- * The last two have no rules. Anything that belongs to a role needs `use_role`, and only the logins
+ * The last three have no rules. Anything that belongs to a role needs `use_role`, and only the logins
  * of other teams lack it. Only admins have `change_teams_and_rules`, with which they could give
- * themselves any other.
+ * themselves any other. Only the logins of tasks lack `use_operator_api`.
  */
-export type Asked = Action | 'use_role' | 'change_teams_and_rules'
+export type Asked = Action | 'use_role' | 'change_teams_and_rules' | 'use_operator_api'
 
 /**
  * One action of a call. Objects without a name are undefined. The reason tells a refused caller why
@@ -58,6 +59,10 @@ export function mayDo(
   // Nodes and admins could do it without the master anyway.
   if (authenticate && principal === undefined) return true
   if (action === 'change_teams_and_rules') return principal === undefined
+  // Without logins, a framework could give itself such a name to escape the rules.
+  const task = authenticate ? taskOfPrincipal(principal) : undefined
+  if (task !== undefined) return mayTaskDo(task, action, object)
+  if (action === 'use_operator_api') return true
   const team = principal === undefined ? undefined : acls.teams.get(principal)
   if (team?.length === 0) return false
   if (action === 'use_role') return team === undefined || isWithin(team, object)
@@ -70,6 +75,18 @@ export function mayDo(
   if (acls.permissive !== undefined) return acls.permissive
   return !authenticate || kind === 'operator' || isOwn(principal ?? '', action, object)
 }
+
+/**
+ * A task may start others like itself: in its role, and as its user. Whoever applied its document was
+ * allowed that much, so no rule applies, and none can give it more.
+ */
+function mayTaskDo({ role, user }: TaskPrincipal, action: Asked, object?: string): boolean {
+  if (user === undefined) return false
+  if (action === 'run_tasks') return object === objectOf(action, user)
+  return object === role && ofOwnRole.includes(action)
+}
+
+const ofOwnRole: readonly Asked[] = ['use_role', 'register_frameworks', 'view_roles', 'get_quotas']
 
 /**
  * A document that was written without teams in mind must neither free nor lock out those from
@@ -134,12 +151,18 @@ function isOfTeam(acls: Acls, team: readonly string[], action: Action, object?: 
     case 'reserver_principals':
     case 'creator_principals':
     case 'framework_principals':
-      return acls.teams.get(object ?? '')?.some((role) => isWithin(team, role)) === true
+      return rolesOfLogin(acls, object).some((role) => isWithin(team, role))
     case 'machines':
       return action.startsWith('get_')
     default:
       return false
   }
+}
+
+/** Those of its teams, or of the task that it belongs to. */
+function rolesOfLogin({ teams }: Acls, principal = ''): readonly string[] {
+  const task = taskOfPrincipal(principal)
+  return task === undefined ? (teams.get(principal) ?? []) : [task.role]
 }
 
 /**

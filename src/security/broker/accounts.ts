@@ -1,5 +1,6 @@
 /** The keys of a cluster, and the accounts and users that they sign. */
 
+import type { TaskLogin } from '../../../protocol/task-logins.ts'
 import { nkeys } from '../../adapters/nats/nats-keys.ts'
 import { privateInboxTag } from '../../adapters/nats/user-token.ts'
 import type { Tokens } from './brokers.ts'
@@ -14,6 +15,7 @@ import {
   sharedSubjects,
 } from './roles.ts'
 import { runSignerSection } from './runs.ts'
+import { accountsOfTasks } from './task-logins.ts'
 import { type Account, accountToken, operatorToken, section, userToken } from './tokens.ts'
 
 export interface Issued {
@@ -159,11 +161,12 @@ export function revisionLogin({ account, key: signer }: Revision, now: Date): st
 }
 
 /** The signed tokens from which brokers learn the operator and, by public key, the accounts. */
-export function tokensOf(keys: Keys): Tokens {
+export function tokensOf(keys: Keys, tasks: readonly TaskLogin[] = []): Tokens {
   // A fixed date, so that a reload leaves alone the accounts that have not changed.
   const createdMs = Date.parse(keys.created)
   const operator = keyOf(keys.operator)
-  const tokens = accountsOf(keys).map((account) => [
+  const accounts = [...accountsOf(keys), ...accountsOfTasks(keys.cluster, issuerOf(keys), tasks)]
+  const tokens = accounts.map((account) => [
     account.key,
     accountToken(operator, account, createdMs),
   ])
@@ -171,6 +174,11 @@ export function tokensOf(keys: Keys): Tokens {
     operator: operatorToken(operator, keys.cluster, createdMs),
     accounts: Object.fromEntries(tokens),
   }
+}
+
+/** The public key of the account of the nodes. */
+export function issuerOf(keys: Keys): string {
+  return keyOf(keys.accounts.nodes).getPublicKey()
 }
 
 function accountsOf(keys: Keys): Account[] {
@@ -207,7 +215,7 @@ function accountsOf(keys: Keys): Account[] {
     key: keyOf(seed).getPublicKey(),
     permissions: runPermissions(cluster),
   })
-  const nodes = keyOf(keys.accounts.nodes).getPublicKey()
+  const nodes = issuerOf(keys)
   const exported = exportedSubjects(cluster)
   const ofOwn = signersIn('own')
   const own = new Set([...issued.flatMap(({ account }) => account ?? []), ...spare])

@@ -18,14 +18,30 @@ export function keyOf(seed: string): KeyPair {
   const der = Buffer.concat([pkcs8, Buffer.from(rest.slice(0, 32))])
   const key = createPrivateKey({ key: der, format: 'der', type: 'pkcs8' })
   const point = createPublicKey(key).export({ format: 'der', type: 'spki' }).subarray(-32)
-  const body = [((first & 7) << 5) | (second >> 3), ...point]
-  const checksum = crc16(body)
-  const publicKey = base32(Uint8Array.of(...body, checksum & 0xff, checksum >> 8))
+  const publicKey = withChecksum([((first & 7) << 5) | (second >> 3), ...point])
   return {
     getPublicKey: () => publicKey,
     getSeed: () => new TextEncoder().encode(seed),
     sign: (input) => sign(null, input, key),
   }
+}
+
+/** The first letter of the key of an account or a user. */
+type Kind = 'A' | 'U'
+
+/** @param bytes 32 random ones */
+export function seedFrom(kind: Kind, bytes: Uint8Array): string {
+  const [seed, letter] = [alphabet.indexOf('S'), alphabet.indexOf(kind)]
+  return withChecksum([(seed << 3) | (letter >> 2), (letter & 3) << 6, ...bytes])
+}
+
+export function publicKeyFrom(kind: Kind, bytes: Uint8Array): string {
+  return withChecksum([alphabet.indexOf(kind) << 3, ...bytes])
+}
+
+function withChecksum(body: readonly number[]): string {
+  const checksum = crc16(body)
+  return base32(Uint8Array.of(...body, checksum & 0xff, checksum >> 8))
 }
 
 export function seedOf(key: KeyPair): string {

@@ -109,6 +109,7 @@ export function permissionsOf(
         `${c}.names.event`,
         `${c}.pid.*.*`,
         `${c}.node.*.*`,
+        `${c}.group.*`,
         '$SRV.PING.meseta',
         // A gateway forwards the calls of executors that use HTTP.
         `${c}.executor.*.*.*.*.call`,
@@ -120,6 +121,7 @@ export function permissionsOf(
         ...nodeSubjects(c),
         ...[`${c}.events.>`, `${c}.offers.*`, `${c}.framework.*.event`, `${c}.work.*`],
         `${c}.executor.*.*.*.*.event`,
+        `${c}.group.*`,
         // For programs with another NATS client, or with the library of an earlier release.
         ...inboxes,
         ...inboxOr(),

@@ -38,7 +38,8 @@ export interface Account {
   readonly name: string
   /** Public key. */
   readonly key: string
-  readonly signingKeys: readonly SigningKey[]
+  /** A bare public key signs users whose tokens have their permissions. */
+  readonly signingKeys: ReadonlyArray<SigningKey | string>
   readonly exports?: Offered
   /** `from` is the public key of the account that exports them. */
   readonly imports?: Offered & { readonly from: string }
@@ -73,21 +74,23 @@ export function accountToken(operator: KeyPair, account: Account, nowMs: number)
       ...each(imports?.services, 'service', share),
       ...each(imports?.streams, 'stream', { account: from }),
     ],
-    signing_keys: signingKeys.map(scopeOf),
+    signing_keys: signingKeys.map((each) => (typeof each === 'string' ? each : scopeOf(each))),
     revocations,
   }
   return sign(operator, { name, sub: key }, nats, nowMs)
 }
 
 function scopeOf({ role, key, permissions }: SigningKey): object {
-  const { publish, subscribe, deny, answers = false } = permissions
-  const template = {
+  return { kind: 'user_scope', key, role, template: claimsFor(permissions) }
+}
+
+function claimsFor({ publish, subscribe, deny, answers = false }: Permissions): object {
+  return {
     pub: { allow: publish, ...(deny && { deny }) },
     sub: { allow: subscribe },
     ...(answers && { resp: responses }),
     ...noLimits,
   }
-  return { kind: 'user_scope', key, role, template }
 }
 
 const isolations = [privateInboxTag, 'own-account'] as const
@@ -103,6 +106,8 @@ export interface User {
   /** What keeps its answers from other users, if anything. */
   readonly isolation?: Isolation | undefined
   readonly tags?: readonly string[]
+  /** Only if the signing key has none. */
+  readonly permissions?: Permissions
 }
 
 /** @param signer the signing key of its role */
@@ -111,7 +116,8 @@ export function userToken(signer: KeyPair, user: User, nowMs: number): string {
   const exp = expiresMs === undefined ? {} : { exp: Math.floor(expiresMs / 1000) }
   const claims = { name, sub: key.getPublicKey(), ...exp }
   const tags = [issuedTag, ...(isolation ? [isolation] : []), ...(user.tags ?? [])]
-  return sign(signer, claims, { type: 'user', issuer_account: account, tags }, nowMs)
+  const own = user.permissions && claimsFor(user.permissions)
+  return sign(signer, claims, { type: 'user', issuer_account: account, tags, ...own }, nowMs)
 }
 
 /** Whether Meseta issued a `.creds` file. */
@@ -124,7 +130,7 @@ export function sharesInbox(credentials: string): boolean {
   return isIssued(credentials) && !isolations.some((tag) => tagsOf(credentials).includes(tag))
 }
 
-function tagsOf(credentials: string): readonly unknown[] {
+export function tagsOf(credentials: string): readonly unknown[] {
   const { nats } = claimsOf(credentials) as { readonly nats?: { readonly tags?: unknown } }
   return Array.isArray(nats?.tags) ? nats.tags : []
 }

@@ -1,7 +1,9 @@
 /** The files of a server's broker. Each server makes its own from the shared authority. */
+
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { tokensOf } from '../broker/accounts.ts'
+import type { TaskLogin } from '../../../protocol/task-logins.ts'
+import { type Keys, tokensOf } from '../broker/accounts.ts'
 import { accountsConf } from '../broker/brokers.ts'
 import { isCertified, makeCertificate } from '../broker/certificates.ts'
 import { rewrite } from '../broker/store.ts'
@@ -23,6 +25,7 @@ export function writeBrokerFiles(
   shared: SharedAuthority,
   keys: string,
   now: Date,
+  tasks: readonly TaskLogin[] = [],
 ): boolean {
   const path = (name: string) => join(directory, name)
   const read = (name: string) => (existsSync(path(name)) ? readFileSync(path(name), 'utf8') : '')
@@ -34,13 +37,17 @@ export function writeBrokerFiles(
   }
   const files = {
     'ca.pem': certificateOf(shared),
-    'accounts.conf': accountsConf(tokensOf(JSON.parse(shared.files['authority.json'] ?? '')), ''),
+    'accounts.conf': accountsConf(tokensOf(keysOf(shared), tasks), ''),
     'server.conf': serverConf(server, shared.servers, path),
     'nats.conf': read('nats.conf') || ownSettings,
   }
   const changed = Object.entries(files).filter(([name, text]) => read(name) !== text)
   for (const [name, text] of changed) rewrite(path(name), text)
   return isDue || changed.length > 0
+}
+
+export function keysOf({ files }: SharedAuthority): Keys {
+  return JSON.parse(files['authority.json'] ?? '')
 }
 
 /** Even the only broker listens for routes, because a reload cannot open that port. */

@@ -232,7 +232,9 @@ export class Host {
 
   /** Lets its commands wait long for each answer, because other tests share the processors. */
   async makeCommandsPatient(): Promise<void> {
-    await this.run("sed -i '1a export MESETA_REQUEST_TIMEOUT_MS=60000' /usr/bin/meseta")
+    await this.run(
+      "sed -i --follow-symlinks '1a export MESETA_REQUEST_TIMEOUT_MS=60000' /usr/bin/meseta",
+    )
   }
 
   get #pid(): number {

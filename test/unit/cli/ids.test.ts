@@ -7,7 +7,7 @@ import {
   resolveId,
   resolveToEnd,
 } from '../../../src/cli/cluster/ids.ts'
-import { findRunningTask } from '../../../src/cli/cluster/tasks.ts'
+import { findRunningTask, withoutPredecessors, withRole } from '../../../src/cli/cluster/tasks.ts'
 import { CommandError, exitCodeFor } from '../../../src/cli/errors.ts'
 import { nearest } from '../../../src/input/suggestions.ts'
 import { assert, suite } from '../../support/suite.ts'
@@ -164,6 +164,23 @@ test('a guess differs in at most a third of its letters', () => {
   assert.is(nearest('agnet', ['master', 'agent']), 'agent')
   assert.is(nearest('clutser', ['cluster', 'output']), 'cluster')
   assert.is(nearest('zzz', ['agent']), undefined)
+})
+
+test('whoever sees the tasks of only one role may leave it out', () => {
+  const tasks = (...ids: string[]) => ids.map((value) => ({ task_id: { value } })) as never[]
+  const own = 'shop~web-0-1a790bac'
+  assert.is(withRole(tasks(own), 'web-0'), 'shop~web-0')
+  assert.is(withRole(tasks(own), 'shop/web-0'), 'shop~web-0')
+  assert.is(withRole(tasks(own), 'db-0'), 'db-0')
+  assert.is(withRole(tasks(own, 'db-0-25d8840c'), 'web-0'), 'web-0')
+})
+
+test('the number of an instance means its present task', () => {
+  const task = (value: string, state: string) => ({ task_id: { value }, state }) as never
+  const [old, present] = [task('web-0-1a', 'TASK_KILLED'), task('web-0-2b', 'TASK_RUNNING')]
+  assert.equal(withoutPredecessors([old, present], ['web-0']), [present])
+  assert.equal(withoutPredecessors([old, present], ['web-0-1a']), [old, present])
+  assert.equal(withoutPredecessors([old], ['web-0']), [old])
 })
 
 test.run()

@@ -191,7 +191,10 @@ function readField(
 ): void {
   if (label === 'map') {
     const entry = readEntry(reader, type, depth)
-    document[name] = { ...(document[name] as object), [entry.key]: entry.value }
+    const map = (document[name] ?? {}) as Record<string, unknown>
+    // As in JSON: this key would change the prototype instead of adding an entry.
+    if (entry.key !== '__proto__') map[entry.key] = entry.value
+    document[name] = map
     return
   }
   const isPacked = kind !== kindOf(type)

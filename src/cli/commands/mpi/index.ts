@@ -11,6 +11,7 @@ import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
 import { exitCodes, usage } from '../../errors.ts'
 import { command } from '../../options/command.ts'
 import { connectionSettings } from '../../options/shared-settings.ts'
+import type { Terminal } from '../../output/terminal.ts'
 import { applyWork } from '../../workloads/applying.ts'
 import { callScheduler, roleSetting } from '../../workloads/client.ts'
 import { followTask } from '../../workloads/output.ts'
@@ -117,8 +118,6 @@ export const mpiCommand = command({
     })
   },
 })
-
-type Terminal = Parameters<typeof followTask>[3]
 
 /** Prints the output of task 0, also after a preemption or a drain, and resolves with its exit code. */
 async function follow(client: ClusterClient, name: string, terminal: Terminal): Promise<number> {

@@ -16,12 +16,12 @@ import {
 import { type ClusterClient, transportOf } from '../../cluster/connection.ts'
 import { inputOf, type Typing, typeInto } from '../../cluster/exec.ts'
 import { followFile, sandboxPath } from '../../cluster/sandbox.ts'
-import { CommandError, exitCodes } from '../../errors.ts'
+import { exitCodes } from '../../errors.ts'
 import type { Terminal } from '../../output/terminal.ts'
 import { durationText } from '../../output/times.ts'
 import { exitCodeOf, exitStatusOf } from './exit-status.ts'
 import { unableAgents } from './features.ts'
-import { frameworkOf } from './framework.ts'
+import { frameworkError, frameworkOf, tornDown } from './framework.ts'
 import { hintFor } from './hints.ts'
 import { linesOf } from './lines.ts'
 import type { RunOptions } from './options.ts'
@@ -123,11 +123,7 @@ export async function follow(run: FollowRun): Promise<number> {
     callbacks: tasks.callbacks,
   })
   const ended = connected.ended.then(() => {
-    throw new CommandError(
-      'FRAMEWORK_REMOVED',
-      'the framework of this run was torn down',
-      'Its tasks were killed. An operator can do this with "meseta framework teardown".',
-    )
+    throw tornDown('run')
   })
   const stop = stopReason(run.timeoutMs, terminal)
   const explanation = explainWaiting(client, placement[0] ?? options, terminal, () =>
@@ -168,7 +164,7 @@ export async function follow(run: FollowRun): Promise<number> {
     noteSurvivors(all, terminal)
     return first === 'timeout' ? exitCodes.timeout : exitCodes.interrupted
   } catch (error) {
-    if (error instanceof CallError) throw new CommandError(error.code, error.message, error.advice)
+    if (error instanceof CallError) throw frameworkError(error, 'run')
     throw error
   } finally {
     typing?.stop()

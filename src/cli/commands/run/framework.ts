@@ -1,6 +1,9 @@
 /** The framework that `meseta run` subscribes as. `--plan` asks what it would be offered. */
+
 import { userInfo } from 'node:os'
 import type { FrameworkInfo } from '../../../../protocol/v1/framework.ts'
+import type { CallError } from '../../../framework/index.ts'
+import { CommandError } from '../../errors.ts'
 import type { RunOptions } from './options.ts'
 
 /** How long tasks survive the loss of the broker or the master while this program reconnects. */
@@ -37,4 +40,18 @@ export function frameworkOf(
       ...(revocable ? [{ type: 'REVOCABLE_RESOURCES' as const }] : []),
     ],
   }
+}
+
+/** @param work what the framework was for, such as `run` */
+export function tornDown(work: string): CommandError {
+  return new CommandError(
+    'FRAMEWORK_REMOVED',
+    `the framework of this ${work} was torn down`,
+    'Its tasks were killed. An operator can do this with "meseta framework teardown".',
+  )
+}
+
+/** The error that ended a command's framework, in words for its user. */
+export function frameworkError({ code, message, advice }: CallError, work: string): CommandError {
+  return code === 'FRAMEWORK_REMOVED' ? tornDown(work) : new CommandError(code, message, advice)
 }

@@ -1,6 +1,8 @@
 /** Runs one SparkContext as a framework, and tells the user what stands in its way. */
+
 import { setTimeout as pause } from 'node:timers/promises'
 import { ReadFile } from '../../../../protocol/operator.ts'
+import { frameworkVariables } from '../../../../protocol/task-logins.ts'
 import type { AgentState } from '../../../../protocol/v1/state.ts'
 import type { TaskStatus } from '../../../../protocol/v1/status.ts'
 import { systemClock, systemPorts } from '../../../adapters/index.ts'
@@ -12,7 +14,7 @@ import { sandboxPath } from '../../cluster/sandbox.ts'
 import { CommandError } from '../../errors.ts'
 import type { Terminal } from '../../output/terminal.ts'
 import { containerOf } from '../run/container.ts'
-import { frameworkOf } from '../run/framework.ts'
+import { frameworkError, frameworkOf } from '../run/framework.ts'
 import { type Explanation, explainWaiting } from '../run/waiting.ts'
 import type { Channel } from './channel.ts'
 import { Executors } from './executors.ts'
@@ -91,8 +93,11 @@ export async function runApplication(submission: Submission, channel: Channel): 
     note,
     async startFailed(hostname, status, isHopeless) {
       // Java reports on standard output that it cannot start.
-      const ends = ['stderr', 'stdout'].map((file) => endOf(file, client, frameworkId, status))
-      const output = (await Promise.all(ends)).flat()
+      const read = (file: string) => endOf(file, client, frameworkId, status)
+      // The login of a task does not reach agents.
+      const output = terminal.env[frameworkVariables.id]
+        ? [`See: meseta task logs ${status.task_id.value} --stderr`]
+        : (await Promise.all(['stderr', 'stdout'].map(read))).flat()
       const what = [`${hostname}: ${status.message ?? status.state}`, ...output].join('\n    ')
       if (!isHopeless) return note(`an executor did not start on ${what}`)
       if (status.reason?.endsWith('_UNAUTHORIZED')) return fail(new CommandError('DENIED', what))
@@ -136,7 +141,7 @@ export async function runApplication(submission: Submission, channel: Channel): 
     note(`${name} is the framework ${frameworkId}${webUrl === null ? '' : `; see ${webUrl}`}`)
     await Promise.race([serve(), failed, removed])
   } catch (error) {
-    if (error instanceof CallError) throw new CommandError(error.code, error.message, error.advice)
+    if (error instanceof CallError) throw frameworkError(error, 'application')
     throw error
   } finally {
     executors.close()

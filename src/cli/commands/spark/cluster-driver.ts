@@ -2,9 +2,11 @@
  * `--deploy-mode cluster`: runs `meseta spark submit` as a job on an agent. The scheduler of jobs brings
  * the local files there, and keeps the driver running without this command.
  */
+
 import { randomUUID } from 'node:crypto'
 import { basename } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { loginTags } from '../../../../protocol/teams.ts'
 import {
   GetRun,
   GetRunTasks,
@@ -15,6 +17,7 @@ import {
 import { shortName } from '../../../../protocol/work-names.ts'
 import { agentsOf } from '../../cluster/agents.ts'
 import { type ClusterClient, serversOf } from '../../cluster/connection.ts'
+import { tagsOfLogin } from '../../cluster/login.ts'
 import { CommandError, codeOf, exitCodes, usage } from '../../errors.ts'
 import type { Terminal } from '../../output/terminal.ts'
 import { applyWork } from '../../workloads/applying.ts'
@@ -41,14 +44,21 @@ export async function runClusterDriver(
   operands: readonly string[],
 ): Promise<number> {
   const agents = await agentsOf(client)
+  const missing = await missingSecret(client, options)
+  const hasTaskLogin =
+    missing !== undefined &&
+    Object.keys(loginSecrets(options)).length === 1 &&
+    options.nats_credentials !== ''
+  if (missing !== undefined && !hasTaskLogin) throw withoutLogin(missing, options)
   const { document, files } = driverJob(options, operands, {
     spark: await findSpark(terminal.env),
     meseta: [process.execPath, process.argv[1] ?? ''],
     natsUrl: options.driver_nats || asSeenByAgents(options.nats_url, await addressTowards(agents)),
     heap: heapThatFits(agents),
+    hasTaskLogin,
+    isInTeam: tagsOfLogin(options).includes(loginTags.team),
   })
   const archive = files.length > 0 ? packed(files) : undefined
-  await requireLogin(client, options)
 
   const program = basename(options.name || (operands[0] ?? '')).replace(/\.(py|jar)$/, '')
   const words = program.slice(0, 24).match(/[A-Za-z0-9]+/g) ?? []
@@ -66,7 +76,11 @@ export async function runClusterDriver(
     })
     terminal.onClosed(() => resolve(exitCodes.ok))
   })
-  await applyWork(client, { job: { [name]: job } })
+  await applyWork(client, { job: { [name]: job } }).catch((error: Error) => {
+    // The cluster was set up by hand, or its scheduler is older.
+    const issuesNone = codeOf(error) === 'INVALID_MESSAGE' && /\blogin\b/.test(error.message)
+    throw hasTaskLogin && issuesNone ? withoutLogin(missing, options) : error
+  })
   let isDetached = false
   try {
     const { run } = (await callScheduler(client, StartJob, { start_job: { name } })).start_job
@@ -104,13 +118,18 @@ function packed(files: readonly string[]): FileToSend {
 }
 
 /** The caller's own login is never sent: everybody who can run a job in the role could read it. */
-async function requireLogin(client: ClusterClient, options: SubmitOptions): Promise<void> {
+async function missingSecret(
+  client: ClusterClient,
+  options: SubmitOptions,
+): Promise<string | undefined> {
   const needed = Object.values(loginSecrets(options))
   const stored = needed.length > 0 ? await listSecrets(client) : []
-  const missing = needed.find((name) => !stored.some((each) => shortName(each.name) === name))
-  if (missing === undefined) return
+  return needed.find((name) => !stored.some((each) => shortName(each.name) === name))
+}
+
+function withoutLogin(missing: string, options: SubmitOptions): CommandError {
   const role = options.role === '' ? '' : ` --role ${options.role}`
-  throw new CommandError(
+  return new CommandError(
     'NOT_FOUND',
     `a driver in the cluster needs a login of its own, but there is no secret ${missing}`,
     `Store it with "meseta secret set --exact${role} ${missing} < FILE". Anyone who may run jobs in the role can read it. See docs/spark.md.`,

@@ -20,6 +20,7 @@ for each in "$home" "$MESOS_SANDBOX"/*/; do
 done
 [ -z "$python" ] || export PATH="$python:$PATH"
 [ -x "$node" ] && [ -r "$main" ] && exec "$node" "$main" "$@"
+[ -x "$MESETA_COMMAND" ] && exec "$MESETA_COMMAND" "$@"
 command -v meseta >/dev/null && exec meseta "$@"
 echo "this agent has no meseta on its PATH" >&2
 exit 127
@@ -34,6 +35,10 @@ export interface Surroundings {
   readonly natsUrl: string
   /** The default heap, in MB. */
   readonly heap: number
+  /** Whether the driver gets the login of its task, and not one from the secrets. */
+  readonly hasTaskLogin?: boolean
+  /** Whether the caller's team has a user, which the scheduler then chooses. */
+  readonly isInTeam?: boolean
 }
 
 export interface DriverJob {
@@ -61,7 +66,14 @@ function hasLogin(natsUrl: string): boolean {
 export function driverJob(
   options: SubmitOptions,
   [program = '', ...programArguments]: readonly string[],
-  { spark, meseta, natsUrl, heap: defaultHeap }: Surroundings,
+  {
+    spark,
+    meseta,
+    natsUrl,
+    heap: defaultHeap,
+    hasTaskLogin = false,
+    isInTeam = false,
+  }: Surroundings,
 ): DriverJob {
   if (hasLogin(options.driver_nats)) {
     throw usage(
@@ -100,6 +112,8 @@ export function driverJob(
     nats_ca: send(options.nats_ca ?? ''),
     nats_credentials: options.nats_credentials && loginFiles.credentials,
     nats_cert: options.nats_cert ? loginFiles.certificate : '',
+    // Its agent tells it these.
+    ...(hasTaskLogin && { nats: options.driver_nats, nats_credentials: '' }),
   }
   const connection = ['nats', 'nats_ca', 'nats_credentials', 'nats_cert', 'cluster']
   const keys = [
@@ -117,13 +131,14 @@ export function driverJob(
     ...[...submit, ...argumentsOf(there, keys), sendLocal(program), ...programArguments],
   ]
   const fields = commandFields(words, {
-    user: options.user || callerName(),
+    user: options.user || (isInTeam ? '' : callerName()),
+    login: hasTaskLogin ? ['framework'] : [],
     env: options.driver_env,
     secret: options.driver_secret,
   })
   const read = jobField.read({
     ...fields,
-    secrets: { ...fields.secrets, ...loginSecrets(options) },
+    secrets: { ...fields.secrets, ...(!hasTaskLogin && loginSecrets(options)) },
     description: `Spark driver of ${basename(program)}`,
     cpus: Number(options.driver_cores || setting('spark.driver.cores') || 1),
     mem: heap + overhead,

@@ -1,8 +1,11 @@
 /** `meseta spark`: runs Spark's programs and shells with the cluster as their cluster manager. */
+
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { loginTags } from '../../../../protocol/teams.ts'
 import { withCluster } from '../../cluster/connection.ts'
-import { usage } from '../../errors.ts'
+import { tagsOfLogin } from '../../cluster/login.ts'
+import { CommandError, usage } from '../../errors.ts'
 import { type CliCommand, command, type Invocation, noun } from '../../options/command.ts'
 import { runClusterDriver } from './cluster-driver.ts'
 import { runLocalDriver, type SparkCommand } from './local-driver.ts'
@@ -100,6 +103,13 @@ function shellCommand(name: string, script: string, language: string): CliComman
 function runHere({ options, terminal }: Invocation<SparkOptions>, command: SparkCommand) {
   checkOptions(options)
   requireFiles([options.properties_file])
+  if (tagsOfLogin(options).includes(loginTags.member)) {
+    throw new CommandError(
+      'DENIED',
+      "the login of a team's member cannot be a framework, so Spark's driver cannot run here",
+      'Run it in the cluster, where it gets a login of its own: meseta spark submit --deploy-mode cluster',
+    )
+  }
   return withCluster(options, (client) => runLocalDriver(client, options, terminal, command))
 }
 

@@ -1,5 +1,7 @@
 /** The options of `meseta spark`: those of spark-submit, and a few about the cluster. Pure. */
+
 import Type, { type TString } from 'typebox'
+import { frameworkVariables } from '../../../../protocol/task-logins.ts'
 import { formatFault, parseAttributes } from '../../../resources/index.ts'
 import { usage } from '../../errors.ts'
 import type { Values } from '../../options/command.ts'
@@ -59,7 +61,10 @@ const sparkSettings = {
 export const commonSettings = {
   num_executors: text('fixed number of executors (default: as many as the work needs)', 'NUMBER'),
   ...sparkSettings,
-  user: text('user to run the executors as (default: the calling user)', 'USER'),
+  user: text(
+    'user to run the executors as (default: the calling user, or that of your team)',
+    'USER',
+  ),
   attribute: list('only on agents with this attribute', 'NAME:VALUE'),
   image: text('image of the executors, with Java and Spark', 'IMAGE'),
   fetch: list('archive or file to download for each executor, such as a release of Spark', 'URI'),
@@ -143,7 +148,10 @@ export function placementOf(
   { cpus, mem, gpus }: { readonly cpus: number; readonly mem: number; readonly gpus: number },
 ) {
   return {
-    ...{ role: role || '*', user, attribute, image, fetch, cpus, mem, gpus },
+    // A driver in the cluster may have the login of its task, which allows no others.
+    role: role || process.env[frameworkVariables.role] || '*',
+    user: user || process.env[frameworkVariables.user] || '',
+    ...{ attribute, image, fetch, cpus, mem, gpus },
     ...{ disk: 0, volume: [], publish: [], limit: [], net: '', revocable: false },
     ...{ interactive: false, tty: false },
   }

@@ -34,6 +34,8 @@ interface Failure {
   readonly problem: string
   /** Whether another start would end in the same way, until an operator mends the cause. */
   readonly isLasting: boolean
+  /** A significant child has ended normally. */
+  readonly isFinished?: boolean
 }
 
 /** A running node. */
@@ -125,14 +127,18 @@ export async function hostModule(
   const failed = new Promise<Failure>((resolve) => {
     fail = resolve
   })
-  const end = (verb: string) => (reason: ExitReason) =>
-    fail({
-      problem: `the node ${name} ${verb}: ${describe(reason)}`,
-      isLasting: reason.lasting ?? false,
-    })
+  const end =
+    (verb: string, isOrderly = false) =>
+    (reason: ExitReason) =>
+      fail({
+        problem: `the node ${name} ${verb}: ${describe(reason)}`,
+        isLasting: reason.lasting ?? false,
+        isFinished: isOrderly && !reason.lasting,
+      })
   try {
     const node = await startNode({
       name,
+      kind: module.name,
       cluster,
       ports,
       children,
@@ -141,7 +147,7 @@ export async function hostModule(
       ...(issued && module.vouched && { vouched: module.vouched }),
       ...(module.near && { near: module.near(options, name) }),
       onFailure: end('gave up'),
-      onEnd: end('has nothing left to do'),
+      onEnd: end('has nothing left to do', true),
       onReplaced: () =>
         fail({
           problem: `another node took the name ${name} while this one did not answer`,

@@ -57,6 +57,11 @@ export const startCommand: CliCommand = command({
       default: '',
       placeholder: 'NAME',
     }),
+    ready_file: Type.String({
+      description: 'file that exists while the node is ready, for health checks',
+      default: '',
+      placeholder: 'FILE',
+    }),
     nats_discovery: Type.Boolean({
       description: 'also use the brokers that those in --nats announce',
       default: true,

@@ -4,8 +4,9 @@
  */
 import { importFile } from '../../../bundled.ts'
 import { findModuleFile } from '../../../input/module-file.ts'
+import { NEWER_MESETA, sharePackages } from '../../../input/shared-packages.ts'
 import { nearest } from '../../../input/suggestions.ts'
-import { installedFile } from '../../../installed.ts'
+import { installedData, installedFile } from '../../../installed.ts'
 import type { NodeModule } from '../../../runtime/index.ts'
 import { CommandError, commandError, usage } from '../../errors.ts'
 
@@ -39,24 +40,10 @@ export function findModule(name: string, workingDirectory = process.cwd()): stri
  */
 export async function loadModule(name: string, workingDirectory?: string): Promise<NodeModule> {
   const file = findModule(name, workingDirectory)
-  let loaded: { readonly default?: unknown }
-  try {
-    loaded = (await importFile(file)) as typeof loaded
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException
-    if (code === 'ERR_UNKNOWN_FILE_EXTENSION') {
-      throw usage(
-        `this Node (${process.version}) cannot run TypeScript: ${file}`,
-        'Compile the module, use a newer Node, or run the command with NODE_OPTIONS="--import tsx".',
-      )
-    }
-    throw new CommandError(
-      'MODULE_FAILED',
-      `could not load the module ${file}: ${error instanceof Error ? error.message : String(error)}`,
-      'Correct the module. The error occurred in its imports or top-level code.',
-      { cause: error },
-    )
-  }
+  if (!file.startsWith(installedData('actors/'))) sharePackages()
+  const loaded = (await importFile(file).catch((error: unknown) => {
+    throw loadFailed(file, error)
+  })) as { readonly default?: unknown }
   if (!isNodeModule(loaded.default)) {
     throw usage(
       `${file} is not a module that a node can host`,
@@ -65,6 +52,45 @@ export async function loadModule(name: string, workingDirectory?: string): Promi
   }
   return loaded.default
 }
+
+function loadFailed(file: string, error: unknown): CommandError {
+  const { code, message = String(error) } = (error ?? {}) as Partial<NodeJS.ErrnoException>
+  if (code === NEWER_MESETA)
+    return usage(message, 'Upgrade the command, or use that of the project: npx meseta start ...')
+  if (code === 'ERR_UNKNOWN_FILE_EXTENSION' && /"\.[cm]?ts"/.test(message)) {
+    return usage(
+      `this Node (${process.version}) cannot run TypeScript: ${/ for (.*)/.exec(message)?.[1] ?? file}`,
+      'Compile the module to JavaScript, run the command on Node 22.18 or later, or run it with NODE_OPTIONS="--import tsx".',
+    )
+  }
+  const hint = hints.find(([pattern]) => pattern.test(`${code} ${message}`))?.[1]
+  return new CommandError(
+    'MODULE_FAILED',
+    `could not load the module ${file}: ${message}`,
+    hint ?? 'Correct the module. The error occurred in its imports or top-level code.',
+    { cause: error },
+  )
+}
+
+/** What to do about Node's errors, by their code and message. */
+const hints: ReadonlyArray<readonly [RegExp, string]> = [
+  [
+    /^ERR_UNSUPPORTED_(TYPESCRIPT_SYNTAX|NODE_MODULES_TYPE_STRIPPING)/,
+    'Node only removes types, and only outside node_modules. Compile the module to JavaScript.',
+  ],
+  [
+    /outside a module|Unexpected token 'export'/,
+    'Name the file *.mjs or *.mts, or put "type": "module" into its package.json.',
+  ],
+  [
+    /does not provide an export named/,
+    'Correct the name. In TypeScript, import a type with "import type".',
+  ],
+  [
+    /Cannot find package/,
+    'Install the package beside the module. The command provides only meseta, xstate and typebox.',
+  ],
+]
 
 function isNodeModule(value: unknown): value is NodeModule {
   if (typeof value !== 'object' || value === null) return false

@@ -29,12 +29,14 @@ import {
   retryingTransport,
   retryTimeoutMs,
 } from './host.ts'
+import { reportReadiness } from './ready-file.ts'
 import { type ServiceManager, serviceManager } from './systemd.ts'
 
 export interface NodeSettings extends ConnectionOptions {
   readonly log_level: LogLevel
   readonly log_format: 'auto' | 'json' | 'pretty'
   readonly name: string
+  readonly ready_file?: string
 }
 
 export interface NodeToServe {
@@ -152,6 +154,7 @@ async function runNode(
   log.write('info', `${name} is up`, { module: module.name, cluster, pid: process.pid })
   onUp()
   const watching = new AbortController()
+  if (settings.ready_file) reportReadiness(hosted.node, settings.ready_file, watching.signal)
   const replaced = watchRivals(hosting, once!, watching.signal).then((problem) =>
     problem === undefined ? undefined : { problem, isLasting: true },
   )
@@ -162,7 +165,13 @@ async function runNode(
   await hosted.node.stop()
   ports.processes.close()
   await told
-  if (failure !== undefined) {
+  // The task of a job has succeeded when its actors have finished.
+  const hasSucceeded =
+    failure !== undefined &&
+    'isFinished' in failure &&
+    failure.isFinished &&
+    'MESETA_JOB' in process.env
+  if (failure !== undefined && !hasSucceeded) {
     const code = failure.isLasting ? 'NEEDS_OPERATOR' : 'NODE_FAILED'
     throw new CommandError(code, failure.problem, 'The log above says why.')
   }

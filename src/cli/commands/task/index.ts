@@ -8,7 +8,13 @@ import { clusterCommand } from '../../cluster/cluster-command.ts'
 import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
 import { idFilter, namesIn, resolveAllToEnd } from '../../cluster/ids.ts'
 import { sandboxPath } from '../../cluster/sandbox.ts'
-import { allTasks, candidatesOf, findTask } from '../../cluster/tasks.ts'
+import {
+  allTasks,
+  candidatesOf,
+  findTask,
+  withoutPredecessors,
+  withRole,
+} from '../../cluster/tasks.ts'
 import { UsageReader } from '../../cluster/usage.ts'
 import { command, noun } from '../../options/command.ts'
 import {
@@ -165,9 +171,11 @@ const kill = clusterCommand({
   },
   async run({ client, options, operands, terminal }) {
     const policy = { grace_period: { nanoseconds: options.grace_ms * 1e6 } }
-    const candidates = candidatesOf(await allTasks(client), operands)
+    const all = await allTasks(client)
+    const given = operands.map((each) => withRole(all, each))
+    const candidates = candidatesOf(withoutPredecessors(all, given), given)
     const caution = { yes: options.yes, terminal }
-    for (const { task } of await resolveAllToEnd('task', operands, candidates, caution)) {
+    for (const { task } of await resolveAllToEnd('task', given, candidates, caution)) {
       const { framework_id, task_id, state } = task
       if (isTerminal(state)) {
         terminal.out(`${task_id.value} has already ended (${state})\n`)

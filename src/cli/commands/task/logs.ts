@@ -6,7 +6,7 @@ import { type FollowCall, offsetOfLast } from '../../../client/sandbox-file.ts'
 import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
 import { idsIn, resolveId } from '../../cluster/ids.ts'
 import { followCall, followFile, sandboxPath } from '../../cluster/sandbox.ts'
-import { allTasks, candidatesOf, currentTask } from '../../cluster/tasks.ts'
+import { allTasks, candidatesOf, currentTask, withRole } from '../../cluster/tasks.ts'
 import { CommandError, commandError } from '../../errors.ts'
 import { command } from '../../options/command.ts'
 import { connectionSettings } from '../../options/shared-settings.ts'
@@ -63,8 +63,10 @@ export const logsCommand = command({
       sinceMs: since === '' ? 0 : Date.now() - parseDuration(since, '--since'),
     }
     return withCluster(options, async (client) => {
-      const candidates = candidatesOf(await allTasks(client), operands)
-      const tasks = idsIn(operands, candidates).map((id) => resolveId('task', id, candidates).task)
+      const all = await allTasks(client)
+      const given = operands.map((each) => withRole(all, each))
+      const candidates = candidatesOf(all, given)
+      const tasks = idsIn(given, candidates).map((id) => resolveId('task', id, candidates).task)
       const [only, ...more] = tasks
       if (only !== undefined && more.length === 0)
         return print(client, only, part, (data) => terminal.out(data))

@@ -172,6 +172,17 @@ test("a driver in the cluster logs in with a stored secret, and never gets the c
   )
 })
 
+test('with the login of its task, a driver needs no secret, and runs as the user of its team', () => {
+  const own = { ...surroundings, hasTaskLogin: true, isInTeam: true }
+  const { document } = driverJob(
+    optionsOf({ nats_credentials: '/ann.creds' }),
+    ['local:/a.jar'],
+    own,
+  )
+  assert.equal([document.login, document.user], [['framework'], undefined])
+  assert.not.match(JSON.stringify(document), /creds|credentials|"--nats"/)
+})
+
 test("a login in the address of a broker stays out of the driver's job", () => {
   for (const natsUrl of ['nats://ann:hunter2@one', 'nats://one,hunter2@two']) {
     const options = optionsOf({ nats_url: natsUrl })

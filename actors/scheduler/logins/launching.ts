@@ -1,0 +1,144 @@
+/** Gives tasks the logins that their documents ask for. Like a secret, each travels in the launch. */
+import { createHash } from 'node:crypto'
+import {
+  frameworkVariables,
+  loginFile,
+  loginVariable,
+  type TaskLogin,
+} from '../../../protocol/task-logins.ts'
+import type { TaskInfo } from '../../../protocol/v1/index.ts'
+import type { Volume } from '../../../protocol/v1/resources.ts'
+import { shortName } from '../../../protocol/work-names.ts'
+import { issueTaskLogin } from '../../../src/security/broker/task-logins.ts'
+import { loginsOf, type Template, type WorkloadDocuments } from '../../../src/workloads/spec.ts'
+import type { Launch } from '../placement/assign.ts'
+import type { TaskGroup } from '../placement/groups.ts'
+import { loginLabel } from '../restore/labels.ts'
+import { rolesOfName } from '../roles.ts'
+import type { SchedulerState } from '../state.ts'
+import type { TaskRecord } from '../task-records.ts'
+
+/** Every change makes the brokers load all of them. */
+const ROLE_LOGINS_MAX = 1000
+
+const unavailable =
+  'only the servers of "meseta init" issue logins to tasks: store one as a secret, and name its file in the variable MESETA_NATS_CREDENTIALS'
+
+type Asking = Pick<Template, 'login' | 'env' | 'secrets'>
+
+/** A document may bring a login of its own, or the address of other brokers. */
+function needsCredentials(document: Asking): boolean {
+  if (loginsOf(document).length === 0) return false
+  const given = { ...document.env, ...document.secrets }
+  return !('MESETA_NATS_CREDENTIALS' in given || 'MESETA_NATS_URL' in given)
+}
+
+/** Why the documents cannot be applied; undefined if they can. */
+export function problemOfLogins(
+  { logins }: SchedulerState,
+  documents: WorkloadDocuments,
+): string | undefined {
+  if (logins.mode !== 'unavailable') return undefined
+  for (const kind of ['service', 'job'] as const) {
+    for (const [name, document] of Object.entries<Asking>(documents[kind]))
+      if (needsCredentials(document)) return `${kind}.${name} needs a login, but ${unavailable}`
+  }
+  return undefined
+}
+
+/** Why the pending tasks cannot get their logins now; undefined if they can, or need none. */
+export function missingLoginOf(
+  { logins, roles }: SchedulerState,
+  { name, pending, template }: TaskGroup,
+): string | undefined {
+  const [next] = pending
+  if (logins.mode === 'none' || next === undefined) return undefined
+  if (!needsCredentials(template(next.version))) return undefined
+  if (logins.mode === 'unavailable') return `needs a login, but ${unavailable}`
+  if (logins.issuer === undefined) return 'waits for a server to issue its login'
+  if (!logins.isMasterReady) return 'waits for a master of release 0.4 or later to check its login'
+  return logins.countIn(rolesOfName(roles, name).main) < ROLE_LOGINS_MAX
+    ? undefined
+    : `waits for a login: the tasks of a role can have ${ROLE_LOGINS_MAX} at once`
+}
+
+/** Leaves out the launches that cannot get a login now. A gang cannot be split. */
+export function withinLoginLimit(state: SchedulerState, launches: readonly Launch[]): Launch[] {
+  const { logins, roles } = state
+  let added = 0
+  return launches.filter(({ group, pendingTask }) => {
+    if (logins.mode === 'none' || !needsCredentials(group.template(pendingTask.version)))
+      return true
+    if (logins.issuer === undefined || !logins.isMasterReady) return false
+    const count = logins.countIn(rolesOfName(roles, group.name).main) + added++
+    return group.together || count < ROLE_LOGINS_MAX
+  })
+}
+
+/** Also records the login in `task`. Init tasks and sidecars get none. */
+export function withLogin(
+  { cx, logins, roles }: SchedulerState,
+  group: TaskGroup,
+  task: TaskRecord,
+  info: TaskInfo,
+): TaskInfo {
+  const template = group.template(task.version)
+  const kinds = loginsOf(template)
+  if (kinds.length === 0 || info.task_id.value !== task.task_id) return info
+  const role = rolesOfName(roles, group.name).main
+  // An image can give any id to any name, so its author had to be allowed root.
+  const user = template.image_user === true ? 'root' : template.user || logins.defaultUser
+  const framework = kinds.includes('framework') ? frameworkIdOf(group, task, user) : undefined
+  const described = withVariables(info, {
+    [loginVariable]: kinds.join(','),
+    MESETA_CLUSTER: cx.cluster,
+    // The file of the agent's host belongs to its nodes.
+    MESETA_CONFIG: '/dev/null',
+    ...(framework !== undefined && {
+      [frameworkVariables.id]: framework,
+      [frameworkVariables.role]: role,
+      [frameworkVariables.user]: user,
+    }),
+  })
+  if (logins.issuer === undefined || !needsCredentials(template)) return described
+  const wanted = { role, user, actors: kinds.includes('actors'), ...(framework && { framework }) }
+  const { login, credentials } = issueTaskLogin(logins.issuer, wanted, cx.random, cx.now())
+  task.login = login
+  logins.add(task)
+  return withCredentials(described, login, credentials)
+}
+
+/**
+ * All instances of a service are one framework, so a new one takes over the tasks of the last. Each
+ * task of a job is a framework of its own. The principal of a framework cannot change, so another
+ * user makes another framework.
+ */
+function frameworkIdOf({ record, name, run }: TaskGroup, task: TaskRecord, user: string): string {
+  const owner = JSON.stringify([record, run === undefined ? '' : task.task_id, user])
+  // The digest comes first, because commands accept the start of an id.
+  const digest = createHash('sha256').update(owner).digest('hex').slice(0, 20)
+  return `${digest}-${shortName(name).slice(0, 40)}`
+}
+
+/** The document's own variables win. */
+function withVariables(info: TaskInfo, added: Readonly<Record<string, string>>): TaskInfo {
+  const own = info.command?.environment?.variables ?? []
+  const variables = Object.entries(added)
+    .filter(([name]) => !own.some((each) => each.name === name))
+    .map(([name, value]) => ({ name, type: 'VALUE' as const, value }))
+  return {
+    ...info,
+    command: { ...info.command, environment: { variables: [...variables, ...own] } },
+  }
+}
+
+function withCredentials(info: TaskInfo, login: TaskLogin, credentials: string): TaskInfo {
+  const secret = { type: 'VALUE', value: { data: new TextEncoder().encode(credentials) } } as const
+  const file: Volume = { container_path: loginFile, mode: 'RO', source: { type: 'SECRET', secret } }
+  const { container = { type: 'MESOS' }, labels } = info
+  return {
+    ...info,
+    container: { ...container, volumes: [...(container.volumes ?? []), file] },
+    labels: { labels: [...(labels?.labels ?? []), loginLabel(login)] },
+  }
+}

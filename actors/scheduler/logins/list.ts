@@ -1,0 +1,168 @@
+/**
+ * The logins of running tasks, and the servers whose brokers accept them (protocol/task-logins.ts).
+ * Each login is stored in the record of its task, so a new leader has the same list.
+ */
+import { decode, encode } from '../../../protocol/codec.ts'
+import { errorReply, failure } from '../../../protocol/errors.ts'
+import { subjects } from '../../../protocol/subjects.ts'
+import {
+  type LoginsRevision,
+  loginsHoldMs,
+  type TaskLogin,
+  validateLoginsCall,
+} from '../../../protocol/task-logins.ts'
+import type { Context } from '../../../src/runtime/index.ts'
+import type { Issuer } from '../../../src/security/broker/task-logins.ts'
+import type { TaskRecord } from '../task-records.ts'
+
+/**
+ * `none`: the brokers need no login. `issued`: the servers of `meseta init` follow the list.
+ * `unavailable`: the brokers need one, and nothing changes their files.
+ */
+export type LoginMode = 'none' | 'issued' | 'unavailable'
+
+interface Server {
+  /** The number of the list that its broker has; -1 for one of another leader. */
+  loaded: number
+  /** Monotonic. */
+  askedMs: number
+  /** The subject for the answer that it waits for. */
+  reply: string | undefined
+}
+
+interface Launch {
+  readonly revision: number
+  /** Monotonic. */
+  readonly sinceMs: number
+  readonly settle: (isAccepted: boolean) => void
+}
+
+/** A server that has not asked for this long is gone. */
+const SILENCE_MS = 2 * loginsHoldMs
+/** How long a launch waits for all brokers. After that one is enough, because clients try each. */
+const ALL_BROKERS_MS = 3000
+const ANY_BROKER_MS = 20_000
+const CHECK_MS = 500
+
+export class Logins {
+  readonly mode: LoginMode
+  /** The user of tasks that do not name one. */
+  readonly defaultUser: string
+  /** Undefined until a server has asked. */
+  issuer: Issuer | undefined
+  /** Masters before 0.4 would take a task for an operator. */
+  isMasterReady = false
+  readonly #cx: Context
+  readonly #leader: string
+  /** By task id. */
+  readonly #tasks = new Map<string, { readonly task: TaskRecord; readonly login: TaskLogin }>()
+  readonly #countByRole = new Map<string, number>()
+  readonly #servers = new Map<string, Server>()
+  #launches: Launch[] = []
+  #revision = 0
+
+  constructor(cx: Context, mode: LoginMode, defaultUser: string) {
+    this.#cx = cx
+    this.#leader = mode === 'issued' ? cx.newId() : ''
+    this.mode = mode
+    this.defaultUser = defaultUser
+  }
+
+  countIn(role: string): number {
+    return this.#countByRole.get(role) ?? 0
+  }
+
+  /** Does nothing for a task without a login. */
+  add(task: TaskRecord): void {
+    const { task_id, login } = task
+    const isReplaced = task.ending === true && task.state === 'unreachable'
+    if (!login || isReplaced || this.#tasks.has(task_id)) return
+    this.#tasks.set(task_id, { task, login })
+    this.#changed(login.role, 1)
+  }
+
+  /** @param afterMs time for the task to stop, in case its end is never reported */
+  end(taskId: string, afterMs = 0): void {
+    const { login } = this.#tasks.get(taskId) ?? {}
+    if (login === undefined) return
+    if (afterMs > 0) {
+      this.#cx.after(`login ${taskId}`, afterMs, () => this.end(taskId))
+      return
+    }
+    this.#tasks.delete(taskId)
+    this.#changed(login.role, -1)
+  }
+
+  /** Calls `settle` when the brokers accept all logins so far, or when it has waited too long. */
+  whenAccepted(settle: (isAccepted: boolean) => void): void {
+    this.#launches.push({ revision: this.#revision, sinceMs: this.#cx.monotonic(), settle })
+    this.#settleLaunches()
+  }
+
+  /**
+   * Answers servers until the scheduler's actor ends.
+   * @param onIssuer gets the tasks whose logins are from before a replacement of the keys
+   */
+  serve(onIssuer: (outdated: readonly TaskRecord[]) => void): void {
+    if (this.mode !== 'issued') return
+    const cx = this.#cx
+    cx.subscribe(subjects(cx.cluster).workLogins, ({ data, reply }) => {
+      if (reply === undefined) return
+      const decoded = decode(data)
+      const call = decoded.ok ? validateLoginsCall(decoded.value.value) : undefined
+      if (!call?.ok) {
+        const problem = call?.error ?? failure('INVALID_MESSAGE', { problem: 'cannot be decoded' })
+        return cx.publish(reply, encode(errorReply(problem)))
+      }
+      const { server: id, issuer, certificate, loaded } = call.value.get_task_logins
+      const isFirst = this.issuer === undefined
+      this.issuer = { cluster: cx.cluster, issuer, certificate }
+      const outdated = [...this.#tasks.values()].filter(({ login }) => login.issuer !== issuer)
+      if (isFirst || outdated.length > 0) onIssuer(outdated.map(({ task }) => task))
+      const number = loaded?.leader === this.#leader ? loaded.number : -1
+      const server = { loaded: number, askedMs: cx.monotonic(), reply }
+      this.#servers.set(id, server)
+      if (number === this.#revision)
+        cx.after(`logins ${id}`, loginsHoldMs, () => this.#answer(server))
+      else this.#answer(server)
+      this.#settleLaunches()
+    })
+  }
+
+  #changed(role: string, by: number): void {
+    const count = this.countIn(role) + by
+    if (count === 0) this.#countByRole.delete(role)
+    else this.#countByRole.set(role, count)
+    this.#revision++
+    // The changes of one turn share a reload of the brokers.
+    this.#cx.after('logins changed', 0, () => {
+      for (const server of this.#servers.values()) this.#answer(server)
+    })
+  }
+
+  #answer(server: Server): void {
+    if (server.reply === undefined) return
+    const revision: LoginsRevision = { leader: this.#leader, number: this.#revision }
+    const logins = () => [...this.#tasks.values()].map(({ login }) => login)
+    const answer = { revision, ...(server.loaded !== this.#revision && { logins: logins() }) }
+    this.#cx.publish(server.reply, encode(answer))
+    server.reply = undefined
+  }
+
+  #settleLaunches(): void {
+    const nowMs = this.#cx.monotonic()
+    for (const [id, { askedMs }] of this.#servers)
+      if (nowMs - askedMs > SILENCE_MS) this.#servers.delete(id)
+    const servers = [...this.#servers.values()]
+    for (const launch of this.#launches.splice(0)) {
+      const accepting = servers.filter(({ loaded }) => loaded >= launch.revision).length
+      const waitedMs = nowMs - launch.sinceMs
+      if (accepting > 0 && (accepting === servers.length || waitedMs >= ALL_BROKERS_MS))
+        launch.settle(true)
+      else if (waitedMs >= ANY_BROKER_MS) launch.settle(false)
+      else this.#launches.push(launch)
+    }
+    if (this.#launches.length > 0)
+      this.#cx.after('logins accepted', CHECK_MS, () => this.#settleLaunches())
+  }
+}

@@ -1,0 +1,63 @@
+/**
+ * Frameworks that leave offers unanswered while work waits. The scheduler asks the master for them
+ * only when somebody wants to know why the work waits.
+ */
+import { GetFrameworks } from '../../../protocol/operator.ts'
+import type { FrameworkInfo, FrameworkState } from '../../../protocol/v1/index.ts'
+import { heldOffersText, holdersAmong } from '../../../src/client/held-offers.ts'
+import type { Context } from '../../../src/runtime/index.ts'
+import { readMasterList } from '../master-lists.ts'
+import { addAmounts, amountsIn, excessOf, noAmounts } from './amounts.ts'
+import type { TaskGroup } from './groups.ts'
+
+/** Whether the reader of a reason may know of a framework. */
+export type SeesFramework = (info: FrameworkInfo) => boolean
+
+const FRESH_MS = 2000
+const OUTDATED_MS = 10_000
+
+export class Holders {
+  readonly #cx: Context
+  readonly #readers: Array<() => void> = []
+  #found: readonly FrameworkState[] = []
+  #readMs = Number.NEGATIVE_INFINITY
+
+  constructor(cx: Context) {
+    this.#cx = cx
+  }
+
+  /** Calls `then` once they are known, or the master has not answered. */
+  whenFresh(ownId: string, then: () => void): void {
+    if (this.#cx.monotonic() - this.#readMs < FRESH_MS) {
+      then()
+      return
+    }
+    if (this.#readers.push(then) > 1) return
+    const end = (frameworks: readonly FrameworkState[]) => {
+      this.#found = holdersAmong(frameworks).filter(
+        (each) => each.framework_info.id?.value !== ownId,
+      )
+      this.#readMs = this.#cx.monotonic()
+      for (const reader of this.#readers.splice(0)) reader()
+    }
+    readMasterList(
+      this.#cx,
+      GetFrameworks,
+      () => end([]),
+      ({ get_frameworks }) => end(get_frameworks.frameworks),
+    )
+  }
+
+  /** Undefined unless a framework holds enough for a task of the group. */
+  explain(group: TaskGroup, sees: SeesFramework): string | undefined {
+    if (this.#cx.monotonic() - this.#readMs > OUTDATED_MS) return undefined
+    const wanted = addAmounts(noAmounts(), group.template(group.pending[0]?.version ?? 0))
+    const holder = this.#found.find(
+      ({ offered_resources = [] }) => excessOf(wanted, amountsIn(offered_resources)) === undefined,
+    )
+    if (holder === undefined) return undefined
+    return sees(holder.framework_info)
+      ? heldOffersText(holder)
+      : 'another framework leaves its offers unanswered; an operator finds it with "meseta doctor"'
+  }
+}

@@ -1,0 +1,184 @@
+/**
+ * A state that the nodes of a service keep among themselves. Guide: docs/actor-services.md.
+ *
+ * Every node has this actor, `state`, with a replica of the log and a server for it as its children. It keeps its
+ * own membership as the settings want it (next-step.ts), and passes requests on (forwarding.ts).
+ */
+import { setup } from 'xstate'
+import { ChangeMembers, Initialize, Positions } from '../../../protocol/log.ts'
+import {
+  ExpungeVariable,
+  FetchVariable,
+  ListVariables,
+  StoreVariable,
+  stateMessages,
+} from '../../../protocol/state.ts'
+import {
+  type ChildSpec,
+  type Context,
+  child,
+  type Pid,
+  pid,
+  statechart,
+} from '../../../src/runtime/index.ts'
+import { log } from '../../log/index.ts'
+import { state as server } from '../variables.ts'
+import { forward, SERVER_ID } from './forwarding.ts'
+import { latestEnsemble, nextStep, type Report, type Step, votersOf } from './next-step.ts'
+import { type ReplicatedStateOptions, type Settings, settingsOf } from './settings.ts'
+
+/** The child spec of a node's part of a replicated state. Its actors ask `pid('state', cx.node)`. */
+export function replicatedState(options: ReplicatedStateOptions = {}): ChildSpec {
+  // It ends by itself only if its disk is damaged beyond repair. Its node must end too.
+  const ending = { restart: 'transient', significant: true } as const
+  return child({ id: 'state', behaviour, args: options, ...ending, shutdownMs: 30_000 })
+}
+
+const LOG_ID = 'state-log'
+const SURVEY_MS = 1000
+/** While this node is not ready, or has no server. */
+const HURRIED_MS = 250
+const REPORT_MS = 2000
+const CHANGE_MS = 20_000
+
+interface Keeper {
+  readonly settings: Settings
+  /** The supervisor of the replica; undefined while its store is emptied. */
+  log: Pid | undefined
+  /** The members, as last heard. */
+  members: readonly string[]
+  server: string | undefined
+  why: string
+  /** A step is under way. */
+  isBusy: boolean
+}
+
+const meta = { accepts: stateMessages.map(({ name }) => name) }
+
+const machine = setup({
+  types: {} as {
+    context: { readonly cx: Context; readonly state: Keeper }
+    events: { readonly type: 'WAIT' | 'VOTE' | 'FORWARD' }
+    input: { cx: Context; args: ReplicatedStateOptions }
+  },
+  actions: { begin: ({ context }) => begin(context.state, context.cx) },
+}).createMachine({
+  id: 'replicated-state',
+  context: ({ input: { cx, args } }) => ({
+    cx,
+    state: {
+      settings: settingsOf(args, cx),
+      log: undefined,
+      members: [],
+      server: undefined,
+      why: '',
+      isBusy: false,
+    },
+  }),
+  entry: 'begin',
+  initial: 'waiting',
+  on: { WAIT: '.waiting', VOTE: '.voting', FORWARD: '.forwarding' },
+  states: { waiting: { tags: 'unready', meta }, voting: { meta }, forwarding: { meta } },
+})
+
+const behaviour = statechart<Keeper, typeof stateMessages, ReplicatedStateOptions>({
+  label: 'replicated state',
+  messages: stateMessages,
+  machine,
+  handlers: {
+    FETCH_VARIABLE: (keeper, body, cx) => forward(keeper, FetchVariable, body, cx),
+    STORE_VARIABLE: (keeper, body, cx) => forward(keeper, StoreVariable, body, cx),
+    EXPUNGE_VARIABLE: (keeper, body, cx) => forward(keeper, ExpungeVariable, body, cx),
+    LIST_VARIABLES: (keeper, body, cx) => forward(keeper, ListVariables, body, cx),
+  },
+  exited(keeper, { pid: ended, reason }, cx) {
+    if (keeper.log === undefined && ended.startsWith(`${LOG_ID}-`)) emptyStore(keeper, cx)
+    else cx.stop(cx.self, reason)
+  },
+})
+
+function begin(keeper: Keeper, cx: Context): void {
+  startLog(keeper, cx)
+  cx.spawn(server({ node: cx.node, log: LOG_ID, id: SERVER_ID }))
+  survey(keeper, cx)
+}
+
+function startLog(keeper: Keeper, cx: Context): void {
+  const { node, path, replicas } = keeper.settings
+  const first = { replicas: [node], join: node !== replicas[0], autoInitialize: false }
+  keeper.log = cx.spawn(log({ id: LOG_ID, node, path, ...first }))
+}
+
+function survey(keeper: Keeper, cx: Context): void {
+  const { node, replicas, nodes } = keeper.settings
+  const asked = new Set([
+    node,
+    ...(keeper.members.length > 0 ? [...replicas, ...keeper.members] : nodes),
+  ])
+  const reports = new Map<string, Report>()
+  let outstanding = asked.size
+  for (const each of asked) {
+    cx.ask(pid(LOG_ID, each), Positions, {}, { timeoutMs: REPORT_MS }, (outcome) => {
+      if (outcome.ok) reports.set(each, outcome.value)
+      if (--outstanding === 0) conclude(keeper, reports, cx)
+    })
+  }
+}
+
+function conclude(keeper: Keeper, reports: ReadonlyMap<string, Report>, cx: Context): void {
+  const ensemble = latestEnsemble(reports)
+  const voters = votersOf(reports)
+  // Without members, the next survey asks all nodes. A new state may start only after such a one.
+  const wasComplete = keeper.members.length === 0
+  keeper.members = ensemble?.replicas ?? []
+  keeper.server = voters.length >= (ensemble?.quorum ?? 1) ? voters[0] : undefined
+  const step = nextStep(keeper.settings, reports)
+  const isReady = step.type === 'VOTE' || step.type === 'FORWARD'
+  cx.raise({ type: isReady ? step.type : 'WAIT' })
+  if (!keeper.isBusy && (ensemble !== undefined || wasComplete)) take(keeper, step, cx)
+  const pauseMs = isReady && keeper.server !== undefined ? SURVEY_MS : HURRIED_MS
+  cx.after('survey', pauseMs, () => survey(keeper, cx))
+}
+
+function take(keeper: Keeper, step: Step, cx: Context): void {
+  const done = (why: string | undefined) => {
+    keeper.isBusy = false
+    if (why !== undefined && why !== keeper.why) cx.log('info', `the state waits: ${why}`)
+    keeper.why = why ?? 'too few of its replicas answer'
+  }
+  keeper.isBusy = true
+  if (step.type === 'INITIALIZE') {
+    cx.ask(pid(LOG_ID, cx.node), Initialize, {}, { timeoutMs: CHANGE_MS }, (outcome) => {
+      if (outcome.ok) cx.log('info', 'started a new, empty state', { path: keeper.settings.path })
+      done(outcome.ok ? undefined : outcome.error.message)
+    })
+  } else if (step.type === 'CHANGE') {
+    const request = { change: step.change, node: cx.node }
+    cx.ask(pid(LOG_ID, step.guide), ChangeMembers, request, { timeoutMs: CHANGE_MS }, (outcome) =>
+      done(outcome.ok ? outcome.value.waiting : outcome.error.message),
+    )
+  } else if (step.type === 'EMPTY') {
+    cx.stop(keeper.log as Pid)
+    keeper.log = undefined
+  } else done(step.type === 'WAIT' ? step.why : undefined)
+}
+
+function emptyStore(keeper: Keeper, cx: Context): void {
+  const { storage } = cx.ports
+  const { path } = keeper.settings
+  const replace = async () => {
+    // It fails until the replica has closed the store.
+    await (await storage.open(path)).close()
+    return storage.replace(path, async () => {})
+  }
+  cx.job(replace, (outcome) => {
+    if (!outcome.ok) {
+      cx.log('warn', 'could not empty the removed replica', { path, error: outcome.error.message })
+      cx.after('empty', SURVEY_MS, () => emptyStore(keeper, cx))
+      return
+    }
+    cx.log('info', 'this replica was removed, and joins again', { former: outcome.value })
+    keeper.isBusy = false
+    startLog(keeper, cx)
+  })
+}

@@ -1,0 +1,72 @@
+/** Passes a request on to the replica that serves all nodes, and tries again while that changes. */
+import { failure } from '../../../protocol/errors.ts'
+import type { stateMessages } from '../../../protocol/state.ts'
+import { type AskError, type Context, pid } from '../../../src/runtime/index.ts'
+
+/** The actor that serves requests from the replica on its node. */
+export const SERVER_ID = 'state-server'
+
+const ATTEMPT_MS = 10_000
+const PAUSE_MS = 200
+const GIVE_UP_MS = 30_000
+
+/** After these, a change was certainly not made. */
+const notServed = new Set(['NO_ACTOR', 'LOG_NOT_ELECTED', 'LOG_LEASED', 'LOG_BUSY', 'MAILBOX_FULL'])
+/** Another attempt would end in the same way. */
+const lasting = new Set(['TOO_LARGE', 'INVALID_MESSAGE', 'LOG_POSITION', 'DENIED'])
+
+export interface Route {
+  /** The same for all nodes, because replicas that both get requests depose each other as the writer. */
+  readonly server: string | undefined
+  /** Why there is none. */
+  readonly why: string
+}
+
+/** Answers the current request. */
+export function forward(
+  route: Route,
+  message: (typeof stateMessages)[number],
+  body: object,
+  cx: Context,
+): void {
+  const held = cx.hold()
+  const untilMs = cx.monotonic() + GIVE_UP_MS
+  // Only changes have one.
+  const { version } = body as { readonly version?: string }
+  /** Set once an attempt may have made the change. */
+  let doubt: AskError | undefined
+  const again = (reason: string) => {
+    if (cx.monotonic() < untilMs) cx.after(`forward ${cx.newId()}`, PAUSE_MS, attempt)
+    else cx.deny(held, doubt ?? failure('LOG_NOT_ELECTED', { log: cx.id, reason }))
+  }
+  function attempt(): void {
+    if (route.server === undefined) {
+      again(route.why)
+      return
+    }
+    const server = pid(SERVER_ID, route.server)
+    cx.ask(server, message, body as never, { timeoutMs: ATTEMPT_MS }, (outcome) => {
+      if (outcome.ok) {
+        // The other version may be that of the earlier attempt.
+        const isOther = 'changed' in outcome.value && !outcome.value.changed
+        return doubt !== undefined && isOther
+          ? cx.deny(held, doubt)
+          : cx.answer(held, outcome.value)
+      }
+      const { code, message: reason } = outcome.error
+      if (version !== undefined && !notServed.has(code) && !lasting.has(code))
+        doubt = uncertain(outcome.error, cx)
+      // A version is replaced only once, so a second attempt is harmless. But a variable can be absent twice.
+      if (lasting.has(code) || (doubt !== undefined && version === ''))
+        cx.deny(held, doubt ?? outcome.error)
+      else again(reason)
+    })
+  }
+  attempt()
+}
+
+/** Callers know two codes for a change whose result is unknown. */
+function uncertain(error: AskError, cx: Context): AskError {
+  if (error.code === 'LOG_NOT_WRITER') return error
+  return { code: 'TIMEOUT', message: `${cx.id} lost contact with its replica: ${error.message}` }
+}

@@ -1,0 +1,86 @@
+/**
+ * What a node does about its own membership in the log of a replicated state. No I/O.
+ *
+ * Every log begins with one member, the first replica, and only if all nodes that may hold data are up and empty.
+ * The others join through the log's own changes of members. Each node adds or removes only itself, so nodes with
+ * different settings, as in a rolling update, never undo each other's changes.
+ */
+import type { Ensemble, Status } from '../../../protocol/log.ts'
+import type { Settings } from './settings.ts'
+
+export interface Report {
+  readonly status: Status
+  readonly ensemble?: Ensemble | undefined
+}
+
+/** Of the replicas that answer, by node. */
+export type Reports = ReadonlyMap<string, Report>
+
+export type Step =
+  /** Its membership is as it should be. */
+  | { readonly type: 'VOTE' | 'FORWARD' }
+  | { readonly type: 'WAIT'; readonly why: string }
+  | { readonly type: 'INITIALIZE' }
+  /** A removed replica can return only with an empty store. */
+  | { readonly type: 'EMPTY' }
+  | { readonly type: 'CHANGE'; readonly change: 'add' | 'remove'; readonly guide: string }
+
+/** The latest members that any replica with data knows. */
+export function latestEnsemble(reports: Reports): Ensemble | undefined {
+  const known = [...reports.values()].flatMap(({ status, ensemble }) =>
+    status === 'EMPTY' ? [] : (ensemble ?? []),
+  )
+  return known.sort((a, b) => b.version - a.version)[0]
+}
+
+/** Those that vote among the latest members, in the same order on every node. */
+export function votersOf(reports: Reports): string[] {
+  const { version, replicas = [] } = latestEnsemble(reports) ?? {}
+  const votes = (report?: Report) =>
+    report?.status === 'VOTING' && report.ensemble?.version === version
+  return replicas.filter((node) => votes(reports.get(node))).sort()
+}
+
+export function nextStep(settings: Settings, reports: Reports): Step {
+  const { node, replicas } = settings
+  const own = reports.get(node)
+  if (own === undefined) return { type: 'WAIT', why: 'this replica reads its disk' }
+  const isWanted = replicas.includes(node)
+  if (isWanted && own.status === 'VOTING') return { type: 'VOTE' }
+  const ensemble = latestEnsemble(reports)
+  if (ensemble === undefined) return firstStep(settings, reports)
+  const voters = votersOf(reports)
+  const [guide] = voters
+  if (guide === undefined || voters.length < ensemble.quorum) {
+    const why = `it takes ${ensemble.quorum} of ${ensemble.replicas.join(', ')}, and ${describe(ensemble.replicas, reports)}`
+    return { type: 'WAIT', why }
+  }
+  if (!isWanted)
+    return ensemble.replicas.includes(node)
+      ? { type: 'CHANGE', change: 'remove', guide }
+      : { type: 'FORWARD' }
+  if (own.status === 'REMOVED') return { type: 'EMPTY' }
+  return { type: 'CHANGE', change: 'add', guide }
+}
+
+/** No replica that answers has data. One that does not answer may have all of it. */
+function firstStep({ node, replicas, nodes }: Settings, reports: Reports): Step {
+  const [first] = replicas
+  if (node !== first)
+    return {
+      type: 'WAIT',
+      why: `no replica with data answers, and only ${first} starts a new state`,
+    }
+  const silent = nodes.filter((each) => !reports.has(each))
+  if (silent.length === 0) return { type: 'INITIALIZE' }
+  const why = `a new state starts when all nodes that may have data are up and empty, and ${describe(silent, reports)}`
+  return { type: 'WAIT', why }
+}
+
+function describe(nodes: readonly string[], reports: Reports): string {
+  const each = (node: string) => {
+    const status = reports.get(node)?.status
+    return status === undefined ? `${node} does not answer` : `${node} is ${status}`
+  }
+  return nodes.map(each).join(', ')
+}

@@ -1,0 +1,37 @@
+/** Which nodes hold a replicated state: those that the scheduler names, or those of the program. */
+import { resolve } from 'node:path'
+import { STATE_NODES, STATE_REPLICAS } from '../../../protocol/state.ts'
+import type { Context } from '../../../src/runtime/index.ts'
+
+export interface ReplicatedStateOptions {
+  /**
+   * For nodes that are started by hand: the names of those that keep a replica, in the same order on each. Default:
+   * this node alone. In a service, `state_replicas` decides.
+   */
+  readonly replicas?: readonly string[]
+  /** Directory of this node's replica. Default `data/state`. */
+  readonly path?: string
+}
+
+export interface Settings {
+  readonly node: string
+  readonly path: string
+  /** The nodes that should be members of the log. The first one starts a new log. */
+  readonly replicas: readonly string[]
+  /** These, and all others that may hold data. */
+  readonly nodes: readonly string[]
+}
+
+/** @throws Error in a service or job whose data would not last */
+export function settingsOf(options: ReplicatedStateOptions, { node, host }: Context): Settings {
+  const env = host.env()
+  const given = env[STATE_REPLICAS]?.split(',')
+  if (given === undefined && (env.MESETA_SERVICE ?? env.MESETA_JOB) !== undefined)
+    throw new Error(
+      'a replicated state needs a service with storage and state_replicas in its document',
+    )
+  const replicas = given ?? options.replicas ?? [node]
+  if (replicas.length === 0) throw new Error('a replicated state needs at least one replica')
+  const nodes = env[STATE_NODES]?.split(',') ?? replicas
+  return { node, path: resolve(options.path ?? 'data/state'), replicas, nodes }
+}

@@ -1,0 +1,90 @@
+/**
+ * Logins of tasks (docs/task-logins.md). The scheduler signs each with a key that it uses once, and
+ * records the public half. A broker accepts a login for as long as its server finds that key in the
+ * scheduler's list.
+ */
+import Type, { type Static } from 'typebox'
+import { member, validator } from './family.ts'
+import { Uint32 } from './schema.ts'
+
+/** Marks a task that has asked for a login. Its agent then tells it how to reach the brokers. */
+export const loginVariable = 'MESETA_LOGIN'
+/** The credentials of a task or an executor, in its sandbox. */
+export const loginFile = '.nats.creds'
+
+/** What a task with the login of a framework must subscribe as. */
+export const frameworkVariables = {
+  id: 'MESETA_FRAMEWORK_ID',
+  role: 'MESETA_FRAMEWORK_ROLE',
+  user: 'MESETA_FRAMEWORK_USER',
+} as const
+
+const AccountKey = Type.String({ pattern: '^A[A-Z2-7]{55}$' })
+
+/** Nothing in it is secret. */
+export const TaskLogin = Type.Object({
+  /** The public key that signed it. */
+  key: AccountKey,
+  /** The account of the cluster's nodes. It changes when the keys of the cluster are replaced. */
+  issuer: AccountKey,
+  role: Type.String(),
+  /** Whether it reaches the other actors of its role. */
+  actors: Type.Boolean(),
+  /** The id of the framework that it may be. */
+  framework: Type.Optional(Type.String()),
+})
+export type TaskLogin = Static<typeof TaskLogin>
+
+/** Each leader counts the changes of its list from 0. */
+const Revision = Type.Object({ leader: Type.String(), number: Uint32 })
+export type LoginsRevision = Static<typeof Revision>
+
+/** How long the scheduler delays its answer while the list does not change, ms. */
+export const loginsHoldMs = 4000
+
+export const GetTaskLogins = member(
+  'GET_TASK_LOGINS',
+  'The logins that the broker of a server must accept. It is answered when they change, or after a few seconds.',
+  {
+    get_task_logins: Type.Object({
+      server: Type.String(),
+      issuer: AccountKey,
+      /** Of the cluster's authority, in PEM. */
+      certificate: Type.String(),
+      /** The list that its broker has. */
+      loaded: Type.Optional(Revision),
+    }),
+  },
+  Type.Object({
+    revision: Revision,
+    /** Absent if they have not changed. */
+    logins: Type.Optional(Type.Array(TaskLogin)),
+  }),
+)
+
+export const validateLoginsCall = validator([GetTaskLogins], { noun: 'call' })
+
+/** Who a task is for the masters. Without a user, it may not be a framework. */
+export interface TaskPrincipal {
+  readonly role: string
+  readonly user?: string | undefined
+}
+
+/**
+ * `task:ROLE:USER`, the name of its login. Other logins have no colon. The name says all that it may
+ * do, so a master needs no list of them.
+ */
+export function principalOfTask({ role, user }: TaskPrincipal): string {
+  const escaped = role.replaceAll('%', '%25').replaceAll(':', '%3A')
+  return ['task', escaped, ...(user === undefined ? [] : [user])].join(':')
+}
+
+/** Undefined for any other principal. */
+export function taskOfPrincipal(principal: string | undefined): TaskPrincipal | undefined {
+  if (!principal?.startsWith('task:')) return undefined
+  const [, role = '', ...user] = principal.split(':')
+  return {
+    role: role.replaceAll('%3A', ':').replaceAll('%25', '%'),
+    user: user.length === 0 ? undefined : user.join(':'),
+  }
+}

@@ -1,0 +1,191 @@
+/** Measures a load that is running: its rate, its latencies, and the CPU time of each part. */
+import { createHistogram, type Histogram } from 'node:perf_hooks'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { type BareLoad, receiveFlood } from './bare-nats.ts'
+import { ownUsage } from './processes.ts'
+import { clear, figure, reach, type Testbed } from './testbed.ts'
+
+export type Unit = 'offers' | 'tasks' | 'messages' | 'requests'
+
+export interface Latency {
+  readonly p50: number
+  readonly p90: number
+  readonly p99: number
+  readonly max: number
+  readonly samples: number
+}
+
+export interface Cpu {
+  readonly seconds: number
+  /** Average number of busy cores. */
+  readonly cores: number
+  /** For each offer, task, message or request. */
+  readonly microseconds_each: number
+}
+
+/** As in `-o json`. */
+export interface Figures {
+  readonly unit: Unit
+  readonly count: number
+  readonly seconds: number
+  readonly per_second: number
+  /** Half the range of the rates in five equal windows, as a fraction of `per_second`. */
+  readonly spread: number
+  readonly latency_ms?: Latency
+  readonly cpu: Readonly<Record<string, Cpu>>
+}
+
+/** What bare NATS clients reach with the same messages. */
+export interface Limit {
+  readonly per_second: number
+  /** Meseta's rate as a fraction of that. */
+  readonly ratio: number
+}
+
+export interface Load {
+  readonly unit: Unit
+  /** The name of this process among the parts. */
+  readonly part: string
+  count(): number
+  /** The load appends to it, ms. `measure` empties it. */
+  readonly latenciesMs?: number[]
+}
+
+const windows = 5
+const tickMs = 250
+
+/** Lets the load run for a time, and reports its rate meanwhile. Resolves with that of each window. */
+async function watch(
+  { signal, progress }: Testbed,
+  step: string,
+  { unit, count }: Pick<Load, 'unit' | 'count'>,
+  durationMs: number,
+  onTick: () => void,
+): Promise<number[]> {
+  const [beginMs, first] = [performance.now(), count()]
+  const rates: number[] = []
+  for (let window = 1; window <= windows; window++) {
+    const [fromMs, from] = [performance.now(), count()]
+    const endMs = beginMs + (window * durationMs) / windows
+    do {
+      await sleep(Math.max(1, Math.min(tickMs, endMs - performance.now())), undefined, { signal })
+      onTick()
+      const elapsedMs = performance.now() - beginMs
+      const done = Math.min(100, (100 * elapsedMs) / durationMs).toFixed(0)
+      progress(step, `${done} %, ${figure(((count() - first) * 1000) / elapsedMs)} ${unit}/s`)
+    } while (performance.now() < endMs)
+    rates.push(((count() - from) * 1000) / (performance.now() - fromMs))
+  }
+  return rates
+}
+
+/** Lets the load run while the compiler optimises the processes. */
+export async function warmUp(
+  testbed: Testbed,
+  load: Load,
+  least: number,
+  ms: number,
+): Promise<void> {
+  await reach(testbed, 'starting the load', load.count, least)
+  await watch(testbed, 'warming up', load, ms, () => load.latenciesMs?.splice(0))
+}
+
+export async function measure(
+  testbed: Testbed,
+  load: Load,
+  durationMs: number,
+  step = 'measuring',
+): Promise<Figures> {
+  const { unit, part, latenciesMs } = load
+  const histogram = createHistogram()
+  const record = () => {
+    for (const ms of latenciesMs?.splice(0) ?? [])
+      histogram.record(Math.max(1, Math.round(ms * 1e6)))
+  }
+  const before = await cpuMsOf(testbed, part)
+  latenciesMs?.splice(0)
+  const [beginMs, first] = [performance.now(), load.count()]
+  const rates = await watch(testbed, step, load, durationMs, record)
+  // A short time may pass without any, if an allocation cycle takes longer.
+  await reach(testbed, step, () => load.count() - first, 1)
+  if (latenciesMs) await reach(testbed, step, () => histogram.count + latenciesMs.length, 1)
+  record()
+  const [count, seconds] = [load.count() - first, (performance.now() - beginMs) / 1000]
+  const cpu = cpuBetween(before, await cpuMsOf(testbed, part), seconds, count)
+  return {
+    ...{ unit, count, seconds, per_second: count / seconds },
+    spread: (Math.max(...rates) - Math.min(...rates)) / 2 / (count / seconds),
+    ...(latenciesMs && { latency_ms: latencyOf(histogram) }),
+    cpu,
+  }
+}
+
+function latencyOf(nanoseconds: Histogram): Latency {
+  const ms = (percent: number) => nanoseconds.percentile(percent) / 1e6
+  return { p50: ms(50), p90: ms(90), p99: ms(99), max: ms(100), samples: nanoseconds.count }
+}
+
+export type CpuTimes = ReadonlyMap<string, number>
+
+/** CPU time of each part so far, ms. @param own the name of this process, if it counts */
+export async function cpuMsOf({ hosts }: Testbed, own?: string): Promise<CpuTimes> {
+  const usages = await Promise.all([...new Set(Object.values(hosts))].map((host) => host.usage()))
+  const times = new Map<string, number>()
+  for (const { part, cpuMs } of usages.flat()) times.set(part, (times.get(part) ?? 0) + cpuMs)
+  if (own !== undefined) times.set(own, ownUsage().cpuMs)
+  return times
+}
+
+export function cpuBetween(
+  before: CpuTimes,
+  after: CpuTimes,
+  seconds: number,
+  count: number,
+): Record<string, Cpu> {
+  const entries = [...after].map(([part, ms]): [string, Cpu] => {
+    const used = (ms - (before.get(part) ?? 0)) / 1000
+    const microseconds_each = count === 0 ? 0 : (used * 1e6) / count
+    return [part, { seconds: used, cores: used / seconds, microseconds_each }]
+  })
+  return Object.fromEntries(entries.sort(([a], [b]) => (a < b ? -1 : 1)))
+}
+
+/** The rate of bare clients, for a part of the time that Meseta is measured for. */
+export async function bareRate(
+  testbed: Testbed,
+  bare: BareLoad,
+  durationMs: number,
+): Promise<number> {
+  const step = 'measuring bare NATS'
+  const load: Load = { unit: 'messages', part: 'client', count: bare.count }
+  const ms = Math.min(durationMs / 2, 2000)
+  try {
+    await reach(testbed, step, bare.count, 1)
+    await sleep(ms / 4, undefined, { signal: testbed.signal })
+    return (await measure(testbed, load, ms, step)).per_second
+  } finally {
+    bare.stop()
+  }
+}
+
+/**
+ * Messages per second from a bare client on the master's host to one in this process. It ends the
+ * other processes first.
+ */
+export async function bareMessages(
+  testbed: Testbed,
+  bytes: number,
+  durationMs: number,
+): Promise<number> {
+  testbed.progress('measuring bare NATS')
+  await clear(testbed)
+  const received = await receiveFlood(testbed.nats)
+  await testbed.hosts.master.start({ part: 'publisher', bytes })
+  const rate = await bareRate(testbed, received, durationMs)
+  await clear(testbed)
+  return rate
+}
+
+export function limitOf({ per_second }: Figures, bare: number): Limit {
+  return { per_second: bare, ratio: per_second / bare }
+}

@@ -1,0 +1,104 @@
+/** `meseta bench`: measures a master or the actor runtime. Only the declarations are here. */
+import { bundle, importFile } from '../../../bundled.ts'
+import { installedFile } from '../../../installed.ts'
+import { command, type Invocation, noun, type Outcome } from '../../options/command.ts'
+import { connectionSettings } from '../../options/shared-settings.ts'
+import { roleSetting } from '../../workloads/client.ts'
+import type * as Runs from './runs.ts'
+import {
+  actorsSettings,
+  frameworkSettings,
+  offersSettings,
+  outputSetting,
+  tasksSettings,
+} from './settings.ts'
+
+/** The benchmarks stay out of the bundle, which every other command reads when it starts. */
+function lazily<Options>(
+  pick: (runs: typeof Runs) => (invocation: Invocation<Options>) => Outcome,
+): (invocation: Invocation<Options>) => Outcome {
+  return async (invocation) => {
+    if (bundle) return bundle.runUnbundled()
+    const runs = await importFile(installedFile('src/cli/commands/bench/runs'))
+    return pick(runs as typeof Runs)(invocation)
+  }
+}
+
+const shared = { ...connectionSettings, ...roleSetting, ...outputSetting }
+const apart =
+  'It starts its own broker and processes, and removes them at the end. The options for the connection to a cluster apply only to --on-cluster. Options with a LIST take values separated by commas, and each combination is measured.'
+
+const offers = command({
+  name: 'offers',
+  summary: 'Measure how many offers a master makes per second.',
+  about: `Frameworks decline the offers of simulated agents at once. The latency is the time from a decline to the next offer of that agent. ${apart}`,
+  examples: [
+    ['meseta bench offers', '1,000 agents and one framework'],
+    ['meseta bench offers --agents 10k --frameworks 100', 'a large cluster'],
+    ['meseta bench offers --transport nats,json,protobuf', "NATS beside Mesos' HTTP API"],
+    ['meseta bench offers --sweep --chart offers.svg', 'three sizes, and a chart'],
+    ['meseta bench offers --on-cluster', 'across the hosts of your cluster'],
+  ],
+  shared,
+  own: offersSettings,
+  run: lazily((runs) => runs.offers),
+})
+
+const tasks = command({
+  name: 'tasks',
+  summary: 'Measure how many tasks a master launches per second.',
+  about: `Frameworks launch tasks on simulated agents, where they run nothing and finish at once. The latency is the time from ACCEPT to TASK_RUNNING. ${apart}`,
+  examples: [
+    ['meseta bench tasks', '1,000 agents, 2,000 tasks in flight'],
+    ['meseta bench tasks --in-flight 1,100,2k', 'latency against load'],
+    ['meseta bench tasks -o json', 'for scripts'],
+  ],
+  shared,
+  own: tasksSettings,
+  run: lazily((runs) => runs.tasks),
+})
+
+const actors = command({
+  name: 'actors',
+  summary: 'Measure messages and requests between actors.',
+  about: `Actors exchange them on one node, and between two nodes over NATS. The latency is the time from a request to its answer. ${apart}`,
+  examples: [
+    ['meseta bench actors', 'payloads of 128 bytes'],
+    ['meseta bench actors --nodes 2 --bytes 16,4096', 'two sizes, only between nodes'],
+    ['meseta bench actors --on-cluster', 'between the hosts of your cluster'],
+  ],
+  shared,
+  own: actorsSettings,
+  run: lazily((runs) => runs.actors),
+})
+
+const framework = command({
+  name: 'framework',
+  operands: '[command...]',
+  passThrough: true,
+  summary: 'Run a simulated cluster for your framework, and show its rate.',
+  about:
+    'It starts a broker, a master, a gateway and simulated agents, on loopback and without logins. The agents run nothing: a task finishes after --task-time, and "sleep 5" after 5 seconds. A command gets the addresses in MESETA_NATS_URL and MESOS_MASTER, its output goes to standard error, and its end is that of the cluster. Without a command, the cluster runs until Ctrl-C.',
+  examples: [
+    ['meseta bench framework -- python3 framework.py', 'against 10,000 agents'],
+    ['meseta bench framework --agents 500', 'prints the addresses, and waits'],
+  ],
+  shared: outputSetting,
+  own: frameworkSettings,
+  run: lazily((runs) => runs.framework),
+})
+
+const worker = command({
+  name: 'worker',
+  summary: 'Run one task of a benchmark; --on-cluster starts it.',
+  examples: [['meseta bench worker', 'reads its orders from the variables of its task']],
+  run: lazily((runs) => runs.worker),
+})
+
+export const benchCommand = noun('bench', 'Measure offers, tasks, actors or your own framework.', [
+  offers,
+  tasks,
+  actors,
+  framework,
+  worker,
+])

@@ -1,0 +1,40 @@
+/** Ends a benchmark in order when the user asks for it. */
+import { BenchError } from '../../../bench/failure.ts'
+import { CommandError, exitCodes } from '../../errors.ts'
+import type { Terminal } from '../../output/terminal.ts'
+
+const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
+/** A wrapper such as `npx` passes on a Ctrl-C that this process has got itself. */
+const echoMs = 1000
+
+/**
+ * Runs with a signal that Ctrl-C aborts. A second Ctrl-C ends the process at once.
+ * @returns false if it was interrupted
+ * @throws CommandError for the failure of a benchmark
+ */
+export async function untilInterrupted(
+  terminal: Terminal,
+  run: (signal: AbortSignal) => Promise<void>,
+): Promise<boolean> {
+  const controller = new AbortController()
+  let firstMs: number | undefined
+  const interrupt = () => {
+    firstMs ??= performance.now()
+    if (performance.now() - firstMs > echoMs) process.exit(exitCodes.interrupted)
+    controller.abort()
+  }
+  for (const name of signals) process.on(name, interrupt)
+  terminal.onClosed(() => controller.abort())
+  try {
+    await run(controller.signal)
+    return true
+  } catch (error) {
+    // The other processes get the terminal's signal too, and may be the first to end.
+    if (controller.signal.aborted) return false
+    throw error instanceof BenchError
+      ? new CommandError(error.code, error.message, error.advice)
+      : error
+  } finally {
+    for (const name of signals) process.off(name, interrupt)
+  }
+}

@@ -1,0 +1,92 @@
+/** What the commands of `meseta bench` do. */
+import { accessSync, constants, statSync, writeFileSync } from 'node:fs'
+import { dirname, resolve } from 'node:path'
+import { type CaseResult, type Plan, type RunEvent, runPlan } from '../../../bench/plan.ts'
+import { figure, onThisHost } from '../../../bench/testbed.ts'
+import { type ConnectionOptions, withCluster } from '../../cluster/connection.ts'
+import { exitCodes, usage } from '../../errors.ts'
+import type { Invocation, Outcome, Values } from '../../options/command.ts'
+import { renderJson } from '../../output/listing.ts'
+import { freePort } from '../up/occupied.ts'
+import { untilInterrupted } from './interruption.ts'
+import { runOnCluster } from './on-cluster.ts'
+import { actorsPlan, offersPlan, tasksPlan } from './plans.ts'
+import { Progress } from './progress.ts'
+import { drawReport, namesOf, renderReport, reportOf } from './report.ts'
+import type { actorsSettings, offersSettings, outputSetting, tasksSettings } from './settings.ts'
+
+export { framework } from './own-framework.ts'
+export { worker } from './worker.ts'
+
+interface Common extends ConnectionOptions, Values<typeof outputSetting> {
+  readonly chart: string
+  readonly on_cluster: boolean
+}
+
+export function offers(invocation: Invocation<Common & Values<typeof offersSettings>>): Outcome {
+  return run(offersPlan(invocation.options), invocation)
+}
+
+export function tasks(invocation: Invocation<Common & Values<typeof tasksSettings>>): Outcome {
+  return run(tasksPlan(invocation.options), invocation)
+}
+
+export function actors(invocation: Invocation<Common & Values<typeof actorsSettings>>): Outcome {
+  return run(actorsPlan(invocation.options), invocation)
+}
+
+async function run(plan: Plan, { options, terminal, sources }: Invocation<Common>): Outcome {
+  const misplaced = ['--nats', '--nats-credentials', '--cluster', '--role'].find((flag) =>
+    sources.flags.has(flag),
+  )
+  if (misplaced !== undefined && !options.on_cluster)
+    throw usage(
+      `${misplaced} applies only to --on-cluster`,
+      'A benchmark always has its own broker and master. With --on-cluster, they run on the hosts of your cluster.',
+    )
+  if (options.chart !== '') checkWritable(options.chart)
+  const progress = new Progress(terminal)
+  const results: CaseResult[] = []
+  const { own } = namesOf(plan.cases)
+  const hear = (event: RunEvent) => {
+    const number = own.length > 1 ? `[${results.length + 1}/${own.length}] ` : ''
+    const name = `${number}${own[results.length]}`
+    if ('step' in event) return progress.show(`${name}: ${event.step}`, event.detail)
+    const { per_second, unit } = event.result
+    if (own.length > 1) progress.note(`${name}: ${figure(per_second)} ${unit}/s`)
+    results.push(event.result)
+  }
+  let hosts: readonly string[] | undefined
+  const placed = (names: readonly string[]) => {
+    hosts = names
+  }
+  try {
+    const isComplete = await untilInterrupted(terminal, (signal) =>
+      options.on_cluster
+        ? withCluster(options, (client) =>
+            runOnCluster(client, plan, { signal, progress, placed, hear }),
+          )
+        : onThisHost({ signal }, (testbed) => runPlan(testbed, plan, () => freePort(0), hear)),
+    )
+    return isComplete ? exitCodes.ok : exitCodes.interrupted
+  } finally {
+    progress.clear()
+    // What was measured before a failure is still worth having.
+    if (results.length > 0) {
+      const report = reportOf(plan, results, hosts)
+      terminal.out(options.output === 'json' ? renderJson(report) : renderReport(report, terminal))
+      if (options.chart !== '') writeFileSync(options.chart, drawReport(report))
+    }
+  }
+}
+
+/** Before the run, which may be long. */
+function checkWritable(path: string): void {
+  try {
+    const found = statSync(path, { throwIfNoEntry: false })
+    if (found?.isDirectory()) throw new Error('it is a directory')
+    accessSync(found ? path : dirname(resolve(path)), constants.W_OK)
+  } catch (error) {
+    throw usage(`--chart: cannot write ${path}: ${(error as Error).message}`)
+  }
+}

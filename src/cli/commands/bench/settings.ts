@@ -1,0 +1,72 @@
+/** The options of the benchmarks. */
+import Type from 'typebox'
+
+/** A string, so that a flag, a variable and a key of the file all take `1,10,100`. */
+const list = (description: string, standard: string) =>
+  Type.String({ description, default: standard, placeholder: 'LIST' })
+
+const time = (description: string, standard: string) =>
+  Type.String({ description, default: standard, placeholder: 'TIME' })
+
+const port = (description: string) =>
+  Type.Integer({ description, default: 0, minimum: 0, maximum: 65_535, placeholder: 'PORT' })
+
+export const outputSetting = {
+  output: Type.Enum(['table', 'wide', 'json', 'name'], {
+    description: 'output format: json, or else tables',
+    default: 'table',
+    short: 'o',
+    placeholder: 'table|json',
+  }),
+}
+
+const ofAll = (duration: string, sweep: string) => ({
+  duration: time('how long each measurement lasts', duration),
+  sweep: Type.Boolean({ description: `measure with ${sweep}`, default: false }),
+  chart: Type.String({
+    description: 'also write the chart to this SVG file',
+    default: '',
+    placeholder: 'FILE',
+  }),
+  on_cluster: Type.Boolean({
+    description: 'run the parts as tasks on different hosts of the cluster',
+    default: false,
+  }),
+})
+
+export const sweeps = { agents: '100,1k,10k', bytes: '16,128,1024,16384' } as const
+
+const ofMaster = {
+  agents: list('number of simulated agents, up to 50k', '1k'),
+  frameworks: list('number of frameworks, up to 1k', '1'),
+  transport: list('how frameworks reach the master: nats, or HTTP with json or protobuf', 'nats'),
+  interval: list("the master's allocation interval", '10ms'),
+}
+
+export const offersSettings = { ...ofMaster, ...ofAll('10s', `--agents ${sweeps.agents}`) }
+
+export const tasksSettings = {
+  ...ofMaster,
+  in_flight: list('number of tasks that have not ended, at most', '2k'),
+  ...ofAll('10s', `--agents ${sweeps.agents}`),
+}
+
+export const actorsSettings = {
+  nodes: list('1: within a node; 2: between two', '1,2'),
+  bytes: list('size of a payload, up to 65536', '128'),
+  in_flight: list('number of requests that wait for their answer', '1,250'),
+  ...ofAll('3s', `--bytes ${sweeps.bytes}`),
+}
+
+export const frameworkSettings = {
+  agents: Type.String({
+    description: 'number of simulated agents, up to 50k',
+    default: '10k',
+    placeholder: 'NUMBER',
+  }),
+  interval: time("the master's allocation interval", '10ms'),
+  task_time: time('how long a task runs; forever: until it is killed', '0s'),
+  duration: time('end this long after the first framework has subscribed', ''),
+  port: port('port of the broker; 0: any free one'),
+  http_port: port('port of the gateway; 0: any free one'),
+}

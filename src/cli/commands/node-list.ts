@@ -1,0 +1,99 @@
+/** `meseta node ls`: the nodes that answer, as they describe themselves. */
+import { readFileSync } from 'node:fs'
+import type { NodeInfo } from '../../../protocol/node.ts'
+import { taskOfPrincipal } from '../../../protocol/task-logins.ts'
+import { claimsOf, isIssued } from '../../security/broker/tokens.ts'
+import { credentialsFileOf, withCluster } from '../cluster/connection.ts'
+import { briefNodesOf } from '../cluster/nodes.ts'
+import { CommandError, codeOf } from '../errors.ts'
+import { command } from '../options/command.ts'
+import { connectionSettings, outputSettings, watchSettings } from '../options/shared-settings.ts'
+import { sizeText } from '../output/amounts.ts'
+import { type Listing, printOrWatch, renderListing } from '../output/listing.ts'
+import { age } from '../output/times.ts'
+
+export const listNodes = command({
+  name: 'ls',
+  summary: 'List the nodes with their kind, host, version, uptime and memory.',
+  about:
+    'It asks the nodes themselves, so it needs no master, and lists none that is down. The kind is the name of the module that a node hosts. Nodes of one process show its memory each. Nodes before 0.4.0 tell no host, version or memory. With logins, an administrator sees all nodes but proxies and those of tasks, and a task sees those of its role.',
+  examples: [
+    ['meseta node ls', 'the nodes of the cluster'],
+    ['meseta node ls -o json', 'for scripts'],
+  ],
+  shared: { ...connectionSettings, ...outputSettings, ...watchSettings },
+  async run({ options, terminal }) {
+    try {
+      await withCluster(options, (client) =>
+        printOrWatch(options, terminal, async () =>
+          renderListing(listing, await briefNodesOf(client), options.output, terminal),
+        ),
+      )
+    } catch (error) {
+      if (codeOf(error) !== 'DENIED' || !(error as Error).message.includes('$SRV')) throw error
+      throw new CommandError(
+        'DENIED',
+        'this login may not list nodes',
+        'Ask an administrator. To list the nodes of your own service, run "$MESETA_COMMAND node ls" in one of its tasks.',
+      )
+    }
+    const hidden = hiddenFrom(credentialsFileOf(options.nats_credentials))
+    if (hidden !== undefined && ['table', 'wide'].includes(options.output)) terminal.note(hidden)
+  },
+})
+
+/** Brokers keep accounts apart without a refusal, so only the login tells that the list may be incomplete. */
+function hiddenFrom(credentialsFile: string): string | undefined {
+  const credentials = credentialsFile === '' ? '' : readFileSync(credentialsFile, 'utf8')
+  if (!isIssued(credentials)) return undefined
+  return taskOfPrincipal(String(claimsOf(credentials).name)) === undefined
+    ? 'This login cannot see proxies, or nodes with the login of a task. To see the latter, run "$MESETA_COMMAND node ls" in such a task.'
+    : "The login of a task sees only the nodes of the task's role."
+}
+
+const listing: Listing<NodeInfo> = {
+  empty: 'No node answered.',
+  name: ({ node }) => node,
+  document: (node) => ({
+    name: node.node,
+    kind: kindOf(node),
+    host: node.host,
+    version: node.version,
+    uptime_seconds: node.age_seconds,
+    memory_bytes: node.memory_bytes,
+    pid: node.pid,
+    incarnation: node.incarnation,
+    actors: actorCount(node),
+    backlog: node.backlog,
+  }),
+  columns: [
+    { title: 'NAME', value: ({ node }) => node },
+    { title: 'KIND', value: (node) => kindOf(node) ?? '-' },
+    { title: 'HOST', value: ({ host }) => host ?? '-' },
+    { title: 'VERSION', value: ({ version }) => version ?? '<0.4.0' },
+    { title: 'UPTIME', value: ({ age_seconds }) => age(0, age_seconds * 1000), right: true },
+    {
+      title: 'MEMORY',
+      value: ({ memory_bytes: bytes }) => (bytes ? sizeText(Math.round(bytes / 2 ** 20)) : '-'),
+      right: true,
+    },
+    { title: 'PID', value: ({ pid }) => String(pid ?? '-'), right: true, wide: true },
+    { title: 'ACTORS', value: (node) => String(actorCount(node)), right: true, wide: true },
+    { title: 'BACKLOG', value: ({ backlog }) => String(backlog), right: true, wide: true },
+  ],
+}
+
+/** The kinds of nodes before 0.4.0, by an actor that only they have. */
+const kindsByActor: ReadonlyArray<readonly [id: string, kind: string]> = [
+  ...['master', 'agent', 'gateway', 'proxy'].map((id) => [id, id] as const),
+  ['scheduler-election', 'scheduler'],
+  ['state-log', 'state'],
+]
+
+function kindOf({ kind, actors }: NodeInfo): string | undefined {
+  return kind ?? kindsByActor.find(([id]) => actors.some((actor) => actor.id === id))?.[1]
+}
+
+function actorCount({ actors, truncated }: NodeInfo): number {
+  return actors.length + truncated
+}

@@ -1,0 +1,106 @@
+/**
+ * A user's module shares some packages with the command that hosts it: Meseta itself, XState, whose actors the
+ * runtime drives, and TypeBox, whose formats it checks. Imports of these lead to the command's copy. So the module
+ * needs no project, and the process has one instance of each.
+ */
+import { existsSync, readFileSync } from 'node:fs'
+import Module, { type ResolveHook } from 'node:module'
+import { dirname, join } from 'node:path'
+import { fileURLToPath, pathToFileURL } from 'node:url'
+import manifest from '../../package.json' with { type: 'json' }
+import { installedFile } from '../installed.ts'
+
+const shared = /^(meseta|xstate|typebox)(\/.*)?$/
+const ownFile = installedFile('src/input/shared-packages')
+const ownUrl = pathToFileURL(ownFile).href
+
+/** The `code` of the error for a project that needs a later release of Meseta. */
+export const NEWER_MESETA = 'NEWER_MESETA'
+
+/** What Node's types of version 20 lack. */
+interface Loader {
+  registerHooks?(hooks: { resolve: ResolveHook }): void
+  _resolveFilename(request: string, parent?: { filename?: string }, ...rest: unknown[]): string
+}
+
+let isShared = false
+
+/** Applies to all later imports of this process. */
+export function sharePackages(): void {
+  if (isShared) return
+  isShared = true
+  const loader = Module as unknown as Loader
+  // Before Node 22.15, hooks need a thread of their own.
+  if (loader.registerHooks === undefined) Module.register(ownUrl)
+  else loader.registerHooks({ resolve })
+  // Those hooks do not see `require`, and the others cannot change where it looks.
+  const resolveFilename = loader._resolveFilename.bind(loader)
+  const own = Object.assign(new Module(ownFile), {
+    filename: ownFile,
+    paths: packageFolders(ownFile),
+  })
+  loader._resolveFilename = (request, parent, ...rest) => {
+    const replaced = parent?.filename ? replacement(request, parent.filename) : undefined
+    return resolveFilename(replaced ?? request, replaced === undefined ? parent : own, ...rest)
+  }
+}
+
+/** Node's hook for `import`. */
+export const resolve: ResolveHook = (specifier, context, next) => {
+  const { parentURL = '' } = context
+  const isCandidate = parentURL.startsWith('file:') && shared.test(specifier)
+  const replaced = isCandidate ? replacement(specifier, fileURLToPath(parentURL)) : undefined
+  if (replaced === undefined) return next(specifier, context)
+  if (shared.test(replaced)) return next(replaced, { ...context, parentURL: ownUrl })
+  return { url: pathToFileURL(replaced).href, shortCircuit: true }
+}
+
+/**
+ * What the command would import instead: a path, or the name of a package. Undefined if the import stays as it is.
+ * @throws Error NEWER_MESETA
+ */
+function replacement(specifier: string, importer: string): string | undefined {
+  const [, name, subpath = ''] = shared.exec(specifier) ?? []
+  if (name === undefined) return undefined
+  const theirs = copyOf(name, importer)
+  if (name !== manifest.name) {
+    const ours = copyOf(name, ownFile)?.version ?? ''
+    // Another major version, or a later one, may have functions that the command's lacks.
+    const isCovered =
+      theirs === undefined ||
+      (Number.parseInt(theirs.version, 10) === Number.parseInt(ours, 10) &&
+        !isLater(theirs.version, ours))
+    return isCovered ? specifier : undefined
+  }
+  if (theirs !== undefined && isLater(theirs.version, manifest.version)) {
+    const message = `${importer} uses Meseta ${theirs.version} from ${theirs.folder}, but this command is the older ${manifest.version}`
+    throw Object.assign(new Error(message), { code: NEWER_MESETA })
+  }
+  const entries: Record<string, string | { default: string }> = manifest.exports
+  const entry = entries[`.${subpath}`]
+  if (typeof entry !== 'object') return specifier
+  return installedFile(entry.default.replace(/^\.\/dist\/(.*)\.js$/, '$1'))
+}
+
+/** The package that Node would find for a file. */
+function copyOf(name: string, importer: string): { folder: string; version: string } | undefined {
+  const folder = packageFolders(importer)
+    .map((each) => join(each, name))
+    .find((each) => existsSync(join(each, 'package.json')))
+  if (folder === undefined) return undefined
+  const { version = '' } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
+  return { folder, version }
+}
+
+function packageFolders(path: string): string[] {
+  const parent = dirname(path)
+  return parent === path ? [] : [join(parent, 'node_modules'), ...packageFolders(parent)]
+}
+
+/** Patch releases add nothing, so only the first two numbers count. */
+function isLater(version: string, than: string): boolean {
+  const [[major = 0, minor = 0] = [], [otherMajor = 0, otherMinor = 0] = []] = [version, than].map(
+    (each) => each.split('.').map(Number),
+  )
+  return major === otherMajor ? minor > otherMinor : major > otherMajor
+}

@@ -1,0 +1,83 @@
+/** Runs an actor on one of several nodes: the oldest member of a group. Guide: docs/actor-services.md. */
+import { type ChildSpec, child, table } from '../actor/behaviour.ts'
+import type { Context } from '../actor/context.ts'
+import { isOrderly } from '../actor/exit.ts'
+import { supervisor } from '../actor/supervisor.ts'
+import type { Pid } from '../pid.ts'
+import { GroupChanged, joinGroup } from './group.ts'
+
+/** A node that has just started is alone in the group until the others have answered. */
+const LISTEN_MS = 2000
+
+/**
+ * Of all nodes that have this child, or of those of one service, one runs the actor and supervises it. When that
+ * node is lost, another starts the actor afresh. Nodes that cannot reach each other may each run one.
+ */
+export function singleton(spec: ChildSpec): ChildSpec {
+  const shutdownMs = Number.POSITIVE_INFINITY
+  return child({
+    id: `${spec.id}-singleton`,
+    behaviour,
+    args: spec,
+    restart: 'permanent',
+    shutdownMs,
+  })
+}
+
+interface State {
+  readonly spec: ChildSpec
+  hasListened: boolean
+  isOldest: boolean
+  /** The supervisor of the actor. */
+  running: Pid | undefined
+  isStopping: boolean
+}
+
+const messages = [GroupChanged] as const
+
+const behaviour = table<State, typeof messages, ChildSpec>({
+  label: 'singleton',
+  messages,
+  init(spec, cx) {
+    const state = {
+      spec,
+      hasListened: false,
+      isOldest: false,
+      running: undefined,
+      isStopping: false,
+    }
+    const { MESETA_SERVICE, MESETA_JOB } = cx.host.env()
+    joinGroup(cx, `singleton/${MESETA_SERVICE ?? MESETA_JOB ?? ''}/${spec.id}`)
+    cx.after('listen', LISTEN_MS, () => {
+      state.hasListened = true
+      follow(state, cx)
+    })
+    return state
+  },
+  handlers: {
+    GROUP_CHANGED(state, { members }, cx) {
+      state.isOldest = members[0] === cx.self
+      follow(state, cx)
+    },
+  },
+  exited(state, { pid, reason }, cx) {
+    // After a restart this node is the youngest, so an actor that keeps crashing here moves to another.
+    if (pid !== state.running || !isOrderly(reason)) return cx.stop(cx.self, reason)
+    state.running = undefined
+    state.isStopping = false
+    follow(state, cx)
+  },
+})
+
+function follow(state: State, cx: Context): void {
+  const { spec, running, isOldest } = state
+  if (running === undefined && isOldest && state.hasListened) {
+    cx.log('info', `${spec.id} runs on this node`)
+    const limit = { intensity: 10, periodMs: 10_000 }
+    state.running = cx.spawn(supervisor(`${spec.id}-supervisor`, [spec], limit))
+  } else if (running !== undefined && !isOldest && !state.isStopping) {
+    cx.log('info', `${spec.id} moves to an older node`)
+    state.isStopping = true
+    cx.stop(running)
+  }
+}

@@ -1,0 +1,91 @@
+/**
+ * The accounts and credentials of tasks (protocol/task-logins.ts). The account is what confines a task:
+ * the actors of a role share one, and any other login has its own. It imports only the subjects of its
+ * frameworks, so nothing else of the cluster exists there.
+ */
+import { createHash } from 'node:crypto'
+import { subjects } from '../../../protocol/subjects.ts'
+import { principalOfTask, type TaskLogin } from '../../../protocol/task-logins.ts'
+import { groupBy } from '../../group-by.ts'
+import type { Random } from '../../runtime/ports.ts'
+import { keyOf, publicKeyFrom, seedFrom, seedOf } from './keys.ts'
+import { sharedSubjects } from './roles.ts'
+import { type Account, type Permissions, section, userToken } from './tokens.ts'
+
+/** What is the same for all logins of a cluster. */
+export interface Issuer {
+  readonly cluster: string
+  /** Public key of the account of the nodes. */
+  readonly issuer: string
+  /** Of the authority, in PEM. */
+  readonly certificate: string
+}
+
+export interface WantedLogin extends Omit<TaskLogin, 'key' | 'issuer'> {
+  /** The only user that its framework may run tasks as. */
+  readonly user: string
+}
+
+/** The secret half of the signing key is dropped here, so nobody can sign another login with it. */
+export function issueTaskLogin(
+  { cluster, issuer, certificate }: Issuer,
+  { user, ...wanted }: WantedLogin,
+  random: Pick<Random, 'bytes'>,
+  nowMs: number,
+): { readonly login: TaskLogin; readonly credentials: string } {
+  const signer = keyOf(seedFrom('A', random.bytes(32)))
+  const key = keyOf(seedFrom('U', random.bytes(32)))
+  const login = { ...wanted, issuer, key: signer.getPublicKey() }
+  const name = principalOfTask({ role: login.role, ...(login.framework !== undefined && { user }) })
+  const claims = { name, key, account: accountOf(login), expiresMs: undefined }
+  const permissions = permissionsOf(cluster, login)
+  const token = userToken(signer, { ...claims, isolation: 'own-account', permissions }, nowMs)
+  const sections = [section('NATS USER JWT', token), section('USER NKEY SEED', seedOf(key))]
+  return { login, credentials: [...sections, certificate].join('\n') }
+}
+
+/** @param issuer logins from before a replacement of the keys have another, and are left out */
+export function accountsOfTasks(
+  cluster: string,
+  issuer: string,
+  logins: readonly TaskLogin[],
+): Account[] {
+  const valid = logins.filter((login) => login.issuer === issuer)
+  return [...groupBy(valid, accountOf)].map(([key, own]) => {
+    const frameworks = [...new Set(own.flatMap(({ framework }) => framework ?? []))].sort()
+    return {
+      name: 'tasks',
+      key,
+      signingKeys: own.map((login) => login.key).sort(),
+      ...(frameworks.length > 0 && {
+        imports: { ...offeredTo(cluster, frameworks), from: issuer },
+      }),
+      revocations: {},
+    }
+  })
+}
+
+/**
+ * A digest stands for the public key, so nobody has the secret one. Servers compute it themselves: a
+ * list that could name any account could replace that of the nodes.
+ */
+function accountOf({ issuer, role, actors, key }: TaskLogin): string {
+  const owner = actors ? `role ${role}` : `task ${key}`
+  return publicKeyFrom('A', createHash('sha256').update(`${issuer} ${owner}`).digest())
+}
+
+function offeredTo(cluster: string, frameworks: readonly string[]) {
+  const of = subjects(cluster)
+  return {
+    services: [of.masterCall, ...frameworks.map(of.frameworkCall)],
+    streams: [of.events('leader'), ...frameworks.map(of.frameworkEvent)],
+  }
+}
+
+/** The account has no way to the cluster's other services. With these, the broker says so. */
+function permissionsOf(cluster: string, { framework }: TaskLogin): Permissions {
+  const { masterCall, frameworkCalls } = subjects(cluster)
+  const open = framework === undefined ? [] : [masterCall, frameworkCalls]
+  const deny = sharedSubjects(cluster).services.filter((subject) => !open.includes(subject))
+  return { publish: ['>'], subscribe: ['>'], deny }
+}

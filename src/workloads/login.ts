@@ -1,0 +1,27 @@
+/** The field `login`: what a task may do on the cluster's brokers, within its role. */
+import { ok } from '../../protocol/result.ts'
+import { type Field, list, oneOf } from './fields.ts'
+
+const LOGINS = ['actors', 'framework'] as const
+export type Login = (typeof LOGINS)[number]
+
+const written = list(oneOf(...LOGINS))
+
+/** Each kind once and in one order, so that another spelling does not begin an update. */
+export const login: Field<readonly Login[] | undefined> = {
+  read(value) {
+    const read = written.read(value)
+    if (!read.ok) return read
+    const kinds = LOGINS.filter((kind) => read.value.includes(kind))
+    return ok(kinds.length > 0 ? kinds : undefined)
+  },
+}
+
+/** The logins of a document's main task. The node of a `module` needs one for actors. */
+export function loginsOf(document: {
+  readonly login?: readonly Login[] | undefined
+  readonly module?: unknown
+}): readonly Login[] {
+  const implied = document.module === undefined ? undefined : 'actors'
+  return LOGINS.filter((kind) => kind === implied || document.login?.includes(kind))
+}

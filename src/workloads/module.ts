@@ -1,0 +1,86 @@
+/**
+ * The fields `module` and `state_replicas`: a task that is an actor node. For the scheduler, `module` is a path
+ * in the task's `files`. A command that finds any other path sends the module, and rewrites both fields.
+ */
+import { posix } from 'node:path'
+import { ok } from '../../protocol/result.ts'
+import { type Field, integer, text, withRule } from './fields.ts'
+import { isTable, plainValue } from './literal.ts'
+import { isBelow, type TaskFiles } from './task-files.ts'
+import { withShortForm } from './traffic.ts'
+
+const path = text('the path of a module, as in ./shop.mjs', /^[^\0\n]+$/)
+
+export const module: Field<string> = {
+  isText: true,
+  read(value) {
+    const read = path.read(value)
+    return read.ok ? ok(posix.normalize(read.value).replace(/(?<=.)\/$/, '')) : read
+  },
+}
+
+export const stateReplicas = withRule(integer(1, 7), (count) =>
+  count % 2 === 0
+    ? `must be odd: ${count} replicas survive no more failures than ${count - 1}`
+    : undefined,
+)
+
+/** A node takes about 100 MB before its actors do anything. */
+const NODE_MEM = 256
+
+/** Gives a document with a module a default for `mem` that a node can live with. */
+export function withNodeMemory<T>(document: Field<T>): Field<T> {
+  const has = (value: unknown) => (plainValue(value) ?? undefined) !== undefined
+  return withShortForm(document, (given) =>
+    isTable(given) && has(given.module) && !has(given.mem) ? { ...given, mem: NODE_MEM } : given,
+  )
+}
+
+interface WithModule {
+  readonly module?: string | undefined
+  readonly files?: TaskFiles | undefined
+}
+
+/** The path of a module that is not among the task's files. */
+export function localModuleOf({ module, files = {} }: WithModule): string | undefined {
+  if (module === undefined) return undefined
+  const isSent = Object.keys(files).some((each) => each === module || isBelow(module, each))
+  return isSent ? undefined : module
+}
+
+/** In the sandbox. It exists while the node is ready. */
+export const READY_FILE = '.ready'
+
+/** It never ends a node: one that waits for its broker or for other replicas would gain nothing from a restart. */
+const readiness = {
+  ...{ command: ['test', '-e', READY_FILE], http: undefined, tcp: undefined, port: undefined },
+  ...{ interval: 2, timeout: 10, failures: 0, grace: 60 },
+}
+
+/** The health check of a service's instances. */
+export function healthOf<Health>(
+  template: { readonly health?: Health | undefined } & WithModule,
+): Health | typeof readiness | undefined {
+  return template.health ?? (template.module === undefined ? undefined : readiness)
+}
+
+interface StateParts extends WithModule {
+  readonly state_replicas: number | undefined
+  readonly storage: Readonly<Record<string, number>> | undefined
+  readonly health: unknown
+  readonly scale: unknown
+  readonly mode: string | undefined
+}
+
+/** An error in the combination of `state_replicas` with other fields: the end of a sentence. */
+export function validateState(given: StateParts): string | undefined {
+  if (given.state_replicas === undefined) return undefined
+  if (given.module === undefined) return 'has state_replicas, but no module'
+  if (given.storage?.data === undefined)
+    return 'has state_replicas, which need the storage named data: add storage = "1GB"'
+  if (given.health !== undefined)
+    return 'has state_replicas, so an update must wait for its replicas: leave out health'
+  if (given.scale !== undefined || given.mode === 'global')
+    return `has state_replicas, which need a fixed count: leave out ${given.scale ? 'scale' : 'mode'}`
+  return undefined
+}

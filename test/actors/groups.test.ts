@@ -1,0 +1,114 @@
+/** Groups of actors, and singletons on top of them. */
+
+import type { Payload } from '../../protocol/message.ts'
+import {
+  child,
+  GroupChanged,
+  joinGroup,
+  type Node,
+  singleton,
+  table,
+  watchGroup,
+} from '../../src/runtime/index.ts'
+import { type Probe, type World, world } from '../../src/testing/index.ts'
+import { assert, suite } from '../support/suite.ts'
+
+const test = suite('groups')
+let w: World
+
+test.before.each(() => {
+  w = world()
+})
+test.after.each(() => w.stop())
+
+async function member(name: string, begin = joinGroup, group = 'shop. *') {
+  const node = await w.start(name)
+  const probe = await w.probe(node)
+  const speaker = await probe.turn((cx) => begin(cx, group))
+  await w.advance(100)
+  return { node, probe, speaker, pid: probe.pid }
+}
+
+function changes({ received }: Probe) {
+  return received
+    .filter(({ type }) => type === GroupChanged.name)
+    .map(({ body }) => body as Payload<typeof GroupChanged>)
+}
+
+const names = (pids: readonly string[] = []) =>
+  pids.map((each) => /@([^~]+)/.exec(each)?.[1]).join()
+const seenBy = ({ probe }: { probe: Probe }) => names(changes(probe).at(-1)?.members)
+
+test('members and watchers see all members, oldest first, and no other group', async () => {
+  const all = [await member('c'), await member('w', watchGroup), await member('a')]
+  await member('x', joinGroup, 'other')
+  all.push(await member('b'), await member('late', watchGroup))
+  for (const each of all) assert.is(seenBy(each), 'c,a,b')
+  assert.equal(
+    changes(all[1]!.probe).map(({ joined }) => names(joined)),
+    ['c', 'a', 'b'],
+  )
+})
+
+test('a member leaves when it says so, when it ends, and when its node is killed', async () => {
+  const [a, b, c, d] = [await member('a'), await member('b'), await member('c'), await member('d')]
+  await b.probe.turn((cx) => cx.stop(b.speaker))
+  await w.until(() => seenBy(a) === 'a,c,d')
+  await w.run(c.node.stop())
+  await w.until(() => seenBy(a) === 'a,d')
+  await w.crash(d.node)
+  await w.until(() => seenBy(a) === 'a')
+  await member('d')
+  assert.is(seenBy(a), 'a,d')
+  assert.equal(
+    changes(a.probe).flatMap(({ left }) => names(left) || []),
+    ['b', 'c', 'd'],
+  )
+})
+
+test('the sides of a partition lose each other, and meet again', async () => {
+  const [a, b] = [await member('a'), await member('b')]
+  const cut = w.broker.isolate('b')
+  await w.until(() => seenBy(a) === 'a' && seenBy(b) === 'b')
+  cut.remove()
+  await w.until(() => seenBy(a) === 'a,b' && seenBy(b) === 'a,b')
+})
+
+const behaviour = table({ label: 'clerk', messages: [], init: () => ({}), handlers: {} })
+const children = [
+  singleton(child({ id: 'clerk', behaviour, args: undefined, restart: 'permanent' })),
+]
+const running = (nodes: readonly Node[]) =>
+  nodes.flatMap((node) => (node.cell('clerk') ? node.name : [])).join()
+
+test('a singleton runs on the oldest node, and stays there when an earlier one returns', async () => {
+  const start = async (name: string) => {
+    const node = await w.start(name, { children })
+    await w.advance(10)
+    return node
+  }
+  const [a, b, c] = [await start('a'), await start('b'), await start('c')]
+  await w.advance(10_000)
+  assert.is(running([a, b, c]), 'a')
+  await w.crash(a)
+  await w.until(() => running([b, c]) === 'b')
+  const again = await start('a')
+  for (let step = 0; step < 100; step++) {
+    await w.advance(100)
+    assert.is(running([again, b, c]), 'b')
+  }
+  const cut = w.broker.isolate('b')
+  await w.until(() => running([again, b, c]) === 'b,c')
+  cut.remove()
+  await w.until(() => running([again, b, c]) === 'b')
+})
+
+test('each service has a singleton of its own', async () => {
+  const start = (name: string) =>
+    w.start(name, { children, host: { env: { MESETA_SERVICE: name } } })
+  const nodes = [await start('a'), await start('b')]
+  await w.advance(10_000)
+  assert.is(running(nodes), 'a,b')
+})
+
+test.run()

@@ -1,0 +1,111 @@
+/** Services and jobs whose tasks are actor nodes, as the scheduler runs them. */
+import { assert, suite } from '../support/suite.ts'
+import { WorkWorld } from '../support/work-world.ts'
+
+const test = suite('services with a module')
+const agents = ['a1', 'a2', 'a3']
+const module = { module: 'shop.mjs', files: { 'shop.mjs': { content: 'one' } } }
+const plain = { ...module, update: { healthy_after: 1, deadline: 30 } }
+const stateful = (state_replicas: number, count: number) => ({
+  ...plain,
+  storage: 10,
+  state_replicas,
+  count,
+})
+
+let w: WorkWorld
+let isReady: boolean
+
+test.before.each(async () => {
+  w = await WorkWorld.start({ agents: 3 })
+  isReady = true
+  for (const name of agents) {
+    const { processes } = w.world.ports(name)
+    processes.script(({ args }) => args.includes('--ready-file'), {})
+    processes.script(
+      ({ command }) => command === 'test',
+      () => ({ runMs: 0, exitCode: isReady ? 0 : 1 }),
+    )
+  }
+})
+
+const nodes = () =>
+  agents
+    .flatMap((name) => w.world.ports(name).processes.running())
+    .filter(({ options }) => options.args.includes('--name'))
+    .map(({ options: { args, env } }) => ({
+      name: args[args.indexOf('--name') + 1] ?? '',
+      args,
+      env,
+    }))
+    .sort((a, b) => (a.name < b.name ? -1 : 1))
+
+async function run(document: object, name = 'shop'): Promise<void> {
+  await w.apply({ service: { [name]: document } })
+  await w.reaches(name, 'running')
+}
+
+const refusalOf = (document: object) =>
+  w.apply({ service: { shop: document } }).then(
+    () => '',
+    (error: Error) => error.message,
+  )
+const scale = async (count: number) =>
+  (await w.call({ type: 'SCALE_SERVICE', scale_service: { name: 'shop', count } })).error?.message
+
+test('an old node ends when its replacement, which has another name, is ready', async () => {
+  await run({ ...plain, args: ['--greeting', 'hi'] })
+  const [old] = nodes()
+  assert.equal(old?.args.slice(-3), ['./shop.mjs', '--greeting', 'hi'])
+  isReady = false
+  await w.apply({ service: { shop: { ...plain, files: { 'shop.mjs': { content: 'two' } } } } })
+  await w.world.advance(20_000)
+  assert.is(new Set(nodes().map(({ name }) => name)).size, 2)
+  isReady = true
+  await w.reaches('shop', 'running')
+  await w.until(async () => nodes().length === 1)
+  assert.is.not(nodes()[0]?.name, old?.name)
+})
+
+test('nodes with storage keep their names, and know who may have data', async () => {
+  await run(stateful(3, 3))
+  await run(stateful(1, 3))
+  assert.equal(
+    nodes().map(({ name }) => name),
+    ['shop-0', 'shop-1', 'shop-2'],
+  )
+  assert.is(nodes()[0]?.env.MESETA_STATE_REPLICAS, 'shop-0')
+  assert.is(nodes()[0]?.env.MESETA_STATE_NODES, 'shop-0,shop-1,shop-2')
+})
+
+test('the count cannot fall below the instances that hold the state', async () => {
+  assert.match(await refusalOf(stateful(3, 1)), /has 3 state_replicas, so its count cannot be 1/)
+  await run(stateful(3, 4))
+  assert.match(await scale(2), /use at least 3/)
+  assert.match(await refusalOf(stateful(1, 1)), /still has replicas of its state on 3 instances/)
+  assert.is(await scale(0), undefined)
+  await w.apply({ service: { shop: stateful(1, 0) } })
+  assert.match(await scale(1), /still has replicas/)
+  await run(stateful(1, 3))
+  assert.is(await scale(1), undefined)
+})
+
+test('a failed update keeps the instances that it has added to the state', async () => {
+  await run(stateful(1, 1))
+  isReady = false
+  await w.apply({ service: { shop: stateful(3, 3) } })
+  await w.until(async () => (await w.service('shop')).version === 1)
+  isReady = true
+  await w.reaches('shop', 'running')
+  assert.equal(
+    nodes().map(({ env }) => env.MESETA_STATE_REPLICAS),
+    ['shop-0', 'shop-0', 'shop-0'],
+  )
+  assert.is(await scale(1), undefined)
+})
+
+test('the scheduler refuses a module that was not sent', async () => {
+  assert.match(await refusalOf({ module: './shop.mjs' }), /not in its files: use "meseta apply"/)
+})
+
+test.run()

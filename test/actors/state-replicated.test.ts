@@ -1,0 +1,194 @@
+/** The state that the nodes of a service keep, with the variables that the scheduler gives them. */
+import { replicatedState } from '../../actors/state/index.ts'
+import { Positions } from '../../protocol/log.ts'
+import { FetchVariable, STATE_NODES, STATE_REPLICAS, StoreVariable } from '../../protocol/state.ts'
+import { type Node, pid } from '../../src/runtime/index.ts'
+import { type Fault, memoryPorts, type Probe, type World, world } from '../../src/testing/index.ts'
+import { assert, suite } from '../support/suite.ts'
+
+const test = suite('a replicated state')
+const patient = { timeoutMs: 50_000 }
+let w: World
+let client: Probe
+let nodes: Map<number, Node>
+let disks: Map<number, ReturnType<typeof memoryPorts>>
+let starts = 0
+
+test.before.each(async () => {
+  w = world()
+  client = await w.probe(await w.start('client'))
+  nodes = new Map()
+  disks = new Map()
+})
+test.after.each(() => w.stop())
+
+const first = (count: number) => Array.from({ length: count }, (_, index) => `s-${index}`).join()
+
+/** @param volumes how many instances have a volume */
+async function start(index: number, replicas: number, volumes = replicas): Promise<void> {
+  const name = `s-${index}`
+  const ports =
+    disks.get(index) ?? memoryPorts({ clock: w.clock, broker: w.broker, name, seed: ++starts })
+  disks.set(index, ports)
+  const env = {
+    MESETA_SERVICE: 's',
+    [STATE_REPLICAS]: first(replicas),
+    [STATE_NODES]: first(volumes),
+  }
+  const host = Object.create(ports.host, { env: { value: () => env } })
+  nodes.set(
+    index,
+    await w.start(name, { ports: { ...ports, host }, children: [replicatedState()] }),
+  )
+}
+
+async function kill(...indexes: number[]): Promise<void> {
+  for (const index of indexes) {
+    await w.crash(nodes.get(index) as Node)
+    disks.get(index)?.endProcess()
+    nodes.delete(index)
+  }
+}
+
+async function wipe(...indexes: number[]): Promise<void> {
+  await kill(...indexes)
+  for (const index of indexes) disks.delete(index)
+}
+
+const phases = () =>
+  [...nodes]
+    .sort(([a], [b]) => a - b)
+    .map(([, node]) => (node.cell('state')?.snapshot as { value?: string } | undefined)?.value)
+    .join()
+const allReady = () => w.until(() => !phases().includes('waiting'))
+
+async function begin(count: number, replicas = count): Promise<void> {
+  for (let index = 0; index < count; index++) await start(index, replicas)
+  await allReady()
+}
+
+/** As the scheduler does it. */
+async function update(replicas: number): Promise<void> {
+  for (const index of [...nodes.keys()].sort()) {
+    await kill(index)
+    await start(index, replicas, nodes.size + 1)
+    await allReady()
+  }
+}
+
+async function fetch(index: number) {
+  const ask = () => client.ask(pid('state', `s-${index}`), FetchVariable, { name: 'x' }, patient)
+  const outcome = await ask()
+  // The client is on another node, which has to learn of a restart.
+  return !outcome.ok && outcome.error.code === 'DISCONNECTED' ? ask() : outcome
+}
+
+async function read(index: number): Promise<number | undefined> {
+  const fetched = await fetch(index)
+  assert.ok(fetched.ok, JSON.stringify(fetched))
+  return fetched.value.value?.[0]
+}
+
+async function write(index: number, number: number): Promise<void> {
+  const fetched = await fetch(index)
+  assert.ok(fetched.ok, JSON.stringify(fetched))
+  const body = { name: 'x', value: Uint8Array.of(number), version: fetched.value.version }
+  const stored = await client.ask(pid('state', `s-${index}`), StoreVariable, body, patient)
+  assert.ok(stored.ok && stored.value.changed, JSON.stringify(stored))
+}
+
+async function members(): Promise<string | undefined> {
+  const ask = () => client.ask(pid('state-log', 's-0'), Positions, {})
+  await ask()
+  const outcome = await ask()
+  return outcome.ok ? outcome.value.ensemble?.replicas.toSorted().join() : undefined
+}
+
+test('every node serves it, also one without a replica, whichever replica is down', async () => {
+  await begin(4, 3)
+  assert.is(phases(), 'voting,voting,voting,forwarding')
+  for (const lost of [0, 1, 2]) {
+    await write(lost, lost)
+    await kill(lost)
+    for (const index of nodes.keys()) assert.is(await read(index), lost)
+    await start(lost, 3)
+    await allReady()
+  }
+})
+
+test('it grows and shrinks in rolling updates, and removed replicas can return', async () => {
+  await begin(1)
+  await write(0, 7)
+  for (const replicas of [3, 5, 1, 3]) {
+    for (let index = nodes.size; index < replicas; index++) await start(index, replicas)
+    await allReady()
+    await update(replicas)
+    assert.is(await members(), first(replicas))
+    assert.is(await read(nodes.size - 1), 7)
+  }
+  await wipe(0)
+  assert.is(await read(4), 7)
+})
+
+test('the first replica gets the data back after the loss of its disk', async () => {
+  await begin(3)
+  await write(0, 7)
+  await wipe(0)
+  await start(0, 3)
+  await allReady()
+  await kill(1)
+  assert.is(await read(0), 7)
+})
+
+test('empty replicas start no new state while another may have data', async () => {
+  await begin(3)
+  await write(0, 7)
+  await wipe(0)
+  await kill(1, 2)
+  await start(0, 1, 3)
+  const refused = await fetch(0)
+  assert.match(refused.ok ? '' : refused.error.message, /may have data .* s-1 does not answer/)
+  await start(1, 3)
+  await start(2, 3)
+  await allReady()
+  assert.is(await read(0), 7)
+})
+
+test('a minority answers nothing, even beside empty replicas', async () => {
+  await begin(3)
+  await write(0, 7)
+  await wipe(0, 1)
+  await start(0, 3)
+  await start(1, 3)
+  await w.advance(5000)
+  for (const index of nodes.keys()) assert.not.ok((await fetch(index)).ok)
+})
+
+test('a change whose answer is lost is never reported as not made', async () => {
+  await begin(3)
+  await write(1, 1)
+  const fetched = await fetch(1)
+  assert.ok(fetched.ok)
+  const body = { name: 'x', value: Uint8Array.of(2), version: fetched.value.version }
+  const fault: Fault = w.broker.drop(
+    ({ subject, data }) =>
+      subject === 'meseta.pid.s-1.state' &&
+      Buffer.from(data).includes('changed') &&
+      fault.hits === 0,
+  )
+  const stored = await client.ask(pid('state', 's-1'), StoreVariable, body, patient)
+  assert.is(stored.ok ? stored.value : stored.error.code, 'TIMEOUT')
+  assert.is(await read(2), 2)
+})
+
+test('a service without state_replicas cannot have one, and a node by hand keeps it alone', async () => {
+  const children = [replicatedState()]
+  const host = { env: { MESETA_SERVICE: 's' } }
+  const refusal = await w.start('s-9', { children, host }).catch((error: Error) => error.message)
+  assert.match(String(refusal), /needs a service with storage and state_replicas/)
+  await w.start('s-0', { children })
+  await write(0, 7)
+  assert.is(await read(0), 7)
+})
+
+test.run()

@@ -1,0 +1,137 @@
+/** `meseta start ./module` with the built command, wherever the module lies and whatever lies beside it. */
+import { spawnSync } from 'node:child_process'
+import { cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
+import { version } from '../../src/version.ts'
+import { userEnvironment } from '../support/cluster.ts'
+import { installNewestNode } from '../support/newest-node.ts'
+import { assert, suite } from '../support/suite.ts'
+import { temporaryDirectory } from '../support/temp.ts'
+
+const test = suite('modules and copies of packages')
+const root = resolve(import.meta.dirname, '..', '..')
+const newest = (await installNewestNode()) ?? ''
+const nodes = [process.execPath, newest]
+
+type Files = Record<string, string>
+
+function project(files: Files): string {
+  const directory = temporaryDirectory('project')
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(directory, name)), { recursive: true })
+    writeFileSync(join(directory, name), text)
+  }
+  return directory
+}
+
+function run(cwd: string, args: readonly string[], node = process.execPath) {
+  const env = { ...userEnvironment(), NODE_OPTIONS: '' }
+  const { status, stdout, stderr } = spawnSync(node, args, { cwd, env, encoding: 'utf8' })
+  return { status, text: stdout + stderr }
+}
+
+/** The module's help, which shows its summary. */
+function load(files: Files, node?: string) {
+  const args = ['start', `./${Object.keys(files)[0]}`, '--help']
+  return run(project(files), [join(root, 'dist/src/cli/main.js'), ...args], node)
+}
+
+const moduleWith = (code: string, summary: string) => `
+  import { nodeModule, Type } from 'meseta/runtime'
+  ${code}
+  export default nodeModule({ name: 'mine', summary: ${summary}, options: Type.Object({}), children: () => [] })`
+
+/** An installed package whose functions tell where they are from. */
+const copy = (name: string, version: string): Files => ({
+  [`node_modules/${name}/package.json`]: JSON.stringify({
+    version,
+    exports: { '.': './index.cjs', './*': './index.cjs' },
+  }),
+  [`node_modules/${name}/index.cjs`]: `exports.setup = exports.table = 'of the project'`,
+})
+
+const lib = './lib'
+const importsAll: Files = {
+  'module.mjs': moduleWith(
+    `import { table } from 'meseta'
+    import { setup } from 'meseta/xstate'
+    import * as other from '${lib}/other.mjs'
+    import required from '${lib}/required.cjs'`,
+    `'shared: ' + [other, required].flatMap((each) => [each.table === table, each.setup === setup])`,
+  ),
+  'lib/other.mjs': `
+    export { table } from 'meseta/runtime'
+    export { setup } from 'xstate'
+    ${['state', 'log', 'testing', 'protocol'].map((name) => `import 'meseta/${name}'`).join('\n')}
+    import 'typebox/format'`,
+  'lib/required.cjs': `module.exports = { table: require('meseta/runtime').table, setup: require('xstate').setup }`,
+}
+
+test("a module and its files get the command's packages, without a project and beside older copies", () => {
+  for (const node of nodes) {
+    for (const copies of [{}, { ...copy('meseta', '0.3.0'), ...copy('xstate', '5.2.0') }]) {
+      const { text } = load({ ...importsAll, ...copies }, node)
+      assert.match(text, 'shared: true,true,true,true')
+      assert.not.match(text, 'Warning')
+    }
+  }
+})
+
+test("a project keeps an XState that the command's cannot stand in for", () => {
+  for (const version of ['4.38.0', '5.999.0']) {
+    const { text } = load({ ...importsAll, ...copy('xstate', version) })
+    assert.match(text, 'shared: true,false,true,false')
+  }
+})
+
+test('a project with a later Meseta is refused, with both versions', () => {
+  for (const node of nodes) {
+    const { status, text } = load({ ...importsAll, ...copy('meseta', '99.0.0') }, node)
+    assert.match(text, new RegExp(`Meseta 99.0.0 from .*node_modules/meseta.* older ${version}`))
+    assert.match(text, 'npx meseta start')
+    assert.is(status, 2)
+  }
+})
+
+test('a TypeScript module loads where Node strips types, and elsewhere the command says what to do', () => {
+  const typed = moduleWith(`const summary: string = 'typed'`, 'summary')
+  for (const name of ['module.ts', 'module.mts'])
+    assert.match(load({ [name]: typed }, newest).text, /^typed$/m)
+  const { text } = load({ 'module.mts': typed })
+  const strips = (process.features as { typescript?: string }).typescript
+  assert.match(text, strips ? /^typed$/m : /cannot run TypeScript.*module\.mts[\s\S]*Node 22\.18/)
+  assert.match(load({ 'module.mts': 'enum A { b }' }, newest).text, 'Compile the module')
+})
+
+/** A program whose node is from the build, and whose supervised actors are from a copy with that version. */
+function mixed(versionOfCopy: string) {
+  const directory = project({
+    'program.mjs': `
+      import { world } from ${JSON.stringify(join(root, 'dist/src/testing/index.js'))}
+      import { child, supervisor, table } from 'meseta/runtime'
+      const behaviour = table({ label: 'clock', messages: [], handlers: {},
+        init: (_args, cx) => cx.after('once', 100, () => console.log('the timer fired')) })
+      const w = world()
+      const clock = child({ id: 'clock', behaviour, args: undefined })
+      await w.start('a', { children: [supervisor('top', [clock])] })
+      await w.advance(100)`,
+  })
+  const folder = join(directory, 'node_modules', 'meseta')
+  const filter = (path: string) => !/\.(map|ts)$|\/(bundles|ui)$/.test(path)
+  for (const path of ['package.json', 'dist/src'])
+    cpSync(join(root, path), join(folder, path), { recursive: true, filter })
+  symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
+  const edit = `s/version: "${version}"/version: "${versionOfCopy}"/`
+  spawnSync('sh', ['-c', `sed -i '${edit}' dist/src/chunks/*.js`], { cwd: folder })
+  return run(directory, ['program.mjs']).text
+}
+
+test('a node runs actors of another copy of its version, and refuses those of another version', () => {
+  assert.match(mixed(version), 'the timer fired')
+  assert.match(
+    mixed('99.0.0'),
+    `was made with Meseta 99.0.0, but its node runs Meseta ${version}. Use one version`,
+  )
+})
+
+test.run()
