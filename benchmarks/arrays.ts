@@ -12,10 +12,10 @@ import { readFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
-import { ApplyWork, GetJobs, GetRun, type RunState, StartJob } from '../protocol/work.ts'
-import { type ClusterClient, connectCluster } from '../src/cli/cluster/connection.ts'
-import { callScheduler } from '../src/cli/workloads/client.ts'
-import { fileToSend, sendFile } from '../src/cli/workloads/sending.ts'
+import { ApplyWork, GetJobs, GetRun, type RunState, StartJob } from '../protocol/work/index.ts'
+import { type ClusterClient, connectCluster } from '../src/cluster/connection.ts'
+import { callScheduler } from '../src/submit/client.ts'
+import { fileToSend, sendFile } from '../src/submit/sending.ts'
 import {
   agentsAdded,
   type BenchNode,

@@ -9,10 +9,10 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
-import { followFileBytesMax, GetAgents } from '../protocol/operator.ts'
+import { followFileBytesMax, GetAgents } from '../protocol/operator/index.ts'
 import { median, spread } from '../src/bench/statistics.ts'
-import { connectCluster } from '../src/cli/cluster/connection.ts'
-import { followFile } from '../src/cli/cluster/sandbox.ts'
+import { connectCluster } from '../src/cluster/connection.ts'
+import { followFile } from '../src/cluster/sandbox.ts'
 import { agentsAdded, startBenchCluster } from './support/bench-cluster.ts'
 
 const { values: flags } = parseArgs({

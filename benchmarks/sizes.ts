@@ -19,8 +19,8 @@ import Table from 'cli-table3'
 import { decode, encode } from '../protocol/codec.ts'
 import { GetNames } from '../protocol/names.ts'
 import { subjects } from '../protocol/subjects.ts'
-import { GetService, ScaleService } from '../protocol/work.ts'
-import { callScheduler } from '../src/cli/workloads/client.ts'
+import { GetService, ScaleService } from '../protocol/work/index.ts'
+import { callScheduler } from '../src/submit/client.ts'
 import {
   agentsAdded,
   type BenchCluster,

@@ -1,6 +1,6 @@
 /**
  * Generates the AsyncAPI 3 document from the declarations: all messages that frameworks, executors,
- * operators and observers can send and receive. `docs/generate.ts` writes it to a file.
+ * operators and observers can send and receive. `docs/generate/index.ts` writes it to a file.
  */
 
 import type { TSchema } from 'typebox'
@@ -10,16 +10,16 @@ import { executorCalls, executorEvents } from './executor.ts'
 import { Leader } from './leader.ts'
 import type { Message } from './message.ts'
 import { GetNames, NamesChanged } from './names.ts'
-import { agentCalls, masterCalls } from './operator.ts'
+import { agentCalls, masterCalls } from './operator/index.ts'
 import { workEvents } from './routes.ts'
 import { OffersEvent, RescindEvent, schedulerCalls, schedulerEvents } from './scheduler.ts'
 import { defaultCluster, type ExecutorAddress, subjects } from './subjects.ts'
 import { GetTaskLogins } from './task-logins.ts'
 import * as documents from './v1/index.ts'
-import { GetRoutes, workCalls } from './work.ts'
-import { GetCertificate } from './work-certificates.ts'
-import { GetSentFile } from './work-files.ts'
-import { scalingEvents } from './work-scaling.ts'
+import { GetCertificate } from './work/certificates.ts'
+import { GetSentFile } from './work/files.ts'
+import { GetRoutes, workCalls } from './work/index.ts'
+import { scalingEvents } from './work/scaling.ts'
 
 /** Version of the messages, not of the program. Within 1.x fields are only added. */
 const protocolVersion = '1.0.0'

@@ -1,5 +1,5 @@
 /** The DNS names of services and instances. */
-import { roleOfName, shortName } from './work-names.ts'
+import { roleOfName, shortName } from './work/names.ts'
 
 /** ICANN has reserved `.internal` for private use. */
 export const namesZone = 'meseta.internal'

@@ -1,6 +1,6 @@
 /**
  * The catalogue of errors. Every expected failure has a stable code, a message, and advice for the
- * reader. Programs use the codes and never parse messages. `docs/errors.md` is generated from this.
+ * reader. Programs use the codes and never parse messages. `docs/reference/errors.md` is generated from this.
  */
 import Type, { type Static } from 'typebox'
 import { type Err, err } from './result.ts'
@@ -347,7 +347,7 @@ export function errorPage(): string {
     'Every refusal carries one of these codes. A reply with an error is',
     '`{"error": {"code": "...", "message": "...", "details": {...}}}`; `details` has the values in braces below.',
     'Codes are stable, messages are not: programs look at `code` only.',
-    'Generated from `protocol/errors.ts`; `npx tsx docs/generate.ts --write` brings it up to date.',
+    'Generated from `protocol/errors.ts`; `npx tsx docs/generate/index.ts --write` brings it up to date.',
     '',
   ]
   return [...intro, ...rows, ...end].join('\n')

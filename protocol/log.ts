@@ -53,7 +53,7 @@ export type Generations = Static<typeof Generations>
 /**
  * How far a replica has voted since it got its disk, as far as others know: its highest promise for
  * all positions, and the highest position that it accepted. A replica that remembers less runs on
- * an older copy of its disk (actors/log/stale-disk.ts).
+ * an older copy of its disk (actors/log/replica/stale-disk.ts).
  */
 export const Voted = Type.Object({ generation: Uint64, promised: Uint64, end: Uint64 })
 export type Voted = Static<typeof Voted>

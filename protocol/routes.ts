@@ -1,6 +1,6 @@
 /**
  * The routes of services. A service has at most one, with all its rules. Proxies read all routes with GET_ROUTES
- * (protocol/work.ts), and receive each change on `workEvent` (subjects.ts). Changes are published
+ * (protocol/work/index.ts), and receive each change on `workEvent` (subjects.ts). Changes are published
  * at most once, so a proxy also reads all routes periodically.
  */
 import Type, { type Static } from 'typebox'

@@ -1,5 +1,5 @@
 /**
- * Logins of tasks (docs/task-logins.md). The scheduler signs each with a key that it uses once, and
+ * Logins of tasks (docs/develop/task-logins.md). The scheduler signs each with a key that it uses once, and
  * records the public half. A broker accepts a login for as long as its server finds that key in the
  * scheduler's list.
  */

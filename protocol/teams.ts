@@ -1,6 +1,6 @@
 /**
  * Teams and rules. The registry stores them, and the leading master gives them to agents,
- * schedulers and gateways as one policy. docs/teams.md describes what they mean.
+ * schedulers and gateways as one policy. docs/share/teams.md describes what they mean.
  */
 import Type, { type Static } from 'typebox'
 import { named } from './schema.ts'

@@ -23,7 +23,7 @@ import {
 } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import { bundleCommand } from './bundle.mjs'
+import { bundleCommand } from './packages/bundle.mjs'
 
 const root = resolve(import.meta.dirname, '..')
 const forDevelopment = process.argv.includes('--development')

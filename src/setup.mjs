@@ -15,7 +15,15 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { find, fromConda, fromDebian, hasPackage, inTurn, isProgram, say } from './installers.mjs'
+import {
+  find,
+  fromConda,
+  fromDebian,
+  hasPackage,
+  inTurn,
+  isProgram,
+  say,
+} from './packages/installers.mjs'
 
 const NODE_MIN = [20, 19]
 const TRAEFIK = 'traefik==3.7.1'

@@ -2,7 +2,7 @@
 
 import type { RegisterAgent, ReregisterAgent } from '../../protocol/agent.ts'
 import type { Payload } from '../../protocol/message.ts'
-import type { AgentTasks } from '../../protocol/operator.ts'
+import type { AgentTasks } from '../../protocol/operator/index.ts'
 import { abridged, sizeLimits, sizeOf } from '../../protocol/sizes.ts'
 import type { AgentCapabilityType } from '../../protocol/v1/agent.ts'
 import type { Operation } from '../../protocol/v1/offer.ts'

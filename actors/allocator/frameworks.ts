@@ -2,7 +2,7 @@
 
 import type { FrameworkOptions, Share } from '../../protocol/allocator.ts'
 import type { Request } from '../../protocol/v1/framework.ts'
-import { Chain } from '../../src/chain.ts'
+import { Chain } from '../../src/base/chain.ts'
 import { resources } from '../../src/resources/index.ts'
 import { bundleOf } from './bundle.ts'
 import { type Cluster, open } from './cluster.ts'

@@ -1,5 +1,5 @@
 /**
- * What the tasks of a team may have (docs/isolation.md). Pure. The agent takes the settings from its
+ * What the tasks of a team may have (docs/share/isolation.md). Pure. The agent takes the settings from its
  * rules when it launches an executor, and stores them with it.
  */
 

@@ -1,10 +1,10 @@
-/** Asks the scheduler for the files that were sent with a service or job (protocol/work-files.ts). */
+/** Asks the scheduler for the files that were sent with a service or job (protocol/work/files.ts). */
 import { decode, encode } from '../../protocol/codec.ts'
 import type { Failure } from '../../protocol/errors.ts'
 import type { Reply } from '../../protocol/message.ts'
 import { subjects } from '../../protocol/subjects.ts'
-import { CHUNK_BYTES, GetSentFile, sentFileOf } from '../../protocol/work-files.ts'
-import { filesOfVolume } from '../../protocol/work-task-files.ts'
+import { CHUNK_BYTES, GetSentFile, sentFileOf } from '../../protocol/work/files.ts'
+import { filesOfVolume } from '../../protocol/work/task-files.ts'
 import type { Context, Outcome } from '../../src/runtime/index.ts'
 import { type ContainerConfig, roleOf } from './config.ts'
 import type { IsolatorContext } from './isolator.ts'

@@ -9,10 +9,10 @@ import { agentToExecutor, ExecutorEnded, ReportStatus } from '../../protocol/con
 import { ok, type Result } from '../../protocol/result.ts'
 import type { TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
+import { hex, uuidBytes } from '../../src/base/uuid.ts'
 import { inputOf, withoutInput } from '../../src/containers/exec/input.ts'
 import type { ChildSpec, Context } from '../../src/runtime/index.ts'
 import { statechart } from '../../src/runtime/index.ts'
-import { hex, uuidBytes } from '../../src/uuid.ts'
 import {
   type ContainerEvents,
   launch,

@@ -4,9 +4,9 @@ import { type executor as api, encode, subjects } from '../../protocol/index.ts'
 import { excessText } from '../../protocol/sizes.ts'
 import type { TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
+import { uuidBytes } from '../../src/base/uuid.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { hasLost, unseal } from '../../src/security/secrets/index.ts'
-import { uuidBytes } from '../../src/uuid.ts'
 import { addressOf, type CustomState, idsOf } from './custom-state.ts'
 
 /** Returns why the event could not be sent. */

@@ -22,11 +22,11 @@ import type { ContainerInfo } from '../../protocol/v1/container.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
 import { isTerminal, type TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
+import { uuidBytes } from '../../src/base/uuid.ts'
 import { isPersistentVolume } from '../../src/resources/index.ts'
 import { linkOfVolume } from '../../src/resources/service-storage.ts'
 import type { ChildSpec, Context, Pid } from '../../src/runtime/index.ts'
 import { table } from '../../src/runtime/index.ts'
-import { uuidBytes } from '../../src/uuid.ts'
 import {
   type ContainerPaths,
   destroy,

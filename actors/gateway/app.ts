@@ -4,7 +4,7 @@
  */
 import { Hono } from 'hono'
 import { failure } from '../../protocol/errors.ts'
-import { GetHealth } from '../../protocol/operator.ts'
+import { GetHealth } from '../../protocol/operator/index.ts'
 import type { VersionInfo } from '../../protocol/v1/agent.ts'
 import { contextForLogin } from './access/viewers.ts'
 import { askMaster } from './cluster/ask-master.ts'

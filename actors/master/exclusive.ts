@@ -3,7 +3,7 @@
  * same calls as the cluster's leader.
  */
 import type { Reply } from '../../protocol/message.ts'
-import type { GetMaster } from '../../protocol/operator.ts'
+import type { GetMaster } from '../../protocol/operator/index.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import type { ClusterView, RunningView } from '../../src/runtime/module.ts'
 

@@ -5,7 +5,7 @@
  */
 import { agentToMaster } from '../../protocol/agent.ts'
 import type { Message } from '../../protocol/message.ts'
-import { masterCalls } from '../../protocol/operator.ts'
+import { masterCalls } from '../../protocol/operator/index.ts'
 import { schedulerCalls } from '../../protocol/scheduler.ts'
 import { type Context, inSlices } from '../../src/runtime/index.ts'
 

@@ -1,6 +1,6 @@
 /** The proxy's counts as Prometheus' families, named as those of the gateway. */
 
-import { type Family, type Sample, single } from '../../src/exposition.ts'
+import { type Family, type Sample, single } from '../../src/metrics/prometheus.ts'
 import { latencyBuckets, type VersionMetrics } from '../../src/proxy/metrics.ts'
 import type { ProxyServer } from '../../src/proxy/server.ts'
 

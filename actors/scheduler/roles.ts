@@ -6,7 +6,7 @@ import { decode, encode } from '../../protocol/codec.ts'
 import type { ErrorReply } from '../../protocol/errors.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import type { FrameworkInfo } from '../../protocol/v1/index.ts'
-import { roleOfName } from '../../protocol/work-names.ts'
+import { roleOfName } from '../../protocol/work/names.ts'
 import type { Driver } from '../../src/framework/index.ts'
 import type { Context } from '../../src/runtime/index.ts'
 

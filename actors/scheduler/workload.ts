@@ -3,7 +3,7 @@
 import type { TaskStatus } from '../../protocol/v1/index.ts'
 import type { Template } from '../../src/workloads/spec.ts'
 import type { TaskGroup } from './placement/groups.ts'
-import type { VolumeBinding } from './services/storage.ts'
+import type { VolumeBinding } from './services/storage/storage.ts'
 import type { TaskRecord } from './task-records.ts'
 
 export interface IdempotencyRecord {

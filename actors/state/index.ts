@@ -1,4 +1,4 @@
-/** States: named variables in a replicated log. `meseta start state` hosts one. Guide: docs/log.md. */
+/** States: named variables in a replicated log. `meseta start state` hosts one. Guide: docs/develop/log.md. */
 import Type from 'typebox'
 import { nodeModule } from '../../src/runtime/index.ts'
 import { log, logOptions, logSettings } from '../log/index.ts'

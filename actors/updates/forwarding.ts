@@ -9,8 +9,8 @@ import {
   UpdateStored,
 } from '../../protocol/updates.ts'
 import { isTerminal } from '../../protocol/v1/status.ts'
+import { hex } from '../../src/base/uuid.ts'
 import type { Context, Pid, Store, StoreOperation } from '../../src/runtime/index.ts'
-import { hex } from '../../src/uuid.ts'
 import * as streams from './streams.ts'
 
 export interface UpdatesArgs {

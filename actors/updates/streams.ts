@@ -1,8 +1,8 @@
 /** The streams of statuses as data: stored statuses, those in flight, and the effect of an acknowledgement. */
 import { pack, unpack } from '../../protocol/codec.ts'
 import { isTerminal, type TaskStatus } from '../../protocol/v1/status.ts'
+import { hex } from '../../src/base/uuid.ts'
 import type { StoreOperation } from '../../src/runtime/index.ts'
-import { hex } from '../../src/uuid.ts'
 
 export interface Stream {
   readonly framework: string

@@ -3,8 +3,8 @@ import type { Profile } from '../../src/bench/hosts.ts'
 import { type CaseResult, type Plan, runPlan } from '../../src/bench/plan.ts'
 import { onThisHost } from '../../src/bench/testbed.ts'
 import { type Report, renderReport, reportOf } from '../../src/cli/commands/bench/report.ts'
-import { freePort } from '../../src/cli/commands/up/occupied.ts'
-import { systemTerminal } from '../../src/cli/output/terminal.ts'
+import { freePort } from '../../src/host/up/occupied.ts'
+import { systemTerminal } from '../../src/terminal/terminal.ts'
 
 /** @param directory where the part writes a CPU profile, if anywhere */
 export async function measurePlan(

@@ -6,8 +6,8 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { killProcessesIn } from '../../src/cli/commands/up/leftovers.ts'
-import { freePort } from '../../src/cli/commands/up/occupied.ts'
+import { killProcessesIn } from '../../src/host/up/leftovers.ts'
+import { freePort } from '../../src/host/up/occupied.ts'
 import { installedFile } from '../../src/installed.ts'
 import { type BenchCluster, type BenchNode, startBenchCluster } from './bench-cluster.ts'
 

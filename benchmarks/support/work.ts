@@ -1,8 +1,8 @@
 /** Calls to the scheduler of services and jobs. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { ApplyWork, GetServices } from '../../protocol/work.ts'
-import { type ClusterClient, connectCluster } from '../../src/cli/cluster/connection.ts'
-import { callScheduler } from '../../src/cli/workloads/client.ts'
+import { ApplyWork, GetServices } from '../../protocol/work/index.ts'
+import { type ClusterClient, connectCluster } from '../../src/cluster/connection.ts'
+import { callScheduler } from '../../src/submit/client.ts'
 import type { BenchCluster } from './bench-cluster.ts'
 
 /** Resolves when a scheduler leads. */

@@ -4,7 +4,7 @@
 //     cmake -B build && cmake --build build
 //     build/framework NAME COUNT COMMAND
 //
-// Meseta's docs/scheduler-api.md explains each step.
+// Meseta's docs/develop/scheduler-api.md explains each step.
 
 #include <algorithm>
 #include <atomic>

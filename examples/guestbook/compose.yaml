@@ -1,5 +1,5 @@
 # A guestbook: nginx in front of a web program, which uses PostgreSQL and Redis.
-# docs/compose.md walks through it.
+# docs/start/compose.md walks through it.
 
 services:
   nginx:

@@ -3,8 +3,8 @@
     pip install -r requirements.txt
     python framework.py NAME COUNT COMMAND
 
-Meseta's docs/scheduler-api.md explains each step. As a service or job with a login of its own,
-it takes its id, its role and its user from the environment (docs/task-logins.md).
+Meseta's docs/develop/scheduler-api.md explains each step. As a service or job with a login of its own,
+it takes its id, its role and its user from the environment (docs/develop/task-logins.md).
 """
 
 import asyncio

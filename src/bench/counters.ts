@@ -1,7 +1,7 @@
 /** What frameworks have done on a benchmark's cluster, by the metrics of its master. */
 import { decode, encode } from '../../protocol/codec.ts'
 import type { Reply } from '../../protocol/message.ts'
-import type { GetMetrics } from '../../protocol/operator.ts'
+import type { GetMetrics } from '../../protocol/operator/index.ts'
 import { defaultCluster, subjects } from '../../protocol/subjects.ts'
 import { terminalTaskStates } from '../../protocol/v1/status.ts'
 import { readList } from '../paging/reading.ts'

@@ -1,5 +1,5 @@
 /** What one command line must know of all commands. The build writes it down, so that none has to load them all. */
-import type { SectionKeys } from './options/config-file.ts'
+import type { SectionKeys } from '../settings/config-file.ts'
 
 export interface Catalog {
   /** The lines of `meseta --help`. */

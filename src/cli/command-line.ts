@@ -1,10 +1,16 @@
 /** Runs one command line, from its arguments to its exit code. */
 
 import { CommanderError } from 'commander'
+import {
+  CommandError,
+  codeOf,
+  describeError,
+  exitCodeFor,
+  exitCodes,
+} from '../base/command-error.ts'
+import { plainTextTerminal } from '../terminal/plain-text.ts'
+import { systemTerminal, type Terminal } from '../terminal/terminal.ts'
 import type { Catalog } from './catalog.ts'
-import { CommandError, codeOf, describeError, exitCodeFor, exitCodes } from './errors.ts'
-import { plainTextTerminal } from './output/plain-text.ts'
-import { systemTerminal, type Terminal } from './output/terminal.ts'
 import { buildProgram, catalogOf, commandsFor } from './program.ts'
 
 /** Runs it, and resolves with the exit code once all output has been written. */
@@ -52,7 +58,7 @@ async function advised(
 ): Promise<unknown> {
   const codes = ['NO_LEADER', 'NO_SCHEDULER', 'CONNECTION_FAILED']
   if (!(error instanceof CommandError) || !codes.includes(error.code)) return error
-  return import('./daemon/advice.ts')
+  return import('../host/daemon/advice.ts')
     .then(({ withAdviceOnServers }) => withAdviceOnServers(error, argv, env))
     .catch(() => error)
 }

@@ -15,7 +15,7 @@ const commands: Readonly<Record<string, () => Promise<CliCommand>>> = {
   start: async () => (await import('./commands/start/index.ts')).startCommand,
   run: async () => (await import('./commands/run/index.ts')).runCommand,
   service: async () => (await import('./commands/service/index.ts')).serviceCommand,
-  job: async () => (await import('./commands/job.ts')).jobCommand,
+  job: async () => (await import('./commands/job/index.ts')).jobCommand,
   queue: async () => (await import('./commands/queue.ts')).queueCommand,
   mpi: async () => (await import('./commands/mpi/index.ts')).mpiCommand,
   spark: async () => (await import('./commands/spark/index.ts')).sparkCommand,

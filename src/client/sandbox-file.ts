@@ -3,7 +3,7 @@
  * when the reader has consumed one. Works over any transport.
  */
 import type { Payload, Reply } from '../../protocol/message.ts'
-import { type FollowFile, followFileBytesMax as partBytes } from '../../protocol/operator.ts'
+import { type FollowFile, followFileBytesMax as partBytes } from '../../protocol/operator/index.ts'
 
 /** Sends a FOLLOW_FILE to the agent. */
 export type FollowCall = (

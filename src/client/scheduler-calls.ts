@@ -1,5 +1,5 @@
 /**
- * Calls to the scheduler of services and jobs (protocol/work.ts), for commands and the gateway. An
+ * Calls to the scheduler of services and jobs (protocol/work/index.ts), for commands and the gateway. An
  * answer is lost if its broker or the scheduler dies. A change is then repeated until it is
  * answered. It takes effect once, because the scheduler knows it by its id.
  */

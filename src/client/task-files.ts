@@ -3,7 +3,7 @@
  * restarts and when newer ones replace them, but their sandboxes remain on the agents.
  */
 import type { AgentInfo } from '../../protocol/v1/agent.ts'
-import { partTaskId } from '../../protocol/work-names.ts'
+import { partTaskId } from '../../protocol/work/names.ts'
 import { type FollowCall, readParts } from './sandbox-file.ts'
 
 /** What the scheduler of services and jobs remembers of a task. */

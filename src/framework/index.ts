@@ -1,4 +1,4 @@
-/** The SDK for framework authors. Guide: docs/frameworks.md. */
+/** The SDK for framework authors. Guide: docs/develop/frameworks.md. */
 export { type Connected, connectScheduler, type SchedulerConnectOptions } from './connect.ts'
 export { CallError, Driver } from './driver.ts'
 export {

@@ -1,4 +1,4 @@
-/** A replicated log, for programs. Guide: docs/log.md. */
+/** A replicated log, for programs. Guide: docs/develop/log.md. */
 import { Append, CatchUp, Elect, Positions, Read, Resign, Truncate } from '../../protocol/log.ts'
 import { pid } from '../runtime/index.ts'
 import { connectAsker } from './asking.ts'

@@ -1,4 +1,4 @@
-/** The operator API, for programs. Guide: docs/operator-api.md; calls: protocol/operator.ts. */
+/** The operator API, for programs. Guide: docs/develop/operator-api.md; calls: protocol/operator/index.ts. */
 import type { Reply } from '../../protocol/message.ts'
 import {
   type AgentCall,
@@ -6,7 +6,7 @@ import {
   isList,
   type MasterCall,
   masterCalls,
-} from '../../protocol/operator.ts'
+} from '../../protocol/operator/index.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import { askList, askOnce } from '../client/operator-calls.ts'
 import { connectAsker } from './asking.ts'

@@ -1,4 +1,4 @@
-/** The variables of a state, for programs. Guide: docs/log.md. */
+/** The variables of a state, for programs. Guide: docs/develop/log.md. */
 import {
   ExpungeVariable,
   FetchVariable,

@@ -2,7 +2,7 @@
 import packets, { type Answer, type Packet } from 'dns-packet'
 import { domainNameOf, domainOf, namesZone } from '../../protocol/domains.ts'
 import type { NameEntry, NameTable } from '../../protocol/names.ts'
-import { roleOfName } from '../../protocol/work-names.ts'
+import { roleOfName } from '../../protocol/work/names.ts'
 import { addressIn } from './range.ts'
 
 /** Addresses last, so this only matters after a name has been given to another service. */

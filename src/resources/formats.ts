@@ -6,7 +6,7 @@
  * outgoing ones are written in the format that their reader understands.
  */
 import type { ReservationInfo, Resource } from '../../protocol/v1/resources.ts'
-import { extended } from '../extended.ts'
+import { extended } from '../base/extended.ts'
 
 /**
  * `post` for frameworks with RESERVATION_REFINEMENT, `pre` for those without, `endpoint` for

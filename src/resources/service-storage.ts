@@ -1,6 +1,6 @@
 /** Recognises the reservations and volumes that the scheduler makes for services with storage. */
 import type { ReservationInfo, Resource } from '../../protocol/v1/index.ts'
-import { homeLabel } from '../../protocol/work.ts'
+import { homeLabel } from '../../protocol/work/index.ts'
 
 /** The name of the service, the index of the instance, and a random part. */
 const instanceId = /^.+-\d+-[0-9a-f]{8}$/

@@ -1,4 +1,4 @@
-/** The actor runtime, a separate library. Its contract: docs/runtime.md. */
+/** The actor runtime, a separate library. Its contract: docs/develop/runtime.md. */
 export {
   type Behaviour,
   type ChildSpec,

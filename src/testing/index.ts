@@ -1,4 +1,4 @@
-/** Tests actors without a broker or real time, with faults on demand. Guide: docs/runtime.md. */
+/** Tests actors without a broker or real time, with faults on demand. Guide: docs/develop/runtime.md. */
 
 export {
   type MemoryPorts,

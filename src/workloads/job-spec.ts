@@ -1,5 +1,5 @@
 /** The document of a job (spec.ts). */
-import { sentFileOf } from '../../protocol/work-files.ts'
+import { sentFileOf } from '../../protocol/work/files.ts'
 import {
   duration,
   flag,

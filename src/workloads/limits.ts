@@ -1,4 +1,4 @@
-/** Limits on documents. docs/services.md states them. */
+/** Limits on documents. docs/run/services.md states them. */
 import { isTable } from './literal.ts'
 
 const MB = 1024 * 1024

@@ -1,5 +1,5 @@
 /** How the number of instances of a service follows their load, or the demand of an engine. */
-import { qualifyName, roleOfName } from '../../protocol/work-names.ts'
+import { qualifyName, roleOfName } from '../../protocol/work/names.ts'
 import {
   duration,
   type Field,

@@ -9,7 +9,7 @@
  * Sizes are converted to MB, and durations to seconds.
  */
 import { err, ok } from '../../protocol/result.ts'
-import { qualifyName, roleOfName } from '../../protocol/work-names.ts'
+import { qualifyName, roleOfName } from '../../protocol/work/names.ts'
 import {
   type Field,
   type FieldError,

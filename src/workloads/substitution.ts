@@ -4,7 +4,7 @@
  * rest of a file keeps its encoding and its line ends.
  */
 import { err, ok, type Result } from '../../protocol/result.ts'
-import { FILES_BYTES_MAX, type PackedEntry } from '../../protocol/work-task-files.ts'
+import { FILES_BYTES_MAX, type PackedEntry } from '../../protocol/work/task-files.ts'
 import { nearest } from '../input/suggestions.ts'
 
 const reference = /\$\$\{|\$\{(?:([A-Za-z_]\w*)(?::-((?:(?!\$\{)[^}\n])*))?\})?/g

@@ -1,11 +1,11 @@
 /**
  * The field `files`: what a task finds at each path when it starts. A source is a path while a command
- * reads the document. The command sends what is there (protocol/work-files.ts), so the scheduler gets
+ * reads the document. The command sends what is there (protocol/work/files.ts), so the scheduler gets
  * only addresses.
  */
 import { posix } from 'node:path'
 import { err, ok } from '../../protocol/result.ts'
-import { sentFileOf } from '../../protocol/work-files.ts'
+import { sentFileOf } from '../../protocol/work/files.ts'
 import {
   anyText,
   type Field,

@@ -39,7 +39,7 @@ export const ROLE = new RegExp(`^${ROLE_SOURCE}$`)
 export const ROLE_TAKES =
   'a role, as in shop or eng/web: up to 4 parts of up to 32 letters, digits, "-", "_" and "."'
 
-/** A name that may begin with its role (protocol/work-names.ts). */
+/** A name that may begin with its role (protocol/work/names.ts). */
 export const FULL_NAME = new RegExp(`^(?:${ROLE_SOURCE}/)?${NAME_SOURCE}$`)
 
 export const name = text(`a name: ${NAME_TAKES}`, FULL_NAME)

@@ -4,7 +4,7 @@
  */
 
 import { stringify } from 'smol-toml'
-import { hasControls } from '../control-characters.ts'
+import { hasControls } from '../base/control-characters.ts'
 import { isTable } from './literal.ts'
 
 export function tomlKey(key: string): string {

@@ -1,4 +1,4 @@
-/** An agent that is stopped in order, and its tasks. See docs/agents.md. */
+/** An agent that is stopped in order, and its tasks. See docs/operate/agents.md. */
 import { ShutdownAgent, ShutdownFramework } from '../../protocol/agent.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { AgentLab } from '../support/agent-lab.ts'

@@ -1,7 +1,7 @@
 import type { TopMessage } from '../../actors/gateway/v1/protobuf/index.ts'
 import { executorCalls } from '../../protocol/executor.ts'
 import type { Message } from '../../protocol/message.ts'
-import { agentCalls, masterCalls } from '../../protocol/operator.ts'
+import { agentCalls, masterCalls } from '../../protocol/operator/index.ts'
 import { AcceptCall, SubscribeCall, schedulerCalls } from '../../protocol/scheduler.ts'
 import {
   bytesOf,

@@ -1,5 +1,5 @@
 import { encode } from '../../protocol/codec.ts'
-import { checkOffers } from '../../src/cli/doctor/offers.ts'
+import { checkOffers } from '../../src/host/doctor/offers.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'
 

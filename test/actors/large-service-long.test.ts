@@ -1,4 +1,4 @@
-import { groupBy } from '../../src/group-by.ts'
+import { groupBy } from '../../src/base/group-by.ts'
 import { small, withAgents } from '../support/simulated-fleet.ts'
 import { assert, suite } from '../support/suite.ts'
 

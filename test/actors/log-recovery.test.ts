@@ -1,5 +1,5 @@
 import { log } from '../../actors/log/index.ts'
-import { recordKey } from '../../actors/log/records.ts'
+import { recordKey } from '../../actors/log/replica/records.ts'
 import { CatchUp, Initialize, Positions, PromiseRequest, Read } from '../../protocol/log.ts'
 import { stream } from '../../src/adapters/index.ts'
 import type { MemoryStorage } from '../../src/adapters/memory/memory-store.ts'

@@ -1,4 +1,4 @@
-import { recordKey } from '../../actors/log/records.ts'
+import { recordKey } from '../../actors/log/replica/records.ts'
 import {
   Demoted,
   Elect,

@@ -1,6 +1,6 @@
 /** Operators read long lists page by page. Rules: protocol/paging.ts. */
 import { decode, encode } from '../../protocol/codec.ts'
-import { isList, joinPages, masterCalls } from '../../protocol/operator.ts'
+import { isList, joinPages, masterCalls } from '../../protocol/operator/index.ts'
 import type { Task } from '../../protocol/v1/index.ts'
 import {
   type Document,

@@ -1,5 +1,5 @@
 /** EXPLAIN_OFFERS: why a framework is offered each agent, or is not. */
-import { ExplainOffers } from '../../protocol/operator.ts'
+import { ExplainOffers } from '../../protocol/operator/index.ts'
 import { type Document, masterWorld, type TestFramework } from '../support/master-world.ts'
 import { assert, suite } from '../support/suite.ts'
 

@@ -3,7 +3,7 @@ import { followNames } from '../../actors/names/following.ts'
 import { assignAddresses } from '../../actors/scheduler/names/addresses.ts'
 import { decode } from '../../protocol/codec.ts'
 import { keyOfEntry } from '../../protocol/names.ts'
-import { namesWarning } from '../../src/cli/workloads/service-names.ts'
+import { namesWarning } from '../../src/submit/service-names.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'
 

@@ -1,6 +1,6 @@
 /** The scheduler keeps the files of a service as long as one of its versions has them. */
 import { createHash } from 'node:crypto'
-import { packEntries } from '../../protocol/work-task-files.ts'
+import { packEntries } from '../../protocol/work/task-files.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'
 

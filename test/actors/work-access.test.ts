@@ -1,6 +1,6 @@
 /** The rules of the masters apply to services and jobs, in the name of the caller. */
 import type { Resource } from '../../protocol/v1/index.ts'
-import type { WorkCall } from '../../protocol/work.ts'
+import type { WorkCall } from '../../protocol/work/index.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'
 

@@ -7,7 +7,7 @@ import type { Cluster } from './cluster.ts'
 const password = 'open-sesame'
 const psql = `env PGPASSWORD=${password} $(ls /usr/lib/postgresql/*/bin/psql | tail -1) -h 127.0.0.1 -U postgres -Atq -v ON_ERROR_STOP=1`
 
-/** The database is that of docs/databases.md. The job has no retries, so any second start is a fault. */
+/** The database is that of docs/run/databases.md. The job has no retries, so any second start is a fault. */
 const document = (client: Host) => `
 [service.database]
 user = "postgres"

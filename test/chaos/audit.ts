@@ -2,8 +2,8 @@
  * Checks after a chaos run. Each returns sentences about what is wrong, and none if all is well.
  */
 import { existsSync, readFileSync } from 'node:fs'
-import { GetAgents } from '../../protocol/operator.ts'
-import type { ClusterClient } from '../../src/cli/cluster/connection.ts'
+import { GetAgents } from '../../protocol/operator/index.ts'
+import type { ClusterClient } from '../../src/cluster/connection.ts'
 import type { TaskRecord } from './workload.ts'
 
 export interface TaskAudit {

@@ -1,6 +1,6 @@
 /** Finds the leader, by asking it. */
 import { Leader as LeaderAnswer } from '../../protocol/leader.ts'
-import type { ClusterClient } from '../../src/cli/cluster/connection.ts'
+import type { ClusterClient } from '../../src/cluster/connection.ts'
 import { parsePid } from '../../src/runtime/index.ts'
 import { until } from '../support/wait.ts'
 

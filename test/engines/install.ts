@@ -21,7 +21,7 @@ import {
   hasPackage,
   inTurn,
   say,
-} from '../../src/installers.mjs'
+} from '../../src/packages/installers.mjs'
 import { prefixOf } from './programs.ts'
 
 const lists = join(import.meta.dirname, 'programs')

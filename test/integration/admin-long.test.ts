@@ -1,6 +1,6 @@
 /** Agents out of service, quotas and weights through the command, on real processes. */
 import { execFile } from 'node:child_process'
-import { GetAgent } from '../../protocol/operator.ts'
+import { GetAgent } from '../../protocol/operator/index.ts'
 import { clusterFor, mesetaCommand, userEnvironment } from '../support/cluster.ts'
 import { type Ended, meseta } from '../support/meseta.ts'
 import { assert, suite } from '../support/suite.ts'

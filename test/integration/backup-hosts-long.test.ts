@@ -1,4 +1,4 @@
-/** A secure cluster moves to a new server by its backup, as docs/backup.md says. */
+/** A secure cluster moves to a new server by its backup, as docs/operate/backup.md says. */
 import { Hosts, hostsProblem } from '../support/hosts/index.ts'
 import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'

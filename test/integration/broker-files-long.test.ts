@@ -10,7 +10,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
-import { checkAuthority } from '../../src/cli/doctor/authority.ts'
+import { checkAuthority } from '../../src/host/doctor/authority.ts'
 import { meseta } from '../support/meseta.ts'
 import { brokerAddress, Secured } from '../support/secured.ts'
 import { assert, suite } from '../support/suite.ts'

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { decode } from '../../protocol/codec.ts'
-import { GetAgents, GetFrameworks } from '../../protocol/operator.ts'
+import { GetAgents, GetFrameworks } from '../../protocol/operator/index.ts'
 import type { Offer } from '../../protocol/v1/offer.ts'
 import { type TaskStatus, terminalTaskStates } from '../../protocol/v1/status.ts'
 import {

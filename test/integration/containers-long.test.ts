@@ -11,7 +11,7 @@ import {
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
-import { processesIn } from '../../src/cli/commands/up/leftovers.ts'
+import { processesIn } from '../../src/host/up/leftovers.ts'
 import { ContainerLab } from '../support/container-lab.ts'
 import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'

@@ -1,4 +1,4 @@
-/** The Dask cluster of docs/parallel.md, as the page has it but for the number of workers. */
+/** The Dask cluster of docs/run/parallel.md, as the page has it but for the number of workers. */
 import { existsSync } from 'node:fs'
 import { hostsProblem } from '../support/hosts/index.ts'
 import { exampleOf, upOnHost } from '../support/hosts/up.ts'

@@ -1,4 +1,4 @@
-/** The databases of docs/databases.md, as the page has them but for the size of their volumes. */
+/** The databases of docs/run/databases.md, as the page has them but for the size of their volumes. */
 import { existsSync } from 'node:fs'
 import { hostsProblem } from '../support/hosts/index.ts'
 import { exampleOf, upOnHost } from '../support/hosts/up.ts'

@@ -48,7 +48,7 @@ test('authors test their actors without a broker', async () => {
 })
 
 test('the statechart of the manual passes its test', async () => {
-  const page = readFileSync(join(root, 'docs', 'statecharts.md'), 'utf8')
+  const page = readFileSync(join(root, 'docs', 'develop', 'statecharts.md'), 'utf8')
   for (const [, name, code] of page.matchAll(/ as `(\S+\.mjs)`[\s\S]*?```js\n([\s\S]*?)```/g))
     writeFileSync(join(copies, name), code)
   const lines = await run(copies, 'lock.test.mjs')

@@ -1,8 +1,8 @@
 /** An executor that speaks HTTP keeps its task while its agent restarts. */
 import { readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { freePort } from '../../src/cli/commands/up/occupied.ts'
 import { type Connected, connectScheduler, Room } from '../../src/framework/index.ts'
+import { freePort } from '../../src/host/up/occupied.ts'
 import { clusterFor } from '../support/cluster.ts'
 import { startGateway, type TestGateway } from '../support/gateway.ts'
 import { assert, suite } from '../support/suite.ts'

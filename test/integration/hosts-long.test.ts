@@ -145,7 +145,7 @@ onHosts(
 )
 
 onHosts('so does MPICH, and Ctrl-C ends its ranks on all hosts', slow, async () => {
-  // It does not run to its end, because Debian's MPICH may hang there. See docs/parallel.md.
+  // It does not run to its end, because Debian's MPICH may hang there. See docs/run/parallel.md.
   const command = server.start(`exec env ${operator} mpi -n 3 --cpus 1 ring-mpich wait`)
   await command.says(/(got.*\n.*){3}/)
   assert.equal(ringOf(command.stdout), ring)

@@ -1,4 +1,4 @@
-/** PostgreSQL in an image with a working directory of its own, as docs/databases.md runs it. */
+/** PostgreSQL in an image with a working directory of its own, as docs/run/databases.md runs it. */
 import { execFile, execFileSync } from 'node:child_process'
 import {
   copyFileSync,
@@ -72,7 +72,7 @@ withServer('it keeps its rows through a restart', { timeoutMs: 400_000 }, async 
   const scheduler = begin('start', 'scheduler', '--work-dir', join(directory, 'scheduler'))
   try {
     await scheduler.says(/became the leading scheduler/)
-    const page = readFileSync(join(import.meta.dirname, '../../docs/databases.md'), 'utf8')
+    const page = readFileSync(join(import.meta.dirname, '../../docs/run/databases.md'), 'utf8')
     const { service } = parse(/\[service\.db\][^`]+/.exec(page)[0])
     const db = {
       ...service.db,

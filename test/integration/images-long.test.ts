@@ -9,7 +9,7 @@ import {
 } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
-import { homeLabel } from '../../protocol/work.ts'
+import { homeLabel } from '../../protocol/work/index.ts'
 import { ContainerLab, type LabTask } from '../support/container-lab.ts'
 import { dockerArchive, hasImages } from '../support/image.ts'
 import { registryWith } from '../support/registry.ts'

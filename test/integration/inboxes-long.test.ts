@@ -1,7 +1,7 @@
 /** Who receives the answers to a login, on a real broker. */
 
 import { systemClock } from '../../src/adapters/index.ts'
-import { checkAuthority } from '../../src/cli/doctor/authority.ts'
+import { checkAuthority } from '../../src/host/doctor/authority.ts'
 import type { Connection } from '../../src/runtime/ports.ts'
 import { Requests } from '../../src/runtime/remote/requests.ts'
 import { Authority } from '../../src/security/broker/authority.ts'

@@ -1,4 +1,4 @@
-/** New keys for a cluster that was set up by hand, as docs/keys.md says. */
+/** New keys for a cluster that was set up by hand, as docs/operate/keys.md says. */
 import { appendFileSync, copyFileSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { meseta, Running } from '../support/meseta.ts'

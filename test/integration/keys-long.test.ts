@@ -1,4 +1,4 @@
-/** New keys and a restore on real hosts, as docs/keys.md and docs/backup.md say. One cluster serves all tests. */
+/** New keys and a restore on real hosts, as docs/operate/keys.md and docs/operate/backup.md say. One cluster serves all tests. */
 import { type Host, Hosts, hostsProblem } from '../support/hosts/index.ts'
 import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'

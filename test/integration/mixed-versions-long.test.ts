@@ -1,11 +1,11 @@
 /** Masters, agents and frameworks of release 0.1.0 and of this one in one cluster, replaced one by one under running tasks. */
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
-import { GetTasks } from '../../protocol/operator.ts'
+import { GetTasks } from '../../protocol/operator/index.ts'
 import type { Offer } from '../../protocol/v1/index.ts'
-import { processesIn } from '../../src/cli/commands/up/leftovers.ts'
 import type * as framework from '../../src/framework/index.ts'
 import * as present from '../../src/framework/index.ts'
+import { processesIn } from '../../src/host/up/leftovers.ts'
 import { clusterFor, mesetaCommand } from '../support/cluster.ts'
 import { type Release, release } from '../support/released.ts'
 import { assert, suite } from '../support/suite.ts'

@@ -1,14 +1,14 @@
 /** Containers inside the container of a task, on a real agent: how long they live, and how long it knows their ends. */
 import { join } from 'node:path'
-import { GetAgents } from '../../protocol/operator.ts'
 import {
   KillContainer,
   LaunchContainer,
   LaunchNestedContainer,
   WaitContainer,
   WaitNestedContainer,
-} from '../../protocol/operator-containers.ts'
-import { processesIn } from '../../src/cli/commands/up/leftovers.ts'
+} from '../../protocol/operator/containers.ts'
+import { GetAgents } from '../../protocol/operator/index.ts'
+import { processesIn } from '../../src/host/up/leftovers.ts'
 import { clusterFor } from '../support/cluster.ts'
 import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'

@@ -1,7 +1,7 @@
 /** The registry outlives all masters: in a file, and in new masters of another number. */
 import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { GetAgents, GetMaster } from '../../protocol/operator.ts'
+import { GetAgents, GetMaster } from '../../protocol/operator/index.ts'
 import { clusterFor } from '../support/cluster.ts'
 import { meseta } from '../support/meseta.ts'
 import { assert, suite } from '../support/suite.ts'

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { GetExecutors, GetState, GetTasks } from '../../protocol/operator.ts'
+import { GetExecutors, GetState, GetTasks } from '../../protocol/operator/index.ts'
 import type { Offer } from '../../protocol/v1/offer.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { connectScheduler } from '../../src/framework/index.ts'

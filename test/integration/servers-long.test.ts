@@ -1,4 +1,4 @@
-/** One command a host, on real hosts with systemd. The first test follows docs/servers.md. */
+/** One command a host, on real hosts with systemd. The first test follows docs/operate/servers.md. */
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { type Host, Hosts, hostsProblem } from '../support/hosts/index.ts'
@@ -9,7 +9,7 @@ const test = suite('servers')
 const onHosts = hostsProblem() === undefined ? test : test.skip
 const slow = { timeoutMs: 900_000 }
 const patiently = { timeoutMs: 300_000, intervalMs: 3000 }
-const manual = readFileSync(resolve(import.meta.dirname, '../../docs/servers.md'), 'utf8')
+const manual = readFileSync(resolve(import.meta.dirname, '../../docs/operate/servers.md'), 'utf8')
 
 let hosts: Hosts
 let [h1, h2, h3, h4, h5, h6] = [] as unknown as [Host, Host, Host, Host, Host, Host]

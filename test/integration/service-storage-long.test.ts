@@ -1,7 +1,7 @@
 /** The data of a service, while its agent leaves and returns under new ids. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { GetAgents, GetHealth } from '../../protocol/operator.ts'
+import { GetAgents, GetHealth } from '../../protocol/operator/index.ts'
 import { clusterFor } from '../support/cluster.ts'
 import { meseta, Running } from '../support/meseta.ts'
 import { assert, suite } from '../support/suite.ts'

@@ -1,4 +1,4 @@
-/** Follows docs/tutorial.md: saves its files, runs its commands, and compares their output. */
+/** Follows docs/start/tutorial.md: saves its files, runs its commands, and compares their output. */
 import { execFile } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -10,7 +10,7 @@ import { assert, suite } from '../support/suite.ts'
 const test = suite('the tutorial')
 const root = resolve(import.meta.dirname, '..', '..')
 const command = join(root, 'dist', 'src', 'cli', 'main.js')
-const page = readFileSync(join(root, 'docs', 'tutorial.md'), 'utf8')
+const page = readFileSync(join(root, 'docs', 'start', 'tutorial.md'), 'utf8')
 const [first, ...blocks] = [...page.matchAll(/(?:`([\w.]+)`:\n\n)?^```(\w+)\n(.*?)^```/gms)].map(
   ([, file, language, text = '']) => ({ file, language, text }),
 )

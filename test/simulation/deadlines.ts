@@ -1,6 +1,6 @@
 /** Things that must happen soon after the last fault has ended, each within its own time. */
-import { learnedTo } from '../../actors/log/replica.ts'
-import type { ReplicaState } from '../../actors/log/state.ts'
+import { learnedTo } from '../../actors/log/replica/replica.ts'
+import type { ReplicaState } from '../../actors/log/replica/state.ts'
 import type { Cluster } from './cluster.ts'
 import { Violation } from './history.ts'
 import type { SimulatedHost } from './host.ts'

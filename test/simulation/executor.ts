@@ -7,8 +7,8 @@ import { decode, encode } from '../../protocol/codec.ts'
 import type { Call, Event } from '../../protocol/executor.ts'
 import type { TaskState, TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
+import { hex } from '../../src/base/uuid.ts'
 import type { Clock, Connection, Random, TimerHandle, Transport } from '../../src/runtime/ports.ts'
-import { hex } from '../../src/uuid.ts'
 
 /**
  * The behaviour of an executor: `mute` never subscribes, `deaf` ignores SHUTDOWN and requests to

@@ -1,5 +1,5 @@
-/** Reads what the disk of a replica holds (actors/log/records.ts), as far as it is intact. */
-import { recordKey, type StoredRecord } from '../../actors/log/records.ts'
+/** Reads what the disk of a replica holds (actors/log/replica/records.ts), as far as it is intact. */
+import { recordKey, type StoredRecord } from '../../actors/log/replica/records.ts'
 import { unpack } from '../../protocol/codec.ts'
 import type { Ensemble, Generations, Status, Votes } from '../../protocol/log.ts'
 import { stripChecksum } from '../../src/adapters/storage/checksummed-store.ts'

@@ -1,8 +1,8 @@
 /** Checks the replicated log by the disks of all replicas, including dead ones. */
 import { crc32 } from 'node:zlib'
-import { recordKey, type StoredRecord } from '../../actors/log/records.ts'
-import type { Replica } from '../../actors/log/replica.ts'
-import type { ReplicaState } from '../../actors/log/state.ts'
+import { recordKey, type StoredRecord } from '../../actors/log/replica/records.ts'
+import type { Replica } from '../../actors/log/replica/replica.ts'
+import type { ReplicaState } from '../../actors/log/replica/state.ts'
 import { encode } from '../../protocol/codec.ts'
 import type { Body } from '../../protocol/log.ts'
 import type { Cluster } from './cluster.ts'

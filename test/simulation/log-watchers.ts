@@ -1,6 +1,6 @@
 /** Watches the message log for the rules about replicated logs. */
-import { learnedTo } from '../../actors/log/replica.ts'
-import type { ReplicaState } from '../../actors/log/state.ts'
+import { learnedTo } from '../../actors/log/replica/replica.ts'
+import type { ReplicaState } from '../../actors/log/replica/state.ts'
 import type { Append, Elect, PromiseReply, WriteReply } from '../../protocol/log.ts'
 import type { Payload, Reply } from '../../protocol/message.ts'
 import type { Envelope } from '../../src/runtime/actor/envelope.ts'

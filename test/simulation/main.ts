@@ -1,7 +1,7 @@
 /**
  * `npm run simulate`: runs whole clusters on a virtual clock, each determined by a seed. Exit code
  * 0 if no rule was violated, 1 after a violation, 2 if something that must happen did not, 3 if two
- * runs of one seed differ, 64 for bad usage, 130 if it was interrupted. Guide: docs/simulation.md.
+ * runs of one seed differ, 64 for bad usage, 130 if it was interrupted. Guide: docs/internals/simulation.md.
  */
 import { spawn } from 'node:child_process'
 import { parseArgs } from 'node:util'

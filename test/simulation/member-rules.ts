@@ -1,7 +1,7 @@
 /** Checks the changes of a log's members (L15 to L18), which docs/internals/members.md describes. */
 import { ensembleOf as firstEnsemble } from '../../actors/log/quorum.ts'
-import { learnedTo, type Replica } from '../../actors/log/replica.ts'
-import { membersOf, type ReplicaState } from '../../actors/log/state.ts'
+import { learnedTo, type Replica } from '../../actors/log/replica/replica.ts'
+import { membersOf, type ReplicaState } from '../../actors/log/replica/state.ts'
 import type { Ensemble, ProposeMembers, ProposeMembersReply } from '../../protocol/log.ts'
 import type { Payload } from '../../protocol/message.ts'
 import { parsePid } from '../../src/runtime/pid.ts'

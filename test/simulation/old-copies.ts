@@ -1,6 +1,6 @@
 /** Sets disks back to old copies. */
-import { positionOf } from '../../actors/log/records.ts'
-import { heardOf, isBehind } from '../../actors/log/stale-disk.ts'
+import { positionOf } from '../../actors/log/replica/records.ts'
+import { heardOf, isBehind } from '../../actors/log/replica/stale-disk.ts'
 import type { RegistrarState } from '../../actors/registrar/state.ts'
 import { unpack } from '../../protocol/codec.ts'
 import type { Voted } from '../../protocol/log.ts'
@@ -15,7 +15,7 @@ import { agentIdIn, agentIdOf, agentStateOf, agentStore, leaderOf, stateOf } fro
 
 /**
  * Sets a disk back if that must be noticed: the disks of all other replicas show that this one has
- * voted since the copy was made (actors/log/stale-disk.ts). Otherwise leaves it unchanged.
+ * voted since the copy was made (actors/log/replica/stale-disk.ts). Otherwise leaves it unchanged.
  */
 export function setBack(cluster: Cluster, host: SimulatedHost, backup: Backup): void {
   const { name, storage } = host

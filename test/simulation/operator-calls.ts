@@ -1,7 +1,7 @@
 /**
  * The calls of simulated operators and, for those that the registry stores, the resulting contents.
  */
-import type { MasterCall } from '../../protocol/operator.ts'
+import type { MasterCall } from '../../protocol/operator/index.ts'
 import type { QuotaConfig } from '../../protocol/v1/quota.ts'
 
 type Kept = readonly [value: string, call: MasterCall]

@@ -4,7 +4,7 @@
  * gone, and replace the host. They remember the answers, so that a rule can check the leader.
  */
 import { decode, encode } from '../../protocol/codec.ts'
-import type { MasterCall } from '../../protocol/operator.ts'
+import type { MasterCall } from '../../protocol/operator/index.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import type { Clock, Connection, Transport } from '../../src/runtime/ports.ts'
 import { Requests } from '../../src/runtime/remote/requests.ts'

@@ -3,7 +3,7 @@
  * lease for the whole time of the pings may not give up agents (E3), and agents that are gone do
  * not return (M1).
  */
-import { timing } from '../../actors/log/state.ts'
+import { timing } from '../../actors/log/replica/state.ts'
 import { CLOCK_DRIFT } from '../../protocol/log.ts'
 import { Violation } from './history.ts'
 

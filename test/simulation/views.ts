@@ -1,7 +1,7 @@
 /** Reads the state of the nodes in a cluster, for rules only. */
 import type { AgentState } from '../../actors/agent/state.ts'
 import type { AllocatorState } from '../../actors/allocator/state.ts'
-import { isMember, type ReplicaState } from '../../actors/log/state.ts'
+import { isMember, type ReplicaState } from '../../actors/log/replica/state.ts'
 import type { MasterState } from '../../actors/master/state.ts'
 import { unpack } from '../../protocol/codec.ts'
 import type { AgentInfo } from '../../protocol/v1/agent.ts'

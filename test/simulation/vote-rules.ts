@@ -2,7 +2,7 @@
  * How replicas answer proposers: only voters answer (L6), and only with what is on their disks
  * (L5).
  */
-import { recordKey } from '../../actors/log/records.ts'
+import { recordKey } from '../../actors/log/replica/records.ts'
 import type {
   PromiseReply,
   PromiseRequest,

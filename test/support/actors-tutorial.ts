@@ -1,4 +1,4 @@
-/** Follows docs/actors-tutorial.md on test hosts: saves its files, runs its commands, and compares their output. */
+/** Follows docs/start/actors-tutorial.md on test hosts: saves its files, runs its commands, and compares their output. */
 import { execFile } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
@@ -9,7 +9,7 @@ import { assert } from './suite.ts'
 import { until } from './wait.ts'
 
 const root = resolve(import.meta.dirname, '..', '..')
-const page = readFileSync(join(root, 'docs', 'actors-tutorial.md'), 'utf8')
+const page = readFileSync(join(root, 'docs', 'start', 'actors-tutorial.md'), 'utf8')
 const blocks = [...page.matchAll(/(?:`([\w.]+)`:\n\n)?^```(\w+)\n(.*?)^```/gms)].map(
   ([, file, language, text = '']) => ({ file, language, text }),
 )

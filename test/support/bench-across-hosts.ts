@@ -5,7 +5,7 @@ import type { Host } from './hosts/index.ts'
 import { assert } from './suite.ts'
 import { until } from './wait.ts'
 
-const manual = readFileSync(join(import.meta.dirname, '../../docs/bench.md'), 'utf8')
+const manual = readFileSync(join(import.meta.dirname, '../../docs/develop/bench.md'), 'utf8')
 const small = 'export MESETA_BENCH_OFFERS_AGENTS=20 MESETA_BENCH_OFFERS_DURATION=500ms'
 
 /**

@@ -1,4 +1,4 @@
-/** Follows "A framework as a service" of docs/task-logins.md, as one step of a test on test hosts. */
+/** Follows "A framework as a service" of docs/develop/task-logins.md, as one step of a test on test hosts. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { program } from '../engines/programs.ts'
@@ -6,7 +6,7 @@ import type { Host } from './hosts/index.ts'
 import { assert } from './suite.ts'
 import { until } from './wait.ts'
 
-const page = readFileSync(join(import.meta.dirname, '../../docs/task-logins.md'), 'utf8')
+const page = readFileSync(join(import.meta.dirname, '../../docs/develop/task-logins.md'), 'utf8')
 const [install = '', copy = '', document = '', commands = ''] = [
   ...page.matchAll(/^```\w+\n(.*?)^```/gms),
 ].map(([, text]) => text)

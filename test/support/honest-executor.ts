@@ -6,8 +6,8 @@
 import { type executor as api, decode, encode } from '../../protocol/index.ts'
 import type { TaskState, TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
+import { hex, uuidBytes } from '../../src/base/uuid.ts'
 import type { Context, Node } from '../../src/runtime/index.ts'
-import { hex, uuidBytes } from '../../src/uuid.ts'
 import type { Probe, World } from './nodes.ts'
 
 export interface HonestExecutorOptions {

@@ -3,7 +3,7 @@
  * a client uses the log. Nodes are called a, b, c, ...
  */
 import { type LogOptions, log } from '../../actors/log/index.ts'
-import type { ReplicaState } from '../../actors/log/state.ts'
+import type { ReplicaState } from '../../actors/log/replica/state.ts'
 import { Append, CatchUp, ChangeMembers, Elect, Positions, Read } from '../../protocol/log.ts'
 import { type ChildSpec, type Node, pid, type StoreOperation } from '../../src/runtime/index.ts'
 import { type Probe, type World, world } from './nodes.ts'

@@ -11,11 +11,11 @@ import { fileURLToPath } from 'node:url'
 import { Command } from 'commander'
 import { asyncApiDocument } from '../../protocol/asyncapi.ts'
 import { errors } from '../../protocol/errors.ts'
-import { builtInModules, loadModule } from '../../src/cli/commands/start/modules.ts'
 import { addOptions } from '../../src/cli/options/command.ts'
-import { section } from '../../src/cli/options/settings.ts'
-import { systemTerminal } from '../../src/cli/output/terminal.ts'
 import { allCommands, buildProgram } from '../../src/cli/program.ts'
+import { builtInModules, loadModule } from '../../src/host/node/modules.ts'
+import { section } from '../../src/settings/settings.ts'
+import { systemTerminal } from '../../src/terminal/terminal.ts'
 
 const root = resolve(import.meta.dirname, '..', '..')
 

@@ -1,9 +1,9 @@
 /** Hosts of `meseta init` and `meseta join`, each in a directory of its own, on loopback. */
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { killProcessesIn } from '../../src/cli/commands/up/leftovers.ts'
-import { freePort } from '../../src/cli/commands/up/occupied.ts'
-import { Host } from '../../src/cli/daemon/host.ts'
+import { Host } from '../../src/host/daemon/host.ts'
+import { killProcessesIn } from '../../src/host/up/leftovers.ts'
+import { freePort } from '../../src/host/up/occupied.ts'
 import { type Ended, meseta, Running } from './meseta.ts'
 import { assert } from './suite.ts'
 import { temporaryDirectory } from './temp.ts'

@@ -1,5 +1,5 @@
 /** An executor as a driver of Spark describes it. */
-import type { ExecutorTemplate } from '../../src/cli/commands/spark/executor-task.ts'
+import type { ExecutorTemplate } from '../../src/engines/spark/executor-task.ts'
 
 export const template: ExecutorTemplate = {
   spark: { home: '/nowhere/spark', coreJar: 'spark-core_2.13-0.0.1.jar', pythonFolder: '' },

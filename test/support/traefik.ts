@@ -1,7 +1,7 @@
-/** The real Traefik, with the entry points of docs/traefik.md on a loopback address of its own. */
+/** The real Traefik, with the entry points of docs/run/traefik.md on a loopback address of its own. */
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { freePort } from '../../src/cli/commands/up/occupied.ts'
+import { freePort } from '../../src/host/up/occupied.ts'
 import { ownLoopback } from './routes.ts'
 import { temporaryDirectory } from './temp.ts'
 

@@ -8,7 +8,7 @@ import agentModule from '../../actors/agent/index.ts'
 import masterModule from '../../actors/master/index.ts'
 import schedulerModule from '../../actors/scheduler/index.ts'
 import { decode, encode } from '../../protocol/codec.ts'
-import type { WorkCall } from '../../protocol/work.ts'
+import type { WorkCall } from '../../protocol/work/index.ts'
 import type { Node, NodeModule } from '../../src/runtime/index.ts'
 import { type World, world } from './nodes.ts'
 

@@ -1,7 +1,7 @@
 /** The file of a backup: whole or refused, and unreadable without its passphrase. */
 import { readFileSync } from 'node:fs'
 import { gunzipSync } from 'node:zlib'
-import { decodeBackup, decodeHeader, encodeBackup } from '../../src/cli/backup/file.ts'
+import { decodeBackup, decodeHeader, encodeBackup } from '../../src/backup/file.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('backup file')

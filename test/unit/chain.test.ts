@@ -1,4 +1,4 @@
-import { Chain } from '../../src/chain.ts'
+import { Chain } from '../../src/base/chain.ts'
 import { fc } from '../support/property.ts'
 import { assert, suite } from '../support/suite.ts'
 

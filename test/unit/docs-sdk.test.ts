@@ -1,4 +1,4 @@
-/** docs/sdk.md is written by hand, so these tests compare it with the source. */
+/** docs/reference/sdk.md is written by hand, so these tests compare it with the source. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import * as sdk from '../../src/framework/index.ts'
@@ -7,7 +7,7 @@ import { assert, suite } from '../support/suite.ts'
 const test = suite('SDK reference')
 const root = resolve(import.meta.dirname, '..', '..')
 const folder = join(root, 'src', 'framework')
-const page = readFileSync(join(root, 'docs', 'sdk.md'), 'utf8')
+const page = readFileSync(join(root, 'docs', 'reference', 'sdk.md'), 'utf8')
 const source = readdirSync(folder, { recursive: true, encoding: 'utf8' })
   .filter((name) => name.endsWith('.ts'))
   .map((name) => readFileSync(join(folder, name), 'utf8'))

@@ -57,7 +57,7 @@ test('the TypeScript of the guide to frameworks comes from a tested example', ()
   const examples = readdirSync(join(root, 'examples'))
     .filter((name) => name.endsWith('.mts'))
     .map((name) => readFileSync(join(root, 'examples', name), 'utf8'))
-  const shown = blocks('docs/frameworks.md', 'ts')
+  const shown = blocks('docs/develop/frameworks.md', 'ts')
   assert.ok(shown.length >= 2, 'the guide shows code')
   for (const text of shown) {
     assert.ok(
@@ -83,7 +83,9 @@ test('every link leads to a file, and to a heading in it', () => {
 test('the README lists every page of the manual', () => {
   const listed = links('README.md').map(({ path }) => path)
   assert.equal(
-    pages.filter((page) => /^docs\/[^/]+$/.test(page) && !listed.includes(page)),
+    pages.filter(
+      (page) => /^docs\/(?!internals|reference\/commands)/.test(page) && !listed.includes(page),
+    ),
     [],
   )
 })

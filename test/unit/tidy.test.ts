@@ -56,21 +56,10 @@ test('imports run one way: actors -> src -> protocol', () => {
 
 test('imports run downward inside src', () => {
   // From the bottom. A folder imports only those before it, and the single files in src.
-  const layers = [
-    ...['runtime', 'adapters', 'input', 'paging', 'resources', 'client', 'framework', 'registry'],
-    ...[
-      'containers',
-      'names',
-      'security',
-      'workloads',
-      'proxy',
-      'testing',
-      'bench',
-      'ui',
-      'cli',
-      'packages',
-    ],
-  ]
+  const layers =
+    `base metrics runtime adapters input paging resources client framework registry containers
+    names security workloads proxy testing bench ui terminal settings cluster submit backup engines host
+    cli packages`.split(/\s+/)
   const folderOf = (path: string) => /^src\/([^/]+)\//.exec(path)?.[1]
   // The entry point `meseta/runtime` offers the runtime together with its adapters.
   for (const file of below('src').filter(({ path }) => path !== 'src/runtime/library.ts')) {
@@ -82,6 +71,13 @@ test('imports run downward inside src', () => {
       assert.ok(isBelow, `${file.path} imports ${target}`)
     }
   }
+})
+
+test('the single files in src are entry points, or say where the installation is', () => {
+  assert.equal(
+    sources.flatMap(({ path }) => /^src\/([^/]+)$/.exec(path)?.[1] ?? []).sort(),
+    'build.mjs bundled.ts index.ts installed.ts setup.mjs version.ts'.split(' '),
+  )
 })
 
 test('a component imports only the index of another', () => {

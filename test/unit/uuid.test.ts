@@ -1,4 +1,4 @@
-import { hex, uuidBytes } from '../../src/uuid.ts'
+import { hex, uuidBytes } from '../../src/base/uuid.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('uuid')

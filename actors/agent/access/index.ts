@@ -4,7 +4,7 @@
  */
 import { containerName } from '../../../protocol/container-names.ts'
 import { type Failure, failure } from '../../../protocol/errors.ts'
-import type { AgentCall } from '../../../protocol/operator.ts'
+import type { AgentCall } from '../../../protocol/operator/index.ts'
 import type { CommandInfo } from '../../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../../protocol/v1/container.ts'
 import type { ContainerId } from '../../../protocol/v1/ids.ts'

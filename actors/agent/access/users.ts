@@ -1,6 +1,6 @@
 /** The users that tasks on an agent run, or ran, as, and their roles. */
 import type { ContainerId } from '../../../protocol/v1/ids.ts'
-import { roleOfTaskId } from '../../../protocol/work-names.ts'
+import { roleOfTaskId } from '../../../protocol/work/names.ts'
 import { type Asker, allocatedRole } from '../../../src/security/acl/index.ts'
 import { locateIn } from '../operator/files.ts'
 import { completedTaskIn, executorOf, taskOf } from '../operator/find-container.ts'

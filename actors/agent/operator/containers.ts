@@ -1,6 +1,6 @@
 /** The containers of an agent and their resource usage, for operators. */
 import type { Payload } from '../../../protocol/message.ts'
-import type { GetContainers } from '../../../protocol/operator.ts'
+import type { GetContainers } from '../../../protocol/operator/index.ts'
 import type { ContainerState } from '../../../protocol/v1/state.ts'
 import {
   type Resources,

@@ -5,7 +5,7 @@
  */
 import { posix } from 'node:path'
 import { type Failure, fail } from '../../../protocol/errors.ts'
-import { readFileBytesMax } from '../../../protocol/operator.ts'
+import { readFileBytesMax } from '../../../protocol/operator/index.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
 import type { FileInfo } from '../../../protocol/v1/state.ts'
 import { type Disk, DiskError, type FileStat, type Ports } from '../../../src/runtime/index.ts'

@@ -6,7 +6,7 @@
 import { encode, type Format } from '../../../protocol/codec.ts'
 import { type Failure, fail } from '../../../protocol/errors.ts'
 import type { Payload } from '../../../protocol/message.ts'
-import { type FollowFile, followFileBytesMax } from '../../../protocol/operator.ts'
+import { type FollowFile, followFileBytesMax } from '../../../protocol/operator/index.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
 import { concat, encodeFields } from '../../../protocol/splice.ts'
 import type { Context } from '../../../src/runtime/index.ts'

@@ -1,7 +1,7 @@
 /** Removes images that nothing uses, for operators. */
 import { type Failure, fail } from '../../../protocol/errors.ts'
 import type { Payload } from '../../../protocol/message.ts'
-import type { ImagesPruned, PruneImages } from '../../../protocol/operator-images.ts'
+import type { ImagesPruned, PruneImages } from '../../../protocol/operator/images.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
 import { pruneImages } from '../../../src/containers/images/index.ts'
 import type { Disk } from '../../../src/runtime/index.ts'

@@ -1,5 +1,5 @@
 /**
- * The `files` of a service or job (protocol/work-task-files.ts). Each task gets copies of its own:
+ * The `files` of a service or job (protocol/work/task-files.ts). Each task gets copies of its own:
  *
  * | path of the volume | where the copy is |
  * | --- | --- |
@@ -15,7 +15,7 @@ import {
   filesOfVolume,
   type PackedEntry,
   unpackEntries,
-} from '../../../protocol/work-task-files.ts'
+} from '../../../protocol/work/task-files.ts'
 import type { Mount } from '../../../src/runtime/index.ts'
 import { substituteAll } from '../../../src/workloads/substitution.ts'
 import type { ContainerConfig } from '../config.ts'

@@ -1,9 +1,9 @@
 /**
- * Files that were sent with a job (protocol/work-files.ts). The fetcher has no connection to the broker, so
+ * Files that were sent with a job (protocol/work/files.ts). The fetcher has no connection to the broker, so
  * the agent requests them from the scheduler. The fetcher then puts them into its cache, from where the
  * other tasks of the same role on this agent get them.
  */
-import { sentFileOf } from '../../../protocol/work-files.ts'
+import { sentFileOf } from '../../../protocol/work/files.ts'
 import { cacheEntry, cacheKey } from '../../../src/containers/fetcher/index.ts'
 import { type ContainerConfig, roleOf } from '../config.ts'
 import { chunksOf, unlessAborted } from '../file-requests.ts'

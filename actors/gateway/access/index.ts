@@ -5,7 +5,7 @@
  */
 import { type Failure, MesetaError } from '../../../protocol/errors.ts'
 import type { Reply } from '../../../protocol/message.ts'
-import { GetAcls } from '../../../protocol/operator.ts'
+import { GetAcls } from '../../../protocol/operator/index.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import { readJsonSetting } from '../../../src/input/json-setting.ts'
 import type { Context, Disk } from '../../../src/runtime/index.ts'

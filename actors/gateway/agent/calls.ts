@@ -4,7 +4,7 @@ import {
   agentCalls,
   isList,
   validateAgentCall,
-} from '../../../protocol/operator.ts'
+} from '../../../protocol/operator/index.ts'
 import { onBehalfOf } from '../../../protocol/speaker.ts'
 import type { SessionCall } from '../../../src/client/session.ts'
 import { readList } from '../../../src/paging/reading.ts'

@@ -5,7 +5,7 @@
  */
 import Type from 'typebox'
 import { type AnyOf, member, validator } from '../../../protocol/family.ts'
-import { containerCalls } from '../../../protocol/operator-containers.ts'
+import { containerCalls } from '../../../protocol/operator/containers.ts'
 import { Bytes } from '../../../protocol/schema.ts'
 import { CommandInfo } from '../../../protocol/v1/command.ts'
 import { ContainerInfo, TtyInfo } from '../../../protocol/v1/container.ts'

@@ -4,12 +4,12 @@
  */
 import { containerName } from '../../../protocol/container-names.ts'
 import type { Message } from '../../../protocol/message.ts'
-import { FollowFile, GetAgentTasks } from '../../../protocol/operator.ts'
 import {
   type ContainerEnded,
   type ContainerLaunched,
   containerCalls,
-} from '../../../protocol/operator-containers.ts'
+} from '../../../protocol/operator/containers.ts'
+import { FollowFile, GetAgentTasks } from '../../../protocol/operator/index.ts'
 import { OpenSession } from '../../../protocol/sessions.ts'
 import type { ContainerId } from '../../../protocol/v1/ids.ts'
 import type { Task } from '../../../protocol/v1/task.ts'

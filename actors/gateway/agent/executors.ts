@@ -6,7 +6,7 @@
 import { LRUCache } from 'lru-cache'
 import { failure } from '../../../protocol/errors.ts'
 import { type Call, type CallOf, validateCall } from '../../../protocol/executor.ts'
-import { GetAgentState, GetContainers } from '../../../protocol/operator.ts'
+import { GetAgentState, GetContainers } from '../../../protocol/operator/index.ts'
 import { allocatedRole } from '../../../src/security/acl/index.ts'
 import { authorize } from '../access/viewers.ts'
 import type { GatewayContext } from '../context.ts'

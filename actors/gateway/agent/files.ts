@@ -1,6 +1,6 @@
 /** The files of an agent: its sandboxes and its log. */
 import type { Reply } from '../../../protocol/message.ts'
-import type { ListFiles } from '../../../protocol/operator.ts'
+import type { ListFiles } from '../../../protocol/operator/index.ts'
 import type { GatewayContext } from '../context.ts'
 import type { FileChunk, Files } from '../files/handlers.ts'
 import { askAgent } from './calls.ts'

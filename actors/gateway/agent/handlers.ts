@@ -5,7 +5,12 @@
 
 import { LRUCache } from 'lru-cache'
 import { failure } from '../../../protocol/errors.ts'
-import { GetContainers, GetFlags, GetMetrics, GetVersion } from '../../../protocol/operator.ts'
+import {
+  GetContainers,
+  GetFlags,
+  GetMetrics,
+  GetVersion,
+} from '../../../protocol/operator/index.ts'
 import type { ContainerState } from '../../../protocol/v1/index.ts'
 import type { GatewayContext } from '../context.ts'
 import { handleFiles } from '../files/handlers.ts'

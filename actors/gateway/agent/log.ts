@@ -1,6 +1,6 @@
 /** The log of an agent's node. */
 import { failure } from '../../../protocol/errors.ts'
-import { GetAgents } from '../../../protocol/operator.ts'
+import { GetAgents } from '../../../protocol/operator/index.ts'
 import type { GatewayContext } from '../context.ts'
 import type { Files } from '../files/handlers.ts'
 import { logFiles } from '../files/logs.ts'

@@ -1,6 +1,6 @@
 /** Typed read calls to one agent. */
 import type { Message, Reply } from '../../../protocol/message.ts'
-import type { AgentCall } from '../../../protocol/operator.ts'
+import type { AgentCall } from '../../../protocol/operator/index.ts'
 import type { GatewayContext } from '../context.ts'
 import { askAgent } from './calls.ts'
 

@@ -4,7 +4,7 @@
  */
 import { LRUCache } from 'lru-cache'
 import { containerName } from '../../../protocol/container-names.ts'
-import type { AgentCall } from '../../../protocol/operator.ts'
+import type { AgentCall } from '../../../protocol/operator/index.ts'
 import { WriteSession } from '../../../protocol/sessions.ts'
 import type { GatewayContext } from '../context.ts'
 

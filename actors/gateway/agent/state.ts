@@ -1,7 +1,7 @@
 /**
  * An agent in Mesos' older format: its executors with their tasks, and the paths of their files.
  */
-import type { AgentTasks } from '../../../protocol/operator.ts'
+import type { AgentTasks } from '../../../protocol/operator/index.ts'
 import {
   GetAgent,
   GetAgentState,
@@ -9,7 +9,7 @@ import {
   GetFlags,
   GetMetrics,
   GetVersion,
-} from '../../../protocol/operator.ts'
+} from '../../../protocol/operator/index.ts'
 import type {
   ContainerState,
   ExecutorInfo,

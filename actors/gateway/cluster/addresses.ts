@@ -2,7 +2,7 @@
 import { LRUCache } from 'lru-cache'
 import { decode } from '../../../protocol/codec.ts'
 import type { ClusterEvent } from '../../../protocol/events.ts'
-import { GetAgents } from '../../../protocol/operator.ts'
+import { GetAgents } from '../../../protocol/operator/index.ts'
 import type { AgentInfo } from '../../../protocol/v1/index.ts'
 import { isIpAddress } from '../../../src/input/ip-address.ts'
 import type { ReadCache } from './read-cache.ts'

@@ -1,9 +1,14 @@
 /** Sends operator calls to the leading master. Lists are returned whole, however long. */
 import type { Reply } from '../../../protocol/message.ts'
-import { type GetOffers, isList, type MasterCall, masterCalls } from '../../../protocol/operator.ts'
+import {
+  type GetOffers,
+  isList,
+  type MasterCall,
+  masterCalls,
+} from '../../../protocol/operator/index.ts'
 import { onBehalfOf } from '../../../protocol/speaker.ts'
 import type { FrameworkInfo, Offer } from '../../../protocol/v1/index.ts'
-import { groupBy } from '../../../src/group-by.ts'
+import { groupBy } from '../../../src/base/group-by.ts'
 import { readList } from '../../../src/paging/reading.ts'
 import type { GatewayContext } from '../context.ts'
 import { CallRefused } from '../http/responses.ts'

@@ -3,7 +3,7 @@
  * master.
  */
 import type { Message, Reply } from '../../../protocol/message.ts'
-import type { MasterCall } from '../../../protocol/operator.ts'
+import type { MasterCall } from '../../../protocol/operator/index.ts'
 
 const ttlMs = 1000
 

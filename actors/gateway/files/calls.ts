@@ -1,6 +1,6 @@
 /** LIST_FILES and READ_FILE for files outside of sandboxes. */
 import { validator } from '../../../protocol/family.ts'
-import { ListFiles, ReadFile, readFileBytesMax } from '../../../protocol/operator.ts'
+import { ListFiles, ReadFile, readFileBytesMax } from '../../../protocol/operator/index.ts'
 import { CallRefused } from '../http/responses.ts'
 import type { Files } from './handlers.ts'
 

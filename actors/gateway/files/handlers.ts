@@ -1,6 +1,6 @@
 /** Files over HTTP: `/files/browse`, `/files/read`, `/files/download` of an agent or a master. */
 import { posix } from 'node:path'
-import { readFileBytesMax } from '../../../protocol/operator.ts'
+import { readFileBytesMax } from '../../../protocol/operator/index.ts'
 import type { FileInfo } from '../../../protocol/v1/index.ts'
 import type { Clock } from '../../../src/runtime/ports.ts'
 import { Query } from '../http/query.ts'

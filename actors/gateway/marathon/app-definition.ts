@@ -9,7 +9,7 @@ import type {
   ServiceState,
   WorkDeployment,
   WorkTask,
-} from '../../../protocol/work.ts'
+} from '../../../protocol/work/index.ts'
 import type { Constraint } from '../../../src/workloads/import/constraints.ts'
 import { fromMarathon } from '../../../src/workloads/import/marathon.ts'
 import type { MarathonApp } from '../../../src/workloads/import/marathon-app.ts'

@@ -1,5 +1,10 @@
 /** Applies definitions of apps. All are checked before any is changed. */
-import { ApplyWork, RemoveService, ScaleService, type WorkChange } from '../../../protocol/work.ts'
+import {
+  ApplyWork,
+  RemoveService,
+  ScaleService,
+  type WorkChange,
+} from '../../../protocol/work/index.ts'
 import { appsAt, fullPath, nameOf } from '../../../src/workloads/import/marathon-paths.ts'
 import { type App, appOf, idOf, type Service, stampOf } from './app-definition.ts'
 import type { Change } from './changes.ts'

@@ -1,5 +1,5 @@
 /** `/v2/apps`: reads, creates, changes and removes apps. */
-import { ScaleService } from '../../../protocol/work.ts'
+import { ScaleService } from '../../../protocol/work/index.ts'
 import { fullPath } from '../../../src/workloads/import/marathon-paths.ts'
 import { type App, appOf, idOf, type Service } from './app-definition.ts'
 import { applyApps, applyDocuments, nextVersionMs, removeAll } from './apply.ts'

@@ -4,7 +4,11 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import { LRUCache } from 'lru-cache'
-import { GetServices, type ServiceState, type WorkDeployment } from '../../../protocol/work.ts'
+import {
+  GetServices,
+  type ServiceState,
+  type WorkDeployment,
+} from '../../../protocol/work/index.ts'
 import { appOf, idOf, type Service } from './app-definition.ts'
 import { planOf, removalPlan } from './changes.ts'
 import { currentTime, type Dependencies, pathsOf, serviceNamed } from './dependencies.ts'

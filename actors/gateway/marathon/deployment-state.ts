@@ -1,5 +1,5 @@
 /** Marathon's deployments and versions of an app are the deployments of its service. Pure. */
-import type { ServiceState, WorkDeployment, WorkTask } from '../../../protocol/work.ts'
+import type { ServiceState, WorkDeployment, WorkTask } from '../../../protocol/work/index.ts'
 import type { Service } from './app-definition.ts'
 
 /** A time of the scheduler, as Marathon writes it. */

@@ -1,5 +1,5 @@
 /** `/v2/deployments` */
-import { CancelDeployment, RevertService } from '../../../protocol/work.ts'
+import { CancelDeployment, RevertService } from '../../../protocol/work/index.ts'
 import type { Service } from './app-definition.ts'
 import { applyDocuments, removeAll } from './apply.ts'
 import { changeResponse, planOf } from './changes.ts'

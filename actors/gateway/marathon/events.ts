@@ -5,7 +5,7 @@
  */
 import type { ClusterEvent } from '../../../protocol/events.ts'
 import { isTerminal } from '../../../protocol/v1/status.ts'
-import { idPrefixOf, shortName } from '../../../protocol/work-names.ts'
+import { idPrefixOf, shortName } from '../../../protocol/work/names.ts'
 import { streamResponse } from '../http/responses.ts'
 import { idOf, type Service } from './app-definition.ts'
 import { allServices, currentTime, type Dependencies, serviceNamed } from './dependencies.ts'

@@ -2,7 +2,7 @@
  * Marathon's REST API, version 2, as scripts use it. Each route is translated into calls to the
  * scheduler of services.
  */
-import { GetServices } from '../../../protocol/work.ts'
+import { GetServices } from '../../../protocol/work/index.ts'
 import { version } from '../../../src/version.ts'
 import { BadQuery, Query, refuseParametersInBody } from '../http/query.ts'
 import {

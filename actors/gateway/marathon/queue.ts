@@ -1,5 +1,5 @@
 /** `/v2/queue`: apps with missing instances, and why they wait. */
-import { RetryService } from '../../../protocol/work.ts'
+import { RetryService } from '../../../protocol/work/index.ts'
 import { appOf, type Service } from './app-definition.ts'
 import { allServices, pathsOf, requireService } from './dependencies.ts'
 import { lastDeployment, timeOf } from './deployment-state.ts'

@@ -9,7 +9,7 @@ import {
   namespaceOf,
   roleOfName,
   shortName,
-} from '../../../protocol/work-names.ts'
+} from '../../../protocol/work/names.ts'
 import type { Dependencies } from './dependencies.ts'
 
 interface Named {

@@ -1,5 +1,5 @@
 /** What Marathon reports about a running app: its tasks, their numbers, and the last failure. */
-import type { WorkTask } from '../../../protocol/work.ts'
+import type { WorkTask } from '../../../protocol/work/index.ts'
 import { networkOf } from '../../../src/workloads/network.ts'
 import { idOf, type Service } from './app-definition.ts'
 import type { Dependencies } from './dependencies.ts'

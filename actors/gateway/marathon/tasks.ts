@@ -1,5 +1,5 @@
 /** Tasks of apps: `/v2/apps/ID/tasks` and `/v2/tasks`. */
-import { ScaleService, type WorkTask } from '../../../protocol/work.ts'
+import { ScaleService, type WorkTask } from '../../../protocol/work/index.ts'
 import type { Query } from '../http/query.ts'
 import { type Service, stampOf } from './app-definition.ts'
 import { changeResponse } from './changes.ts'

@@ -4,7 +4,7 @@ import {
   RevertService,
   ScaleService,
   type WorkDeployment,
-} from '../../../protocol/work.ts'
+} from '../../../protocol/work/index.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
 import { type Service, stampOf } from './app-definition.ts'
 import { appNamed, type Dependencies, requireService } from './dependencies.ts'

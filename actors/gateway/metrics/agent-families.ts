@@ -1,6 +1,6 @@
 /** Metrics of one agent in Prometheus' conventions. */
 import type { ContainerState } from '../../../protocol/v1/index.ts'
-import { byLabel, type Family, type Sample, single } from '../../../src/exposition.ts'
+import { byLabel, type Family, type Sample, single } from '../../../src/metrics/prometheus.ts'
 import type { MetricValues } from './cluster-families.ts'
 
 const bytesPerMegabyte = 1024 * 1024

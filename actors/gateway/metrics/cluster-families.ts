@@ -1,7 +1,7 @@
 /**
  * The leading master's metrics in Prometheus' conventions: base units, and labels instead of names.
  */
-import { byLabel, type Family, single } from '../../../src/exposition.ts'
+import { byLabel, type Family, single } from '../../../src/metrics/prometheus.ts'
 
 /** Values by their names in GET_METRICS. */
 export type MetricValues = ReadonlyMap<string, number>

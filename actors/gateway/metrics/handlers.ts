@@ -7,11 +7,11 @@ import {
   GetMaster,
   GetMetrics,
   type MasterCall,
-} from '../../../protocol/operator.ts'
-import { GetJobs, GetServices } from '../../../protocol/work.ts'
+} from '../../../protocol/operator/index.ts'
+import { GetJobs, GetServices } from '../../../protocol/work/index.ts'
 import { expectsScheduler } from '../../../src/client/work-scheduler.ts'
-import { exposition, expositionType, type Family, single } from '../../../src/exposition.ts'
 import { parseDuration } from '../../../src/input/duration.ts'
+import { exposition, expositionType, type Family, single } from '../../../src/metrics/prometheus.ts'
 import { parsePid } from '../../../src/runtime/index.ts'
 import type { Clock } from '../../../src/runtime/ports.ts'
 import { version } from '../../../src/version.ts'

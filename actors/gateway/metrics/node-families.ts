@@ -1,6 +1,6 @@
 /** Metrics of the actors on masters' nodes, including the log's replica. */
 import type { ActorInfo, NodeInfo } from '../../../protocol/node.ts'
-import { byLabel, type Family } from '../../../src/exposition.ts'
+import { byLabel, type Family } from '../../../src/metrics/prometheus.ts'
 
 /** A sum or a maximum over the actors of one kind on one node. */
 interface Measure {

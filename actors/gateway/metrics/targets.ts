@@ -3,8 +3,8 @@
  * https://prometheus.io/docs/prometheus/latest/http_sd/. A refusal is never an empty list, because
  * Prometheus keeps its targets after an error.
  */
-import { shortName } from '../../../protocol/work-names.ts'
-import { GetInstancePorts, type InstancePort } from '../../../protocol/work-ports.ts'
+import { shortName } from '../../../protocol/work/names.ts'
+import { GetInstancePorts, type InstancePort } from '../../../protocol/work/ports.ts'
 import { askScheduler } from '../cluster/ask-scheduler.ts'
 import type { GatewayContext } from '../context.ts'
 import { BadQuery, Query } from '../http/query.ts'

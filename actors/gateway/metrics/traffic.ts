@@ -1,6 +1,6 @@
 /** Counts this gateway's own work. */
 
-import { byLabel, type Family, single } from '../../../src/exposition.ts'
+import { byLabel, type Family, single } from '../../../src/metrics/prometheus.ts'
 import { type HttpListener, httpRefusals } from '../../../src/runtime/ports.ts'
 import { ResponseStream } from '../http/response-stream.ts'
 import { CallRefused, refusal } from '../http/responses.ts'

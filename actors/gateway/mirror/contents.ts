@@ -3,7 +3,7 @@
  * cluster.
  */
 import type { ClusterEvent } from '../../../protocol/events.ts'
-import type { MasterState } from '../../../protocol/operator.ts'
+import type { MasterState } from '../../../protocol/operator/index.ts'
 import type {
   AgentInfo,
   AgentState,

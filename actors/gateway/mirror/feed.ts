@@ -7,7 +7,7 @@
 import { decode, encode } from '../../../protocol/codec.ts'
 import { failure } from '../../../protocol/errors.ts'
 import type { ClusterEvent } from '../../../protocol/events.ts'
-import type { MasterState } from '../../../protocol/operator.ts'
+import type { MasterState } from '../../../protocol/operator/index.ts'
 import { type Subjects, subjects } from '../../../protocol/subjects.ts'
 import type { FrameworkState } from '../../../protocol/v1/index.ts'
 import { type ChildSpec, type Context, type Pid, table } from '../../../src/runtime/index.ts'

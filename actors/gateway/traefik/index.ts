@@ -1,5 +1,5 @@
 /** `/traefik`: the routes of services for Traefik's HTTP provider, which asks again and again. */
-import { GetRoutes } from '../../../protocol/work.ts'
+import { GetRoutes } from '../../../protocol/work/index.ts'
 import { RouteTable } from '../../../src/proxy/table.ts'
 import { askScheduler } from '../cluster/ask-scheduler.ts'
 import type { GatewayContext } from '../context.ts'

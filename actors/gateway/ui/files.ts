@@ -1,5 +1,5 @@
 /** Files in sandboxes: lists, pieces, and downloads. The browser never contacts an agent itself. */
-import { readFileBytesMax } from '../../../protocol/operator.ts'
+import { readFileBytesMax } from '../../../protocol/operator/index.ts'
 import { onBehalfOf } from '../../../protocol/speaker.ts'
 import type { FileInfo } from '../../../protocol/v1/state.ts'
 import { readList } from '../../../src/paging/reading.ts'

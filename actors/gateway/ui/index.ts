@@ -1,7 +1,7 @@
 /**
  * The web pages of the cluster and their data: `/` and everything below `/ui/`. Changes go through
  * `/api/v1` like those of any operator, or through calls.ts if Mesos has no such call.
- * docs/web.md is the guide for users.
+ * docs/start/web.md is the guide for users.
  */
 
 import type { Ports } from '../../../src/runtime/ports.ts'

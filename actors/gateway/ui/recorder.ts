@@ -3,7 +3,7 @@
  * gateway, which starts anew after a crash.
  */
 import { decode, encode } from '../../../protocol/codec.ts'
-import { GetRoles } from '../../../protocol/operator.ts'
+import { GetRoles } from '../../../protocol/operator/index.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import type { Metric } from '../../../protocol/v1/state.ts'
 import { type ChildSpec, type Context, table } from '../../../src/runtime/index.ts'

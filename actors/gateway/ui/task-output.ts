@@ -2,7 +2,7 @@
 
 import { GetScheduler } from '../../../protocol/scheduler-identity.ts'
 import { onBehalfOf } from '../../../protocol/speaker.ts'
-import { splitTaskId } from '../../../protocol/work-names.ts'
+import { splitTaskId } from '../../../protocol/work/names.ts'
 import {
   idOf,
   type RecordedTask,

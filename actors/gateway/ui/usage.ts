@@ -1,6 +1,6 @@
 /** The current resource usage of a task, as measured by its agent. */
 import type { Reply } from '../../../protocol/message.ts'
-import type { GetContainers } from '../../../protocol/operator.ts'
+import type { GetContainers } from '../../../protocol/operator/index.ts'
 import type { Usage } from '../../../src/ui/view-models.ts'
 import { askAgent } from '../agent/calls.ts'
 import type { GatewayContext } from '../context.ts'

@@ -10,7 +10,7 @@ import {
   GetRoles,
   GetVersion,
   GetWeights,
-} from '../../../protocol/operator.ts'
+} from '../../../protocol/operator/index.ts'
 import type { Role, ValueScalar } from '../../../protocol/v1/index.ts'
 import type { GatewayContext } from '../context.ts'
 import type { Query } from '../http/query.ts'

@@ -1,9 +1,9 @@
 /** `/state`, `/state-summary`, `/slaves`, `/frameworks` and `/tasks`: all of them from the mirror. */
 
 import type { Reply } from '../../../protocol/message.ts'
-import type { GetMaster, GetOffers } from '../../../protocol/operator.ts'
+import type { GetMaster, GetOffers } from '../../../protocol/operator/index.ts'
 import type { FrameworkState, VersionInfo } from '../../../protocol/v1/index.ts'
-import { groupBy } from '../../../src/group-by.ts'
+import { groupBy } from '../../../src/base/group-by.ts'
 import { masterLog } from '../files/handlers.ts'
 import { lazyMap } from '../http/lazy-json.ts'
 import type { Query } from '../http/query.ts'

@@ -1,5 +1,5 @@
 /** Mesos' older endpoints for changes. Each becomes one call of the operator API. */
-import type { MasterCall } from '../../../protocol/operator.ts'
+import type { MasterCall } from '../../../protocol/operator/index.ts'
 
 /** The parameters of a request: the fields of its form, or its JSON body. */
 interface RequestParams {

@@ -3,7 +3,7 @@
  * role.
  */
 import { failure } from '../../../protocol/errors.ts'
-import { GetQuota } from '../../../protocol/operator.ts'
+import { GetQuota } from '../../../protocol/operator/index.ts'
 import type { Resource } from '../../../protocol/v1/index.ts'
 import type { ReadCache } from '../cluster/read-cache.ts'
 import { CallRefused } from '../http/responses.ts'

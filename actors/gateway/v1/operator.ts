@@ -2,7 +2,7 @@
  * `POST /api/v1`: the operator API of the leading master, in JSON or protobuf. Lists are returned
  * whole, however long.
  */
-import { validateMasterCall } from '../../../protocol/operator.ts'
+import { validateMasterCall } from '../../../protocol/operator/index.ts'
 import { askMaster } from '../cluster/ask-master.ts'
 import type { GatewayContext } from '../context.ts'
 import { fileCall } from '../files/calls.ts'

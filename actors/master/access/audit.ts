@@ -1,7 +1,7 @@
 /**
  * Logs each change by an operator, including refused ones: the caller, the objects and the result.
  */
-import type { MasterCall } from '../../../protocol/operator.ts'
+import type { MasterCall } from '../../../protocol/operator/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import type { Answer } from '../operator/answer.ts'
 import type { Permission } from './index.ts'

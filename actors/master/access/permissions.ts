@@ -1,6 +1,6 @@
 /** The permissions that calls of frameworks and operators require, in the terms of the ACLs. */
 
-import type { MasterCall } from '../../../protocol/operator.ts'
+import type { MasterCall } from '../../../protocol/operator/index.ts'
 import type { Call } from '../../../protocol/scheduler.ts'
 import { taskOfPrincipal } from '../../../protocol/task-logins.ts'
 import type { OfferOperation, Resource, TaskInfo } from '../../../protocol/v1/index.ts'

@@ -5,7 +5,7 @@
 import { EndSessionsOf, UpdatePolicy } from '../../../protocol/agent.ts'
 import { fail } from '../../../protocol/errors.ts'
 import type { AnyOf } from '../../../protocol/family.ts'
-import type { policyCalls, TeamState } from '../../../protocol/operator.ts'
+import type { policyCalls, TeamState } from '../../../protocol/operator/index.ts'
 import type { RegistryOperation } from '../../../protocol/registrar.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { Policy } from '../../../protocol/teams.ts'

@@ -17,7 +17,7 @@ import {
   type Task,
   type TaskStatusReason,
 } from '../../../protocol/v1/index.ts'
-import { Chain } from '../../../src/chain.ts'
+import { Chain } from '../../../src/base/chain.ts'
 import type { Resources } from '../../../src/resources/index.ts'
 import { type Context, nameOf, type Pid } from '../../../src/runtime/index.ts'
 import { count } from './counters.ts'

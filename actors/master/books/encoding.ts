@@ -13,7 +13,7 @@ import type {
   Resource,
   Unavailability,
 } from '../../../protocol/v1/index.ts'
-import { extended } from '../../../src/extended.ts'
+import { extended } from '../../../src/base/extended.ts'
 import { type Resources, toWire } from '../../../src/resources/index.ts'
 import { Slab } from './slab.ts'
 import type { Agent, Framework, MasterState, Offer } from './state.ts'

@@ -12,7 +12,7 @@ import {
 } from '../../../protocol/allocator.ts'
 import type { Format } from '../../../protocol/codec.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
-import { Chain } from '../../../src/chain.ts'
+import { Chain } from '../../../src/base/chain.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import type { Subscription } from '../frameworks/validation.ts'
 import { count } from './counters.ts'

@@ -3,7 +3,7 @@
 import { LRUCache } from 'lru-cache'
 import { subjects } from '../../../protocol/subjects.ts'
 import type { RateLimits } from '../../../protocol/v1/rate-limits.ts'
-import { Durations } from '../../../src/durations.ts'
+import { Durations } from '../../../src/metrics/percentiles.ts'
 import { noLists } from '../../../src/paging/index.ts'
 import { emptyContents } from '../../../src/registry/index.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'

@@ -3,7 +3,7 @@
  * in a page. Building and hashing ids for a `Map` would cost more than all the rest of an offer.
  */
 import type { Share } from '../../../protocol/allocator.ts'
-import type { ChainLink } from '../../../src/chain.ts'
+import type { ChainLink } from '../../../src/base/chain.ts'
 import type { Agent, Framework, Offer, Offers } from './state.ts'
 import { open } from './write.ts'
 

@@ -30,7 +30,7 @@ import {
   type Unavailability,
 } from '../../../protocol/v1/index.ts'
 import type { RateLimits } from '../../../protocol/v1/rate-limits.ts'
-import type { Durations } from '../../../src/durations.ts'
+import type { Durations } from '../../../src/metrics/percentiles.ts'
 import type { OpenLists } from '../../../src/paging/index.ts'
 import type { Contents } from '../../../src/registry/index.ts'
 import type { Resources } from '../../../src/resources/index.ts'

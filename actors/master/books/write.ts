@@ -8,7 +8,7 @@ import type {
   Operation as OperationDocument,
   Task as TaskDocument,
 } from '../../../protocol/v1/index.ts'
-import type { Chain } from '../../../src/chain.ts'
+import type { Chain } from '../../../src/base/chain.ts'
 import type { Pid } from '../../../src/runtime/index.ts'
 import type { OfferTable } from './offer-table.ts'
 import type {

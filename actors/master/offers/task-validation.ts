@@ -10,7 +10,7 @@ import {
   type Resource,
   type TaskInfo,
 } from '../../../protocol/v1/index.ts'
-import { extended } from '../../../src/extended.ts'
+import { extended } from '../../../src/base/extended.ts'
 import {
   checkClaim,
   checkExecutorResources,

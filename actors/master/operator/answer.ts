@@ -1,5 +1,5 @@
 import type { Failure } from '../../../protocol/errors.ts'
-import type { MasterCall } from '../../../protocol/operator.ts'
+import type { MasterCall } from '../../../protocol/operator/index.ts'
 import type { Result } from '../../../protocol/result.ts'
 
 /** Answers a call of an operator exactly once, in the turn of the call or later. */

@@ -2,7 +2,7 @@
 
 import type { Format } from '../../../protocol/codec.ts'
 import { type Failure, failure } from '../../../protocol/errors.ts'
-import { type MasterCall, validateMasterCall } from '../../../protocol/operator.ts'
+import { type MasterCall, validateMasterCall } from '../../../protocol/operator/index.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import { answerList, continueList, entries, isPaged } from '../../../src/paging/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'

@@ -1,7 +1,7 @@
 /** Lists for operators. */
 
-import type { MasterTasks } from '../../../protocol/operator.ts'
-import { HELD_OFFER_MS } from '../../../protocol/operator-offers.ts'
+import type { MasterTasks } from '../../../protocol/operator/index.ts'
+import { HELD_OFFER_MS } from '../../../protocol/operator/offers.ts'
 import type {
   ExecutorState,
   FrameworkInfo,

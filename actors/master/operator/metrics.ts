@@ -2,7 +2,7 @@
 
 import { Measure } from '../../../protocol/allocator.ts'
 import { encode } from '../../../protocol/codec.ts'
-import { masterCalls } from '../../../protocol/operator.ts'
+import { masterCalls } from '../../../protocol/operator/index.ts'
 import { schedulerCalls, schedulerEvents } from '../../../protocol/scheduler.ts'
 import {
   type AgentInfo,

@@ -1,5 +1,5 @@
 /** Operators' calls that are equivalent to an operation on the resources of one agent. */
-import type { MasterCall } from '../../../protocol/operator.ts'
+import type { MasterCall } from '../../../protocol/operator/index.ts'
 import type { OfferOperation } from '../../../protocol/v1/index.ts'
 
 export type ResourceCall = Extract<

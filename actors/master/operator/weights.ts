@@ -1,7 +1,7 @@
 /** Weights of roles: their relative shares of the cluster. */
 import { UpdateWeights } from '../../../protocol/allocator.ts'
 import { fail, MesetaError } from '../../../protocol/errors.ts'
-import type { WeightInfo } from '../../../protocol/operator.ts'
+import type { WeightInfo } from '../../../protocol/operator/index.ts'
 import type { RegistryOperation } from '../../../protocol/registrar.ts'
 import { ok } from '../../../protocol/result.ts'
 import { roleNameError } from '../../../src/resources/index.ts'

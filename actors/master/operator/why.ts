@@ -4,7 +4,7 @@
  */
 import { Explain, type Explanation, type FrameworkOptions } from '../../../protocol/allocator.ts'
 import { fail } from '../../../protocol/errors.ts'
-import type { OfferExplanation } from '../../../protocol/operator.ts'
+import type { OfferExplanation } from '../../../protocol/operator/index.ts'
 import { ok } from '../../../protocol/result.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
 import { entries } from '../../../src/paging/index.ts'

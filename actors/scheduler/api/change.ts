@@ -1,5 +1,5 @@
 /** What a document does to one service or job. */
-import type { WorkChange } from '../../../protocol/work.ts'
+import type { WorkChange } from '../../../protocol/work/index.ts'
 import type { Workload } from '../workload.ts'
 
 export interface Change {

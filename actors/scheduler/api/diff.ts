@@ -2,7 +2,7 @@
 import type { WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import { jobChanges } from '../jobs/changes.ts'
 import { secretWarnings } from '../secrets/calls.ts'
-import { serviceChanges } from '../services/changes.ts'
+import { serviceChanges } from '../services/updates/changes.ts'
 import type { SchedulerState } from '../state.ts'
 import { type Change, warned } from './change.ts'
 

@@ -3,14 +3,14 @@
  * name and a longer path, so such a route takes requests away from another team, and a wildcard
  * catches those for names that it does not own. Only what a call adds is checked.
  */
-import type { WorkCall } from '../../../protocol/work.ts'
+import type { WorkCall } from '../../../protocol/work/index.ts'
 import type { Acls } from '../../../src/security/acl/index.ts'
 import { hostClaim, portClaim, type Routed, routesOf } from '../../../src/workloads/traffic.ts'
-import { servicesOf } from '../services/routing.ts'
 import type { Service } from '../services/service.ts'
-import { revertTarget } from '../services/versions.ts'
+import { servicesOf } from '../services/traffic/routing.ts'
+import { revertTarget } from '../services/updates/versions.ts'
 import type { SchedulerState } from '../state.ts'
-import { documentsOf } from './names.ts'
+import { documentsOf } from './namespaces.ts'
 import { teamOfName } from './team-storage.ts'
 
 const ALL = '*'

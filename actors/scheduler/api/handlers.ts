@@ -1,7 +1,7 @@
 /** The interface between the dispatcher (calls.ts) and the handlers of operators' calls. */
 
 import type { Failure } from '../../../protocol/errors.ts'
-import type { WorkCall } from '../../../protocol/work.ts'
+import type { WorkCall } from '../../../protocol/work/index.ts'
 import type { PendingRemoval, SchedulerState } from '../state.ts'
 import type { Workload } from '../workload.ts'
 import type { Caller } from './access.ts'

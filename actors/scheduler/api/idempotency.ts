@@ -1,12 +1,12 @@
 /**
- * Remembers the answers to changes by their `request_id` (protocol/work.ts). A client that got no
+ * Remembers the answers to changes by their `request_id` (protocol/work/index.ts). A client that got no
  * answer sends its request again, perhaps to the next scheduler. So an answer is written together
  * with its change, in the document of the service or job. A removal leaves no document, so its
  * answer is first written to a variable of its own.
  */
 
 import { secretPrefix } from '../secrets/store.ts'
-import { storagePrefix } from '../services/storage-calls.ts'
+import { storagePrefix } from '../services/storage/storage-calls.ts'
 import type { Removal, SchedulerState } from '../state.ts'
 import type { StoredRecord } from '../store.ts'
 import type { HasIdempotencyRecords, IdempotencyRecord } from '../workload.ts'

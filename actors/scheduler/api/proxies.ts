@@ -6,9 +6,9 @@ import { decode, type Format, formatOf } from '../../../protocol/codec.ts'
 import { errorReply, type Failure, fail } from '../../../protocol/errors.ts'
 import type { Result } from '../../../protocol/result.ts'
 import { subjects } from '../../../protocol/subjects.ts'
-import { validateWorkCall, type WorkCall } from '../../../protocol/work.ts'
+import { validateWorkCall, type WorkCall } from '../../../protocol/work/index.ts'
 import { continueList, encodeAnswer } from '../../../src/paging/index.ts'
-import { answerCertificateCall } from '../services/certificates.ts'
+import { answerCertificateCall } from '../services/traffic/certificates.ts'
 import type { SchedulerState } from '../state.ts'
 
 type Respond = (outcome: Result<object, Failure>) => void

@@ -1,5 +1,5 @@
 /** Tells who waits, in what order, and why. */
-import type { QueueEntry } from '../../../protocol/work.ts'
+import type { QueueEntry } from '../../../protocol/work/index.ts'
 import { JobWorkload } from '../jobs/workload.ts'
 import { inOrder } from '../placement/assign.ts'
 import { explainPlacementFailure, explainQuota } from '../placement/failures.ts'

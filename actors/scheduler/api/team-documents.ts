@@ -1,14 +1,14 @@
 /** What the settings of a team mean for the documents that are applied in its role. */
 import { type Failure, failure } from '../../../protocol/errors.ts'
 import type { Team } from '../../../protocol/teams.ts'
-import type { WorkCall } from '../../../protocol/work.ts'
-import { roleOfName } from '../../../protocol/work-names.ts'
+import type { WorkCall } from '../../../protocol/work/index.ts'
+import { roleOfName } from '../../../protocol/work/names.ts'
 import { type Acls, relaxing, teamOfRole } from '../../../src/security/acl/index.ts'
 import { isTable } from '../../../src/workloads/literal.ts'
 import { tasksOf } from '../../../src/workloads/parts.ts'
 import type { TaskDocument } from '../../../src/workloads/spec.ts'
 import type { SchedulerState } from '../state.ts'
-import { documentsOf } from './names.ts'
+import { documentsOf } from './namespaces.ts'
 
 type Table = Readonly<Record<string, unknown>>
 

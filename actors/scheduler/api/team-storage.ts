@@ -4,8 +4,8 @@
  */
 
 import { type Failure, failure } from '../../../protocol/errors.ts'
-import type { WorkCall } from '../../../protocol/work.ts'
-import { roleOfName } from '../../../protocol/work-names.ts'
+import type { WorkCall } from '../../../protocol/work/index.ts'
+import { roleOfName } from '../../../protocol/work/names.ts'
 import { ancestorsOf } from '../../../src/resources/index.ts'
 import type { Acls } from '../../../src/security/acl/index.ts'
 import { otherDocumentOf } from '../jobs/changes.ts'
@@ -13,11 +13,11 @@ import { STORED_BYTES_MAX, storedBytes } from '../jobs/files.ts'
 import type { Job } from '../jobs/job.ts'
 import { jobOf } from '../jobs/workload.ts'
 import { TOTAL_BYTES_MAX as SECRETS_BYTES } from '../secrets/store.ts'
-import { servicesOf } from '../services/routing.ts'
+import { servicesOf } from '../services/traffic/routing.ts'
 import { ServiceWorkload } from '../services/workload.ts'
 import type { SchedulerState } from '../state.ts'
 import type { Workload } from '../workload.ts'
-import { documentsOf } from './names.ts'
+import { documentsOf } from './namespaces.ts'
 
 const MIB = 1024 * 1024
 const DOCUMENTS_BYTES = 256 * MIB

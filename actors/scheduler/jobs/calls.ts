@@ -1,7 +1,7 @@
 /** Calls about jobs. */
 
 import { failure } from '../../../protocol/errors.ts'
-import type { JobState, workJobCalls } from '../../../protocol/work.ts'
+import type { JobState, workJobCalls } from '../../../protocol/work/index.ts'
 import { entries } from '../../../src/paging/index.ts'
 import { existingJob, frameworksSeenBy, maySee } from '../api/access.ts'
 import type { Answer, Handlers } from '../api/handlers.ts'

@@ -1,13 +1,13 @@
 /** What documents change about jobs, and which documents are refused. */
 import { err, ok, type Result } from '../../../protocol/result.ts'
-import type { WorkCall } from '../../../protocol/work.ts'
+import type { WorkCall } from '../../../protocol/work/index.ts'
 import {
   type JobDocument,
   job as jobField,
   type WorkloadDocuments,
 } from '../../../src/workloads/spec.ts'
 import { type Change, warned } from '../api/change.ts'
-import { differences } from '../services/updates.ts'
+import { differences } from '../services/updates/updates.ts'
 import { addWorkload, type SchedulerState, saveWorkload } from '../state.ts'
 import { problemOfInputs } from './files.ts'
 import { findCycle, type JobLookup, parentsOf } from './graph.ts'

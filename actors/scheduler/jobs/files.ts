@@ -1,5 +1,5 @@
 /**
- * Files that are sent with services and jobs (protocol/work-files.ts). A file is collected in memory,
+ * Files that are sent with services and jobs (protocol/work/files.ts). A file is collected in memory,
  * checked, and then written as a record with its chunks as parts. It is removed when no version of a
  * service and no job needs it any more.
  */
@@ -14,8 +14,8 @@ import {
   SENT_FILE_BYTES_MAX,
   sentFileOf,
   validateFileCall,
-} from '../../../protocol/work-files.ts'
-import { qualifyName, roleOfName } from '../../../protocol/work-names.ts'
+} from '../../../protocol/work/files.ts'
+import { qualifyName, roleOfName } from '../../../protocol/work/names.ts'
 import { localModuleOf } from '../../../src/workloads/module.ts'
 import type { JobDocument, Template, WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import { isLocal, sourcesIn } from '../../../src/workloads/task-files.ts'

@@ -1,6 +1,6 @@
 /** Describes runs and their tasks to operators. */
 
-import type { RunState, RunTask } from '../../../protocol/work.ts'
+import type { RunState, RunTask } from '../../../protocol/work/index.ts'
 import { explainPlacementFailure } from '../placement/failures.ts'
 import type { SeesFramework } from '../placement/holders.ts'
 import { preemptionText } from '../preemptions.ts'

@@ -8,7 +8,7 @@ import {
 } from '../../../protocol/task-logins.ts'
 import type { TaskInfo } from '../../../protocol/v1/index.ts'
 import type { Volume } from '../../../protocol/v1/resources.ts'
-import { shortName } from '../../../protocol/work-names.ts'
+import { shortName } from '../../../protocol/work/names.ts'
 import { issueTaskLogin } from '../../../src/security/broker/task-logins.ts'
 import { loginsOf, type Template, type WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import type { Launch } from '../placement/assign.ts'

@@ -2,7 +2,7 @@
 import type { NameEntry, NameTarget } from '../../../protocol/names.ts'
 import { ownPorts, protocolOf, servicePortOf } from '../../../src/workloads/network.ts'
 import { isReady, type Service, versionOf } from '../services/service.ts'
-import { weightsOf } from '../services/traffic.ts'
+import { weightsOf } from '../services/traffic/traffic.ts'
 import type { TaskRecord } from '../task-records.ts'
 
 /** Whether a version that runs, or should run, has a port that clients can reach by name. */

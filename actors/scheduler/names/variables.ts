@@ -3,7 +3,7 @@
  * names they describe only the moment of the launch.
  */
 import { hostNameOf } from '../../../protocol/domains.ts'
-import { shortName } from '../../../protocol/work-names.ts'
+import { shortName } from '../../../protocol/work/names.ts'
 import type { PlacedTask, TaskAdditions } from '../placement/additions.ts'
 import { isReady, type Service } from '../services/service.ts'
 import { ServiceWorkload, servicePrefix } from '../services/workload.ts'

@@ -8,10 +8,10 @@
  * goes back, too, without a filter. If the allocator insists, it knows better.
  */
 
-import { idPrefixOf } from '../../../protocol/work-names.ts'
+import { idPrefixOf } from '../../../protocol/work/names.ts'
 import { tasksOf } from '../../../src/workloads/parts.ts'
 import { rolesOfName } from '../roles.ts'
-import type { VolumeBinding } from '../services/storage.ts'
+import type { VolumeBinding } from '../services/storage/storage.ts'
 import type { SchedulerState } from '../state.ts'
 import { Constraints, SpreadCounts } from './constraints.ts'
 import { type Placement, type PlacementRequest, type RemainingOffer, shapeOf } from './fit.ts'

@@ -1,6 +1,6 @@
 /** Explains to operators why a group of tasks cannot be placed. */
 
-import { roleOfName } from '../../../protocol/work-names.ts'
+import { roleOfName } from '../../../protocol/work/names.ts'
 import { missingLoginOf } from '../logins/launching.ts'
 import { rolesOfName } from '../roles.ts'
 import { lockedSecretOf } from '../secrets/launching.ts'

@@ -1,6 +1,6 @@
-/** The `files` of a task, as volumes (protocol/work-task-files.ts). */
-import { sentFileOf } from '../../../protocol/work-files.ts'
-import { volumeOfFiles } from '../../../protocol/work-task-files.ts'
+/** The `files` of a task, as volumes (protocol/work/task-files.ts). */
+import { sentFileOf } from '../../../protocol/work/files.ts'
+import { volumeOfFiles } from '../../../protocol/work/task-files.ts'
 import { longForm } from '../../../src/workloads/task-files.ts'
 import type { PlacedTask, TaskAdditions } from './additions.ts'
 

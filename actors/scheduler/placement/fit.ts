@@ -13,7 +13,7 @@ import {
   bindingIdOf,
   bindVolumes,
   type VolumeBinding,
-} from '../services/storage.ts'
+} from '../services/storage/storage.ts'
 import type { SomeAmounts } from './amounts.ts'
 import type { Constraints, SpreadCounts } from './constraints.ts'
 

@@ -1,7 +1,7 @@
 /** What launching needs to know about a service, or a run of a job. */
 
 import type { Place, Template } from '../../../src/workloads/spec.ts'
-import type { VolumeBinding } from '../services/storage.ts'
+import type { VolumeBinding } from '../services/storage/storage.ts'
 import type { TaskRecord } from '../task-records.ts'
 
 export interface TaskGroup {

@@ -2,7 +2,7 @@
  * Frameworks that leave offers unanswered while work waits. The scheduler asks the master for them
  * only when somebody wants to know why the work waits.
  */
-import { GetFrameworks } from '../../../protocol/operator.ts'
+import { GetFrameworks } from '../../../protocol/operator/index.ts'
 import type { FrameworkInfo, FrameworkState } from '../../../protocol/v1/index.ts'
 import { heldOffersText, holdersAmong } from '../../../src/client/held-offers.ts'
 import type { Context } from '../../../src/runtime/index.ts'

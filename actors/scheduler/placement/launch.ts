@@ -1,8 +1,8 @@
 /** Turns offers into tasks: finds a place for each wanted task, records it, and launches it. */
 
 import type { Offer } from '../../../protocol/v1/index.ts'
-import { idPrefixOf } from '../../../protocol/work-names.ts'
-import { groupBy } from '../../../src/group-by.ts'
+import { idPrefixOf } from '../../../protocol/work/names.ts'
+import { groupBy } from '../../../src/base/group-by.ts'
 import { resources } from '../../../src/resources/index.ts'
 import { networkOf } from '../../../src/workloads/network.ts'
 import { withinLoginLimit, withLogin } from '../logins/launching.ts'

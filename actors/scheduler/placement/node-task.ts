@@ -1,5 +1,5 @@
 /** The task of a document with a `module`: `meseta start` of its agent. Pure. */
-import { nodeNameOf } from '../../../protocol/work-names.ts'
+import { nodeNameOf } from '../../../protocol/work/names.ts'
 import { healthOf, READY_FILE } from '../../../src/workloads/module.ts'
 import type { TaskDocument } from '../../../src/workloads/spec.ts'
 import type { PlacedTask } from './additions.ts'

@@ -1,7 +1,7 @@
 /** Preempts tasks of lower classes when one of a higher class has waited too long. */
 import type { Offer } from '../../../protocol/v1/index.ts'
-import { roleOfName } from '../../../protocol/work-names.ts'
-import { groupBy } from '../../../src/group-by.ts'
+import { roleOfName } from '../../../protocol/work/names.ts'
+import { groupBy } from '../../../src/base/group-by.ts'
 import type { SchedulerState } from '../state.ts'
 import { Constraints, SpreadCounts } from './constraints.ts'
 import type { TaskGroup } from './groups.ts'

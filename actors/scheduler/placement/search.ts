@@ -5,8 +5,8 @@
  * While tasks are placed, offers only shrink and siblings only become more. So the search for the
  * next task of a group goes on where the last one ended, instead of looking at all offers again.
  */
-import { groupBy } from '../../../src/group-by.ts'
-import { canBind } from '../services/storage.ts'
+import { groupBy } from '../../../src/base/group-by.ts'
+import { canBind } from '../services/storage/storage.ts'
 import type { Placement, PlacementRequest, RemainingOffer } from './fit.ts'
 
 type Offers = readonly RemainingOffer[]

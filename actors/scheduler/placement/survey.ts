@@ -3,7 +3,7 @@
  * scheduler asks the master only while the order or the place of waiting work depends on it, and
  * for global services.
  */
-import { GetAgents, GetQuota, GetWeights } from '../../../protocol/operator.ts'
+import { GetAgents, GetQuota, GetWeights } from '../../../protocol/operator/index.ts'
 import type { AgentState } from '../../../protocol/v1/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { readMasterList } from '../master-lists.ts'

@@ -8,7 +8,7 @@ import type {
   TaskInfo,
 } from '../../../protocol/v1/index.ts'
 import type { Secret, Volume } from '../../../protocol/v1/resources.ts'
-import { partTaskId } from '../../../protocol/work-names.ts'
+import { partTaskId } from '../../../protocol/work/names.ts'
 import { boundingCapabilities } from '../../../src/containers/images/index.ts'
 import { networkOf, ownPorts, protocolOf, tcpPortNames } from '../../../src/workloads/network.ts'
 import { partsOf } from '../../../src/workloads/parts.ts'

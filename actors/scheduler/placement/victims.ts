@@ -2,7 +2,7 @@
  * Chooses which of this scheduler's tasks to end for a task of a higher class. Pure.
  */
 import type { Offer, Resource } from '../../../protocol/v1/index.ts'
-import { groupBy } from '../../../src/group-by.ts'
+import { groupBy } from '../../../src/base/group-by.ts'
 import { lastingAmounts } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import type { TaskRecord } from '../task-records.ts'

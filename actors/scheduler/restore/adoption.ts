@@ -12,7 +12,7 @@ import { type NewerTask, type RestoreRecord, restoreRecord } from '../../../prot
 import { isTerminal, type TaskStatus } from '../../../protocol/v1/status.ts'
 import { JobWorkload, jobPrefix } from '../jobs/workload.ts'
 import { isGlobal } from '../services/global.ts'
-import { includeIndex, indexesOf } from '../services/indexes.ts'
+import { includeIndex, indexesOf } from '../services/scaling/indexes.ts'
 import { ServiceWorkload, servicePrefix } from '../services/workload.ts'
 import {
   onStatusUpdate,

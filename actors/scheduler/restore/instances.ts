@@ -1,7 +1,7 @@
 /** Makes tasks that started after a backup instances of the restored services. */
 import { formatValue } from '../../../src/resources/index.ts'
 import type { Service } from '../services/service.ts'
-import { bindingIdOf, isVolume, type VolumeBinding, volumeId } from '../services/storage.ts'
+import { bindingIdOf, isVolume, type VolumeBinding, volumeId } from '../services/storage/storage.ts'
 import type { TaskRecord } from '../task-records.ts'
 import { digestOf } from './labels.ts'
 import type { RunningTask } from './survey.ts'

@@ -1,13 +1,13 @@
 /** Asks the master what runs where. */
 import { decode, encode } from '../../../protocol/codec.ts'
 import type { Reply } from '../../../protocol/message.ts'
-import type { GetAgents, GetTasks } from '../../../protocol/operator.ts'
+import type { GetAgents, GetTasks } from '../../../protocol/operator/index.ts'
 import { joinPages } from '../../../protocol/paging.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
 import { isTerminal } from '../../../protocol/v1/status.ts'
 import type { Task } from '../../../protocol/v1/task.ts'
-import { isPartTaskId } from '../../../protocol/work-names.ts'
+import { isPartTaskId } from '../../../protocol/work/names.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { type Origin, originOf } from './labels.ts'
 

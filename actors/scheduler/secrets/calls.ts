@@ -1,13 +1,13 @@
-/** Operators' calls about secrets (protocol/work-secrets.ts). */
+/** Operators' calls about secrets (protocol/work/secrets.ts). */
 
 import { timingSafeEqual } from 'node:crypto'
 import { failure } from '../../../protocol/errors.ts'
-import { roleOfName, shortName } from '../../../protocol/work-names.ts'
+import { roleOfName, shortName } from '../../../protocol/work/names.ts'
 import {
   missingSecretWarning,
   SECRET_BYTES_MAX,
   type SecretState,
-} from '../../../protocol/work-secrets.ts'
+} from '../../../protocol/work/secrets.ts'
 import { entries } from '../../../src/paging/index.ts'
 import { encrypt, referenceProblem } from '../../../src/security/secrets/index.ts'
 import type { JobDocument, ServiceDocument } from '../../../src/workloads/spec.ts'
@@ -16,8 +16,8 @@ import { type Caller, existingJob, existingService, maySee, mayUse } from '../ap
 import { warned } from '../api/change.ts'
 import type { Handlers } from '../api/handlers.ts'
 import type { Job } from '../jobs/job.ts'
-import { checkCertificate, tlsWarnings } from '../services/certificates.ts'
-import { reassignRoutes, servicesOf } from '../services/routing.ts'
+import { checkCertificate, tlsWarnings } from '../services/traffic/certificates.ts'
+import { reassignRoutes, servicesOf } from '../services/traffic/routing.ts'
 import { ServiceWorkload } from '../services/workload.ts'
 import type { SchedulerState } from '../state.ts'
 import type { Workload } from '../workload.ts'

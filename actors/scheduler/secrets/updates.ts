@@ -3,12 +3,12 @@
  * same document. Its present instances hold the former value: if one is launched again beside
  * canaries, or after the update has failed, it gets the value that worked.
  */
-import { shortName } from '../../../protocol/work-names.ts'
+import { shortName } from '../../../protocol/work/names.ts'
 import type { Encrypted } from '../../../src/security/secrets/index.ts'
-import { reassignRoutes } from '../services/routing.ts'
 import { type Service, versionOf } from '../services/service.ts'
-import { restart } from '../services/updates.ts'
-import { amendVersion, generationOf } from '../services/versions.ts'
+import { reassignRoutes } from '../services/traffic/routing.ts'
+import { restart } from '../services/updates/updates.ts'
+import { amendVersion, generationOf } from '../services/updates/versions.ts'
 import { ServiceWorkload, servicePrefix } from '../services/workload.ts'
 import { type SchedulerState, saveWorkload, scheduleEvaluation, whenSaved } from '../state.ts'
 import type { StoredRecord } from '../store.ts'

@@ -1,5 +1,5 @@
 /** Which services and jobs use a secret. */
-import { qualifyName, roleOfName } from '../../../protocol/work-names.ts'
+import { qualifyName, roleOfName } from '../../../protocol/work/names.ts'
 import { tasksOf, type WithParts } from '../../../src/workloads/parts.ts'
 import type { TaskDocument } from '../../../src/workloads/spec.ts'
 import { routesOf } from '../../../src/workloads/traffic.ts'

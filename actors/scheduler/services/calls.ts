@@ -6,16 +6,12 @@ import type { Answer, Handlers } from '../api/handlers.ts'
 import { removeWorkload, type SchedulerState } from '../state.ts'
 import { onRestored } from './context.ts'
 import { findDependencyCycle } from './dependencies.ts'
-import { endDeployment, trackDeployments } from './deployments.ts'
 import { isGlobal } from './global.ts'
 import { askAgents } from './hosts.ts'
-import { setCount } from './indexes.ts'
-import { instancePorts } from './instance-ports.ts'
-import { rebalance } from './rebalance.ts'
-import { forgetRoute, reassignRoutes } from './routing.ts'
-import { removeInstances } from './scale-down.ts'
+import { setCount } from './scaling/indexes.ts'
+import { rebalance } from './scaling/rebalance.ts'
+import { removeInstances } from './scaling/scale-down.ts'
 import { hasStorage, type Service } from './service.ts'
-import { problemOfCount } from './state-replicas.ts'
 import {
   instances,
   movingCount,
@@ -24,9 +20,13 @@ import {
   serviceState,
   versionState,
 } from './status.ts'
-import { retainVolumes } from './storage-calls.ts'
-import { cancelUpdate, restart, revertTo } from './updates.ts'
-import { documentOf, documentOfVersion, revertTarget } from './versions.ts'
+import { problemOfCount } from './storage/state-replicas.ts'
+import { retainVolumes } from './storage/storage-calls.ts'
+import { instancePorts } from './traffic/instance-ports.ts'
+import { forgetRoute, reassignRoutes } from './traffic/routing.ts'
+import { endDeployment, trackDeployments } from './updates/deployments.ts'
+import { cancelUpdate, restart, revertTo } from './updates/updates.ts'
+import { documentOf, documentOfVersion, revertTarget } from './updates/versions.ts'
 import { ServiceWorkload, servicePrefix } from './workload.ts'
 
 type Types =

@@ -1,13 +1,13 @@
 /** Connects a service with the rest of the scheduler. */
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
 import type { SchedulerState } from '../state.ts'
-import { followDemand, retirePreempted } from './demand.ts'
 import { findDependencyCycle } from './dependencies.ts'
 import { followHosts } from './global-hosts.ts'
-import { recordClaims } from './route-claims.ts'
-import { reassignRoutes, servicesOf } from './routing.ts'
+import { followDemand, retirePreempted } from './scaling/demand.ts'
 import { availableCount, isScaledToZero, type Service } from './service.ts'
-import { renumberInstances } from './versions.ts'
+import { recordClaims } from './traffic/route-claims.ts'
+import { reassignRoutes, servicesOf } from './traffic/routing.ts'
+import { renumberInstances } from './updates/versions.ts'
 import { type ServiceContext, ServiceWorkload, servicePrefix } from './workload.ts'
 
 export function serviceContext(state: SchedulerState): ServiceContext {

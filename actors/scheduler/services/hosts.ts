@@ -1,7 +1,7 @@
 /** Asks for what offers and statuses do not tell about hosts. */
 import { decode, encode } from '../../../protocol/codec.ts'
 import type { Failure } from '../../../protocol/errors.ts'
-import { GetAgents } from '../../../protocol/operator.ts'
+import { GetAgents } from '../../../protocol/operator/index.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'

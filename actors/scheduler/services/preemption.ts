@@ -5,7 +5,7 @@
 import { preemptionText } from '../preemptions.ts'
 import type { TaskRecord } from '../task-records.ts'
 import { awaitedIndexes, isGlobal } from './global.ts'
-import { indexesOf } from './indexes.ts'
+import { indexesOf } from './scaling/indexes.ts'
 import { isAvailable, type PreemptedInstance, type Service } from './service.ts'
 
 /** Records that an instance is to end at `endMs`. A second notice can only bring that forward. */

@@ -15,7 +15,7 @@ import type { PendingTask } from '../placement/groups.ts'
 import type { TaskRecord } from '../task-records.ts'
 import type { EvaluationContext } from '../workload.ts'
 import { decideGlobal, isGlobal } from './global.ts'
-import { indexesOf } from './indexes.ts'
+import { indexesOf } from './scaling/indexes.ts'
 import {
   availableMs,
   hasStorage,
@@ -24,10 +24,10 @@ import {
   type Service,
   versionToLaunch,
 } from './service.ts'
-import { settleReplicas } from './state-replicas.ts'
-import { advanceTurn, turnTimes } from './turns.ts'
-import { advanceUpdate } from './updates.ts'
-import { renumberInstances } from './versions.ts'
+import { settleReplicas } from './storage/state-replicas.ts'
+import { advanceTurn, turnTimes } from './updates/turns.ts'
+import { advanceUpdate } from './updates/updates.ts'
+import { renumberInstances } from './updates/versions.ts'
 
 export interface Conditions extends EvaluationContext {
   /** No new instance can start now, so no old one makes way. */

@@ -4,7 +4,7 @@ import type { ServiceDocument, Template } from '../../../src/workloads/spec.ts'
 import type { Preemptions } from '../preemptions.ts'
 import type { TaskRecord } from '../task-records.ts'
 import type { HasIdempotencyRecords } from '../workload.ts'
-import type { VolumeBinding } from './storage.ts'
+import type { VolumeBinding } from './storage/storage.ts'
 
 /** The fields of a document that change without a restart. */
 export type Settings = Omit<ServiceDocument, keyof Template>

@@ -7,7 +7,7 @@ import type {
   WorkDeployment,
   WorkTask,
   WorkVersion,
-} from '../../../protocol/work.ts'
+} from '../../../protocol/work/index.ts'
 import { explainPlacementFailure, explainQuota } from '../placement/failures.ts'
 import type { SeesFramework } from '../placement/holders.ts'
 import type { Preemptions } from '../preemptions.ts'
@@ -26,8 +26,8 @@ import {
   type Service,
   type Version,
 } from './service.ts'
-import { awaitsPromotion } from './updates.ts'
-import { documentOfVersion } from './versions.ts'
+import { awaitsPromotion } from './updates/updates.ts'
+import { documentOfVersion } from './updates/versions.ts'
 import { checkText, type ServiceWorkload, servicePrefix } from './workload.ts'
 
 export function serviceState(

@@ -8,8 +8,6 @@ import { priorityOf } from '../placement/victims.ts'
 import { isPreempted, withPreemption } from '../preemptions.ts'
 import { backoffMs, type TaskRecord } from '../task-records.ts'
 import type { EvaluationContext, Plan, Workload } from '../workload.ts'
-import type { Estimate } from './autoscale-policy.ts'
-import { initDeployments, trackDeployments } from './deployments.ts'
 import { isGlobal } from './global.ts'
 import {
   explainPreempted,
@@ -19,10 +17,12 @@ import {
   spareInstance,
 } from './preemption.ts'
 import { decide, settle } from './reconciler.ts'
+import type { Estimate } from './scaling/autoscale-policy.ts'
 import { hasStorage, isReady, type Service, type Version, versionOf } from './service.ts'
-import { stateVariables } from './state-replicas.ts'
-import type { VolumeBinding } from './storage.ts'
-import { recoverOutcomes } from './versions.ts'
+import { stateVariables } from './storage/state-replicas.ts'
+import type { VolumeBinding } from './storage/storage.ts'
+import { initDeployments, trackDeployments } from './updates/deployments.ts'
+import { recoverOutcomes } from './updates/versions.ts'
 
 /** An instance that ran for this long did work, so its failures are counted from 1 again. */
 const PROVEN_MS = 600_000

@@ -1,5 +1,5 @@
 /**
- * A state that the nodes of a service keep among themselves. Guide: docs/actor-services.md.
+ * A state that the nodes of a service keep among themselves. Guide: docs/develop/actor-services.md.
  *
  * Every node has this actor, `state`, with a replica of the log and a server for it as its children. It keeps its
  * own membership as the settings want it (next-step.ts), and passes requests on (forwarding.ts).

@@ -1,6 +1,6 @@
 /** One cluster of the experiment, with its engines. Their clients and Spark's drivers run on the server. */
 import { setTimeout as pause } from 'node:timers/promises'
-import type { WorkTask } from '../../../protocol/work.ts'
+import type { WorkTask } from '../../../protocol/work/index.ts'
 import { Cluster, thriftyJava } from '../../../test/engines/support/cluster.ts'
 import type { Started } from '../../../test/support/hosts/index.ts'
 import { until } from '../../../test/support/wait.ts'

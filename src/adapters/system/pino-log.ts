@@ -4,7 +4,7 @@ import { fstatSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { isatty } from 'node:tty'
 import type { DestinationStream, Logger } from 'pino'
-import { escapeControls } from '../../control-characters.ts'
+import { escapeControls } from '../../base/control-characters.ts'
 import { Journal, type JournaledLog } from '../../runtime/inspect/log-journal.ts'
 import type { Log, LogLevel } from '../../runtime/ports.ts'
 

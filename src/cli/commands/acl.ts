@@ -1,11 +1,11 @@
 /** `meseta acl`: Mesos' ACL document, stored in the cluster. */
-import { GetAcls, SetAcls } from '../../../protocol/operator.ts'
-import { clusterCommand } from '../cluster/cluster-command.ts'
-import { checkRules } from '../doctor/rules.ts'
-import { CommandError } from '../errors.ts'
+import { GetAcls, SetAcls } from '../../../protocol/operator/index.ts'
+import { CommandError } from '../../base/command-error.ts'
+import { checkRules } from '../../host/doctor/rules.ts'
+import { confirmed, yesSetting } from '../../settings/shared-settings.ts'
+import { renderJson } from '../../terminal/listing.ts'
+import { clusterCommand } from '../options/cluster-command.ts'
 import { noun } from '../options/command.ts'
-import { confirmed, yesSetting } from '../options/shared-settings.ts'
-import { renderJson } from '../output/listing.ts'
 import { readAcls } from './security/can.ts'
 import { teamsOf } from './team/teams.ts'
 

@@ -1,12 +1,12 @@
 /** `meseta apply` and `meseta plan`: services and jobs from files. */
 import Type from 'typebox'
-import { withCluster } from '../cluster/connection.ts'
-import { usage } from '../errors.ts'
+import { usage } from '../../base/command-error.ts'
+import { withCluster } from '../../cluster/connection.ts'
+import { connectionSettings, outputSettings } from '../../settings/shared-settings.ts'
+import { renderChanges, renderPlan } from '../../submit/applying.ts'
+import { roleSetting } from '../../submit/client.ts'
 import { command } from '../options/command.ts'
-import { connectionSettings, outputSettings } from '../options/shared-settings.ts'
 import { readApplication } from '../workloads/application.ts'
-import { renderChanges, renderPlan } from '../workloads/applying.ts'
-import { roleSetting } from '../workloads/client.ts'
 import { composeSettings } from '../workloads/compose.ts'
 import { applyApplication, planApplication } from '../workloads/deploying.ts'
 

@@ -1,8 +1,13 @@
 /** `meseta backup`: one file with all that a cluster cannot learn again. */
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import Type from 'typebox'
-import { writeWhole } from '../../security/broker/store.ts'
-import { type Contents, decodeHeader, encodeBackup, isBackup, type Part } from '../backup/file.ts'
+import {
+  type Contents,
+  decodeHeader,
+  encodeBackup,
+  isBackup,
+  type Part,
+} from '../../backup/file.ts'
 import {
   kindOf,
   openBackup,
@@ -10,15 +15,16 @@ import {
   restoreBackup,
   saveBackup,
   withNodes,
-} from '../backup/index.ts'
-import { reportOf } from '../backup/report.ts'
-import { lastRestore } from '../backup/scheduler.ts'
-import { namesIn } from '../cluster/ids.ts'
-import { CommandError, usage } from '../errors.ts'
+} from '../../backup/index.ts'
+import { reportOf } from '../../backup/report.ts'
+import { lastRestore } from '../../backup/scheduler.ts'
+import { CommandError, usage } from '../../base/command-error.ts'
+import { namesIn } from '../../cluster/ids.ts'
+import { writeWhole } from '../../security/broker/store.ts'
+import { connectionSettings, outputSettings } from '../../settings/shared-settings.ts'
+import { renderFacts, renderJson } from '../../terminal/listing.ts'
+import { timestamp } from '../../terminal/times.ts'
 import { command, noun } from '../options/command.ts'
-import { connectionSettings, outputSettings } from '../options/shared-settings.ts'
-import { renderFacts, renderJson } from '../output/listing.ts'
-import { timestamp } from '../output/times.ts'
 
 const passphraseSetting = {
   passphrase_file: Type.String({

@@ -1,6 +1,6 @@
 /** `meseta completion`: scripts with which shells complete command lines. */
 
-import { usage } from '../errors.ts'
+import { usage } from '../../base/command-error.ts'
 import { command } from '../options/command.ts'
 import { completionScript, shells, wordsOf } from '../options/completion.ts'
 

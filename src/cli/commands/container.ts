@@ -3,24 +3,24 @@
 import { randomUUID } from 'node:crypto'
 import Type from 'typebox'
 import { containerIdOf, containerName } from '../../../protocol/container-names.ts'
-import { GetContainers } from '../../../protocol/operator.ts'
 import {
   KillContainer,
   LaunchContainer,
   RemoveContainer,
-} from '../../../protocol/operator-containers.ts'
+} from '../../../protocol/operator/containers.ts'
+import { GetContainers } from '../../../protocol/operator/index.ts'
 import type { AgentState, ContainerState } from '../../../protocol/v1/state.ts'
-import { agentsOf, idOf } from '../cluster/agents.ts'
-import { clusterCommand } from '../cluster/cluster-command.ts'
-import { type ClusterClient, withCluster } from '../cluster/connection.ts'
-import { agentFor, endOf, findContainer, showOutput } from '../cluster/containers.ts'
-import { CommandError, exitCodes, usage } from '../errors.ts'
+import { CommandError, exitCodes, usage } from '../../base/command-error.ts'
+import { agentsOf, idOf } from '../../cluster/agents.ts'
+import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
+import { agentFor, endOf, findContainer, showOutput } from '../../cluster/containers.ts'
+import { connectionSettings, outputSettings } from '../../settings/shared-settings.ts'
+import { containerOf, isHostVolume } from '../../submit/tasks/container.ts'
+import { withShortMounts } from '../../submit/tasks/mounts.ts'
+import { runSettings } from '../../submit/tasks/options.ts'
+import { type Listing, renderListing } from '../../terminal/listing.ts'
+import { clusterCommand } from '../options/cluster-command.ts'
 import { command, noun } from '../options/command.ts'
-import { connectionSettings, outputSettings } from '../options/shared-settings.ts'
-import { type Listing, renderListing } from '../output/listing.ts'
-import { containerOf, isHostVolume } from './run/container.ts'
-import { withShortMounts } from './run/mounts.ts'
-import { runSettings } from './run/options.ts'
 
 const agentSetting = {
   agent: Type.String({

@@ -1,7 +1,7 @@
 /** `meseta daemon`: the one service of a host. */
 import { pinoLog } from '../../adapters/system/pino-log.ts'
-import { runDaemon } from '../daemon/daemon.ts'
-import { Host, hostDirectorySetting } from '../daemon/host.ts'
+import { runDaemon } from '../../host/daemon/daemon.ts'
+import { Host, hostDirectorySetting } from '../../host/daemon/host.ts'
 import { command } from '../options/command.ts'
 
 export const daemonCommand = command({

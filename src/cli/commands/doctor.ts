@@ -2,39 +2,44 @@
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { GetAgents, GetFrameworks, GetMaster, GetVersion } from '../../../protocol/operator.ts'
+import {
+  GetAgents,
+  GetFrameworks,
+  GetMaster,
+  GetVersion,
+} from '../../../protocol/operator/index.ts'
 import type { AgentState, FrameworkState } from '../../../protocol/v1/index.ts'
 import { systemClock } from '../../adapters/index.ts'
 import { hostOf, parseAddress } from '../../adapters/nats/address.ts'
 import { findNatsServer } from '../../adapters/nats/nats-server.ts'
+import { CommandError, commandError, exitCodes } from '../../base/command-error.ts'
 import { clusterExpiries } from '../../client/node-expiries.ts'
-import { claimsOf } from '../../security/broker/tokens.ts'
 import {
   type ClusterClient,
   type ConnectionOptions,
   connectCluster,
   credentialsFileOf,
   serversOf,
-} from '../cluster/connection.ts'
-import { readWork, silentParts } from '../cluster/health.ts'
-import { asNode } from '../cluster/nodes.ts'
-import { replicasOf } from '../cluster/replicas.ts'
-import { authorityOf, checkAuthority, renewDays } from '../doctor/authority.ts'
-import { checkBrokers } from '../doctor/brokers.ts'
-import { checkExpiries } from '../doctor/expiries.ts'
-import type { Finding } from '../doctor/finding.ts'
-import { checkDisk, checkSecrecy, checkService, stateDirectories } from '../doctor/host.ts'
-import { checkMasters, checkSilentMasters, checkVersions } from '../doctor/masters.ts'
-import { checkOffers } from '../doctor/offers.ts'
-import { checkRules } from '../doctor/rules.ts'
-import { checkServers } from '../doctor/servers.ts'
-import { CommandError, commandError, exitCodes } from '../errors.ts'
+} from '../../cluster/connection.ts'
+import { readWork, silentParts } from '../../cluster/health.ts'
+import { asNode } from '../../cluster/nodes.ts'
+import { replicasOf } from '../../cluster/replicas.ts'
+import { authorityOf, checkAuthority, renewDays } from '../../host/doctor/authority.ts'
+import { checkBrokers } from '../../host/doctor/brokers.ts'
+import { checkExpiries } from '../../host/doctor/expiries.ts'
+import type { Finding } from '../../host/doctor/finding.ts'
+import { checkDisk, checkSecrecy, checkService, stateDirectories } from '../../host/doctor/host.ts'
+import { checkMasters, checkSilentMasters, checkVersions } from '../../host/doctor/masters.ts'
+import { checkOffers } from '../../host/doctor/offers.ts'
+import { checkRules } from '../../host/doctor/rules.ts'
+import { checkServers } from '../../host/doctor/servers.ts'
+import { claimsOf } from '../../security/broker/tokens.ts'
+import { readConfigFile, systemConfigDirectory } from '../../settings/config-file.ts'
+import { connectionSettings, outputSettings } from '../../settings/shared-settings.ts'
+import { renderJson } from '../../terminal/listing.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
+import { timestamp } from '../../terminal/times.ts'
 import { command } from '../options/command.ts'
-import { readConfigFile, systemConfigDirectory } from '../options/config-file.ts'
-import { connectionSettings, outputSettings } from '../options/shared-settings.ts'
-import { renderJson } from '../output/listing.ts'
-import type { Terminal } from '../output/terminal.ts'
-import { timestamp } from '../output/times.ts'
 import { missingFeatures } from './agent/index.ts'
 import { serverWith } from './security/place.ts'
 

@@ -8,14 +8,14 @@ import {
   validateClusterEvent,
 } from '../../../protocol/events.ts'
 import { toJson } from '../../../protocol/json.ts'
-import { type ScalingEvent, validateScalingEvent } from '../../../protocol/work-scaling.ts'
-import { withCluster } from '../cluster/connection.ts'
+import { type ScalingEvent, validateScalingEvent } from '../../../protocol/work/scaling.ts'
+import { withCluster } from '../../cluster/connection.ts'
+import { connectionSettings, outputSettings } from '../../settings/shared-settings.ts'
+import { oneLine } from '../../terminal/plain-text.ts'
+import { paintState } from '../../terminal/states.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
+import { timestamp } from '../../terminal/times.ts'
 import { command } from '../options/command.ts'
-import { connectionSettings, outputSettings } from '../options/shared-settings.ts'
-import { oneLine } from '../output/plain-text.ts'
-import { paintState } from '../output/states.ts'
-import type { Terminal } from '../output/terminal.ts'
-import { timestamp } from '../output/times.ts'
 
 type Event = ClusterEvent | (ScalingEvent & { readonly timestamp?: undefined })
 

@@ -6,19 +6,19 @@ import {
   GetTasks,
   type OfferExplanation,
   Teardown,
-} from '../../../protocol/operator.ts'
+} from '../../../protocol/operator/index.ts'
 import type { FrameworkState } from '../../../protocol/v1/state.ts'
-import { findAgent } from '../cluster/agents.ts'
-import { clusterCommand, viewCommand } from '../cluster/cluster-command.ts'
-import type { ClusterClient } from '../cluster/connection.ts'
-import { type Candidate, resolveId, resolveToEnd } from '../cluster/ids.ts'
-import { CommandError } from '../errors.ts'
+import { CommandError } from '../../base/command-error.ts'
+import { findAgent } from '../../cluster/agents.ts'
+import type { ClusterClient } from '../../cluster/connection.ts'
+import { type Candidate, resolveId, resolveToEnd } from '../../cluster/ids.ts'
+import { outputSettings, yesSetting } from '../../settings/shared-settings.ts'
+import { amountsOf, amountsText, number } from '../../terminal/amounts.ts'
+import { type Listing, renderFacts, renderJson, renderListing } from '../../terminal/listing.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
+import { age, timeMs, timestamp } from '../../terminal/times.ts'
+import { clusterCommand, viewCommand } from '../options/cluster-command.ts'
 import { noun } from '../options/command.ts'
-import { outputSettings, yesSetting } from '../options/shared-settings.ts'
-import { amountsOf, amountsText, number } from '../output/amounts.ts'
-import { type Listing, renderFacts, renderJson, renderListing } from '../output/listing.ts'
-import type { Terminal } from '../output/terminal.ts'
-import { age, timeMs, timestamp } from '../output/times.ts'
 
 /** A framework, and whether it has ended. */
 interface Row {

@@ -3,6 +3,25 @@ import Type from 'typebox'
 import { preemptionFlags } from '../../../protocol/preemption.ts'
 import { authorityVariable } from '../../../protocol/servers.ts'
 import { defaultCluster } from '../../../protocol/subjects.ts'
+import { authorityIn, openBackup, restoreBackup } from '../../backup/index.ts'
+import { CommandError, usage } from '../../base/command-error.ts'
+import { checkCluster } from '../../cluster/connection.ts'
+import { issueAgent, serverListOf } from '../../host/daemon/admission.ts'
+import { Host, hostDirectorySetting } from '../../host/daemon/host.ts'
+import { commandOn, dirFlag, launch, launchSettings, stopLine } from '../../host/daemon/launch.ts'
+import { finishRestore } from '../../host/daemon/restore.ts'
+import {
+  checkAddress,
+  checkHost,
+  checkServerNeeds,
+  nameOf,
+  ownAddress,
+  refuseChanges,
+  saveHost,
+  savePreemption,
+  setupSettings,
+} from '../../host/daemon/setup.ts'
+import { webAddress } from '../../host/daemon/web-address.ts'
 import { Authority } from '../../security/broker/authority.ts'
 import { reservedClusterNames } from '../../security/broker/roles.ts'
 import { hostRoles, pinOf } from '../../security/servers/join-tokens.ts'
@@ -16,28 +35,9 @@ import {
   revise,
   type SharedAuthority,
 } from '../../security/servers/shared-authority.ts'
-import { authorityIn, openBackup, restoreBackup } from '../backup/index.ts'
-import { checkCluster } from '../cluster/connection.ts'
-import { issueAgent, serverListOf } from '../daemon/admission.ts'
-import { Host, hostDirectorySetting } from '../daemon/host.ts'
-import { commandOn, dirFlag, launch, launchSettings, stopLine } from '../daemon/launch.ts'
-import { finishRestore } from '../daemon/restore.ts'
-import {
-  checkAddress,
-  checkHost,
-  checkServerNeeds,
-  nameOf,
-  ownAddress,
-  refuseChanges,
-  saveHost,
-  savePreemption,
-  setupSettings,
-} from '../daemon/setup.ts'
-import { webAddress } from '../daemon/web-address.ts'
-import { CommandError, usage } from '../errors.ts'
+import { connectionSettings, yesSetting } from '../../settings/shared-settings.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
 import { command } from '../options/command.ts'
-import { connectionSettings, yesSetting } from '../options/shared-settings.ts'
-import type { Terminal } from '../output/terminal.ts'
 import { createJoinLines, defaultLifeMs } from './join-token.ts'
 
 export const initCommand = command({

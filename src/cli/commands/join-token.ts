@@ -1,6 +1,10 @@
 /** `meseta join-token`: the tokens with which hosts join. */
 import Type from 'typebox'
 import { preemptionFlags } from '../../../protocol/preemption.ts'
+import { CommandError, usage } from '../../base/command-error.ts'
+import { changeShared } from '../../host/daemon/changes.ts'
+import { Host, hostDirectorySetting } from '../../host/daemon/host.ts'
+import { configured } from '../../host/daemon/programs.ts'
 import {
   type HostRole,
   hostRoles,
@@ -12,15 +16,11 @@ import {
 } from '../../security/servers/join-tokens.ts'
 import { addressText } from '../../security/servers/server.ts'
 import { certificateOf } from '../../security/servers/shared-authority.ts'
-import { changeShared } from '../daemon/changes.ts'
-import { Host, hostDirectorySetting } from '../daemon/host.ts'
-import { configured } from '../daemon/programs.ts'
-import { CommandError, usage } from '../errors.ts'
+import { outputSettings } from '../../settings/shared-settings.ts'
+import { type Listing, renderListing } from '../../terminal/listing.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
+import { parseDuration, timestamp } from '../../terminal/times.ts'
 import { command, noun } from '../options/command.ts'
-import { outputSettings } from '../options/shared-settings.ts'
-import { type Listing, renderListing } from '../output/listing.ts'
-import type { Terminal } from '../output/terminal.ts'
-import { parseDuration, timestamp } from '../output/times.ts'
 
 export const defaultLifeMs = 24 * 3_600_000
 const lifeMsMax = 100 * 365 * defaultLifeMs

@@ -10,16 +10,11 @@ import {
   serverPaths,
   serverPortMax,
 } from '../../../protocol/servers.ts'
-import { decodeText } from '../../input/file-text.ts'
-import { joinTokenPrefix, parseJoinToken } from '../../security/servers/join-tokens.ts'
-import { pinsOf } from '../../security/servers/replacement.ts'
-import { type Address, defaultPort } from '../../security/servers/server.ts'
-import { parseShared } from '../../security/servers/shared-authority.ts'
-import { version as release } from '../../version.ts'
-import { Host } from '../daemon/host.ts'
-import { launch, launchSettings, stopLine } from '../daemon/launch.ts'
-import { noteEvenCount } from '../daemon/membership.ts'
-import { callServer, listOf, meetServer } from '../daemon/requests.ts'
+import { CommandError, codeOf, usage } from '../../base/command-error.ts'
+import { Host } from '../../host/daemon/host.ts'
+import { launch, launchSettings, stopLine } from '../../host/daemon/launch.ts'
+import { noteEvenCount } from '../../host/daemon/membership.ts'
+import { callServer, listOf, meetServer } from '../../host/daemon/requests.ts'
 import {
   checkAddress,
   checkHost,
@@ -31,10 +26,15 @@ import {
   saveHost,
   savePreemption,
   setupSettings,
-} from '../daemon/setup.ts'
-import { CommandError, codeOf, usage } from '../errors.ts'
+} from '../../host/daemon/setup.ts'
+import { decodeText } from '../../input/file-text.ts'
+import { joinTokenPrefix, parseJoinToken } from '../../security/servers/join-tokens.ts'
+import { pinsOf } from '../../security/servers/replacement.ts'
+import { type Address, defaultPort } from '../../security/servers/server.ts'
+import { parseShared } from '../../security/servers/shared-authority.ts'
+import { yesSetting } from '../../settings/shared-settings.ts'
+import { version as release } from '../../version.ts'
 import { command } from '../options/command.ts'
-import { yesSetting } from '../options/shared-settings.ts'
 import { joinWithCredentials } from './security/join-credentials.ts'
 
 const wholeLine = 'Copy the whole line that "meseta init" or "meseta join-token create" printed.'

@@ -1,9 +1,9 @@
 /** `meseta leader`: shows the leading master. */
-import { GetMaster } from '../../../protocol/operator.ts'
-import { clusterCommand } from '../cluster/cluster-command.ts'
-import { outputSettings } from '../options/shared-settings.ts'
-import { renderFacts, renderJson } from '../output/listing.ts'
-import { timestamp } from '../output/times.ts'
+import { GetMaster } from '../../../protocol/operator/index.ts'
+import { outputSettings } from '../../settings/shared-settings.ts'
+import { renderFacts, renderJson } from '../../terminal/listing.ts'
+import { timestamp } from '../../terminal/times.ts'
+import { clusterCommand } from '../options/cluster-command.ts'
 
 export const leaderCommand = clusterCommand({
   name: 'leader',

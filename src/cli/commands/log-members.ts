@@ -1,8 +1,7 @@
 /** `meseta log members`, `add`, `remove` and `replace`. */
 import Type from 'typebox'
-import type { Ask } from '../../framework/asking.ts'
-import { clusterCommand } from '../cluster/cluster-command.ts'
-import { type ClusterClient, withCluster } from '../cluster/connection.ts'
+import { CommandError, usage } from '../../base/command-error.ts'
+import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
 import {
   addMember,
   CHANGE_TIMEOUT_MS,
@@ -12,13 +11,18 @@ import {
   membersIn,
   removeMember,
   surveyLogs,
-} from '../cluster/members.ts'
-import { asNode } from '../cluster/nodes.ts'
-import { CommandError, usage } from '../errors.ts'
+} from '../../cluster/members.ts'
+import { asNode } from '../../cluster/nodes.ts'
+import type { Ask } from '../../framework/asking.ts'
+import {
+  connectionSettings,
+  outputSettings,
+  watchSettings,
+} from '../../settings/shared-settings.ts'
+import { type Listing, printOrWatch, renderListing } from '../../terminal/listing.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
+import { clusterCommand } from '../options/cluster-command.ts'
 import { command } from '../options/command.ts'
-import { connectionSettings, outputSettings, watchSettings } from '../options/shared-settings.ts'
-import { type Listing, printOrWatch, renderListing } from '../output/listing.ts'
-import type { Terminal } from '../output/terminal.ts'
 
 const logSetting = {
   log: Type.String({

@@ -10,16 +10,16 @@ import {
   Read,
   Resign,
 } from '../../../protocol/log.ts'
+import { CommandError } from '../../base/command-error.ts'
+import type { ClusterClient } from '../../cluster/connection.ts'
+import { asNode } from '../../cluster/nodes.ts'
+import { type Replica, replicasOf, requireOneLog } from '../../cluster/replicas.ts'
 import type { Ask } from '../../framework/asking.ts'
 import { pid } from '../../runtime/index.ts'
-import { clusterCommand } from '../cluster/cluster-command.ts'
-import type { ClusterClient } from '../cluster/connection.ts'
-import { asNode } from '../cluster/nodes.ts'
-import { type Replica, replicasOf, requireOneLog } from '../cluster/replicas.ts'
-import { CommandError } from '../errors.ts'
+import { outputSettings, watchSettings } from '../../settings/shared-settings.ts'
+import { type Listing, printOrWatch, renderJson, renderListing } from '../../terminal/listing.ts'
+import { clusterCommand } from '../options/cluster-command.ts'
 import { noun } from '../options/command.ts'
-import { outputSettings, watchSettings } from '../options/shared-settings.ts'
-import { type Listing, printOrWatch, renderJson, renderListing } from '../output/listing.ts'
 import { memberCommands } from './log-members.ts'
 
 const logSetting = {

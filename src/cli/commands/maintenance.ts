@@ -7,23 +7,23 @@ import {
   StartMaintenance,
   StopMaintenance,
   UpdateMaintenanceSchedule,
-} from '../../../protocol/operator.ts'
+} from '../../../protocol/operator/index.ts'
 import type { Unavailability } from '../../../protocol/v1/ids.ts'
 import {
   type InverseOfferStatus,
   type MaintenanceWindow,
   machineKey,
 } from '../../../protocol/v1/maintenance.ts'
+import { commandError } from '../../base/command-error.ts'
+import type { ClusterClient } from '../../cluster/connection.ts'
+import { namesIn } from '../../cluster/ids.ts'
 import { nearest } from '../../input/suggestions.ts'
-import { clusterCommand, viewCommand } from '../cluster/cluster-command.ts'
-import type { ClusterClient } from '../cluster/connection.ts'
-import { namesIn } from '../cluster/ids.ts'
-import { commandError } from '../errors.ts'
+import { confirmed, yesSetting } from '../../settings/shared-settings.ts'
+import { type Listing, renderListing } from '../../terminal/listing.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
+import { age, parseDuration, timeMs, timestamp } from '../../terminal/times.ts'
+import { clusterCommand, viewCommand } from '../options/cluster-command.ts'
 import { noun } from '../options/command.ts'
-import { confirmed, yesSetting } from '../options/shared-settings.ts'
-import { type Listing, renderListing } from '../output/listing.ts'
-import type { Terminal } from '../output/terminal.ts'
-import { age, parseDuration, timeMs, timestamp } from '../output/times.ts'
 
 const status = viewCommand({
   name: 'status',

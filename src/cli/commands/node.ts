@@ -2,11 +2,11 @@
 import Type from 'typebox'
 import type { Payload, Reply } from '../../../protocol/message.ts'
 import type { ReadLog } from '../../../protocol/node.ts'
-import { withCluster } from '../cluster/connection.ts'
-import { CommandError, usage } from '../errors.ts'
+import { CommandError, usage } from '../../base/command-error.ts'
+import { withCluster } from '../../cluster/connection.ts'
+import { connectionSettings } from '../../settings/shared-settings.ts'
+import { parseDuration, timestamp } from '../../terminal/times.ts'
 import { command, noun } from '../options/command.ts'
-import { connectionSettings } from '../options/shared-settings.ts'
-import { parseDuration, timestamp } from '../output/times.ts'
 import { listNodes } from './node-list.ts'
 
 type Line = Reply<typeof ReadLog>['lines'][number]

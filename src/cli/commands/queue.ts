@@ -1,10 +1,10 @@
 /** `meseta queue`: the services and jobs that wait. */
-import { GetQueue, type QueueEntry } from '../../../protocol/work.ts'
-import { clusterCommand } from '../cluster/cluster-command.ts'
-import { outputSettings, watchSettings } from '../options/shared-settings.ts'
-import { type Listing, printOrWatch, renderListing } from '../output/listing.ts'
-import { age, timestamp } from '../output/times.ts'
-import { callScheduler, roleSetting } from '../workloads/client.ts'
+import { GetQueue, type QueueEntry } from '../../../protocol/work/index.ts'
+import { outputSettings, watchSettings } from '../../settings/shared-settings.ts'
+import { callScheduler, roleSetting } from '../../submit/client.ts'
+import { type Listing, printOrWatch, renderListing } from '../../terminal/listing.ts'
+import { age, timestamp } from '../../terminal/times.ts'
+import { clusterCommand } from '../options/cluster-command.ts'
 
 export const queueCommand = clusterCommand({
   name: 'queue',

@@ -1,7 +1,11 @@
 /** `meseta quota`: guarantees and limits of roles. */
 import Type from 'typebox'
-import { GetQuota, UpdateQuota } from '../../../protocol/operator.ts'
+import { GetQuota, UpdateQuota } from '../../../protocol/operator/index.ts'
 import type { QuotaConfig, QuotaState } from '../../../protocol/v1/quota.ts'
+import { usage } from '../../base/command-error.ts'
+import { agentsOf } from '../../cluster/agents.ts'
+import type { ClusterClient } from '../../cluster/connection.ts'
+import { namesIn } from '../../cluster/ids.ts'
 import { nearest } from '../../input/suggestions.ts'
 import {
   formatFault,
@@ -10,15 +14,11 @@ import {
   parseQuantities,
   parseResources,
 } from '../../resources/index.ts'
-import { agentsOf } from '../cluster/agents.ts'
-import { clusterCommand, viewCommand } from '../cluster/cluster-command.ts'
-import type { ClusterClient } from '../cluster/connection.ts'
-import { namesIn } from '../cluster/ids.ts'
-import { usage } from '../errors.ts'
+import { amountsOf, scalarsText } from '../../terminal/amounts.ts'
+import { type Listing, renderListing } from '../../terminal/listing.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
+import { clusterCommand, viewCommand } from '../options/cluster-command.ts'
 import { noun } from '../options/command.ts'
-import { amountsOf, scalarsText } from '../output/amounts.ts'
-import { type Listing, renderListing } from '../output/listing.ts'
-import type { Terminal } from '../output/terminal.ts'
 
 type Amounts = NonNullable<QuotaConfig['limits']>
 

@@ -1,6 +1,10 @@
 /** `meseta registry`: backups of the masters' registry. */
 import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import Type from 'typebox'
+import { isBackup } from '../../backup/file.ts'
+import { leadingNode, restoreRegistry } from '../../backup/registry.ts'
+import { CommandError, codeOf, usage } from '../../base/command-error.ts'
+import { asNode } from '../../cluster/nodes.ts'
 import { decodeText } from '../../input/file-text.ts'
 import {
   backupText,
@@ -8,15 +12,11 @@ import {
   type RegistryBackup,
   readRegistry,
 } from '../../registry/backup.ts'
-import { isBackup } from '../backup/file.ts'
-import { leadingNode, restoreRegistry } from '../backup/registry.ts'
-import { clusterCommand } from '../cluster/cluster-command.ts'
-import { asNode } from '../cluster/nodes.ts'
-import { CommandError, codeOf, usage } from '../errors.ts'
+import { outputSettings } from '../../settings/shared-settings.ts'
+import { renderFacts, renderJson } from '../../terminal/listing.ts'
+import { timestamp } from '../../terminal/times.ts'
+import { clusterCommand } from '../options/cluster-command.ts'
 import { command, noun } from '../options/command.ts'
-import { outputSettings } from '../options/shared-settings.ts'
-import { renderFacts, renderJson } from '../output/listing.ts'
-import { timestamp } from '../output/times.ts'
 
 const withoutLeader =
   'One master has it, too: add --node NAME. To see who is left: meseta log status'

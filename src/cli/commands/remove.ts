@@ -1,28 +1,28 @@
 /** `meseta remove`: the opposite of `apply`. */
 import { setTimeout as pause } from 'node:timers/promises'
 import Type from 'typebox'
-import { GetTasks } from '../../../protocol/operator.ts'
+import { GetTasks } from '../../../protocol/operator/index.ts'
 import {
   GetInstances,
   GetService,
   GetStorage,
   RemoveJob,
   RemoveService,
-} from '../../../protocol/work.ts'
-import { qualifyName } from '../../../protocol/work-names.ts'
+} from '../../../protocol/work/index.ts'
+import { qualifyName } from '../../../protocol/work/names.ts'
+import { codeOf, usage } from '../../base/command-error.ts'
+import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
+import { connectionSettings, yesSetting } from '../../settings/shared-settings.ts'
+import { callScheduler, roleSetting } from '../../submit/client.ts'
+import { removeSecret } from '../../submit/secrets.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
 import { namesIn, type Project } from '../../workloads/import/compose/index.ts'
 import type { ServiceDocument, WorkloadDocuments } from '../../workloads/spec.ts'
-import { type ClusterClient, withCluster } from '../cluster/connection.ts'
-import { codeOf, usage } from '../errors.ts'
 import { command } from '../options/command.ts'
-import { connectionSettings, yesSetting } from '../options/shared-settings.ts'
-import type { Terminal } from '../output/terminal.ts'
 import { projectRole } from '../workloads/application.ts'
-import { callScheduler, roleSetting } from '../workloads/client.ts'
 import { projectIn, projectSettings, withUsageErrors } from '../workloads/compose.ts'
 import { namesInRole } from '../workloads/names.ts'
 import { openFiles, workIn } from '../workloads/reading.ts'
-import { removeSecret } from '../workloads/secrets.ts'
 import { fileSetting, filesOf } from './apply.ts'
 import { deleteData } from './service/storage.ts'
 

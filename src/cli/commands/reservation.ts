@@ -1,13 +1,12 @@
 /** `meseta reservation`: resources reserved for a role. */
 import Type from 'typebox'
-import { ReserveResources, UnreserveResources } from '../../../protocol/operator.ts'
+import { ReserveResources, UnreserveResources } from '../../../protocol/operator/index.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import type { AgentState } from '../../../protocol/v1/state.ts'
-import { contains, formatFault, merge, parseResources } from '../../resources/index.ts'
-import { agentsOf, findAgent } from '../cluster/agents.ts'
-import { clusterCommand, viewCommand } from '../cluster/cluster-command.ts'
-import { notFound, resolveToEnd } from '../cluster/ids.ts'
-import { principalFor } from '../cluster/member.ts'
+import { CommandError, usage } from '../../base/command-error.ts'
+import { agentsOf, findAgent } from '../../cluster/agents.ts'
+import { notFound, resolveToEnd } from '../../cluster/ids.ts'
+import { principalFor } from '../../cluster/member.ts'
 import {
   agentIdOf,
   madeByHand,
@@ -15,12 +14,13 @@ import {
   type Reservation,
   reservationsOf,
   withReservation,
-} from '../cluster/reserved.ts'
-import { CommandError, usage } from '../errors.ts'
+} from '../../cluster/reserved.ts'
+import { contains, formatFault, merge, parseResources } from '../../resources/index.ts'
+import { yesSetting } from '../../settings/shared-settings.ts'
+import { amountsText } from '../../terminal/amounts.ts'
+import { type Listing, renderListing } from '../../terminal/listing.ts'
+import { clusterCommand, viewCommand } from '../options/cluster-command.ts'
 import { noun } from '../options/command.ts'
-import { yesSetting } from '../options/shared-settings.ts'
-import { amountsText } from '../output/amounts.ts'
-import { type Listing, renderListing } from '../output/listing.ts'
 import { roleFilter } from './role.ts'
 
 const ls = viewCommand({

@@ -1,15 +1,15 @@
 /** `meseta role`: the roles that share the cluster. */
-import { GetFrameworks, GetRoles } from '../../../protocol/operator.ts'
+import { GetFrameworks, GetRoles } from '../../../protocol/operator/index.ts'
 import type { Role } from '../../../protocol/v1/state.ts'
+import type { ClusterClient } from '../../cluster/connection.ts'
+import { resolveId } from '../../cluster/ids.ts'
 import { nearest } from '../../input/suggestions.ts'
-import { clusterCommand, viewCommand } from '../cluster/cluster-command.ts'
-import type { ClusterClient } from '../cluster/connection.ts'
-import { resolveId } from '../cluster/ids.ts'
+import { outputSettings } from '../../settings/shared-settings.ts'
+import { scalarsText } from '../../terminal/amounts.ts'
+import { type Listing, renderFacts, renderJson, renderListing } from '../../terminal/listing.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
+import { clusterCommand, viewCommand } from '../options/cluster-command.ts'
 import { noun } from '../options/command.ts'
-import { outputSettings } from '../options/shared-settings.ts'
-import { scalarsText } from '../output/amounts.ts'
-import { type Listing, renderFacts, renderJson, renderListing } from '../output/listing.ts'
-import type { Terminal } from '../output/terminal.ts'
 
 const ls = viewCommand({
   name: 'ls',

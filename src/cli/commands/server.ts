@@ -1,15 +1,15 @@
 /** `meseta server`: the servers of a cluster that `meseta init` has made. */
 import type { Leader } from '../../../protocol/leader.ts'
+import { CommandError } from '../../base/command-error.ts'
+import { withCluster } from '../../cluster/connection.ts'
+import { Host, hostDirectorySetting } from '../../host/daemon/host.ts'
+import { dismiss, type Health, healthOf, noteEvenCount } from '../../host/daemon/membership.ts'
 import { parsePid } from '../../runtime/index.ts'
 import { Authority } from '../../security/broker/authority.ts'
 import { agentName, nodeName, type Server } from '../../security/servers/server.ts'
-import { withCluster } from '../cluster/connection.ts'
-import { Host, hostDirectorySetting } from '../daemon/host.ts'
-import { dismiss, type Health, healthOf, noteEvenCount } from '../daemon/membership.ts'
-import { CommandError } from '../errors.ts'
+import { confirmed, outputSettings, yesSetting } from '../../settings/shared-settings.ts'
+import { type Listing, renderListing } from '../../terminal/listing.ts'
 import { command, noun } from '../options/command.ts'
-import { confirmed, outputSettings, yesSetting } from '../options/shared-settings.ts'
-import { type Listing, renderListing } from '../output/listing.ts'
 
 interface Row extends Server, Health {
   /** Whether its master leads. */
@@ -52,7 +52,7 @@ const ls = command({
     terminal.out(renderListing(listing, shown, options.output, terminal))
     if (!hasQuorum)
       terminal.note(
-        'Either this server is cut off, or the cluster has stopped. Start the other servers; if they are lost for good, see docs/backup.md.',
+        'Either this server is cut off, or the cluster has stopped. Start the other servers; if they are lost for good, see docs/operate/backup.md.',
       )
   },
 })

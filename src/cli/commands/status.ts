@@ -1,15 +1,19 @@
 /** `meseta status`: the cluster on one screen. */
-import { GetMaster, GetState, type MasterState } from '../../../protocol/operator.ts'
+import { GetMaster, GetState, type MasterState } from '../../../protocol/operator/index.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { isTerminal } from '../../../protocol/v1/status.ts'
-import { type ClusterClient, connectCluster } from '../cluster/connection.ts'
-import { readWork, silentParts, type Work } from '../cluster/health.ts'
+import { type ClusterClient, connectCluster } from '../../cluster/connection.ts'
+import { readWork, silentParts, type Work } from '../../cluster/health.ts'
+import {
+  connectionSettings,
+  outputSettings,
+  watchSettings,
+} from '../../settings/shared-settings.ts'
+import { amountsOf, number, sumAmounts } from '../../terminal/amounts.ts'
+import { printOrWatch, renderFacts, renderJson, renderTable } from '../../terminal/listing.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
+import { age } from '../../terminal/times.ts'
 import { command } from '../options/command.ts'
-import { connectionSettings, outputSettings, watchSettings } from '../options/shared-settings.ts'
-import { amountsOf, number, sumAmounts } from '../output/amounts.ts'
-import { printOrWatch, renderFacts, renderJson, renderTable } from '../output/listing.ts'
-import type { Terminal } from '../output/terminal.ts'
-import { age } from '../output/times.ts'
 
 /** Shown first, in this order; other names follow. */
 const usualNames = ['cpus', 'mem', 'disk', 'ports', 'gpus']

@@ -8,16 +8,16 @@ import {
   ListVariables,
   StoreVariable,
 } from '../../../protocol/state.ts'
+import { CommandError, commandError } from '../../base/command-error.ts'
+import { type ConnectionOptions, withCluster } from '../../cluster/connection.ts'
+import { asNode, nodesWith } from '../../cluster/nodes.ts'
+import { requireOneLog } from '../../cluster/replicas.ts'
 import type { Ask } from '../../framework/asking.ts'
 import { CallError } from '../../framework/driver.ts'
 import { type Pid, pid } from '../../runtime/index.ts'
-import { type ConnectionOptions, withCluster } from '../cluster/connection.ts'
-import { asNode, nodesWith } from '../cluster/nodes.ts'
-import { requireOneLog } from '../cluster/replicas.ts'
-import { CommandError, commandError } from '../errors.ts'
+import { connectionSettings, outputSettings } from '../../settings/shared-settings.ts'
+import { type Listing, renderJson, renderListing } from '../../terminal/listing.ts'
 import { command, noun } from '../options/command.ts'
-import { connectionSettings, outputSettings } from '../options/shared-settings.ts'
-import { type Listing, renderJson, renderListing } from '../output/listing.ts'
 
 const stateSettings = {
   state: Type.String({ description: 'id of the state', default: 'state', placeholder: 'ID' }),

@@ -1,11 +1,11 @@
 /** `meseta top`: current resource usage of tasks. */
 import Type from 'typebox'
-import { agentsOf } from '../cluster/agents.ts'
-import { clusterCommand } from '../cluster/cluster-command.ts'
-import { idFilter } from '../cluster/ids.ts'
-import { type ContainerUsage, UsageReader } from '../cluster/usage.ts'
-import { outputSettings } from '../options/shared-settings.ts'
-import { type Listing, printOrWatch, renderListing } from '../output/listing.ts'
+import { agentsOf } from '../../cluster/agents.ts'
+import { idFilter } from '../../cluster/ids.ts'
+import { type ContainerUsage, UsageReader } from '../../cluster/usage.ts'
+import { outputSettings } from '../../settings/shared-settings.ts'
+import { type Listing, printOrWatch, renderListing } from '../../terminal/listing.ts'
+import { clusterCommand } from '../options/cluster-command.ts'
 
 /** Cpu usage is the difference between two samples. The first two are this far apart, ms. */
 const firstMs = 1000

@@ -5,20 +5,20 @@ import {
   DestroyVolumes,
   GrowVolume,
   ShrinkVolume,
-} from '../../../protocol/operator.ts'
+} from '../../../protocol/operator/index.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
+import { usage } from '../../base/command-error.ts'
+import { agentsOf, findAgent } from '../../cluster/agents.ts'
+import type { ClusterClient } from '../../cluster/connection.ts'
+import { resolveAllToEnd, resolveId } from '../../cluster/ids.ts'
+import { principalFor } from '../../cluster/member.ts'
+import { agentIdOf, kindOf, spaceFor, type VolumeEntry, volumesOf } from '../../cluster/reserved.ts'
 import { parseAmount, stripVolume } from '../../resources/index.ts'
-import { agentsOf, findAgent } from '../cluster/agents.ts'
-import { clusterCommand, viewCommand } from '../cluster/cluster-command.ts'
-import type { ClusterClient } from '../cluster/connection.ts'
-import { resolveAllToEnd, resolveId } from '../cluster/ids.ts'
-import { principalFor } from '../cluster/member.ts'
-import { agentIdOf, kindOf, spaceFor, type VolumeEntry, volumesOf } from '../cluster/reserved.ts'
-import { usage } from '../errors.ts'
+import { yesSetting } from '../../settings/shared-settings.ts'
+import { sizeText } from '../../terminal/amounts.ts'
+import { type Listing, renderListing } from '../../terminal/listing.ts'
+import { clusterCommand, viewCommand } from '../options/cluster-command.ts'
 import { noun } from '../options/command.ts'
-import { yesSetting } from '../options/shared-settings.ts'
-import { sizeText } from '../output/amounts.ts'
-import { type Listing, renderListing } from '../output/listing.ts'
 import { roleFilter } from './role.ts'
 
 const ls = viewCommand({

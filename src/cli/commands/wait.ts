@@ -2,12 +2,12 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import Type from 'typebox'
 import type { NodeInfo } from '../../../protocol/node.ts'
-import { type ClusterClient, withCluster } from '../cluster/connection.ts'
-import { nodesOf } from '../cluster/nodes.ts'
-import { codeOf, exitCodes } from '../errors.ts'
+import { codeOf, exitCodes } from '../../base/command-error.ts'
+import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
+import { nodesOf } from '../../cluster/nodes.ts'
+import { connectionSettings } from '../../settings/shared-settings.ts'
+import { durationText } from '../../terminal/times.ts'
 import { command } from '../options/command.ts'
-import { connectionSettings } from '../options/shared-settings.ts'
-import { durationText } from '../output/times.ts'
 
 /** By actor, the state in which its node is ready: a replica votes, an agent is registered. */
 const readyStates: Readonly<Record<string, string>> = { log: 'voting', agent: 'running' }

@@ -5,13 +5,13 @@ import {
   RemoveWeights,
   UpdateWeights,
   type WeightInfo,
-} from '../../../protocol/operator.ts'
+} from '../../../protocol/operator/index.ts'
+import { usage } from '../../base/command-error.ts'
+import { namesIn, notFound } from '../../cluster/ids.ts'
 import { parseWeights } from '../../resources/weights.ts'
-import { clusterCommand, viewCommand } from '../cluster/cluster-command.ts'
-import { namesIn, notFound } from '../cluster/ids.ts'
-import { usage } from '../errors.ts'
+import { type Listing, renderListing } from '../../terminal/listing.ts'
+import { clusterCommand, viewCommand } from '../options/cluster-command.ts'
 import { noun } from '../options/command.ts'
-import { type Listing, renderListing } from '../output/listing.ts'
 
 const ls = viewCommand({
   name: 'ls',

@@ -2,15 +2,17 @@
  * Commands are declared as data: name, summary, examples, settings, and the function to run. Flags, help, the
  * keys of the configuration file and `docs/commands` are derived from that.
  */
+
 import { type Command, Option } from 'commander'
-import Type, { type Static, type TObject, type TProperties } from 'typebox'
-import { builtInModules } from '../commands/start/modules.ts'
-import { exitCodes, usage } from '../errors.ts'
-import type { Terminal } from '../output/terminal.ts'
-import { checkKeys, readConfigFile, type SectionKeys } from './config-file.ts'
-import type { Section, Setting } from './setting-types.ts'
-import { resolveSettings, type Sources, section } from './settings.ts'
-import { configSetting } from './shared-settings.ts'
+import Type, { type TProperties } from 'typebox'
+import { exitCodes, usage } from '../../base/command-error.ts'
+import { builtInModules } from '../../host/node/modules.ts'
+import { checkKeys, readConfigFile, type SectionKeys } from '../../settings/config-file.ts'
+import type { Section, Setting } from '../../settings/setting-types.ts'
+import type { Values } from '../../settings/settings.ts'
+import { resolveSettings, type Sources, section } from '../../settings/settings.ts'
+import { configSetting } from '../../settings/shared-settings.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
 import { type Example, fullName, type OptionHint, refusal, withExample } from './usage-errors.ts'
 
 /** The input of a command. */
@@ -55,8 +57,6 @@ export interface CommandOptions<Shared extends TProperties, Own extends TPropert
 /** The exit code; nothing means 0. */
 // biome-ignore lint/suspicious/noConfusingVoidType: most commands return nothing
 export type Outcome = Promise<number | void>
-
-export type Values<Settings extends TProperties> = Static<TObject<Settings>>
 
 export type NoSettings = Record<never, never>
 

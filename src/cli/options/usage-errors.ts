@@ -1,7 +1,7 @@
 /** Errors in the command line, reported with the intended command and a line that would work. */
 import type { Command, CommanderError, Option } from 'commander'
 import { advice } from '../../../protocol/errors.ts'
-import { CommandError, usage } from '../errors.ts'
+import { CommandError, usage } from '../../base/command-error.ts'
 
 /** A command line and its effect. */
 export type Example = readonly [line: string, meaning: string]

@@ -1,10 +1,10 @@
 /** Compose projects of a team, or of another login that may not run tasks as root. */
-import { qualifyName } from '../../../protocol/work-names.ts'
+import { qualifyName } from '../../../protocol/work/names.ts'
+import { CommandError } from '../../base/command-error.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
 import { type Converted, findingText } from '../../workloads/import/compose/index.ts'
 import { partsOf, tasksOf } from '../../workloads/parts.ts'
 import type { TaskDocument, WorkloadDocuments } from '../../workloads/spec.ts'
-import { CommandError } from '../errors.ts'
-import type { Terminal } from '../output/terminal.ts'
 
 /** A team's tasks get only the memory that they request, so a limit in the file becomes the request. */
 export function withinMemory(

@@ -3,9 +3,11 @@ import { execFile } from 'node:child_process'
 import { statSync } from 'node:fs'
 import { promisify } from 'node:util'
 import Type, { type Static, type TObject } from 'typebox'
-import { shortName } from '../../../protocol/work-names.ts'
+import { shortName } from '../../../protocol/work/names.ts'
+import { usage } from '../../base/command-error.ts'
 import { imageSource } from '../../containers/images/index.ts'
 import { isOnThisHost } from '../../containers/images/source.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
 import {
   ComposeError,
   type Conversion,
@@ -18,8 +20,6 @@ import {
   parsePorts,
 } from '../../workloads/import/compose/index.ts'
 import { ROLE, ROLE_TAKES } from '../../workloads/task-spec.ts'
-import { usage } from '../errors.ts'
-import type { Terminal } from '../output/terminal.ts'
 import type { OpenedFile } from './reading.ts'
 
 /** They decide which project the files are. */
@@ -54,7 +54,7 @@ export const composeSettings = {
 
 export type ComposeOptions = Partial<Static<TObject<typeof composeSettings>>>
 
-const advice = 'docs/compose.md says what is converted, and how.'
+const advice = 'docs/start/compose.md says what is converted, and how.'
 
 /**
  * Undefined if they are not Compose files.

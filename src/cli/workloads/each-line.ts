@@ -1,8 +1,8 @@
 /** `--each`: a task for each line of a list. */
 import { readFileSync } from 'node:fs'
+import { usage } from '../../base/command-error.ts'
 import { decodeText } from '../../input/file-text.ts'
 import { COUNT_MAX, type JobDocument } from '../../workloads/spec.ts'
-import { usage } from '../errors.ts'
 
 /** A line becomes a variable of its task. */
 const LINE_LENGTH_MAX = 4096

@@ -1,23 +1,29 @@
 /** `meseta service export` and `meseta job export`: documents as a file for `apply`. */
 import { isDeepStrictEqual } from 'node:util'
 import Type from 'typebox'
-import { GetJob, GetJobs, GetService, GetServices, GetVersions } from '../../../protocol/work.ts'
-import { qualifyName, roleOfName } from '../../../protocol/work-names.ts'
+import {
+  GetJob,
+  GetJobs,
+  GetService,
+  GetServices,
+  GetVersions,
+} from '../../../protocol/work/index.ts'
+import { qualifyName, roleOfName } from '../../../protocol/work/names.ts'
+import { usage } from '../../base/command-error.ts'
+import type { ClusterClient } from '../../cluster/connection.ts'
+import { notFound } from '../../cluster/ids.ts'
+import { outputSettings } from '../../settings/shared-settings.ts'
+import { callScheduler, roleSetting } from '../../submit/client.ts'
+import { exactName } from '../../submit/planning.ts'
+import { type OutputFormat, renderJson } from '../../terminal/listing.ts'
 import type { Field } from '../../workloads/fields.ts'
 import { isTable } from '../../workloads/literal.ts'
 import { partsOf } from '../../workloads/parts.ts'
 import { job, service } from '../../workloads/spec.ts'
 import { tomlTable } from '../../workloads/toml-text.ts'
 import { route } from '../../workloads/traffic.ts'
-import { clusterCommand } from '../cluster/cluster-command.ts'
-import type { ClusterClient } from '../cluster/connection.ts'
-import { notFound } from '../cluster/ids.ts'
-import { usage } from '../errors.ts'
-import { outputSettings } from '../options/shared-settings.ts'
-import { type OutputFormat, renderJson } from '../output/listing.ts'
-import { callScheduler, roleSetting } from './client.ts'
+import { clusterCommand } from '../options/cluster-command.ts'
 import { resolveWorkload } from './names.ts'
-import { exactName } from './planning.ts'
 
 type Kind = 'service' | 'job'
 type Document = Readonly<Record<string, unknown>>

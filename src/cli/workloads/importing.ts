@@ -1,14 +1,14 @@
 /** `meseta service import`: the files of other systems as our documents. */
 import { relative } from 'node:path'
+import { usage } from '../../base/command-error.ts'
+import { outputSettings } from '../../settings/shared-settings.ts'
+import { roleSetting } from '../../submit/client.ts'
+import { renderJson } from '../../terminal/listing.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
 import { findingText, type Location, type Project } from '../../workloads/import/compose/index.ts'
 import { type Imported, importDocuments } from '../../workloads/import/index.ts'
 import { tomlTable, tomlValue } from '../../workloads/toml-text.ts'
-import { usage } from '../errors.ts'
 import { command } from '../options/command.ts'
-import { outputSettings } from '../options/shared-settings.ts'
-import { renderJson } from '../output/listing.ts'
-import type { Terminal } from '../output/terminal.ts'
-import { roleSetting } from './client.ts'
 import {
   type ComposeOptions,
   composeSettings,

@@ -11,15 +11,15 @@ import {
   GetRunTasks,
   type RunState,
   type RunTask,
-} from '../../../protocol/work.ts'
-import { shortName } from '../../../protocol/work-names.ts'
+} from '../../../protocol/work/index.ts'
+import { shortName } from '../../../protocol/work/names.ts'
+import { codeOf, exitCodes, usage } from '../../base/command-error.ts'
+import type { ClusterClient } from '../../cluster/connection.ts'
+import { callScheduler } from '../../submit/client.ts'
+import { isActive, progressText, runSentence } from '../../submit/job-listings.ts'
+import { oneLine, ownCodes } from '../../terminal/plain-text.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
 import type { JobDocument } from '../../workloads/spec.ts'
-import type { ClusterClient } from '../cluster/connection.ts'
-import { codeOf, exitCodes, usage } from '../errors.ts'
-import { oneLine, ownCodes } from '../output/plain-text.ts'
-import type { Terminal } from '../output/terminal.ts'
-import { callScheduler } from './client.ts'
-import { isActive, progressText, runSentence } from './job-listings.ts'
 import { fetchResults } from './results.ts'
 
 const LOOK_MS = 500

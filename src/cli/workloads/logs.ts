@@ -1,25 +1,25 @@
 /** `meseta service logs` and `meseta job logs`. */
 import Type from 'typebox'
-import { GetTasks } from '../../../protocol/operator.ts'
+import { GetTasks } from '../../../protocol/operator/index.ts'
 import {
   GetInstances,
   GetJob,
   GetService,
   GetVersions,
   type RunState,
-} from '../../../protocol/work.ts'
-import { failedPartOf, idPrefixOf } from '../../../protocol/work-names.ts'
+} from '../../../protocol/work/index.ts'
+import { failedPartOf, idPrefixOf } from '../../../protocol/work/names.ts'
+import { CommandError, commandError, usage } from '../../base/command-error.ts'
+import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
+import { notFound, resolveId } from '../../cluster/ids.ts'
+import { connectionSettings } from '../../settings/shared-settings.ts'
+import { callScheduler, roleSetting } from '../../submit/client.ts'
+import { tasksOfRun } from '../../submit/sandboxes.ts'
+import { type ListedTask, printTask, printTasks } from '../../submit/task-output.ts'
 import { partsOf } from '../../workloads/parts.ts'
 import { MAIN_PART } from '../../workloads/spec.ts'
-import { type ClusterClient, withCluster } from '../cluster/connection.ts'
-import { notFound, resolveId } from '../cluster/ids.ts'
-import { CommandError, commandError, usage } from '../errors.ts'
 import { command } from '../options/command.ts'
-import { connectionSettings } from '../options/shared-settings.ts'
-import { callScheduler, roleSetting } from './client.ts'
 import { resolveWorkload } from './names.ts'
-import { tasksOfRun } from './sandboxes.ts'
-import { type ListedTask, printTask, printTasks } from './task-output.ts'
 
 const outputSettings = {
   follow: Type.Boolean({ description: 'follow the output', default: false, short: 'F' }),

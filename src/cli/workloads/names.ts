@@ -1,16 +1,16 @@
 /** Finds a service or job by what the user typed. */
-import { GetJobs, GetServices } from '../../../protocol/work.ts'
+import { GetJobs, GetServices } from '../../../protocol/work/index.ts'
 import {
   type Namespaces,
   namespaceOf,
   qualifyName,
   roleOfName,
   shortName,
-} from '../../../protocol/work-names.ts'
-import type { ClusterClient } from '../cluster/connection.ts'
-import { type Caution, notFound, resolveId, resolveToEnd } from '../cluster/ids.ts'
-import { CommandError } from '../errors.ts'
-import { callScheduler, roleOf } from './client.ts'
+} from '../../../protocol/work/names.ts'
+import { CommandError } from '../../base/command-error.ts'
+import type { ClusterClient } from '../../cluster/connection.ts'
+import { type Caution, notFound, resolveId, resolveToEnd } from '../../cluster/ids.ts'
+import { callScheduler, roleOf } from '../../submit/client.ts'
 
 /**
  * The full name for a name or a unique prefix. It looks in one role only: that in the name, else

@@ -1,14 +1,14 @@
 /** Reads files with documents, and reports each error with its line. */
 import { closeSync, openSync, readSync } from 'node:fs'
 import { basename, dirname } from 'node:path'
+import { usage } from '../../base/command-error.ts'
+import { withSourcesFrom } from '../../submit/local-files.ts'
 import { adviceForForeign } from '../../workloads/counterparts.ts'
 import { type Field, readAs } from '../../workloads/fields.ts'
 import { type DocumentFile, faultLines, readFile } from '../../workloads/files.ts'
 import { FILE_BYTES_MAX } from '../../workloads/limits.ts'
 import { noBreakProblem } from '../../workloads/no-break-space.ts'
 import { type WorkloadDocuments, work } from '../../workloads/spec.ts'
-import { usage } from '../errors.ts'
-import { withSourcesFrom } from './local-files.ts'
 
 export interface OpenedFile {
   /** `-` is standard input. */
@@ -104,7 +104,7 @@ function documentIn<T>(
   throw usage([...cause, ...faultLines(name, file, read.error)].join('\n'), advice)
 }
 
-const documentsAdvice = 'docs/services.md and docs/jobs.md describe all fields.'
+const documentsAdvice = 'docs/run/services.md and docs/run/jobs.md describe all fields.'
 
 function bytesOf(path: string, bytesMax: number): Uint8Array {
   let bytes: Uint8Array

@@ -2,15 +2,15 @@
 import { constants } from 'node:fs'
 import { mkdir, open } from 'node:fs/promises'
 import { join, posix } from 'node:path'
-import { ListFiles } from '../../../protocol/operator.ts'
-import type { RunTask } from '../../../protocol/work.ts'
+import { ListFiles } from '../../../protocol/operator/index.ts'
+import type { RunTask } from '../../../protocol/work/index.ts'
 import { readParts } from '../../client/sandbox-file.ts'
 import type { Sandbox } from '../../client/task-files.ts'
-import type { ClusterClient } from '../cluster/connection.ts'
-import { followCall } from '../cluster/sandbox.ts'
-import type { Terminal } from '../output/terminal.ts'
-import { findSandbox } from './sandboxes.ts'
-import { SENT_TIME } from './sending.ts'
+import type { ClusterClient } from '../../cluster/connection.ts'
+import { followCall } from '../../cluster/sandbox.ts'
+import { findSandbox } from '../../submit/sandboxes.ts'
+import { SENT_TIME } from '../../submit/sending.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
 
 const TASKS_AT_ONCE = 16
 /** An agent lists no more entries of a directory. */

@@ -1,7 +1,7 @@
 /** The input of a fetcher, and how it is started. */
 import { createHash } from 'node:crypto'
 import type { CommandUri } from '../../../protocol/v1/command.ts'
-import { sentFileOf } from '../../../protocol/work-files.ts'
+import { sentFileOf } from '../../../protocol/work/files.ts'
 import { installedFile } from '../../installed.ts'
 import { proxyVariables } from './proxy.ts'
 

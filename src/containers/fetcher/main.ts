@@ -5,7 +5,7 @@
  */
 import { chmod, constants, type FileHandle, mkdir, open, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { sentFileOf } from '../../../protocol/work-files.ts'
+import { sentFileOf } from '../../../protocol/work/files.ts'
 import { cached } from './cache.ts'
 import { type Destination, download } from './download.ts'
 import { FetchError } from './error.ts'

@@ -2,7 +2,7 @@
 import { posix } from 'node:path'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { CommandUri } from '../../../protocol/v1/command.ts'
-import { sentFileOf } from '../../../protocol/work-files.ts'
+import { sentFileOf } from '../../../protocol/work/files.ts'
 
 /** A file to fetch. */
 export interface Source {

@@ -1,4 +1,4 @@
-/** Actors that are XState machines. Guide: docs/statecharts.md. */
+/** Actors that are XState machines. Guide: docs/develop/statecharts.md. */
 import type { AnyActorScope, AnyMachineSnapshot, AnyStateMachine } from 'xstate'
 import type { Message } from '../../../protocol/message.ts'
 import {

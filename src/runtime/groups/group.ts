@@ -1,5 +1,5 @@
 /**
- * Groups of actors on any nodes, like the process groups of Erlang. Guide: docs/actor-services.md.
+ * Groups of actors on any nodes, like the process groups of Erlang. Guide: docs/develop/actor-services.md.
  *
  * Each actor that joins or watches a group gets a child that speaks for it. These children announce themselves on
  * the group's subject, and monitor each other. There is no coordinator, so each side of a partition has its own list.

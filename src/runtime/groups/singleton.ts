@@ -1,4 +1,4 @@
-/** Runs an actor on one of several nodes: the oldest member of a group. Guide: docs/actor-services.md. */
+/** Runs an actor on one of several nodes: the oldest member of a group. Guide: docs/develop/actor-services.md. */
 import { type ChildSpec, child, table } from '../actor/behaviour.ts'
 import type { Context } from '../actor/context.ts'
 import { isOrderly } from '../actor/exit.ts'

@@ -5,7 +5,7 @@
  */
 import { type Failure, fail } from '../../../protocol/errors.ts'
 import type { Reply } from '../../../protocol/message.ts'
-import type { GetAcls } from '../../../protocol/operator.ts'
+import type { GetAcls } from '../../../protocol/operator/index.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
 import type { Policy } from '../../../protocol/teams.ts'
 import { type AclDocument, aclsOfPolicy, noPolicy } from './policy.ts'

@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto'
 import { subjects } from '../../../protocol/subjects.ts'
 import { principalOfTask, type TaskLogin } from '../../../protocol/task-logins.ts'
-import { groupBy } from '../../group-by.ts'
+import { groupBy } from '../../base/group-by.ts'
 import type { Random } from '../../runtime/ports.ts'
 import { keyOf, publicKeyFrom, seedFrom, seedOf } from './keys.ts'
 import { sharedSubjects } from './roles.ts'

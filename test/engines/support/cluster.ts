@@ -18,7 +18,7 @@
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { parse } from 'smol-toml'
-import type { ServiceState } from '../../../protocol/work-services.ts'
+import type { ServiceState } from '../../../protocol/work/services.ts'
 import { Cluster as SecureCluster } from '../../bad-year/cluster.ts'
 import { type Host, Hosts, hostsProblem, type Started } from '../../support/hosts/index.ts'
 import type { Suite } from '../../support/suite.ts'
@@ -243,7 +243,7 @@ export class Cluster {
     this.say('the cluster is up')
   }
 
-  /** A cluster without logins, as in "A cluster by hand" of docs/operating.md. */
+  /** A cluster without logins, as in "A cluster by hand" of docs/operate/operating.md. */
   async #open(settings: string): Promise<void> {
     const { server, agents } = this
     const gateway = section('gateway', { listen: '0.0.0.0:5050', allowed_hosts: server.name })

@@ -1,4 +1,4 @@
-/** `npm run simulate:work`: the scheduler in simulated clusters. Guide: docs/simulation.md. */
+/** `npm run simulate:work`: the scheduler in simulated clusters. Guide: docs/internals/simulation.md. */
 import { parseArgs } from 'node:util'
 import { drawWorkPlan } from './plan.ts'
 import { runWork } from './run.ts'

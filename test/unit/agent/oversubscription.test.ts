@@ -116,7 +116,10 @@ test('plug-ins are built in, or loaded from a module that must be one', async ()
 })
 
 test('the estimator in the guide is valid', async () => {
-  const guide = readFileSync(join(import.meta.dirname, '../../../docs/oversubscription.md'), 'utf8')
+  const guide = readFileSync(
+    join(import.meta.dirname, '../../../docs/share/oversubscription.md'),
+    'utf8',
+  )
   const [, source = ''] = /```js\n(export default \{.*?)```/s.exec(guide) ?? []
   const path = join(temporaryDirectory('guide'), 'night.mjs')
   writeFileSync(path, source)

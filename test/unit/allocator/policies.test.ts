@@ -50,7 +50,7 @@ test('a module without a policy is refused with what it should export', async ()
 })
 
 test('the policy in the guide serves its favourites first, then all by weighted shares', async () => {
-  const guide = resolve(import.meta.dirname, '..', '..', '..', 'docs', 'allocation.md')
+  const guide = resolve(import.meta.dirname, '..', '..', '..', 'docs', 'share', 'allocation.md')
   const [, source = ''] = /^```js\n(.*?)^```/ms.exec(readFileSync(guide, 'utf8')) ?? []
   const policy = await loadPolicy(await moduleOf(source))
   const b = books({ policy })

@@ -1,6 +1,6 @@
 /** Printed documents, and the differences that a plan shows. */
 import { renderDocuments } from '../../../src/cli/workloads/exporting.ts'
-import { fieldChanges, renderFieldChanges } from '../../../src/cli/workloads/planning.ts'
+import { fieldChanges, renderFieldChanges } from '../../../src/submit/planning.ts'
 import { readFile } from '../../../src/workloads/files.ts'
 import { work } from '../../../src/workloads/spec.ts'
 import { fc } from '../../support/property.ts'

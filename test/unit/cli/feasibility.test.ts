@@ -1,13 +1,13 @@
 /** Which agents could take a task of `meseta run`, and what a run that waits says of it. */
 import type { AgentState } from '../../../protocol/v1/state.ts'
+import { parseResources } from '../../../src/resources/index.ts'
 import {
   type ClusterSnapshot,
   feasibility,
   type PlacementOptions,
   requireVolumes,
-} from '../../../src/cli/commands/run/feasibility.ts'
-import { summaryOf } from '../../../src/cli/commands/run/waiting.ts'
-import { parseResources } from '../../../src/resources/index.ts'
+} from '../../../src/submit/tasks/feasibility.ts'
+import { summaryOf } from '../../../src/submit/tasks/waiting.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('prospects')

@@ -1,6 +1,7 @@
 /** What a plan says of services and jobs that can run nowhere. */
-import { findNoRoom, findUnplaceable } from '../../../src/cli/workloads/fitting.ts'
+
 import { parseResources } from '../../../src/resources/index.ts'
+import { findNoRoom, findUnplaceable } from '../../../src/submit/fitting.ts'
 import { work } from '../../../src/workloads/spec.ts'
 import { assert, suite } from '../../support/suite.ts'
 

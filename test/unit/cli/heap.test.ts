@@ -1,5 +1,5 @@
 /** How far the heap of a node may grow. */
-import { growthPercent } from '../../../src/cli/commands/start/heap.ts'
+import { growthPercent } from '../../../src/host/node/heap.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('heap')

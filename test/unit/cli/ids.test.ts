@@ -1,4 +1,5 @@
-import type { ClusterClient } from '../../../src/cli/cluster/connection.ts'
+import { CommandError, exitCodeFor } from '../../../src/base/command-error.ts'
+import type { ClusterClient } from '../../../src/cluster/connection.ts'
 import {
   type Candidate,
   idFilter,
@@ -6,9 +7,8 @@ import {
   namesIn,
   resolveId,
   resolveToEnd,
-} from '../../../src/cli/cluster/ids.ts'
-import { findRunningTask, withoutPredecessors, withRole } from '../../../src/cli/cluster/tasks.ts'
-import { CommandError, exitCodeFor } from '../../../src/cli/errors.ts'
+} from '../../../src/cluster/ids.ts'
+import { findRunningTask, withoutPredecessors, withRole } from '../../../src/cluster/tasks.ts'
 import { nearest } from '../../../src/input/suggestions.ts'
 import { assert, suite } from '../../support/suite.ts'
 

@@ -1,5 +1,5 @@
 /** `--mount`, as docker's users write it. */
-import { imageVolumes, withShortMounts } from '../../../src/cli/commands/run/mounts.ts'
+import { imageVolumes, withShortMounts } from '../../../src/submit/tasks/mounts.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('run: mounts')

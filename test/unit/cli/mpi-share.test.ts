@@ -1,5 +1,5 @@
 /** How many processors a rank of `meseta mpi` gets if nobody says it. */
-import { shareOfRank } from '../../../src/cli/commands/mpi/share.ts'
+import { shareOfRank } from '../../../src/engines/mpi/share.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('shares of MPI ranks')

@@ -1,4 +1,4 @@
-import { defaultNodeName } from '../../../src/cli/commands/start/host.ts'
+import { defaultNodeName } from '../../../src/host/node/host.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('default names of nodes')

@@ -4,9 +4,9 @@ import {
   renderFacts,
   renderJson,
   renderListing,
-} from '../../../src/cli/output/listing.ts'
-import { plainTextTerminal, printable } from '../../../src/cli/output/plain-text.ts'
-import { systemTerminal } from '../../../src/cli/output/terminal.ts'
+} from '../../../src/terminal/listing.ts'
+import { plainTextTerminal, printable } from '../../../src/terminal/plain-text.ts'
+import { systemTerminal } from '../../../src/terminal/terminal.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('output')

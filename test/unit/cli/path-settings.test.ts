@@ -2,10 +2,10 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import Type from 'typebox'
-import { builtInModules, loadModule } from '../../../src/cli/commands/start/modules.ts'
-import { moduleOptions } from '../../../src/cli/options/path-settings.ts'
-import { section } from '../../../src/cli/options/settings.ts'
+import { builtInModules, loadModule } from '../../../src/host/node/modules.ts'
 import { nodeModule } from '../../../src/runtime/index.ts'
+import { moduleOptions } from '../../../src/settings/path-settings.ts'
+import { section } from '../../../src/settings/settings.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
 

@@ -2,7 +2,8 @@
 
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import type { AgentState } from '../../../protocol/v1/state.ts'
-import { homeLabel } from '../../../protocol/work.ts'
+import { homeLabel } from '../../../protocol/work/index.ts'
+import type { CommandError } from '../../../src/base/command-error.ts'
 import {
   madeByHand,
   partOf,
@@ -10,10 +11,9 @@ import {
   spaceFor,
   volumesOf,
   withReservation,
-} from '../../../src/cli/cluster/reserved.ts'
-import type { CommandError } from '../../../src/cli/errors.ts'
-import { amountsOf, amountsText, share } from '../../../src/cli/output/amounts.ts'
+} from '../../../src/cluster/reserved.ts'
 import { formatResources, resources } from '../../../src/resources/index.ts'
+import { amountsOf, amountsText, share } from '../../../src/terminal/amounts.ts'
 import { reserved, volume } from '../../support/operations.ts'
 import { assert, suite } from '../../support/suite.ts'
 

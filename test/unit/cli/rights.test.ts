@@ -1,5 +1,5 @@
-import { rightsOf } from '../../../src/cli/commands/run/rights.ts'
-import type { CommandError } from '../../../src/cli/errors.ts'
+import type { CommandError } from '../../../src/base/command-error.ts'
+import { rightsOf } from '../../../src/submit/tasks/rights.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('rights')

@@ -1,20 +1,15 @@
 import type { AgentState } from '../../../protocol/v1/state.ts'
 import type { TaskStatus } from '../../../protocol/v1/status.ts'
-import { exitCodeOf, exitStatusOf } from '../../../src/cli/commands/run/exit-status.ts'
+import { CommandError, describeError, exitCodeFor } from '../../../src/base/command-error.ts'
 import { hintFor } from '../../../src/cli/commands/run/hints.ts'
 import { linesOf } from '../../../src/cli/commands/run/lines.ts'
-import { checkFit, hasAttribute } from '../../../src/cli/commands/run/plan.ts'
-import { agentShare } from '../../../src/cli/commands/up/shares.ts'
-import { CommandError, describeError, exitCodeFor } from '../../../src/cli/errors.ts'
-import { sizeText } from '../../../src/cli/output/amounts.ts'
-import {
-  age,
-  durationText,
-  parseDuration,
-  timestampWithZone,
-} from '../../../src/cli/output/times.ts'
 import type { TaskProgress } from '../../../src/framework/index.ts'
+import { agentShare } from '../../../src/host/up/shares.ts'
 import { parseAttributes, parseResources } from '../../../src/resources/index.ts'
+import { exitCodeOf, exitStatusOf } from '../../../src/submit/tasks/exit-status.ts'
+import { checkFit, hasAttribute } from '../../../src/submit/tasks/plan.ts'
+import { sizeText } from '../../../src/terminal/amounts.ts'
+import { age, durationText, parseDuration, timestampWithZone } from '../../../src/terminal/times.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('run')

@@ -1,5 +1,5 @@
-import { followFile } from '../../../src/cli/cluster/sandbox.ts'
-import { commandError } from '../../../src/cli/errors.ts'
+import { commandError } from '../../../src/base/command-error.ts'
+import { followFile } from '../../../src/cluster/sandbox.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('following output')

@@ -1,9 +1,9 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import Type from 'typebox'
-import { CommandError } from '../../../src/cli/errors.ts'
-import { type ConfigFile, checkKeys, readConfigFile } from '../../../src/cli/options/config-file.ts'
-import { resolveSettings, type Sources, section } from '../../../src/cli/options/settings.ts'
+import { CommandError } from '../../../src/base/command-error.ts'
+import { type ConfigFile, checkKeys, readConfigFile } from '../../../src/settings/config-file.ts'
+import { resolveSettings, type Sources, section } from '../../../src/settings/settings.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
 

@@ -1,7 +1,7 @@
 /** A node under systemd. A script takes the place of `systemd-notify`. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { serviceManager } from '../../../src/cli/commands/start/systemd.ts'
+import { serviceManager } from '../../../src/host/node/systemd.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
 import { until } from '../../support/wait.ts'

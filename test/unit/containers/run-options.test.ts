@@ -1,5 +1,5 @@
 /** What the options of `meseta run` make of a task's container. */
-import { containerOf, portsOf } from '../../../src/cli/commands/run/container.ts'
+import { containerOf, portsOf } from '../../../src/submit/tasks/container.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('run: containers')

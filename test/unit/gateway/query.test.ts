@@ -1,8 +1,8 @@
 /** Parameters of requests, as people and client libraries spell them. */
 import { embeddingProblem } from '../../../actors/gateway/http/origin-check.ts'
 import { Query, refuseParametersInBody } from '../../../actors/gateway/http/query.ts'
-import { validateMasterCall } from '../../../protocol/operator.ts'
-import { validateWorkCall } from '../../../protocol/work.ts'
+import { validateMasterCall } from '../../../protocol/operator/index.ts'
+import { validateWorkCall } from '../../../protocol/work/index.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('gateway, parameters')

@@ -6,7 +6,7 @@ import { ReadCache } from '../../../actors/gateway/cluster/read-cache.ts'
 import { Retries } from '../../../actors/gateway/cluster/retries.ts'
 import { CallRefused } from '../../../actors/gateway/http/responses.ts'
 import { subjects } from '../../../protocol/index.ts'
-import { GetRoles } from '../../../protocol/operator.ts'
+import { GetRoles } from '../../../protocol/operator/index.ts'
 import { virtualClock } from '../../../src/adapters/memory/virtual-clock.ts'
 import { assert, suite } from '../../support/suite.ts'
 

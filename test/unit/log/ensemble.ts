@@ -3,12 +3,18 @@
  * nodes that crash and disks that vanish: a random walk from one seed. After each step the invariants of the
  * log are checked on the union of disks and on all that was ever said.
  */
-import * as coordinators from '../../../actors/log/coordinator.ts'
-import * as fills from '../../../actors/log/fill.ts'
+
 import { type Ensemble, ensembleOf } from '../../../actors/log/quorum.ts'
-import { corruptMarker, load, readBody, takeOperations } from '../../../actors/log/records.ts'
-import { decide } from '../../../actors/log/recovery.ts'
-import * as replicas from '../../../actors/log/replica.ts'
+import * as fills from '../../../actors/log/replica/fill.ts'
+import {
+  corruptMarker,
+  load,
+  readBody,
+  takeOperations,
+} from '../../../actors/log/replica/records.ts'
+import { decide } from '../../../actors/log/replica/recovery.ts'
+import * as replicas from '../../../actors/log/replica/replica.ts'
+import * as coordinators from '../../../actors/log/writer/coordinator.ts'
 import type { Body, Entry, PromiseReply, RecoverReply, WriteReply } from '../../../protocol/log.ts'
 import { stream } from '../../../src/adapters/index.ts'
 import { assert } from '../../support/suite.ts'

@@ -1,4 +1,4 @@
-import { Intervals } from '../../../actors/log/intervals.ts'
+import { Intervals } from '../../../actors/log/replica/intervals.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 

@@ -2,7 +2,7 @@ import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { Walk } from './ensemble.ts'
 
-const test = suite('log: the invariants L1-L14 of docs/simulation.md')
+const test = suite('log: the invariants L1-L14 of docs/internals/simulation.md')
 
 for (const size of [1, 3, 5]) {
   for (const wipes of [false, true]) {

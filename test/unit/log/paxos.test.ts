@@ -1,10 +1,11 @@
 /** Single decisions of the cores. */
-import * as coordinators from '../../../actors/log/coordinator.ts'
-import { newFill, onPromise, onWrite } from '../../../actors/log/fill.ts'
+
 import { ensembleOf, Tally } from '../../../actors/log/quorum.ts'
-import { decide, type Survey } from '../../../actors/log/recovery.ts'
-import * as replicas from '../../../actors/log/replica.ts'
-import { hear, heardOf, isBehind } from '../../../actors/log/stale-disk.ts'
+import { newFill, onPromise, onWrite } from '../../../actors/log/replica/fill.ts'
+import { decide, type Survey } from '../../../actors/log/replica/recovery.ts'
+import * as replicas from '../../../actors/log/replica/replica.ts'
+import { hear, heardOf, isBehind } from '../../../actors/log/replica/stale-disk.ts'
+import * as coordinators from '../../../actors/log/writer/coordinator.ts'
 import type { Body, RecoverReply } from '../../../protocol/log.ts'
 import { assert, suite } from '../../support/suite.ts'
 

@@ -1,5 +1,5 @@
 import { OfferTable } from '../../../actors/master/books/offer-table.ts'
-import { Chain } from '../../../src/chain.ts'
+import { Chain } from '../../../src/base/chain.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('offer table')

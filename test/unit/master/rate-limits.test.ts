@@ -105,7 +105,7 @@ test('the file may have comments and trailing commas, in any encoding that edito
 })
 
 test('the rates in the guide are valid', async () => {
-  const guide = readFileSync(join(import.meta.dirname, '../../../docs/roles.md'), 'utf8')
+  const guide = readFileSync(join(import.meta.dirname, '../../../docs/share/roles.md'), 'utf8')
   const [, example = ''] = /^```jsonc\n(.*?)^```/ms.exec(guide) ?? []
   const { limits } = await readRateLimits(example, files({}))
   assert.equal(

@@ -9,7 +9,7 @@ import {
   masterCalls,
   validateAgentCall,
   validateMasterCall,
-} from '../../../protocol/operator.ts'
+} from '../../../protocol/operator/index.ts'
 import * as scheduler from '../../../protocol/scheduler.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'

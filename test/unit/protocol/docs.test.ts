@@ -1,7 +1,7 @@
 /** The generated pages of the documentation. */
 import { readFileSync } from 'node:fs'
 import { parse } from 'yaml'
-import { outdated } from '../../../docs/generate.ts'
+import { outdated } from '../../../docs/generate/index.ts'
 import { asyncApiDocument } from '../../../protocol/asyncapi.ts'
 import { assert, suite } from '../../support/suite.ts'
 

@@ -2,10 +2,10 @@ import {
   type Estimate,
   estimate,
   scaledCount,
-} from '../../../actors/scheduler/services/autoscale-policy.ts'
-import { measure } from '../../../actors/scheduler/services/autoscaler.ts'
+} from '../../../actors/scheduler/services/scaling/autoscale-policy.ts'
+import { measure } from '../../../actors/scheduler/services/scaling/autoscaler.ts'
 import type { Service } from '../../../actors/scheduler/services/service.ts'
-import { applyDocument } from '../../../actors/scheduler/services/updates.ts'
+import { applyDocument } from '../../../actors/scheduler/services/updates/updates.ts'
 import { service as field } from '../../../src/workloads/spec.ts'
 import { assert, suite } from '../../support/suite.ts'
 

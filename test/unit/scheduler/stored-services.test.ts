@@ -1,8 +1,8 @@
 /** Services that release 0.2.0 stored in the middle of an update. */
 import { readFileSync } from 'node:fs'
 import { availableCount } from '../../../actors/scheduler/services/service.ts'
-import { applyDocument, cancelUpdate } from '../../../actors/scheduler/services/updates.ts'
-import { documentOf, revertTarget } from '../../../actors/scheduler/services/versions.ts'
+import { applyDocument, cancelUpdate } from '../../../actors/scheduler/services/updates/updates.ts'
+import { documentOf, revertTarget } from '../../../actors/scheduler/services/updates/versions.ts'
 import { ServiceWorkload } from '../../../actors/scheduler/services/workload.ts'
 import { assert, suite } from '../../support/suite.ts'
 

@@ -1,4 +1,4 @@
-import { weightsOf } from '../../../actors/scheduler/services/traffic.ts'
+import { weightsOf } from '../../../actors/scheduler/services/traffic/traffic.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 

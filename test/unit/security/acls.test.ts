@@ -109,7 +109,10 @@ test('the ACLs of masters of neighbouring releases can be used', () => {
   assert.equal(readFrom(ok({ get_acls: { acls: newer } })), [ok(aclsOf({ permissive: false }))])
 })
 
-const guide = readFileSync(resolve(import.meta.dirname, '../../../docs/security.md'), 'utf8')
+const guide = readFileSync(
+  resolve(import.meta.dirname, '../../../docs/operate/security.md'),
+  'utf8',
+)
 
 test('the guide lists every action, and the action that it follows', () => {
   const rows = guide.split('### Actions')[1]!.split('\n#')[0]!.split('\n')

@@ -3,14 +3,14 @@ import { join } from 'node:path'
 import { nkeys } from 'nats'
 import { withoutSecrets } from '../../../src/cli/commands/debug.ts'
 import { checkExpiry, checkLogin } from '../../../src/cli/commands/doctor.ts'
-import { checkAuthority } from '../../../src/cli/doctor/authority.ts'
+import { checkAuthority } from '../../../src/host/doctor/authority.ts'
 import {
   checkKillMode,
   checkNotifySettings,
   checkSecrecy,
   checkSyncTime,
-} from '../../../src/cli/doctor/host.ts'
-import { checkMasters, checkVersions } from '../../../src/cli/doctor/masters.ts'
+} from '../../../src/host/doctor/host.ts'
+import { checkMasters, checkVersions } from '../../../src/host/doctor/masters.ts'
 import { Authority } from '../../../src/security/broker/authority.ts'
 import { userToken } from '../../../src/security/broker/tokens.ts'
 import { assert, suite } from '../../support/suite.ts'

@@ -1,6 +1,6 @@
 /** Teams and rules in the registry, in its backups, and as doctor reports them. */
 import { capabilityProblem, settleCapabilities } from '../../../actors/registrar/capabilities.ts'
-import { rulesFindings } from '../../../src/cli/doctor/rules.ts'
+import { rulesFindings } from '../../../src/host/doctor/rules.ts'
 import { backupOf, backupText, parseBackup } from '../../../src/registry/backup.ts'
 import {
   apply,

@@ -1,7 +1,7 @@
 /** The authority that servers share, and the tokens with which hosts join. */
 import { X509Certificate } from 'node:crypto'
-import { Host } from '../../../src/cli/daemon/host.ts'
-import { checkKeys } from '../../../src/cli/doctor/servers.ts'
+import { Host } from '../../../src/host/daemon/host.ts'
+import { checkKeys } from '../../../src/host/doctor/servers.ts'
 import { claimsOf } from '../../../src/security/broker/tokens.ts'
 import {
   newJoinToken,

@@ -1,5 +1,5 @@
 import { createServer } from 'node:net'
-import { freePort } from '../../../src/cli/commands/up/occupied.ts'
+import { freePort } from '../../../src/host/up/occupied.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('the port of the web pages')

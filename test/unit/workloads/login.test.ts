@@ -1,4 +1,4 @@
-import { fieldChanges } from '../../../src/cli/workloads/planning.ts'
+import { fieldChanges } from '../../../src/submit/planning.ts'
 import { job, loginsOf, service } from '../../../src/workloads/spec.ts'
 import { assert, suite } from '../../support/suite.ts'
 

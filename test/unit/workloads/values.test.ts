@@ -1,6 +1,6 @@
 /** Values of documents stay as they were typed. */
-import { referencesOf } from '../../../src/cli/commands/run/secrets.ts'
-import { variablesOf } from '../../../src/cli/workloads/variables.ts'
+import { referencesOf } from '../../../src/submit/tasks/secrets.ts'
+import { variablesOf } from '../../../src/submit/variables.ts'
 import { attributePattern } from '../../../src/workloads/attribute-pattern.ts'
 import { type Field, readAs } from '../../../src/workloads/fields.ts'
 import { readFile } from '../../../src/workloads/files.ts'

@@ -1,7 +1,7 @@
 /** Mesos' rules for containers without an offer. Pure. */
 import { containerPath } from '../../../../protocol/container-names.ts'
 import type { Payload } from '../../../../protocol/message.ts'
-import type { LaunchContainer } from '../../../../protocol/operator-containers.ts'
+import type { LaunchContainer } from '../../../../protocol/operator/containers.ts'
 import { type ContainerId, idProblem } from '../../../../protocol/v1/ids.ts'
 import {
   formatFault,

@@ -5,7 +5,7 @@ import {
   GetMaintenanceStatus,
   GetOffers,
   GetRoles,
-} from '../../../../protocol/operator.ts'
+} from '../../../../protocol/operator/index.ts'
 import type { ValueScalar } from '../../../../protocol/v1/resources.ts'
 import type {
   MaintenanceView,

@@ -3,7 +3,7 @@ import type { ClusterEvent } from '../../../../protocol/events.ts'
 import { Canvass, Positions } from '../../../../protocol/log.ts'
 import type { Message, Payload, Reply } from '../../../../protocol/message.ts'
 import type { ActorInfo, NodeInfo, ReadLog } from '../../../../protocol/node.ts'
-import { GetMaster } from '../../../../protocol/operator.ts'
+import { GetMaster } from '../../../../protocol/operator/index.ts'
 import { type Pid, pid } from '../../../../src/runtime/index.ts'
 import type {
   ActorRow,

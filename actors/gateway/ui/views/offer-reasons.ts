@@ -2,7 +2,7 @@
  * Why a framework is offered agents or not: thousands of the master's explanations, counted by
  * reason.
  */
-import type { OfferExplanation } from '../../../../protocol/operator.ts'
+import type { OfferExplanation } from '../../../../protocol/operator/index.ts'
 import type { OfferReasons } from '../../../../src/ui/view-models.ts'
 import { askMaster } from '../../cluster/ask-master.ts'
 import { msOf, withoutUndefined } from '../rows.ts'

@@ -1,6 +1,6 @@
 /** The first page, and the frame around every page. */
 
-import { GetMaster, GetVersion } from '../../../../protocol/operator.ts'
+import { GetMaster, GetVersion } from '../../../../protocol/operator/index.ts'
 import { isTerminal, type TaskState } from '../../../../protocol/v1/status.ts'
 import { parsePid } from '../../../../src/runtime/pid.ts'
 import type { Counts, Frame, OverviewView, Series } from '../../../../src/ui/view-models.ts'

@@ -1,5 +1,5 @@
 /** The services and jobs that wait. */
-import { GetQueue, type QueueEntry } from '../../../../protocol/work.ts'
+import { GetQueue, type QueueEntry } from '../../../../protocol/work/index.ts'
 import type { QueueRow, QueueView } from '../../../../src/ui/queue-view-model.ts'
 import { askScheduler } from '../../cluster/ask-scheduler.ts'
 import { CallRefused } from '../../http/responses.ts'

@@ -1,7 +1,7 @@
 /** The versions and the recent failures of a service. */
 import type { Reply } from '../../../../protocol/message.ts'
-import { type GetService, GetVersions } from '../../../../protocol/work.ts'
-import { failedPartOf } from '../../../../protocol/work-names.ts'
+import { type GetService, GetVersions } from '../../../../protocol/work/index.ts'
+import { failedPartOf } from '../../../../protocol/work/names.ts'
 import type { ServiceHistory } from '../../../../src/ui/service-view-models.ts'
 import { differencesOf } from '../../../../src/workloads/differences.ts'
 import { askScheduler } from '../../cluster/ask-scheduler.ts'

@@ -11,7 +11,7 @@ import {
   type JobState,
   type RunState,
   type ServiceState,
-} from '../../../../protocol/work.ts'
+} from '../../../../protocol/work/index.ts'
 import { certificateWarnings } from '../../../../src/proxy/certificate.ts'
 import type { MissingView } from '../../../../src/ui/view-models.ts'
 import type {

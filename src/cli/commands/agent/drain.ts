@@ -7,13 +7,13 @@ import {
   GetAgents,
   MarkAgentGone,
   ReactivateAgent,
-} from '../../../../protocol/operator.ts'
+} from '../../../../protocol/operator/index.ts'
 import type { AgentInfo } from '../../../../protocol/v1/agent.ts'
-import { clusterCommand } from '../../cluster/cluster-command.ts'
-import type { ClusterClient } from '../../cluster/connection.ts'
-import { type Caution, resolveToEnd } from '../../cluster/ids.ts'
-import { confirmed, yesSetting } from '../../options/shared-settings.ts'
-import { parseDuration } from '../../output/times.ts'
+import type { ClusterClient } from '../../../cluster/connection.ts'
+import { type Caution, resolveToEnd } from '../../../cluster/ids.ts'
+import { confirmed, yesSetting } from '../../../settings/shared-settings.ts'
+import { parseDuration } from '../../../terminal/times.ts'
+import { clusterCommand } from '../../options/cluster-command.ts'
 
 /** How often to check whether an agent is drained. */
 const POLL_MS = 500

@@ -1,10 +1,10 @@
 /** `meseta agent prune`: frees disk space on agents. */
 import Type from 'typebox'
-import type { ImagesPruned } from '../../../../protocol/operator-images.ts'
-import { agentsOf, idOf } from '../../cluster/agents.ts'
-import { clusterCommand } from '../../cluster/cluster-command.ts'
-import { idsIn, resolveId } from '../../cluster/ids.ts'
-import { exitCodes } from '../../errors.ts'
+import type { ImagesPruned } from '../../../../protocol/operator/images.ts'
+import { exitCodes } from '../../../base/command-error.ts'
+import { agentsOf, idOf } from '../../../cluster/agents.ts'
+import { idsIn, resolveId } from '../../../cluster/ids.ts'
+import { clusterCommand } from '../../options/cluster-command.ts'
 
 const mebibyte = 2 ** 20
 /** Layers may have a hundred thousand files. */

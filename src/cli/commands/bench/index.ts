@@ -1,9 +1,9 @@
 /** `meseta bench`: measures a master or the actor runtime. Only the declarations are here. */
 import { bundle, importFile } from '../../../bundled.ts'
 import { installedFile } from '../../../installed.ts'
+import { connectionSettings } from '../../../settings/shared-settings.ts'
+import { roleSetting } from '../../../submit/client.ts'
 import { command, type Invocation, noun, type Outcome } from '../../options/command.ts'
-import { connectionSettings } from '../../options/shared-settings.ts'
-import { roleSetting } from '../../workloads/client.ts'
 import type * as Runs from './runs.ts'
 import {
   actorsSettings,

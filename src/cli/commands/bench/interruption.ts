@@ -1,7 +1,8 @@
 /** Ends a benchmark in order when the user asks for it. */
+
+import { CommandError, exitCodes } from '../../../base/command-error.ts'
 import { BenchError } from '../../../bench/failure.ts'
-import { CommandError, exitCodes } from '../../errors.ts'
-import type { Terminal } from '../../output/terminal.ts'
+import type { Terminal } from '../../../terminal/terminal.ts'
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 /** A wrapper such as `npx` passes on a Ctrl-C that this process has got itself. */

@@ -1,7 +1,7 @@
 /** The user's framework as a process group, which ends with this process even if that is killed. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { constants } from 'node:os'
-import { CommandError } from '../../errors.ts'
+import { CommandError } from '../../../base/command-error.ts'
 
 const stopTimeoutMs = 5000
 

@@ -1,11 +1,12 @@
 /** Turns options into the cases to measure. Pure. */
+
+import { usage } from '../../../base/command-error.ts'
 import type { ActorsCase } from '../../../bench/actors.ts'
 import { type OffersCase, transports } from '../../../bench/frameworks.ts'
 import type { Plan } from '../../../bench/plan.ts'
 import { figure } from '../../../bench/testbed.ts'
 import { parseDuration } from '../../../input/duration.ts'
-import { usage } from '../../errors.ts'
-import type { Values } from '../../options/command.ts'
+import type { Values } from '../../../settings/settings.ts'
 import { actorsSettings, offersSettings, sweeps, type tasksSettings } from './settings.ts'
 
 export const agentsMax = 50_000

@@ -1,6 +1,6 @@
 /** Shows what a benchmark is doing: one line that changes on a terminal, else a line now and then on standard error. */
-import { LiveLines } from '../../output/live.ts'
-import type { Terminal } from '../../output/terminal.ts'
+import { LiveLines } from '../../../terminal/live.ts'
+import type { Terminal } from '../../../terminal/terminal.ts'
 
 /** Pauses between two reports of the same step, ms. */
 const pauseMs = { live: 100, lines: 2000 }

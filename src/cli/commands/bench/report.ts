@@ -4,9 +4,9 @@ import { drawBars } from '../../../bench/bar-chart.ts'
 import type { Cpu } from '../../../bench/measure.ts'
 import type { Case, CaseResult, Plan } from '../../../bench/plan.ts'
 import { figure } from '../../../bench/testbed.ts'
+import { renderTable } from '../../../terminal/listing.ts'
+import type { Terminal } from '../../../terminal/terminal.ts'
 import { version } from '../../../version.ts'
-import { renderTable } from '../../output/listing.ts'
-import type { Terminal } from '../../output/terminal.ts'
 import { placementOf } from './orders.ts'
 
 /** As in `-o json`. */

@@ -3,33 +3,33 @@
  * the end the framework is always torn down, which kills all remaining tasks.
  */
 import { setTimeout as pause } from 'node:timers/promises'
-import { GetMaster } from '../../../../protocol/operator.ts'
+import { GetMaster } from '../../../../protocol/operator/index.ts'
 import { systemPorts } from '../../../adapters/index.ts'
 import { pinoLog } from '../../../adapters/system/pino-log.ts'
 import { systemClock } from '../../../adapters/system/system-clock.ts'
+import { exitCodes } from '../../../base/command-error.ts'
+import { type ClusterClient, transportOf } from '../../../cluster/connection.ts'
+import { inputOf, type Typing, typeInto } from '../../../cluster/exec.ts'
+import { followFile, sandboxPath } from '../../../cluster/sandbox.ts'
 import {
   CallError,
   connectScheduler,
   type TaskProgress,
   TaskRun,
 } from '../../../framework/index.ts'
-import { type ClusterClient, transportOf } from '../../cluster/connection.ts'
-import { inputOf, type Typing, typeInto } from '../../cluster/exec.ts'
-import { followFile, sandboxPath } from '../../cluster/sandbox.ts'
-import { exitCodes } from '../../errors.ts'
-import type { Terminal } from '../../output/terminal.ts'
-import { durationText } from '../../output/times.ts'
-import { exitCodeOf, exitStatusOf } from './exit-status.ts'
-import { unableAgents } from './features.ts'
-import { frameworkError, frameworkOf, tornDown } from './framework.ts'
+import { exitCodeOf, exitStatusOf } from '../../../submit/tasks/exit-status.ts'
+import { unableAgents } from '../../../submit/tasks/features.ts'
+import { frameworkError, frameworkOf, tornDown } from '../../../submit/tasks/framework.ts'
+import type { RunOptions } from '../../../submit/tasks/options.ts'
+import { attributePatterns, hasAttribute } from '../../../submit/tasks/plan.ts'
+import { checkVolumes, explainWaiting } from '../../../submit/tasks/waiting.ts'
+import type { Terminal } from '../../../terminal/terminal.ts'
+import { durationText } from '../../../terminal/times.ts'
 import { hintFor } from './hints.ts'
 import { linesOf } from './lines.ts'
-import type { RunOptions } from './options.ts'
-import { attributePatterns, hasAttribute } from './plan.ts'
 import { PreemptionNotes } from './preemptions.ts'
 import { countingProgress, quietProgress } from './progress.ts'
 import { singleWork, type Work } from './specs.ts'
-import { checkVolumes, explainWaiting } from './waiting.ts'
 
 export interface FollowRun {
   readonly client: ClusterClient

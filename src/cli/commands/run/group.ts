@@ -3,19 +3,19 @@
  * of them; the network and persistent volumes belong to the group.
  */
 import type { Volume } from '../../../../protocol/v1/resources.ts'
+import { usage } from '../../../base/command-error.ts'
 import type { TaskSpec } from '../../../framework/index.ts'
+import { containerOf, isHostVolume, portsOf } from '../../../submit/tasks/container.ts'
+import { volumesWanted } from '../../../submit/tasks/feasibility.ts'
+import type { RunOptions } from '../../../submit/tasks/options.ts'
 import { type GroupedTask, taskGroup } from '../../../workloads/group.ts'
-import { usage } from '../../errors.ts'
 import { readDocument } from '../../workloads/reading.ts'
-import { containerOf, isHostVolume, portsOf } from './container.ts'
-import { volumesWanted } from './feasibility.ts'
-import type { RunOptions } from './options.ts'
 import { type Given, specOf, uniqueName, type Work } from './specs.ts'
 
 /** A directory that all tasks of a group see. */
 const sharedFolder = 'shared'
 
-const advice = 'docs/containers.md describes such files.'
+const advice = 'docs/run/containers.md describes such files.'
 
 /** People may bring a pod of Kubernetes or a file of Compose. */
 function refuse(content: unknown, name: string): void {

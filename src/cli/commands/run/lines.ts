@@ -1,5 +1,5 @@
 /** Output of several tasks: each line begins with the name of its task, as in docker compose. */
-import { oneLine } from '../../output/plain-text.ts'
+import { oneLine } from '../../../terminal/plain-text.ts'
 
 export interface Lines {
   write(data: Uint8Array): void

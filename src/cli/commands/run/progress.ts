@@ -1,10 +1,10 @@
 /** The progress of `meseta run`: a live line on a terminal, plain lines in a pipe. */
 import type { TaskProgress } from '../../../framework/index.ts'
-import { LiveLines } from '../../output/live.ts'
-import { paintState } from '../../output/states.ts'
-import type { Terminal } from '../../output/terminal.ts'
-import { age } from '../../output/times.ts'
-import { exitStatusOf } from './exit-status.ts'
+import { exitStatusOf } from '../../../submit/tasks/exit-status.ts'
+import { LiveLines } from '../../../terminal/live.ts'
+import { paintState } from '../../../terminal/states.ts'
+import type { Terminal } from '../../../terminal/terminal.ts'
+import { age } from '../../../terminal/times.ts'
 
 export interface Progress {
   changed(task: TaskProgress): void

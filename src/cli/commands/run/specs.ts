@@ -1,11 +1,11 @@
 /** The tasks of `meseta run`, for the SDK. */
 import type { TaskGroup, TaskSpec } from '../../../framework/index.ts'
-import type { Terminal } from '../../output/terminal.ts'
-import { containerOf, portsOf } from './container.ts'
-import { volumesWanted } from './feasibility.ts'
+import { containerOf, portsOf } from '../../../submit/tasks/container.ts'
+import { volumesWanted } from '../../../submit/tasks/feasibility.ts'
+import type { RunOptions } from '../../../submit/tasks/options.ts'
+import { secretsOf } from '../../../submit/tasks/secrets.ts'
+import type { Terminal } from '../../../terminal/terminal.ts'
 import { healthOf } from './health.ts'
-import type { RunOptions } from './options.ts'
-import { secretsOf } from './secrets.ts'
 
 /** What is to run. */
 export interface Work {

@@ -1,6 +1,6 @@
+import { checkBrokers } from '../../../host/doctor/brokers.ts'
+import type { Finding } from '../../../host/doctor/finding.ts'
 import type { Authority } from '../../../security/broker/authority.ts'
-import { checkBrokers } from '../../doctor/brokers.ts'
-import type { Finding } from '../../doctor/finding.ts'
 import { checkLine, type Place } from './place.ts'
 
 /** Brokers read the list of revocations only when reloaded. */

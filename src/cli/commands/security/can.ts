@@ -2,7 +2,9 @@
 
 import { readFileSync } from 'node:fs'
 import Type from 'typebox'
-import { GetAcls } from '../../../../protocol/operator.ts'
+import { GetAcls } from '../../../../protocol/operator/index.ts'
+import { commandError, exitCodes, usage } from '../../../base/command-error.ts'
+import { type ConnectionOptions, withCluster } from '../../../cluster/connection.ts'
 import { decodeText } from '../../../input/file-text.ts'
 import { parseJsonText } from '../../../input/json-text.ts'
 import { nearest } from '../../../input/suggestions.ts'
@@ -16,10 +18,8 @@ import {
   mayDo,
   parseAcls,
 } from '../../../security/acl/index.ts'
-import { type ConnectionOptions, withCluster } from '../../cluster/connection.ts'
-import { commandError, exitCodes, usage } from '../../errors.ts'
+import { connectionSettings } from '../../../settings/shared-settings.ts'
 import { command } from '../../options/command.ts'
-import { connectionSettings } from '../../options/shared-settings.ts'
 
 export const canCommand = command({
   name: 'can',

@@ -1,12 +1,12 @@
 /** `meseta security confirm`: lets the logins of a restored cluster work again. */
 import Type from 'typebox'
+import { CommandError, usage } from '../../../base/command-error.ts'
+import { namesIn } from '../../../cluster/ids.ts'
 import type { Authority } from '../../../security/broker/authority.ts'
 import { decideLogins, waitingLogins } from '../../../security/servers/restore.ts'
-import { namesIn } from '../../cluster/ids.ts'
-import { CommandError, usage } from '../../errors.ts'
+import { yesSetting } from '../../../settings/shared-settings.ts'
+import { renderFacts } from '../../../terminal/listing.ts'
 import { command } from '../../options/command.ts'
-import { yesSetting } from '../../options/shared-settings.ts'
-import { renderFacts } from '../../output/listing.ts'
 import { loginFacts } from './logins.ts'
 import { directorySetting, placeOf } from './place.ts'
 

@@ -2,12 +2,12 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { usage } from '../../../base/command-error.ts'
 import { decodeText } from '../../../input/file-text.ts'
 import { parseJsonText } from '../../../input/json-text.ts'
 import { writeWhole } from '../../../security/broker/store.ts'
 import { type Credential, digestOf, parseCredentials } from '../../../security/http/credentials.ts'
 import { httpCredentialsFile } from '../../../security/servers/shared-authority.ts'
-import { usage } from '../../errors.ts'
 
 export const tokenFileOf = ({ directory }: { readonly directory: string }): string =>
   join(directory, httpCredentialsFile)

@@ -2,15 +2,15 @@
 import { spawnSync } from 'node:child_process'
 import { chownSync, existsSync, mkdirSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
+import { usage } from '../../../base/command-error.ts'
 import {
   configurationOf,
   readConfiguration,
   settingIn,
 } from '../../../security/broker/configuration.ts'
 import { rewrite, syncToDisk, writeWhole } from '../../../security/broker/store.ts'
-import { usage } from '../../errors.ts'
-import { systemConfigDirectory, userConfigDirectory } from '../../options/config-file.ts'
-import type { Terminal } from '../../output/terminal.ts'
+import { systemConfigDirectory, userConfigDirectory } from '../../../settings/config-file.ts'
+import type { Terminal } from '../../../terminal/terminal.ts'
 import { decodeJoinToken, type JoinToken } from './join-token.ts'
 
 /** @param dir for the files; empty: the default place of the configuration */

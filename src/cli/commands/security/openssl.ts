@@ -1,4 +1,4 @@
-import { CommandError, codeOf } from '../../errors.ts'
+import { CommandError, codeOf } from '../../../base/command-error.ts'
 
 /** Makes certificates. @throws CommandError NOT_FOUND without the program that does it */
 export async function withOpenssl<T>(make: () => Promise<T>): Promise<T> {

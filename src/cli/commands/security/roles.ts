@@ -1,5 +1,5 @@
+import { usage } from '../../../base/command-error.ts'
 import { type Role, roleNames, roles } from '../../../security/broker/roles.ts'
-import { usage } from '../../errors.ts'
 
 export const roleTable = roleNames
   .map((role) => `  ${role.padEnd(10)} ${roles[role].about}`)

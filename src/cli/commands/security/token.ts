@@ -2,10 +2,10 @@
 import { resolve } from 'node:path'
 import Type from 'typebox'
 import { loginTags } from '../../../../protocol/teams.ts'
+import { commandError } from '../../../base/command-error.ts'
 import { Authority } from '../../../security/broker/authority.ts'
-import { commandError } from '../../errors.ts'
+import { parseDuration } from '../../../terminal/times.ts'
 import { command } from '../../options/command.ts'
-import { parseDuration } from '../../output/times.ts'
 import { newToken, readTokens, removeToken, setToken, tokenFileOf } from './http-tokens.ts'
 import { checkName, directorySetting, placeOf } from './place.ts'
 

@@ -1,13 +1,13 @@
 /** `meseta service history`: the versions of a service, and their differences. */
-import { GetVersions, type WorkVersion } from '../../../../protocol/work.ts'
-import { clusterCommand } from '../../cluster/cluster-command.ts'
-import { outputSettings } from '../../options/shared-settings.ts'
-import { type Listing, renderListing } from '../../output/listing.ts'
-import { timestamp } from '../../output/times.ts'
-import { callScheduler, roleSetting } from '../../workloads/client.ts'
-import { withFileChanges } from '../../workloads/file-changes.ts'
+import { GetVersions, type WorkVersion } from '../../../../protocol/work/index.ts'
+import { outputSettings } from '../../../settings/shared-settings.ts'
+import { callScheduler, roleSetting } from '../../../submit/client.ts'
+import { withFileChanges } from '../../../submit/file-changes.ts'
+import { type FieldChange, fieldChanges, renderFieldChanges } from '../../../submit/planning.ts'
+import { type Listing, renderListing } from '../../../terminal/listing.ts'
+import { timestamp } from '../../../terminal/times.ts'
+import { clusterCommand } from '../../options/cluster-command.ts'
 import { resolveWorkload } from '../../workloads/names.ts'
-import { type FieldChange, fieldChanges, renderFieldChanges } from '../../workloads/planning.ts'
 import { describeService } from './info.ts'
 
 interface Entry extends WorkVersion {

@@ -5,27 +5,27 @@ import {
   RemoveService,
   ScaleService,
   type ServiceState,
-} from '../../../../protocol/work.ts'
-import { service as serviceField } from '../../../workloads/spec.ts'
-import { clusterCommand } from '../../cluster/cluster-command.ts'
-import { withCluster } from '../../cluster/connection.ts'
-import { silentHosts } from '../../cluster/health.ts'
-import { usage } from '../../errors.ts'
-import { command, noun } from '../../options/command.ts'
+} from '../../../../protocol/work/index.ts'
+import { usage } from '../../../base/command-error.ts'
+import { withCluster } from '../../../cluster/connection.ts'
+import { silentHosts } from '../../../cluster/health.ts'
 import {
   connectionSettings,
   outputSettings,
   watchSettings,
   yesSetting,
-} from '../../options/shared-settings.ts'
-import { type Listing, printOrWatch, renderListing } from '../../output/listing.ts'
-import { applyWork, renderChanges } from '../../workloads/applying.ts'
-import { callScheduler, roleSetting } from '../../workloads/client.ts'
+} from '../../../settings/shared-settings.ts'
+import { applyWork, renderChanges } from '../../../submit/applying.ts'
+import { callScheduler, roleSetting } from '../../../submit/client.ts'
+import { commandFields, variableSettings, wordsOf } from '../../../submit/variables.ts'
+import { type Listing, printOrWatch, renderListing } from '../../../terminal/listing.ts'
+import { service as serviceField } from '../../../workloads/spec.ts'
+import { clusterCommand } from '../../options/cluster-command.ts'
+import { command, noun } from '../../options/command.ts'
 import { serviceExport } from '../../workloads/exporting.ts'
 import { serviceImport } from '../../workloads/importing.ts'
 import { serviceLogs } from '../../workloads/logs.ts'
 import { resolveWorkload } from '../../workloads/names.ts'
-import { commandFields, variableSettings, wordsOf } from '../../workloads/variables.ts'
 import { history } from './history.ts'
 import { describeService, info } from './info.ts'
 import { storage, wipe } from './storage.ts'

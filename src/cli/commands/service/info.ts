@@ -6,14 +6,15 @@ import {
   type ServiceFailure,
   type ServiceState,
   type WorkTask,
-} from '../../../../protocol/work.ts'
-import { failedPartOf, roleOfName } from '../../../../protocol/work-names.ts'
+} from '../../../../protocol/work/index.ts'
+import { failedPartOf, roleOfName } from '../../../../protocol/work/names.ts'
 import { idOf } from '../../../client/task-files.ts'
-import type { ServiceDocument } from '../../../workloads/spec.ts'
-import { clusterCommand } from '../../cluster/cluster-command.ts'
-import type { ClusterClient } from '../../cluster/connection.ts'
-import { silentHosts } from '../../cluster/health.ts'
-import { outputSettings, watchSettings } from '../../options/shared-settings.ts'
+import type { ClusterClient } from '../../../cluster/connection.ts'
+import { silentHosts } from '../../../cluster/health.ts'
+import { outputSettings, watchSettings } from '../../../settings/shared-settings.ts'
+import { callScheduler, roleSetting } from '../../../submit/client.ts'
+import { lastOutput } from '../../../submit/sandboxes.ts'
+import { nameFacts } from '../../../submit/service-names.ts'
 import {
   type Listing,
   type OutputFormat,
@@ -21,14 +22,13 @@ import {
   renderFacts,
   renderJson,
   renderListing,
-} from '../../output/listing.ts'
-import type { Terminal } from '../../output/terminal.ts'
-import { age, timestamp } from '../../output/times.ts'
-import { callScheduler, roleSetting } from '../../workloads/client.ts'
+} from '../../../terminal/listing.ts'
+import type { Terminal } from '../../../terminal/terminal.ts'
+import { age, timestamp } from '../../../terminal/times.ts'
+import type { ServiceDocument } from '../../../workloads/spec.ts'
+import { clusterCommand } from '../../options/cluster-command.ts'
 import { resolveWorkload } from '../../workloads/names.ts'
 import { partFacts } from '../../workloads/parts.ts'
-import { lastOutput } from '../../workloads/sandboxes.ts'
-import { nameFacts } from '../../workloads/service-names.ts'
 
 export const info = clusterCommand({
   name: 'info',

@@ -1,17 +1,30 @@
 /** `meseta service storage` and `wipe`: data that outlives its instance. */
-import { DestroyVolumes, GetHealth, UnreserveResources } from '../../../../protocol/operator.ts'
-import { ForgetStorage, GetStorage, homeLabel, type WorkHome } from '../../../../protocol/work.ts'
-import { agentsOf } from '../../cluster/agents.ts'
-import { clusterCommand } from '../../cluster/cluster-command.ts'
-import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
-import { agentIdOf, partOf, reservationsOf, volumesOf } from '../../cluster/reserved.ts'
-import { codeOf, usage } from '../../errors.ts'
+import {
+  DestroyVolumes,
+  GetHealth,
+  UnreserveResources,
+} from '../../../../protocol/operator/index.ts'
+import {
+  ForgetStorage,
+  GetStorage,
+  homeLabel,
+  type WorkHome,
+} from '../../../../protocol/work/index.ts'
+import { codeOf, usage } from '../../../base/command-error.ts'
+import { agentsOf } from '../../../cluster/agents.ts'
+import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
+import { agentIdOf, partOf, reservationsOf, volumesOf } from '../../../cluster/reserved.ts'
+import {
+  connectionSettings,
+  outputSettings,
+  yesSetting,
+} from '../../../settings/shared-settings.ts'
+import { callScheduler, roleSetting } from '../../../submit/client.ts'
+import { sizeText } from '../../../terminal/amounts.ts'
+import { type Listing, renderListing } from '../../../terminal/listing.ts'
+import type { Terminal } from '../../../terminal/terminal.ts'
+import { clusterCommand } from '../../options/cluster-command.ts'
 import { command } from '../../options/command.ts'
-import { connectionSettings, outputSettings, yesSetting } from '../../options/shared-settings.ts'
-import { sizeText } from '../../output/amounts.ts'
-import { type Listing, renderListing } from '../../output/listing.ts'
-import type { Terminal } from '../../output/terminal.ts'
-import { callScheduler, roleSetting } from '../../workloads/client.ts'
 
 export const storage = clusterCommand({
   name: 'storage',

@@ -1,15 +1,15 @@
 /** `meseta service routes` and `traffic`: the routes of services through proxies. */
 import { type Route, splitRoute } from '../../../../protocol/routes.ts'
-import { GetRoutes, ShareTraffic } from '../../../../protocol/work.ts'
+import { GetRoutes, ShareTraffic } from '../../../../protocol/work/index.ts'
+import { usage } from '../../../base/command-error.ts'
+import { withCluster } from '../../../cluster/connection.ts'
 import { certificateWarnings } from '../../../proxy/certificate.ts'
+import { connectionSettings } from '../../../settings/shared-settings.ts'
+import { callScheduler, roleSetting } from '../../../submit/client.ts'
+import { type Listing, renderListing } from '../../../terminal/listing.ts'
 import { percent } from '../../../workloads/fields.ts'
-import { viewCommand } from '../../cluster/cluster-command.ts'
-import { withCluster } from '../../cluster/connection.ts'
-import { usage } from '../../errors.ts'
+import { viewCommand } from '../../options/cluster-command.ts'
 import { command } from '../../options/command.ts'
-import { connectionSettings } from '../../options/shared-settings.ts'
-import { type Listing, renderListing } from '../../output/listing.ts'
-import { callScheduler, roleSetting } from '../../workloads/client.ts'
 
 export const routes = viewCommand({
   name: 'routes',

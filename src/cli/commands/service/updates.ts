@@ -9,26 +9,26 @@ import {
   RestartService,
   RevertService,
   type ServiceState,
-} from '../../../../protocol/work.ts'
-import { percent } from '../../../workloads/fields.ts'
-import type { ServiceDocument, WorkloadDocuments } from '../../../workloads/spec.ts'
-import { routesOf } from '../../../workloads/traffic.ts'
-import { clusterCommand } from '../../cluster/cluster-command.ts'
-import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
-import { usage } from '../../errors.ts'
-import { command } from '../../options/command.ts'
-import { connectionSettings, outputSettings } from '../../options/shared-settings.ts'
-import type { Terminal } from '../../output/terminal.ts'
-import { applyWork, localAuthor, renderChanges } from '../../workloads/applying.ts'
-import { callScheduler, roleSetting } from '../../workloads/client.ts'
-import { resolveWorkload } from '../../workloads/names.ts'
+} from '../../../../protocol/work/index.ts'
+import { usage } from '../../../base/command-error.ts'
+import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
+import { connectionSettings, outputSettings } from '../../../settings/shared-settings.ts'
+import { applyWork, localAuthor, renderChanges } from '../../../submit/applying.ts'
+import { callScheduler, roleSetting } from '../../../submit/client.ts'
 import {
   exactName,
   fieldChanges,
   noRoomFor,
   renderFieldChanges,
   visibleAgents,
-} from '../../workloads/planning.ts'
+} from '../../../submit/planning.ts'
+import type { Terminal } from '../../../terminal/terminal.ts'
+import { percent } from '../../../workloads/fields.ts'
+import type { ServiceDocument, WorkloadDocuments } from '../../../workloads/spec.ts'
+import { routesOf } from '../../../workloads/traffic.ts'
+import { clusterCommand } from '../../options/cluster-command.ts'
+import { command } from '../../options/command.ts'
+import { resolveWorkload } from '../../workloads/names.ts'
 import { readWork } from '../../workloads/reading.ts'
 import { describeService } from './info.ts'
 

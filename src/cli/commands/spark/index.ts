@@ -3,12 +3,11 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { loginTags } from '../../../../protocol/teams.ts'
-import { withCluster } from '../../cluster/connection.ts'
-import { tagsOfLogin } from '../../cluster/login.ts'
-import { CommandError, usage } from '../../errors.ts'
-import { type CliCommand, command, type Invocation, noun } from '../../options/command.ts'
-import { runClusterDriver } from './cluster-driver.ts'
-import { runLocalDriver, type SparkCommand } from './local-driver.ts'
+import { CommandError, usage } from '../../../base/command-error.ts'
+import { withCluster } from '../../../cluster/connection.ts'
+import { tagsOfLogin } from '../../../cluster/login.ts'
+import { runClusterDriver } from '../../../engines/spark/cluster-driver.ts'
+import { runLocalDriver, type SparkCommand } from '../../../engines/spark/local-driver.ts'
 import {
   argumentsOf,
   checkOptions,
@@ -18,7 +17,8 @@ import {
   shared,
   sqlSettings,
   submitSettings,
-} from './options.ts'
+} from '../../../engines/spark/options.ts'
+import { type CliCommand, command, type Invocation, noun } from '../../options/command.ts'
 
 const noKerberos = 'Meseta does not support Kerberos.'
 /** Options of spark-submit that belong to other cluster managers. */

@@ -1,9 +1,20 @@
 /** `meseta start`: runs a node in the foreground. */
 import { Command, CommanderError } from 'commander'
 import Type from 'typebox'
+import { exitCodes, usage } from '../../../base/command-error.ts'
 import { bundle } from '../../../bundled.ts'
+import { builtInModules, findModule, loadModule } from '../../../host/node/modules.ts'
+import { type NodeSettings, type NodeToServe, serve } from '../../../host/node/serve.ts'
 import type { NodeModule } from '../../../runtime/index.ts'
-import { exitCodes, usage } from '../../errors.ts'
+import { checkKeys } from '../../../settings/config-file.ts'
+import { moduleOptions } from '../../../settings/path-settings.ts'
+import { section } from '../../../settings/settings.ts'
+import {
+  configSetting,
+  connectionSettings,
+  logSettings,
+} from '../../../settings/shared-settings.ts'
+import type { Terminal } from '../../../terminal/terminal.ts'
 import {
   addHiddenOptions,
   addOptions,
@@ -13,14 +24,7 @@ import {
   flagsOf,
   type Invocation,
 } from '../../options/command.ts'
-import { checkKeys } from '../../options/config-file.ts'
-import { moduleOptions } from '../../options/path-settings.ts'
-import { section } from '../../options/settings.ts'
-import { configSetting, connectionSettings, logSettings } from '../../options/shared-settings.ts'
 import { withExample } from '../../options/usage-errors.ts'
-import type { Terminal } from '../../output/terminal.ts'
-import { builtInModules, findModule, loadModule } from './modules.ts'
-import { type NodeSettings, type NodeToServe, serve } from './serve.ts'
 
 /** Separates the nodes of one process. */
 const separator = '--and'

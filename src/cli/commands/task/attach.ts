@@ -2,15 +2,15 @@
 import Type from 'typebox'
 import { isTerminal } from '../../../../protocol/v1/status.ts'
 import type { Task } from '../../../../protocol/v1/task.ts'
+import { exitCodes } from '../../../base/command-error.ts'
 import { offsetOfLast } from '../../../client/sandbox-file.ts'
-import { clusterCommand } from '../../cluster/cluster-command.ts'
-import type { ClusterClient } from '../../cluster/connection.ts'
-import { inputOf, typeInto, windowInfo } from '../../cluster/exec.ts'
-import { followCall, followFile, sandboxPath } from '../../cluster/sandbox.ts'
-import { containerOf, currentTask, findRunningTask } from '../../cluster/tasks.ts'
-import { exitCodes } from '../../errors.ts'
-import type { Terminal } from '../../output/terminal.ts'
-import { exitStatusOf } from '../run/exit-status.ts'
+import type { ClusterClient } from '../../../cluster/connection.ts'
+import { inputOf, typeInto, windowInfo } from '../../../cluster/exec.ts'
+import { followCall, followFile, sandboxPath } from '../../../cluster/sandbox.ts'
+import { containerOf, currentTask, findRunningTask } from '../../../cluster/tasks.ts'
+import { exitStatusOf } from '../../../submit/tasks/exit-status.ts'
+import type { Terminal } from '../../../terminal/terminal.ts'
+import { clusterCommand } from '../../options/cluster-command.ts'
 
 export const attachCommand = clusterCommand({
   name: 'attach',

@@ -2,10 +2,10 @@
 import { randomUUID } from 'node:crypto'
 import Type from 'typebox'
 import { OpenSession } from '../../../../protocol/sessions.ts'
-import { clusterCommand } from '../../cluster/cluster-command.ts'
-import { joinSession, windowInfo } from '../../cluster/exec.ts'
-import { containerOf, findRunningTask } from '../../cluster/tasks.ts'
-import { CommandError, usage } from '../../errors.ts'
+import { CommandError, usage } from '../../../base/command-error.ts'
+import { joinSession, windowInfo } from '../../../cluster/exec.ts'
+import { containerOf, findRunningTask } from '../../../cluster/tasks.ts'
+import { clusterCommand } from '../../options/cluster-command.ts'
 
 export const execCommand = clusterCommand({
   name: 'exec',

@@ -1,41 +1,41 @@
 /** `meseta task`: current and past tasks. */
 import Type from 'typebox'
-import { KillTask } from '../../../../protocol/operator.ts'
+import { KillTask } from '../../../../protocol/operator/index.ts'
 import { enteredAt, isTerminal } from '../../../../protocol/v1/status.ts'
 import type { Task } from '../../../../protocol/v1/task.ts'
-import { agentsOf } from '../../cluster/agents.ts'
-import { clusterCommand } from '../../cluster/cluster-command.ts'
-import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
-import { idFilter, namesIn, resolveAllToEnd } from '../../cluster/ids.ts'
-import { sandboxPath } from '../../cluster/sandbox.ts'
+import { agentsOf } from '../../../cluster/agents.ts'
+import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
+import { idFilter, namesIn, resolveAllToEnd } from '../../../cluster/ids.ts'
+import { sandboxPath } from '../../../cluster/sandbox.ts'
 import {
   allTasks,
   candidatesOf,
   findTask,
   withoutPredecessors,
   withRole,
-} from '../../cluster/tasks.ts'
-import { UsageReader } from '../../cluster/usage.ts'
-import { command, noun } from '../../options/command.ts'
+} from '../../../cluster/tasks.ts'
+import { UsageReader } from '../../../cluster/usage.ts'
 import {
   connectionSettings,
   outputSettings,
   watchSettings,
   yesSetting,
-} from '../../options/shared-settings.ts'
-import { amountsText } from '../../output/amounts.ts'
+} from '../../../settings/shared-settings.ts'
+import { exitStatusOf } from '../../../submit/tasks/exit-status.ts'
+import { amountsText } from '../../../terminal/amounts.ts'
 import {
   type Listing,
   printOrWatch,
   renderFacts,
   renderJson,
   renderListing,
-} from '../../output/listing.ts'
-import { paintState, taskStateOf } from '../../output/states.ts'
-import type { Terminal } from '../../output/terminal.ts'
-import { age, timestamp } from '../../output/times.ts'
+} from '../../../terminal/listing.ts'
+import { paintState, taskStateOf } from '../../../terminal/states.ts'
+import type { Terminal } from '../../../terminal/terminal.ts'
+import { age, timestamp } from '../../../terminal/times.ts'
+import { clusterCommand } from '../../options/cluster-command.ts'
+import { command, noun } from '../../options/command.ts'
 import { frameworkCandidates } from '../framework.ts'
-import { exitStatusOf } from '../run/exit-status.ts'
 import { attachCommand } from './attach.ts'
 import { execCommand } from './exec.ts'
 import { logsCommand } from './logs.ts'

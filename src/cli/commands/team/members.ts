@@ -1,21 +1,21 @@
 /** `meseta team member`: the members of teams, and their logins. */
 import { readFileSync } from 'node:fs'
 import Type from 'typebox'
-import { AddMember, ForgetMember, RemoveMember } from '../../../../protocol/operator.ts'
+import { AddMember, ForgetMember, RemoveMember } from '../../../../protocol/operator/index.ts'
 import { loginTags } from '../../../../protocol/teams.ts'
-import type { Authority } from '../../../security/broker/authority.ts'
-import { clusterCommand } from '../../cluster/cluster-command.ts'
+import { CommandError, codeOf, usage } from '../../../base/command-error.ts'
 import {
   type ClusterClient,
   type ConnectionOptions,
   credentialsFileOf,
-} from '../../cluster/connection.ts'
-import { webAddress } from '../../daemon/web-address.ts'
-import { authorityOf } from '../../doctor/authority.ts'
-import { CommandError, codeOf, usage } from '../../errors.ts'
+} from '../../../cluster/connection.ts'
+import { webAddress } from '../../../host/daemon/web-address.ts'
+import { authorityOf } from '../../../host/doctor/authority.ts'
+import type { Authority } from '../../../security/broker/authority.ts'
+import type { Terminal } from '../../../terminal/terminal.ts'
+import { parseDuration } from '../../../terminal/times.ts'
+import { clusterCommand } from '../../options/cluster-command.ts'
 import { noun } from '../../options/command.ts'
-import type { Terminal } from '../../output/terminal.ts'
-import { parseDuration } from '../../output/times.ts'
 import { reloadLine } from '../security/brokers.ts'
 import { newToken, readTokens, setToken, tokenFileOf } from '../security/http-tokens.ts'
 import { encodeJoinToken } from '../security/join-token.ts'

@@ -1,13 +1,13 @@
 /** The options of `meseta team add` and `meseta team set`. Those that are not given change nothing. */
 import Type from 'typebox'
-import { GetQuota, UpdateQuota, UpdateWeights } from '../../../../protocol/operator.ts'
+import { GetQuota, UpdateQuota, UpdateWeights } from '../../../../protocol/operator/index.ts'
 import type { Team } from '../../../../protocol/teams.ts'
 import type { QuotaConfig } from '../../../../protocol/v1/quota.ts'
+import { CommandError, codeOf, usage } from '../../../base/command-error.ts'
+import type { ClusterClient } from '../../../cluster/connection.ts'
 import { parseAmount } from '../../../resources/amount.ts'
-import type { ClusterClient } from '../../cluster/connection.ts'
-import { CommandError, codeOf, usage } from '../../errors.ts'
-import type { Values } from '../../options/command.ts'
-import type { Terminal } from '../../output/terminal.ts'
+import type { Values } from '../../../settings/settings.ts'
+import type { Terminal } from '../../../terminal/terminal.ts'
 import { parseAmounts, warnOfUnknownResources } from '../quota.ts'
 
 const text = (description: string, placeholder: string) =>

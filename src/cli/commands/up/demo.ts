@@ -2,7 +2,7 @@
  * The framework of `meseta up --demo`: a dozen short commands, spread over the agents. It prints a
  * live table on a terminal, and lines in a pipe.
  */
-import type { MasterAgents } from '../../../../protocol/operator.ts'
+import type { MasterAgents } from '../../../../protocol/operator/index.ts'
 import {
   connectScheduler,
   type TaskProgress,
@@ -11,12 +11,12 @@ import {
 } from '../../../framework/index.ts'
 import { quantitiesOf, resources } from '../../../resources/index.ts'
 import type { Ports } from '../../../runtime/index.ts'
-import { renderTable } from '../../output/listing.ts'
-import { LiveLines } from '../../output/live.ts'
-import { paintState } from '../../output/states.ts'
-import type { Terminal } from '../../output/terminal.ts'
-import { exitCodeOf, exitStatusOf } from '../run/exit-status.ts'
-import { callerName } from '../run/framework.ts'
+import { exitCodeOf, exitStatusOf } from '../../../submit/tasks/exit-status.ts'
+import { callerName } from '../../../submit/tasks/framework.ts'
+import { renderTable } from '../../../terminal/listing.ts'
+import { LiveLines } from '../../../terminal/live.ts'
+import { paintState } from '../../../terminal/states.ts'
+import type { Terminal } from '../../../terminal/terminal.ts'
 
 /** Each takes about half a second, so that their progress is visible. */
 const commandLines = [

@@ -8,22 +8,26 @@ import { defaultCluster } from '../../../../protocol/subjects.ts'
 import { systemPorts } from '../../../adapters/index.ts'
 import { findNatsServer } from '../../../adapters/nats/nats-server.ts'
 import { pinoLog } from '../../../adapters/system/pino-log.ts'
+import { exitCodes, usage } from '../../../base/command-error.ts'
 import { bundle } from '../../../bundled.ts'
+import { checkCluster, transportOf } from '../../../cluster/connection.ts'
+import { makeWritable } from '../../../host/node/host.ts'
+import { type ClusterOptions, LocalCluster } from '../../../host/up/cluster.ts'
+import { hostsLine } from '../../../host/up/host-names.ts'
+import { InProcessCluster } from '../../../host/up/in-process.ts'
+import { portTaken, refuseOccupied } from '../../../host/up/occupied.ts'
+import { type SecuredBrokers, startSecured } from '../../../host/up/secure.ts'
+import { agentNames, masterNames, resourcesOf } from '../../../host/up/shares.ts'
 import { resourceWarnings } from '../../../resources/index.ts'
-import { checkCluster, transportOf } from '../../cluster/connection.ts'
-import { exitCodes, usage } from '../../errors.ts'
+import {
+  connectionSettings,
+  defaultNatsUrl,
+  logSettings,
+} from '../../../settings/shared-settings.ts'
+import type { Terminal } from '../../../terminal/terminal.ts'
 import { command } from '../../options/command.ts'
-import { connectionSettings, defaultNatsUrl, logSettings } from '../../options/shared-settings.ts'
-import type { Terminal } from '../../output/terminal.ts'
 import { withOpenssl } from '../security/openssl.ts'
-import { makeWritable } from '../start/host.ts'
-import { type ClusterOptions, LocalCluster } from './cluster.ts'
 import { runDemo } from './demo.ts'
-import { hostsLine } from './host-names.ts'
-import { InProcessCluster } from './in-process.ts'
-import { portTaken, refuseOccupied } from './occupied.ts'
-import { type SecuredBrokers, startSecured } from './secure.ts'
-import { agentNames, masterNames, resourcesOf } from './shares.ts'
 
 const defaultHttpPort = 5050
 

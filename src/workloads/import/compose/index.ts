@@ -1,4 +1,4 @@
-/** Converts a project of Docker Compose to services and jobs. docs/compose.md has the rules. */
+/** Converts a project of Docker Compose to services and jobs. docs/start/compose.md has the rules. */
 import type { Field } from '../../fields.ts'
 import { job, service } from '../../spec.ts'
 import type { Imported } from '../imported.ts'

@@ -1,7 +1,7 @@
 /** The volumes, configs and secrets of a service of Compose. */
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join, posix, relative } from 'node:path'
-import { FILES_BYTES_MAX, FILES_COUNT_MAX } from '../../../../protocol/work-task-files.ts'
+import { FILES_BYTES_MAX, FILES_COUNT_MAX } from '../../../../protocol/work/task-files.ts'
 import { oneOf } from '../../fields.ts'
 import { isBelow } from '../../task-files.ts'
 import { megabytesOf } from './deploy.ts'

@@ -5,18 +5,18 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { dirname, join } from 'node:path'
 import Type from 'typebox'
-import { type Channel, listenForDriver } from '../../../../src/cli/commands/spark/channel.ts'
-import { heapThatFits } from '../../../../src/cli/commands/spark/defaults.ts'
-import { driverJob } from '../../../../src/cli/commands/spark/driver-job.ts'
-import { executorTask } from '../../../../src/cli/commands/spark/executor-task.ts'
-import { environmentOf, findSpark } from '../../../../src/cli/commands/spark/installation.ts'
+import { type Channel, listenForDriver } from '../../../../src/engines/spark/channel.ts'
+import { heapThatFits } from '../../../../src/engines/spark/defaults.ts'
+import { driverJob } from '../../../../src/engines/spark/driver-job.ts'
+import { executorTask } from '../../../../src/engines/spark/executor-task.ts'
+import { environmentOf, findSpark } from '../../../../src/engines/spark/installation.ts'
 import {
   type SubmitOptions,
   shared,
   sparkArguments,
   submitSettings,
-} from '../../../../src/cli/commands/spark/options.ts'
-import { resolveSettings, section } from '../../../../src/cli/options/settings.ts'
+} from '../../../../src/engines/spark/options.ts'
+import { resolveSettings, section } from '../../../../src/settings/settings.ts'
 import { meseta } from '../../../support/meseta.ts'
 import { template } from '../../../support/spark.ts'
 import { assert, suite } from '../../../support/suite.ts'

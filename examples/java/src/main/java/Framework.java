@@ -18,7 +18,7 @@ import org.json.JSONObject;
  * java -jar target/framework.jar NAME COUNT COMMAND
  * </pre>
  *
- * Meseta's docs/scheduler-api.md explains each step.
+ * Meseta's docs/develop/scheduler-api.md explains each step.
  */
 public final class Framework {
   private static final Map<String, Double> TASK_SIZE = Map.of("cpus", 0.25, "mem", 32.0);

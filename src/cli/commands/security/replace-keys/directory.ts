@@ -1,8 +1,8 @@
 /** Replaces the keys of a cluster that was set up by hand. */
 import { replaceAuthority } from '../../../../security/broker/replacement.ts'
-import { confirmed } from '../../../options/shared-settings.ts'
-import { renderFacts } from '../../../output/listing.ts'
-import type { Terminal } from '../../../output/terminal.ts'
+import { confirmed } from '../../../../settings/shared-settings.ts'
+import { renderFacts } from '../../../../terminal/listing.ts'
+import type { Terminal } from '../../../../terminal/terminal.ts'
 import { loginFacts } from '../logins.ts'
 import type { Place } from '../place.ts'
 import { copyLine, steps } from '../steps.ts'

@@ -1,7 +1,7 @@
-/** `meseta security replace-keys`. Guide: docs/keys.md. */
-import { launchSettings } from '../../../daemon/launch.ts'
+/** `meseta security replace-keys`. Guide: docs/operate/keys.md. */
+import { launchSettings } from '../../../../host/daemon/launch.ts'
+import { yesSetting } from '../../../../settings/shared-settings.ts'
 import { command } from '../../../options/command.ts'
-import { yesSetting } from '../../../options/shared-settings.ts'
 import { withOpenssl } from '../openssl.ts'
 import { directorySetting, placeOf } from '../place.ts'
 import { replaceInDirectory } from './directory.ts'

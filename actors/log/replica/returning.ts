@@ -1,0 +1,68 @@
+/**
+ * Lets a replica that voted before a restart vote again, and informs replicas of each other's
+ * votes. The decisions are in stale-disk.ts.
+ */
+import type { Heard, Voted } from '../../../protocol/log.ts'
+import type { Context, Handlers } from '../../../src/runtime/index.ts'
+import { askOthers } from '../members/comparing.ts'
+import { markCorrupt, whenDurable } from './journal.ts'
+import { collects } from './replica.ts'
+import { hear, isBehind, ownVotes } from './stale-disk.ts'
+import { membersOf, otherMembers, type ReplicaState, randomDuration, timing } from './state.ts'
+
+export const returning: Handlers<ReplicaState, readonly [typeof Heard]> = {
+  HEARD(state, { votes }, cx) {
+    const { replica } = state
+    const own = votes[replica.node]
+    if (own !== undefined) lookBack(state, own, 'a writer', cx)
+    if (collects(replica) && hear(replica, votes)) whenDurable(state, cx, () => undefined)
+  },
+}
+
+/**
+ * Asks the other replicas until enough have answered and none knows of later votes. Later answers
+ * are still checked.
+ */
+export function verifyOwnVotes(
+  state: ReplicaState,
+  cx: Context,
+  agreeing = new Set<string>(),
+): void {
+  const { replica, args } = state
+  const ensemble = membersOf(state)
+  const vote = () => {
+    replica.status = 'VOTING'
+    cx.log('info', 'log replica is VOTING', { before: 'RETURNING', end: replica.end })
+    cx.raise({ type: 'VOTING' })
+  }
+  // All others were removed while it was away.
+  if (replica.status === 'RETURNING' && otherMembers(state).length === 0) vote()
+  askOthers(state, cx, timing.returnAttemptMs, (other, answer, outstanding) => {
+    const own = answer?.votes?.[args.node]
+    if (own !== undefined) lookBack(state, own, other, cx)
+    if (replica.status !== 'RETURNING' || ensemble !== membersOf(state)) return
+    if (answer?.status === 'VOTING' || answer?.status === 'RETURNING') agreeing.add(other)
+    if (agreeing.size + 1 >= ensemble.quorum) vote()
+    else if (outstanding === 0) {
+      const pauseMs = randomDuration(timing.recoverRetryMs, cx.random)
+      cx.after('survey', pauseMs, () => verifyOwnVotes(state, cx, agreeing))
+    }
+  })
+}
+
+/**
+ * Checks whether others know of later votes of this replica than it knows itself. If so, its disk
+ * is outdated and it must not vote.
+ */
+function lookBack(state: ReplicaState, heard: Voted, by: string, cx: Context): void {
+  const { replica } = state
+  const { status } = replica
+  if ((status !== 'VOTING' && status !== 'RETURNING') || !isBehind(ownVotes(replica), heard)) return
+  const { promised, end } = heard
+  const known = `a promise for ${replica.promised} and the end ${replica.end}`
+  markCorrupt(
+    state,
+    cx,
+    `the disk is an outdated copy: it has ${known}, but ${by} knows of ${promised} and ${end}`,
+  )
+}

@@ -1,0 +1,123 @@
+/**
+ * Appends entries. Entries that arrive during a write share the next messages. Several messages are
+ * in flight at a time, and are answered in the order of their positions.
+ */
+import { failure } from '../../../protocol/errors.ts'
+import { type Body, Chosen, WriteRequest } from '../../../protocol/log.ts'
+import type { Context } from '../../../src/runtime/index.ts'
+import { voteOf } from '../replica/catch-up.ts'
+import { randomDuration, replicaOf, timing } from '../replica/state.ts'
+import * as coordinators from './coordinator.ts'
+import { heard } from './vote-reports.ts'
+import { notWriter, stepDown, type WriterState, whyLost, writes } from './writer-state.ts'
+
+/** Maximum number of batches in flight, and the size limits of one. */
+const BATCHES_MAX = 4
+const BATCH_ENTRIES_MAX = 1_024
+const BATCH_BYTES_MAX = 1024 * 1024
+/** Maximum number of waiting and pending appends. Further ones are refused. */
+const PENDING_MAX = 65_536
+const PENDING_BYTES_MAX = 64 * 1024 * 1024
+/** Queues a body, or refuses the current request. */
+export function enqueueAppend(state: WriterState, cx: Context, epoch: number, body: Body): void {
+  if (!writes(state, epoch)) {
+    cx.refuse(notWriter(state, epoch, 'it is not the epoch of the current writer'))
+    return
+  }
+  const waiting = state.queue.length + state.held.size
+  if (waiting >= PENDING_MAX || state.pendingBytes + sizeOf(body) > PENDING_BYTES_MAX) {
+    cx.refuse(failure('LOG_BUSY', { log: state.args.id, limit: waiting, what: 'appends' }))
+    return
+  }
+  state.queue.push({ body, held: cx.hold() })
+  state.pendingBytes += sizeOf(body)
+  pump(state, cx)
+}
+
+function pump(state: WriterState, cx: Context): void {
+  const { coordinator } = state
+  while (state.queue.length > 0 && coordinator.batches.length < BATCHES_MAX) {
+    let bytes = 0
+    let count = 0
+    for (const { body } of state.queue) {
+      bytes += sizeOf(body)
+      if (count > 0 && (bytes > BATCH_BYTES_MAX || count >= BATCH_ENTRIES_MAX)) break
+      count++
+    }
+    const taken = state.queue.splice(0, count)
+    const batch = coordinators.propose(
+      coordinator,
+      taken.map(({ body }) => body),
+    )
+    taken.forEach((pending, i) => {
+      state.held.set(batch.first + i, pending)
+    })
+    send(state, cx, batch)
+  }
+}
+
+export function send(state: WriterState, cx: Context, batch: coordinators.Batch): void {
+  const { coordinator, args } = state
+  const { proposal, ensemble } = coordinator
+  const { tally } = batch
+  // Frozen, so that the same value goes to all replicas without a copy.
+  const request = Object.freeze({
+    proposal,
+    version: ensemble.version,
+    entries: batch.entries as coordinators.Batch['entries'][0][],
+  })
+  const open = () => coordinator.batches.includes(batch) && batch.tally === tally
+  cx.after(deadlineOf(batch), timing.writeMs, () => {
+    if (open() && !batch.chosen) stepDown(state, cx, 'no quorum of replicas answered in time')
+  })
+  const write = (node: string) => {
+    const options = { timeoutMs: timing.requestMs }
+    cx.ask(replicaOf(args, node), WriteRequest, request, options, (outcome) => {
+      const vote = voteOf(outcome)
+      if (vote.type === 'ACCEPT') heard(state, cx, node, vote, { end: batch.last })
+      if (!open()) return
+      if (vote.type === 'FAILED' || vote.type === 'IGNORED') {
+        // The replica may vote again before the batch times out. Writing twice does no harm.
+        const delayMs = randomDuration(timing.writeRetryMs, cx.random)
+        cx.after(`write ${batch.first} ${node}`, delayMs, () => {
+          if (open() && !batch.chosen) write(node)
+        })
+        return
+      }
+      const progress = coordinators.onWrite(coordinator, batch, node, vote)
+      if (progress.type === 'CHOSEN') chosen(state, cx, progress.from, progress.to)
+      else if (progress.type === 'LOST') stepDown(state, cx, whyLost(progress.promised))
+      if (batch.chosen) cx.cancel(deadlineOf(batch))
+    })
+  }
+  for (const node of ensemble.replicas) write(node)
+}
+
+/**
+ * Notifies the replicas first, so that a client that gets an answer finds the entry learned on this
+ * node.
+ */
+function chosen(state: WriterState, cx: Context, from: number, to: number): void {
+  const { coordinator, args } = state
+  const { proposal, first } = coordinator
+  for (const node of coordinator.ensemble.replicas) {
+    // Covers everything since the election, which makes up for lost messages.
+    cx.send(replicaOf(args, node), Chosen, { proposal, from: first, to })
+  }
+  for (let position = from; position <= to; position++) {
+    const pending = state.held.get(position)
+    state.held.delete(position)
+    if (pending === undefined) continue
+    state.pendingBytes -= sizeOf(pending.body)
+    cx.answer(pending.held, { position })
+  }
+  pump(state, cx)
+}
+
+function deadlineOf({ first }: coordinators.Batch): string {
+  return `deadline ${first}`
+}
+
+function sizeOf(body: Body): number {
+  return body.type === 'APPEND' ? body.data.length : 0
+}

@@ -1,0 +1,107 @@
+/** The state of a writer, and the end of its term. */
+import { type Failure, failure } from '../../../protocol/errors.ts'
+import { type Body, Demoted, type Lease, Release, type Votes } from '../../../protocol/log.ts'
+import type { Context, Pid, ReplyTo } from '../../../src/runtime/index.ts'
+import { type LogArgs, replicaOf } from '../replica/state.ts'
+import * as coordinators from './coordinator.ts'
+
+/** A request that waits for an append. */
+interface Pending {
+  readonly body: Body
+  readonly held: ReplyTo | undefined
+}
+
+export interface WriterState {
+  readonly args: LogArgs
+  readonly coordinator: coordinators.Coordinator
+  /** Counts elections. Results of earlier ones are ignored. */
+  term: number
+  owner: Pid | undefined
+  monitor: number | undefined
+  /** The owner's ELECT call, until it is answered. */
+  electing: ReplyTo | undefined
+  /** The lease that the owner requested with it. */
+  lease: Lease | undefined
+  /** By the monotonic clock. */
+  leasedUntilMs: number
+  /** Appends without a position. */
+  queue: Pending[]
+  /** Requests by the position that they wait for. */
+  readonly held: Map<number, Pending>
+  pendingBytes: number
+  /** How far the replicas have voted, according to their answers to this writer. */
+  votes: Votes
+  /** A notification to the replicas is scheduled. */
+  telling: boolean
+  /** It was removed while it held a lease, which it has not returned yet. */
+  owesLease: boolean
+}
+
+export function newWriter(args: LogArgs): WriterState {
+  return {
+    args,
+    coordinator: coordinators.newCoordinator(args.configured),
+    term: 0,
+    owner: undefined,
+    monitor: undefined,
+    electing: undefined,
+    lease: undefined,
+    leasedUntilMs: 0,
+    queue: [],
+    held: new Map(),
+    pendingBytes: 0,
+    votes: {},
+    telling: false,
+    owesLease: false,
+  }
+}
+
+export function writes({ coordinator }: WriterState, epoch: number): boolean {
+  return coordinator.phase === 'ELECTED' && coordinator.proposal === epoch
+}
+
+export function notWriter(state: WriterState, epoch: number, reason: string) {
+  return failure('LOG_NOT_WRITER', { log: state.args.id, epoch, reason })
+}
+
+export function whyLost(promised: number): string {
+  return promised > 0 ? `proposal ${promised} took precedence` : 'no quorum of replicas is voting'
+}
+
+/**
+ * Ends the term of this writer. Waiting requests fail, and the owner is notified unless it has
+ * resigned.
+ * @param error the refusal for a pending ELECT, if not LOG_NOT_ELECTED
+ */
+export function stepDown(
+  state: WriterState,
+  cx: Context,
+  reason: string,
+  error: Failure = failure('LOG_NOT_ELECTED', { log: state.args.id, reason }),
+): void {
+  const { coordinator, owner, electing } = state
+  const led = coordinator.phase === 'ELECTED' || state.queue.length + state.held.size > 0
+  // Releases replicas that have leased themselves to a lost election.
+  if (coordinator.phase === 'ELECTING' || coordinator.phase === 'FILLING') release(state, cx)
+  const epoch = coordinator.proposal
+  state.term++
+  coordinators.resign(coordinator)
+  cx.cancel('lease end')
+  cx.cancel('extend lease')
+  if (state.monitor !== undefined) cx.demonitor(state.monitor)
+  cx.deny(electing, error)
+  const lost = notWriter(state, epoch, reason)
+  for (const { held } of [...state.held.values(), ...state.queue]) cx.deny(held, lost)
+  state.held.clear()
+  Object.assign(state, { owner: undefined, monitor: undefined, electing: undefined })
+  Object.assign(state, { lease: undefined, leasedUntilMs: 0, queue: [], pendingBytes: 0 })
+  if (led && owner !== undefined) cx.send(owner, Demoted, { epoch, reason })
+}
+
+/** Returns the lease of the current proposal. Only for writers that do nothing more under it. */
+export function release({ lease, args, coordinator }: WriterState, cx: Context): void {
+  if (lease === undefined) return
+  const { proposal } = coordinator
+  for (const node of coordinator.ensemble.replicas)
+    cx.send(replicaOf(args, node), Release, { proposal })
+}

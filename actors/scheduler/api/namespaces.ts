@@ -1,0 +1,89 @@
+/** Resolves the names in a call (protocol/work/names.ts), so that handlers get only full names. */
+import { type Failure, fail } from '../../../protocol/errors.ts'
+import { err, ok, type Result } from '../../../protocol/result.ts'
+import type { WorkCall } from '../../../protocol/work/index.ts'
+import {
+  inRole,
+  type Namespaces,
+  namespaceOf,
+  qualifyName,
+  roleOfName,
+  shortName,
+  withName,
+} from '../../../protocol/work/names.ts'
+import { renamed, type WorkloadDocuments, work } from '../../../src/workloads/spec.ts'
+import type { SchedulerState } from '../state.ts'
+import type { Caller } from './access.ts'
+
+/** A login in several teams has the role of the first, unless one of them is the default role. */
+export function namespacesFor({ roles }: SchedulerState, caller: Caller | undefined): Namespaces {
+  const team = caller?.acls.teams.get(caller.principal) ?? []
+  const login_role = team.includes(roles.main) ? undefined : team[0]
+  return { default_role: roles.main, ...(login_role !== undefined && { login_role }) }
+}
+
+/** Any login can send any value, so one that the parser does not expect must not end the scheduler. */
+function readWork(given: unknown): ReturnType<typeof work.read> {
+  try {
+    return work.read(given)
+  } catch (error) {
+    return err([{ path: ['work'], problem: `cannot be read: ${(error as Error).message}` }])
+  }
+}
+
+/** The documents of APPLY_WORK are parsed, too. */
+export function resolveNames(given: WorkCall, namespaces: Namespaces): Result<WorkCall, Failure> {
+  const call = inRole(given, namespaces.login_role)
+  const canonical = (name: string) => {
+    const role = roleOfName(name)
+    return role === undefined ? name : qualifyName(shortName(name), namespaceOf(role, namespaces))
+  }
+  if (call.type !== 'APPLY_WORK') return ok(withName(call, canonical))
+  const read = readWork(call.apply_work.work)
+  if (!read.ok)
+    return invalid(read.error.map(({ path, problem }) => `${path.join('.')} ${problem}`))
+  const documents = renamed(read.value, canonical)
+  const problems = [...duplicates(read.value, canonical), ...foreignDependencies(documents)]
+  if (problems.length > 0) return invalid(problems)
+  return ok({ ...call, apply_work: { ...call.apply_work, work: { ...documents } } })
+}
+
+/** The documents of a call whose names are resolved. */
+export function documentsOf(call: Extract<WorkCall, { type: 'APPLY_WORK' }>): WorkloadDocuments {
+  return call.apply_work.work as unknown as WorkloadDocuments
+}
+
+function* duplicates(
+  documents: WorkloadDocuments,
+  canonical: (name: string) => string,
+): Iterable<string> {
+  for (const kind of ['service', 'job'] as const) {
+    const seen = new Set<string>()
+    for (const name of Object.keys(documents[kind]).map(canonical)) {
+      if (seen.has(name)) yield `${kind}.${name} is given twice`
+      seen.add(name)
+    }
+  }
+}
+
+/** A team could learn the state of another's work by waiting for it. */
+function foreignDependencies({ service, job }: WorkloadDocuments): string[] {
+  const foreign = (kind: string, name: string, after: readonly string[]) =>
+    after
+      .filter((other) => roleOfName(other) !== roleOfName(name))
+      .map((other) => `${kind}.${name}.after names ${other}, which is in another role`)
+  return [
+    ...Object.entries(service).flatMap(([name, { after }]) => foreign('service', name, after)),
+    ...Object.entries(job).flatMap(([name, { after }]) =>
+      foreign(
+        'job',
+        name,
+        after.map((parent) => parent.job),
+      ),
+    ),
+  ]
+}
+
+function invalid(problems: readonly string[]) {
+  return fail('INVALID_MESSAGE', { problem: problems.join('; ') })
+}

@@ -1,0 +1,126 @@
+/** Scales services with their load, which it gets from the agents. */
+import { decode, encode } from '../../../../protocol/codec.ts'
+import { joinPages } from '../../../../protocol/paging.ts'
+import { subjects } from '../../../../protocol/subjects.ts'
+import type { ContainerState } from '../../../../protocol/v1/state.ts'
+import { lastingAmounts } from '../../../../src/workloads/parts.ts'
+import { type SchedulerState, saveWorkload } from '../../state.ts'
+import { ServiceWorkload } from '../workload.ts'
+import { type Estimate, scaledCount, type Usage } from './autoscale-policy.ts'
+import { setCount } from './indexes.ts'
+
+const POLL_MS = 15_000
+const TIMEOUT_MS = 5000
+const PAGE_SIZE = 1000
+const MEBIBYTE = 2 ** 20
+
+interface Reading {
+  /** Cpu seconds since the container started. */
+  readonly used: number
+  readonly at: number
+}
+
+export function startAutoscaler(state: SchedulerState): void {
+  const { cx } = state
+  const estimates = new Map<string, Estimate[]>()
+  let before = new Map<string, Reading>()
+  const poll = () => {
+    const workloads = [...state.workloads.values()].filter(
+      (workload) => workload instanceof ServiceWorkload && followsLoad(workload),
+    ) as ServiceWorkload[]
+    for (const record of estimates.keys())
+      if (!workloads.some((workload) => workload.record === record)) estimates.delete(record)
+    const agents = new Set(
+      workloads.flatMap(({ document }) => document.members.map(({ agent_id }) => agent_id)),
+    )
+    const now = new Map<string, Reading>()
+    const usages = new Map<string, Usage>()
+    let left = agents.size
+    const done = () => {
+      before = now
+      for (const workload of workloads) scale(state, workload, usages, estimates)
+      cx.after('scale', POLL_MS, poll)
+    }
+    if (left === 0) done()
+    for (const agent of agents) {
+      containersOf(state, agent, (containers) => {
+        for (const container of containers) measure(state, container, before, now, usages)
+        if (--left === 0) done()
+      })
+    }
+  }
+  cx.after('scale', POLL_MS, poll)
+}
+
+function followsLoad({ document: service }: ServiceWorkload): boolean {
+  const { scale } = service.document
+  return scale !== undefined && scale.demand === undefined
+}
+
+function scale(
+  state: SchedulerState,
+  workload: ServiceWorkload,
+  usages: ReadonlyMap<string, Usage>,
+  estimates: Map<string, Estimate[]>,
+): void {
+  // It was removed or changed while the agents were asked.
+  if (state.workloads.get(workload.record) !== workload || !followsLoad(workload)) return
+  const { document: service } = workload
+  const own = estimates.get(workload.record) ?? []
+  estimates.set(workload.record, own)
+  const known = service.members.flatMap((task) =>
+    task.ending === true ? [] : (usages.get(task.task_id) ?? []),
+  )
+  const count = scaledCount(service, known, own, state.cx.now())
+  if (count === service.count) return
+  state.cx.log('info', `${service.name} is scaled by its load`, { from: service.count, to: count })
+  setCount(service, count)
+  saveWorkload(state, workload)
+}
+
+/** None if the agent does not answer. */
+function containersOf(
+  { cx }: SchedulerState,
+  agent: string,
+  then: (containers: readonly ContainerState[]) => void,
+): void {
+  type Page = {
+    readonly next_page_token?: string
+    readonly get_containers?: { readonly containers: readonly ContainerState[] }
+  }
+  const pages: Page[] = []
+  const ask = (paging: object) => {
+    const call = encode({ type: 'GET_CONTAINERS', page_size: PAGE_SIZE, ...paging })
+    const options = { timeoutMs: TIMEOUT_MS }
+    cx.request(subjects(cx.cluster).agentCall(agent), call, options, (outcome) => {
+      const decoded = outcome.ok ? decode(outcome.value) : undefined
+      const page = decoded?.ok ? (decoded.value.value as Page) : {}
+      pages.push(page)
+      if (page.next_page_token !== undefined) ask({ page_token: page.next_page_token })
+      else then(joinPages(pages).get_containers?.containers ?? [])
+    })
+  }
+  ask({})
+}
+
+export function measure(
+  state: Pick<SchedulerState, 'tasks'>,
+  { executor_id, resource_statistics: statistics }: ContainerState,
+  before: ReadonlyMap<string, Reading>,
+  now: Map<string, Reading>,
+  usages: Map<string, Usage>,
+): void {
+  // Each instance has its own executor, with the id of its main task.
+  const id = executor_id?.value ?? ''
+  const known = state.tasks.get(id)
+  if (known === undefined || statistics === undefined) return
+  const { cpus, mem } = lastingAmounts(known.workload.templateOf(known.task))
+  const { timestamp: at, cpus_user_time_secs: user, cpus_system_time_secs: system = 0 } = statistics
+  const last = before.get(id)
+  if (user !== undefined) now.set(id, { used: user + system, at })
+  const isMeasured = user !== undefined && last !== undefined && at > last.at
+  if (!isMeasured) return
+  const cpu = Math.max(0, user + system - last.used) / (at - last.at)
+  const memory = (statistics.mem_rss_bytes ?? 0) / MEBIBYTE
+  usages.set(id, { cpu: (100 * cpu) / (cpus || 1), mem: (100 * memory) / (mem || 1) })
+}

@@ -1,0 +1,228 @@
+/**
+ * Scales a service by the demand of an engine. Its commands `demand` and `retire` run inside an
+ * instance, with the rights of the login that applied them, and never on the host of the scheduler.
+ */
+import { encode } from '../../../../protocol/codec.ts'
+import { err, type Result } from '../../../../protocol/result.ts'
+import { subjects } from '../../../../protocol/subjects.ts'
+import type { ScalingEvent } from '../../../../protocol/work/scaling.ts'
+import { type ScaleDocument, serviceToRunIn, timesOf } from '../../../../src/workloads/scale.ts'
+import { commandOf } from '../../placement/task-info.ts'
+import { type SchedulerState, saveWorkload, scheduleEvaluation } from '../../state.ts'
+import type { TaskRecord } from '../../task-records.ts'
+import { excerptOf, exec } from '../exec.ts'
+import { preemptInstance, preemptionOf } from '../preemption.ts'
+import { isReady, type Service } from '../service.ts'
+import { type Demand, ServiceWorkload, servicePrefix } from '../workload.ts'
+import { stabilized } from './autoscale-policy.ts'
+import {
+  dropInstances,
+  lineOf,
+  parseDemand,
+  parseRetired,
+  removeRetired,
+  retirable,
+  vacantIndexes,
+} from './demand-policy.ts'
+import { setCount } from './indexes.ts'
+
+/** Ends a round, with what went wrong in it. */
+type Done = (problem?: string) => void
+
+/** Begins to ask for the demand if the document says so, and ends when it no longer does. */
+export function followDemand(state: SchedulerState, workload: ServiceWorkload): void {
+  if (scaleOf(state, workload) === undefined || workload.demand !== undefined) return
+  const demand: Demand = { estimates: [], isRetiring: false }
+  const timer = `demand ${state.cx.newId()}`
+  workload.demand = demand
+  const round = () => {
+    const scale = scaleOf(state, workload)
+    if (scale === undefined) workload.demand = undefined
+    else
+      askForDemand(state, workload, demand, (problem) => {
+        report(state, workload.document.name, demand, problem)
+        state.cx.after(timer, timesOf(scale).intervalMs, round)
+      })
+  }
+  state.cx.after(timer, 0, round)
+}
+
+/** Undefined if the service has been removed, or does not scale by demand. */
+function scaleOf(state: SchedulerState, workload: ServiceWorkload): ScaleDocument | undefined {
+  const { scale } = workload.document.document
+  const exists = state.workloads.get(workload.record) === workload
+  return exists && scale?.demand !== undefined ? scale : undefined
+}
+
+function askForDemand(
+  state: SchedulerState,
+  workload: ServiceWorkload,
+  demand: Demand,
+  done: Done,
+): void {
+  run(state, workload.document, 'demand', {}, '', (output) => {
+    const scale = scaleOf(state, workload)
+    if (scale === undefined) return done()
+    const answer = output.ok ? parseDemand(output.value) : output
+    if (!answer.ok) {
+      // It may have been high meanwhile.
+      demand.estimates.length = 0
+      return done(`demand ${answer.error}`)
+    }
+    const { min, max, retire } = scale
+    const { count } = workload.document
+    const needed = Math.min(max, Math.max(min, answer.value))
+    const { downAfterMs } = timesOf(scale)
+    const steady = stabilized(demand.estimates, needed, count, state.cx.now(), downAfterMs)
+    const wanted = Math.min(max, steady)
+    demand.wanted = Math.min(answer.value, 2 ** 32 - 1)
+    if (wanted < count && retire !== undefined) return shrink(state, workload, demand, wanted, done)
+    if (wanted !== count) change(state, workload, (service) => setCount(service, wanted))
+    done()
+  })
+}
+
+function shrink(
+  state: SchedulerState,
+  workload: ServiceWorkload,
+  demand: Demand,
+  wanted: number,
+  done: Done,
+): void {
+  const { document: service } = workload
+  const vacant = vacantIndexes(service).slice(0, service.count - wanted)
+  if (vacant.length > 0) change(state, workload, () => dropInstances(service, vacant))
+  const surplus = service.count - wanted
+  const asked = retirable(service)
+  if (surplus === 0 || asked.length === 0) {
+    done()
+    return
+  }
+  demand.isRetiring = true
+  askToRetire(state, workload, asked, surplus, (retired, problem) => {
+    demand.isRetiring = false
+    const scale = scaleOf(state, workload)
+    if (scale !== undefined && retired.length > 0)
+      change(state, workload, (present) => {
+        removeRetired(present, retired)
+        setCount(present, Math.max(present.count, scale.min))
+      })
+    state.dirty.add(workload.record)
+    scheduleEvaluation(state)
+    done(problem)
+  })
+}
+
+/** Ends each preempted instance as soon as the engine lets it go. When its time is up, it ends anyway. */
+export function retirePreempted(
+  state: SchedulerState,
+  workload: ServiceWorkload,
+  pauseMs = 0,
+): void {
+  state.cx.after(`retire preempted ${workload.record}`, pauseMs, () => {
+    const { document: service } = workload
+    const scale = scaleOf(state, workload)
+    const asked = service.members.filter(
+      ({ task_id, ending }) => ending !== true && preemptionOf(service, task_id) !== undefined,
+    )
+    if (scale?.retire === undefined || asked.length === 0) return
+    askToRetire(state, workload, asked, asked.length, (retired, problem) => {
+      if (problem !== undefined)
+        state.cx.log('warn', `${service.name} cannot retire what is preempted`, { reason: problem })
+      const left = retired.filter(({ task_id }) => state.tasks.has(task_id))
+      for (const task of left) preemptInstance(workload.document, task, state.cx.now())
+      if (left.length > 0) saveWorkload(state, workload)
+      retirePreempted(state, workload, timesOf(scale).intervalMs)
+    })
+  })
+}
+
+/** Lets the engine move its work off up to `surplus` of these tasks, and tells which ones may end. */
+function askToRetire(
+  state: SchedulerState,
+  { document: service }: ServiceWorkload,
+  asked: readonly TaskRecord[],
+  surplus: number,
+  then: (retired: readonly TaskRecord[], problem?: string) => void,
+): void {
+  const input = asked.map((task) => `${lineOf(service.name, task)}\n`).join('')
+  const variables = {
+    MESETA_SCALE_SURPLUS: String(surplus),
+    MESETA_SCALE_PREEMPTED: String(
+      asked.every(({ task_id }) => preemptionOf(service, task_id) !== undefined),
+    ),
+  }
+  run(state, service, 'retire', variables, input, (output) => {
+    if (!output.ok) return then([], `retire ${output.error}`)
+    const { tasks, unknown } = parseRetired(service.name, output.value, asked)
+    const problem =
+      unknown[0] && `retire printed "${excerptOf(unknown[0])}", which names no instance`
+    then(tasks.slice(0, surplus), problem)
+  })
+}
+
+function run(
+  state: SchedulerState,
+  { name, owner, scaled_by = owner, count, document: { scale } }: Service,
+  which: 'demand' | 'retire',
+  more: Readonly<Record<string, string>>,
+  input: string,
+  then: (output: Result<string>) => void,
+): void {
+  const other = serviceToRunIn(name, scale)
+  const workload = state.workloads.get(servicePrefix + other)
+  const host = workload instanceof ServiceWorkload ? workload.document : undefined
+  const [task] = (host?.members ?? [])
+    .filter((each) => isReady(host as Service, each) && state.containers.has(each))
+    .sort((a, b) => a.index - b.index)
+  const container = task && state.containers.get(task)
+  if (scale === undefined || task === undefined || container === undefined) {
+    then(err(`cannot run in ${other}, which ${host ? 'has no ready instance' : 'does not exist'}`))
+    return
+  }
+  const values = { MESETA_SCALE_SERVICE: name, MESETA_SCALE_COUNT: String(count), ...more }
+  const variables = Object.entries(values).map(([name, value]) => ({ name, value }))
+  const command = { ...commandOf(scale[which]), environment: { variables } }
+  const where = { agentId: task.agent_id, container, principal: scaled_by }
+  exec(state.cx, { ...where, command, input, timeoutMs: timesOf(scale).timeoutMs }, then)
+}
+
+function change(
+  state: SchedulerState,
+  workload: ServiceWorkload,
+  apply: (service: Service) => void,
+): void {
+  const { document: service } = workload
+  const { name, count: from, update } = service
+  apply(service)
+  const to = service.count
+  // The time without instances does not count against the deadline of an update.
+  if (from === 0 && update !== undefined) update.progress_ms = state.cx.now()
+  saveWorkload(state, workload, () => {
+    if (to === from) return
+    state.cx.log('info', `${name} is scaled by demand`, { from, to })
+    publish(state, { type: 'SERVICE_SCALED', service_scaled: { service: name, from, to } })
+  })
+}
+
+/** Tells only of changes, because a round takes a few seconds. */
+function report(state: SchedulerState, service: string, demand: Demand, reason?: string): void {
+  const before = demand.problem
+  demand.problem = reason
+  if (reason === undefined) {
+    if (before !== undefined)
+      publish(state, { type: 'SCALING_RESUMED', scaling_resumed: { service } })
+  } else if (withoutNumbers(reason) !== withoutNumbers(before)) {
+    state.cx.log('warn', `${service} cannot be scaled by demand`, { reason })
+    publish(state, { type: 'SCALING_FAILED', scaling_failed: { service, reason } })
+  }
+}
+
+/** The same error may have another time or id in each round. */
+function withoutNumbers(text = ''): string {
+  return text.replaceAll(/\w*\d\w*/g, '')
+}
+
+function publish({ cx }: SchedulerState, event: ScalingEvent): void {
+  cx.publish(subjects(cx.cluster).workEvent, encode(event))
+}

@@ -1,0 +1,51 @@
+/** Calls about traffic. */
+import { entries } from '../../../../src/paging/index.ts'
+import { routesOf } from '../../../../src/workloads/traffic.ts'
+import { mayUse } from '../../api/access.ts'
+import type { Handlers } from '../../api/handlers.ts'
+import { changeService, refusal } from '../calls.ts'
+import { shadowedClaims } from './route-claims.ts'
+import { publishRoute, routeHolders, servicesOf } from './routing.ts'
+
+export const trafficCalls: Handlers<'GET_ROUTES' | 'SHARE_TRAFFIC'> = {
+  GET_ROUTES(state, _call, answer, caller) {
+    // Right after an election, some services have not been evaluated yet.
+    for (const [record, workload] of state.workloads)
+      if (!state.plans.has(record)) publishRoute(state, workload)
+    const all = [...state.routes.values()]
+      .filter(({ service }) => mayUse(caller, service))
+      .sort((a, b) => (a.service < b.service ? -1 : 1))
+    const services = [...servicesOf(state).values()]
+      .filter(({ name }) => mayUse(caller, name))
+      .sort((a, b) => (a.name < b.name ? -1 : 1))
+    const shadowed = services.flatMap(({ name, document }) =>
+      shadowedClaims(name, document, routeHolders(state)),
+    )
+    const routes = entries(all, (route) => route)
+    const framework_id = state.driver.frameworkId
+    answer.listed({
+      get_routes: { routes, framework_id, ...(shadowed.length > 0 && { shadowed }) },
+    })
+  },
+
+  SHARE_TRAFFIC(state, { share_traffic: { name, shares } }, answer) {
+    changeService(state, name, answer, (service) => {
+      const { versions, members, document } = service
+      if (routesOf(document).length === 0) {
+        return refusal(`${name} has no route: traffic reaches its instances without proxies`)
+      }
+      const unknown = Object.keys(shares).find(
+        (version) => !versions.some(({ number }) => String(number) === version),
+      )
+      if (unknown !== undefined) {
+        const running = [...new Set(members.map(({ version }) => version))].sort()
+        return refusal(`${name} has no version ${unknown}; it runs ${running.join(', ')}`)
+      }
+      const sum = Object.values(shares).reduce((total, share) => total + share, 0)
+      if (sum > 100) return refusal(`the shares add up to ${sum} %`)
+      if (Object.keys(shares).length === 0) delete service.shares
+      else service.shares = shares
+      return undefined
+    })
+  },
+}

@@ -1,0 +1,111 @@
+/** Finds out what documents change in services. */
+import { serviceToRunIn } from '../../../../src/workloads/scale.ts'
+import type { ServiceDocument, WorkloadDocuments } from '../../../../src/workloads/spec.ts'
+import { routesOf } from '../../../../src/workloads/traffic.ts'
+import { type Change, warned } from '../../api/change.ts'
+import { addWorkload, type SchedulerState, saveWorkload } from '../../state.ts'
+import { serviceContext } from '../context.ts'
+import { type Service, versionOf } from '../service.ts'
+import { problemOfCount } from '../storage/state-replicas.ts'
+import { adoptRetainedVolumes, forgetRetainedVolumes } from '../storage/storage-calls.ts'
+import { holdersOf, recordClaims, shadowedClaims } from '../traffic/route-claims.ts'
+import { reassignRoutes, servicesOf } from '../traffic/routing.ts'
+import { ServiceWorkload, servicePrefix } from '../workload.ts'
+import { trackDeployments } from './deployments.ts'
+import { applyDocument } from './updates.ts'
+import { renumberInstances } from './versions.ts'
+
+/** Why these documents cannot be applied; undefined if they can. */
+export function problemOfServices(
+  state: SchedulerState,
+  services: WorkloadDocuments['service'],
+): string | undefined {
+  const all = servicesOf(state)
+  for (const [name, document] of Object.entries(services)) {
+    const { count = 1, state_holders } = all.get(name) ?? {}
+    const problem = problemOfCount(document, document.count ?? count, state_holders)
+    if (problem !== undefined) return `service.${name} ${problem}`
+  }
+  return undefined
+}
+
+export function serviceChanges(
+  state: SchedulerState,
+  services: WorkloadDocuments['service'],
+  owned: Pick<Service, 'owner'>,
+  author: string | undefined,
+): Change[] {
+  const nowMs = state.cx.now()
+  const all = servicesOf(state)
+  const applied = Object.entries(services).map(([name, document]) =>
+    applyDocument(name, document, all.get(name), nowMs, author),
+  )
+  recordClaims(
+    applied.map(({ service }) => service),
+    all,
+    nowMs,
+  )
+  for (const { service } of applied) all.set(service.name, service)
+  const holders = holdersOf(all.values())
+  return applied.map(({ service, change, fields }) => {
+    const { name, document } = service
+    const present = state.workloads.get(servicePrefix + name) as ServiceWorkload | undefined
+    const workload =
+      present ?? new ServiceWorkload(Object.assign(service, owned), serviceContext(state))
+    const missing = document.after.filter(
+      (other) => !Object.hasOwn(services, other) && !state.workloads.has(servicePrefix + other),
+    )
+    const warnings = missing.map((other) => `waits for the service ${other}, which does not exist`)
+    const runsIn = serviceToRunIn(name, document.scale)
+    if (!all.has(runsIn))
+      warnings.push(`runs its demand in the service ${runsIn}, which does not exist`)
+    if (runsIn === name && document.scale?.min === 0)
+      warnings.push('runs its demand in its own instances, so it cannot return from 0')
+    for (const { at, by } of shadowedClaims(name, document, holders))
+      warnings.push(
+        `gets no traffic at ${at}: it is shadowed by the service ${by}, which had that route first`,
+      )
+    if (present !== undefined) warnings.push(...storageWarnings(present.document, document))
+    return {
+      summary: { kind: 'service', name, change, fields: [...fields], ...warned(warnings) },
+      workload,
+      document: service,
+      apply() {
+        if (change === 'none') return
+        workload.document = service
+        if (owned.owner !== undefined && document.scale?.demand !== undefined)
+          service.scaled_by = owned.owner
+        renumberInstances(service)
+        trackDeployments(service, nowMs)
+        if (present === undefined) adoptRetainedVolumes(state, workload)
+        addWorkload(state, workload)
+        const isRerouted =
+          present === undefined
+            ? routesOf(document).length > 0
+            : fields.includes('route') || fields.includes('routes')
+        if (isRerouted) reassignRoutes(state)
+        saveWorkload(state, workload, () => forgetRetainedVolumes(state, name))
+      },
+    }
+  })
+}
+
+/** Changes after which the instances cannot use their data. */
+function storageWarnings(present: Service, { storage = {}, user }: ServiceDocument): string[] {
+  const before = versionOf(present)?.template
+  if (!Object.values(present.homes ?? {}).some(({ used }) => used)) return []
+  const folders = Object.keys(before?.storage ?? {})
+  const warnings = folders
+    .filter((folder) => !Object.hasOwn(storage, folder))
+    .map(
+      (folder) =>
+        `no longer gets its storage '${folder}'; the data stays on the agents under that name`,
+    )
+  if (
+    user !== before?.user &&
+    user !== 'root' &&
+    folders.some((folder) => Object.hasOwn(storage, folder))
+  )
+    warnings.push('changes its user, but the files in its storage keep their owner')
+  return warnings
+}

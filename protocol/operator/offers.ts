@@ -1,0 +1,101 @@
+/**
+ * Operator calls about offers. They are Meseta's own, and part of the master's family in
+ * operator.ts.
+ */
+import Type, { type Static } from 'typebox'
+import { OfferReason } from '../allocator.ts'
+import { member } from '../family.ts'
+import { list } from '../paging.ts'
+import { named } from '../schema.ts'
+import { FrameworkInfo } from '../v1/framework.ts'
+import { AgentId, FrameworkId, OfferId, TimeInfo } from '../v1/ids.ts'
+import { Offer } from '../v1/offer.ts'
+
+/** Mesos shows offers only within frameworks. */
+export const GetOffers = list('GET_OFFERS', 'All pending offers.', {
+  get_offers: Type.Object({ offers: Type.Array(Offer) }),
+})
+
+/** Meseta only: in Mesos an offer ends by time-out or when something conflicts with it. */
+export const RescindOffers = member(
+  'RESCIND_OFFERS',
+  'Rescinds offers and frees their resources.',
+  {
+    rescind_offers: Type.Object({
+      /** These offers, all of them or none. */
+      offer_ids: Type.Optional(Type.Array(OfferId)),
+      /**
+       * The offers of a framework or of an agent. With both, only those of the framework on the
+       * agent.
+       */
+      framework_id: Type.Optional(FrameworkId),
+      agent_id: Type.Optional(AgentId),
+      /** All offers. */
+      all: Type.Optional(Type.Boolean()),
+    }),
+  },
+  Type.Object({
+    type: Type.Literal('RESCIND_OFFERS'),
+    rescind_offers: Type.Object({
+      /** Number of rescinded offers. */
+      count: Type.Integer(),
+    }),
+  }),
+)
+
+/**
+ * Meseta only. Offers are published to operators only on request, because they are most of a
+ * master's traffic.
+ */
+export const WatchOffers = member(
+  'WATCH_OFFERS',
+  'Publishes the events OFFERS and RESCIND of all frameworks on another subject too.',
+  {},
+  Type.Object({
+    type: Type.Literal('WATCH_OFFERS'),
+    watch_offers: Type.Object({
+      /** Subscribe to this subject. Its last token is the id of the framework. */
+      subject: Type.String(),
+      /** The watch ends after this time unless it is renewed. */
+      seconds: Type.Integer(),
+    }),
+  }),
+)
+
+const offerExplanation = Type.Object({
+  agent_id: AgentId,
+  hostname: Type.String(),
+  role: Type.String(),
+  reason: OfferReason,
+  /** The reason as a sentence, with details. */
+  message: Type.String(),
+  /** The time at which the obstacle ends by itself: a filter, or the pause after a failover. */
+  until: Type.Optional(TimeInfo),
+  /** The framework's offers of this agent in this role. */
+  offer_ids: Type.Optional(Type.Array(OfferId)),
+})
+/** Why one agent is or is not currently offered to a framework in one of its roles. */
+export interface OfferExplanation extends Static<typeof offerExplanation> {}
+export const OfferExplanation = named<OfferExplanation>('OfferExplanation', offerExplanation)
+
+/** In Mesos this requires the master's log. */
+export const ExplainOffers = list(
+  'EXPLAIN_OFFERS',
+  'Explains for each agent why it is or is not offered to a framework.',
+  { explain_offers: Type.Object({ explanations: Type.Array(OfferExplanation) }) },
+  {
+    explain_offers: Type.Object({
+      framework_id: Type.Optional(FrameworkId),
+      /** Instead of an id: what if such a framework subscribed? */
+      framework_info: Type.Optional(FrameworkInfo),
+      /** Only this agent. */
+      agent_id: Type.Optional(AgentId),
+    }),
+  },
+)
+
+/** All of these calls, which a master accepts. */
+export const offerCalls = [GetOffers, RescindOffers, WatchOffers, ExplainOffers] as const
+
+/** An offer counts as held once its framework has left it unanswered for this long. */
+export const HELD_OFFER_MS = 10_000

@@ -1,0 +1,33 @@
+/** The scheduler's call that takes documents (work.ts). */
+import Type, { type Static } from 'typebox'
+import { Double, named } from '../schema.ts'
+import { answered, identified, Table } from './fields.ts'
+
+const change = Type.Object({
+  kind: Type.Enum(['service', 'job']),
+  name: Type.String(),
+  /** `replace`: its tasks are replaced step by step. */
+  change: Type.Enum(['create', 'replace', 'change', 'none']),
+  /** The fields that differ. */
+  fields: Type.Array(Type.String()),
+  /** The next run of a job, in seconds since the Unix epoch. */
+  next: Type.Optional(Type.Array(Double)),
+  /** Why it will not run as it is. */
+  warnings: Type.Optional(Type.Array(Type.String())),
+})
+/** The effects of a document. */
+export interface WorkChange extends Static<typeof change> {}
+export const WorkChange = named<WorkChange>('Work.Change', change)
+
+/** Who makes a change, for the history of a service. The name of a login takes precedence. */
+export const author = Type.Optional(Type.String({ minLength: 1, maxLength: 128 }))
+
+export const ApplyWork = answered(
+  'APPLY_WORK',
+  'Creates or updates these services and jobs. Others are not changed.',
+  {
+    apply_work: Type.Object({ work: Table, plan: Type.Optional(Type.Boolean()), author }),
+    ...identified,
+  },
+  { apply_work: Type.Object({ changes: Type.Array(WorkChange) }) },
+)

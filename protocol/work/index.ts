@@ -1,0 +1,35 @@
+/**
+ * Operator calls to the scheduler of services and jobs (`workCall`). Every call is a request, and
+ * answers have the form of the operator API. docs/run/services.md and docs/run/jobs.md describe the
+ * documents.
+ *
+ * A change whose answer is lost may be sent again if it has a `request_id`: it takes effect once,
+ * and gets the same answer. Schedulers that support this say `repeatable` in every answer.
+ */
+import { type AnyOf, validator } from '../family.ts'
+import { GetScheduler } from '../scheduler-identity.ts'
+import { ApplyWork } from './apply.ts'
+import { workJobCalls } from './jobs.ts'
+import { GetQueue } from './queue.ts'
+import { workSecretCalls } from './secrets.ts'
+import { workServiceCalls } from './services.ts'
+
+export * from './apply.ts'
+export { WorkTask } from './fields.ts'
+export * from './jobs.ts'
+export * from './queue.ts'
+export * from './services.ts'
+
+export const workCalls = [
+  ApplyWork,
+  ...workServiceCalls,
+  ...workJobCalls,
+  ...workSecretCalls,
+  GetQueue,
+  GetScheduler,
+] as const
+
+export type WorkCall = AnyOf<typeof workCalls>
+
+/** Validates a decoded value of either format as a call to the scheduler. */
+export const validateWorkCall = validator(workCalls, { noun: 'call', refusesDryRuns: true })

@@ -1,0 +1,185 @@
+/** The scheduler's calls about jobs (work.ts). */
+import Type, { type Static } from 'typebox'
+import { member } from '../family.ts'
+import { list } from '../paging.ts'
+import { Double, mapOf, named, Uint32 } from '../schema.ts'
+import { answered, identified, name, Table } from './fields.ts'
+import { GetFile, SendFile } from './files.ts'
+
+const recordedTask = {
+  index: Uint32,
+  task_id: Type.String(),
+  /** Absent for tasks that ended under release 0.2.0. */
+  agent_id: Type.Optional(Type.String()),
+  hostname: Type.String(),
+}
+
+/** `waiting`: for another attempt. `stopped`: its run ended first. */
+export const taskStates = ['waiting', 'running', 'finished', 'failed', 'stopped'] as const
+
+const runTask = Type.Object({
+  ...recordedTask,
+  state: Type.Enum(taskStates),
+  /** Number of its attempts that failed. */
+  failures: Uint32,
+  /** Of its last attempt, if that failed or was preempted. */
+  reason: Type.Optional(Type.String()),
+  exit_code: Type.Optional(Uint32),
+  /** Its line of the run's list. */
+  item: Type.Optional(Type.String()),
+})
+/** The last task of one index of a run. */
+export interface RunTask extends Static<typeof runTask> {}
+export const RunTask = named<RunTask>('Work.RunTask', runTask)
+
+const runState = Type.Object({
+  /** Number of the run, starting from 1. */
+  number: Uint32,
+  /** When the run was due or requested, in seconds since the Unix epoch. */
+  due: Double,
+  cause: Type.String(),
+  state: Type.Enum(['waiting', 'running', 'finished', 'failed', 'missed', 'skipped', 'stopped']),
+  begun: Type.Optional(Double),
+  ended: Type.Optional(Double),
+  /** What it waits for, or why it ended this way. */
+  reason: Type.Optional(Type.String()),
+  /** Number of failed tasks. Each was retried if attempts were left. */
+  failures: Uint32,
+  /** How often it lost a task to another role. That is not a failure. Absent: never. */
+  preemptions: Type.Optional(Uint32),
+  /** Number of its tasks, in all and by state. Those of an ended run do not wait. */
+  progress: Type.Optional(
+    Type.Object({
+      count: Uint32,
+      finished: Uint32,
+      failed: Uint32,
+      running: Uint32,
+      waiting: Uint32,
+    }),
+  ),
+  /** The last task of each index. One answer has up to 10,000 of them, and a few of each run. */
+  tasks: Type.Array(Type.Object(recordedTask)),
+  /** Some are left out. GET_RUN_TASKS lists all. */
+  tasks_omitted: Type.Optional(Type.Boolean()),
+})
+export interface RunState extends Static<typeof runState> {}
+export const RunState = named<RunState>('Work.Run', runState)
+
+const jobState = Type.Object({
+  name: Type.String(),
+  /** The login that created it, if that has a name. */
+  owner: Type.Optional(Type.String()),
+  description: Type.Optional(Type.String()),
+  /** Its schedule, or the jobs that it follows. Absent: it is started by hand. */
+  trigger: Type.Optional(Type.String()),
+  paused: Type.Boolean(),
+  next: Type.Optional(Double),
+  last: Type.Optional(RunState),
+  /** Numbers of its runs that run and that wait, unless they are 0. */
+  running: Type.Optional(Uint32),
+  waiting: Type.Optional(Uint32),
+  /** The parents that have no result yet for the latest round. */
+  waits_for: Type.Optional(Type.Array(Type.String())),
+  /** Number of ended runs by state, since the job exists. */
+  ended: Type.Optional(mapOf(Uint32)),
+  /** End of the last successful run, in seconds since the Unix epoch. */
+  succeeded: Type.Optional(Double),
+})
+export interface JobState extends Static<typeof jobState> {}
+export const JobState = named<JobState>('Work.Job', jobState)
+
+export const GetJobs = list('GET_JOBS', 'The jobs and the results of their last runs.', {
+  get_jobs: Type.Object({ jobs: Type.Array(JobState) }),
+})
+
+export const GetJob = answered(
+  'GET_JOB',
+  'One job with its document, its next due times and its last runs.',
+  { get_job: Type.Object({ name }) },
+  {
+    get_job: Type.Object({
+      job: JobState,
+      document: Table,
+      next: Type.Array(Double),
+      runs: Type.Array(RunState),
+    }),
+  },
+)
+
+export const StartJob = answered(
+  'START_JOB',
+  'Adds a run to the queue of a job, with additional variables for its tasks.',
+  {
+    start_job: Type.Object({
+      name,
+      env: Type.Optional(mapOf(Type.String())),
+      /** For this run; default: that of the job. */
+      document: Type.Optional(Table),
+    }),
+    ...identified,
+  },
+  { start_job: Type.Object({ run: RunState }) },
+)
+
+export const GetRun = answered(
+  'GET_RUN',
+  'The progress of one run. The run stays listed for at least another minute.',
+  { get_run: Type.Object({ name, run: Uint32 }) },
+  { get_run: Type.Object({ run: RunState }) },
+)
+
+export const GetRunTasks = list(
+  'GET_RUN_TASKS',
+  'The last task of each index of a run, or of those with this index or state.',
+  { get_run_tasks: Type.Object({ tasks: Type.Array(RunTask) }) },
+  {
+    get_run_tasks: Type.Object({
+      name,
+      run: Uint32,
+      index: Type.Optional(Uint32),
+      state: Type.Optional(Type.Enum(taskStates)),
+    }),
+  },
+)
+
+export const RetryRun = answered(
+  'RETRY_RUN',
+  'Repeats the tasks of a run that failed or never finished, with the document of that run.',
+  { retry_run: Type.Object({ name, run: Uint32 }), ...identified },
+  { retry_run: Type.Object({ run: RunState }) },
+)
+
+export const PauseJob = member(
+  'PAUSE_JOB',
+  "Suspends or resumes a job's schedule.",
+  { pause_job: Type.Object({ name, paused: Type.Boolean() }), ...identified },
+  Type.Object({}),
+)
+
+export const StopRun = member(
+  'STOP_RUN',
+  'Ends a run of a job.',
+  { stop_run: Type.Object({ name, run: Uint32 }), ...identified },
+  Type.Object({}),
+)
+
+export const RemoveJob = member(
+  'REMOVE_JOB',
+  'Removes a job and ends its runs.',
+  { remove_job: Type.Object({ name }), ...identified },
+  Type.Object({}),
+)
+
+export const workJobCalls = [
+  GetJobs,
+  GetJob,
+  GetRun,
+  GetRunTasks,
+  StartJob,
+  RetryRun,
+  PauseJob,
+  StopRun,
+  RemoveJob,
+  SendFile,
+  GetFile,
+] as const

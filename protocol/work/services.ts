@@ -1,0 +1,290 @@
+/** The scheduler's calls about services (work.ts). */
+import Type, { type Static } from 'typebox'
+import { member } from '../family.ts'
+import { list } from '../paging.ts'
+import { Route, ShadowedRoute } from '../routes.ts'
+import { Double, mapOf, named, Uint32 } from '../schema.ts'
+import { author } from './apply.ts'
+import { answered, identified, name, Table, WorkTask } from './fields.ts'
+import { GetInstancePorts } from './ports.ts'
+
+const deployment = Type.Object({
+  /** From 1. */
+  number: Uint32,
+  version: Uint32,
+  count: Uint32,
+  /** Seconds since the Unix epoch. Each deployment of a service starts later than the one before. */
+  started: Double,
+  /** Absent while it is in progress. `replaced`: a newer one came first. */
+  outcome: Type.Optional(Type.Enum(['done', 'failed', 'replaced', 'cancelled'])),
+  reason: Type.Optional(Type.String()),
+})
+/** A change of a service's version or count. */
+export interface WorkDeployment extends Static<typeof deployment> {}
+export const WorkDeployment = named<WorkDeployment>('Work.Deployment', deployment)
+
+const serviceState = Type.Object({
+  name: Type.String(),
+  /** The login that created it, if that has a name. */
+  owner: Type.Optional(Type.String()),
+  description: Type.Optional(Type.String()),
+  /** Number of desired, running and available instances. */
+  count: Uint32,
+  running: Uint32,
+  available: Uint32,
+  version: Uint32,
+  state: Type.Enum(['running', 'starting', 'updating', 'canary', 'reverting', 'paused', 'stopped']),
+  /** What it waits for, or the last error. */
+  reason: Type.Optional(Type.String()),
+  /** The instance that failed last and is to start again. */
+  failing: Type.Optional(Uint32),
+  /** Number of instances that have yet to move after REBALANCE_SERVICE. */
+  moving: Type.Optional(Uint32),
+  /** How many instances it has given back to other roles, and when and for which the last one. */
+  preemptions: Type.Optional(
+    Type.Object({ count: Uint32, last: Double, role: Type.Optional(Type.String()) }),
+  ),
+  /** The last answer of `scale.demand`, before `min` and `max` are applied. */
+  demand: Type.Optional(Uint32),
+  /** Why `scale.demand` or `scale.retire` fails. */
+  scaling_problem: Type.Optional(Type.String()),
+  /** The last one. */
+  deployment: Type.Optional(WorkDeployment),
+  /** Result of the last update. */
+  outcome: Type.Optional(Type.Object({ version: Uint32, ended: Double, reason: Type.String() })),
+})
+export interface ServiceState extends Static<typeof serviceState> {}
+export const ServiceState = named<ServiceState>('Work.Service', serviceState)
+
+export const GetServices = list('GET_SERVICES', 'The services and their status.', {
+  get_services: Type.Object({ services: Type.Array(ServiceState) }),
+})
+
+const serviceFailure = Type.Object({
+  index: Uint32,
+  version: Uint32,
+  task_id: Type.String(),
+  agent_id: Type.String(),
+  hostname: Type.String(),
+  /** Seconds since the Unix epoch. */
+  ended: Double,
+  reason: Type.String(),
+  /** As in a shell: 128 + n after signal n. Absent if the program did not start, or was ended. */
+  exit_code: Type.Optional(Uint32),
+})
+/** A task of a service that ended without being asked to. */
+export interface ServiceFailure extends Static<typeof serviceFailure> {}
+export const ServiceFailure = named<ServiceFailure>('Work.Failure', serviceFailure)
+
+/** Schedulers of 0.2.0 give none of these. Times are in seconds since the Unix epoch. */
+const serviceDetails = Type.Object({
+  created: Type.Optional(Double),
+  /** The role whose resources its instances use. */
+  role: Type.Optional(Type.String()),
+  /** The last ones, oldest first. */
+  deployments: Type.Optional(Type.Array(WorkDeployment)),
+  /** When the back-off of a failed instance ends. */
+  retry_at: Type.Optional(Double),
+  /** Numbers of agents on which a waiting instance did not fit: by resource, `ports` or `place`. */
+  unfit: Type.Optional(mapOf(Uint32)),
+})
+export type ServiceDetails = Static<typeof serviceDetails>
+
+export const GetService = answered(
+  'GET_SERVICE',
+  'One service with its document.',
+  { get_service: Type.Object({ name }) },
+  {
+    get_service: Type.Object({
+      service: ServiceState,
+      document: Table,
+      versions: Type.Array(Uint32),
+      /** Where REVERT_SERVICE leads without a version. */
+      reverts_to: Type.Optional(Uint32),
+      /** The last ones, oldest first. */
+      failures: Type.Optional(Type.Array(ServiceFailure)),
+      ...serviceDetails.properties,
+    }),
+  },
+)
+
+const version = Type.Object({
+  number: Uint32,
+  created: Double,
+  /** The service's whole document. Schedulers of 0.2.0 give only the fields of its tasks. */
+  document: Table,
+  author: Type.Optional(Type.String()),
+  /** The secret whose new value has caused it. */
+  secret: Type.Optional(Type.String()),
+  /** Absent until its update has ended, and if a newer one came first. */
+  outcome: Type.Optional(
+    Type.Object({
+      /** `reverted`: an operator went back from it. */
+      state: Type.Enum(['worked', 'failed', 'reverted']),
+      ended: Double,
+      reason: Type.Optional(Type.String()),
+    }),
+  ),
+})
+/** An earlier version that a service can return to. */
+export interface WorkVersion extends Static<typeof version> {}
+export const WorkVersion = named<WorkVersion>('Work.Version', version)
+
+export const GetVersions = answered(
+  'GET_VERSIONS',
+  'The last versions of a service, oldest first.',
+  { get_versions: Type.Object({ name }) },
+  { get_versions: Type.Object({ versions: Type.Array(WorkVersion) }) },
+)
+
+export const RetryService = member(
+  'RETRY_SERVICE',
+  'Starts failed instances now, without waiting for the end of their back-off.',
+  { retry_service: Type.Object({ name }), ...identified },
+  Type.Object({}),
+)
+
+export const GetInstances = list(
+  'GET_INSTANCES',
+  'The tasks of a service.',
+  { get_instances: Type.Object({ instances: Type.Array(WorkTask) }) },
+  { get_instances: Type.Object({ name }) },
+)
+
+export const ScaleService = member(
+  'SCALE_SERVICE',
+  'Sets the number of instances of a service.',
+  {
+    scale_service: Type.Object({
+      name,
+      count: Uint32,
+      /**
+       * Ids of the tasks that end when the count shrinks; default: those with the highest numbers.
+       * Other instances take their numbers, but keep their old `MESETA_INDEX` while they run.
+       */
+      remove: Type.Optional(Type.Array(Type.String())),
+    }),
+    ...identified,
+  },
+  Type.Object({}),
+)
+
+export const PromoteService = member(
+  'PROMOTE_SERVICE',
+  'Approves the canaries and continues the update.',
+  { promote_service: Type.Object({ name }), ...identified },
+  Type.Object({}),
+)
+
+export const RevertService = member(
+  'REVERT_SERVICE',
+  'Returns to an earlier version; by default to the last one that worked.',
+  {
+    revert_service: Type.Object({
+      name,
+      version: Type.Optional(Uint32),
+      /** Also sets the number of instances, unless the service scales with its load. */
+      count: Type.Optional(Uint32),
+      author,
+    }),
+    ...identified,
+  },
+  Type.Object({}),
+)
+
+export const CancelDeployment = member(
+  'CANCEL_DEPLOYMENT',
+  'Ends the current deployment of a service without going back. An update is paused.',
+  { cancel_deployment: Type.Object({ name }), ...identified },
+  Type.Object({}),
+)
+
+export const RestartService = member(
+  'RESTART_SERVICE',
+  'Replaces all instances step by step, as in an update. They get the current image and secrets.',
+  { restart_service: Type.Object({ name, author }), ...identified },
+  Type.Object({}),
+)
+
+export const RebalanceService = answered(
+  'REBALANCE_SERVICE',
+  'Moves instances step by step to the hosts that have the fewest.',
+  { rebalance_service: Type.Object({ name }), ...identified },
+  { rebalance_service: Type.Object({ moving: Uint32 }) },
+)
+
+export const RemoveService = member(
+  'REMOVE_SERVICE',
+  'Removes a service and ends its instances.',
+  { remove_service: Type.Object({ name }), ...identified },
+  Type.Object({}),
+)
+
+export const GetRoutes = list('GET_ROUTES', 'The routes of all services, for proxies.', {
+  get_routes: Type.Object({
+    routes: Type.Array(Route),
+    shadowed: Type.Optional(Type.Array(ShadowedRoute)),
+    /** Of the scheduler. Its replicas share it, and a restore brings it back. */
+    framework_id: Type.Optional(Type.String()),
+  }),
+})
+
+export const ShareTraffic = member(
+  'SHARE_TRAFFIC',
+  "Sets each version's share of a service's traffic, in percent. Without shares every instance gets the same.",
+  { share_traffic: Type.Object({ name, shares: mapOf(Double) }), ...identified },
+  Type.Object({}),
+)
+
+/**
+ * Key of the label on reservations for an instance with storage. Its value is the id of the home.
+ */
+export const homeLabel = 'instance'
+
+const home = Type.Object({
+  id: Type.String(),
+  index: Uint32,
+  agent_id: Type.String(),
+  hostname: Type.String(),
+  /** Ids and sizes (MB) of its volumes. */
+  volumes: mapOf(Double),
+  /** An instance uses it, so the data cannot be deleted. */
+  used: Type.Boolean(),
+})
+/** The location of an instance's data. */
+export interface WorkHome extends Static<typeof home> {}
+export const WorkHome = named<WorkHome>('Work.Home', home)
+
+export const GetStorage = answered(
+  'GET_STORAGE',
+  "The locations of a service's data, even if the service was removed.",
+  { get_storage: Type.Object({ name }) },
+  { get_storage: Type.Object({ role: Type.String(), homes: Type.Array(WorkHome) }) },
+)
+
+export const ForgetStorage = answered(
+  'FORGET_STORAGE',
+  'Lets instances start with empty volumes. The old volumes remain until they are destroyed.',
+  { forget_storage: Type.Object({ name, index: Type.Optional(Uint32) }), ...identified },
+  { forget_storage: Type.Object({ role: Type.String(), homes: Type.Array(WorkHome) }) },
+)
+
+export const workServiceCalls = [
+  GetServices,
+  GetService,
+  GetVersions,
+  GetInstances,
+  GetInstancePorts,
+  RetryService,
+  ScaleService,
+  PromoteService,
+  RevertService,
+  CancelDeployment,
+  RestartService,
+  RebalanceService,
+  RemoveService,
+  GetRoutes,
+  ShareTraffic,
+  GetStorage,
+  ForgetStorage,
+] as const

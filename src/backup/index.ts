@@ -1,0 +1,247 @@
+/** Saves and restores all that a cluster cannot learn again. Guide: docs/operate/backup.md. */
+import { readFileSync } from 'node:fs'
+import { setTimeout as pause } from 'node:timers/promises'
+import type { RestoreRecord } from '../../protocol/restore.ts'
+import { CommandError, codeOf, usage } from '../base/command-error.ts'
+import { type ConnectionOptions, withCluster } from '../cluster/connection.ts'
+import { notFound } from '../cluster/ids.ts'
+import { asNode, nodesOf } from '../cluster/nodes.ts'
+import { decodeText } from '../input/file-text.ts'
+import { version } from '../version.ts'
+import { type Backup, type Contents, decodeBackup, type Part } from './file.ts'
+import type { Cluster, PartKind, Step } from './parts.ts'
+import { registry } from './registry.ts'
+import { reportOf } from './report.ts'
+import { lastRestore, scheduler } from './scheduler.ts'
+import { secretKeys } from './secret-keys.ts'
+import { authority, type SavedState, stateReplicas, states, variablesOf } from './states.ts'
+
+export type { Backup }
+
+/**
+ * In the order of saving. The registry comes last, so that it has every agent that another part
+ * names. It is restored first, so that the agents return while the rest is written. The keys follow
+ * the scheduler's records for the same reasons.
+ */
+const kinds = [authority, states, scheduler, secretKeys, registry] as readonly PartKind[]
+
+/** How long new servers may take to elect their leaders. */
+const startMs = 60_000
+/** Longer than the scheduler waits for agents. */
+const adoptionMs = 150_000
+const lookMs = 500
+
+/** Names of parts. */
+export interface Selection {
+  readonly only?: readonly string[]
+  readonly skip?: readonly string[]
+}
+
+export interface RestoreChoices extends Selection {
+  readonly force?: boolean
+  /** Leaves out the states that do not run yet, instead of refusing. */
+  readonly skipAbsent?: boolean
+}
+
+export function kindOf({ kind }: Part): PartKind | undefined {
+  return kinds.find((each) => each.kind === kind)
+}
+
+/** @throws CommandError USAGE that says what is wrong with the file */
+export function openBackup(file: string, passphraseFile = ''): Backup {
+  const passphrase = passphraseFile === '' ? undefined : readPassphrase(passphraseFile)
+  const bytes = readInput(file)
+  const decoded = decodeBackup(bytes, passphrase)
+  if (!decoded.ok) {
+    const isRegistry = bytes.subarray(0, 100).includes('"meseta registry ')
+    const next = isRegistry ? 'It holds only a registry: use "meseta registry".' : ''
+    throw usage(`${file}: ${decoded.error}`, next)
+  }
+  for (const part of decoded.value.parts) {
+    const problem = kindOf(part)?.check(part.content)
+    if (problem !== undefined)
+      throw usage(`${file}: its part ${part.name} is invalid: ${problem}`, '')
+  }
+  return decoded.value
+}
+
+/** The text of the file without blanks around it. @throws CommandError USAGE */
+export function readPassphrase(file: string): string {
+  const text = decodeText(readInput(file))
+  const next = `To make one: openssl rand -base64 24 >${file}`
+  if (!text.ok) throw usage(`${file}: ${text.error}`, next)
+  if (text.value.trim() === '') throw usage(`${file}: the passphrase is empty`, next)
+  return text.value.trim()
+}
+
+function readInput(file: string): Buffer {
+  try {
+    return readFileSync(file === '-' ? 0 : file)
+  } catch (error) {
+    throw usage(`could not read the file: ${(error as Error).message}`, '')
+  }
+}
+
+/** The variables of the authority's state, for the first of the new servers. */
+export function authorityIn({ parts }: Backup): Map<string, Uint8Array> | undefined {
+  const part = parts.find(({ kind }) => kind === authority.kind)
+  return part && variablesOf(part.content as SavedState)
+}
+
+/** Connects as a node, because only nodes can reach logs and states. */
+export function withNodes<T>(
+  options: ConnectionOptions,
+  terminal: Cluster['terminal'],
+  use: (cluster: Omit<Cluster, 'nodes'>) => Promise<T>,
+): Promise<T> {
+  return withCluster(options, (client) => asNode(options, (ask) => use({ client, ask, terminal })))
+}
+
+/** A node that is overlooked would be missing from the backup, so this waits longer than listings do. */
+async function discover(access: Omit<Cluster, 'nodes'>): Promise<Cluster> {
+  return { ...access, nodes: await nodesOf(access.client, { thorough: true }) }
+}
+
+function selector({ only = [], skip = [] }: Selection): (name: string) => boolean {
+  return (name) => (only.length === 0 || only.includes(name)) && !skip.includes(name)
+}
+
+/** @throws CommandError NOT_FOUND for a name that is not one of the parts */
+function checkNames({ only = [], skip = [] }: Selection, names: readonly string[]): void {
+  const unknown = [...only, ...skip].find((name) => !names.includes(name))
+  const known = names.map((id) => ({ id }))
+  if (unknown !== undefined) throw notFound('part', unknown, known)
+}
+
+export function saveBackup(
+  options: ConnectionOptions,
+  terminal: Cluster['terminal'],
+  choices: Selection & { readonly stale: boolean },
+): Promise<Contents> {
+  return withNodes(options, terminal, async (access) => {
+    const saved = new Date().toISOString()
+    const cluster = await discover(access)
+    const found: string[] = []
+    const isSelected = selector(choices)
+    const wants = (name: string) => found.push(name) > 0 && isSelected(name)
+    const parts: Part[] = []
+    for (const kind of kinds) parts.push(...(await kind.save(cluster, { ...choices, wants })))
+    checkNames({ only: choices.only ?? [] }, found)
+    // Not an error, because its nodes may be down.
+    for (const name of (choices.skip ?? []).filter((each) => !found.includes(each)))
+      terminal.note(`warning: --skip: the cluster has no part ${name}`)
+    await warnOfPlainLogs(cluster)
+    return { cluster: options.cluster, saved, release: version, parts }
+  })
+}
+
+/** Their readers rely on positions, which a new log would not have. */
+async function warnOfPlainLogs(cluster: Cluster): Promise<void> {
+  const ofStates = [...(await stateReplicas(cluster)).values()].flat()
+  const plain = new Set<string>()
+  for (const { node, actors } of cluster.nodes) {
+    const isMaster = actors.some(({ label }) => label === 'registrar')
+    for (const { id } of actors.filter(({ label }) => label === 'log replica')) {
+      const isOwn = id === 'scheduler-election' || (isMaster && id === 'log')
+      if (!isOwn && !ofStates.some((each) => each.node === node && each.log === id)) plain.add(id)
+    }
+  }
+  for (const id of plain)
+    cluster.terminal.note(`warning: the log ${id} is not in the backup, because it is not a state`)
+}
+
+/**
+ * Restores all parts but the authority, and waits until the scheduler has adopted the running tasks.
+ * Nothing changes unless the cluster can take every part.
+ * @throws CommandError
+ */
+export async function restoreBackup(
+  options: ConnectionOptions,
+  backup: Backup,
+  terminal: Cluster['terminal'],
+  choices: RestoreChoices = {},
+): Promise<void> {
+  const parts = partsToRestore(options, backup, choices)
+  await withNodes(options, terminal, async (access) => {
+    const steps = await prepareAll(access, backup, parts, choices)
+    for (const step of steps.values()) await step?.begin?.()
+    for (const [part, step] of steps) {
+      await step?.write()
+      const what = `${part.name}: ${kindOf(part)?.describe(part.content)}`
+      terminal.out(`${step === undefined ? 'already restored' : 'restored'} ${what}\n`)
+    }
+    if (!parts.some(({ kind }) => kind === scheduler.kind)) return
+    terminal.note('waiting for the agents to return with their tasks')
+    terminal.out(reportOf(await adoption(access)))
+  })
+}
+
+function partsToRestore({ cluster }: ConnectionOptions, backup: Backup, choices: RestoreChoices) {
+  const names = backup.parts.map(({ name }) => name)
+  checkNames(choices, names)
+  if (backup.cluster !== cluster && !choices.force) {
+    throw usage(
+      `the backup is of the cluster ${backup.cluster}, and this one is called ${cluster}`,
+      `Its agents look for ${backup.cluster}. Use that name, or restore a copy with --force.`,
+    )
+  }
+  const isSelected = selector(choices)
+  const parts = backup.parts.filter(({ name, kind }) => isSelected(name) && kind !== authority.kind)
+  if (choices.only?.includes('authority'))
+    throw usage('a running cluster cannot take other keys', 'Use "meseta init --from-backup".')
+  for (const { name } of parts.filter((part) => kindOf(part) === undefined))
+    throw usage(`the part ${name} needs a later release of Meseta`, `Or add --skip ${name}.`)
+  return parts.toReversed()
+}
+
+/** Waits for servers that are still starting. */
+async function prepareAll(
+  access: Omit<Cluster, 'nodes'>,
+  backup: Backup,
+  parts: readonly Part[],
+  { force = false, skipAbsent = false }: RestoreChoices,
+): Promise<Map<Part, Step | undefined>> {
+  const untilMs = performance.now() + startMs
+  for (let hasWaited = false; ; hasWaited = true) {
+    const cluster = await discover(access)
+    const steps = new Map<Part, Step | undefined>()
+    try {
+      for (const part of parts) {
+        try {
+          steps.set(part, await kindOf(part)?.prepare(cluster, part, { backup, force }))
+        } catch (error) {
+          if (!skipAbsent || part.kind !== states.kind || codeOf(error) !== 'NOT_FOUND') throw error
+          const later = `start it, then run: meseta backup restore FILE --only ${part.name}`
+          access.terminal.note(`warning: ${part.name} is not running; ${later}`)
+        }
+      }
+      return steps
+    } catch (error) {
+      if (!(error instanceof CommandError)) throw error
+      const mayPass = ['NO_LEADER', 'NO_QUORUM', ...(skipAbsent ? ['NOT_FOUND'] : [])]
+      if (!mayPass.includes(error.code) || performance.now() >= untilMs)
+        throw new CommandError(
+          error.code,
+          error.message,
+          `${error.advice} Nothing was changed.`.trim(),
+        )
+      if (!hasWaited) access.terminal.note(`waiting: ${error.message}`)
+    }
+    await pause(lookMs)
+  }
+}
+
+async function adoption(access: Omit<Cluster, 'nodes'>): Promise<RestoreRecord> {
+  for (const untilMs = performance.now() + adoptionMs; performance.now() < untilMs; ) {
+    const record = await lastRestore(access).catch((error) => {
+      if (!(error instanceof CommandError)) throw error
+    })
+    if (record?.phase === 'done') return record
+    await pause(lookMs)
+  }
+  throw new CommandError(
+    'TIMEOUT',
+    'the backup is restored, but the scheduler has not adopted the running tasks yet',
+    'It needs a leading master, and goes on by itself. To see the result: meseta backup status',
+  )
+}

@@ -1,0 +1,72 @@
+/** Finds the logs of a cluster, and the replica of each that a backup reads. */
+import { Positions } from '../../protocol/log.ts'
+import { CommandError } from '../base/command-error.ts'
+import { pid } from '../runtime/index.ts'
+import type { Cluster } from './parts.ts'
+
+export interface Replica {
+  readonly node: string
+  /** Id of its log on that node. */
+  readonly log: string
+}
+
+export interface ReplicatedLog {
+  /** The replica that has learned the most. */
+  readonly best: Replica
+  /** The nodes of all replicas, whether or not they answer. */
+  readonly nodes: readonly string[]
+  /** The nodes whose replicas vote. */
+  readonly voters: readonly string[]
+}
+
+/** Groups replicas into logs. Unrelated logs may have the same id, but they share no node. */
+export async function logsAmong(
+  { ask }: Pick<Cluster, 'ask'>,
+  replicas: readonly Replica[],
+): Promise<ReplicatedLog[]> {
+  const answers = await Promise.all(
+    replicas.map(async (replica) => ({
+      replica,
+      ...(await ask(pid(replica.log, replica.node), Positions, {})),
+    })),
+  )
+  const logs: Array<ReplicatedLog & { voters: string[] }> = []
+  const rank = ({ status }: { status: string }) => Number(status === 'VOTING')
+  answers.sort((a, b) => b.learned - a.learned || rank(b) - rank(a))
+  for (const { replica, status, replicas: nodes = [replica.node] } of answers) {
+    // It is not a member yet, or any more.
+    if (['JOINING', 'REMOVED'].includes(status)) continue
+    const voters = status === 'VOTING' ? [replica.node] : []
+    const same = logs.find((log) => nodes.some((node) => log.nodes.includes(node)))
+    if (same === undefined) logs.push({ best: replica, nodes: nodes.toSorted(), voters })
+    else same.voters.push(...voters)
+  }
+  return logs
+}
+
+export function hasQuorum({ nodes, voters }: ReplicatedLog): boolean {
+  return voters.length > nodes.length / 2
+}
+
+/**
+ * Whether the best replica must be read alone.
+ * @throws CommandError NO_QUORUM unless that is allowed
+ */
+export function isReadAlone(
+  { terminal }: Pick<Cluster, 'terminal'>,
+  name: string,
+  log: ReplicatedLog,
+  stale: boolean,
+): boolean {
+  if (hasQuorum(log)) return false
+  if (!stale) {
+    const next = 'If the others are lost, add --stale to save what the remaining replicas have.'
+    throw new CommandError('NO_QUORUM', withoutQuorum(name, log), next)
+  }
+  terminal.note(`warning: ${name} has no quorum; its copy on ${log.best.node} may lack changes`)
+  return true
+}
+
+export function withoutQuorum(name: string, { nodes, voters }: ReplicatedLog): string {
+  return `${name} has no quorum: ${voters.length} of its replicas (${nodes.join(', ')}) can vote`
+}

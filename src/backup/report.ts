@@ -1,0 +1,29 @@
+/** Tells an operator what the scheduler has found after a restore. */
+import type { NewerTask, RestoreRecord } from '../../protocol/restore.ts'
+import { renderTable } from '../terminal/listing.ts'
+import { counted } from './parts.ts'
+
+export function reportOf(record: RestoreRecord): string {
+  const { phase, adopted = 0, absent = [], newer = [], newer_count = newer.length } = record
+  if (phase !== 'done')
+    return 'the scheduler waits for the agents, and does not launch or kill yet\n'
+  const lines = [`adopted ${counted(adopted, 'running task')}`]
+  if (absent.length > 0)
+    lines.push(`the tasks of these agents are adopted when they return: ${absent.join(', ')}`)
+  if (newer_count === 0) return `${lines.join('\n')}\n`
+  const rows = newer.map((task) => [task.task_id, task.hostname, differenceOf(task)])
+  return [
+    ...lines,
+    `\nThe backup does not describe ${counted(newer_count, 'task')} that began after it. They keep running:\n`,
+    renderTable(['TASK', 'HOST', 'NOT IN THE BACKUP'], rows),
+    'Apply the current documents of the services again, and they take over their tasks without a restart.',
+    'Runs go on to their end, without a record. To end a task now: meseta task kill ID\n',
+  ].join('\n')
+}
+
+function differenceOf({ workload, adopted }: NewerTask): string {
+  if (workload === undefined) return 'its service or run'
+  const [, kind, name] = /^([^/]*)\/(.*)$/s.exec(workload) ?? []
+  if (kind === 'job') return `this run of the job ${name}`
+  return `this ${adopted ? 'version' : 'instance'} of the service ${name}`
+}

@@ -1,0 +1,56 @@
+/** The keys to the secrets in the scheduler's records, as a part of a backup (protocol/secret-keys.ts). */
+import Type, { type Static } from 'typebox'
+import { checker } from '../../protocol/message.ts'
+import { Bytes } from '../../protocol/schema.ts'
+import { ExchangeKeys, KEY_BYTES, keyringId } from '../../protocol/secret-keys.ts'
+import { CommandError } from '../base/command-error.ts'
+import { pid } from '../runtime/index.ts'
+import { idOfKey } from '../security/secrets/index.ts'
+import { type Cluster, counted, type PartKind } from './parts.ts'
+
+const kind = 'secret-keys'
+
+const SavedKeys = Type.Object({ keys: Type.Array(Bytes) })
+type SavedKeys = Static<typeof SavedKeys>
+const checkShape = checker('keys', SavedKeys)
+
+/** Adds keys to the keyring of each scheduler, and returns what each has. */
+function exchange({ nodes, ask }: Cluster, keys: SavedKeys['keys']) {
+  const keyrings = nodes.filter(({ actors }) => actors.some(({ id }) => id === keyringId))
+  return Promise.all(
+    keyrings.map(({ node }) => ask(pid(keyringId, node), ExchangeKeys, { keys, known: [] })),
+  )
+}
+
+export const secretKeys: PartKind<SavedKeys> = {
+  kind,
+  check: (content) =>
+    checkShape(content) ??
+    ((content as SavedKeys).keys.every(({ length }) => length === KEY_BYTES)
+      ? undefined
+      : `a key must have ${KEY_BYTES} bytes`),
+  describe: ({ keys }) => `${counted(keys.length, 'key')} to the secrets`,
+  isSecret: () => true,
+
+  async save(cluster, { wants }) {
+    const all = (await exchange(cluster, [])).flatMap(({ keys }) => keys)
+    const keys = [...new Map(all.map((key) => [idOfKey(key), key])).values()]
+    return keys.length > 0 && wants(kind) ? [{ name: kind, kind, content: { keys } }] : []
+  },
+
+  /** The cluster keeps its own keys, so nothing is lost. */
+  async prepare(cluster, { content: { keys } }) {
+    const present = await exchange(cluster, [])
+    if (present.length === 0) {
+      const next = `Start one with "meseta start scheduler", or leave them out with --skip ${kind}.`
+      throw new CommandError('NOT_FOUND', 'no scheduler can take the keys to the secrets', next)
+    }
+    if (present.every(({ known }) => keys.every((key) => known.includes(idOfKey(key)))))
+      return undefined
+    return {
+      async write() {
+        await exchange(cluster, keys)
+      },
+    }
+  },
+}

@@ -1,0 +1,270 @@
+/**
+ * The command's connection to a cluster: one NATS connection, operator calls as requests, and
+ * refusals as errors. It is a client like any other.
+ */
+import { accessSync, constants, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { advice } from '../../protocol/errors.ts'
+import type { Message, Payload, Reply } from '../../protocol/message.ts'
+import { isList } from '../../protocol/operator/index.ts'
+import { clusterNameProblem, type Subjects, subjects } from '../../protocol/subjects.ts'
+import { addressProblem, splitAddresses } from '../adapters/nats/address.ts'
+import { isUnreachable, natsTransport } from '../adapters/nats/nats.ts'
+import { tlsOption } from '../adapters/nats/tls-files.ts'
+import { systemClock } from '../adapters/system/system-clock.ts'
+import { systemRandom } from '../adapters/system/system-random.ts'
+import { CommandError, commandError, usage } from '../base/command-error.ts'
+import { askList, askOnce, type Carrier } from '../client/operator-calls.ts'
+import { SchedulerCalls } from '../client/scheduler-calls.ts'
+import { type Connection, type Transport, TransportError } from '../runtime/ports.ts'
+import { denied } from '../runtime/remote/refusals.ts'
+import { Requests } from '../runtime/remote/requests.ts'
+
+/** The values of `connectionSettings`. */
+export interface ConnectionOptions {
+  readonly nats_url: string
+  readonly nats_credentials: string
+  readonly nats_ca?: string
+  readonly nats_cert?: string
+  readonly nats_key?: string
+  /** False: only the brokers in `nats_url`, not those that they announce. */
+  readonly nats_discovery?: boolean
+  readonly cluster: string
+  readonly request_timeout_ms: number
+  /** Of `roleSetting`, for commands about services and jobs. */
+  readonly role?: string
+}
+
+/** A connection to a cluster. */
+export interface ClusterClient {
+  readonly connection: Connection
+  readonly subjects: Subjects
+  /** The role in which it names services and jobs; empty: none. */
+  readonly role?: string
+  /**
+   * Calls the leading master. Lists are read page by page.
+   * @throws CommandError NO_LEADER, TIMEOUT, or the master's refusal
+   */
+  master<M extends Message>(call: M, fields?: Omit<Payload<M>, 'type'>): Promise<Reply<M>>
+  /**
+   * Calls an agent by its id, in the same way.
+   * @throws CommandError NO_RESPONDERS, TIMEOUT, or the agent's refusal
+   */
+  agent<M extends Message>(
+    id: string,
+    call: M,
+    fields?: Omit<Payload<M>, 'type'>,
+  ): Promise<Reply<M>>
+  /** For calls to the scheduler of services and jobs. */
+  readonly scheduler: SchedulerCalls
+  /** A request on any subject. Resolves with the decoded answer. @throws CommandError as above */
+  request(subject: string, document: unknown, timeoutMs?: number): Promise<unknown>
+  close(): Promise<void>
+}
+
+/**
+ * The addresses in `--nats`.
+ * @throws CommandError USAGE for an invalid server address
+ */
+export function serversOf(natsUrl: string): string[] {
+  const servers = splitAddresses(natsUrl)
+  const problem = servers.map(addressProblem).find((each) => each !== undefined)
+  if (problem !== undefined) throw usage(`--nats: ${problem}`)
+  return servers
+}
+
+/**
+ * The credentials that commands, which are not nodes, use from a directory of `meseta security`.
+ */
+const person = 'admin'
+
+/**
+ * The transport to the configured broker. `connectTimeoutMs` limits the attempts of `connect`.
+ * `name` is the name of the node.
+ * @throws CommandError USAGE if the address or a file cannot be used
+ */
+export function transportOf(
+  options: Omit<ConnectionOptions, 'cluster' | 'request_timeout_ms'>,
+  connectTimeoutMs = 0,
+  name = person,
+): Transport {
+  const file = credentialsFileOf(options.nats_credentials, name)
+  if (file !== '') checkReadable(file)
+  const transport = natsTransport({
+    servers: serversOf(options.nats_url),
+    connectTimeoutMs,
+    ignoreClusterUpdates: options.nats_discovery === false,
+    ...tlsOf(options),
+    ...(file !== '' && { credentialsFile: file }),
+  })
+  return file === '' ? transport : withReasons(transport, file)
+}
+
+function tlsOf({ nats_ca, nats_cert, nats_key }: Partial<ConnectionOptions>) {
+  try {
+    return tlsOption({ ca: nats_ca, cert: nats_cert, key: nats_key })
+  } catch (error) {
+    throw usage((error as Error).message, 'Check --nats-ca, --nats-cert and --nats-key.')
+  }
+}
+
+/** Brokers do not say why they refuse a login. */
+function withReasons(transport: Transport, file: string): Transport {
+  return {
+    async connect(options) {
+      try {
+        return await transport.connect(options)
+      } catch (error) {
+        if (isUnreachable((error as Error).cause)) throw error
+        const { explainRefusal } = await import('./refused-login.ts')
+        const problem = explainRefusal(file, (error as Error).message, Date.now())
+        if (problem === undefined) throw error
+        throw new TransportError('CONNECT_FAILED', problem, { cause: error })
+      }
+    },
+  }
+}
+
+/** The file named by `--nats-credentials`. */
+export function credentialsFileOf(given: string, name = person): string {
+  const isDirectory = statSync(given, { throwIfNoEntry: false })?.isDirectory()
+  return isDirectory ? join(given, `${name}.creds`) : given
+}
+
+function checkReadable(path: string): void {
+  try {
+    accessSync(path, constants.R_OK)
+  } catch (error) {
+    throw usage(`could not read the credentials file: ${(error as Error).message}`)
+  }
+}
+
+/** @throws CommandError USAGE for an invalid cluster name */
+export function checkCluster(cluster: string): void {
+  const problem = clusterNameProblem(cluster)
+  if (problem !== undefined) throw usage(`--cluster: ${problem}`)
+}
+
+/**
+ * Connects.
+ * @throws CommandError CONNECTION_FAILED with the reason
+ */
+export async function connectCluster(
+  options: ConnectionOptions,
+  transport: Transport = transportOf(options),
+): Promise<ClusterClient> {
+  checkCluster(options.cluster)
+  const connection = await connect(transport)
+  const { cluster, request_timeout_ms, role = '' } = options
+  return { ...client(connection, cluster, request_timeout_ms), role }
+}
+
+async function connect(transport: Transport): Promise<Connection> {
+  try {
+    return await transport.connect({ name: 'meseta command' })
+  } catch (error) {
+    if (!(error instanceof TransportError)) throw error
+    const next = isUnreachable(error.cause) ? advice('CONNECTION_FAILED') : ''
+    throw new CommandError('CONNECTION_FAILED', error.message, next)
+  }
+}
+
+/** How long to wait while no scheduler leads: one may be starting or taking over. */
+const schedulerTimeoutMs = 6000
+
+function client(connection: Connection, cluster: string, defaultTimeoutMs: number): ClusterClient {
+  const names = subjects(cluster)
+  const random = systemRandom()
+  const requests = new Requests(connection, systemClock, random.uuid())
+
+  const carrier = (timeoutMs: number): Carrier => ({
+    request: (subject, data) =>
+      new Promise((resolve, reject) => {
+        requests.request(subject, data, timeoutMs, (outcome) => {
+          if (outcome.ok) return resolve(outcome.value)
+          const { code, message } = outcome.error
+          reject(transportError(code, message, subject, timeoutMs))
+        })
+      }),
+    refused: (code, message, advice) => new CommandError(code, message, advice),
+  })
+  const ask = async <M extends Message>(subject: string, call: M, fields: object) => {
+    const send = isList(call) ? askList : askOnce
+    const document = { type: call.name, ...fields }
+    return (await send(carrier(defaultTimeoutMs), subject, document)) as Reply<M>
+  }
+
+  return {
+    connection,
+    subjects: names,
+    scheduler: new SchedulerCalls(systemClock, random, schedulerTimeoutMs),
+    request: (subject, document, timeoutMs = defaultTimeoutMs) =>
+      askOnce(carrier(timeoutMs), subject, document),
+    async master<M extends Message>(call: M, fields = {}) {
+      try {
+        return await ask(names.masterCall, call, fields)
+      } catch (error) {
+        if (!(error instanceof CommandError) || error.code !== 'NO_RESPONDERS') throw error
+        throw commandError('NO_LEADER', { cluster })
+      }
+    },
+    async agent<M extends Message>(id: string, call: M, fields = {}) {
+      return ask(names.agentCall(id), call, fields)
+    },
+    async close() {
+      requests.close()
+      await connection.close()
+    },
+  }
+}
+
+function transportError(code: string, message: string, subject: string, timeoutMs: number) {
+  if (code === 'NO_RESPONDERS' || code === 'TIMEOUT')
+    return commandError(code, { subject, timeoutMs })
+  return new CommandError(code, message, advice(code))
+}
+
+const endOfLogin = /authorization violation|authentication (?:expired|revoked)/i
+const newLogin = 'Ask an administrator for a new one.'
+
+/**
+ * Rejects when the broker refuses a publication or subscription of the command, or when the
+ * connection or its login ends. Nothing more would arrive then, and a command that follows
+ * something would wait for ever.
+ */
+function failureOf(connection: Connection): Promise<never> {
+  return new Promise((_, reject) => {
+    let wasCutOff = false
+    connection.onStatus((status) => {
+      if (status.type === 'reconnected') wasCutOff = false
+      else if (status.type === 'lost' && endOfLogin.test(status.reason)) {
+        // A broker also cuts off a login whose permissions have changed, but then takes it again.
+        if (wasCutOff && status.reason.includes('refuses'))
+          reject(new CommandError('DENIED', 'the login was revoked, or has expired', newLogin))
+        wasCutOff ||= status.reason.includes('reported')
+      } else if (status.type === 'denied') {
+        const { code, message } = denied(status)
+        reject(new CommandError(code, message, advice(code)))
+      } else if (status.type === 'closed') {
+        const reason = status.error === undefined ? '' : `: ${status.error.message}`
+        reject(new CommandError('CONNECTION_CLOSED', `the connection to the broker ended${reason}`))
+      }
+    })
+  })
+}
+
+/**
+ * Connects, runs until the function has finished or the broker refuses something, and always closes
+ * the connection.
+ */
+export async function withCluster<T>(
+  options: ConnectionOptions,
+  run: (client: ClusterClient) => Promise<T>,
+): Promise<T> {
+  const cluster = await connectCluster(options)
+  try {
+    return await Promise.race([run(cluster), failureOf(cluster.connection)])
+  } finally {
+    await cluster.close()
+  }
+}

@@ -1,0 +1,151 @@
+/** Connects this process' own terminal, or its streams, to a session on an agent. */
+import { PassThrough } from 'node:stream'
+import type { Payload, Reply } from '../../protocol/message.ts'
+import { WriteSession, writeSessionBytesMax } from '../../protocol/sessions.ts'
+import type { ContainerId } from '../../protocol/v1/ids.ts'
+import { InputSender, withRetry } from '../client/retrying.ts'
+import { type Input, readSession, type SessionCall, writeSession } from '../client/session.ts'
+import type { ClusterClient } from './connection.ts'
+
+export interface SessionOptions {
+  readonly client: ClusterClient
+  readonly agentId: string
+  readonly containerId: ContainerId
+  /** Whether to pass standard input on. */
+  readonly input: boolean
+  /** Whether the command has a terminal. */
+  readonly terminal: boolean
+  /** Calls back when nobody reads the output any more. */
+  readonly onClosed: (listener: () => void) => void
+}
+
+/** Runs until the command has ended, and resolves with its exit code. */
+export async function joinSession(options: SessionOptions): Promise<number> {
+  const { containerId, input, terminal } = options
+  const call = callTo(options)
+  const write = (part: Input) => writeSession(call, containerId, part)
+  const signals = new Signals()
+  let wasInterrupted = false
+  const ended = new Promise<number>((resolve) => {
+    const end = (code: number) => () =>
+      void write({ end: true })
+        .catch(() => undefined)
+        .then(() => resolve(code))
+    signals.on('SIGTERM', end(143))
+    signals.on('SIGHUP', end(129))
+    options.onClosed(end(0))
+    signals.on('SIGINT', () => {
+      if (wasInterrupted) return end(130)()
+      wasInterrupted = true
+      write({ signal: 'INT' }).catch(() => undefined)
+    })
+  })
+  const typing = input ? typeInto(write, { terminal, closes: true }) : undefined
+  if (!input && !terminal) await write({ close: true })
+  try {
+    const read = readSession(call, containerId, toOwn)
+    return await Promise.race([read, ended, ...(typing ? [typing.trouble] : [])])
+  } finally {
+    signals.forget()
+    typing?.stop()
+  }
+}
+
+export interface Typing {
+  /** Rejects when input cannot be passed on. */
+  readonly trouble: Promise<never>
+  /** Resolves at Ctrl-P Ctrl-Q in a terminal. */
+  readonly left: Promise<'left'>
+  stop(): void
+}
+
+/**
+ * Passes standard input on, and the size of the terminal if the command has one.
+ * @param closes whether its end closes the command's input, because nobody else writes to it
+ */
+export function typeInto(
+  write: (part: Input) => Promise<void>,
+  { terminal, closes }: { readonly terminal: boolean; readonly closes: boolean },
+): Typing {
+  const { stdin } = process
+  const isRaw = terminal && stdin.isTTY
+  const signals = new Signals()
+  let leave: (how: 'left') => void = () => undefined
+  const left = new Promise<'left'>((resolve) => {
+    leave = resolve
+  })
+  if (isRaw) stdin.setRawMode(true)
+  if (terminal)
+    signals.on('SIGWINCH', () => void write({ tty_info: windowInfo() }).catch(() => undefined))
+  // Input that arrives while a piece is being sent is sent as one piece.
+  const input = stdin.pipe(new PassThrough({ highWaterMark: writeSessionBytesMax }))
+  const mayLeave = isRaw && !closes
+  const pass = async () => {
+    let begins = false
+    for await (const typed of input) {
+      const data: Buffer = begins ? Buffer.concat([leaving.subarray(0, 1), typed]) : typed
+      if (mayLeave && data.includes(leaving)) return leave('left')
+      // The first of the two keys is only sent with the next one.
+      begins = mayLeave && data.at(-1) === leaving[0]
+      const ready = begins ? data.subarray(0, -1) : data
+      if (ready.length > 0) await write({ data: ready })
+    }
+    if (closes) await write({ close: true })
+  }
+  const passed = pass()
+  return {
+    trouble: new Promise((_, reject) => passed.catch(reject)),
+    left,
+    stop() {
+      signals.forget()
+      if (isRaw) stdin.setRawMode(false)
+      stdin.destroy()
+    },
+  }
+}
+
+/** Ctrl-P Ctrl-Q, as in docker. */
+const leaving = Buffer.from([16, 17])
+
+/** Sends input for the command of a task. */
+export function inputOf(target: Pick<SessionOptions, 'client' | 'agentId' | 'containerId'>) {
+  const call = callTo(target)
+  return (part: Input) => writeSession(call, target.containerId, part)
+}
+
+function callTo({ client, agentId }: Pick<SessionOptions, 'client' | 'agentId'>): SessionCall {
+  const sender = new InputSender()
+  return async (message, fields) => {
+    if (!('write_session' in fields)) return withRetry(() => client.agent(agentId, message, fields))
+    const input = fields.write_session as Payload<typeof WriteSession>['write_session']
+    const write_session = await sender.send(async (piece) => {
+      const numbered = { write_session: { ...input, piece } }
+      return (await client.agent(agentId, WriteSession, numbered)).write_session
+    })
+    return { type: 'WRITE_SESSION', write_session } as Reply<typeof message>
+  }
+}
+
+class Signals {
+  readonly #undo: Array<() => void> = []
+
+  on(signal: NodeJS.Signals, listener: () => void): void {
+    process.on(signal, listener)
+    this.#undo.push(() => process.off(signal, listener))
+  }
+
+  forget(): void {
+    for (const undo of this.#undo) undo()
+  }
+}
+
+/** The window size of this terminal. */
+export function windowInfo(): { window_size: { rows: number; columns: number } } {
+  const { rows = 24, columns = 80 } = process.stdout
+  return { window_size: { rows, columns } }
+}
+
+async function toOwn(output: 'stdout' | 'stderr', data: Uint8Array): Promise<void> {
+  const stream = process[output]
+  if (!stream.write(data)) await new Promise((resolve) => stream.once('drain', resolve))
+}

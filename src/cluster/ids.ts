@@ -1,0 +1,176 @@
+/** Ids by unique prefix, so that nobody has to type a UUID. */
+import { advice, failure } from '../../protocol/errors.ts'
+import { CommandError, usage } from '../base/command-error.ts'
+import { nearest } from '../input/suggestions.ts'
+import type { Terminal } from '../terminal/terminal.ts'
+
+/**
+ * Something that the user can name: by its id, a prefix of it, or one of its other names in full.
+ */
+export interface Candidate {
+  readonly id: string
+  /** Other names, which need not be unique. */
+  readonly names?: readonly string[]
+  /** Its label in an error if the id alone is not unique. Default: the id. */
+  readonly label?: string
+}
+
+/** Number of candidates that an error lists. */
+const listedMax = 10
+
+/**
+ * Several names: `a b`, `a,b`. A known name may contain a comma itself.
+ * @example namesIn(['a,b', 'c']) // ['a', 'b', 'c']
+ */
+export function namesIn(
+  operands: readonly string[],
+  isKnown: (name: string) => boolean = () => false,
+): string[] {
+  const split = (text: string) => text.split(',').map((name) => name.trim())
+  const names = operands.flatMap((text) =>
+    !text.includes(',') || isKnown(text) ? [text] : split(text).filter((name) => name !== ''),
+  )
+  return [...new Set(names)]
+}
+
+/** The same for the ids and other names of candidates. */
+export function idsIn(operands: readonly string[], candidates: readonly Candidate[]): string[] {
+  return namesIn(operands, (name) =>
+    candidates.some(({ id, names }) => id.startsWith(name) || names?.includes(name)),
+  )
+}
+
+/**
+ * The single matching candidate. An exact id wins, then an exact name, then a prefix of an id. If several match
+ * equally, none is chosen.
+ * @param kind for the message: `agent`
+ * @throws CommandError NOT_FOUND, or AMBIGUOUS_ID with the candidates
+ */
+export function resolveId<C extends Candidate>(
+  kind: string,
+  given: string,
+  candidates: readonly C[],
+): C {
+  const matches = matching(kind, given, candidates)
+  const [match] = matches
+  if (matches.length === 1) return match!
+  const listed = matches.slice(0, listedMax).map(({ id, label }) => label ?? id)
+  if (matches.length > listedMax) listed.push(`${matches.length - listedMax} more`)
+  const { message } = failure('AMBIGUOUS_ID', {
+    id: given,
+    count: matches.length,
+    candidates: listed,
+  })
+  throw new CommandError('AMBIGUOUS_ID', message, advice('AMBIGUOUS_ID'))
+}
+
+/** How an irreversible command treats a prefix, which may match something unintended. */
+export interface Caution<C> {
+  /** The value of `--yes`. */
+  readonly yes: boolean
+  readonly terminal: Pick<Terminal, 'ask'>
+  /** What would end, for the sentence: `with 12 tasks`. */
+  readonly describe?: (candidate: C) => string
+  /**
+   * Scripts need `--yes`, too. For names that people choose: a script that removes `web` twice must
+   * not remove `web-admin`.
+   */
+  readonly strict?: boolean
+}
+
+/**
+ * The same for irreversible commands. On a terminal the user confirms what a prefix matches.
+ * @throws CommandError also USAGE
+ */
+export async function resolveToEnd<C extends Candidate>(
+  kind: string,
+  given: string,
+  candidates: readonly C[],
+  { yes, terminal: { ask }, describe, strict = false }: Caution<C>,
+): Promise<C> {
+  const match = resolveId(kind, given, candidates)
+  const { id, names, label = id } = match
+  if (yes || id === given || names?.includes(given)) return match
+  const found = `${given} matches the ${kind} ${label}${describe ? `, ${describe(match)}` : ''}`
+  const next = 'To confirm, add --yes or give the full id. Nothing was changed.'
+  if (ask === undefined) {
+    if (strict) throw usage(found, next)
+  } else if (!/^y(es)?$/i.test((await ask(`${found}. Continue? [y/N] `)).trim())) {
+    throw usage('not confirmed', next)
+  }
+  return match
+}
+
+/** The same for several operands. All are confirmed before the command changes anything. */
+export async function resolveAllToEnd<C extends Candidate>(
+  kind: string,
+  operands: readonly string[],
+  candidates: readonly C[],
+  caution: Caution<C>,
+): Promise<C[]> {
+  const all = new Set<C>()
+  for (const given of idsIn(operands, candidates)) {
+    all.add(await resolveToEnd(kind, given, candidates, caution))
+  }
+  return [...all]
+}
+
+/**
+ * Whether an id passes a filter such as `--framework shop`. All pass if there is no filter. A prefix
+ * also passes ids that appear later.
+ * @param warn gets a line if no candidate matches; without it, that is an error
+ * @throws CommandError NOT_FOUND
+ */
+export function idFilter(
+  kind: string,
+  given: string,
+  candidates: readonly Candidate[],
+  warn?: (line: string) => void,
+): (id: string) => boolean {
+  const ids = new Set(named(given, candidates).map(({ id }) => id))
+  if (given !== '' && ids.size > 0) return (id) => ids.has(id)
+  if (given !== '' && !candidates.some(({ id }) => id.startsWith(given))) {
+    const error = notFound(kind, given, candidates)
+    if (warn === undefined) throw error
+    warn(`warning: ${error.message} ${error.advice}`)
+  }
+  return (id) => id.startsWith(given)
+}
+
+/** The candidates with exactly this id, or else this name. */
+function named<C extends Candidate>(given: string, candidates: readonly C[]): readonly C[] {
+  const byId = candidates.filter(({ id }) => id === given)
+  return byId.length > 0 ? byId : candidates.filter(({ names }) => names?.includes(given))
+}
+
+/** The equally good matches, at least one. */
+function matching<C extends Candidate>(
+  kind: string,
+  given: string,
+  candidates: readonly C[],
+): readonly C[] {
+  const found = [
+    named(given, candidates),
+    candidates.filter(({ id }) => given !== '' && id.startsWith(given)),
+  ].find((matches) => matches.length > 0)
+  if (found !== undefined) return found
+  throw notFound(kind, given, candidates)
+}
+
+/** With the nearest name, if there is a similar one. */
+export function notFound(
+  kind: string,
+  given: string,
+  candidates: readonly Candidate[],
+): CommandError {
+  const near = nearest(
+    given,
+    candidates.flatMap(({ id, names = [] }) => [...names, id]),
+  )
+  const { message } = failure('NOT_FOUND', { kind, id: given })
+  return new CommandError(
+    'NOT_FOUND',
+    message,
+    near === undefined ? advice('NOT_FOUND') : `Did you mean ${near}?`,
+  )
+}

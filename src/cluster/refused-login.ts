@@ -1,0 +1,23 @@
+import { readFileSync } from 'node:fs'
+import { taskOfPrincipal } from '../../protocol/task-logins.ts'
+import { claimsOf, isIssued } from '../security/broker/tokens.ts'
+import { timestamp } from '../terminal/times.ts'
+
+/**
+ * The likely causes of a failed login; undefined if the refusal says all that is known.
+ * @param file with the credentials
+ */
+export function explainRefusal(file: string, refusal: string, nowMs: number): string | undefined {
+  const credentials = readFileSync(file, 'utf8')
+  const { exp, name } = claimsOf(credentials)
+  if (typeof exp === 'number' && exp * 1000 <= nowMs)
+    return `the credentials in ${file} have expired, on ${timestamp(exp * 1000)}: issue new ones with "meseta security issue ROLE ${name}"`
+  if (!isIssued(credentials)) return undefined
+  if (/authorization violation/i.test(refusal) && taskOfPrincipal(String(name)) !== undefined)
+    return `${refusal}. The login of a task ends with that task, and a server that has just started does not know it yet`
+  if (/authorization violation/i.test(refusal))
+    return `${refusal}. The login ${name} may be revoked. After a restore, it waits until an administrator runs "meseta security confirm"`
+  if (refusal.includes('--nats-ca'))
+    return `${refusal}. If the keys of the cluster were replaced, ask an administrator for a new login`
+  return undefined
+}

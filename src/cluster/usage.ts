@@ -1,0 +1,88 @@
+/** Cpu and memory usage of containers, as reported by their agents. */
+import { GetContainers } from '../../protocol/operator/index.ts'
+import type { ContainerState } from '../../protocol/v1/state.ts'
+import { CommandError } from '../base/command-error.ts'
+import type { ClusterClient } from './connection.ts'
+
+export interface ContainerUsage {
+  readonly agentId: string
+  readonly frameworkId: string
+  /** A plain command is its own executor, so this is then the id of the task. */
+  readonly executorId: string
+  /** Average cpus since the previous sample; undefined if the agent does not know. */
+  readonly cpus: number | undefined
+  readonly cpusLimit: number
+  readonly memoryMb: number | undefined
+  readonly memoryLimitMb: number
+  readonly processes: number | undefined
+}
+
+/** Number of agents that are asked at the same time. */
+const askedMax = 32
+const mebibyte = 2 ** 20
+
+/** Samples the containers of some agents. Each sample reports the usage since the previous one. */
+export class UsageReader {
+  readonly #client: ClusterClient
+  #before = new Map<string, ContainerState>()
+
+  constructor(client: ClusterClient) {
+    this.#client = client
+  }
+
+  /** Agents that do not answer are left out. */
+  async look(agentIds: readonly string[]): Promise<ContainerUsage[]> {
+    const waiting = [...agentIds]
+    const now = new Map<string, ContainerState>()
+    const found: ContainerUsage[] = []
+    const worker = async () => {
+      for (let id = waiting.pop(); id !== undefined; id = waiting.pop()) {
+        for (const container of await this.#containersOf(id)) {
+          const key = `${id} ${container.container_id.value}`
+          now.set(key, container)
+          found.push(usageOf(id, container, this.#before.get(key)))
+        }
+      }
+    }
+    await Promise.all(Array.from({ length: askedMax }, worker))
+    this.#before = now
+    return found
+  }
+
+  async #containersOf(agentId: string): Promise<readonly ContainerState[]> {
+    try {
+      return (await this.#client.agent(agentId, GetContainers)).get_containers.containers
+    } catch (error) {
+      if (error instanceof CommandError) return []
+      throw error
+    }
+  }
+}
+
+function usageOf(
+  agentId: string,
+  { framework_id, executor_id, resource_statistics: now }: ContainerState,
+  before: ContainerState | undefined,
+): ContainerUsage {
+  const seconds = (now?.timestamp ?? 0) - (before?.resource_statistics?.timestamp ?? 0)
+  const [used, had] = [secondsOf(now), secondsOf(before?.resource_statistics)]
+  return {
+    agentId,
+    frameworkId: framework_id?.value ?? '',
+    executorId: executor_id?.value ?? '',
+    cpus:
+      used === undefined || had === undefined || seconds <= 0
+        ? undefined
+        : Math.max(0, used - had) / seconds,
+    cpusLimit: now?.cpus_limit ?? 0,
+    memoryMb: now?.mem_rss_bytes === undefined ? undefined : now.mem_rss_bytes / mebibyte,
+    memoryLimitMb: (now?.mem_limit_bytes ?? 0) / mebibyte,
+    processes: now?.processes,
+  }
+}
+
+/** Cpu time since the start. */
+function secondsOf(statistics: ContainerState['resource_statistics']): number | undefined {
+  const { cpus_user_time_secs: user, cpus_system_time_secs: system } = statistics ?? {}
+  return user === undefined ? undefined : user + (system ?? 0)
+}

@@ -1,0 +1,143 @@
+/** A server admits a host that presents a join token. */
+import type { Admission, JoinRequest, ServerList } from '../../../protocol/servers.ts'
+import { CommandError } from '../../base/command-error.ts'
+import { withCluster } from '../../cluster/connection.ts'
+import {
+  type JoinToken,
+  type JoinTokenRecord,
+  parseJoinToken,
+  refusalOf,
+} from '../../security/servers/join-tokens.ts'
+import { agentName } from '../../security/servers/server.ts'
+import {
+  addServer,
+  type Draft,
+  type SharedAuthority,
+} from '../../security/servers/shared-authority.ts'
+import { version as release } from '../../version.ts'
+import { distribute, storeChange } from './changes.ts'
+import type { Host } from './host.ts'
+import { dismiss } from './membership.ts'
+import { listOf, trustOfServer } from './requests.ts'
+
+const againMsMin = 2000
+/** So that all agents together ask at most 50 times a second. */
+const againMsPerLogin = 20
+
+export function serverListOf({ version, servers, files }: SharedAuthority): ServerList {
+  const { issued } = JSON.parse(files['authority.json'] ?? '') as { issued: unknown[] }
+  return {
+    version,
+    servers: servers.map(({ id, address, port }) => ({ id, address, port })),
+    again_ms: Math.max(againMsMin, issued.length * againMsPerLogin),
+    release,
+  }
+}
+
+/** @throws CommandError DENIED */
+export function checkToken(
+  { token: text, server, returning }: JoinRequest,
+  records: readonly JoinTokenRecord[],
+): JoinToken {
+  const token = parseJoinToken(text)
+  const denied = (problem: string) =>
+    new CommandError('DENIED', problem, 'Create a new one on a server: meseta join-token create')
+  if (!token.ok) throw denied(token.error)
+  const refusal = refusalOf(token.value, records, new Date())
+  if (refusal !== undefined) throw denied(refusal)
+  if ((server ?? returning) !== undefined && token.value.role !== 'server')
+    throw denied('the token admits only agents')
+  return token.value
+}
+
+/** @throws CommandError DENIED, CONFLICT, NO_LEADER */
+export async function admit(
+  host: Host,
+  request: JoinRequest,
+  log: (line: string) => void,
+): Promise<Admission> {
+  const { name, agent, server: wanted, returning } = request
+  if (returning !== undefined) return readmit(host, request, returning, log)
+  if (agent === 'new') await refuseRunningAgent(host, agentName(name))
+  if (wanted?.replace !== undefined) await removeLost(host, wanted.replace, log)
+  const { shared, result, credentials } = await storeChange(host, (draft) => {
+    // The copy on this server may lack a revocation.
+    const token = checkToken(request, draft.join_tokens)
+    const now = new Date()
+    // The lost disk has a login of this name, which could not be revoked later without the new one.
+    if (wanted?.replace === name && agent !== 'again') draft.authority.revoke(agentName(name), now)
+    if (wanted !== undefined && request.release === undefined) draft.keys_made_by = undefined
+    if (agent !== undefined) issueAgent(draft, name, now)
+    return { token, server: wanted && addServer(draft, { name, ...wanted }, now) }
+  })
+  const { token, server } = result
+  log(`admitted ${name} as ${server ? 'a server' : 'an agent'}, with the token ${token.id}`)
+  const others = shared.servers.filter(({ id }) => id !== server?.id)
+  // No broker needs to learn of an agent, so it does not wait for servers that are down.
+  const own = others.filter(({ id }) => id === host.server?.id)
+  for (const problem of await distribute(host, shared, server ? others : own)) log(problem)
+  return {
+    cluster: shared.cluster,
+    list: serverListOf(shared),
+    ...(agent !== undefined && { agent_credentials: credentials[agentName(name)] ?? '' }),
+    ...(server && { server: { id: server.id, authority: JSON.stringify(shared) } }),
+  }
+}
+
+/** Gives the new keys to a server that has the old ones. Only its token counts as proof. */
+async function readmit(
+  host: Host,
+  request: JoinRequest,
+  { id, pins }: NonNullable<JoinRequest['returning']>,
+  log: (line: string) => void,
+): Promise<Admission> {
+  let { shared } = host
+  // Nothing can be stored until a majority of the servers has come here.
+  if (shared.replacement?.pending === undefined)
+    ({ shared } = await storeChange(host, (draft) => checkToken(request, draft.join_tokens)))
+  const token = checkToken(request, shared.join_tokens)
+  const isOfCluster = shared.replacement?.former.some((pin) => pins.includes(pin))
+  const isListed = shared.servers.some((each) => each.id === id && each.name === request.name)
+  const answer = { cluster: shared.cluster, list: serverListOf(shared) }
+  if (!isOfCluster || !isListed) return answer
+  log(`gave the new keys to the server ${request.name}, with the token ${token.id}`)
+  return { ...answer, server: { id, authority: JSON.stringify(shared) } }
+}
+
+/** @throws CommandError CONFLICT if a login of another role has its name */
+export function issueAgent({ authority }: Draft, host: string, now: Date): void {
+  const name = agentName(host)
+  const { role = 'agent' } = authority.find(name) ?? {}
+  if (role !== 'agent')
+    throw new CommandError('CONFLICT', `${name} is a login of the role ${role}`, otherName)
+  authority.issue({ role, name }, now)
+}
+
+const otherName = 'Choose another name with --name.'
+
+/** Copies of one machine often have the same host name. */
+async function refuseRunningAgent(host: Host, name: string): Promise<void> {
+  const answer = await withCluster(host.connection, (client) =>
+    client.request(client.subjects.nodeActors(name), {}, 5000).catch(() => undefined),
+  )
+  if (answer !== undefined)
+    throw new CommandError('CONFLICT', `another host already runs ${name}`, otherName)
+}
+
+async function removeLost(host: Host, name: string, log: (line: string) => void): Promise<void> {
+  const { servers, removed } = host.shared
+  const lost = servers.find((each) => each.name === name)
+  if (lost === undefined) {
+    // An earlier attempt got this far.
+    if (removed.includes(name)) return
+    const names = servers.map((each) => each.name).join(', ')
+    throw new CommandError('NOT_FOUND', `--replace: there is no server ${name}, only ${names}`)
+  }
+  if ((await listOf(lost, trustOfServer(host))) !== undefined)
+    throw new CommandError(
+      'CONFLICT',
+      `--replace: the server ${name} is still running`,
+      `Join without --replace, then remove it: meseta server rm ${name} --yes`,
+    )
+  await dismiss(host, lost, log)
+}

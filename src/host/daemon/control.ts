@@ -1,0 +1,60 @@
+/** The socket of a running daemon. Commands on its host ask it there, and no second one can start. */
+import { once } from 'node:events'
+import { chmodSync, rmSync } from 'node:fs'
+import { connect, createServer } from 'node:net'
+import { text } from 'node:stream/consumers'
+import { CommandError, usage } from '../../base/command-error.ts'
+import type { Host } from './host.ts'
+import type { Waiting } from './service.ts'
+
+/** `reload` restarts the agent, and the server unless it works and has no new keys to take. */
+export type Order = 'status' | 'reload'
+
+export interface DaemonStatus {
+  readonly pid: number
+  readonly waiting?: Waiting | undefined
+}
+
+/** Linux cuts longer paths of sockets. */
+const pathBytesMax = 107
+
+/** @throws CommandError USAGE if the path is too long */
+export function socketOf(host: Host): string {
+  const path = host.path('daemon.sock')
+  if (Buffer.byteLength(path) > pathBytesMax) throw usage(`--dir: ${host.directory} is too long`)
+  return path
+}
+
+/** Undefined if no daemon runs. */
+export async function askDaemon(host: Host, order: Order): Promise<DaemonStatus | undefined> {
+  const socket = connect(socketOf(host))
+  socket.write(order)
+  return text(socket)
+    .then((answer) => JSON.parse(answer) as DaemonStatus)
+    .catch(() => undefined)
+}
+
+/**
+ * Returns a function that closes the socket.
+ * @throws CommandError CONFLICT if another daemon runs
+ */
+export async function serveControl(
+  host: Host,
+  answer: (order: Order) => DaemonStatus,
+): Promise<() => void> {
+  const other = await askDaemon(host, 'status')
+  if (other !== undefined)
+    throw new CommandError(
+      'CONFLICT',
+      `the daemon of this host already runs (process ${other.pid})`,
+    )
+  const path = socketOf(host)
+  rmSync(path, { force: true })
+  const server = createServer((socket) => {
+    socket.on('error', () => undefined)
+    socket.once('data', (order) => socket.end(JSON.stringify(answer(String(order) as Order))))
+  })
+  await once(server.listen(path), 'listening')
+  chmodSync(path, 0o600)
+  return () => void server.close()
+}

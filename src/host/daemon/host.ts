@@ -1,0 +1,198 @@
+/**
+ * The directory of a host that `meseta init` or `meseta join` has set up. docs/operate/servers.md lists
+ * its contents.
+ */
+import { mkdirSync, readFileSync, renameSync } from 'node:fs'
+import { homedir } from 'node:os'
+import { dirname, join, resolve } from 'node:path'
+import Type from 'typebox'
+import type { ServerList } from '../../../protocol/servers.ts'
+import { CommandError } from '../../base/command-error.ts'
+import type { ConnectionOptions } from '../../cluster/connection.ts'
+import { readConfiguration, withSettings } from '../../security/broker/configuration.ts'
+import { rewrite, syncToDisk, writeWhole } from '../../security/broker/store.ts'
+import { adminName, brokerUrl, isLoopback, type Server } from '../../security/servers/server.ts'
+import {
+  agentLoginFile,
+  parseShared,
+  type SharedAuthority,
+} from '../../security/servers/shared-authority.ts'
+import {
+  type Environment,
+  systemConfigDirectory,
+  userConfigDirectory,
+} from '../../settings/config-file.ts'
+
+export const systemHostDirectory = '/var/lib/meseta'
+
+export const hostDirectorySetting = {
+  dir: Type.String({
+    description: `directory of this host's data (default: ${systemHostDirectory} for root, else ~/.local/state/meseta)`,
+    default: '',
+    placeholder: 'DIR',
+  }),
+}
+
+/** The content of `host.json`. */
+export interface HostFile {
+  readonly name: string
+  readonly cluster: string
+  /** Of the authority, in PEM. */
+  readonly certificate: string
+  /** Whether it runs an agent. */
+  readonly agent: boolean
+}
+
+/** The content of `server/server.json`. */
+export interface ServerFile extends Server {
+  /** Only a founding server may start new logs. */
+  readonly stage: 'founding' | 'joining' | 'member'
+}
+
+export const isRoot = (): boolean => process.getuid?.() === 0
+
+export class Host {
+  readonly directory: string
+  /** The configuration file of its nodes and commands. */
+  readonly config: string
+  /** Whether commands find it without `--dir`. */
+  readonly isDefault: boolean
+
+  /** @param given the value of `--dir` */
+  constructor(given: string, env: Environment) {
+    const state = env.XDG_STATE_HOME || join(env.HOME || homedir(), '.local', 'state')
+    const usual = isRoot() ? systemHostDirectory : join(state, 'meseta')
+    const settings = isRoot() ? systemConfigDirectory : userConfigDirectory(env)
+    this.directory = resolve(given || usual)
+    this.isDefault = this.directory === usual
+    this.config = join(this.isDefault ? settings : this.directory, 'config.toml')
+  }
+
+  path(...parts: string[]): string {
+    return join(this.directory, ...parts)
+  }
+
+  /** The server's copy of the authority. */
+  get keys(): string {
+    return this.path('server', 'security')
+  }
+
+  get agentCredentials(): string {
+    return this.path('agent.creds')
+  }
+
+  /** Undefined if the host has not joined a cluster. */
+  get file(): HostFile | undefined {
+    return readJson(this.path('host.json'))
+  }
+
+  /** Undefined if the host is not a server. */
+  get server(): ServerFile | undefined {
+    return readJson(this.path('server', 'server.json'))
+  }
+
+  /** The servers that its agent knows. */
+  get list(): ServerList | undefined {
+    return readJson(this.path('servers.json'))
+  }
+
+  get shared(): SharedAuthority {
+    return parseShared(readFileSync(join(this.keys, 'shared.json'), 'utf8'))
+  }
+
+  /** An authority with new keys, which the daemon has not taken yet. */
+  get next(): SharedAuthority | undefined {
+    return readJson(join(this.keys, 'next.json'))
+  }
+
+  saveNext(next: SharedAuthority): void {
+    writeJson(join(this.keys, 'next.json'), next)
+  }
+
+  adoptNext(): void {
+    renameSync(join(this.keys, 'next.json'), join(this.keys, 'shared.json'))
+    syncToDisk(this.keys)
+  }
+
+  /** Does nothing unless this server has an agent, and the authority has its login. */
+  saveAgentLogin({ files }: SharedAuthority): void {
+    const login = files[agentLoginFile(this.requireServer())]
+    if (login !== undefined && this.file?.agent) rewrite(this.agentCredentials, login, 0o600)
+  }
+
+  saveFile(file: HostFile): void {
+    writeJson(this.path('host.json'), file)
+  }
+
+  saveServer(server: ServerFile): void {
+    writeJson(this.path('server', 'server.json'), server)
+  }
+
+  saveList(list: ServerList): void {
+    writeJson(this.path('servers.json'), list)
+  }
+
+  saveShared(shared: SharedAuthority): void {
+    mkdirSync(dirname(this.keys), { recursive: true })
+    mkdirSync(this.keys, { recursive: true, mode: 0o700 })
+    writeJson(join(this.keys, 'shared.json'), shared)
+  }
+
+  /** @throws CommandError NOT_FOUND */
+  requireServer(): ServerFile {
+    const { server } = this
+    if (server !== undefined) return server
+    throw new CommandError(
+      'NOT_FOUND',
+      `this host is not a server: ${this.directory} has no server's data`,
+      `Run the command on a server${isRoot() ? '' : ', as root'}. "meseta init" sets up the first one.`,
+    )
+  }
+
+  /** A server's commands use its own broker and its admin; others use the login of the agent. */
+  get connection(): ConnectionOptions {
+    const { server, file, list } = this
+    const common = { cluster: file?.cluster ?? '', request_timeout_ms: 5000 }
+    if (server === undefined) {
+      const nats_url = (list?.servers ?? []).map(brokerUrl).join(',')
+      return { ...common, nats_url, nats_credentials: this.agentCredentials }
+    }
+    const nats_credentials = join(this.keys, 'credentials', `${adminName(server)}.creds`)
+    return { ...common, nats_url: brokerUrl(locally(server)), nats_credentials }
+  }
+
+  /** Lets the commands on this host find the cluster. Other settings stay. */
+  writeConfig(): void {
+    const { nats_url, nats_credentials, cluster } = this.connection
+    const present = readConfiguration(this.config)
+    mkdirSync(dirname(this.config), { recursive: true })
+    rewrite(this.config, withSettings(present, { cluster, nats_credentials, nats_url }))
+  }
+
+  /** Stores options of its master. Returns whether that has changed any. */
+  configureMaster(settings: Readonly<Record<string, string | number>>): boolean {
+    const present = readConfiguration(this.config)
+    const next = withSettings(present, settings, 'master')
+    if (next !== present) rewrite(this.config, next)
+    return next !== present
+  }
+}
+
+/** A host behind NAT may not reach itself by its public address. */
+export function locally(server: Server): Server {
+  return isLoopback(server.address) ? server : { ...server, address: '127.0.0.1' }
+}
+
+function readJson<T>(path: string): T | undefined {
+  try {
+    return JSON.parse(readFileSync(path, 'utf8')) as T
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
+    throw new CommandError('NEEDS_OPERATOR', `cannot read ${path}: ${(error as Error).message}`)
+  }
+}
+
+function writeJson(path: string, content: object): void {
+  mkdirSync(dirname(path), { recursive: true })
+  writeWhole(path, `${JSON.stringify(content, undefined, 2)}\n`, 0o600)
+}

@@ -1,0 +1,176 @@
+/** Starts the daemon of a host that was just set up, and waits until the host works. */
+import { spawn, spawnSync } from 'node:child_process'
+import { closeSync, existsSync, openSync, readFileSync } from 'node:fs'
+import { setTimeout as pause } from 'node:timers/promises'
+import Type from 'typebox'
+import type { NodeInfo } from '../../../protocol/node.ts'
+import { pinoLog } from '../../adapters/system/pino-log.ts'
+import { CommandError } from '../../base/command-error.ts'
+import { withCluster } from '../../cluster/connection.ts'
+import { syncToDisk } from '../../security/broker/store.ts'
+import { agentName } from '../../security/servers/server.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
+import { durationText } from '../../terminal/times.ts'
+import { ownCommand } from './child.ts'
+import { askDaemon } from './control.ts'
+import { runDaemon } from './daemon.ts'
+import { type Host, systemHostDirectory } from './host.ts'
+import { lacksServersWithKeys, waitingForKeys } from './replacement.ts'
+import type { Waiting } from './service.ts'
+
+/** Where `systemctl enable` puts its link, without syncing it. */
+const enabledUnits = '/etc/systemd/system/multi-user.target.wants'
+
+export const launchSettings = {
+  start: Type.Boolean({ description: 'start the host after setting it up', default: true }),
+  foreground: Type.Boolean({
+    description: 'run the daemon in this process, as in a container, instead of as a service',
+    default: false,
+  }),
+  timeout_ms: Type.Integer({
+    description: 'maximum time to wait until the host is ready',
+    default: 180_000,
+    minimum: 0,
+    flag: 'timeout',
+    placeholder: 'DURATION',
+  }),
+}
+
+export interface LaunchOptions {
+  readonly start: boolean
+  readonly foreground: boolean
+  readonly timeout_ms: number
+}
+
+const unit = 'meseta.service'
+const lookEveryMs = 200
+/** A wait that lasts this long is reported. */
+const reportAfterMs = 10_000
+
+/** @param whenReady the rest of the command, which needs a running host */
+export async function launch(
+  host: Host,
+  options: LaunchOptions,
+  terminal: Terminal,
+  whenReady: () => Promise<void>,
+): Promise<void> {
+  if (!options.start) {
+    terminal.out(`This host is set up. Start it with: ${startLine(host)}\n`)
+    return
+  }
+  const ready = async (hasEnded: () => boolean) => {
+    await awaitReady(host, options.timeout_ms, terminal, hasEnded)
+    await whenReady()
+  }
+  if ((await askDaemon(host, 'reload')) !== undefined) return ready(() => false)
+  if (options.foreground) {
+    // It keeps trying, whatever happens to the rest.
+    ready(() => false).catch(({ message }: Error) => terminal.note(`warning: ${message}`))
+    return runDaemon(host, pinoLog())
+  }
+  if (hasUnit(host)) {
+    const { status, stderr } = systemctl('enable', '--now', unit)
+    if (status !== 0) throw notReady(host, `systemctl: ${stderr.trim()}`)
+    if (existsSync(enabledUnits)) syncToDisk(enabledUnits)
+    return ready(() => systemctl('is-failed', unit).status === 0)
+  }
+  const [program = '', ...args] = ownCommand(['daemon', `--dir=${host.directory}`])
+  const log = openSync(host.path('daemon.log'), 'a', 0o600)
+  const daemon = spawn(program, args, { stdio: ['ignore', log, log], detached: true, cwd: '/' })
+  closeSync(log)
+  terminal.note(
+    `No systemd unit can run this host, so its daemon runs in the background: process ${daemon.pid}, log ${host.path('daemon.log')}.\n` +
+      `It does not start again after a reboot, unless you have your init system run: ${startLine(host)}`,
+  )
+  return ready(() => daemon.exitCode !== null || daemon.signalCode !== null)
+}
+
+export function dirFlag(host: Host): string {
+  return host.isDefault ? '' : ` --dir ${host.directory}`
+}
+
+/** The command as it finds the cluster of this host. */
+export function commandOn(host: Host): string {
+  return host.isDefault ? 'meseta' : `MESETA_CONFIG=${host.config} meseta`
+}
+
+function startLine(host: Host): string {
+  return hasUnit(host) ? 'systemctl enable --now meseta' : `meseta daemon${dirFlag(host)}`
+}
+
+export function stopLine(host: Host): string {
+  return hasUnit(host) ? 'systemctl stop meseta' : `kill $(cat ${host.path('daemon.pid')})`
+}
+
+function systemctl(...args: string[]) {
+  return spawnSync('systemctl', args, { encoding: 'utf8' })
+}
+
+/** The directory is the test of sd_booted(3). */
+function hasUnit({ directory }: Host): boolean {
+  const isBooted = existsSync('/run/systemd/system')
+  return isBooted && directory === systemHostDirectory && systemctl('cat', unit).status === 0
+}
+
+async function awaitReady(
+  host: Host,
+  timeoutMs: number,
+  terminal: Terminal,
+  hasEnded: () => boolean,
+): Promise<void> {
+  const startMs = performance.now()
+  let reported = { reason: '', atMs: startMs }
+  for (;;) {
+    const status = await askDaemon(host, 'status')
+    if (status === undefined && hasEnded()) throw notReady(host, 'its daemon has ended')
+    // It cannot become ready before the operator has gone on to the next server.
+    if (status !== undefined && (await lacksServersWithKeys(host))) return
+    const waiting = status
+      ? (status.waiting ?? (await notServing(host)) ?? waitingForKeys(host))
+      : starting
+    if (waiting === undefined) return
+    const { reason, isLasting } = waiting
+    const nowMs = performance.now()
+    if (isLasting) throw notReady(host, reason)
+    if (nowMs - startMs > timeoutMs)
+      throw notReady(host, `${reason}, after ${durationText(timeoutMs)}`)
+    if (reason !== reported.reason && nowMs - reported.atMs > reportAfterMs) {
+      terminal.note(`waiting: ${reason}`)
+      reported = { reason, atMs: nowMs }
+    }
+    await pause(lookEveryMs)
+  }
+}
+
+const starting: Waiting = { reason: 'the daemon is starting' }
+
+async function notServing(host: Host): Promise<Waiting | undefined> {
+  const { agent: hasAgent, name = '' } = host.file ?? {}
+  try {
+    return await withCluster(host.connection, async ({ request, subjects }) => {
+      const leader = await request(subjects.leader, {}).catch(() => undefined)
+      if (leader === undefined) return { reason: 'no master leads' }
+      if (!hasAgent) return undefined
+      const { actors } = (await request(subjects.nodeActors(agentName(name)), {})) as NodeInfo
+      const { state = 'starting' } = actors.find(({ id }) => id === 'agent') ?? {}
+      return state === 'running' ? undefined : { reason: `the agent is ${state}` }
+    })
+  } catch (error) {
+    return { reason: (error as Error).message }
+  }
+}
+
+/** Quotes the last error in the log. */
+function notReady(host: Host, reason: string): CommandError {
+  const path = host.path('daemon.log')
+  const journal = ['--unit', unit, '--lines=200', '--output=cat']
+  const isUnit = hasUnit(host)
+  const fromFile = () => (existsSync(path) ? readFileSync(path, 'utf8') : '')
+  const log = isUnit ? spawnSync('journalctl', journal, { encoding: 'utf8' }).stdout : fromFile()
+  const error = log?.match(/^error: .*|\[FTL\].*|^nats-server: .*/gm)?.at(-1)
+  return new CommandError(
+    'START_FAILED',
+    `this host is set up, but not ready: ${reason}${error ? `\n  the last error in its log: ${error}` : ''}`,
+    `See ${isUnit ? 'journalctl -u meseta' : path}. Repeat the command when you have removed the cause.`,
+  )
+}

@@ -1,0 +1,219 @@
+/** What `meseta init` and `meseta join` check before they change anything, and what they write. */
+import { spawnSync } from 'node:child_process'
+import { mkdirSync, readFileSync } from 'node:fs'
+import { hostname, networkInterfaces } from 'node:os'
+import { dirname, sep } from 'node:path'
+import Type from 'typebox'
+import { preemptionOverrides } from '../../../protocol/preemption.ts'
+import {
+  type Admission,
+  hostAddressPattern,
+  hostNamePattern,
+  serverPortMax,
+} from '../../../protocol/servers.ts'
+import { findNatsServer } from '../../adapters/nats/nats-server.ts'
+import { CommandError, usage } from '../../base/command-error.ts'
+import { readConfiguration, settingIn } from '../../security/broker/configuration.ts'
+import { writeWhole } from '../../security/broker/store.ts'
+import { pinOf } from '../../security/servers/join-tokens.ts'
+import { clientPort, defaultPort, isLoopback, routePort } from '../../security/servers/server.ts'
+import { parseShared } from '../../security/servers/shared-authority.ts'
+import { confirmed } from '../../settings/shared-settings.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
+import { makeWritable } from '../node/host.ts'
+import { portTaken } from '../up/occupied.ts'
+import { socketOf } from './control.ts'
+import type { Host, ServerFile } from './host.ts'
+
+export const setupSettings = {
+  name: Type.String({
+    description: 'name of this host in the cluster (default: its host name, up to the first dot)',
+    default: '',
+    placeholder: 'NAME',
+  }),
+  address: Type.String({
+    description:
+      'IPv4 address or host name by which the other hosts reach this server (default: detected)',
+    default: '',
+    placeholder: 'ADDRESS',
+  }),
+  port: Type.Integer({
+    description: 'first of the three ports of this server',
+    default: defaultPort,
+    minimum: 1,
+    maximum: serverPortMax,
+    placeholder: 'PORT',
+  }),
+  agent: Type.Boolean({ description: 'run an agent on this server, too', default: true }),
+  ...preemptionOverrides,
+}
+
+/**
+ * Stores the given options of preemption for the host's master.
+ * @param wasServer its master may be running with the former ones
+ */
+export function savePreemption(
+  host: Host,
+  { preemption, preemption_grace_ms }: { preemption?: string; preemption_grace_ms?: number },
+  wasServer: boolean,
+  { note }: Terminal,
+): void {
+  const isChanged = host.configureMaster({
+    ...(preemption !== undefined && { preemption }),
+    ...(preemption_grace_ms !== undefined && { preemption_grace_ms }),
+  })
+  if (isChanged && wasServer)
+    note(`The options of preemption are now in ${host.config}. Restart this server to apply them.`)
+}
+
+/** @throws CommandError USAGE */
+export function nameOf(host: Host, given: string): string {
+  const [label = ''] = hostname().split('.')
+  const name = given || host.file?.name || label.replaceAll(/[^\w-]/g, '-').slice(0, 50)
+  if (new RegExp(hostNamePattern).test(name)) return name
+  throw usage(
+    `--name: must be at most 50 letters, digits, "-" and "_", not ${JSON.stringify(name)}`,
+  )
+}
+
+/** @throws CommandError USAGE */
+export function checkAddress(address: string): string {
+  if (new RegExp(hostAddressPattern).test(address) && address !== '0.0.0.0')
+    return address.toLowerCase()
+  throw usage(
+    `--address: must be an IPv4 address or a host name, not ${JSON.stringify(address)}`,
+    'For IPv6, give a host name with such an address. The port belongs in --port.',
+  )
+}
+
+/** The address of the interface with the default route, or the only one. @throws CommandError USAGE */
+export function ownAddress(): string {
+  const all = Object.entries(networkInterfaces()).flatMap(([name, addresses = []]) =>
+    addresses
+      .filter(({ family, internal }) => family === 'IPv4' && !internal)
+      .map(({ address }) => ({ name, address })),
+  )
+  const [, outward] = /^(\S+)\t0{8}\t/m.exec(readFileSync('/proc/net/route', 'utf8')) ?? []
+  const found = all.length === 1 ? all[0] : all.find(({ name }) => name === outward)
+  if (found !== undefined) return found.address
+  throw usage(
+    `--address: is required, because this host has ${all.length === 0 ? 'no IPv4 address' : `the addresses ${all.map(({ address }) => address).join(', ')}`}`,
+    'Give the address by which the other hosts reach this one.',
+  )
+}
+
+/**
+ * Checks that the host may be set up for the cluster with this pin.
+ * @param pin undefined for a new cluster
+ * @throws CommandError USAGE, CONFLICT
+ */
+export function checkHost(
+  host: Host,
+  pin: string | undefined,
+  options: { readonly yes: boolean; readonly agent: boolean },
+): void {
+  socketOf(host)
+  // Servers and tasks run as other users. Secret files get a stricter mode of their own.
+  process.umask(0o022)
+  for (const directory of [host.directory, dirname(host.config)]) {
+    try {
+      makeWritable(directory)
+    } catch (error) {
+      throw usage(
+        `cannot write to ${directory}: ${(error as Error).message}`,
+        'Run the command as root, or name another directory with --dir.',
+      )
+    }
+  }
+  const { file, server } = host
+  const isOfAnother = file !== undefined && pinOf(file.certificate) !== pin
+  if (isOfAnother && server !== undefined) throw ofAnotherCluster(host)
+  if (server === undefined && file?.agent && !options.agent)
+    throw new CommandError(
+      'CONFLICT',
+      '--no-agent: this host already runs an agent',
+      'Leave the option out. To keep tasks off the host: meseta agent drain',
+    )
+  if (isOfAnother && file.agent)
+    confirmed(
+      options,
+      `this host's agent leaves the cluster ${file.cluster} for one with other keys, and takes its tasks and volumes along`,
+    )
+  const config = readConfiguration(host.config)
+  const [url, login] = ['nats_url', 'nats_credentials'].map((key) =>
+    settingIn(config, undefined, key),
+  )
+  if ((url ?? login) !== undefined && !String(login).startsWith(host.directory + sep))
+    confirmed(options, `this replaces the broker and the login that ${host.config} names`)
+}
+
+export function ofAnotherCluster(host: Host): CommandError {
+  return new CommandError(
+    'CONFLICT',
+    `this host is a server of another cluster, ${host.file?.cluster}`,
+    `Remove it with "meseta server rm". If that cluster is gone or has removed it, stop the daemon and delete ${host.path('server')}. If only the keys were replaced, join with the token of a server and --yes.`,
+  )
+}
+
+/** @throws CommandError NOT_FOUND, CONFLICT */
+export async function checkServerNeeds(port: number): Promise<void> {
+  const runs = (program: string) => spawnSync(program, ['--help']).error === undefined
+  const missing = [
+    ...(findNatsServer() === undefined ? ['nats-server'] : []),
+    ...(runs('openssl') ? [] : ['openssl']),
+    ...(runs('setpriv') ? [] : ['util-linux']),
+  ]
+  if (missing.length > 0)
+    throw new CommandError(
+      'NOT_FOUND',
+      `a server needs ${missing.join(' and ')}`,
+      `Install it, as with "apt-get install ${missing.join(' ')}".`,
+    )
+  const place = { address: '', port }
+  for (const each of [port, clientPort(place), routePort(place)]) {
+    const taken = await portTaken(each)
+    if (taken !== undefined)
+      throw new CommandError('CONFLICT', taken, 'Free it, or choose other ports with --port.')
+  }
+}
+
+/** Other servers could not reach one on loopback, nor could it follow them. */
+export function checkReachable(address: string, of: string): void {
+  if (isLoopback(address) && !isLoopback(of))
+    throw usage(`--address: the server at ${of} cannot reach ${address}`)
+}
+
+/** Writes the files of a host. It counts as a server only when the last one is written. */
+export function saveHost(
+  host: Host,
+  { name, certificate }: { readonly name: string; readonly certificate: string },
+  { cluster, list, agent_credentials: agent, server }: Admission,
+  stage: ServerFile['stage'],
+): void {
+  mkdirSync(host.directory, { recursive: true })
+  if (agent !== undefined) writeWhole(host.agentCredentials, agent, 0o600)
+  host.saveList(list)
+  host.saveFile({ name, cluster, certificate, agent: agent !== undefined })
+  if (server !== undefined) {
+    const shared = parseShared(server.authority)
+    host.saveShared(shared)
+    host.saveServer({ ...shared.servers.find(({ id }) => id === server.id)!, stage })
+  }
+  host.writeConfig()
+}
+
+/** @throws CommandError CONFLICT if the options ask for another server than the host already is */
+export function refuseChanges(
+  server: ServerFile,
+  options: { readonly name: string; readonly address: string },
+): void {
+  const key = (['name', 'address'] as const).find(
+    (each) => options[each] !== '' && options[each] !== server[each],
+  )
+  if (key !== undefined)
+    throw new CommandError(
+      'CONFLICT',
+      `this host already is a server with the ${key} ${server[key]}`,
+      'To change that, remove it with "meseta server rm", and let it join again.',
+    )
+}

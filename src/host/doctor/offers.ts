@@ -1,0 +1,21 @@
+/** Checks whether frameworks answer their offers. */
+import type { FrameworkState } from '../../../protocol/v1/index.ts'
+import { heldOffersText, holdersAmong } from '../../client/held-offers.ts'
+import { expectsScheduler } from '../../client/work-scheduler.ts'
+import { durationText } from '../../terminal/times.ts'
+import type { Finding } from './finding.ts'
+
+/** The scheduler of services and jobs keeps offers for the first in its queue, and says so there. */
+export function checkOffers(frameworks: readonly FrameworkState[]): Finding[] {
+  const holders = holdersAmong(frameworks).filter((each) => !expectsScheduler([each]))
+  return holders.map((holder) => {
+    const age = durationText(Math.round(holder.held_offers?.seconds ?? 0) * 1000)
+    const id = holder.framework_info.id?.value
+    return {
+      check: 'offers',
+      level: 'warn',
+      what: `${heldOffersText(holder)} (for ${age}): no other work can use these resources`,
+      next: `Take them back with "meseta offer rescind --framework ${id}", or end it with "meseta framework teardown ${id}". Masters with --offer-timeout-ms take offers back by themselves.`,
+    }
+  })
+}

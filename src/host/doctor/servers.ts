@@ -1,0 +1,87 @@
+/** What only a server can tell about the keys and logins of its cluster. */
+
+import { codeOf } from '../../base/command-error.ts'
+import type { Authority } from '../../security/broker/authority.ts'
+import { pinOf } from '../../security/servers/join-tokens.ts'
+import { waitingLogins } from '../../security/servers/restore.ts'
+import { certificateOf } from '../../security/servers/shared-authority.ts'
+import { type Host, locally } from '../daemon/host.ts'
+import { dirFlag } from '../daemon/launch.ts'
+import { listOf, meetServer } from '../daemon/requests.ts'
+import type { Finding } from './finding.ts'
+
+/** How many logins a finding names. */
+const namesMax = 10
+
+/** Names of servers. Those that do not answer are in neither list. */
+export interface Survey {
+  /** They run release 0.3.0. */
+  readonly outdated: readonly string[]
+  readonly withOtherKeys: readonly string[]
+}
+
+export async function surveyServers(host: Host): Promise<Survey> {
+  const { shared, server: own } = host
+  const ca = certificateOf(shared)
+  const survey = { outdated: [] as string[], withOtherKeys: [] as string[] }
+  await Promise.all(
+    shared.servers.map(async (each) => {
+      const server = each.id === own?.id ? locally(each) : each
+      const refusal = await meetServer(server, pinOf(ca)).then(() => undefined, codeOf)
+      if (refusal === 'DENIED') survey.withOtherKeys.push(each.name)
+      const list = refusal === undefined ? await listOf(server, { ca }) : undefined
+      if (list !== undefined && list.release === undefined) survey.outdated.push(each.name)
+    }),
+  )
+  return { outdated: survey.outdated.sort(), withOtherKeys: survey.withOtherKeys.sort() }
+}
+
+export async function checkServers(host: Host, authority: Authority): Promise<Finding[]> {
+  return [...checkKeys(host, await surveyServers(host)), ...checkWaiting(host, authority)]
+}
+
+function* checkWaiting(host: Host, authority: Authority): Generator<Finding> {
+  const names = [...new Set(waitingLogins(authority).map(({ name }) => name))]
+  const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : ''
+  if (names.length > 0)
+    yield {
+      check: 'waiting-logins',
+      level: 'warn',
+      what: `these logins have been refused since the restore: ${names.slice(0, namesMax).join(', ')}${more}`,
+      next: `Confirm or revoke them: meseta security confirm${dirFlag(host)}`,
+    }
+}
+
+export function* checkKeys(host: Host, { outdated, withOtherKeys }: Survey): Generator<Finding> {
+  const { keys_made_by, replacement } = host.shared
+  const replace = `meseta security replace-keys${dirFlag(host)}`
+  if (outdated.length > 0)
+    yield {
+      check: 'server-versions',
+      level: 'warn',
+      what: `these servers run release 0.3.0 (it calls itself 0.2.0), which gives all keys to anyone who reaches it: ${outdated.join(', ')}`,
+      next: 'Upgrade and restart them now. Until then, let only your own hosts reach their first port (4322).',
+    }
+  // With other keys on some server, their replacement has begun there.
+  if ((keys_made_by === undefined || outdated.length > 0) && withOtherKeys.length === 0)
+    yield {
+      check: 'exposed-keys',
+      level: 'warn',
+      what: 'the keys of this cluster may be exposed: a server of release 0.3.0 has held them',
+      next: `When all servers run a later release, replace them (docs/operate/keys.md): ${replace}`,
+    }
+  if (withOtherKeys.length > 0)
+    yield {
+      check: 'other-keys',
+      level: 'bad',
+      what: `these servers have other keys than this one: ${withOtherKeys.join(', ')}`,
+      next: `On each server with the old keys, run the line that "${replace}" printed. "meseta join-token create server" prints another; add --yes to it.`,
+    }
+  if (replacement?.pending !== undefined)
+    yield {
+      check: 'replaced-keys',
+      level: 'warn',
+      what: 'the key of the secrets is not replaced yet',
+      next: `That needs a majority of the servers with the new keys. To see the steps again, on the server where you began: ${replace}`,
+    }
+}

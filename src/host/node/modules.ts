@@ -1,0 +1,104 @@
+/**
+ * Modules that `meseta start` hosts. Built-in modules and those of users are found and loaded in
+ * the same way, so the command imports no component.
+ */
+
+import { CommandError, commandError, usage } from '../../base/command-error.ts'
+import { importFile } from '../../bundled.ts'
+import { findModuleFile } from '../../input/module-file.ts'
+import { NEWER_MESETA, sharePackages } from '../../input/shared-packages.ts'
+import { nearest } from '../../input/suggestions.ts'
+import { installedData, installedFile } from '../../installed.ts'
+import type { NodeModule } from '../../runtime/index.ts'
+
+/** The components that an operator starts. */
+export const builtInModules = ['master', 'agent', 'gateway', 'state', 'scheduler', 'proxy'] as const
+
+/**
+ * The file of a module: `agent` is built in, anything else is a path (a file, or a directory with
+ * an index) or a package that can be resolved from the working directory.
+ * @throws CommandError NOT_FOUND
+ */
+export function findModule(name: string, workingDirectory = process.cwd()): string {
+  if ((builtInModules as readonly string[]).includes(name)) {
+    return installedFile(`actors/${name}/index`)
+  }
+  const file = findModuleFile(name, workingDirectory)
+  if (file !== undefined) return file
+  const near = nearest(name, builtInModules)
+  const hint = near === undefined ? '' : ` Did you mean ${near}?`
+  const { message } = commandError('NOT_FOUND', { kind: 'module', id: name })
+  throw new CommandError(
+    'NOT_FOUND',
+    message,
+    `Use ${builtInModules.join(', ')}, or the path of a module whose default export was created by nodeModule.${hint}`,
+  )
+}
+
+/**
+ * Loads a module and checks that a node can host it.
+ * @throws CommandError NOT_FOUND, USAGE
+ */
+export async function loadModule(name: string, workingDirectory?: string): Promise<NodeModule> {
+  const file = findModule(name, workingDirectory)
+  if (!file.startsWith(installedData('actors/'))) sharePackages()
+  const loaded = (await importFile(file).catch((error: unknown) => {
+    throw loadFailed(file, error)
+  })) as { readonly default?: unknown }
+  if (!isNodeModule(loaded.default)) {
+    throw usage(
+      `${file} is not a module that a node can host`,
+      'Its default export must be created by nodeModule({ name, summary, options, children }).',
+    )
+  }
+  return loaded.default
+}
+
+function loadFailed(file: string, error: unknown): CommandError {
+  const { code, message = String(error) } = (error ?? {}) as Partial<NodeJS.ErrnoException>
+  if (code === NEWER_MESETA)
+    return usage(message, 'Upgrade the command, or use that of the project: npx meseta start ...')
+  if (code === 'ERR_UNKNOWN_FILE_EXTENSION' && /"\.[cm]?ts"/.test(message)) {
+    return usage(
+      `this Node (${process.version}) cannot run TypeScript: ${/ for (.*)/.exec(message)?.[1] ?? file}`,
+      'Compile the module to JavaScript, run the command on Node 22.18 or later, or run it with NODE_OPTIONS="--import tsx".',
+    )
+  }
+  const hint = hints.find(([pattern]) => pattern.test(`${code} ${message}`))?.[1]
+  return new CommandError(
+    'MODULE_FAILED',
+    `could not load the module ${file}: ${message}`,
+    hint ?? 'Correct the module. The error occurred in its imports or top-level code.',
+    { cause: error },
+  )
+}
+
+/** What to do about Node's errors, by their code and message. */
+const hints: ReadonlyArray<readonly [RegExp, string]> = [
+  [
+    /^ERR_UNSUPPORTED_(TYPESCRIPT_SYNTAX|NODE_MODULES_TYPE_STRIPPING)/,
+    'Node only removes types, and only outside node_modules. Compile the module to JavaScript.',
+  ],
+  [
+    /outside a module|Unexpected token 'export'/,
+    'Name the file *.mjs or *.mts, or put "type": "module" into its package.json.',
+  ],
+  [
+    /does not provide an export named/,
+    'Correct the name. In TypeScript, import a type with "import type".',
+  ],
+  [
+    /Cannot find package/,
+    'Install the package beside the module. The command provides only meseta, xstate and typebox.',
+  ],
+]
+
+function isNodeModule(value: unknown): value is NodeModule {
+  if (typeof value !== 'object' || value === null) return false
+  const { name, options, children } = value as Partial<NodeModule>
+  return (
+    typeof name === 'string' &&
+    typeof children === 'function' &&
+    typeof (options as { properties?: unknown } | undefined)?.properties === 'object'
+  )
+}

@@ -1,0 +1,248 @@
+/** Runs the nodes of `meseta start` until a signal comes, or one of them fails. */
+import { readFileSync } from 'node:fs'
+import { hostname } from 'node:os'
+import { resolve } from 'node:path'
+import type { Static, TObject } from 'typebox'
+import { systemPorts } from '../../adapters/index.ts'
+import { pinoLog } from '../../adapters/system/pino-log.ts'
+import { CommandError, codeOf, exitCodes, usage } from '../../base/command-error.ts'
+import {
+  type ClusterClient,
+  type ConnectionOptions,
+  checkCluster,
+  connectCluster,
+  credentialsFileOf,
+  transportOf,
+} from '../../cluster/connection.ts'
+import { isToken, type LogLevel, type NodeModule, type Transport } from '../../runtime/index.ts'
+import type { Log } from '../../runtime/ports.ts'
+import { canIssueRuns } from '../../security/broker/runs.ts'
+import { isIssued } from '../../security/broker/tokens.ts'
+import { boundHeap } from './heap.ts'
+import {
+  childrenOf,
+  defaultNodeName,
+  type HostOptions,
+  hostModule,
+  requireDirectories,
+  retryingTransport,
+  retryTimeoutMs,
+} from './host.ts'
+import { reportReadiness } from './ready-file.ts'
+import { watchRivals } from './rivals.ts'
+import { type ServiceManager, serviceManager } from './systemd.ts'
+
+export interface NodeSettings extends ConnectionOptions {
+  readonly log_level: LogLevel
+  readonly log_format: 'auto' | 'json' | 'pretty'
+  readonly name: string
+  readonly ready_file?: string
+}
+
+export interface NodeToServe {
+  readonly module: NodeModule
+  readonly options: Static<TObject>
+  readonly settings: NodeSettings
+  /** Adds the module's usage to an error about its options. */
+  explain(error: unknown): unknown
+}
+
+interface NamedNode extends NodeToServe {
+  readonly name: string
+  readonly log: Log
+}
+
+/** What the nodes of a process share. */
+interface Surroundings {
+  /** Resolves with the reason to stop. */
+  readonly ending: Promise<string>
+  readonly systemd: ServiceManager
+  onUp(): void
+}
+
+const modulesWithoutLog = ['agent', 'gateway', 'proxy']
+
+/** @throws CommandError of the first node that fails, once the others have stopped */
+export async function serve(given: readonly NodeToServe[]): Promise<void> {
+  boundHeap()
+  const nodes = given.map((node) => named(node, given.length > 1))
+  const names = nodes.map(({ name }) => name)
+  const twice = names.find((name, at) => names.indexOf(name) !== at)
+  if (twice !== undefined)
+    throw usage(`two nodes are called ${twice}`, 'Put a --name after each module.')
+  const first = nodes[0]!
+  passOnConnection(first)
+  const systemd = serviceManager(process.env, (problem) => first.log.write('warn', problem))
+  let stopAll: (why: string) => void = () => {}
+  const ending = Promise.race([endOfProcess(), new Promise<string>((end) => (stopAll = end))])
+  let starting = nodes.length
+  const onUp = () => {
+    if (--starting > 0) return
+    process.send?.({ type: 'ready' })
+    const verb = names.length > 1 ? 'are' : 'is'
+    systemd.ready(`${names.join(', ')} ${verb} up in the cluster ${first.settings.cluster}`)
+  }
+  const errors: unknown[] = []
+  await Promise.all(
+    nodes.map((node) =>
+      runNode(node, { ending, systemd, onUp }).catch((error: unknown) => {
+        errors.push(node.explain(error))
+        stopAll(`${node.name} has failed`)
+      }),
+    ),
+  )
+  if (errors.length > 0) throw errors[0]
+}
+
+/** @param sharesLog whether its lines must say who wrote them */
+function named(node: NodeToServe, sharesLog: boolean): NamedNode {
+  const { module, settings } = node
+  const { log_level: level, log_format: format } = settings
+  const isStored = settings.nats_credentials !== '' || !modulesWithoutLog.includes(module.name)
+  const name = settings.name || defaultNodeName(module.name, hostname(), isStored)
+  const log = pinoLog({
+    level,
+    ...(format !== 'auto' && { pretty: format === 'pretty' }),
+    ...(sharesLog && { base: { node: name } }),
+  })
+  return { ...node, name, log }
+}
+
+/** Programs that a module starts use the same broker as its node. */
+function passOnConnection({ settings, name }: NamedNode): void {
+  process.env.MESETA_NATS_URL = settings.nats_url
+  // `meseta daemon` sends the new list when the servers change.
+  process.on('message', ({ nats_url }: { readonly nats_url?: string }) => {
+    if (nats_url !== undefined) process.env.MESETA_NATS_URL = nats_url
+  })
+  const credentials = credentialsFileOf(settings.nats_credentials, name)
+  if (credentials !== '') process.env.MESETA_NATS_CREDENTIALS = resolve(credentials)
+}
+
+async function runNode(
+  { module, options, settings, name, log }: NamedNode,
+  { ending, systemd, onUp }: Surroundings,
+): Promise<void> {
+  const { cluster } = settings
+  if (!isToken(name))
+    throw usage(`--name: may contain only letters, digits, "-" and "_", not ${name}`)
+  checkCluster(cluster)
+  const [once, forEver] = [0, retryTimeoutMs].map((ms) => transportOf(settings, ms, name))
+  const transport = retryingTransport(once!, forEver!, (problem) => {
+    log.write('warn', problem)
+    systemd.status(problem)
+  })
+  const ports = systemPorts({ transport, log })
+  const credentials = credentialsFileOf(settings.nats_credentials, name)
+  const login = credentials === '' ? '' : readFileSync(credentials, 'utf8')
+  const issued = isIssued(login)
+  if (issued && module.name === 'agent' && !canIssueRuns(login))
+    log.write(
+      'warn',
+      'custom executors cannot log in: an older release issued the credentials of this agent. Type "meseta security rotate agent" where they were issued',
+    )
+  const hosting = { module, options, name, cluster, ports, issued }
+  const start = async () => {
+    // Checked first, so that an invalid option is reported at once, even without a broker.
+    requireDirectories(module, options)
+    const children = await childrenOf(hosting)
+    await requirePlace(hosting, transport)
+    return hostModule(hosting, children)
+  }
+  const hosted = await Promise.race([start(), ending])
+  if (typeof hosted === 'string') return
+  log.write('info', `${name} is up`, { module: module.name, cluster, pid: process.pid })
+  onUp()
+  const watching = new AbortController()
+  if (settings.ready_file) reportReadiness(hosted.node, settings.ready_file, watching.signal)
+  const replaced = watchRivals(hosting, once!, watching.signal).then((problem) =>
+    problem === undefined ? undefined : { problem, isLasting: true },
+  )
+  const failure = await Promise.race([hosted.failed, replaced, ending.then(() => undefined)])
+  watching.abort()
+  if (failure === undefined) log.write('info', `${name} stops`, { why: await ending })
+  const told = systemd.stopping()
+  await hosted.node.stop()
+  ports.processes.close()
+  await told
+  // The task of a job has succeeded when its actors have finished.
+  const hasSucceeded =
+    failure !== undefined &&
+    'isFinished' in failure &&
+    failure.isFinished &&
+    'MESETA_JOB' in process.env
+  if (failure !== undefined && !hasSucceeded) {
+    const code = failure.isLasting ? 'NEEDS_OPERATOR' : 'NODE_FAILED'
+    throw new CommandError(code, failure.problem, 'The log above says why.')
+  }
+}
+
+/**
+ * Resolves with the reason to stop: a signal, or the end of the parent process if it is connected
+ * by a channel, as `up` is. A second signal ends the process at once.
+ */
+function endOfProcess(): Promise<string> {
+  return new Promise((resolve) => {
+    let asked = false
+    const stop = (why: string) => {
+      if (asked && why !== 'parent') process.exit(exitCodes.interrupted)
+      asked = true
+      resolve(why)
+    }
+    for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, stop)
+    process.on('disconnect', () => stop('parent'))
+    // The parent may have died while this process was loading. Without a channel this is undefined.
+    if (process.connected === false) stop('parent')
+  })
+}
+
+/** How long to wait for another node with the same name to answer, ms. */
+const duplicateTimeoutMs = 500
+/** After this much more silence, that node counts as dead, ms. */
+const silenceMs = 4000
+
+/** @throws CommandError DUPLICATE_NODE, or START_FAILED with the module's objection */
+async function requirePlace(hosting: HostOptions, transport: Transport): Promise<void> {
+  const { module, options, cluster, name: node } = hosting
+  const client = await connectCluster(
+    { nats_url: '', nats_credentials: '', cluster, request_timeout_ms: duplicateTimeoutMs },
+    transport,
+  )
+  try {
+    await refuseDuplicate(client, hosting)
+    const ask = (subject: string, request: object) =>
+      client.request(subject, request).catch(() => undefined)
+    const objection = await module.objection?.(options, { cluster, node, ask })
+    if (objection !== undefined) throw new CommandError('START_FAILED', objection)
+  } finally {
+    await client.close()
+  }
+}
+
+/**
+ * Two nodes with one name would receive each other's messages. But a host that loses power leaves
+ * its subscriptions on the broker for minutes, so only an answer proves that the name is taken. If
+ * a silent node returns, it finds itself replaced, and ends.
+ */
+async function refuseDuplicate(client: ClusterClient, { cluster, name, ports }: HostOptions) {
+  const subject = client.subjects.nodeActors(name)
+  const ask = (timeoutMs: number) =>
+    client.request(subject, { actors_max: 0 }, timeoutMs).then(
+      () => 'ANSWERED',
+      (error: unknown) => {
+        if (['DENIED', 'CONNECTION_CLOSED'].includes(codeOf(error))) throw error
+        return codeOf(error)
+      },
+    )
+  let outcome = await ask(duplicateTimeoutMs)
+  if (outcome === 'TIMEOUT') {
+    ports.log.write('info', `an earlier node called ${name} does not answer: waiting for it`)
+    outcome = await ask(silenceMs)
+  }
+  if (outcome !== 'ANSWERED') return
+  throw new CommandError(
+    'DUPLICATE_NODE',
+    `the cluster ${cluster} already has a node called ${name}`,
+    'Choose another name with --name, or stop the other node.',
+  )
+}

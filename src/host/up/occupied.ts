@@ -1,0 +1,106 @@
+/** Finds out whether the work directory or the port of `meseta up` is in use, and by whom. */
+import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
+import { join } from 'node:path'
+import { CommandError } from '../../base/command-error.ts'
+import type { UpFile } from './up-file.ts'
+
+/**
+ * Two clusters would consider each other's stores damaged or locked.
+ * @throws CommandError CONFLICT naming the process
+ */
+export function refuseOccupied(directory: string): void {
+  const file = readUpFile(directory)
+  if (file === undefined) return
+  const node = Object.entries(file.pids).find(([, pid]) => worksFor(pid, directory))
+  if (node === undefined) return
+  const [name, pid] = node
+  throw new CommandError(
+    'CONFLICT',
+    `the work directory ${directory} is in use by ${name} of another "meseta up" (process ${pid})`,
+    `Stop it (Ctrl-C, or kill ${file.pid}), or use another directory with --work-dir.`,
+  )
+}
+
+/** Browsers block these ports, which belong to SIP. */
+const refusedByBrowsers = new Set([5060, 5061])
+const portsTried = 10
+
+/** A free loopback port for web pages: the first from `wanted` on, or any. 0: any. */
+export async function freePort(wanted: number): Promise<number> {
+  for (let port = wanted; port < wanted + portsTried && wanted > 0 && port <= 65_535; port++) {
+    if (!refusedByBrowsers.has(port) && (await listenBriefly(port)) !== undefined) return port
+  }
+  return (await listenBriefly(0)) ?? wanted
+}
+
+/** The port, if it was free; undefined if it is in use. */
+function listenBriefly(port: number): Promise<number | undefined> {
+  return new Promise((resolve) => {
+    const server = createServer()
+    server.once('error', () => resolve(undefined))
+    server.listen(port, '127.0.0.1', () => {
+      const { port: had } = server.address() as AddressInfo
+      server.close(() => resolve(had))
+    })
+  })
+}
+
+/** A sentence that names the listener on a port of this machine; undefined if the port is free. */
+export async function portTaken(port: number): Promise<string | undefined> {
+  if ((await listenBriefly(port)) !== undefined) return undefined
+  const holder = listenerOn(port)
+  return `port ${port} is in use${holder === undefined ? '' : ` by ${holder}`}`
+}
+
+function readUpFile(directory: string): UpFile | undefined {
+  try {
+    return JSON.parse(readFileSync(join(directory, 'up.json'), 'utf8')) as UpFile
+  } catch {
+    return undefined
+  }
+}
+
+/** Whether the process is a node of that directory. Its id may have been reused since. */
+function worksFor(pid: number, directory: string): boolean {
+  try {
+    process.kill(pid, 0)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EPERM') return false
+  }
+  try {
+    return readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(join(directory, '/'))
+  } catch {
+    // This cannot be checked without /proc, but ids are seldom reused so soon.
+    return process.platform !== 'linux'
+  }
+}
+
+/** `nats-server (process 12)`. Linux only, and only if the caller may inspect that process. */
+function listenerOn(port: number): string | undefined {
+  const listening = /^ *\d+: [\dA-F]+:([\dA-F]{4}) [\dA-F:]+ 0A (?:\S+ +){5}(\d+)/gm
+  try {
+    const tables = ['tcp', 'tcp6'].map((name) => readFileSync(`/proc/net/${name}`, 'utf8')).join('')
+    const sockets = new Set(
+      [...tables.matchAll(listening)]
+        .filter(([, hex = '']) => Number.parseInt(hex, 16) === port)
+        .map(([, , inode]) => `socket:[${inode}]`),
+    )
+    const pid = readdirSync('/proc').find((name) => /^\d+$/.test(name) && hasFile(name, sockets))
+    if (pid === undefined) return undefined
+    return `${readFileSync(`/proc/${pid}/comm`, 'utf8').trim()} (process ${pid})`
+  } catch {
+    return undefined
+  }
+}
+
+function hasFile(pid: string, targets: ReadonlySet<string>): boolean {
+  try {
+    return readdirSync(`/proc/${pid}/fd`).some((fd) =>
+      targets.has(readlinkSync(`/proc/${pid}/fd/${fd}`)),
+    )
+  } catch {
+    // It has ended, or belongs to another user.
+    return false
+  }
+}

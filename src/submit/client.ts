@@ -1,0 +1,73 @@
+/** Calls to the scheduler of services and jobs. */
+import Type from 'typebox'
+import type { Message, Payload, Reply } from '../../protocol/message.ts'
+import { isList } from '../../protocol/paging.ts'
+import { inRole, type Namespaces, namespaceOf, roleOfName } from '../../protocol/work/names.ts'
+import { CommandError, usage } from '../base/command-error.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
+import { readList } from '../paging/reading.ts'
+import { ROLE, ROLE_TAKES } from '../workloads/task-spec.ts'
+
+/** For all commands about services and jobs. */
+export const roleSetting = {
+  role: Type.String({
+    description: "role of the services and jobs (default: that of your team, else the scheduler's)",
+    default: '',
+    placeholder: 'ROLE',
+  }),
+}
+
+/** The value of `--role`. @throws CommandError USAGE */
+export function roleOf({
+  role = '',
+}: ClusterClient & { readonly role?: string }): string | undefined {
+  if (role === '') return undefined
+  if (!ROLE.test(role)) throw usage(`--role: '${role}' must be ${ROLE_TAKES}`)
+  return role
+}
+
+/**
+ * With `--role`, names belong to that role, and lists have only its services and jobs.
+ * @throws CommandError NO_SCHEDULER, or the scheduler's refusal
+ */
+export async function callScheduler<M extends Message>(
+  client: ClusterClient,
+  call: M,
+  fields: Omit<Payload<M>, 'type'>,
+): Promise<Reply<M>> {
+  const { request, scheduler, subjects } = client
+  const role = roleOf(client)
+  const send = (paging: object) =>
+    scheduler.send(
+      inRole({ type: call.name, ...fields, ...paging }, role),
+      (document, timeoutMs) => request(subjects.workCall, document, timeoutMs) as Promise<object>,
+    )
+  try {
+    const answer = await (isList(call) ? readList(send) : send({}))
+    return (role === undefined ? answer : onlyOfRole(answer, role)) as Reply<M>
+  } catch (error) {
+    if (!(error instanceof CommandError) || error.code !== 'NO_RESPONDERS') throw error
+    throw new CommandError(
+      'NO_SCHEDULER',
+      `the cluster ${subjects.cluster} has no leading scheduler of services and jobs`,
+      'Start one with: meseta start scheduler. After a failure, another one takes over within seconds.',
+    )
+  }
+}
+
+const namedLists = {
+  get_services: 'services',
+  get_jobs: 'jobs',
+  get_queue: 'queue',
+  get_secrets: 'secrets',
+}
+
+function onlyOfRole(answer: Namespaces, role: string): object {
+  const namespace = namespaceOf(role, answer)
+  const bodies = answer as Record<string, Record<string, ReadonlyArray<{ readonly name: string }>>>
+  for (const [field, list] of Object.entries(namedLists)) {
+    const own = bodies[field]?.[list]?.filter(({ name }) => roleOfName(name) === namespace)
+    if (own !== undefined) return { ...answer, [field]: { ...bodies[field], [list]: own } }
+  }
+  return answer
+}

@@ -1,0 +1,105 @@
+/** Finds services and jobs that the agents have no room for. Pure. */
+import type { WorkTask } from '../../protocol/work/index.ts'
+import { amountsOf, amountText } from '../terminal/amounts.ts'
+import { attributePattern } from '../workloads/attribute-pattern.ts'
+import { minimumAvailable } from '../workloads/budget.ts'
+import { hostPorts } from '../workloads/network.ts'
+import { launchAmounts } from '../workloads/parts.ts'
+import type { JobDocument, ServiceDocument, WorkloadDocuments } from '../workloads/spec.ts'
+import { type AgentDescription, Vacancy } from '../workloads/vacancy.ts'
+
+type Agents = readonly AgentDescription[]
+
+/** By `service/NAME` or `job/NAME`: what is too much for any agent, however idle it is. */
+export function findUnplaceable(
+  work: Partial<WorkloadDocuments>,
+  agents: Agents,
+): Map<string, string> {
+  const all = [
+    ...Object.entries(work.service ?? {}).map(([name, each]) => [`service/${name}`, each] as const),
+    ...Object.entries(work.job ?? {}).map(([name, each]) => [`job/${name}`, each] as const),
+  ]
+  const active = agents.filter(({ active }) => active)
+  return new Map(
+    all.flatMap(([name, document]) => {
+      const excess = active.length === 0 ? undefined : excessOf(document, active)
+      return excess === undefined ? [] : [[name, excess] as const]
+    }),
+  )
+}
+
+function excessOf(document: ServiceDocument | JobDocument, agents: Agents): string | undefined {
+  for (const name of ['cpus', 'mem', 'disk', 'gpus'] as const) {
+    const wanted = (launchAmounts(document)[name] ?? 0) * 1000
+    const most = Math.max(
+      ...agents.map(({ total_resources }) => amountsOf(total_resources).get(name) ?? 0),
+    )
+    if (wanted > most) {
+      const text = (millis: number) => amountText(name, millis)
+      return `fits on no agent: wants ${text(wanted)} of ${name}, and none has more than ${text(most)}`
+    }
+  }
+  for (const [name, wanted] of Object.entries(document.place.on)) {
+    const isThere = (agent: AgentDescription) => matches(wanted, new Vacancy(agent).valueOf(name))
+    if (!agents.some(isThere)) return `fits on no agent: none has the ${name} ${wanted}`
+  }
+  const port = Object.values(hostPorts(document.ports)).find(
+    (number) => number > 0 && !agents.some((agent) => offersPort(agent, number)),
+  )
+  return port === undefined
+    ? undefined
+    : `fits on no agent: wants port ${port}, which none of them offers; see --resources in "meseta start agent --help"`
+}
+
+function offersPort({ total_resources = [] }: AgentDescription, port: number): boolean {
+  return total_resources.some(
+    ({ name, ranges }) =>
+      name === 'ports' && ranges?.range?.some(({ begin, end }) => begin <= port && port <= end),
+  )
+}
+
+function matches(pattern: string, value: string | undefined): boolean {
+  const compiled = attributePattern(pattern)
+  return value !== undefined && (!compiled.ok || compiled.value(value))
+}
+
+/**
+ * Why an update to this document cannot proceed: no new instance fits beside the old ones, and the
+ * budget lets none of them end first.
+ */
+export function findNoRoom(
+  document: ServiceDocument,
+  instances: ReadonlyArray<Pick<WorkTask, 'agent_id' | 'state'>>,
+  agents: Agents,
+): string | undefined {
+  const { count = 1, mode, storage, update, place } = document
+  if (mode === 'global') return undefined
+  const running = instances.filter(({ state }) => state !== 'ending')
+  const minimum = minimumAvailable(update, count)
+  const isServing = running.some(({ state }) => state === 'available')
+  const mayEndFirst = running.length > minimum && update.canary === 0
+  if (storage !== undefined || count === 0 || !isServing || mayEndFirst) return undefined
+  const all = new Map(agents.map((agent) => [agent.agent_info.id?.value, new Vacancy(agent)]))
+  const allowed = [...all.values()].filter(
+    (each) =>
+      each.isActive &&
+      Object.entries(place.on).every(([name, wanted]) =>
+        matches(wanted, each.valueOf(name) ?? ''),
+      ) &&
+      !Object.entries(place.not_on).some(([name, wanted]) => matches(wanted, each.valueOf(name))),
+  )
+  const obstacles = allowed.map((vacancy) => {
+    const [full] = Object.entries(place.max_per).filter(([name, most]) => {
+      const value = vacancy.valueOf(name)
+      return (
+        running.filter(({ agent_id }) => all.get(agent_id)?.valueOf(name) === value).length >= most
+      )
+    })
+    return full === undefined ? vacancy.lacks(document) : `place.max_per.${full[0]} is ${full[1]}`
+  })
+  if (obstacles.length === 0 || obstacles.includes(undefined)) return undefined
+  const causes = [...new Set(obstacles)].join('; ')
+  return update.canary > 0
+    ? `cannot be updated: no canary fits beside the old instances (${causes}). Set update.canary = 0, or add an agent`
+    : `cannot be updated: no new instance fits beside the old ones (${causes}), and all of them must stay available. Set update.min_available = ${count - 1}, or add an agent`
+}

@@ -1,0 +1,165 @@
+/** What a change of services and jobs will do, before it is made. */
+import { GetAgents } from '../../protocol/operator/index.ts'
+import type { AgentState } from '../../protocol/v1/state.ts'
+import { GetInstances, GetJob, GetService, type WorkChange } from '../../protocol/work/index.ts'
+import { qualifyName, shortName } from '../../protocol/work/names.ts'
+import { CommandError } from '../base/command-error.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
+import { differencesOf } from '../workloads/differences.ts'
+import { hasNoBreakSpace } from '../workloads/no-break-space.ts'
+import {
+  type JobDocument,
+  renamed,
+  type ServiceDocument,
+  templateFields,
+  type WorkloadDocuments,
+} from '../workloads/spec.ts'
+import { tomlKey, tomlValue } from '../workloads/toml-text.ts'
+import { callScheduler, roleOf } from './client.ts'
+import { type FileChange, renderFileChange, withFileChanges } from './file-changes.ts'
+import { findNoRoom, findUnplaceable } from './fitting.ts'
+import type { PackedWork } from './local-files.ts'
+import { namesWarning } from './service-names.ts'
+
+export interface PlannedChange extends WorkChange {
+  readonly differences?: readonly FieldChange[]
+}
+
+export interface FieldChange extends FileChange {
+  /** It replaces the instances of a service. */
+  readonly restarts: boolean
+}
+
+/** A name from an answer, in a form that `--role` does not move into another role. */
+export function exactName(client: ClusterClient, fullName: string): string {
+  return roleOf(client) === undefined ? fullName : qualifyName(fullName, '*')
+}
+
+/** Adds old and new values to the scheduler's plan, and warns of what the agents have no room for. */
+export async function explainChanges(
+  client: ClusterClient,
+  documents: Partial<WorkloadDocuments>,
+  changes: readonly WorkChange[],
+  /** With these, the differences describe each file. */
+  local?: PackedWork['files'],
+): Promise<PlannedChange[]> {
+  const agents = await visibleAgents(client)
+  const explained: PlannedChange[] = []
+  for (const change of changes) {
+    const { kind, name, fields } = change
+    const document = documentFor(documents, change)
+    const present = fields.length > 0 ? await presentDocument(client, change) : undefined
+    const excess = findUnplaceable({ [kind]: { [name]: document } }, agents).get(`${kind}/${name}`)
+    const isRolling = kind === 'service' && change.change === 'replace'
+    const wanted = { ...document, count: document.count ?? present?.count }
+    const warnings = [
+      excess ??
+        (isRolling ? await noRoomFor(client, name, wanted as ServiceDocument, agents) : undefined),
+      noBreakWarning(document),
+      kind === 'service' && change.change !== 'none'
+        ? namesWarning(document as ServiceDocument, agents)
+        : undefined,
+      ...(change.warnings ?? []),
+    ].filter((each) => each !== undefined)
+    // The scheduler knows which fields count: for example, a missing count stays as it is.
+    const changed = fieldChanges(present, wanted, kind).filter(({ path: [field = ''] }) =>
+      fields.includes(field),
+    )
+    const sides = { before: present ?? {}, after: wanted }
+    const differences =
+      local === undefined
+        ? changed
+        : await withFileChanges(client, exactName(client, name), changed, sides, local)
+    explained.push({
+      ...change,
+      ...(warnings.length > 0 && { warnings }),
+      ...(differences.length > 0 && { differences }),
+    })
+  }
+  return explained
+}
+
+/** None if the master does not tell: a warning is no reason to hold up a change. */
+export async function visibleAgents(client: ClusterClient): Promise<readonly AgentState[]> {
+  try {
+    return (await client.master(GetAgents)).get_agents.agents
+  } catch (error) {
+    if (error instanceof CommandError) return []
+    throw error
+  }
+}
+
+/** A warning if instances with this document cannot replace the present ones. */
+export async function noRoomFor(
+  client: ClusterClient,
+  fullName: string,
+  document: ServiceDocument,
+  agents: readonly AgentState[],
+): Promise<string | undefined> {
+  const name = exactName(client, fullName)
+  const answer = await callScheduler(client, GetInstances, { get_instances: { name } })
+  return findNoRoom(document, answer.get_instances.instances, agents)
+}
+
+/** The scheduler answers with full names, in which it may have filled in the role. */
+function documentFor(
+  documents: Partial<WorkloadDocuments>,
+  { kind, name }: WorkChange,
+): ServiceDocument | JobDocument {
+  const all = documents[kind] ?? {}
+  const names = Object.keys(all).filter((each) => shortName(each) === shortName(name))
+  const given = [name, shortName(name)].find((each) => names.includes(each)) ?? names[0] ?? name
+  const own = { service: {}, job: {}, [kind]: { [name]: all[given] } }
+  return renamed(own, (each) => each)[kind][name] as ServiceDocument | JobDocument
+}
+
+async function presentDocument(client: ClusterClient, change: WorkChange) {
+  const name = exactName(client, change.name)
+  const { document } =
+    change.kind === 'service'
+      ? (await callScheduler(client, GetService, { get_service: { name } })).get_service
+      : (await callScheduler(client, GetJob, { get_job: { name } })).get_job
+  return document as Partial<ServiceDocument | JobDocument>
+}
+
+/** It is valid there, so it is not an error, but a shell does not split words at it. */
+function noBreakWarning({ command, env }: ServiceDocument | JobDocument): string | undefined {
+  if (typeof command === 'string' && hasNoBreakSpace(command))
+    return 'has a no-break space in its command, where a shell does not separate words'
+  return Object.keys(env).some(hasNoBreakSpace)
+    ? 'has a no-break space in the name of a variable'
+    : undefined
+}
+
+export function fieldChanges(
+  before: unknown,
+  after: unknown,
+  kind: WorkChange['kind'] = 'service',
+): FieldChange[] {
+  return differencesOf(before, after).map((each) => ({
+    ...each,
+    restarts: kind === 'service' && templateFields.some((field) => field === each.path[0]),
+  }))
+}
+
+/** Longer values are easier to compare below each other. */
+const inlineMax = 60
+
+/** Indented, as `cpus: 0.5 -> 1  (restarts instances)`. */
+export function renderFieldChanges(changes: readonly FieldChange[]): string {
+  const text = (value: unknown) => (value === undefined ? '(not set)' : tomlValue(value))
+  return changes
+    .map((change) => {
+      const [field, before, after] = [
+        change.path.map(tomlKey).join('.'),
+        text(change.old),
+        text(change.new),
+      ]
+      const effect = change.restarts ? '  (restarts instances)' : ''
+      if (change.lines !== undefined) return renderFileChange(change, effect)
+      return before.length + after.length <= inlineMax
+        ? `  ${field}: ${before} -> ${after}${effect}\n`
+        : `  ${field}:${effect}\n    - ${before}\n    + ${after}\n`
+    })
+    .join('')
+}

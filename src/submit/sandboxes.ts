@@ -1,0 +1,107 @@
+/** The sandboxes of the tasks of services and jobs, whether or not the master remembers them. */
+import { GetAgents, GetFrameworks, ListFiles } from '../../protocol/operator/index.ts'
+import { GetScheduler } from '../../protocol/scheduler-identity.ts'
+import { GetRunTasks, type RunState } from '../../protocol/work/index.ts'
+import { failedPartOf } from '../../protocol/work/names.ts'
+import { CommandError, codeOf } from '../base/command-error.ts'
+import {
+  idOf,
+  lastLines,
+  type RecordedTask,
+  type Sandbox,
+  searchSandbox,
+} from '../client/task-files.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
+import { followCall } from '../cluster/sandbox.ts'
+import { callScheduler } from './client.ts'
+
+/** Asked once for all tasks of a command. */
+const knownFrameworks = new WeakMap<ClusterClient, Promise<readonly string[]>>()
+
+/** @throws CommandError NOT_FOUND with the reason */
+export async function findSandbox(client: ClusterClient, task: RecordedTask): Promise<Sandbox> {
+  const [task_id, hostname] = [idOf(task), task.hostname]
+  const sandbox = await lookForSandbox(client, task).catch((error) => {
+    if (codeOf(error) !== 'NO_RESPONDERS') throw error
+    throw new CommandError(
+      'NOT_FOUND',
+      `the files of ${task_id} are on ${hostname}, whose agent is not connected`,
+      'Try again when the agent is back. To see the agents: meseta agent ls',
+    )
+  })
+  if (sandbox !== undefined) return sandbox
+  throw new CommandError(
+    'NOT_FOUND',
+    `${task_id} has no sandbox on ${hostname}: it has not started, or its sandbox was removed`,
+    'Agents remove sandboxes after --gc-delay-ms, or earlier if their disk fills up.',
+  )
+}
+
+/**
+ * Undefined if it does not exist, or not yet.
+ * @throws CommandError if the agent does not answer
+ */
+export function lookForSandbox(
+  client: ClusterClient,
+  task: RecordedTask,
+): Promise<Sandbox | undefined> {
+  return searchSandbox(task, {
+    frameworks() {
+      const ids = knownFrameworks.get(client) ?? frameworksOf(client)
+      knownFrameworks.set(client, ids)
+      ids.catch(() => knownFrameworks.delete(client))
+      return ids
+    },
+    async agents() {
+      const { agents, recovered_agents } = (await client.master(GetAgents)).get_agents
+      return [...agents.map(({ agent_info }) => agent_info), ...recovered_agents]
+    },
+    list: ({ agentId, path }) => client.agent(agentId, ListFiles, { list_files: { path } }),
+  })
+}
+
+/** Schedulers of earlier releases do not name their framework, so it may be any. */
+async function frameworksOf(client: ClusterClient): Promise<readonly string[]> {
+  const answer = await callScheduler(client, GetScheduler, {}).catch((error) => {
+    if (codeOf(error) !== 'INVALID_MESSAGE') throw error
+  })
+  const ids = answer?.get_scheduler.framework_ids
+  if (ids !== undefined) return ids
+  const { frameworks } = (await client.master(GetFrameworks)).get_frameworks
+  return frameworks.flatMap(({ framework_info }) => framework_info.id?.value ?? [])
+}
+
+/** The last task of each index of a run. The filter may be ignored. */
+export async function tasksOfRun(
+  client: ClusterClient,
+  name: string,
+  run: RunState,
+  filter: { readonly index?: number; readonly state?: 'running' },
+): Promise<RunState['tasks']> {
+  // Only the full list tells why a task has failed. Release 0.2.0 has neither it nor `progress`.
+  const hasReasons = run.failures > 0 && run.progress !== undefined
+  if (run.tasks_omitted !== true && !hasReasons) return run.tasks
+  const get_run_tasks = { name, run: run.number, ...filter }
+  return (await callScheduler(client, GetRunTasks, { get_run_tasks })).get_run_tasks.tasks
+}
+
+/** The last lines of both streams of the task that has failed; undefined if they cannot be read. */
+export async function lastOutput(
+  client: ClusterClient,
+  task: RecordedTask & { readonly reason?: string | undefined },
+  count: number,
+): Promise<{ readonly stdout: string[]; readonly stderr: string[] } | undefined> {
+  try {
+    const { agentId, path } = await findSandbox(client, {
+      ...task,
+      part: failedPartOf(task.reason),
+    })
+    const read = (name: string) =>
+      lastLines(followCall({ client, agentId }), `${path}/${name}`, count)
+    const [stdout, stderr] = await Promise.all([read('stdout'), read('stderr')])
+    return { stdout, stderr }
+  } catch (error) {
+    if (error instanceof CommandError) return undefined
+    throw error
+  }
+}

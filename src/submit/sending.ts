@@ -1,0 +1,152 @@
+/** Sends local files to the scheduler, from where the agents get them (protocol/work/files.ts). */
+import { spawnSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import {
+  chmodSync,
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  realpathSync,
+  rmSync,
+  type Stats,
+  statSync,
+  utimesSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { basename, dirname, isAbsolute, join, relative, resolve } from 'node:path'
+import { gzipSync } from 'node:zlib'
+import {
+  CHUNK_BYTES,
+  SENT_FILE_BYTES_MAX,
+  SendFile,
+  sentFileAddress,
+} from '../../protocol/work/files.ts'
+import { CommandError, usage } from '../base/command-error.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
+import { callScheduler } from './client.ts'
+
+/**
+ * The modification time of every sent file, s. The same files then make the same archive, which is stored
+ * once, and results can be told from the files that a task left alone.
+ */
+export const SENT_TIME = Date.UTC(2000, 0, 1) / 1000
+
+const MIB = 1024 * 1024
+/** Before compression. */
+const PLAIN_BYTES_MAX = 1024 * MIB
+const tooLargeAdvice = 'Put large data on a web server and use "fetch", or mount it with "volumes".'
+
+export interface FileToSend {
+  readonly address: string
+  readonly sha256: string
+  readonly data: Uint8Array
+}
+
+/** @throws CommandError USAGE if it is too large */
+export function fileToSend(data: Uint8Array, fileName: string, option: string): FileToSend {
+  if (data.length > SENT_FILE_BYTES_MAX) {
+    const [size, limit] = [data.length, SENT_FILE_BYTES_MAX].map((each) => Math.ceil(each / MIB))
+    throw usage(`${option}: ${size} MiB to send; the limit is ${limit} MiB`, tooLargeAdvice)
+  }
+  const sha256 = createHash('sha256').update(data).digest('hex')
+  return { address: sentFileAddress(sha256, fileName), sha256, data }
+}
+
+/** Sends what the scheduler does not have of a file. */
+export async function sendFile(
+  client: ClusterClient,
+  name: string,
+  { sha256, data }: FileToSend,
+): Promise<void> {
+  for (let offset = 0; offset < data.length; ) {
+    const chunk = data.subarray(offset, offset + CHUNK_BYTES)
+    const send_file = { name, sha256, size: data.length, offset, data: chunk }
+    offset = (await callScheduler(client, SendFile, { send_file })).send_file.received
+  }
+}
+
+interface Entry {
+  readonly source: string
+  readonly stats: Stats
+}
+
+/**
+ * An archive of files and directories. Those below the current directory keep their paths, and the
+ * others their names. Links are followed, because their targets are not on the agents.
+ * @param excluded a directory to leave out
+ * @throws CommandError USAGE
+ */
+export function archiveOf(paths: readonly string[], excluded: string): FileToSend {
+  const stage = mkdtempSync(join(tmpdir(), 'meseta-send-'))
+  try {
+    const entries = entriesOf(paths, excluded === '' ? [stage] : [stage, resolve(excluded)])
+    const names = [...entries.keys()].sort()
+    for (const name of names) {
+      const { source, stats } = entries.get(name) as Entry
+      const copy = join(stage, name)
+      mkdirSync(stats.isDirectory() ? copy : dirname(copy), { recursive: true })
+      if (stats.isFile()) copyFileSync(source, copy)
+      chmodSync(copy, stats.isDirectory() || stats.mode & 0o100 ? 0o755 : 0o644)
+    }
+    for (const name of names) utimesSync(join(stage, name), SENT_TIME, SENT_TIME)
+    return fileToSend(gzipSync(tar(stage, names)), 'meseta-files.tar.gz', '--send')
+  } catch (error) {
+    throw error instanceof CommandError ? error : usage(`--send: ${(error as Error).message}`)
+  } finally {
+    rmSync(stage, { recursive: true, force: true })
+  }
+}
+
+/** By their paths in the sandbox. */
+function entriesOf(paths: readonly string[], excluded: readonly string[]): Map<string, Entry> {
+  const entries = new Map<string, Entry>()
+  let bytes = 0
+  const add = (source: string, name: string, above: readonly string[]) => {
+    const stats = statSync(source, { throwIfNoEntry: false })
+    if (stats === undefined) throw usage(`--send: ${source} does not exist`)
+    if (!stats.isFile() && !stats.isDirectory())
+      throw usage(`--send: ${source} is not a file or a directory`)
+    if (name === 'stdout' || name === 'stderr')
+      throw usage(`--send: ${source} would replace the output of the tasks; rename it`)
+    const other = entries.get(name)?.source
+    if (other !== undefined && resolve(other) !== resolve(source))
+      throw usage(`--send: ${other} and ${source} would both be ${name} in the sandbox`)
+    if (other === undefined) bytes += stats.size
+    if (bytes > PLAIN_BYTES_MAX)
+      throw usage(`--send: the files have more than ${PLAIN_BYTES_MAX / MIB} MiB`, tooLargeAdvice)
+    if (name !== '') entries.set(name, { source, stats })
+    if (!stats.isDirectory()) return
+    const real = realpathSync(source)
+    if (above.includes(real)) throw usage(`--send: ${source} is a link to a directory above it`)
+    for (const child of readdirSync(source)) {
+      if (!excluded.includes(resolve(source, child)))
+        add(join(source, child), join(name, child), [...above, real])
+    }
+  }
+  for (const path of paths) {
+    if (path === '') throw usage('--send: the path is empty')
+    const inside = relative('.', path)
+    const isOutside = isAbsolute(path) || inside.split('/')[0] === '..'
+    add(path, isOutside ? basename(resolve(path)) : inside, [])
+  }
+  if (entries.size === 0) throw usage('--send: there are no files to send')
+  return entries
+}
+
+/** With options that the tar of Linux and that of macOS share. */
+function tar(directory: string, names: readonly string[]): Uint8Array {
+  const { error, status, stdout, stderr } = spawnSync(
+    'tar',
+    ['-cf', '-', '--no-recursion', '--null', '-T', '-'],
+    {
+      cwd: directory,
+      input: names.map((name) => `./${name}\0`).join(''),
+      maxBuffer: 2 * PLAIN_BYTES_MAX,
+      env: { PATH: process.env.PATH, COPYFILE_DISABLE: '1' },
+    },
+  )
+  if (error !== undefined) throw new Error(`could not run tar: ${error.message}`)
+  if (status !== 0) throw new Error(stderr.toString().trim())
+  return stdout
+}

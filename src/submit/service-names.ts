@@ -1,0 +1,74 @@
+/** Tells users under which names a service is reached, and on which agents that does not work. */
+import { domainNameOf, hostNameOf } from '../../protocol/domains.ts'
+import { GetAgents } from '../../protocol/operator/index.ts'
+import type { AgentState } from '../../protocol/v1/state.ts'
+import { CommandError } from '../base/command-error.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
+import { protocolOf, servicePortOf } from '../workloads/network.ts'
+import type { ServiceDocument } from '../workloads/spec.ts'
+
+type Named = Pick<ServiceDocument, 'ports' | 'aliases'>
+type Agents = ReadonlyArray<Pick<AgentState, 'agent_info'>>
+
+const HOSTS_SHOWN = 3
+
+/** `5432`, `53/udp` */
+function namedPorts({ ports = {} }: Named): string[] {
+  return Object.values(ports).flatMap((port) => {
+    const number = servicePortOf(port)
+    return number === undefined ? [] : `${number}${protocolOf(port) === 'udp' ? '/udp' : ''}`
+  })
+}
+
+/** Why an agent has no names; undefined if it has them. */
+function lackOf({ agent_info: { features } }: Agents[number]): string | undefined {
+  const feature = features?.find(({ name }) => name === 'names')
+  return feature === undefined ? 'it runs an older release' : feature.missing
+}
+
+/** `h1, h2 (it does not run as root)` */
+function lackingAgents(agents: Agents, isShown = (_reason: string) => true): string | undefined {
+  const hosts = new Map<string, string[]>()
+  for (const agent of agents) {
+    const reason = lackOf(agent)
+    if (reason === undefined || !isShown(reason)) continue
+    hosts.set(reason, [...(hosts.get(reason) ?? []), agent.agent_info.hostname])
+  }
+  const groups = [...hosts].map(([reason, names]) => {
+    const more = names.length > HOSTS_SHOWN ? ` and ${names.length - HOSTS_SHOWN} more` : ''
+    const where = names.sort().slice(0, HOSTS_SHOWN).join(', ') + more
+    return `${names.length === agents.length ? 'any agent' : where} (${reason})`
+  })
+  return groups.length === 0 ? undefined : groups.join('; ')
+}
+
+/** For a plan. Operators who have switched names off need no reminder. */
+export function namesWarning(document: Named, agents: Agents): string | undefined {
+  if (namedPorts(document).length === 0) return undefined
+  const lacking = lackingAgents(agents, (reason) => !reason.startsWith('start it with --'))
+  return lacking && `cannot be reached by name from tasks on ${lacking}`
+}
+
+/** For `service info`. None if the service has no port that is reached by name. */
+export async function nameFacts(
+  client: ClusterClient,
+  service: string,
+  document: Named,
+): Promise<Array<readonly [string, string]>> {
+  const ports = namedPorts(document)
+  if (ports.length === 0) return []
+  const addresses = ports.map((port) => `${hostNameOf(service)}:${port}`).join(', ')
+  const others = [...(document.aliases ?? []), domainNameOf(service)].join(', ')
+  const agents = await client.master(GetAgents).then(
+    (answer) => answer.get_agents.agents,
+    (error) => {
+      if (error instanceof CommandError) return []
+      throw error
+    },
+  )
+  const lacking = lackingAgents(agents)
+  return [
+    ['by name', `${addresses}; also as ${others}`],
+    ...(lacking === undefined ? [] : [['no names on', lacking] as const]),
+  ]
+}

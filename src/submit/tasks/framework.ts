@@ -1,0 +1,57 @@
+/** The framework that `meseta run` subscribes as. `--plan` asks what it would be offered. */
+
+import { userInfo } from 'node:os'
+import type { FrameworkInfo } from '../../../protocol/v1/framework.ts'
+import { CommandError } from '../../base/command-error.ts'
+import type { CallError } from '../../framework/index.ts'
+import type { RunOptions } from './options.ts'
+
+/** How long tasks survive the loss of the broker or the master while this program reconnects. */
+const failoverSeconds = 15
+
+/**
+ * The name of the calling user, or their number if the system has no name for it, as in some
+ * containers.
+ */
+export function callerName(): string {
+  try {
+    return userInfo().username
+  } catch {
+    return String(process.getuid?.())
+  }
+}
+
+export function frameworkOf(
+  { user, role, revocable, gpus }: Pick<RunOptions, 'user' | 'role' | 'revocable' | 'gpus'>,
+  name: string,
+): FrameworkInfo {
+  return {
+    name: `run ${name}`,
+    user: user || callerName(),
+    roles: [role],
+    failover_timeout: failoverSeconds,
+    checkpoint: true,
+    capabilities: [
+      { type: 'MULTI_ROLE' },
+      { type: 'PARTITION_AWARE' },
+      { type: 'RESERVATION_REFINEMENT' },
+      { type: 'SHARED_RESOURCES' },
+      ...(gpus > 0 ? [{ type: 'GPU_RESOURCES' as const }] : []),
+      ...(revocable ? [{ type: 'REVOCABLE_RESOURCES' as const }] : []),
+    ],
+  }
+}
+
+/** @param work what the framework was for, such as `run` */
+export function tornDown(work: string): CommandError {
+  return new CommandError(
+    'FRAMEWORK_REMOVED',
+    `the framework of this ${work} was torn down`,
+    'Its tasks were killed. An operator can do this with "meseta framework teardown".',
+  )
+}
+
+/** The error that ended a command's framework, in words for its user. */
+export function frameworkError({ code, message, advice }: CallError, work: string): CommandError {
+  return code === 'FRAMEWORK_REMOVED' ? tornDown(work) : new CommandError(code, message, advice)
+}

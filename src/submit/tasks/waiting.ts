@@ -1,0 +1,114 @@
+/**
+ * Reports why the tasks of a `run` cannot be placed: after some seconds, and again whenever the
+ * reason changes.
+ */
+import { GetAgents } from '../../../protocol/operator/index.ts'
+import { CommandError } from '../../base/command-error.ts'
+import type { ClusterClient } from '../../cluster/connection.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
+import {
+  feasibility,
+  type PlacementOptions,
+  readClusterSnapshot,
+  requireVolumes,
+  volumesWanted,
+} from './feasibility.ts'
+import type { Verdict } from './plan.ts'
+
+/**
+ * Time until the first check, and the longest time between two. Each asks the master for all
+ * agents.
+ */
+const lookMs = { first: 3000, max: 60_000 }
+/** Maximum number of reasons on one line. */
+const listedMax = 3
+
+/** @throws CommandError NOT_FOUND if waiting cannot help */
+export async function checkVolumes(
+  client: ClusterClient,
+  placement: PlacementOptions,
+): Promise<void> {
+  if (volumesWanted(placement).length === 0) return
+  const { agents, recovered_agents } = (await client.master(GetAgents)).get_agents
+  requireVolumes({ agents, awaited: recovered_agents.length }, placement)
+}
+
+export interface Explanation {
+  /**
+   * Reports the reason now if it has not been reported yet: for a run that ends before the first
+   * check.
+   */
+  tell(): Promise<void>
+  stop(): void
+}
+
+/**
+ * Checks at intervals while tasks wait and none runs.
+ * @param isWaiting called before each check, and before each line
+ */
+export function explainWaiting(
+  client: ClusterClient,
+  placement: PlacementOptions,
+  terminal: Terminal,
+  isWaiting: () => boolean,
+): Explanation {
+  let told = ''
+  let pauseMs = lookMs.first
+  let timer: NodeJS.Timeout
+  let stopped = false
+  const tell = async () => {
+    if (!isWaiting()) return
+    const reason = await reasonFor(client, placement)
+    if (reason.kind !== told && isWaiting() && !stopped) terminal.note(`waiting: ${reason.text}`)
+    told = reason.kind
+  }
+  const look = async () => {
+    await tell()
+    pauseMs = Math.min(pauseMs * 2, lookMs.max)
+    if (!stopped) timer = setTimeout(look, pauseMs)
+  }
+  timer = setTimeout(look, pauseMs)
+  return {
+    tell,
+    stop() {
+      stopped = true
+      clearTimeout(timer)
+    },
+  }
+}
+
+interface Reason {
+  /** A key for the reason that stays the same while only amounts change. */
+  readonly kind: string
+  readonly text: string
+}
+
+async function reasonFor(client: ClusterClient, placement: PlacementOptions): Promise<Reason> {
+  try {
+    return summaryOf(feasibility(await readClusterSnapshot(client, placement), placement))
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error
+    return { kind: error.code, text: error.message }
+  }
+}
+
+/** `none of 3 agents can take it: cpus: wants 64, 2 of 4 free (3)` */
+export function summaryOf(verdicts: readonly Verdict[]): Reason {
+  if (verdicts.length === 0) return { kind: 'none', text: 'no agent is registered' }
+  const able = verdicts.filter(({ fits }) => fits > 0).length
+  if (able > 0) {
+    const text = `${able} of ${verdicts.length} agents have room, but other frameworks are served first`
+    return { kind: 'able', text }
+  }
+  const groups = new Map<string, { text: string; count: number }>()
+  for (const lack of verdicts.flatMap(({ lacks }) => lacks)) {
+    const kind = lack.split(':')[0]!
+    const group = groups.get(kind)
+    if (group === undefined) groups.set(kind, { text: lack, count: 1 })
+    else group.count++
+  }
+  const sorted = [...groups].sort(([, a], [, b]) => b.count - a.count).slice(0, listedMax)
+  const reasons = sorted.map(([, { text, count }]) => `${text} (${count})`).join('; ')
+  const text = `none of ${verdicts.length} agents has room: ${reasons}`
+  return { kind: sorted.map(([kind]) => kind).join(), text }
+}
