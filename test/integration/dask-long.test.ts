@@ -24,7 +24,7 @@ print(sum(client.gather(squares)))
 const run = hostsProblem() === undefined && existsSync('/usr/bin/dask-scheduler') ? test : test.skip
 
 run('a worker is lost, and its work is done by others', { timeoutMs: 400_000 }, async () => {
-  const document = exampleOf('parallel.md', 'dask-scheduler').replace('count = 4', 'count = 2')
+  const document = exampleOf('run/parallel.md', 'dask-scheduler').replace('count = 4', 'count = 2')
   await host().write('/root/dask.toml', document)
   await host().run('meseta apply -f dask.toml')
   await host().run('until meseta service info dask-worker -o name | grep .; do sleep 2; done')

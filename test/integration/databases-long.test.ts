@@ -14,7 +14,7 @@ const soon = <T>(what: string, condition: () => Promise<T>) =>
 
 async function start(name: string, secret?: string): Promise<void> {
   if (secret !== undefined) await host().run(`meseta secret set ${secret}`, `${password}\n`)
-  const text = exampleOf('databases.md', name).replace(/^storage = .*/m, 'storage = "300MB"')
+  const text = exampleOf('run/databases.md', name).replace(/^storage = .*/m, 'storage = "300MB"')
   await host().write(`/root/${name}.toml`, text)
   await host().run(`meseta apply -f ${name}.toml`)
 }
