@@ -69,7 +69,7 @@ const serviceFailure = Type.Object({
   /** Seconds since the Unix epoch. */
   ended: Double,
   reason: Type.String(),
-  /** As in a shell: 128 + n after signal n. Absent if the program did not start, or was ended. */
+  /** As in a shell: 128 + n after signal n. Absent if it is unknown, or the program did not start. */
   exit_code: Type.Optional(Uint32),
 })
 /** A task of a service that ended without being asked to. */

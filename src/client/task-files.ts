@@ -2,9 +2,11 @@
  * Finds the files of a task from the scheduler's record of it. A master forgets ended tasks when it
  * restarts and when newer ones replace them, but their sandboxes remain on the agents.
  */
+
 import type { AgentInfo } from '../../protocol/v1/agent.ts'
 import { partTaskId } from '../../protocol/work/names.ts'
 import { type FollowCall, readParts } from './sandbox-file.ts'
+import { sandboxPath } from './task.ts'
 
 /** What the scheduler of services and jobs remembers of a task. */
 export interface RecordedTask {
@@ -38,10 +40,6 @@ export function idOf({ task_id, part }: Pick<RecordedTask, 'task_id' | 'part'>):
   return part === undefined ? task_id : partTaskId(task_id, part)
 }
 
-export function sandboxIn(frameworkId: string, taskId: string): string {
-  return `/frameworks/${frameworkId}/executors/${taskId}/runs/latest`
-}
-
 /**
  * Undefined if the sandbox does not exist.
  * @throws what `list` rejects with, if an agent that may have the sandbox does not answer
@@ -56,11 +54,12 @@ export async function searchSandbox(
   let trouble: unknown
   for (const framework of await search.frameworks()) {
     for (const agentId of agents) {
-      const sandbox = { agentId, path: sandboxIn(framework, task_id) }
+      const path = sandboxPath({ framework_id: { value: framework }, task_id: { value: task_id } })
+      const sandbox = { agentId, path }
       try {
         const listed = (await search.list(sandbox)) as Listed
         if (part === undefined && !isOfGroup(listed)) return sandbox
-        const nested = { agentId, path: `${sandbox.path}/tasks/${idOf({ task_id, part })}` }
+        const nested = { agentId, path: `${path}/tasks/${idOf({ task_id, part })}` }
         await search.list(nested)
         return nested
       } catch (error) {

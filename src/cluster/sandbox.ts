@@ -1,24 +1,9 @@
 /** Reading files of a task's sandbox from its agent. */
 import { posix } from 'node:path'
 import { FollowFile, ReadFile } from '../../protocol/operator/index.ts'
-import type { Task } from '../../protocol/v1/task.ts'
 import { CommandError } from '../base/command-error.ts'
 import { type FollowCall, readParts } from '../client/sandbox-file.ts'
 import type { ClusterClient } from './connection.ts'
-
-/** The path of a task's sandbox on its agent. */
-export function sandboxPath({
-  framework_id,
-  executor_id,
-  task_id,
-  statuses = [],
-}: Pick<Task, 'framework_id' | 'executor_id' | 'task_id' | 'statuses'>): string {
-  // The executor of a plain command has the id of its task.
-  const executor = executor_id?.value ?? task_id.value
-  const whole = `/frameworks/${framework_id.value}/executors/${executor}/runs/latest`
-  const isInside = statuses.some(({ container_status }) => container_status?.container_id?.parent)
-  return isInside ? `${whole}/tasks/${task_id.value}` : whole
-}
 
 export interface FollowOptions {
   readonly client: ClusterClient

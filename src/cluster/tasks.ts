@@ -1,4 +1,5 @@
 /** Lists the master's tasks, and finds the one that a user names. */
+
 import { GetTasks } from '../../protocol/operator/index.ts'
 import type { ContainerId } from '../../protocol/v1/ids.ts'
 import { isTerminal } from '../../protocol/v1/status.ts'
@@ -11,6 +12,7 @@ import {
   splitTaskId,
 } from '../../protocol/work/names.ts'
 import { CommandError } from '../base/command-error.ts'
+import { containerStatusOf } from '../client/task.ts'
 import { MAIN_PART } from '../workloads/spec.ts'
 import type { ClusterClient } from './connection.ts'
 import { resolveId } from './ids.ts'
@@ -98,9 +100,9 @@ export async function currentTask(client: ClusterClient, task: Task): Promise<Ta
 }
 
 /** @throws CommandError for a task that is not running */
-export function containerOf({ task_id, state, statuses = [] }: Task): ContainerId {
-  const found = statuses.findLast(({ container_status }) => container_status?.container_id)
-  const id = found?.container_status?.container_id
+export function containerOf(task: Task): ContainerId {
+  const { task_id, state } = task
+  const id = containerStatusOf(task)?.container_id
   if (state === 'TASK_RUNNING' && id !== undefined) return id
   throw new CommandError('NOT_RUNNING', `${task_id.value} is not running: it is ${state}`)
 }

@@ -1,10 +1,12 @@
 /** The output of a task that has just been launched, for which the master is asked. */
+
 import { GetTasks } from '../../protocol/operator/index.ts'
 import { isTerminal } from '../../protocol/v1/status.ts'
 import type { Task } from '../../protocol/v1/task.ts'
 import { commandError } from '../base/command-error.ts'
+import { sandboxPath } from '../client/task.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
-import { followFile, readAt, sandboxPath } from '../cluster/sandbox.ts'
+import { followFile, readAt } from '../cluster/sandbox.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 
 /** How often to look up a followed task, to notice its end. */

@@ -139,4 +139,14 @@ test('the last failures are kept with their exit code and host, also after a rev
   await w.stop()
 })
 
+test('an instance that is killed as unhealthy has an exit code, too', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  const health = { command: 'false', interval: 1, grace: 2, failures: 1 }
+  await w.apply({ service: { web: { command: 'sleep infinity', health } } })
+  await w.until(async () => (await info(w)).failures.length > 0)
+  const [{ reason, exit_code }] = (await info(w)).failures
+  assert.equal([reason, exit_code], ['its health check failed', 128 + 15])
+  await w.stop()
+})
+
 test.run()

@@ -1,9 +1,11 @@
 /** The output of tasks, from real agents through a real broker: whole, as it comes, and its last part. */
+
 import { createHash } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { GetTasks } from '../../protocol/operator/index.ts'
-import { followFile, sandboxPath } from '../../src/cluster/sandbox.ts'
+import { sandboxPath } from '../../src/client/task.ts'
+import { followFile } from '../../src/cluster/sandbox.ts'
 import { clusterFor } from '../support/cluster.ts'
 import { type Ended, meseta, Running } from '../support/meseta.ts'
 import { assert, suite } from '../support/suite.ts'

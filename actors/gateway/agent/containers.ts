@@ -2,6 +2,7 @@
  * Mesos' calls about containers. A session is a nested container that shares everything with its task's; it ends
  * with the connection of the client that launched it.
  */
+
 import { containerName } from '../../../protocol/container-names.ts'
 import type { Message } from '../../../protocol/message.ts'
 import {
@@ -15,6 +16,7 @@ import type { ContainerId } from '../../../protocol/v1/ids.ts'
 import type { Task } from '../../../protocol/v1/task.ts'
 import { type FollowCall, offsetOfLast, readParts } from '../../../src/client/sandbox-file.ts'
 import { readSession, type SessionCall, writeSession } from '../../../src/client/session.ts'
+import { containerStatusOf, sandboxPath } from '../../../src/client/task.ts'
 import type { GatewayContext } from '../context.ts'
 import { answerOf, CallRefused, empty, refusal, text } from '../http/responses.ts'
 import { answerWire, type StreamWire, streamWire } from '../v1/requests.ts'
@@ -89,7 +91,7 @@ async function launchSession(
 async function attachOutput(id: ContainerId, wire: StreamWire, { ask, clock }: RequestContext) {
   const { get_tasks } = await ask(GetAgentTasks, {})
   const task = get_tasks.launched_tasks.find((each) => runsIn(each, id))
-  const sandbox = task === undefined ? `/containers/${containerName(id)}` : sandboxOf(task, id)
+  const sandbox = task === undefined ? `/containers/${containerName(id)}` : sandboxPath(task)
   const call: FollowCall = async (follow_file) =>
     (await ask(FollowFile, { follow_file })).follow_file
   const files = (['stdout', 'stderr'] as const).map((name) => ({
@@ -121,17 +123,9 @@ async function attachOutput(id: ContainerId, wire: StreamWire, { ask, clock }: R
   })
 }
 
-function runsIn({ statuses = [] }: Task, { value, parent }: ContainerId): boolean {
-  const id = statuses.findLast(({ container_status }) => container_status?.container_id)
-    ?.container_status?.container_id
+function runsIn(task: Task, { value, parent }: ContainerId): boolean {
+  const id = containerStatusOf(task)?.container_id
   return id?.value === value && id.parent?.value === parent?.value
-}
-
-/** The name that its agent uses. The executor of a plain command has the id of its task. */
-function sandboxOf({ framework_id, executor_id, task_id }: Task, { parent }: ContainerId): string {
-  const executor = executor_id?.value ?? task_id.value
-  const whole = `/frameworks/${framework_id.value}/executors/${executor}/runs/latest`
-  return parent === undefined ? whole : `${whole}/tasks/${task_id.value}`
 }
 
 type RetriedCall = Extract<ContainerCall, { type: (typeof containerCalls)[number]['name'] }>

@@ -18,8 +18,6 @@ export class TaskRow {
   readonly name: string
   readonly framework: string
   readonly agent: string
-  /** Empty for plain commands. */
-  readonly executor: string
   /** The user that it runs as. */
   readonly user: string | undefined
   /** The role that its resources are allocated to. */
@@ -39,7 +37,6 @@ export class TaskRow {
     this.name = task.name
     this.framework = task.framework_id.value
     this.agent = task.agent_id.value
-    this.executor = task.executor_id?.value ?? ''
     this.user = task.user
     this.role = task.resources?.[0]?.allocation_info?.role
     this.state = task.state

@@ -1,6 +1,7 @@
 /** Describes events of the cluster in words. */
+
 import type { ClusterEvent } from '../../../protocol/events.ts'
-import { exitStatusLabel } from '../../../protocol/v1/status.ts'
+import { exitStatusOf } from '../../../src/client/task.ts'
 import { isPid, parsePid } from '../../../src/runtime/pid.ts'
 import type { EventRow } from '../../../src/ui/view-models.ts'
 import type { Contents } from '../mirror/index.ts'
@@ -48,9 +49,9 @@ function words(event: ClusterEvent, contents: Contents, history: History): Words
     case 'TASK_UPDATED': {
       // The task may be ahead of this status, which is followed by another event.
       const { framework_id, status } = event.task_updated
-      const exit = status.labels?.labels?.find(({ key }) => key === exitStatusLabel)?.value
+      const exit = exitStatusOf(status)
       const where = status.agent_id === undefined ? '' : ` on ${host(status.agent_id.value)}`
-      const why = exit !== undefined && exit !== '0' ? `: exit ${exit}` : ''
+      const why = exit ? `: exit ${exit}` : ''
       return {
         kind: 'task',
         state: status.state,

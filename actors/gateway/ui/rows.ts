@@ -2,15 +2,12 @@
  * Converts documents of the cluster to rows of tables. Expensive values are calculated once for
  * each document.
  */
+
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import type { AgentState, FrameworkState } from '../../../protocol/v1/state.ts'
-import {
-  enteredAt,
-  exitStatusLabel,
-  isTerminal,
-  type TaskState,
-} from '../../../protocol/v1/status.ts'
+import { enteredAt, isTerminal, type TaskState } from '../../../protocol/v1/status.ts'
 import type { Task } from '../../../protocol/v1/task.ts'
+import { exitStatusOf } from '../../../src/client/task.ts'
 import type {
   AgentCondition,
   AgentRow,
@@ -194,16 +191,11 @@ function detailsOf({ resources, statuses = [], state }: Task) {
   const { cpus, mem } = sumsOf(resources)
   const running = enteredAt(statuses.find((status) => status.state === 'TASK_RUNNING'))
   const last = statuses.findLast((status) => status.state === state) ?? statuses.at(-1)
-  const exit = last?.labels?.labels?.find(({ key }) => key === exitStatusLabel)?.value
+  const exit = exitStatusOf(last)
   return {
     cpus: rounded(cpus),
     mem: rounded(mem),
-    result:
-      exit !== undefined && exit !== '0'
-        ? `exit ${exit}`
-        : state === 'TASK_FINISHED'
-          ? ''
-          : (last?.message ?? ''),
+    result: exit ? `exit ${exit}` : state === 'TASK_FINISHED' ? '' : (last?.message ?? ''),
     ...withoutUndefined({
       started: running === undefined ? undefined : Math.round(running * 1000),
       ended: isTerminal(state) && last?.timestamp ? Math.round(last.timestamp * 1000) : undefined,

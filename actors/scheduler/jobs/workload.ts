@@ -1,9 +1,7 @@
 /** Wraps a job (reconciler.ts) as a workload. */
-import {
-  exitStatusLabel,
-  type TaskStatus,
-  unknownExitMessage,
-} from '../../../protocol/v1/status.ts'
+
+import { type TaskStatus, unknownExitMessage } from '../../../protocol/v1/status.ts'
+import { exitStatusOf } from '../../../src/client/task.ts'
 import { readSchedule, type Schedule } from '../../../src/workloads/schedule.ts'
 import type { JobDocument, Template } from '../../../src/workloads/spec.ts'
 import type { PendingTask, TaskGroup } from '../placement/groups.ts'
@@ -201,11 +199,10 @@ export class JobWorkload implements Workload {
 }
 
 function endOf(task: TaskRecord, status: TaskStatus): TaskEnd {
-  const code = status.labels?.labels?.find(({ key }) => key === exitStatusLabel)?.value ?? ''
   return {
     outcome: outcomeOf(task, status),
     reason: status.message ?? status.state,
-    exitCode: /^\d{1,3}$/.test(code) ? Number(code) : undefined,
+    exitCode: exitStatusOf(status),
   }
 }
 

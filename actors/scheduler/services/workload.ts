@@ -1,6 +1,7 @@
 /** Wraps a service (reconciler.ts) as a workload. */
 
 import type { TaskStatus } from '../../../protocol/v1/status.ts'
+import { exitStatusOf } from '../../../src/client/task.ts'
 import type { ServiceDocument, Template } from '../../../src/workloads/spec.ts'
 import { routesOf } from '../../../src/workloads/traffic.ts'
 import type { TaskGroup } from '../placement/groups.ts'
@@ -163,7 +164,7 @@ export class ServiceWorkload implements Workload {
     const until_ms = nowMs + backoffMs(count)
     failures[task.index] = { version: task.version, count, until_ms, reason }
     const { task_id, index, version, agent_id, host } = task
-    const exit_code = exitCodeOf(status)
+    const exit_code = exitStatusOf(status)
     const failed = {
       ...{ task_id, index, version, agent_id, host, ended_ms: nowMs, reason },
       ...(exit_code !== undefined && { exit_code }),
@@ -246,14 +247,6 @@ function failureOf(
   if (reason === 'REASON_TASK_HEALTH_CHECK_STATUS_UPDATED')
     return `its health check failed${checkText(template)}`
   return state === 'TASK_FAILED' || state === 'TASK_ERROR' ? (message ?? state) : undefined
-}
-
-/** As a shell reports it. A status has no field for it, only the executor's message. */
-function exitCodeOf({ state, message = '' }: TaskStatus): number | undefined {
-  if (state === 'TASK_FINISHED') return 0
-  const [, code, signal] = /exited with status (\d+)|terminated by signal (\d+)/.exec(message) ?? []
-  if (signal !== undefined) return 128 + Number(signal)
-  return code === undefined ? undefined : Number(code)
 }
 
 /** Shown to users, because a typo in a health check looks like a broken program. */

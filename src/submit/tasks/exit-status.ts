@@ -1,18 +1,8 @@
 /** The exit code of `meseta run` for the end of a task. */
-import { exitStatusLabel, type TaskStatus } from '../../../protocol/v1/status.ts'
+
 import { exitCodes } from '../../base/command-error.ts'
+import { exitStatusOf } from '../../client/task.ts'
 import type { TaskProgress } from '../../framework/index.ts'
-
-/** Wait status of a process, as defined by POSIX. */
-const exitCodeMax = 255
-
-/** The exit code of the task's command, 128 + n for signal n; undefined if unknown. */
-export function exitStatusOf(status: TaskStatus | undefined): number | undefined {
-  const label = status?.labels?.labels?.find(({ key }) => key === exitStatusLabel)
-  if (label?.value === undefined || !/^\d{1,3}$/.test(label.value)) return undefined
-  const code = Number(label.value)
-  return code <= exitCodeMax ? code : undefined
-}
 
 /**
  * 0 if all finished, 5 if the rules refused them, and 1 if one of several failed. A single task

@@ -1,7 +1,9 @@
+import { TaskRow } from '../../../actors/gateway/mirror/tasks.ts'
 import { link, parseLocation } from '../../../actors/gateway/ui/location.ts'
 import { entryOf, pageOfRows, pageSize } from '../../../actors/gateway/ui/pagination.ts'
 import { groupByReason } from '../../../actors/gateway/ui/views/offer-reasons.ts'
 import { downsample } from '../../../actors/gateway/ui/views/overview.ts'
+import { taskView } from '../../../actors/gateway/ui/views/tasks.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
@@ -64,6 +66,27 @@ test('an entry of a map is created once', () => {
   entryOf(map, 'a', () => []).push('one')
   entryOf(map, 'a', () => []).push('two')
   assert.equal(map.get('a'), ['one', 'two'])
+})
+
+test('the page of a task in a group reads the sandbox of the task, not of its executor', () => {
+  const [task_id, container_id] = [{ value: 'web' }, { value: 'c', parent: { value: 'p' } }]
+  const ids = {
+    task_id,
+    executor_id: task_id,
+    framework_id: { value: 'f' },
+    agent_id: { value: 'a' },
+  }
+  const state = 'TASK_RUNNING'
+  const statuses = [{ task_id, state, container_status: { container_id } }]
+  const tasks = [new TaskRow({ name: 'web', ...ids, state, statuses }, 'active')]
+  const contents = {
+    tasks,
+    agents: new Map(),
+    frameworks: new Map(),
+    completedFrameworks: new Map(),
+  }
+  const view = taskView({ path: ['tasks', 'f', 'web'], query: new URLSearchParams() }, contents)
+  assert.is(view.sandbox, '/frameworks/f/executors/web/runs/latest/tasks/web')
 })
 
 test.run()

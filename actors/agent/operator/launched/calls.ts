@@ -12,8 +12,9 @@ import type { ContainerEnded, containerCalls } from '../../../../protocol/operat
 import { ok, type Result } from '../../../../protocol/result.ts'
 import type { ContainerId } from '../../../../protocol/v1/ids.ts'
 import type { Resource } from '../../../../protocol/v1/resources.ts'
-import { exitStatusLabel, isTerminal, type TaskStatus } from '../../../../protocol/v1/status.ts'
+import { isTerminal, type TaskStatus } from '../../../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../../../protocol/v1/task.ts'
+import { exitStatusOf } from '../../../../src/client/task.ts'
 import { withoutInput } from '../../../../src/containers/exec/input.ts'
 import { isPersistentVolume } from '../../../../src/resources/index.ts'
 import { type Context, type ProcessSignal, processSignals } from '../../../../src/runtime/index.ts'
@@ -279,10 +280,11 @@ function endOf(
   })
 }
 
-function endIn({ state, reason, message, limitation, labels }: TaskStatus): ContainerEnded {
-  const code = labels?.labels?.find(({ key }) => key === exitStatusLabel)?.value
+function endIn(status: TaskStatus): ContainerEnded {
+  const { state, reason, message, limitation } = status
+  const code = exitStatusOf(status)
   return {
-    ...(code !== undefined && { exit_status: Number(code) * 256 }),
+    ...(code !== undefined && { exit_status: code * 256 }),
     state,
     ...(reason !== undefined && { reason }),
     ...(limitation !== undefined && { limitation }),

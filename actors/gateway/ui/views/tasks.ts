@@ -1,6 +1,8 @@
 /** The list of tasks, and one task. */
-import { exitStatusLabel, isTerminal, type TaskState } from '../../../../protocol/v1/status.ts'
+
+import { isTerminal, type TaskState } from '../../../../protocol/v1/status.ts'
 import type { Task } from '../../../../protocol/v1/task.ts'
+import { containerStatusOf, exitStatusOf, sandboxPath } from '../../../../src/client/task.ts'
 import type { Fact } from '../../../../src/ui/fact.ts'
 import type { MissingView, Step, TasksView, TaskView } from '../../../../src/ui/view-models.ts'
 import type { Contents, TaskRow as MirrorRow } from '../../mirror/index.ts'
@@ -169,7 +171,7 @@ export function taskView(
           ).toString()
       return [{ name, value }]
     }),
-    sandbox: `/frameworks/${framework}/executors/${row.executor || id}/runs/latest`,
+    sandbox: sandboxPath(task),
     runs: runs
       .sort(orders.begun)
       .slice(0, runsShown)
@@ -177,27 +179,22 @@ export function taskView(
     ...withoutUndefined({
       role: task.resources?.find(({ allocation_info }) => allocation_info)?.allocation_info?.role,
       user: task.user,
-      container: row.state === 'TASK_RUNNING' ? containerOf(task)?.container_id : undefined,
+      container: row.state === 'TASK_RUNNING' ? containerStatusOf(task)?.container_id : undefined,
     }),
   }
-}
-
-function containerOf({ statuses = [] }: Task) {
-  return statuses.findLast(({ container_status }) => container_status)?.container_status
 }
 
 /** @param isWatched whether its agent is connected, so that its last status still holds */
 function factsOf(task: Task, isWatched: boolean): Fact[] {
   const { statuses = [], health_check, discovery, limits, executor_id } = task
   const last = statuses.at(-1)
-  const container = containerOf(task)
-  const exit = last?.labels?.labels?.find(({ key }) => key === exitStatusLabel)?.value
+  const container = containerStatusOf(task)
   const addresses = container?.network_infos?.flatMap(({ ip_addresses = [] }) =>
     ip_addresses.flatMap(({ ip_address }) => ip_address ?? []),
   )
   const healthy = isWatched ? 'yes' : 'unknown: its agent does not answer'
   const facts: Array<[string, string | undefined]> = [
-    ['Exit', exit],
+    ['Exit', exitStatusOf(last)?.toString()],
     ['Reason', last?.reason?.replace('REASON_', '').replaceAll('_', ' ').toLowerCase()],
     ['Executor', executor_id?.value],
     ['Container', container?.container_id?.value],

@@ -2,22 +2,24 @@
  * Runs tasks through the SDK and follows them: output, progress, time limit, Ctrl-C, exit code. At
  * the end the framework is always torn down, which kills all remaining tasks.
  */
+
 import { setTimeout as pause } from 'node:timers/promises'
 import { GetMaster } from '../../../../protocol/operator/index.ts'
 import { systemPorts } from '../../../adapters/index.ts'
 import { pinoLog } from '../../../adapters/system/pino-log.ts'
 import { systemClock } from '../../../adapters/system/system-clock.ts'
 import { exitCodes } from '../../../base/command-error.ts'
+import { exitStatusOf, sandboxPath } from '../../../client/task.ts'
 import { type ClusterClient, transportOf } from '../../../cluster/connection.ts'
 import { inputOf, type Typing, typeInto } from '../../../cluster/exec.ts'
-import { followFile, sandboxPath } from '../../../cluster/sandbox.ts'
+import { followFile } from '../../../cluster/sandbox.ts'
 import {
   CallError,
   connectScheduler,
   type TaskProgress,
   TaskRun,
 } from '../../../framework/index.ts'
-import { exitCodeOf, exitStatusOf } from '../../../submit/tasks/exit-status.ts'
+import { exitCodeOf } from '../../../submit/tasks/exit-status.ts'
 import { unableAgents } from '../../../submit/tasks/features.ts'
 import { frameworkError, frameworkOf, tornDown } from '../../../submit/tasks/framework.ts'
 import type { RunOptions } from '../../../submit/tasks/options.ts'

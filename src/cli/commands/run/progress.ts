@@ -1,6 +1,6 @@
 /** The progress of `meseta run`: a live line on a terminal, plain lines in a pipe. */
+import { exitStatusOf } from '../../../client/task.ts'
 import type { TaskProgress } from '../../../framework/index.ts'
-import { exitStatusOf } from '../../../submit/tasks/exit-status.ts'
 import { LiveLines } from '../../../terminal/live.ts'
 import { paintState } from '../../../terminal/states.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'

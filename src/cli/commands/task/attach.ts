@@ -1,14 +1,15 @@
 /** `meseta task attach`: connects to the input and output of a task's own command. */
+
 import Type from 'typebox'
 import { isTerminal } from '../../../../protocol/v1/status.ts'
 import type { Task } from '../../../../protocol/v1/task.ts'
 import { exitCodes } from '../../../base/command-error.ts'
 import { offsetOfLast } from '../../../client/sandbox-file.ts'
+import { exitStatusOf, sandboxPath } from '../../../client/task.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { inputOf, typeInto, windowInfo } from '../../../cluster/exec.ts'
-import { followCall, followFile, sandboxPath } from '../../../cluster/sandbox.ts'
+import { followCall, followFile } from '../../../cluster/sandbox.ts'
 import { containerOf, currentTask, findRunningTask } from '../../../cluster/tasks.ts'
-import { exitStatusOf } from '../../../submit/tasks/exit-status.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 

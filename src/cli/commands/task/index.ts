@@ -1,12 +1,13 @@
 /** `meseta task`: current and past tasks. */
+
 import Type from 'typebox'
 import { KillTask } from '../../../../protocol/operator/index.ts'
 import { enteredAt, isTerminal } from '../../../../protocol/v1/status.ts'
 import type { Task } from '../../../../protocol/v1/task.ts'
+import { exitStatusOf, sandboxPath } from '../../../client/task.ts'
 import { agentsOf } from '../../../cluster/agents.ts'
 import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
 import { idFilter, namesIn, resolveAllToEnd } from '../../../cluster/ids.ts'
-import { sandboxPath } from '../../../cluster/sandbox.ts'
 import {
   allTasks,
   candidatesOf,
@@ -21,7 +22,6 @@ import {
   watchSettings,
   yesSetting,
 } from '../../../settings/shared-settings.ts'
-import { exitStatusOf } from '../../../submit/tasks/exit-status.ts'
 import { amountsText } from '../../../terminal/amounts.ts'
 import {
   type Listing,

@@ -1,12 +1,14 @@
 /** `meseta task logs`: prints the output of tasks, and follows it. */
+
 import Type from 'typebox'
 import { isTerminal } from '../../../../protocol/v1/status.ts'
 import type { Task } from '../../../../protocol/v1/task.ts'
 import { CommandError, commandError } from '../../../base/command-error.ts'
 import { type FollowCall, offsetOfLast } from '../../../client/sandbox-file.ts'
+import { sandboxPath } from '../../../client/task.ts'
 import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
 import { idsIn, resolveId } from '../../../cluster/ids.ts'
-import { followCall, followFile, sandboxPath } from '../../../cluster/sandbox.ts'
+import { followCall, followFile } from '../../../cluster/sandbox.ts'
 import { allTasks, candidatesOf, currentTask, withRole } from '../../../cluster/tasks.ts'
 import { connectionSettings } from '../../../settings/shared-settings.ts'
 import { PrefixedLines } from '../../../terminal/prefixed-lines.ts'

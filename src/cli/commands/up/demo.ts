@@ -2,7 +2,9 @@
  * The framework of `meseta up --demo`: a dozen short commands, spread over the agents. It prints a
  * live table on a terminal, and lines in a pipe.
  */
+
 import type { MasterAgents } from '../../../../protocol/operator/index.ts'
+import { exitStatusOf } from '../../../client/task.ts'
 import {
   connectScheduler,
   type TaskProgress,
@@ -11,7 +13,7 @@ import {
 } from '../../../framework/index.ts'
 import { quantitiesOf, resources } from '../../../resources/index.ts'
 import type { Ports } from '../../../runtime/index.ts'
-import { exitCodeOf, exitStatusOf } from '../../../submit/tasks/exit-status.ts'
+import { exitCodeOf } from '../../../submit/tasks/exit-status.ts'
 import { callerName } from '../../../submit/tasks/framework.ts'
 import { renderTable } from '../../../terminal/listing.ts'
 import { LiveLines } from '../../../terminal/live.ts'

@@ -1,0 +1,28 @@
+/** The facts of a task that follow from its statuses. */
+import { exitStatusLabel, type TaskStatus } from '../../protocol/v1/status.ts'
+import type { Task } from '../../protocol/v1/task.ts'
+
+/** The path of a task's sandbox on its agent. A task of a group has one inside its executor's. */
+export function sandboxPath(
+  task: Pick<Task, 'framework_id' | 'executor_id' | 'task_id' | 'statuses'>,
+): string {
+  const { framework_id, executor_id, task_id } = task
+  // The executor of a plain command has the id of its task.
+  const executor = executor_id?.value ?? task_id.value
+  const whole = `/frameworks/${framework_id.value}/executors/${executor}/runs/latest`
+  return containerStatusOf(task)?.container_id?.parent ? `${whole}/tasks/${task_id.value}` : whole
+}
+
+/** The last report that names the task's container. */
+export function containerStatusOf({
+  statuses = [],
+}: Pick<Task, 'statuses'>): TaskStatus['container_status'] {
+  return statuses.findLast(({ container_status }) => container_status?.container_id)
+    ?.container_status
+}
+
+/** The exit code of the task's command, 128 + n for signal n; undefined if unknown. */
+export function exitStatusOf(status: TaskStatus | undefined): number | undefined {
+  const text = status?.labels?.labels?.find(({ key }) => key === exitStatusLabel)?.value ?? ''
+  return /^\d{1,3}$/.test(text) && Number(text) <= 255 ? Number(text) : undefined
+}
