@@ -19,7 +19,7 @@ import {
   idProblem,
   TaskId,
 } from './v1/ids.ts'
-import { type CheckStatusInfo, type TaskState, TaskStatus } from './v1/status.ts'
+import { type CheckStatusInfo, TaskStatus } from './v1/status.ts'
 import { TaskGroupInfo, TaskInfo } from './v1/task.ts'
 
 // --- Calls ---
@@ -103,9 +103,6 @@ function callProblem(call: Call): string | undefined {
   return undefined
 }
 
-/** They describe what a master knows of a task, not the task itself. */
-const statesOfMasters = new Set<TaskState>(['TASK_STAGING', 'TASK_UNREACHABLE', 'TASK_UNKNOWN'])
-
 /** Why an executor may not report this status. `source` has no safe default, so it is required. */
 function statusProblem(status: TaskStatus, executor: ExecutorId): string | undefined {
   if (status.uuid?.length !== 16) return 'uuid: must have 16 bytes'
@@ -113,7 +110,9 @@ function statusProblem(status: TaskStatus, executor: ExecutorId): string | undef
     return 'executor_id: must be the executor that sends this, or absent'
   }
   if (status.source !== 'SOURCE_EXECUTOR') return 'source: must be SOURCE_EXECUTOR'
-  if (statesOfMasters.has(status.state)) return `state: must not be ${status.state}`
+  // The master does not count the resources of an unreachable task, so it would run beyond its role's quota.
+  if (status.state === 'TASK_STAGING' || status.state === 'TASK_UNREACHABLE')
+    return `state: must not be ${status.state}`
   const taskProblem = idProblem(status.task_id.value)
   if (taskProblem) return `task_id.value: ${taskProblem}`
   if (depthOf(status.container_status?.container_id) > NESTING_MAX) {

@@ -42,12 +42,18 @@ const fails = async () => {
   throw new Error('no database')
 }
 
-test('an async handler or hook crashes its actor, with advice', async () => {
-  assert.match(await endOf(tableWith(fails)), /handler of GO is async.*cx\.job/)
-  assert.match(await endOf(chartWith({}, { GO: fails })), /handler of GO is async/)
+test('an async handler or hook that throws crashes only its actor', async () => {
+  assert.match(await endOf(tableWith(fails)), 'no database')
+  assert.match(await endOf(chartWith({}, { GO: fails })), 'no database')
   const monitors = (_state, _body, cx) => cx.monitor(pid('nobody', 'a'))
   for (const hook of ['admits', 'settled', 'down'])
-    assert.match(await endOf(tableWith(monitors, { [hook]: fails })), `${hook} is async`)
+    assert.match(await endOf(tableWith(monitors, { [hook]: fails })), 'no database')
+})
+
+test('an async handler that does not throw runs like any other', async () => {
+  const calls = []
+  assert.is(await endOf(tableWith(async () => void calls.push('GO'))), 'it lives')
+  assert.equal(calls, ['GO'])
 })
 
 test('a promise that other code of the actor returns crashes it only by rejecting', async () => {

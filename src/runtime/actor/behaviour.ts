@@ -143,15 +143,16 @@ export function table<S, const Ms extends readonly Message[], A = undefined>(
   options: TableOptions<S, Ms, A>,
 ): Behaviour<A> {
   const dispatch = dispatcher<S>(options)
-  const init = synchronous('init', options.init).bind(options)
-  const logic: ActorLogic<TableSnapshot<S>, Envelope | XStateEvent, { cx: Context; args: A }> = {
+  const logic: ActorLogic<TableSnapshot<S>, Envelope | XStateEvent, { cx: RuntimeContext; args: A }> = {
     getInitialSnapshot: (_scope, { cx, args }) => {
-      requireOwnNode(options.label, (cx as RuntimeContext).version)
+      requireOwnNode(options.label, cx.version)
+      const state = options.init(args, cx)
+      cx.watch(state)
       return {
         status: 'active',
         output: undefined,
         error: undefined,
-        context: { state: init(args, cx), cx },
+        context: { state, cx },
       } as TableSnapshot<S>
     },
     transition(snapshot, event) {
@@ -196,8 +197,7 @@ export function behaviourOf<S, A>(
   logic: Behaviour<A>['logic'],
   stateOf: (snapshot: unknown) => S,
 ): Behaviour<A> {
-  const terminate = synchronous('terminate', options.terminate)
-  const settled = synchronous('settled', options.settled)
+  const { terminate, settled } = options
   return {
     label: options.label,
     logic,
@@ -213,21 +213,17 @@ type AnyHandler<S> = (state: S, body: unknown, cx: Context) => unknown
 /** The function returns whether the envelope was taken. */
 export function dispatcher<S>(options: Common<S>) {
   // Without prototype, so that a message called `constructor` finds nothing.
-  const handlers: Record<string, AnyHandler<S>> = Object.create(null)
-  for (const [name, handler] of Object.entries(options.handlers))
-    handlers[name] = synchronous(`the handler of ${name}`, handler)
+  const handlers: Record<string, AnyHandler<S>> = Object.assign(Object.create(null), options.handlers)
   const declared = new Map(options.messages.map((message) => [message.name, message]))
-  const admits = synchronous('admits', options.admits)?.bind(options)
-  const exited = synchronous('exited', options.exited)?.bind(options)
-  const down = synchronous('down', options.down)?.bind(options)
-  const stopping = synchronous('stopping', options.stopping)?.bind(options)
   return (state: S, envelope: Envelope, cx: RuntimeContext): boolean => {
     const { type: name } = envelope
     const handler = handlers[name]
     if (handler !== undefined) {
       if (envelope.remote && !isValid(envelope, declared.get(name), cx)) return true
       const { body } = envelope
-      if (admits?.(state, { name, body }, cx) !== false) cx.watch(handler(state, body, cx))
+      const admitted = options.admits?.(state, { name, body }, cx)
+      cx.watch(admitted)
+      if (admitted !== false) cx.watch(handler(state, body, cx))
       return true
     }
     switch (name) {
@@ -235,13 +231,13 @@ export function dispatcher<S>(options: Common<S>) {
         cx.watch((envelope.body as () => unknown)())
         return true
       case EXIT:
-        cx.watch(exited?.(state, envelope.body as ExitNotice, cx))
-        return exited !== undefined
+        cx.watch(options.exited?.(state, envelope.body as ExitNotice, cx))
+        return options.exited !== undefined
       case DOWN:
-        cx.watch(down?.(state, envelope.body as DownNotice, cx))
-        return down !== undefined
+        cx.watch(options.down?.(state, envelope.body as DownNotice, cx))
+        return options.down !== undefined
       case STOPPING:
-        cx.watch(stopping?.(state, cx))
+        cx.watch(options.stopping?.(state, cx))
         return true
       default:
         return false
@@ -264,16 +260,4 @@ export function isValid(
   }
   cx.unhandled(envelope, 'INVALID_MESSAGE', wrong)
   return false
-}
-
-/** Replaces an async function with one that throws: after an `await`, it would act outside of its turn. */
-export function synchronous<F extends ((...args: never[]) => unknown) | undefined>(
-  name: string,
-  run: F,
-): F {
-  if (Object.prototype.toString.call(run) !== '[object AsyncFunction]') return run
-  const refuse = (): unknown => {
-    throw new TypeError(`${name} is async, but must not wait: use cx.job(start, then)`)
-  }
-  return refuse as F
 }

@@ -10,7 +10,6 @@ import {
   isValid,
   type NoPromise,
   type RuntimeContext,
-  synchronous,
 } from './behaviour.ts'
 import type { Context } from './context.ts'
 import { isEnvelope } from './envelope.ts'
@@ -63,7 +62,6 @@ export function statechart<S, const Ms extends readonly Message[], A = undefined
     )
   }
   const dispatch = dispatcher<S>(options)
-  const refused = synchronous('refused', options.refused)?.bind(options)
   const declared = new Map(options.messages.map((message) => [message.name, message]))
   const maxIterations = machine.options?.maxIterations ?? Number.POSITIVE_INFINITY
   const stepsMax = Number.isFinite(maxIterations) ? Math.max(STEPS_MAX, maxIterations) : STEPS_MAX
@@ -80,7 +78,7 @@ export function statechart<S, const Ms extends readonly Message[], A = undefined
     const state = stateOf<S>(snapshot)
     const message = declared.get(event.type)
     if (message !== undefined && !accepted(snapshot).has(event.type)) {
-      if (refused) cx.watch(refused(state, event.type, cx))
+      if (options.refused) cx.watch(options.refused(state, event.type, cx))
       else cx.unhandled(event, 'NOT_ACCEPTED')
       return snapshot
     }

@@ -202,6 +202,7 @@ test('a status that an executor may not report is refused with the reason', () =
     [{ source: undefined }, 'source: must be SOURCE_EXECUTOR'],
     [{ source: 'SOURCE_AGENT' }, 'source: must be SOURCE_EXECUTOR'],
     [{ state: 'TASK_STAGING' }, 'state: must not be TASK_STAGING'],
+    [{ state: 'TASK_UNREACHABLE' }, 'state: must not be TASK_UNREACHABLE'],
     [{ executor_id: id('other') }, 'executor_id: must be the executor that sends this, or absent'],
     [{ task_id: id('a/b') }, 'task_id.value: must not contain'],
     [{ check_status: {} }, 'check_status.type: must be one of COMMAND, HTTP, TCP'],
