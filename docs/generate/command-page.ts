@@ -1,44 +1,13 @@
 /** Generates the command reference from the help texts: an overview, and a page for each group. */
 import { Command, Option } from 'commander'
 import { addOptions, describe } from '../../src/cli/options/command.ts'
-import { allCommands, buildProgram } from '../../src/cli/program.ts'
+import { allCommands, buildProgram, commandGroups } from '../../src/cli/program.ts'
 import { builtInModules, loadModule } from '../../src/host/node/modules.ts'
 import { section } from '../../src/settings/settings.ts'
 import { systemTerminal } from '../../src/terminal/terminal.ts'
 import type { Page } from './index.ts'
 
 const width = 100
-
-/** The page of a group is `commands/NAME.md`. */
-const groups = [
-  { name: 'cluster', title: 'Starting a cluster', commands: ['up', 'start', 'wait'] },
-  {
-    name: 'hosts',
-    title: 'Servers and hosts',
-    commands: ['init', 'join', 'join-token', 'server', 'daemon'],
-  },
-  { name: 'services', title: 'Services', commands: ['service', 'apply', 'plan', 'remove'] },
-  { name: 'jobs', title: 'Jobs', commands: ['job', 'queue'] },
-  { name: 'spark', title: 'Spark', commands: ['spark'] },
-  { name: 'tasks', title: 'Tasks and containers', commands: ['run', 'mpi', 'task', 'container'] },
-  { name: 'agents', title: 'Agents and maintenance', commands: ['agent', 'maintenance'] },
-  { name: 'frameworks', title: 'Frameworks and offers', commands: ['framework', 'offer'] },
-  {
-    name: 'resources',
-    title: 'Sharing resources',
-    commands: ['role', 'quota', 'weight', 'reservation', 'volume'],
-  },
-  { name: 'teams', title: 'Teams and rules', commands: ['team', 'acl'] },
-  { name: 'security', title: 'Security', commands: ['security', 'secret'] },
-  { name: 'data', title: 'Replicated data', commands: ['backup', 'registry', 'log', 'store'] },
-  {
-    name: 'diagnostics',
-    title: 'Status and diagnostics',
-    commands: ['status', 'top', 'events', 'leader', 'node', 'actor', 'doctor', 'debug'],
-  },
-  { name: 'bench', title: 'Benchmarks', commands: ['bench'] },
-  { name: 'shell', title: 'Completion and version', commands: ['completion', 'version'] },
-]
 
 /** A command without subcommands. */
 interface Entry {
@@ -52,16 +21,11 @@ interface Entry {
 /** `command.md` and the pages in `commands/`. */
 export async function commandPages(): Promise<Page[]> {
   const { entries, sharedHelp } = await readHelp()
-  const missing = entries.find(
-    (entry) => !groups.some(({ commands }) => commands.includes(firstWord(entry))),
-  )
-  if (missing)
-    throw new Error(`add "${firstWord(missing)}" to a group in docs/generate/command-page.ts`)
-  const filled = groups.map(({ name, title, commands }) => ({
+  const filled = commandGroups.map(({ name, title, commands }) => ({
     path: `commands/${name}.md`,
     title,
-    commands,
-    entries: commands.flatMap((word) => entries.filter((entry) => firstWord(entry) === word)),
+    commands: Object.keys(commands),
+    entries: entries.filter((entry) => firstWord(entry) in commands),
   }))
   const contents = filled.map(({ path, title, commands, entries }) => {
     const links = commands.map((word) => {

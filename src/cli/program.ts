@@ -4,59 +4,129 @@ import { version } from '../version.ts'
 import type { Catalog } from './catalog.ts'
 import { type CliCommand, type Host, takeSharedOptions } from './options/command.ts'
 
-/** In the order of the help. Loading all of them takes longer than most of them run. */
-const commands: Readonly<Record<string, () => Promise<CliCommand>>> = {
-  up: async () => (await import('./commands/up/index.ts')).upCommand,
-  init: async () => (await import('./commands/init.ts')).initCommand,
-  join: async () => (await import('./commands/join.ts')).joinCommand,
-  'join-token': async () => (await import('./commands/join-token.ts')).joinTokenCommand,
-  server: async () => (await import('./commands/server.ts')).serverCommand,
-  daemon: async () => (await import('./commands/daemon.ts')).daemonCommand,
-  start: async () => (await import('./commands/start/index.ts')).startCommand,
-  run: async () => (await import('./commands/run/index.ts')).runCommand,
-  service: async () => (await import('./commands/service/index.ts')).serviceCommand,
-  job: async () => (await import('./commands/job/index.ts')).jobCommand,
-  queue: async () => (await import('./commands/queue.ts')).queueCommand,
-  mpi: async () => (await import('./commands/mpi/index.ts')).mpiCommand,
-  spark: async () => (await import('./commands/spark/index.ts')).sparkCommand,
-  apply: async () => (await import('./commands/apply.ts')).applyCommand,
-  plan: async () => (await import('./commands/apply.ts')).planCommand,
-  secret: async () => (await import('./commands/secret.ts')).secretCommand,
-  remove: async () => (await import('./commands/remove.ts')).removeCommand,
-  status: async () => (await import('./commands/status.ts')).statusCommand,
-  top: async () => (await import('./commands/top.ts')).topCommand,
-  events: async () => (await import('./commands/events.ts')).eventsCommand,
-  agent: async () => (await import('./commands/agent/index.ts')).agentCommand,
-  framework: async () => (await import('./commands/framework.ts')).frameworkCommand,
-  task: async () => (await import('./commands/task/index.ts')).taskCommand,
-  container: async () => (await import('./commands/container.ts')).containerCommand,
-  offer: async () => (await import('./commands/offer/index.ts')).offerCommand,
-  team: async () => (await import('./commands/team/index.ts')).teamCommand,
-  acl: async () => (await import('./commands/acl.ts')).aclCommand,
-  role: async () => (await import('./commands/role.ts')).roleCommand,
-  reservation: async () => (await import('./commands/reservation.ts')).reservationCommand,
-  volume: async () => (await import('./commands/volume.ts')).volumeCommand,
-  quota: async () => (await import('./commands/quota.ts')).quotaCommand,
-  weight: async () => (await import('./commands/weight.ts')).weightCommand,
-  maintenance: async () => (await import('./commands/maintenance.ts')).maintenanceCommand,
-  node: async () => (await import('./commands/node.ts')).nodeCommand,
-  actor: async () => (await import('./commands/actor.ts')).actorCommand,
-  leader: async () => (await import('./commands/leader.ts')).leaderCommand,
-  log: async () => (await import('./commands/log.ts')).logCommand,
-  backup: async () => (await import('./commands/backup.ts')).backupCommand,
-  registry: async () => (await import('./commands/registry.ts')).registryCommand,
-  store: async () => (await import('./commands/store.ts')).storeCommand,
-  security: async () => (await import('./commands/security/index.ts')).securityCommand,
-  wait: async () => (await import('./commands/wait.ts')).waitCommand,
-  doctor: async () => (await import('./commands/doctor.ts')).doctorCommand,
-  debug: async () => (await import('./commands/debug.ts')).debugCommand,
-  bench: async () => (await import('./commands/bench/index.ts')).benchCommand,
-  completion: async () => (await import('./commands/completion.ts')).completionCommand,
-  version: async () => (await import('./commands/version.ts')).versionCommand,
+/** Commands that people use for one purpose. The manual has a page for each group, `NAME.md`. */
+export interface CommandGroup {
+  readonly name: string
+  readonly title: string
+  /** Loading all commands takes longer than most of them run. */
+  readonly commands: Readonly<Record<string, () => Promise<CliCommand>>>
 }
 
+/** In the order of the help. */
+export const commandGroups: readonly CommandGroup[] = [
+  {
+    name: 'common',
+    title: 'Common commands',
+    commands: {
+      up: async () => (await import('./commands/up/index.ts')).upCommand,
+      run: async () => (await import('./commands/run/index.ts')).runCommand,
+      apply: async () => (await import('./commands/apply.ts')).applyCommand,
+      status: async () => (await import('./commands/status.ts')).statusCommand,
+      doctor: async () => (await import('./commands/doctor.ts')).doctorCommand,
+    },
+  },
+  {
+    name: 'services',
+    title: 'Services and jobs',
+    commands: {
+      service: async () => (await import('./commands/service/index.ts')).serviceCommand,
+      job: async () => (await import('./commands/job/index.ts')).jobCommand,
+      plan: async () => (await import('./commands/apply.ts')).planCommand,
+      remove: async () => (await import('./commands/remove.ts')).removeCommand,
+      queue: async () => (await import('./commands/queue.ts')).queueCommand,
+      secret: async () => (await import('./commands/secret.ts')).secretCommand,
+    },
+  },
+  {
+    name: 'tasks',
+    title: 'Tasks and containers',
+    commands: {
+      task: async () => (await import('./commands/task/index.ts')).taskCommand,
+      top: async () => (await import('./commands/top.ts')).topCommand,
+      container: async () => (await import('./commands/container.ts')).containerCommand,
+    },
+  },
+  {
+    name: 'engines',
+    title: 'Spark and MPI',
+    commands: {
+      spark: async () => (await import('./commands/spark/index.ts')).sparkCommand,
+      mpi: async () => (await import('./commands/mpi/index.ts')).mpiCommand,
+    },
+  },
+  {
+    name: 'hosts',
+    title: 'Servers and hosts',
+    commands: {
+      init: async () => (await import('./commands/init.ts')).initCommand,
+      join: async () => (await import('./commands/join.ts')).joinCommand,
+      'join-token': async () => (await import('./commands/join-token.ts')).joinTokenCommand,
+      server: async () => (await import('./commands/server.ts')).serverCommand,
+      agent: async () => (await import('./commands/agent/index.ts')).agentCommand,
+      maintenance: async () => (await import('./commands/maintenance.ts')).maintenanceCommand,
+      daemon: async () => (await import('./commands/daemon.ts')).daemonCommand,
+    },
+  },
+  {
+    name: 'teams',
+    title: 'Teams and access',
+    commands: {
+      team: async () => (await import('./commands/team/index.ts')).teamCommand,
+      acl: async () => (await import('./commands/acl.ts')).aclCommand,
+      security: async () => (await import('./commands/security/index.ts')).securityCommand,
+    },
+  },
+  {
+    name: 'resources',
+    title: 'Sharing resources',
+    commands: {
+      role: async () => (await import('./commands/role.ts')).roleCommand,
+      quota: async () => (await import('./commands/quota.ts')).quotaCommand,
+      weight: async () => (await import('./commands/weight.ts')).weightCommand,
+      reservation: async () => (await import('./commands/reservation.ts')).reservationCommand,
+      volume: async () => (await import('./commands/volume.ts')).volumeCommand,
+    },
+  },
+  {
+    name: 'frameworks',
+    title: 'Actors and frameworks',
+    commands: {
+      start: async () => (await import('./commands/start/index.ts')).startCommand,
+      node: async () => (await import('./commands/node.ts')).nodeCommand,
+      actor: async () => (await import('./commands/actor.ts')).actorCommand,
+      framework: async () => (await import('./commands/framework.ts')).frameworkCommand,
+      offer: async () => (await import('./commands/offer/index.ts')).offerCommand,
+      bench: async () => (await import('./commands/bench/index.ts')).benchCommand,
+    },
+  },
+  {
+    name: 'data',
+    title: 'Backups and replicated data',
+    commands: {
+      backup: async () => (await import('./commands/backup.ts')).backupCommand,
+      registry: async () => (await import('./commands/registry.ts')).registryCommand,
+      log: async () => (await import('./commands/log.ts')).logCommand,
+      store: async () => (await import('./commands/store.ts')).storeCommand,
+    },
+  },
+  {
+    name: 'diagnostics',
+    title: 'Diagnostics and scripts',
+    commands: {
+      events: async () => (await import('./commands/events.ts')).eventsCommand,
+      leader: async () => (await import('./commands/leader.ts')).leaderCommand,
+      wait: async () => (await import('./commands/wait.ts')).waitCommand,
+      debug: async () => (await import('./commands/debug.ts')).debugCommand,
+      completion: async () => (await import('./commands/completion.ts')).completionCommand,
+      version: async () => (await import('./commands/version.ts')).versionCommand,
+    },
+  },
+]
+
+const commands = new Map(commandGroups.flatMap((group) => Object.entries(group.commands)))
+
 export function allCommands(): Promise<readonly CliCommand[]> {
-  return Promise.all(Object.values(commands).map((load) => load()))
+  return Promise.all([...commands.values()].map((load) => load()))
 }
 
 /**
@@ -71,9 +141,8 @@ export async function commandsFor(
   if (catalog === undefined) return allCommands()
   if (argv.length === 1 && ['--help', '-h', 'help', '--version', '-V'].includes(name))
     return catalog.commands.map(listedOnly)
-  return Object.hasOwn(commands, name) && name !== 'completion'
-    ? [await commands[name]!()]
-    : allCommands()
+  const load = name === 'completion' ? undefined : commands.get(name)
+  return load === undefined ? allCommands() : [await load()]
 }
 
 function listedOnly({ term, summary }: Catalog['commands'][number]): CliCommand {
@@ -136,7 +205,13 @@ export function buildProgram(
   const whole: Host = { ...host, sections: () => sections, allSections }
   takeSharedOptions(program, whole)
   for (const each of commands) each.attach(program, whole)
-  return program
+  for (const each of program.commands) each.helpGroup(headingOf(each.name()))
+  // Commander's own command joins the last group.
+  return program.commandsGroup(headingOf('version')).helpCommand(true)
+}
+
+function headingOf(name: string): string {
+  return `${commandGroups.find((group) => name in group.commands)?.title ?? 'Commands'}:`
 }
 
 /** `run [options] [command...]`; options that the help does not show do not count. */

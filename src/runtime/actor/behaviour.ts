@@ -143,7 +143,11 @@ export function table<S, const Ms extends readonly Message[], A = undefined>(
   options: TableOptions<S, Ms, A>,
 ): Behaviour<A> {
   const dispatch = dispatcher<S>(options)
-  const logic: ActorLogic<TableSnapshot<S>, Envelope | XStateEvent, { cx: RuntimeContext; args: A }> = {
+  const logic: ActorLogic<
+    TableSnapshot<S>,
+    Envelope | XStateEvent,
+    { cx: RuntimeContext; args: A }
+  > = {
     getInitialSnapshot: (_scope, { cx, args }) => {
       requireOwnNode(options.label, cx.version)
       const state = options.init(args, cx)
@@ -213,7 +217,10 @@ type AnyHandler<S> = (state: S, body: unknown, cx: Context) => unknown
 /** The function returns whether the envelope was taken. */
 export function dispatcher<S>(options: Common<S>) {
   // Without prototype, so that a message called `constructor` finds nothing.
-  const handlers: Record<string, AnyHandler<S>> = Object.assign(Object.create(null), options.handlers)
+  const handlers: Record<string, AnyHandler<S>> = Object.assign(
+    Object.create(null),
+    options.handlers,
+  )
   const declared = new Map(options.messages.map((message) => [message.name, message]))
   return (state: S, envelope: Envelope, cx: RuntimeContext): boolean => {
     const { type: name } = envelope
