@@ -69,7 +69,7 @@ for (const role of ['', 'red/']) {
 
     const [first, ...behind] = await queue()
     assert.equal([first.position, first.name, first.waiting], [1, 'large', 8])
-    assert.match(first.reason, 'keeps what comes free until all 8 tasks fit')
+    assert.match(first.reason, 'holds free resources until all 8 tasks fit')
     assert.is(Math.round(first.starts_by - (await last('long')).begun), 60)
     assert.equal(
       behind.map(({ name }) => name),

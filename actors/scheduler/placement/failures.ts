@@ -89,7 +89,7 @@ export function explainQuota(
 function holdText({ waiter: { group }, forecast }: Hold): string {
   if (forecast.agents.size === 0) return 'is next, when its role is far enough below its quota'
   const goal = group.together ? `all ${group.pending.length} tasks fit` : 'a task fits'
-  return `is next, and keeps what comes free until ${goal}`
+  return `is next, and holds free resources until ${goal}`
 }
 
 function behindText({ waiter: { group, workload }, forecast }: Hold, name: string): string {
