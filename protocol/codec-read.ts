@@ -1,4 +1,7 @@
-/** Reads MessagePack with msgpackr, which has no limits of its own and accepts extension types. */
+/**
+ * Reads MessagePack with msgpackr, which has no limits of its own and accepts extension types. Even with
+ * the scan before it, a decoder of our own is not measurably faster end to end.
+ */
 import { type Options, Unpackr } from 'msgpackr'
 import type { DecodeLimits } from './codec.ts'
 import { scanMessagePack } from './codec-scan.ts'

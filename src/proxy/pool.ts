@@ -1,6 +1,7 @@
 /**
  * The reusable connections to one instance. This replaces only the bookkeeping of Node's agent,
  * which copies all options and builds the name of the address several times for each request.
+ * That gains a quarter in the benchmark `proxy`.
  */
 import { Agent, type ClientRequest } from 'node:http'
 import { Socket } from 'node:net'

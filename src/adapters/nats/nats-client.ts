@@ -6,7 +6,8 @@
  * brokers, waits for a frozen broker to accept unsent data, and stops reconnecting for an hour if the clock
  * is set back by one. It also does not tell how many bytes wait to be sent. No option changes this, so the
  * client extends the class behind the library's `connect`, whose version is therefore pinned. nats-socket.ts
- * opens the socket; the library logs in, pings, reconnects, and writes and parses all messages.
+ * opens the socket; the library logs in, pings, reconnects, and writes and parses all messages. Framing
+ * them ourselves gains too little end to end.
  */
 import { isIP } from 'node:net'
 import {

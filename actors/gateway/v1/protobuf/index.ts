@@ -1,6 +1,7 @@
 /**
  * Mesos' v1 documents in protobuf. In the program they are the same plain objects as in JSON, with
  * bytes as `Uint8Array`. Undeclared fields are left out, so that no client receives Meseta's own.
+ * The library reads and writes the bytes, because code of our own is no faster end to end.
  */
 import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { err, ok, type Result } from '../../../../protocol/result.ts'
