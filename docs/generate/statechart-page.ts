@@ -38,7 +38,7 @@ event when the life cycle must move on. An actor that crashes has no state for t
 `
   const sections = charts.map(
     ([title, file, machine]) =>
-      `## ${title}\n\n[${file}](../../${file})\n\n\`\`\`mermaid\n${diagram(machine.root)}\n\`\`\`\n`,
+      `## ${title}\n\n\`${file}\`\n\n\`\`\`mermaid\n${diagram(machine.root)}\n\`\`\`\n`,
   )
   return [head, ...sections].join('\n')
 }

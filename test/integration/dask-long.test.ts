@@ -1,11 +1,30 @@
-/** The Dask cluster of docs/run/parallel.md, as the page has it but for the number of workers. */
+/** Debian's Dask as two services, with a fixed number of workers. */
 import { existsSync } from 'node:fs'
 import { hostsProblem } from '../support/hosts/index.ts'
-import { exampleOf, upOnHost } from '../support/hosts/up.ts'
+import { upOnHost } from '../support/hosts/up.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('Dask as services')
 const host = upOnHost(test, '--agents 2 --resources "cpus:4;mem:4096"')
+
+const document = `
+[service.dask-scheduler]
+command = 'exec dask-scheduler --port "$PORT" --no-dashboard'
+cpus = 0.5
+mem = "512MB"
+ports = { dask = { service = 8786 } }
+
+[service.dask-worker]
+command = '''
+exec dask-worker tcp://dask-scheduler:8786 --host "$MESETA_IP" --worker-port "$PORT" --no-nanny --no-dashboard \\
+  --nthreads "$MESETA_CPUS" --memory-limit "\${MESETA_MEM}MiB" --local-directory . --death-timeout 60
+'''
+count = 2
+cpus = 1
+mem = "768MB"
+ports = ["worker"]
+after = ["dask-scheduler"]
+`
 
 /** Tells when all workers are there, and then the sum of forty squares. */
 const client = `
@@ -24,7 +43,6 @@ print(sum(client.gather(squares)))
 const run = hostsProblem() === undefined && existsSync('/usr/bin/dask-scheduler') ? test : test.skip
 
 run('a worker is lost, and its work is done by others', { timeoutMs: 400_000 }, async () => {
-  const document = exampleOf('run/parallel.md', 'dask-scheduler').replace('count = 4', 'count = 2')
   await host().write('/root/dask.toml', document)
   await host().run('meseta apply -f dask.toml')
   await host().run('until meseta service info dask-worker -o name | grep .; do sleep 2; done')

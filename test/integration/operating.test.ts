@@ -1,4 +1,4 @@
-/** The broker configuration in docs/operate/brokers.md, started as it stands there. */
+/** The broker configuration in docs/operate/operating.md, started as it stands there. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -11,7 +11,7 @@ import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('operating guide')
-const guide = resolve(import.meta.dirname, '..', '..', 'docs', 'operate', 'brokers.md')
+const guide = resolve(import.meta.dirname, '..', '..', 'docs', 'operate', 'operating.md')
 const directory = temporaryDirectory('operating')
 const passwords = { MESETA_PASSWORD: 'all', SHOP_PASSWORD: 'se:cret', WATCHER_PASSWORD: 'see' }
 const servers: ChildProcess[] = []

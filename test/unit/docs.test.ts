@@ -1,29 +1,34 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { scheduler } from '../../protocol/index.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('docs')
 const root = resolve(import.meta.dirname, '..', '..')
-const pages = [
-  'README.md',
-  'benchmarks/README.md',
-  ...readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.md'))
-    .map((name) => `docs/${name}`),
-]
+const manual = filesIn('docs').filter((path) => path.endsWith('.md'))
+const code = ['protocol', 'src', 'actors', 'examples', 'benchmarks'].flatMap(filesIn)
+const pages = ['README.md', ...manual, ...code.filter((path) => path.endsWith('.md'))]
+
+function filesIn(folder: string): string[] {
+  return readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
+    .map((name) => join(folder, name))
+    .filter((path) => statSync(join(root, path)).isFile())
+}
+
+function read(path: string): string {
+  return readFileSync(join(root, path), 'utf8')
+}
 
 /** The fenced blocks of one language. */
 function blocks(page: string, language: string): string[] {
-  const text = readFileSync(join(root, page), 'utf8')
-  return [...text.matchAll(/^```([^\n]*)\n(.*?)^```/gms)]
+  return [...read(page).matchAll(/^```([^\n]*)\n(.*?)^```/gms)]
     .filter(([, tag]) => tag === language)
     .map(([, , body]) => body ?? '')
 }
 
 /** The page without its fenced blocks. */
 function prose(page: string): string {
-  return readFileSync(join(root, page), 'utf8').replaceAll(/^ *```.*?^ *```/gms, '')
+  return read(page).replaceAll(/^ *```.*?^ *```/gms, '')
 }
 
 /** The targets of the page's links within the repository. */
@@ -80,12 +85,27 @@ test('every link leads to a file, and to a heading in it', () => {
   assert.equal(broken, [])
 })
 
-test('the README lists every page of the manual', () => {
-  const listed = links('README.md').map(({ path }) => path)
+test('the index lists every page of the manual', () => {
+  const listed = ['docs/README.md', ...links('docs/README.md').map(({ path }) => path)]
+  // The command reference lists its own pages.
+  listed.push(
+    ...links('docs/reference/command.md')
+      .map(({ path }) => path)
+      .filter((path) => path.includes('/commands/')),
+  )
   assert.equal(
-    pages.filter(
-      (page) => /^docs\/(?!internals|reference\/commands)/.test(page) && !listed.includes(page),
-    ),
+    manual.filter((page) => !listed.includes(page)),
+    [],
+  )
+})
+
+test('every page that the source, an example or another page names exists', () => {
+  const named = [...code, ...pages].flatMap((file) =>
+    [...read(file).matchAll(/\bdocs\/[\w/-]+\.md\b/g)].map(([page]) => ({ file, page })),
+  )
+  assert.ok(named.length > 50, 'the source names pages')
+  assert.equal(
+    named.filter(({ page }) => !manual.includes(page)),
     [],
   )
 })
@@ -104,18 +124,16 @@ test('every row of a table has as many cells as its head, because Markdown drops
   assert.equal(broken, [])
 })
 
-test('every folder and example named on a page exists', () => {
-  for (const page of pages) {
-    const text = readFileSync(join(root, page), 'utf8')
-    for (const [, path = ''] of text.matchAll(
-      /`((?:examples|benchmarks|src|actors|protocol)\/[\w./-]*)`/g,
-    )) {
-      assert.not.throws(
-        () => readdirSync(join(root, path.endsWith('/') ? path : join(path, '..'))),
-        `${page} names ${path}`,
+test('every file and folder of the source that a page names exists', () => {
+  const missing = pages.flatMap((page) =>
+    [...read(page).matchAll(/`((?:examples|benchmarks|src|actors|protocol|test)\/[\w./-]*)`/g)]
+      .filter(
+        ([, path = '']) =>
+          ![root, join(root, page, '..')].some((from) => existsSync(join(from, path))),
       )
-    }
-  }
+      .map(([, path]) => `${page} names ${path}`),
+  )
+  assert.equal(missing, [])
 })
 
 test.run()

@@ -243,7 +243,7 @@ export class Cluster {
     this.say('the cluster is up')
   }
 
-  /** A cluster without logins, as in "A cluster by hand" of docs/operate/operating.md. */
+  /** A cluster without logins, as in docs/operate/operating.md. */
   async #open(settings: string): Promise<void> {
     const { server, agents } = this
     const gateway = section('gateway', { listen: '0.0.0.0:5050', allowed_hosts: server.name })
