@@ -41,18 +41,22 @@ async function leader(): Promise<string | undefined> {
 
 test('the log of the masters is shown, with the leader as its writer', slow, async () => {
   await cluster().replicasVoting()
-  // A quorum has granted the lease; the others do so with its next renewals.
+  // A replica that has made a higher promise to a losing candidate grants nothing in this term.
   await until(
     async () => {
-      const holder = await leader()
-      assert.ok(holder, 'there is a leader')
+      const [holder, all] = [await leader(), await replicas()]
       assert.equal(
-        (await replicas()).map(({ node, status, holder }) => [node, status, holder]),
-        cluster().masters.map((name) => [name, 'VOTING', holder]),
+        all.map(({ node, status }) => [node, status]),
+        cluster().masters.map((name) => [name, 'VOTING']),
+      )
+      const holders = all.flatMap((replica) => replica.holder ?? [])
+      assert.ok(
+        holders.length >= 2 && holders.every((each) => each === holder),
+        `${holder} leads: ${JSON.stringify(all)}`,
       )
       return true
     },
-    { what: 'all replicas to have granted the lease to the leader', timeoutMs: 60_000 },
+    { what: 'a quorum to have granted the lease to the leader', timeoutMs: 60_000 },
   )
   const entries = JSON.parse(await done('log', 'read', '--from', '0', '-o', 'json'))
   const admitted = entries.flatMap(({ value }: { value: { changes: string[][] } }) => value.changes)
