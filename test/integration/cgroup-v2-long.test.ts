@@ -25,6 +25,7 @@ const bootMs = 480_000
 /** The host's files are those of this kernel, too: it writes to its own memory alone. */
 const prelude = `#!/bin/sh
 export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin TMPDIR=/run/tmp
+export MESETA_TEST_SLOWDOWN=10
 mount -t proc proc /proc
 mount -t sysfs sysfs /sys
 mount -t tmpfs tmpfs /run

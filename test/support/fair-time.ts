@@ -15,9 +15,12 @@ const lookMs = 100
  */
 const gapMs = 1_000
 
+/** For a virtual machine, which cannot see the load of its host: how much slower it may be. */
+const slowdown = Number(process.env.MESETA_TEST_SLOWDOWN ?? 1)
+
 /** The fraction of its demand that each process gets from the processors. */
 function share(): number {
-  return Math.min(1, availableParallelism() / Math.max(1, wanting()))
+  return Math.min(1, availableParallelism() / Math.max(1, wanting())) / slowdown
 }
 
 /** Number of threads that run or want to. */
