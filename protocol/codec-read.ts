@@ -3,7 +3,7 @@
  * the scan before it, a decoder of our own is not measurably faster end to end.
  */
 import { type Options, Unpackr } from 'msgpackr'
-import type { DecodeLimits } from './codec.ts'
+import type { DecodeLimits } from './codec-scan.ts'
 import { scanMessagePack } from './codec-scan.ts'
 
 /** What an integer beyond 2^53 becomes: the nearest number, or a BigInt. */

@@ -2,7 +2,18 @@
  * Checks the limits of a payload in one pass, before a decoder sees it. MessagePack is described at
  * https://msgpack.org.
  */
-import type { DecodeLimits } from './codec.ts'
+
+/** Limits for one input. */
+export interface DecodeLimits {
+  readonly bytesMax: number
+  /** Depth of nested maps and arrays. */
+  readonly depthMax: number
+  /**
+   * Total number of values, including keys. An element may take 1 byte on the wire and 50 in
+   * memory.
+   */
+  readonly valuesMax: number
+}
 
 /**
  * Checks that one value fills `bytes`, keeps the limits, and has only plain types and string keys.

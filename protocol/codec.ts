@@ -12,9 +12,11 @@
 import { Packr } from 'msgpackr'
 import { writeIntegers } from './codec-integers.ts'
 import { readMessagePack, readTrusted } from './codec-read.ts'
-import { scanJson } from './codec-scan.ts'
+import { type DecodeLimits, scanJson } from './codec-scan.ts'
 import { toJson } from './json.ts'
 import { err, ok, type Result } from './result.ts'
+
+export type { DecodeLimits }
 
 /**
  * `msgpack-floats` is for answers to programs that use this library. Release 0.1 refuses integers
@@ -25,18 +27,6 @@ export type Format = 'msgpack' | 'json' | 'msgpack-floats'
 export interface Decoded {
   readonly format: 'msgpack' | 'json'
   readonly value: unknown
-}
-
-/** Limits for one input. */
-export interface DecodeLimits {
-  readonly bytesMax: number
-  /** Depth of nested maps and arrays. */
-  readonly depthMax: number
-  /**
-   * Total number of values, including keys. An element may take 1 byte on the wire and 50 in
-   * memory.
-   */
-  readonly valuesMax: number
 }
 
 /** The runtime reassembles messages up to 64 MiB; listings of 50,000 agents have some 10 million values. */

@@ -1,10 +1,31 @@
 /** The input from which the isolators plan a container. */
 
+import type { Team } from '../../protocol/teams.ts'
 import type { CommandInfo } from '../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../protocol/v1/container.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
-import type { Confinement, TeamUser } from './confinement.ts'
+import type { ContainerPaths } from './paths.ts'
+
+export type TeamUser = Team['user']
+
+/** What the teams of the cluster mean for an executor and its tasks. */
+export interface TeamSettings {
+  /** Whether its role belongs to a team. */
+  readonly isInTeam: boolean
+  /** Absent for a team from a file. */
+  readonly team?: Team | undefined
+  /** The users of teams that it may run as. */
+  readonly users: readonly TeamUser[]
+  /** For a nested container: that of the task whose limits it shares. */
+  readonly within?: ContainerPaths | undefined
+}
+
+/** What its team means for one container. */
+export interface Confinement extends Pick<TeamSettings, 'team' | 'within'> {
+  /** Whether it may start as root. */
+  readonly isRoot: boolean
+}
 
 /** What a program requests for its container. */
 export interface ContainerConfig {

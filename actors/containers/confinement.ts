@@ -4,37 +4,16 @@
  */
 
 import { err, ok, type Result } from '../../protocol/result.ts'
-import { type Team, teamUids } from '../../protocol/teams.ts'
+import { teamUids } from '../../protocol/teams.ts'
 import type { ContainerInfo, LinuxInfo } from '../../protocol/v1/container.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
 import { imageCapabilities } from '../../src/containers/images/index.ts'
 import { resources, scalarMillis } from '../../src/resources/index.ts'
 import type { Rights } from '../../src/runtime/index.ts'
 import { relaxing } from '../../src/security/acl/index.ts'
-import type { ContainerConfig } from './config.ts'
+import type { Confinement, ContainerConfig, TeamSettings } from './config.ts'
 import { featureRefusal } from './host/features.ts'
 import type { HostSupport } from './host/support.ts'
-import type { ContainerPaths } from './paths.ts'
-
-export type TeamUser = Team['user']
-
-/** What the teams of the cluster mean for an executor and its tasks. */
-export interface TeamSettings {
-  /** Whether its role belongs to a team. */
-  readonly isInTeam: boolean
-  /** Absent for a team from a file. */
-  readonly team?: Team | undefined
-  /** The users of teams that it may run as. */
-  readonly users: readonly TeamUser[]
-  /** For a nested container: that of the task whose limits it shares. */
-  readonly within?: ContainerPaths | undefined
-}
-
-/** The same for one container. */
-export interface Confinement extends Pick<TeamSettings, 'team' | 'within'> {
-  /** Whether it may start as root. */
-  readonly isRoot: boolean
-}
 
 /** `meseta team add` takes the ids of users from this range. */
 export function isTeamId(id: number): boolean {

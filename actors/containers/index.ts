@@ -12,8 +12,8 @@ export {
   sharesGroup,
   volumesBelowRoles,
 } from './access.ts'
-export type { ContainerConfig } from './config.ts'
-export { mappedPortProblem, type TeamSettings } from './confinement.ts'
+export type { ContainerConfig, TeamSettings } from './config.ts'
+export { mappedPortProblem } from './confinement.ts'
 export {
   type Container,
   type ContainerEvents,

@@ -11,7 +11,8 @@ import type { ContainerInfo } from '../../protocol/v1/container.ts'
 import type { FrameworkInfo } from '../../protocol/v1/framework.ts'
 import type { Host, User } from '../../src/runtime/index.ts'
 import { relaxing } from '../../src/security/acl/index.ts'
-import { confinementOf, type TeamSettings, type TeamUser } from './confinement.ts'
+import type { TeamSettings, TeamUser } from './config.ts'
+import { confinementOf } from './confinement.ts'
 
 export interface RunsAs {
   /** Undefined: the agent's user. */

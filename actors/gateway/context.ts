@@ -1,8 +1,9 @@
 /** What the gateway's request handlers depend on. */
 import type { Leader } from '../../protocol/leader.ts'
 import type { Subjects } from '../../protocol/subjects.ts'
+import type { HttpExchange } from '../../src/runtime/ports.ts'
 import type { Acls } from '../../src/security/acl/index.ts'
-import type { GatewayAccess } from './access/index.ts'
+import type { HttpAccess } from '../../src/security/http/index.ts'
 import type { Cluster } from './cluster/client.ts'
 import type { ReadCache } from './cluster/read-cache.ts'
 import type { GroupDeployments } from './marathon/group-deployments.ts'
@@ -36,4 +37,17 @@ export interface GatewayContext {
   pause(): Promise<void>
   /** Reports an unexpected error. */
   fault(error: unknown): void
+}
+
+/** Who may use the gateway (access/index.ts). */
+export interface GatewayAccess extends Pick<HttpAccess, 'admit'> {
+  /** Brings the rules of the gateway's context up to date. Rejects with CallRefused. */
+  readRules(): Promise<void>
+  /** Call this when a request has been admitted. */
+  watch(request: Request, exchange: HttpExchange, context: GatewayContext): void
+  /**
+   * Watches something that a request has started, and that outlasts it.
+   * @param exchangeOf gets the gateway's own context, because the login may have no rights left
+   */
+  watchAlso(principal: string, exchangeOf: (context: GatewayContext) => HttpExchange): void
 }

@@ -12,13 +12,11 @@ import type { Driver, Preemption } from '../../src/framework/index.ts'
 import { noLists, type OpenLists } from '../../src/paging/index.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import type { Exclusive } from './exclusive.ts'
-import type { SentFile } from './jobs/files.ts'
 import type { Logins } from './logins/list.ts'
 import type { Names } from './names/table.ts'
 import { Holders } from './placement/holders.ts'
 import type { Surveyor } from './placement/survey.ts'
 import type { Hold, Wait } from './placement/waiting.ts'
-import type { Adoption } from './restore/adoption.ts'
 import { type FrameworkRoles, rolesOfName } from './roles.ts'
 import type { Secrets } from './secrets/store.ts'
 import { addressOf } from './services/hosts.ts'
@@ -26,6 +24,28 @@ import type { VolumeBindings } from './services/storage/storage.ts'
 import type { RecordStore } from './store.ts'
 import { applyStatus, type TaskRecord } from './task-records.ts'
 import type { IdempotencyRecord, Plan, Workload } from './workload.ts'
+
+/** A file that is sent with a service or job (jobs/files.ts). */
+export interface SentFile {
+  readonly size: number
+  /** Those received so far. */
+  readonly chunks: Uint8Array[]
+  /** When it was last sent or loaded (monotonic). */
+  touchedMs: number
+  lines?: readonly string[]
+}
+
+/** Brings restored records together with what runs (restore/adoption.ts). */
+export interface Adopter {
+  /** When a scheduler first read the restored records. */
+  readonly restoredMs: number
+  /** Call this after each subscription: a new master does not report the tasks that it learns. */
+  subscribed(): void
+  /** Call this with every status. Returns whether it is about a task without a record. */
+  onStatus(status: TaskStatus): boolean
+  /** The plan for a workload, given the function that makes its usual one. */
+  plan(workload: Workload, decide: () => Plan): Plan
+}
 
 export interface SchedulerState {
   /** Injected, because evaluate.ts imports this file. */
@@ -39,7 +59,7 @@ export interface SchedulerState {
   /** The ids that the framework has had, the current one first. */
   frameworkIds: readonly string[]
   /** Present if the records have ever been restored from a backup. */
-  adoption?: Adoption
+  adoption?: Adopter
   readonly lists: OpenLists
   readonly workloads: Map<string, Workload>
   /** Records of the workloads to evaluate. */

@@ -1,22 +1,16 @@
 /** The actor runtime, a separate library. Its contract: docs/develop/runtime.md. */
-export {
-  type Behaviour,
-  type ChildSpec,
-  child,
-  type Handlers,
-  type Hooks,
-  type RestartKind,
-  type TableOptions,
-  table,
-} from './actor/behaviour.ts'
+export { child, type Handlers, type Hooks, type TableOptions, table } from './actor/behaviour.ts'
 export type {
   AskOptions,
+  Behaviour,
+  ChildSpec,
   Context,
   JobOutcome,
   RawPublish,
   RawSubscribe,
   ReplyTo,
   RequestContext,
+  RestartKind,
 } from './actor/context.ts'
 export type { AskError, Outcome } from './actor/envelope.ts'
 export {

@@ -11,7 +11,7 @@
  * })
  */
 import type { Static, TObject } from 'typebox'
-import type { ChildSpec } from './actor/behaviour.ts'
+import type { ChildSpec } from './actor/context.ts'
 import type { SupervisorOptions } from './actor/supervisor.ts'
 import type { Vouched } from './node.ts'
 import type { Ports } from './ports.ts'

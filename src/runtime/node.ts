@@ -4,8 +4,8 @@
  */
 import type { Subjects } from '../../protocol/subjects.ts'
 import { subjects as subjectsOf } from '../../protocol/subjects.ts'
-import type { ChildSpec } from './actor/behaviour.ts'
 import type { Cell } from './actor/cell.ts'
+import type { ChildSpec } from './actor/context.ts'
 import { call } from './actor/envelope.ts'
 import { describe, type ExitReason, isOrderly, SHUTDOWN } from './actor/exit.ts'
 import { Registry } from './actor/registry.ts'

@@ -5,7 +5,7 @@
 import { ok } from '../../../protocol/result.ts'
 import { lateMountCommand } from '../../../src/adapters/processes/perl-isolation.ts'
 import { type Mount, type Ports, recordSuffixes } from '../../../src/runtime/index.ts'
-import type { TeamUser } from '../confinement.ts'
+import type { TeamUser } from '../config.ts'
 import type { Isolator } from '../isolator.ts'
 import { sandboxPath } from '../launchers/oci-config.ts'
 import { type ContainerPaths, setupPath } from '../paths.ts'

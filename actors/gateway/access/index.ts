@@ -23,18 +23,11 @@ import {
   parseCredentials,
   writeRefusal,
 } from '../../../src/security/http/index.ts'
-import type { GatewayContext } from '../context.ts'
+import type { GatewayAccess, GatewayContext } from '../context.ts'
 import { endpointOf, routeOf } from '../http/paths.ts'
 import { CallRefused } from '../http/responses.ts'
 import { type TopMessage, wires } from '../v1/protobuf/index.ts'
 import { OpenRequests } from './open-requests.ts'
-
-export interface GatewayAccess
-  extends Pick<HttpAccess, 'admit'>,
-    Pick<OpenRequests, 'watch' | 'watchAlso'> {
-  /** Brings the rules of the gateway's context up to date. Rejects with CallRefused. */
-  readRules(): Promise<void>
-}
 
 /**
  * Undefined: no login is required.

@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Clock, HttpExchange } from '../../../src/runtime/ports.ts'
 import { type Acls, noAcls } from '../../../src/security/acl/index.ts'
 import { loginOf } from '../../../src/security/http/index.ts'
-import type { GatewayContext } from '../context.ts'
+import type { GatewayAccess, GatewayContext } from '../context.ts'
 import { CallRefused } from '../http/responses.ts'
 import { contextForLogin } from './viewers.ts'
 
@@ -33,7 +33,7 @@ export interface OpenRequestsDependencies {
   onCut(principal: string, why: string): void
 }
 
-export class OpenRequests {
+export class OpenRequests implements Pick<GatewayAccess, 'watch' | 'watchAlso'> {
   readonly #deps: OpenRequestsDependencies
   readonly #open = new Set<OpenRequest>()
   #isChecking = false
@@ -42,7 +42,6 @@ export class OpenRequests {
     this.#deps = deps
   }
 
-  /** Call this when a request has been admitted. */
   watch(request: Request, exchange: HttpExchange, context: GatewayContext): void {
     const principal = loginOf(request)?.principal
     if (principal === undefined) return
@@ -50,10 +49,6 @@ export class OpenRequests {
     if (!this.#isChecking) this.#checkLater()
   }
 
-  /**
-   * Watches something that a request has started, and that outlasts it.
-   * @param exchangeOf gets the gateway's own context, because the login may have no rights left
-   */
   watchAlso(principal: string, exchangeOf: (context: GatewayContext) => HttpExchange): void {
     const last = [...this.#open].findLast((each) => each.principal === principal)
     if (last !== undefined) this.#open.add({ ...last, exchange: exchangeOf(last.context) })

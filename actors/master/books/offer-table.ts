@@ -4,8 +4,8 @@
  */
 import type { Share } from '../../../protocol/allocator.ts'
 import type { ChainLink } from '../../../src/base/chain.ts'
-import type { Agent, Framework, Offer, Offers } from './state.ts'
-import { open } from './write.ts'
+import type { Agent, Framework, Offer } from './state.ts'
+import { type NewOffer, type OpenOffers, open } from './write.ts'
 
 /** Few, because a single offer keeps its page in memory. */
 const PAGE_SLOTS = 64
@@ -47,9 +47,7 @@ class Entry implements Offer, ChainLink<Offer> {
   }
 }
 
-export type NewOffer = Omit<Offer, 'id' | 'serial'>
-
-export class OfferTable implements Offers {
+export class OfferTable implements OpenOffers {
   readonly prefix: string
   /** By number, which is also the order of insertion. */
   readonly #pages = new Map<number, Page>()
@@ -64,12 +62,10 @@ export class OfferTable implements Offers {
     return this.#size
   }
 
-  /** An id that no offer will have. */
   reserveId(): string {
     return `${this.prefix}${this.#nextSerial++}`
   }
 
-  /** Enters an offer here, and among those of its framework and its agent. */
   add(offer: NewOffer): Offer {
     const entry = new Entry(this.prefix, this.#nextSerial++, offer)
     let page = this.#pages.get(pageOf(entry.serial))
@@ -83,7 +79,6 @@ export class OfferTable implements Offers {
     return entry
   }
 
-  /** Does nothing if the offer has ended. */
   delete({ serial }: Offer): void {
     const page = this.#pages.get(pageOf(serial))
     const entry = page?.slots[serial % PAGE_SLOTS]

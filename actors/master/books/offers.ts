@@ -19,8 +19,8 @@ import {
 import type { Context } from '../../../src/runtime/index.ts'
 import { count } from './counters.ts'
 import { sendEvent } from './events.ts'
-import type { NewOffer } from './offer-table.ts'
 import type { Agent, Framework, MasterState, Offer } from './state.ts'
+import type { NewOffer } from './write.ts'
 import { open } from './write.ts'
 
 export function addOffer(state: MasterState, offer: NewOffer): Offer {

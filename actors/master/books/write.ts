@@ -10,7 +10,6 @@ import type {
 } from '../../../protocol/v1/index.ts'
 import type { Chain } from '../../../src/base/chain.ts'
 import type { Pid } from '../../../src/runtime/index.ts'
-import type { OfferTable } from './offer-table.ts'
 import type {
   Agent,
   CompletedFramework,
@@ -19,6 +18,7 @@ import type {
   MasterState,
   Notice,
   Offer,
+  Offers,
   Operation,
   Task,
   Transition,
@@ -41,6 +41,17 @@ export interface OpenFramework extends Writable<Framework> {
   offers: Chain<Offer>
 }
 
+export type NewOffer = Omit<Offer, 'id' | 'serial'>
+
+export interface OpenOffers extends Offers {
+  /** An id that no offer will have. */
+  reserveId(): string
+  /** Enters an offer here, and among those of its framework and its agent. */
+  add(offer: NewOffer): Offer
+  /** Does nothing if the offer has ended. */
+  delete(offer: Offer): void
+}
+
 export interface OpenState extends Writable<MasterState> {
   agents: Map<string, Agent>
   agentsBySlot: Array<Agent | undefined>
@@ -52,7 +63,7 @@ export interface OpenState extends Writable<MasterState> {
   transitions: Map<string, Transition>
   frameworks: Map<string, Framework>
   completedFrameworks: LRUCache<string, CompletedFramework>
-  offers: OfferTable
+  offers: OpenOffers
   inverseOffers: Map<string, InverseOffer>
   notices: Map<string, Notice>
   counters: Map<string, number>

@@ -15,7 +15,6 @@ import { type WorkCall, workJobCalls } from '../../../protocol/work/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import {
-  type Acls,
   aclsTimeoutMs,
   decide,
   inTeamOf,
@@ -41,20 +40,9 @@ import { documentOf, revertTarget } from '../services/updates/versions.ts'
 import { ServiceWorkload, servicePrefix } from '../services/workload.ts'
 import type { SchedulerState } from '../state.ts'
 import { foreignHostIn } from './foreign-hosts.ts'
+import type { Caller } from './handlers.ts'
 import { documentsOf } from './namespaces.ts'
 import { refusalOfStorage } from './team-storage.ts'
-
-/** A login, and what its calls are checked with. */
-export interface Caller {
-  readonly principal: string
-  readonly acls: Acls
-  /** The user of tasks that do not name one. */
-  readonly defaultUser: string
-  /** The role of names that do not have one. */
-  readonly defaultRole: string
-  /** Ports that no team may route. */
-  readonly reservedPorts?: readonly number[]
-}
 
 /** The fields of a document that need permissions. */
 type GuardedFields = Partial<

@@ -2,9 +2,21 @@
 
 import type { Failure } from '../../../protocol/errors.ts'
 import type { WorkCall } from '../../../protocol/work/index.ts'
+import type { Acls } from '../../../src/security/acl/index.ts'
 import type { PendingRemoval, SchedulerState } from '../state.ts'
 import type { Workload } from '../workload.ts'
-import type { Caller } from './access.ts'
+
+/** A login, and what its calls are checked with. */
+export interface Caller {
+  readonly principal: string
+  readonly acls: Acls
+  /** The user of tasks that do not name one. */
+  readonly defaultUser: string
+  /** The role of names that do not have one. */
+  readonly defaultRole: string
+  /** Ports that no team may route. */
+  readonly reservedPorts?: readonly number[]
+}
 
 /** Answers a call. Call one of these once, now or in a later turn. */
 export interface Answer {

@@ -13,7 +13,7 @@ import {
 } from '../../../protocol/work/names.ts'
 import { renamed, type WorkloadDocuments, work } from '../../../src/workloads/spec.ts'
 import type { SchedulerState } from '../state.ts'
-import type { Caller } from './access.ts'
+import type { Caller } from './handlers.ts'
 
 /** A login in several teams has the role of the first, unless one of them is the default role. */
 export function namespacesFor({ roles }: SchedulerState, caller: Caller | undefined): Namespaces {

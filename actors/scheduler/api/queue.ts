@@ -8,8 +8,8 @@ import { rolesOfName } from '../roles.ts'
 import type { ServiceWorkload } from '../services/workload.ts'
 import type { SchedulerState } from '../state.ts'
 import type { Workload } from '../workload.ts'
-import { type Caller, existingJob, existingService, frameworksSeenBy, maySee } from './access.ts'
-import type { Handlers } from './handlers.ts'
+import { existingJob, existingService, frameworksSeenBy, maySee } from './access.ts'
+import type { Caller, Handlers } from './handlers.ts'
 
 /** Somebody who has just changed a weight or a quota expects to see it. */
 const SURVEY_MS = 2000

@@ -21,7 +21,7 @@ import type { JobDocument, Template, WorkloadDocuments } from '../../../src/work
 import { isLocal, sourcesIn } from '../../../src/workloads/task-files.ts'
 import type { Handlers } from '../api/handlers.ts'
 import { ServiceWorkload } from '../services/workload.ts'
-import type { SchedulerState } from '../state.ts'
+import type { SchedulerState, SentFile } from '../state.ts'
 import type { StoredRecord } from '../store.ts'
 import { type Splittable, split } from '../store-parts.ts'
 import type { Workload } from '../workload.ts'
@@ -34,15 +34,6 @@ const MIB = 1024 * 1024
 export const STORED_BYTES_MAX = 256 * MIB
 /** How long a file that nothing needs is kept, so that its sender can apply the document. */
 const UNUSED_MS = 60_000
-
-export interface SentFile {
-  readonly size: number
-  /** Those received so far. */
-  readonly chunks: Uint8Array[]
-  /** When it was last sent or loaded (monotonic). */
-  touchedMs: number
-  lines?: readonly string[]
-}
 
 function received({ size, chunks }: SentFile): number {
   return Math.min(size, chunks.length * CHUNK_BYTES)

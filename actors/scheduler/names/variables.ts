@@ -4,7 +4,7 @@
  */
 import { hostNameOf } from '../../../protocol/domains.ts'
 import { shortName } from '../../../protocol/work/names.ts'
-import type { PlacedTask, TaskAdditions } from '../placement/additions.ts'
+import type { PlacedTask, TaskAdditions } from '../placement/placed.ts'
 import { isReady, type Service } from '../services/service.ts'
 import { ServiceWorkload, servicePrefix } from '../services/workload.ts'
 import type { TaskRecord } from '../task-records.ts'

@@ -2,7 +2,7 @@
 import { sentFileOf } from '../../../protocol/work/files.ts'
 import { volumeOfFiles } from '../../../protocol/work/task-files.ts'
 import { longForm } from '../../../src/workloads/task-files.ts'
-import type { PlacedTask, TaskAdditions } from './additions.ts'
+import type { PlacedTask, TaskAdditions } from './placed.ts'
 
 export function fileVolumes({ task }: PlacedTask): Partial<TaskAdditions> {
   const volumes = Object.entries(task.files ?? {}).map(([path, file]) => {

@@ -2,7 +2,7 @@
 import { nodeNameOf } from '../../../protocol/work/names.ts'
 import { healthOf, READY_FILE } from '../../../src/workloads/module.ts'
 import type { TaskDocument } from '../../../src/workloads/spec.ts'
-import type { PlacedTask } from './additions.ts'
+import type { PlacedTask } from './placed.ts'
 
 const script = `exec "\${MESETA_COMMAND:?this agent is too old to run a module: upgrade it}" start "$@"`
 

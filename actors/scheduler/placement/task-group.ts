@@ -5,7 +5,7 @@
 import type { OfferOperation, Resource, TaskInfo } from '../../../protocol/v1/index.ts'
 import { isPersistentVolume } from '../../../src/resources/index.ts'
 import { type Amounts, EXECUTOR_AMOUNTS, partsOf } from '../../../src/workloads/parts.ts'
-import type { PlacedTask } from './additions.ts'
+import type { PlacedTask } from './placed.ts'
 import { networkInfo, taskInfoOf } from './task-info.ts'
 
 /** @param finish completes each task */

@@ -15,6 +15,7 @@ import { isGlobal } from '../services/global.ts'
 import { includeIndex, indexesOf } from '../services/scaling/indexes.ts'
 import { ServiceWorkload, servicePrefix } from '../services/workload.ts'
 import {
+  type Adopter,
   onStatusUpdate,
   type SchedulerState,
   saveWorkload,
@@ -38,8 +39,7 @@ const LISTED_MAX = 1000
 
 const idle: Plan = { groups: [], kills: [], nextEvaluationMs: Number.POSITIVE_INFINITY }
 
-export class Adoption {
-  /** When a scheduler first read the restored records. */
+export class Adoption implements Adopter {
   readonly restoredMs: number
   readonly #state: SchedulerState
   #record: RestoreRecord
@@ -80,12 +80,10 @@ export class Adoption {
     })
   }
 
-  /** Call this after each subscription: a new master does not report the tasks that it learns. */
   subscribed(): void {
     this.#lookSoon()
   }
 
-  /** Call this with every status. Returns whether it is about a task without a record. */
   onStatus({ task_id, agent_id, state }: TaskStatus): boolean {
     const id = task_id.value
     const isOver = isTerminal(state) || state === 'TASK_UNKNOWN'
@@ -98,7 +96,6 @@ export class Adoption {
     return !isRecorded
   }
 
-  /** The plan for a workload, given the function that makes its usual one. */
   plan(workload: Workload, decide: () => Plan): Plan {
     if (this.#isHeld) return idle
     if (workload instanceof ServiceWorkload && this.#adopt(workload)) this.#report()

@@ -1,8 +1,8 @@
 /** Calls about services. */
 import { type Failure, failure } from '../../../protocol/errors.ts'
 import { entries } from '../../../src/paging/index.ts'
-import { type Caller, existingService, frameworksSeenBy, maySee } from '../api/access.ts'
-import type { Answer, Handlers } from '../api/handlers.ts'
+import { existingService, frameworksSeenBy, maySee } from '../api/access.ts'
+import type { Answer, Caller, Handlers } from '../api/handlers.ts'
 import { removeWorkload, type SchedulerState } from '../state.ts'
 import { onRestored } from './context.ts'
 import { findDependencyCycle } from './dependencies.ts'

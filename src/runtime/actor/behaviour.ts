@@ -6,7 +6,7 @@
  */
 import type { ActorLogic, Snapshot } from 'xstate'
 import type { Message, Payload, Reply } from '../../../protocol/message.ts'
-import type { Context, RequestContext } from './context.ts'
+import type { Behaviour, ChildSpec, Context, RequestContext } from './context.ts'
 import { CALL, DOWN, type Envelope, EXIT, isEnvelope, STOPPING } from './envelope.ts'
 import type { DownNotice, ExitNotice, ExitReason } from './exit.ts'
 import { requireOwnNode } from './versions.ts'
@@ -67,54 +67,6 @@ export interface Hooks<S> {
   readonly stopping?: (state: S, cx: Context) => NoPromise
   /** Last turn of an orderly end: may send, answer and publish. Not called after a crash or a kill. */
   readonly terminate?: (state: S, reason: ExitReason, cx: Context) => NoPromise
-}
-
-/** What a node needs to run an actor. Made by `table` and `statechart`. */
-export interface Behaviour<A> {
-  readonly label: string
-  /** Handles `exited` itself instead of dying with linked actors. */
-  readonly traps: boolean
-  readonly graceful: boolean
-  // The event and snapshot types differ by actor; the node only passes them on.
-  // biome-ignore lint/suspicious/noExplicitAny: see above
-  readonly logic: ActorLogic<any, any, { cx: Context; args: A }, any>
-  readonly terminate: ((snapshot: unknown, reason: ExitReason, cx: Context) => void) | undefined
-  readonly settled?: ((snapshot: unknown, cx: Context) => void) | undefined
-}
-
-export type RestartKind = 'permanent' | 'transient' | 'temporary'
-
-/** How to start, restart and stop an actor. A component's `index.ts` exports a function that makes one. */
-export interface ChildSpec<A = unknown> {
-  /** Unique on the node. Letters, digits and `_-:,()+=`. */
-  readonly id: string
-  readonly behaviour: Behaviour<A>
-  readonly args: A
-  /** permanent: always restarted; transient: after a crash only; temporary (default): never. */
-  readonly restart?: RestartKind
-  /**
-   * When it ends normally, its supervisor ends too (OTP's significant children). Not for permanent
-   * children.
-   */
-  readonly significant?: boolean
-  /** How long it may take to stop before it is killed. Default 5000. */
-  readonly shutdownMs?: number
-  /** Waits before a restart, doubling from `minMs` to `maxMs`, back to `minMs` after `maxMs` of life. */
-  readonly backoff?: { readonly minMs: number; readonly maxMs: number }
-  /**
-   * Maximum number of waiting user messages; the next is refused (see docs/develop/runtime.md). Default
-   * 100,000.
-   */
-  readonly mailboxMax?: number
-  /** The actor does nothing after the time that `cx.fence` sets for this name; see there. */
-  readonly fence?: string
-  /**
-   * Its `cx.now()` does not jump when the host's clock is set, and begins no earlier than
-   * `notBeforeMs`. For actors that store deadlines.
-   */
-  readonly steadyClock?: { readonly notBeforeMs: number }
-  /** Facts for tools, which get them with the list of the node's actors. */
-  readonly annotations?: Readonly<Record<string, string>>
 }
 
 /** Hides a child's argument type, for lists of children. */

@@ -6,17 +6,26 @@
 import { type Actor, createActor, type Snapshot } from 'xstate'
 import { version } from '../../version.ts'
 import { Meter } from '../inspect/meter.ts'
-import type { Node } from '../node.ts'
+import type { NodeParts } from '../parts.ts'
 import type { Pid } from '../pid.ts'
-import type { Behaviour, ChildSpec, RuntimeContext } from './behaviour.ts'
-import type { ReplyTo } from './context.ts'
+import type { RuntimeContext } from './behaviour.ts'
+import type { Behaviour, ChildSpec, ReplyTo } from './context.ts'
 import { EffectRecorder } from './effects.ts'
 import { call, type Envelope, REPLY } from './envelope.ts'
 import type { ExitReason } from './exit.ts'
-import type { Link } from './links.ts'
 import { Mailbox } from './mailbox.ts'
 
 const MAILBOX_MAX = 100_000
+
+/** The node of a cell. */
+export type Owner = NodeParts<Cell>
+
+/** One end of a link. */
+export interface Link {
+  readonly other: Pid
+  /** This end's address, as the other end knows it. */
+  readonly me: Pid
+}
 
 /** `stopping` still serves messages; `dead` serves none. */
 export type CellPhase = 'active' | 'stopping' | 'dead'
@@ -35,7 +44,7 @@ interface ActorInternals {
   readonly system: { _relay(source: unknown, target: unknown, event: unknown): void }
 }
 
-export class Cell extends EffectRecorder implements RuntimeContext {
+export class Cell extends EffectRecorder<Cell> implements RuntimeContext {
   readonly serial: number
   readonly spec: ChildSpec
   readonly parent: Cell | undefined
@@ -81,7 +90,7 @@ export class Cell extends EffectRecorder implements RuntimeContext {
   }
 
   constructor(
-    node: Node,
+    node: Owner,
     spec: ChildSpec,
     serial: number,
     parent: Cell | undefined,

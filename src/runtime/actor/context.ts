@@ -2,10 +2,11 @@
  * The interface of the runtime for handlers. Every effect outside the actor is *recorded* and carried out
  * after the handler has returned. If the handler throws, none of its effects happen.
  */
+
+import type { ActorLogic } from 'xstate'
 import type { Message, Payload, Reply } from '../../../protocol/message.ts'
 import type { Pid } from '../pid.ts'
 import type { Delivery, Host, LogLevel, Ports, Random } from '../ports.ts'
-import type { ChildSpec } from './behaviour.ts'
 import type { AskError, Outcome } from './envelope.ts'
 import type { ExitReason } from './exit.ts'
 
@@ -163,3 +164,51 @@ export interface RequestContext<Answer> extends Context {
 export type JobOutcome<T> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly error: Error }
+
+/** What a node needs to run an actor. Made by `table` and `statechart`. */
+export interface Behaviour<A> {
+  readonly label: string
+  /** Handles `exited` itself instead of dying with linked actors. */
+  readonly traps: boolean
+  readonly graceful: boolean
+  // The event and snapshot types differ by actor; the node only passes them on.
+  // biome-ignore lint/suspicious/noExplicitAny: see above
+  readonly logic: ActorLogic<any, any, { cx: Context; args: A }, any>
+  readonly terminate: ((snapshot: unknown, reason: ExitReason, cx: Context) => void) | undefined
+  readonly settled?: ((snapshot: unknown, cx: Context) => void) | undefined
+}
+
+export type RestartKind = 'permanent' | 'transient' | 'temporary'
+
+/** How to start, restart and stop an actor. A component's `index.ts` exports a function that makes one. */
+export interface ChildSpec<A = unknown> {
+  /** Unique on the node. Letters, digits and `_-:,()+=`. */
+  readonly id: string
+  readonly behaviour: Behaviour<A>
+  readonly args: A
+  /** permanent: always restarted; transient: after a crash only; temporary (default): never. */
+  readonly restart?: RestartKind
+  /**
+   * When it ends normally, its supervisor ends too (OTP's significant children). Not for permanent
+   * children.
+   */
+  readonly significant?: boolean
+  /** How long it may take to stop before it is killed. Default 5000. */
+  readonly shutdownMs?: number
+  /** Waits before a restart, doubling from `minMs` to `maxMs`, back to `minMs` after `maxMs` of life. */
+  readonly backoff?: { readonly minMs: number; readonly maxMs: number }
+  /**
+   * Maximum number of waiting user messages; the next is refused (see docs/develop/runtime.md). Default
+   * 100,000.
+   */
+  readonly mailboxMax?: number
+  /** The actor does nothing after the time that `cx.fence` sets for this name; see there. */
+  readonly fence?: string
+  /**
+   * Its `cx.now()` does not jump when the host's clock is set, and begins no earlier than
+   * `notBeforeMs`. For actors that store deadlines.
+   */
+  readonly steadyClock?: { readonly notBeforeMs: number }
+  /** Facts for tools, which get them with the list of the node's actors. */
+  readonly annotations?: Readonly<Record<string, string>>
+}

@@ -3,16 +3,15 @@
  * carries out after the turn. If the turn throws, the effects are dropped.
  */
 import type { Message, Payload, Reply } from '../../../protocol/message.ts'
-import type { Node } from '../node.ts'
+import type { NodeParts } from '../parts.ts'
 import { exactPid, nameOf, type Pid, parsePid } from '../pid.ts'
 import type { Delivery, Host, LogLevel, Ports, Random, Subscription } from '../ports.ts'
 import { denied, type Refusal } from '../remote/refusals.ts'
 import { writeValues } from '../remote/value-writer.ts'
 import { Asks } from './asks.ts'
-import type { ChildSpec } from './behaviour.ts'
-import type { Cell } from './cell.ts'
 import type {
   AskOptions,
+  ChildSpec,
   Context,
   JobOutcome,
   RawPublish,
@@ -38,10 +37,16 @@ const ASK_TIMEOUT_MS = 5000
 /** A recorded effect: an envelope to route, or a function to call. */
 type Effect = Envelope | (() => void)
 
-export abstract class EffectRecorder implements Context {
+interface Recorded {
+  readonly id: string
+  readonly spec: ChildSpec
+  readonly mailboxMax: number
+}
+
+export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   readonly self: Pid
   readonly id: string
-  readonly owner: Node
+  readonly owner: NodeParts<Cell>
   readonly asks: Asks
   /** Monitors that this actor holds: ref -> target. */
   readonly monitors = new Map<number, Pid>()
@@ -65,7 +70,7 @@ export abstract class EffectRecorder implements Context {
   /** The actor that this records for. */
   protected abstract readonly cell: Cell
 
-  constructor(node: Node, id: string, serial: number) {
+  constructor(node: NodeParts<Cell>, id: string, serial: number) {
     const { clock } = node.ports
     this.owner = node
     this.id = id

@@ -5,9 +5,8 @@
  * everything that its actor sent before.
  */
 
-import type { Node } from '../node.ts'
 import { nameOf, type Pid } from '../pid.ts'
-import type { Cell } from './cell.ts'
+import type { Cell, Owner } from './cell.ts'
 import { DEMONITOR, DOWN, Envelope, EXIT, LINK, MONITOR, UNLINK } from './envelope.ts'
 import { type DownNotice, type ExitNotice, type ExitReason, NOPROC } from './exit.ts'
 
@@ -16,13 +15,6 @@ import { type DownNotice, type ExitNotice, type ExitReason, NOPROC } from './exi
  */
 const TIES_MAX = 100_000
 const CROWDED: ExitReason = Object.freeze({ kind: 'overloaded', detail: `${TIES_MAX} links` })
-
-/** One end of a link. */
-export interface Link {
-  readonly other: Pid
-  /** This end's address, as the other end knows it. */
-  readonly me: Pid
-}
 
 function linkKey(other: Pid, me: Pid): string {
   return `${other} ${me}`
@@ -48,14 +40,14 @@ export function part(child: Cell, parent: Cell): void {
   parent.links.delete(linkKey(child.self, parent.self))
 }
 
-function add(node: Node, cell: Cell, other: Pid, me: Pid): void {
+function add(node: Owner, cell: Cell, other: Pid, me: Pid): void {
   const key = linkKey(other, me)
   cell.links.set(key, { other, me })
   if (node.router.isRemote(other)) node.peers.watched(other).links.set(key, { cell, other, me })
 }
 
 /** Returns whether there was such a link. */
-function remove(node: Node, cell: Cell, other: Pid, me: Pid): boolean {
+function remove(node: Owner, cell: Cell, other: Pid, me: Pid): boolean {
   const key = linkKey(other, me)
   if (!cell.links.delete(key)) return false
   if (node.router.isRemote(other)) node.peers.watched(other).links.delete(key)
@@ -66,7 +58,7 @@ function remove(node: Node, cell: Cell, other: Pid, me: Pid): boolean {
  * Handles `link`, `unlink`, `monitor` and `demonitor` by `from`: records this end and tells the
  * other.
  */
-export function request(node: Node, envelope: Envelope, from: Cell): void {
+export function request(node: Owner, envelope: Envelope, from: Cell): void {
   const { type, to } = envelope
   if (to === from.self) return
   const ref = envelope.body as number
@@ -98,14 +90,14 @@ export function request(node: Node, envelope: Envelope, from: Cell): void {
  * A parent and its child cannot be unlinked, because the supervisor must learn of the child's
  * death.
  */
-function isFamily(node: Node, cell: Cell, other: Pid): boolean {
+function isFamily(node: Owner, cell: Cell, other: Pid): boolean {
   if (node.router.isRemote(other)) return false
   const relative = node.registry.find(other)
   return relative !== undefined && (relative === cell.parent || relative.parent === cell)
 }
 
 /** A request or notice for `cell`; undefined if the actor does not exist. */
-export function receive(node: Node, cell: Cell | undefined, envelope: Envelope): void {
+export function receive(node: Owner, cell: Cell | undefined, envelope: Envelope): void {
   const { type, from, to, body } = envelope
   switch (type) {
     case LINK:
@@ -145,7 +137,7 @@ export function receive(node: Node, cell: Cell | undefined, envelope: Envelope):
   }
 }
 
-function receiveMonitor(node: Node, cell: Cell | undefined, { from, to, body }: Envelope): void {
+function receiveMonitor(node: Owner, cell: Cell | undefined, { from, to, body }: Envelope): void {
   const ref = body as number
   if (cell === undefined || isCrowded(cell)) {
     const reason = cell === undefined ? NOPROC : CROWDED
@@ -164,7 +156,7 @@ function isCrowded(cell: Cell): boolean {
 }
 
 /** A link has ended and is already removed. Its local end gets a notice. */
-export function notifyExit(node: Node, cell: Cell, other: Pid, me: Pid, reason: ExitReason): void {
+export function notifyExit(node: Owner, cell: Cell, other: Pid, me: Pid, reason: ExitReason): void {
   cell.exits.add(linkKey(other, me))
   node.router.enqueue(cell, new Envelope(EXIT, { pid: other, reason }, other, me, 0))
 }
@@ -176,7 +168,7 @@ export function isWanted(cell: Cell, { type, body, to }: Envelope): boolean {
 }
 
 /** Tells all linked and monitoring actors that a cell has ended. */
-export function announceEnd(node: Node, cell: Cell, reason: ExitReason): void {
+export function announceEnd(node: Owner, cell: Cell, reason: ExitReason): void {
   for (const { other, me } of [...cell.links.values()]) {
     remove(node, cell, other, me)
     tell(node, EXIT, { pid: me, reason }, cell.self, other)
@@ -192,7 +184,7 @@ export function announceEnd(node: Node, cell: Cell, reason: ExitReason): void {
 }
 
 /** A full mailbox refused a message. If the two actors are linked, both learn of the loss. */
-export function overload(node: Node, cell: Cell, sender: Pid): void {
+export function overload(node: Owner, cell: Cell, sender: Pid): void {
   if (sender === '' || isFamily(node, cell, sender)) return
   const detail = `the mailbox of ${cell.id} is full (${cell.mailboxMax} messages)`
   const reason: ExitReason = { kind: 'overloaded', detail }
@@ -205,7 +197,7 @@ export function overload(node: Node, cell: Cell, sender: Pid): void {
   }
 }
 
-function tell(node: Node, type: string, body: unknown, from: Pid, to: Pid): void {
+function tell(node: Owner, type: string, body: unknown, from: Pid, to: Pid): void {
   const ask = type === LINK || type === MONITOR ? KNOWS_OPENING : 0
   if (node.router.isRemote(to)) node.peers.send(node.router.toEnvelope(type, body, from, to, ask))
   else receive(node, node.registry.find(to), new Envelope(type, body, from, to, 0))

@@ -3,21 +3,18 @@
  * actor are sent here.
  */
 
-import type { Node } from '../node.ts'
+import type { Started } from '../parts.ts'
 import { exactPid, isToken, type Pid, parsePid } from '../pid.ts'
 import type { TimerHandle } from '../ports.ts'
-import type { ChildSpec } from './behaviour.ts'
+import type { Owner } from './cell.ts'
 import { Cell } from './cell.ts'
+import type { ChildSpec } from './context.ts'
 import { Envelope, REPLY, STOPPING } from './envelope.ts'
 import { crashed, describe, type ExitReason, KILLED, SHUTDOWN } from './exit.ts'
 import * as links from './links.ts'
 import { earlierVersion } from './versions.ts'
 
 const SHUTDOWN_MS = 5000
-
-export type Started =
-  | { readonly ok: true; readonly cell: Cell }
-  | { readonly ok: false; readonly error: unknown }
 
 /** A stop under way. */
 interface Stop {
@@ -30,12 +27,12 @@ interface Stop {
 }
 
 export class Registry {
-  readonly #node: Node
+  readonly #node: Owner
   readonly #cells = new Map<string, Cell>()
   readonly #stops = new Map<Cell, Stop>()
   #serial = 0
 
-  constructor(node: Node) {
+  constructor(node: Owner) {
     this.#node = node
   }
 
@@ -69,7 +66,7 @@ export class Registry {
     parent: Cell | undefined,
     restarts = 0,
     serial = this.nextSerial(),
-  ): Started {
+  ): Started<Cell> {
     const node = this.#node
     if (!isToken(spec.id)) return this.#refuse(spec, `'${spec.id}' is not a valid actor id`)
     if (this.#cells.has(spec.id))
@@ -94,7 +91,7 @@ export class Registry {
     return this.#refuse(spec, failure.error)
   }
 
-  #refuse(spec: ChildSpec, reason: unknown): Started {
+  #refuse(spec: ChildSpec, reason: unknown): Started<Cell> {
     const error = typeof reason === 'string' ? new Error(reason) : reason
     const stack = error instanceof Error ? error.stack : String(error)
     this.#node.log('error', `${spec.id} failed to start`, { actor: spec.id, stack })

@@ -2,7 +2,6 @@
 import type { AnyActorScope, AnyMachineSnapshot, AnyStateMachine } from 'xstate'
 import type { Message } from '../../../protocol/message.ts'
 import {
-  type Behaviour,
   behaviourOf,
   dispatcher,
   type Handlers,
@@ -11,7 +10,7 @@ import {
   type NoPromise,
   type RuntimeContext,
 } from './behaviour.ts'
-import type { Context } from './context.ts'
+import type { Behaviour, Context } from './context.ts'
 import { isEnvelope } from './envelope.ts'
 import { requireOwnNode } from './versions.ts'
 

@@ -7,9 +7,9 @@
 import Type from 'typebox'
 import { message } from '../../../protocol/message.ts'
 import { parsePid } from '../pid.ts'
-import { type Behaviour, type ChildSpec, table } from './behaviour.ts'
+import { table } from './behaviour.ts'
 import type { Cell } from './cell.ts'
-import type { Context } from './context.ts'
+import type { Behaviour, ChildSpec, Context } from './context.ts'
 import { type ExitReason, isOrderly, SHUTDOWN } from './exit.ts'
 
 /**

@@ -3,8 +3,7 @@
  * pauses actors whose lease has expired; interceptors see each message before its actor does.
  */
 
-import type { Node } from '../node.ts'
-import type { Cell } from './cell.ts'
+import type { Cell, Owner } from './cell.ts'
 import { CALL, DOWN, type Envelope, EXIT, STOPPING } from './envelope.ts'
 import { crashed, describe, type ExitNotice, FENCED, isOrderly } from './exit.ts'
 import * as links from './links.ts'
@@ -17,7 +16,7 @@ import { RunQueue } from './run-queue.ts'
 export type Interceptor = (envelope: Envelope) => 'deliver' | 'drop'
 
 export class Turns {
-  readonly #node: Node
+  readonly #node: Owner
   readonly #queue: RunQueue
   /** The monotonic time until which the actors behind each fence may act. */
   readonly fences = new Map<string, number>()
@@ -28,7 +27,7 @@ export class Turns {
   handled = 0
 
   /** @param afterSlice called at the end of each slice; returns whether another one is needed */
-  constructor(node: Node, afterSlice: () => boolean) {
+  constructor(node: Owner, afterSlice: () => boolean) {
     const { clock, decider } = node.ports
     this.#node = node
     this.#queue = new RunQueue({

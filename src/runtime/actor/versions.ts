@@ -3,7 +3,7 @@
  * them. Others would misread each other's messages, so such an actor does not start.
  */
 import { version } from '../../version.ts'
-import type { Behaviour } from './behaviour.ts'
+import type { Behaviour } from './context.ts'
 
 /** For an actor of this copy. @param nodeVersion undefined before 0.4.0 */
 export function requireOwnNode(label: string, nodeVersion: string | undefined): void {

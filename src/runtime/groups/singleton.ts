@@ -1,6 +1,6 @@
 /** Runs an actor on one of several nodes: the oldest member of a group. Guide: docs/develop/actor-services.md. */
-import { type ChildSpec, child, table } from '../actor/behaviour.ts'
-import type { Context } from '../actor/context.ts'
+import { child, table } from '../actor/behaviour.ts'
+import type { ChildSpec, Context } from '../actor/context.ts'
 import { isOrderly } from '../actor/exit.ts'
 import { supervisor } from '../actor/supervisor.ts'
 import type { Pid } from '../pid.ts'

@@ -6,7 +6,7 @@ import { decode, encode, type Format } from '../../../protocol/codec.ts'
 import { errorReply, failure } from '../../../protocol/errors.ts'
 import type { Payload, Reply } from '../../../protocol/message.ts'
 import { ReadLog } from '../../../protocol/node.ts'
-import type { Node } from '../node.ts'
+import type { Owner } from '../actor/cell.ts'
 import type { Log, Subscription, TimerHandle } from '../ports.ts'
 import type { Journal, JournaledLog, LogLine } from './log-journal.ts'
 
@@ -14,7 +14,7 @@ import type { Journal, JournaledLog, LogLine } from './log-journal.ts'
 const waitingMax = 100
 
 /** Starts answering, if the log of the node keeps its lines. */
-export function openLogService(node: Node): Subscription[] {
+export function openLogService(node: Owner): Subscription[] {
   const { journal } = node.ports.log as Log & Partial<JournaledLog>
   if (journal === undefined) return []
   const { clock } = node.ports

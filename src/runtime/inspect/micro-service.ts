@@ -13,8 +13,7 @@ import {
   nodeServiceVersion,
 } from '../../../protocol/node.ts'
 import { version } from '../../version.ts'
-import type { Cell } from '../actor/cell.ts'
-import type { Node } from '../node.ts'
+import type { Cell, Owner } from '../actor/cell.ts'
 import type { Delivery, Subscription } from '../ports.ts'
 
 /** Maximum number of actors in one answer, which also has the number of those left out. */
@@ -27,7 +26,7 @@ interface EndpointStats {
 }
 
 /** Starts answering. The subscriptions end when they are closed. */
-export function openService(node: Node): Subscription[] {
+export function openService(node: Owner): Subscription[] {
   const stats: EndpointStats = { requests: 0, processingMs: 0 }
   const identity = {
     name: nodeServiceName,
@@ -93,7 +92,7 @@ export function openService(node: Node): Subscription[] {
   return subscriptions
 }
 
-function expiriesOf({ connections }: Node): Record<string, string> {
+function expiriesOf({ connections }: Owner): Record<string, string> {
   const all = connections.actors.expiries?.() ?? []
   return Object.fromEntries(
     all.map(({ kind, endMs }) => [`${expiryPrefix}${kind}`, new Date(endMs).toISOString()]),
@@ -101,7 +100,7 @@ function expiriesOf({ connections }: Node): Record<string, string> {
 }
 
 function respond(
-  node: Node,
+  node: Owner,
   { reply }: Delivery,
   answer: object,
   format: 'json' | 'msgpack',
@@ -111,7 +110,7 @@ function respond(
 
 /** Lists as many actors as one message of the broker holds. */
 function respondListing(
-  node: Node,
+  node: Owner,
   { reply }: Delivery,
   format: 'json' | 'msgpack',
   wanted: number,
@@ -128,7 +127,7 @@ function respondListing(
 }
 
 /** The node and at most so many of its actors, parents before their children. */
-function describeNode(node: Node, actorsMax: number = ACTORS_MAX): NodeInfo {
+function describeNode(node: Owner, actorsMax: number = ACTORS_MAX): NodeInfo {
   const actors: ActorInfo[] = []
   for (const cell of node.cells()) {
     if (actors.length === actorsMax) break
@@ -159,7 +158,7 @@ function describeNode(node: Node, actorsMax: number = ACTORS_MAX): NodeInfo {
   }
 }
 
-function describeCell(node: Node, cell: Cell): ActorInfo {
+function describeCell(node: Owner, cell: Cell): ActorInfo {
   const nowMs = node.ports.clock.monotonic()
   const { rate, busy } = cell.meter.read(nowMs)
   const state = stateOf(cell)
@@ -196,6 +195,6 @@ function stateText(value: unknown): string {
   return parts.length === 1 ? (parts[0] ?? '') : `(${parts.join(', ')})`
 }
 
-function ageMs(node: Node): number {
+function ageMs(node: Owner): number {
   return node.ports.clock.monotonic() - node.startedMs
 }

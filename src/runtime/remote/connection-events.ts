@@ -2,7 +2,8 @@
  * Events of a node's connections to the broker. They go to the log, to the actors whose requests or
  * subscriptions are affected, and to the program that started the node.
  */
-import type { Node } from '../node.ts'
+
+import type { Owner } from '../actor/cell.ts'
 import type { ConnectionStatus } from '../ports.ts'
 import type { Refusal } from './refusals.ts'
 
@@ -11,7 +12,7 @@ const REFUSAL_AGAIN_MS = 60_000
 const REFUSALS_MAX = 1000
 
 export class ConnectionEvents {
-  readonly #node: Node
+  readonly #node: Owner
   /** A connection has ended unexpectedly, so the node no longer works. */
   readonly #ended: (reason: string) => void
   /** When each refusal was logged. */
@@ -19,7 +20,7 @@ export class ConnectionEvents {
   /** Set if the broker refused the node's mailbox: no other node can send to its actors or answer them. */
   mailboxRefusal: Refusal | undefined
 
-  constructor(node: Node, ended: (reason: string) => void) {
+  constructor(node: Owner, ended: (reason: string) => void) {
     this.#node = node
     this.#ended = ended
   }

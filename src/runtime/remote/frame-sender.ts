@@ -2,7 +2,8 @@
  * Outgoing envelopes. Those for one actor in one slice share a frame. Each frame gets its number
  * when it is published, so that numbers follow the order of publishing.
  */
-import type { Node } from '../node.ts'
+
+import type { Owner } from '../actor/cell.ts'
 import {
   encodeFrame,
   encodePieces,
@@ -40,12 +41,12 @@ interface Batch {
 }
 
 export class FrameSender {
-  readonly #node: Node
+  readonly #node: Owner
   /** A numbered frame could not be published. */
   readonly #lost: (to: Address) => void
   readonly #batches = new Map<Address, Map<string, Batch>>()
 
-  constructor(node: Node, lost: (to: Address) => void) {
+  constructor(node: Owner, lost: (to: Address) => void) {
     this.#node = node
     this.#lost = lost
   }

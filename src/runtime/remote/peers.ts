@@ -18,11 +18,10 @@
  * Duplicates and frames that arrive late are dropped, so delivery is in order and at most once.
  */
 
-import type { PendingAsk } from '../actor/asks.ts'
-import type { Cell } from '../actor/cell.ts'
+import type { Cell, Owner } from '../actor/cell.ts'
 import { type AskError, DOWN, Envelope, REPLY } from '../actor/envelope.ts'
 import * as links from '../actor/links.ts'
-import type { Node } from '../node.ts'
+import type { Ties } from '../parts.ts'
 import { type Pid, parsePid, pid } from '../pid.ts'
 import type { Delivery } from '../ports.ts'
 import { type Address, FrameSender } from './frame-sender.ts'
@@ -63,7 +62,7 @@ const LOST = 'lost'
 /** Says that frames of the receiver were lost, in case it has heard nothing from here before. */
 const complaint = encodeHeartbeat(0, LOST)
 
-export interface Peer extends Address {
+export interface Peer extends Address, Ties<Cell> {
   readonly name: string
   /** Empty until its first frame. */
   incarnation: string
@@ -78,17 +77,6 @@ export interface Peer extends Address {
   heardMs: number
   /** When this incarnation was first heard. */
   spokeMs: number
-  /** Links between actors here and there, by the key of the end here. */
-  readonly links: Map<string, { readonly cell: Cell; readonly other: Pid; readonly me: Pid }>
-  /** Local monitors of actors there. */
-  readonly monitors: Map<
-    string,
-    { readonly cell: Cell; readonly ref: number; readonly target: Pid }
-  >
-  /** Monitors of local actors held there. */
-  readonly watchers: Map<string, { readonly cell: Cell; readonly key: string }>
-  /** Local requests that wait for an answer from there. */
-  readonly asks: Set<PendingAsk>
   /** The last actor there whose link was ignored, as long as its node does not know of the break. */
   unlinked?: Pid | undefined
   /** Whether its release knows opening streams. */
@@ -102,7 +90,7 @@ export interface PeerOptions {
 }
 
 export class Peers {
-  readonly #node: Node
+  readonly #node: Owner
   readonly #options: PeerOptions
   readonly #peers = new Map<string, Peer>()
   readonly #sender: FrameSender
@@ -118,7 +106,7 @@ export class Peers {
   /** Number of frames that were duplicates, too late, or for a past incarnation. */
   dropped = 0
 
-  constructor(node: Node, options: PeerOptions) {
+  constructor(node: Owner, options: PeerOptions) {
     this.#node = node
     this.#options = options
     this.#sender = new FrameSender(node, (address) => this.#break(address as Peer, 'closed'))

@@ -3,27 +3,20 @@
  * another node, and delivered or refused.
  */
 import type { PendingAsk } from '../actor/asks.ts'
-import type { Cell } from '../actor/cell.ts'
+import type { Cell, Owner } from '../actor/cell.ts'
 import type { RawPublish } from '../actor/context.ts'
 import { copy } from '../actor/copy.ts'
 import { type AskError, Envelope, isOutcome, REPLY } from '../actor/envelope.ts'
 import * as links from '../actor/links.ts'
-import type { Node } from '../node.ts'
+import type { Way } from '../parts.ts'
 import { exactPid, type Pid, parsePid, pid } from '../pid.ts'
-import type { Connection } from '../ports.ts'
 import { encodeEnvelope, type WireEnvelope } from './wire.ts'
 
-/** How frames reach a node. */
-interface Way {
-  readonly connection: Connection
-  readonly mailbox: (node: string, id: string) => string
-}
-
 export class Router {
-  readonly #node: Node
+  readonly #node: Owner
   readonly #mailbox: Way['mailbox']
 
-  constructor(node: Node) {
+  constructor(node: Owner) {
     const { subjects, name, vouched } = node
     this.#node = node
     this.#mailbox = vouched === 'sends' ? (to, id) => subjects.vouched(name, to, id) : subjects.pid

@@ -5,13 +5,13 @@
  */
 import { decode, encode } from '../../../protocol/codec.ts'
 import type { NodeInfo } from '../../../protocol/node.ts'
-import type { Node } from '../node.ts'
+import type { Owner } from '../actor/cell.ts'
 import type { Subscription, TimerHandle } from '../ports.ts'
 
 const CHECK_MS = 5000
 
 /** Calls `replaced` once, when a younger node answers to the same name. */
-export function watchTwins(node: Node, replaced: () => void): Subscription {
+export function watchTwins(node: Owner, replaced: () => void): Subscription {
   const { clock } = node.ports
   const connection = node.connections.lane()
   const inbox = `_INBOX.twins-${node.incarnation}`

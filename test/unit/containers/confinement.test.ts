@@ -1,6 +1,7 @@
 /** What the tasks of a team are refused, and which users a launch may have. */
 import { teamSettingsOf, teamUserProblem } from '../../../actors/agent/tasks/teams.ts'
-import { mappedPortProblem, type TeamSettings } from '../../../actors/containers/confinement.ts'
+import type { TeamSettings } from '../../../actors/containers/config.ts'
+import { mappedPortProblem } from '../../../actors/containers/confinement.ts'
 import type { HostSupport } from '../../../actors/containers/host/support.ts'
 import type { PrivilegesConfig } from '../../../actors/containers/isolators/privileges.ts'
 import { planOf } from '../../../actors/containers/pipeline.ts'

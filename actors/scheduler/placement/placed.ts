@@ -1,0 +1,37 @@
+/** Tasks that have found their place, and are about to be launched. */
+import type { CommandInfo } from '../../../protocol/v1/index.ts'
+import type { Secret, Volume } from '../../../protocol/v1/resources.ts'
+import type { TaskDocument, Template } from '../../../src/workloads/spec.ts'
+import type { Placement } from './fit.ts'
+import type { PendingTask, TaskGroup } from './groups.ts'
+
+export interface Launch {
+  readonly group: TaskGroup
+  readonly pendingTask: PendingTask
+  readonly placed: Placement
+  /** For a task of a gang: variables with the addresses of all of its tasks. */
+  readonly peers?: Readonly<Record<string, string>>
+}
+
+/** One task of an instance that is about to be launched. */
+export interface PlacedTask {
+  readonly group: TaskGroup
+  readonly pendingTask: PendingTask
+  /** The id of the instance's main task. */
+  readonly taskId: string
+  readonly placed: Placement
+  /** Of the whole instance. */
+  readonly template: Template
+  /** The template itself for the main task, else the init task or sidecar. */
+  readonly task: TaskDocument
+  /** The name of the init task or sidecar. */
+  readonly part?: string
+}
+
+export interface TaskAdditions {
+  /** The document's own `env` and `secrets` win over them. */
+  readonly variables: Readonly<Record<string, string | Secret>>
+  readonly labels: Readonly<Record<string, string>>
+  readonly volumes: readonly Volume[]
+  readonly uris: NonNullable<CommandInfo['uris']>
+}
