@@ -104,7 +104,7 @@ const gone = clusterCommand({
   operands: '<id>',
   summary: 'Mark an agent as gone for good.',
   about:
-    'Its frameworks are notified that the tasks are gone, and may start them elsewhere. If the agent is still alive, it is shut down and cannot register again; its host needs an empty work directory to rejoin. Give the full id of an unreachable agent.',
+    'Its frameworks are notified that the tasks are gone, and may start them elsewhere. If the agent is still alive, it kills its tasks and exits; started again, it registers with a new id. Give the full id of an unreachable agent.',
   examples: [['meseta agent gone host7 --yes', 'its disk is broken']],
   shared: yesSetting,
   async run({ client, options, operands, terminal }) {
