@@ -112,6 +112,8 @@ export function accountsConf({ operator, accounts }: Tokens, present: string): s
     ? present.replace(/^(operator: )\S+/m, `$1${operator}`)
     : `${present}# Written by "meseta security". The same for all brokers, and nothing in it is secret.
 operator: ${operator}
+# From nats-server 2.10 on, a reload would delete the default system account and break its routes.
+no_system_account: true
 resolver: MEMORY
 resolver_preload: {
 }
