@@ -11,14 +11,14 @@ import type {
   WorkTask,
 } from '../../../protocol/work/index.ts'
 import type { Constraint } from '../../../src/workloads/import/constraints.ts'
-import { fromMarathon } from '../../../src/workloads/import/marathon.ts'
-import type { MarathonApp } from '../../../src/workloads/import/marathon-app.ts'
-import { nameOf } from '../../../src/workloads/import/marathon-paths.ts'
+import { fromMarathon } from '../../../src/workloads/import/marathon/index.ts'
+import type { MarathonApp } from '../../../src/workloads/import/marathon/app.ts'
+import { nameOf } from '../../../src/workloads/import/marathon/paths.ts'
 import { networkOf } from '../../../src/workloads/network.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
 import { containerOf, withoutScheme } from './containers.ts'
 import { versionFieldsOf } from './deployment-state.ts'
-import { isOwnVariable } from './fields.ts'
+import { isOwnVariable } from '../../../src/workloads/import/marathon/fields.ts'
 import { portsOf, portVariable } from './ports.ts'
 
 /** The document as written by the user, after its check. */

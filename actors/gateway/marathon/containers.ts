@@ -1,5 +1,5 @@
 /** The field `container` of a service's app. */
-import type { AppPort } from '../../../src/workloads/import/marathon-app.ts'
+import type { AppPort } from '../../../src/workloads/import/marathon/app.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
 
 /** Undefined if there is nothing to say. */

@@ -1,6 +1,6 @@
 /** `/v2/groups`: the tree that the paths of apps form. A group exists as long as it has an app. */
 import { ScaleService } from '../../../protocol/work/index.ts'
-import { fullPath, isBelow, parentOf } from '../../../src/workloads/import/marathon-paths.ts'
+import { fullPath, isBelow, parentOf } from '../../../src/workloads/import/marathon/paths.ts'
 import { absoluteId, appOf, idOf, type Service } from './app-definition.ts'
 import { applyApps, plannedActions, removeAll } from './apply.ts'
 import { changeResponse } from './changes.ts'

@@ -1,7 +1,7 @@
 /** The ports of apps: how they are read back, and how they get their service ports. */
 import { createHash } from 'node:crypto'
-import type { AppPort, Labels } from '../../../src/workloads/import/marathon-app.ts'
-import { mappingsOf, portName, portsOfApp } from '../../../src/workloads/import/marathon-ports.ts'
+import type { AppPort, Labels } from '../../../src/workloads/import/marathon/app.ts'
+import { mappingsOf, portName, portsOfApp } from '../../../src/workloads/import/marathon/ports.ts'
 import { networkOf, type Ports, servicePortOf } from '../../../src/workloads/network.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
 import type { App } from './app-definition.ts'

@@ -2,7 +2,7 @@
 import { type Constraint, placeFrom } from './constraints.ts'
 import { imageFields, type Parameter, type Volume, volumeFields } from './container.ts'
 import type { Imported } from './imported.ts'
-import { nameOf } from './marathon-paths.ts'
+import { nameOf } from './marathon/paths.ts'
 import { withoutNulls } from './nulls.ts'
 import { type FieldMappings, unconvertedNotes } from './unconverted.ts'
 

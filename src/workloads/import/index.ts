@@ -3,7 +3,7 @@
 import { isTable, Literal } from '../literal.ts'
 import { chronosJobsOf, fromChronos } from './chronos.ts'
 import type { Imported } from './imported.ts'
-import { appsOf, fromMarathon } from './marathon.ts'
+import { appsOf, fromMarathon } from './marathon/index.ts'
 
 export type { Imported }
 

@@ -1,15 +1,15 @@
 /** Converts Marathon's apps to services, and lists all differences. */
-import { referenceProblem } from '../../security/secrets/index.ts'
-import { placeFrom } from './constraints.ts'
-import { imageFields, volumeFields } from './container.ts'
-import type { Imported } from './imported.ts'
-import type { FoundApp, MarathonApp } from './marathon-app.ts'
-import { marathonFields } from './marathon-fields.ts'
-import { routeFromLabels } from './marathon-lb.ts'
-import { networkFields, portName, portsOfApp } from './marathon-ports.ts'
-import { unconvertedNotes } from './unconverted.ts'
+import { referenceProblem } from '../../../security/secrets/index.ts'
+import { placeFrom } from '../constraints.ts'
+import { imageFields, volumeFields } from '../container.ts'
+import type { Imported } from '../imported.ts'
+import type { FoundApp, MarathonApp } from './app.ts'
+import { marathonFields } from '../marathon-fields.ts'
+import { routeFromLabels } from './lb.ts'
+import { networkFields, portName, portsOfApp } from './ports.ts'
+import { unconvertedNotes } from '../unconverted.ts'
 
-export { appsOf } from './marathon-app.ts'
+export { appsOf } from './app.ts'
 
 export function fromMarathon({ app, name, after, notes: found }: FoundApp): Imported {
   const notes = [...found, ...unconvertedNotes(app, marathonFields)]

@@ -1,9 +1,9 @@
 /** Marathon's apps, and how to find them in its documents. */
-import { isTable } from '../literal.ts'
-import type { Constraint } from './constraints.ts'
-import type { Parameter, Volume } from './container.ts'
-import { appsAt, fullPath, nameOf } from './marathon-paths.ts'
-import { withoutNulls } from './nulls.ts'
+import { isTable } from '../../literal.ts'
+import type { Constraint } from '../constraints.ts'
+import type { Parameter, Volume } from '../container.ts'
+import { appsAt, fullPath, nameOf } from './paths.ts'
+import { withoutNulls } from '../nulls.ts'
 
 export type Labels = Readonly<Record<string, string>>
 

@@ -1,5 +1,5 @@
 /** Converts the network, the ports and the virtual addresses of Marathon's apps. */
-import type { AppPort, MarathonApp } from './marathon-app.ts'
+import type { AppPort, MarathonApp } from './app.ts'
 
 /** The network of the instances; undefined: the host's. */
 export function networkOfApp({ networks = [], container, ipAddress }: MarathonApp) {

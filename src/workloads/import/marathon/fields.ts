@@ -1,6 +1,6 @@
 /** The fields of Marathon's app, and which of them services support. */
-import { type Constraint, placeFrom } from '../../../src/workloads/import/constraints.ts'
-import { convertedParameters, type Volume } from '../../../src/workloads/import/container.ts'
+import { type Constraint, placeFrom } from '../constraints.ts'
+import { convertedParameters, type Volume } from '../container.ts'
 import {
   flag,
   ignored,
@@ -12,7 +12,7 @@ import {
   refused,
   text,
   where,
-} from './rules.ts'
+} from '../rules.ts'
 
 const whole = where(
   number,
