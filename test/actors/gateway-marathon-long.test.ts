@@ -58,11 +58,11 @@ function client(w: WorkWorld) {
     groupDeployments: new GroupDeployments(),
     address: () => ({ hostname: 'gate', port: 5050 }),
   } as unknown as GatewayContext
-  const open = (line: string, body?: unknown): Promise<Response> => {
+  const open = (line: string, body?: unknown, headers = {}): Promise<Response> => {
     const [method = '', path = ''] = line.split(' ')
     const url = new URL(`http://gate:5050/v2/${path}`)
     const text = typeof body === 'string' ? body : JSON.stringify(body)
-    const request = new Request(url, { method, ...(text !== undefined && { body: text }) })
+    const request = new Request(url, { method, headers, ...(text !== undefined && { body: text }) })
     return handleMarathon(request, routeOf(url.pathname), context)
   }
   const ask = async (line: string, body?: unknown): Promise<Answered> => {
@@ -293,6 +293,15 @@ test('a service of the scheduler is an app, and keeps the fields that Marathon l
   assert.equal(await declined(), { reason: 'InsufficientCpus', declined: 1, processed: 1 })
   const [forPython] = (await ask('GET queue?compat=marathon-python')).body.queue
   assert.equal(Object.keys(forPython), ['app', 'count', 'delay', 'since', 'processedOffersSummary'])
+  const json = 'application/json'
+  const ofScript = { 'user-agent': 'python-requests/2.32.3', accept: json }
+  const ofLibrary = { ...ofScript, 'content-type': json }
+  const hasRole = async (line: string, headers: object) =>
+    /"(?:role|enforceRole)"/.test(await (await ask.open(line, undefined, headers)).text())
+  for (const line of ['GET queue', 'GET groups']) {
+    assert.equal([await hasRole(line, ofLibrary), await hasRole(line, ofScript)], [false, true])
+    assert.ok(await hasRole(`${line}?compat=none`, ofLibrary))
+  }
   const upgradeStrategy = { minimumHealthCapacity: 0, maximumOverCapacity: 0 }
   await ask('PATCH apps/my_db', { taskKillGracePeriodSeconds: 7, upgradeStrategy })
   const answer = await w.call({ type: 'GET_SERVICE', get_service: { name: 'my_db' } })
@@ -337,6 +346,26 @@ test('a field without a counterpart is refused by name, or listed in a header', 
   const listed = await ask('GET apps?embed=apps.tasks&embed=apps.colour')
   assert.is(listed.headers.get('meseta-left-out'), 'embed=colour')
   assert.is((await ask('DELETE apps')).headers.get('allow'), 'GET, POST, PUT, PATCH')
+  await w.stop()
+})
+
+test('secrets are converted as in the import, and an app shows them as it was given', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  const ask = client(w)
+  const secrets = { a: { source: '/shop/db' }, b: { source: 'key' } }
+  const env = { MODE: 'live', DB: { secret: 'a' } }
+  const volumes = [{ containerPath: 'key', secret: 'b' }]
+  const app = { id: '/web', cmd: 'sleep infinity', instances: 0, secrets, env, container: { volumes } }
+  const stored = async () =>
+    (await w.call({ type: 'GET_SERVICE', get_service: { name: 'web' } })).get_service.document
+  assert.is((await ask('POST apps', app)).status, 201)
+  assert.equal((await stored()).secrets, { DB: 'shop-db', './key': 'key' })
+  const shown = (await ask('GET apps/web')).body.app
+  assert.equal([shown.secrets, shown.env, shown.container.volumes], [secrets, env, volumes])
+  const document = await stored()
+  await w.apply({ service: { web: { ...document, secrets: { ...document.secrets, OWN: 'own' } } } })
+  await ask('PUT apps/web', { env: { KEY: { secret: 'b' } } })
+  assert.equal((await stored()).secrets, { OWN: 'own', KEY: 'key', './key': 'key' })
   await w.stop()
 })
 

@@ -1,6 +1,6 @@
 /**
  * Converts between services and Marathon's apps. Fields that services lack (the app's path, its
- * labels, the time of its version) are kept in variables of its tasks, most of which Marathon sets
+ * labels, its keys of secrets, the time of its version) are kept in variables of its tasks, most of which Marathon sets
  * itself.
  */
 import type {
@@ -23,7 +23,6 @@ import { portsOf, portVariable } from './ports.ts'
 
 /** The document as written by the user, after its check. */
 export interface App extends MarathonApp {
-  readonly env?: Readonly<Record<string, string>>
   readonly [field: string]: unknown
 }
 
@@ -38,6 +37,7 @@ export interface Service extends ServiceDetails {
 }
 
 const labelsVariable = 'MESETA_MARATHON_LABELS'
+const secretsVariable = 'MESETA_MARATHON_SECRETS'
 
 /** Services that were not created as an app use their name as path. */
 export function idOf({ state, document }: Pick<Service, 'state' | 'document'>): string {
@@ -59,8 +59,16 @@ export function documentOf(app: App, stamp: string | undefined): Record<string, 
   const container = { type: 'MESOS', ...app.container }
   const found = { app: { ...app, container }, name: nameOf(app.id), after: [], notes: [] }
   const { document } = fromMarathon(found)
-  const env = { ...variablesOf(app, document, stamp), ...portVariable(app, document), ...app.env }
-  return { ...document, env }
+  const own = { ...variablesOf(app, document, stamp), ...portVariable(app, document) }
+  return { ...document, env: { ...own, ...secretsVariableOf(app), ...(document.env as object) } }
+}
+
+/** The secrets that an app defines, and where it uses them. It has no values. */
+function secretsVariableOf({ secrets = {}, env = {}, container }: App): Record<string, string> {
+  if (Object.keys(secrets).length === 0) return {}
+  const variables = Object.entries(env).filter(([, value]) => typeof value !== 'string')
+  const volumes = (container?.volumes ?? []).filter(({ secret }) => secret)
+  return { [secretsVariable]: JSON.stringify({ secrets, env: Object.fromEntries(variables), volumes }) }
 }
 
 /** Variables that Marathon sets, according to its documentation. */
@@ -94,10 +102,11 @@ function variablesOf(
 export function appOf(service: Service, idOfName: (name: string) => string): App {
   const { document, state } = service
   const { env, fetch = [], user, image_user, kill_grace } = document
-  const { [labelsVariable]: labels } = env
+  const { [labelsVariable]: labels, [secretsVariable]: secretsText = '{}' } = env
+  const { secrets, env: secretVariables, volumes } = JSON.parse(secretsText)
   const network = networkOf(document)
   const { portDefinitions, portMappings, requirePorts } = portsOf(document)
-  const container = containerOf(document, portMappings)
+  const container = containerOf(document, portMappings, volumes)
   return {
     id: idOf(service),
     ...programOf(document),
@@ -107,7 +116,8 @@ export function appOf(service: Service, idOfName: (name: string) => string): App
     disk: document.disk,
     gpus: document.gpus ?? 0,
     ...(user !== undefined && image_user !== true && { user }),
-    env: Object.fromEntries(Object.entries(env).filter(([name]) => !isOwnVariable(name))),
+    env: { ...Object.fromEntries(Object.entries(env).filter(([name]) => !isOwnVariable(name))), ...secretVariables },
+    ...(secrets !== undefined && { secrets }),
     labels: labels === undefined ? { ...document.labels } : JSON.parse(labels),
     constraints: constraintsOf(document),
     dependencies: document.after.map(idOfName),

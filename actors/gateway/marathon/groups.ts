@@ -23,9 +23,10 @@ function groupResponse(
   id: string,
   members: readonly Service[],
   services: readonly Service[],
-  { query, deps }: RequestContext,
+  context: RequestContext,
   withStatus: boolean,
 ): Response {
+  const { query, deps } = context
   const requested = query.list('embed')
   const embeds = (what: string) =>
     requested.length === 0 || requested.some((each) => each === what || each.startsWith(`${what}.`))
@@ -47,7 +48,7 @@ function groupResponse(
       // Its apps keep them.
       dependencies: [],
       ...(version !== undefined && { version }),
-      ...(!isForPython(query) && { enforceRole: false }),
+      ...(!isForPython(context) && { enforceRole: false }),
     }
   }
   return marathonResponse(200, groupOf(id), headers)

@@ -1,4 +1,5 @@
 /** Turns definitions of apps into documents for the scheduler. */
+import { secretUses } from '../../../src/workloads/import/marathon/index.ts'
 import { isDeepStrictEqual } from 'node:util'
 import { type App, documentOf, type Service, stampOf } from './app-definition.ts'
 import { validationError } from './validate-body.ts'
@@ -11,6 +12,10 @@ export function documentFrom(app: App, stamp: string | undefined): Record<string
   if (cmd && args.length > 0) throw refuse('/cmd', 'cannot be combined with args')
   if (healthChecks.length > 0 && document.health === undefined) {
     throw refuse('/healthChecks(0)', 'needs a command, or the portIndex of a port of the app')
+  }
+  for (const { path, name, isDefined, isValid } of secretUses(app)) {
+    if (!isDefined) throw refuse(path, 'needs a secret that the field secrets defines with a source')
+    if (!isValid) throw refuse(path, `has the source ${name}, which is not the name of a secret`)
   }
   return document
 }
@@ -33,6 +38,9 @@ export function mergedDocument(
   for (const field of new Set([...Object.keys(before), ...Object.keys(after)])) {
     if (!isDeepStrictEqual(before[field], after[field])) merged[field] = after[field]
   }
+  // The app does not show the secrets that were given to its service, so they stay.
+  const others = Object.entries(document.secrets ?? {}).filter(([place]) => !Object.hasOwn(before.secrets ?? {}, place))
+  if (merged.secrets !== document.secrets) merged.secrets = { ...Object.fromEntries(others), ...(after.secrets as object) }
   // A script that changes the image may not know that the service has data.
   merged.storage ??= document.storage
   // The app's `cmd` or `args` may stand for both fields.

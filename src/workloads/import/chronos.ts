@@ -1,10 +1,11 @@
 /** Converts Chronos' jobs, and lists all differences. */
+import { fetched } from './marathon/fields.ts'
+import { anything, ignored, list, object, unconvertedNotes } from './rules.ts'
 import { type Constraint, placeFrom } from './constraints.ts'
 import { imageFields, type Parameter, type Volume, volumeFields } from './container.ts'
 import type { Imported } from './imported.ts'
 import { nameOf } from './marathon/paths.ts'
 import { withoutNulls } from './nulls.ts'
-import { type FieldMappings, unconvertedNotes } from './unconverted.ts'
 
 /** The used fields of a job in Chronos' API. */
 export interface ChronosJob {
@@ -40,36 +41,33 @@ export interface ChronosJob {
   }
 }
 
-const fields: FieldMappings = {
-  ...{ name: true, command: true, arguments: true, shell: true, description: true },
-  ...{ schedule: true, scheduleTimeZone: true, parents: true, softError: true, disabled: true },
-  ...{ cpus: true, mem: true, disk: true, retries: true, concurrent: true, highPriority: true },
-  ...{ maxCompletionTime: true, runAsUser: true, environmentVariables: true, constraints: true },
-  container: {
-    ...{ type: true, image: true, network: true, networkName: true, parameters: true },
-    volumes: { containerPath: true, hostPath: true, mode: true, external: true },
-    networkInfos: 'name the network with net, and its ports with ports',
-    forcePullImage: 'agents decide when they pull an image',
-  },
-  uris: true,
-  fetch: {
-    uri: true,
-    extract: [true, 'archives are always unpacked'],
-    executable: 'make the file executable in the command',
-    output_file: 'files are fetched into the sandbox, under their own names',
-    destPath: 'files are fetched into the sandbox, under their own names',
-    cache: 'agents decide what they keep',
-  },
-  owner: 'there are no e-mails, but "meseta job ls" shows failures',
-  ownerName: 'write it into the description',
-  executor: 'the command runs without a custom executor',
-  executorFlags: 'the command runs without a custom executor',
-  epsilon: ['PT60S', 'start_within limits how late a run may start'],
-  taskInfoData: 'the command runs without a custom executor',
+const accepted = (...names: string[]) => Object.fromEntries(names.map((name) => [name, anything]))
+const noExecutor = ignored('the command runs without a custom executor')
+
+const fields = object({
+  ...accepted('name', 'command', 'arguments', 'shell', 'description', 'uris'),
+  ...accepted('schedule', 'scheduleTimeZone', 'parents', 'softError', 'disabled'),
+  ...accepted('cpus', 'mem', 'disk', 'retries', 'concurrent', 'highPriority'),
+  ...accepted('maxCompletionTime', 'runAsUser', 'environmentVariables', 'constraints'),
+  container: object({
+    ...accepted('type', 'image', 'network', 'networkName', 'parameters'),
+    volumes: list(object(accepted('containerPath', 'hostPath', 'mode', 'external'))),
+    networkInfos: ignored('name the network with net, and its ports with ports'),
+    forcePullImage: ignored('agents decide when they pull an image'),
+  }),
+  fetch: list(
+    fetched({ output_file: ignored('files are fetched into the sandbox, under their own names') }),
+  ),
+  owner: ignored('there are no e-mails, but "meseta job ls" shows failures'),
+  ownerName: ignored('write it into the description'),
+  executor: noExecutor,
+  executorFlags: noExecutor,
+  taskInfoData: noExecutor,
+  epsilon: ignored('start_within limits how late a run may start', 'PT60S'),
   // Only in answers, or without effect in Chronos.
-  ...{ successCount: true, errorCount: true, errorsSinceLastSuccess: true, async: true },
-  ...{ lastSuccess: true, lastError: true, logData: true, dataProcessingJobType: true },
-}
+  ...accepted('successCount', 'errorCount', 'errorsSinceLastSuccess', 'async'),
+  ...accepted('lastSuccess', 'lastError', 'logData', 'dataProcessingJobType'),
+})
 
 /** The jobs of a document: one, or a list as in an answer of `/v1/scheduler/jobs`. */
 export function chronosJobsOf(content: unknown): ChronosJob[] {

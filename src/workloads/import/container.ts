@@ -75,7 +75,7 @@ export function volumeFields(given: readonly Volume[], notes: string[]) {
   for (const { hostPath, containerPath, mode, secret } of given.filter((each) => !used.has(each))) {
     if (hostPath?.startsWith('/'))
       volumes.push(`${hostPath}:${containerPath}${mode === 'RO' ? ':ro' : ''}`)
-    else if (secret === undefined)
+    else if (!secret)
       notes.push(
         `the volume ${containerPath} is not converted: use volumes with a directory of the host`,
       )

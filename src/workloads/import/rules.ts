@@ -1,8 +1,9 @@
 /**
- * Checks the fields of a body. A value of the wrong type is an error (400). An unsupported field is
- * refused by name (422). A field that only tunes Marathon itself is ignored, and the answer says
- * so. Empty values are always accepted.
+ * Checks the fields of Marathon's and Chronos' documents. Marathon's API refuses values of the wrong
+ * type and unsupported fields, and lists the ignored ones. An import only warns. Empty values are
+ * always accepted.
  */
+import { isDeepStrictEqual } from 'node:util'
 import { isObject } from '../../../protocol/is-object.ts'
 
 export interface Problem {
@@ -10,6 +11,8 @@ export interface Problem {
   readonly path: string
   readonly problem: string
   readonly kind: 'mistake' | 'refused' | 'left out'
+  /** For an import. Absent if nothing is lost, or the conversion has its own note. */
+  readonly advice?: string
 }
 
 export type Rule = (value: unknown, path: string) => readonly Problem[]
@@ -26,16 +29,40 @@ export const text = typed((value) => typeof value === 'string', 'error.expected.
 export const number = typed((value) => typeof value === 'number', 'error.expected.jsnumber')
 export const flag = typed((value) => typeof value === 'boolean', 'error.expected.jsboolean')
 
-/** Refuses everything but an empty value. */
-export const refused =
-  (instead: string): Rule =>
-  (_value, path) =>
-    fault(path, 'refused', instead)
+export const anything: Rule = () => []
 
-export const ignored =
-  (instead: string): Rule =>
-  (_value, path) =>
-    fault(path, 'left out', instead)
+/** Refuses everything but an empty value. An import does not mention the `usual` one. */
+export const refused = (instead: string, usual?: unknown): Rule =>
+  noted((_value, path) => fault(path, 'refused', instead), usual)
+
+export const ignored = (instead: string, usual?: unknown): Rule =>
+  noted((_value, path) => fault(path, 'left out', instead), usual)
+
+/** For a field that the import converts, or has its own note for. */
+export const refusedByApi = (instead: string): Rule => where(anything, () => false, instead)
+
+export const readOnly: Rule = (_value, path) => fault(path, 'left out', 'is read-only')
+
+const unknown: Rule = (value, path) =>
+  ignored('it has no counterpart')(value, path).map((each) => ({ ...each, problem: 'is unknown' }))
+
+/** Makes an import warn of the rule's problems. */
+export function noted(rule: Rule, usual?: unknown): Rule {
+  return (value, path) => {
+    const problems = rule(value, path)
+    if (usual === undefined ? isUnused(value) : isDeepStrictEqual(value, usual)) return problems
+    return problems.map((each) => ({ ...each, advice: each.problem }))
+  }
+}
+
+/** A sentence for each field that an import leaves out, so that none is lost silently. */
+export function unconvertedNotes(given: unknown, rule: Rule): string[] {
+  const notes = rule(given, '').flatMap(({ path, advice }) => {
+    const field = path.slice(1).replaceAll(/\(\d+\)/g, '').replaceAll('/', '.')
+    return advice === undefined ? [] : `${field} is not converted: ${advice}`
+  })
+  return [...new Set(notes)]
+}
 
 /** Refuses values that fail the test. */
 export function where(rule: Rule, fits: (value: never) => boolean, instead: string): Rule {
@@ -67,7 +94,7 @@ export function object(fields: Readonly<Record<string, Rule>>): Rule {
     return Object.entries(value).flatMap(([name, each]) => {
       if (isEmpty(each)) return []
       const rule = Object.hasOwn(fields, name) ? fields[name] : undefined
-      return (rule ?? ignored('is unknown'))(each, `${path}/${name}`)
+      return (rule ?? unknown)(each, `${path}/${name}`)
     })
   }
 }
@@ -75,4 +102,9 @@ export function object(fields: Readonly<Record<string, Rule>>): Rule {
 function isEmpty(value: unknown): boolean {
   if (typeof value === 'object' && value !== null) return Object.keys(value).length === 0
   return value === undefined || value === null || value === '' || value === false
+}
+
+/** Answers of the APIs contain unused fields, too. */
+function isUnused(value: unknown): boolean {
+  return typeof value === 'object' && value !== null ? Object.values(value).every(isUnused) : !value
 }

@@ -1,7 +1,8 @@
-/** The fields of Marathon's app, and which of them services support. */
+/** The fields of Marathon's app, and which of them services support. For its API and for the import. */
+import { isObject } from '../../../../protocol/is-object.ts'
 import { type Constraint, placeFrom } from '../constraints.ts'
 import { convertedParameters, type Volume } from '../container.ts'
-import {
+import { noted, readOnly, refusedByApi,
   flag,
   ignored,
   list,
@@ -21,10 +22,12 @@ const whole = where(
 )
 const share = where(number, (value: number) => value >= 0 && value <= 1, 'is not between 0 and 1')
 const labels = map(text)
-const oneRole = refused('a request has one role for all of its apps: choose it with ?role=')
+const oneRole = 'all apps of a request or file have one role: choose it with ?role= or --role'
 const available = refused('an instance is available when it runs and its health check succeeds')
-const readOnly = ignored('is read-only')
-const pauses = ignored('failed instances restart with a back-off of 1 s to 5 min')
+const pauses = (usual: number) =>
+  ignored('failed instances restart with a back-off of 1 s to 5 min', usual)
+const only = (wanted: string, instead: string) =>
+  noted(where(text, (value: string) => value === wanted, instead))
 
 const port = where(
   number,
@@ -75,11 +78,11 @@ const volumeList = list(
     mode: where(text, (value: string) => ['RO', 'RW'].includes(value), 'is not RO or RW'),
     persistent: object({
       size: whole,
-      type: where(text, (value: string) => value === 'root', "storage is on the agent's own disk"),
+      type: only('root', "storage is on the agent's own disk"),
       constraints: refused("storage is on the agent's own disk"),
     }),
-    external: refused('use a persistent volume, or a directory of the host with hostPath'),
-    secret: refused('secrets are not supported here: use the field secrets of a service'),
+    external: refusedByApi('use a persistent volume, or a directory of the host with hostPath'),
+    secret: text,
   }),
 )
 
@@ -92,12 +95,12 @@ const volumes: Rule = (value, path) => {
     all.some(({ containerPath, persistent }) => containerPath === name && persistent?.size)
   const usable = where(
     () => [],
-    ({ containerPath, hostPath, persistent }: Volume) =>
+    ({ containerPath, hostPath, persistent, secret }: Volume) =>
       !!containerPath &&
       (hostPath
         ? hostPath.startsWith('/') || (containerPath.startsWith('/') && isPersistent(hostPath))
-        : !!persistent?.size),
-    'needs a containerPath, and an absolute hostPath or a persistent volume with a size',
+        : !!persistent?.size || !!secret),
+    'needs a containerPath, and an absolute hostPath, a secret or a persistent volume with a size',
   )
   return [...problems, ...list(usable)(value, path)]
 }
@@ -125,15 +128,15 @@ const healthChecks = where(
       ),
       path: text,
       portIndex: whole,
-      port: refused('name a port of the app with portIndex'),
+      port: refusedByApi('name a port of the app with portIndex'),
       command: object({ value: text }),
       intervalSeconds: whole,
       timeoutSeconds: whole,
       gracePeriodSeconds: whole,
       maxConsecutiveFailures: whole,
-      delaySeconds: ignored('checks begin at once; failures count after gracePeriodSeconds'),
+      delaySeconds: ignored('checks begin at once; failures count after the grace period', 15),
       ignoreHttp1xx: refused('statuses from 200 to 399 are healthy'),
-      ipProtocol: where(text, (value: string) => value === 'IPv4', 'checks use IPv4'),
+      ipProtocol: only('IPv4', 'checks use IPv4'),
     }),
   ),
   (value: readonly unknown[]) => value.length <= 1,
@@ -151,26 +154,32 @@ const constraint = where(
   `is not a field, one of ${operators.join(', ')}, and a value`,
 )
 
-const fetched = object({
-  uri: text,
-  extract: flag,
-  cache: ignored('agents decide what they keep'),
-  executable: refused('make it executable in the command'),
-  destPath: refused('files are always fetched into the sandbox'),
-})
+/** An entry of `fetch`. @param more fields that only Chronos has */
+export function fetched(more: Readonly<Record<string, Rule>> = {}): Rule {
+  const fields = object({
+    uri: text,
+    extract: flag,
+    cache: ignored('agents decide what they keep'),
+    executable: refused('make the file executable in the command'),
+    destPath: refused('files are fetched into the sandbox, under their own names'),
+    ...more,
+  })
+  const unpacked = ignored('archives are always unpacked', true)
+  return (value, path) => [
+    // Here `false` is no empty value.
+    ...(isObject(value) && value.extract === false ? unpacked(false, `${path}/extract`) : []),
+    ...fields(value, path),
+  ]
+}
 
 /** Variables that describe the app to its tasks. They also keep fields that services lack. */
 export const isOwnVariable = (name: string) => /^(?:MARATHON_APP_|MESETA_MARATHON_)/.test(name)
 
 const env: Rule = (value, path) => [
-  ...map((each, place) =>
-    typeof each === 'object'
-      ? refused('secrets are not supported here: use the field secrets of a service')(each, place)
-      : text(each, place),
-  )(value, path),
+  ...map((each, place) => (isObject(each) ? object({ secret: text }) : text)(each, place))(value, path),
   ...Object.keys(value ?? {})
     .filter(isOwnVariable)
-    .flatMap((name) => refused('is set from the app')(name, `${path}/${name}`)),
+    .flatMap((name) => refusedByApi('is set from the app')(name, `${path}/${name}`)),
 ]
 
 const segment = /^[a-z0-9](?:[a-z0-9.-]*[a-z0-9])?$/
@@ -214,7 +223,7 @@ export const appFields = object({
   ),
   requirePorts: flag,
   container,
-  fetch: list(fetched),
+  fetch: list(fetched()),
   uris: list(text),
   healthChecks,
   upgradeStrategy: object({ minimumHealthCapacity: share, maximumOverCapacity: share }),
@@ -234,31 +243,28 @@ export const appFields = object({
     (value: readonly unknown[]) => value.length <= 1,
     'an instance has one network',
   ),
-  ipAddress: refused('use networks'),
+  ipAddress: (value, path) => [
+    ...refusedByApi('use networks')(value, path),
+    ...object({ networkName: text, discovery: refused('name the ports with ports') })(value, path),
+  ],
   gpus: whole,
-  acceptedResourceRoles: where(
-    list(text),
-    (value: readonly string[]) => value.includes('*'),
-    'a request has one role for all of its apps: choose it with ?role=',
-  ),
-  role: oneRole,
-  executor: where(
-    text,
-    (value: string) => value === '//cmd',
+  acceptedResourceRoles: noted(where(list(text), (value: readonly string[]) => value.includes('*'), oneRole)),
+  role: refused(oneRole, '*'),
+  executor: only('//cmd',
     'the command runs without a custom executor',
   ),
   executorResources: refused('the command runs without a custom executor'),
   resourceLimits: refused('an instance gets the resources that it requests'),
-  secrets: refused('secrets are not supported here: use the field secrets of a service'),
+  secrets: map(object({ source: text })),
   storeUrls: refused('use fetch'),
   residency: ignored('an instance with a persistent volume returns to it'),
   tty: refused('instances have no terminal'),
   check: available,
   readinessChecks: available,
-  backoffSeconds: pauses,
-  backoffFactor: pauses,
-  maxLaunchDelaySeconds: pauses,
-  killSelection: ignored('instances with the highest numbers end first'),
+  backoffSeconds: pauses(1),
+  backoffFactor: pauses(1.15),
+  maxLaunchDelaySeconds: pauses(300),
+  killSelection: ignored('instances with the highest numbers end first', 'YOUNGEST_FIRST'),
   unreachableStrategy: ignored('an unreachable instance is replaced at once'),
   version: readOnly,
   versionInfo: readOnly,
@@ -270,4 +276,5 @@ export const appFields = object({
   tasksUnhealthy: readOnly,
   taskStats: readOnly,
   lastTaskFailure: readOnly,
+  readinessCheckResults: readOnly,
 })

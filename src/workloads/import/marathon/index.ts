@@ -1,18 +1,18 @@
 /** Converts Marathon's apps to services, and lists all differences. */
+import { unconvertedNotes } from '../rules.ts'
+import { appFields } from './fields.ts'
 import { referenceProblem } from '../../../security/secrets/index.ts'
 import { placeFrom } from '../constraints.ts'
 import { imageFields, volumeFields } from '../container.ts'
 import type { Imported } from '../imported.ts'
 import type { FoundApp, MarathonApp } from './app.ts'
-import { marathonFields } from '../marathon-fields.ts'
 import { routeFromLabels } from './lb.ts'
 import { networkFields, portName, portsOfApp } from './ports.ts'
-import { unconvertedNotes } from '../unconverted.ts'
 
 export { appsOf } from './app.ts'
 
 export function fromMarathon({ app, name, after, notes: found }: FoundApp): Imported {
-  const notes = [...found, ...unconvertedNotes(app, marathonFields)]
+  const notes = [...found, ...unconvertedNotes(app, appFields)]
   const { env = {}, instances = 1, container = {} } = app
   const texts = Object.entries(env).filter(([, value]) => typeof value === 'string')
   const secrets = secretsOf(app, notes)
@@ -81,22 +81,28 @@ function programOf({ cmd, args = [], container }: MarathonApp, notes: string[]) 
  * Variables as `{ "DB": { "secret": "db" } }`, and volumes with a secret. Such a key means something
  * only within its app, so a secret is named after its source.
  */
-function secretsOf({ env = {}, secrets = {}, container }: MarathonApp, notes: string[]) {
-  const uses = [
-    ...Object.entries(env)
-      .filter(([, value]) => typeof value !== 'string')
-      .map(([name, value]) => ['env', name, (value as { secret?: unknown }).secret] as const),
-    ...(container?.volumes ?? [])
-      .filter(({ secret }) => secret !== undefined)
-      .map(({ containerPath: path, secret }) => {
-        return ['volumes', path.includes('/') ? path : `./${path}`, secret] as const
-      }),
-  ]
-  const found: Record<string, string> = {}
-  for (const [field, place, key] of uses) {
+export function secretUses({ env = {}, secrets = {}, container }: MarathonApp) {
+  const use = (field: string, place: string, path: string, key: unknown) => {
     const source = typeof key === 'string' ? (secrets[key]?.source ?? key) : ''
     const name = source.replace(/^\/+/, '').replaceAll('/', '-')
-    if (referenceProblem({ name }) === undefined) {
+    const isDefined = typeof key === 'string' && secrets[key]?.source !== undefined
+    return { field, place, path, name, isDefined, isValid: referenceProblem({ name }) === undefined }
+  }
+  return [
+    ...Object.entries(env)
+      .filter(([, value]) => typeof value !== 'string')
+      .map(([name, value]) => use('env', name, `/env/${name}`, (value as { secret?: unknown }).secret)),
+    ...(container?.volumes ?? []).flatMap(({ containerPath: path, secret }, index) => {
+      if (!secret) return []
+      return use('volumes', path.includes('/') ? path : `./${path}`, `/container/volumes(${index})`, secret)
+    }),
+  ]
+}
+
+function secretsOf(app: MarathonApp, notes: string[]): Record<string, string> {
+  const found: Record<string, string> = {}
+  for (const { field, place, name, isValid } of secretUses(app)) {
+    if (isValid) {
       found[place] = name
       notes.push(`${field}: give ${place} its value with "meseta secret set ${name}"`)
     } else
