@@ -1,4 +1,5 @@
 /** Finds a service or job by what the user typed. */
+import { exactName } from '../../submit/planning.ts'
 import { GetJobs, GetServices } from '../../../protocol/work/index.ts'
 import {
   type Namespaces,
@@ -41,6 +42,20 @@ export async function resolveWorkload(
       : await resolveToEnd(kind, wanted, candidates, caution)
   // Later calls must not move a name of the default role into that of --role.
   return namespaceOf(roleOf(client), namespaces) === undefined ? id : qualifyName(id, '*')
+}
+
+/** Without any given name, all. */
+export async function resolveWorkloads(
+  client: ClusterClient,
+  kind: 'service' | 'job',
+  given: readonly string[],
+): Promise<string[]> {
+  if (given.length > 0) return Promise.all(given.map((each) => resolveWorkload(client, kind, each)))
+  const all =
+    kind === 'job'
+      ? (await callScheduler(client, GetJobs, {})).get_jobs.jobs
+      : (await callScheduler(client, GetServices, {})).get_services.services
+  return all.map(({ name }) => exactName(client, name))
 }
 
 /** The short names of the services or jobs in a role. */

@@ -1,5 +1,5 @@
 /** Printed documents, and the differences that a plan shows. */
-import { renderDocuments } from '../../../src/cli/workloads/exporting.ts'
+import { renderDocuments } from '../../../src/submit/exporting.ts'
 import { fieldChanges, renderFieldChanges } from '../../../src/submit/planning.ts'
 import { readFile } from '../../../src/workloads/files.ts'
 import { work } from '../../../src/workloads/spec.ts'

@@ -1,7 +1,7 @@
 /** The fields for init tasks, sidecars, global services, storage in images and UDP. */
 
 import { factsOf } from '../../../actors/gateway/ui/views/workload-facts.ts'
-import { renderDocuments } from '../../../src/cli/workloads/exporting.ts'
+import { renderDocuments } from '../../../src/submit/exporting.ts'
 import { service } from '../../../src/workloads/spec.ts'
 import { assert, suite } from '../../support/suite.ts'
 

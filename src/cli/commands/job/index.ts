@@ -1,4 +1,6 @@
 /** `meseta job`: commands that run on a schedule, after other jobs or on request, and then end. */
+import { jobLogs } from './logs.ts'
+import { jobExport } from './export.ts'
 import Type from 'typebox'
 import {
   GetJob,
@@ -28,7 +30,6 @@ import { printOrWatch, renderFacts, renderJson, renderListing } from '../../../t
 import { timestampWithZone } from '../../../terminal/times.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 import { noun } from '../../options/command.ts'
-import { jobExport } from '../../workloads/exporting.ts'
 import {
   prepareResults,
   resultsSetting,
@@ -36,7 +37,6 @@ import {
   waitForRuns,
   waitSettings,
 } from '../../workloads/job-wait.ts'
-import { jobLogs } from '../../workloads/logs.ts'
 import { resolveWorkload } from '../../workloads/names.ts'
 import { runCommand, startCommand } from './run.ts'
 

@@ -1,4 +1,5 @@
 /** `meseta service`: long-running programs. */
+import { serviceExport } from './export.ts'
 import Type from 'typebox'
 import {
   GetServices,
@@ -22,9 +23,8 @@ import { type Listing, printOrWatch, renderListing } from '../../../terminal/lis
 import { service as serviceField } from '../../../workloads/spec.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 import { command, noun } from '../../options/command.ts'
-import { serviceExport } from '../../workloads/exporting.ts'
-import { serviceImport } from '../../workloads/importing.ts'
-import { serviceLogs } from '../../workloads/logs.ts'
+import { serviceImport } from './import.ts'
+import { serviceLogs } from './logs.ts'
 import { resolveWorkload } from '../../workloads/names.ts'
 import { history } from './history.ts'
 import { describeService, info } from './info.ts'

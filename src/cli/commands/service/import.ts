@@ -1,22 +1,22 @@
 /** `meseta service import`: the files of other systems as our documents. */
 import { relative } from 'node:path'
-import { usage } from '../../base/command-error.ts'
-import { outputSettings } from '../../settings/shared-settings.ts'
-import { roleSetting } from '../../submit/client.ts'
-import { renderJson } from '../../terminal/listing.ts'
-import type { Terminal } from '../../terminal/terminal.ts'
-import { findingText, type Location, type Project } from '../../workloads/import/compose/index.ts'
-import { type Imported, importDocuments } from '../../workloads/import/index.ts'
-import { tomlTable, tomlValue } from '../../workloads/toml-text.ts'
-import { command } from '../options/command.ts'
+import { usage } from '../../../base/command-error.ts'
+import { outputSettings } from '../../../settings/shared-settings.ts'
+import { roleSetting } from '../../../submit/client.ts'
+import { renderJson } from '../../../terminal/listing.ts'
+import type { Terminal } from '../../../terminal/terminal.ts'
+import { findingText, type Location, type Project } from '../../../workloads/import/compose/index.ts'
+import { type Imported, importDocuments } from '../../../workloads/import/index.ts'
+import { tomlTable, tomlValue } from '../../../workloads/toml-text.ts'
+import { command } from '../../options/command.ts'
 import {
   type ComposeOptions,
   composeSettings,
   convert,
   projectIn,
   roleOfProject,
-} from './compose.ts'
-import { openForeignFiles } from './reading.ts'
+} from '../../workloads/compose.ts'
+import { openForeignFiles } from '../../workloads/reading.ts'
 
 export const serviceImport = command({
   name: 'import',

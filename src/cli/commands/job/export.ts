@@ -1,0 +1,28 @@
+/** `meseta job export` */
+import { GetJob } from '../../../../protocol/work/index.ts'
+import { outputSettings } from '../../../settings/shared-settings.ts'
+import { callScheduler, roleSetting } from '../../../submit/client.ts'
+import { aboutExport, type Document, renderDocuments } from '../../../submit/exporting.ts'
+import { clusterCommand } from '../../options/cluster-command.ts'
+import { resolveWorkloads } from '../../workloads/names.ts'
+
+export const jobExport = clusterCommand({
+  name: 'export',
+  section: 'job_export',
+  operands: '[names...]',
+  summary: 'Print the documents of jobs as a file for "apply".',
+  about: aboutExport,
+  examples: [
+    ['meseta job export backup > backup.toml', 'edit it, then: meseta apply -f backup.toml'],
+  ],
+  shared: { ...roleSetting, ...outputSettings },
+  async run({ options, operands, client, terminal }) {
+    const documents = new Map<string, Document>()
+    for (const name of await resolveWorkloads(client, 'job', operands)) {
+      const { get_job } = await callScheduler(client, GetJob, { get_job: { name } })
+      documents.set(name, get_job.document)
+    }
+    terminal.out(renderDocuments('job', documents, options.output))
+  },
+})
+

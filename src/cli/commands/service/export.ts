@@ -1,0 +1,54 @@
+/** `meseta service export` */
+import Type from 'typebox'
+import { GetService, GetVersions } from '../../../../protocol/work/index.ts'
+import { usage } from '../../../base/command-error.ts'
+import { type ClusterClient } from '../../../cluster/connection.ts'
+import { notFound } from '../../../cluster/ids.ts'
+import { outputSettings } from '../../../settings/shared-settings.ts'
+import { callScheduler, roleSetting } from '../../../submit/client.ts'
+import { aboutExport, type Document, renderDocuments } from '../../../submit/exporting.ts'
+import { clusterCommand } from '../../options/cluster-command.ts'
+import { resolveWorkloads } from '../../workloads/names.ts'
+
+export const serviceExport = clusterCommand({
+  name: 'export',
+  section: 'service_export',
+  operands: '[names...]',
+  summary: 'Print the documents of services as a file for "apply".',
+  about: aboutExport,
+  examples: [
+    ['meseta service export web > web.toml', 'edit it, then: meseta apply -f web.toml'],
+    ['meseta service export web --at 3', 'the document of version 3'],
+  ],
+  shared: { ...roleSetting, ...outputSettings },
+  own: {
+    at: Type.Integer({
+      description: 'number of a version, as in "service history"; 0 is the current one',
+      default: 0,
+      minimum: 0,
+      placeholder: 'VERSION',
+    }),
+  },
+  async run({ options: { at, output }, operands, client, terminal }) {
+    if (at > 0 && operands.length !== 1) throw usage('--at needs the name of one service')
+    const documents = new Map<string, Document>()
+    for (const name of await resolveWorkloads(client, 'service', operands))
+      documents.set(name, await serviceDocument(client, name, at))
+    terminal.out(renderDocuments('service', documents, output))
+  },
+})
+
+async function serviceDocument(client: ClusterClient, name: string, at: number): Promise<Document> {
+  if (at === 0)
+    return (await callScheduler(client, GetService, { get_service: { name } })).get_service.document
+  const { versions } = (await callScheduler(client, GetVersions, { get_versions: { name } }))
+    .get_versions
+  const version = versions.find(({ number }) => number === at)
+  if (version !== undefined) return version.document
+  throw notFound(
+    'version',
+    String(at),
+    versions.map(({ number }) => ({ id: String(number) })),
+  )
+}
+

@@ -1,0 +1,60 @@
+/** The options that `meseta service logs` and `meseta job logs` share, and the tasks that they select. */
+import Type from 'typebox'
+import { failedPartOf } from '../../../protocol/work/names.ts'
+import { CommandError } from '../../base/command-error.ts'
+import { type ListedTask } from '../../submit/task-output.ts'
+import { partsOf } from '../../workloads/parts.ts'
+import { MAIN_PART } from '../../workloads/spec.ts'
+
+export const logSettings = {
+  follow: Type.Boolean({ description: 'follow the output', default: false, short: 'F' }),
+  stderr: Type.Boolean({
+    description: 'print standard error instead of standard output',
+    default: false,
+  }),
+  tail: Type.Integer({
+    description: 'number of last lines to print; -1: all',
+    default: -1,
+    minimum: -1,
+    placeholder: 'LINES',
+  }),
+  part: Type.String({
+    description: 'an init task or sidecar, or main; default: the one that failed, or main',
+    default: '',
+    placeholder: 'NAME',
+  }),
+}
+
+export interface IndexedTask extends ListedTask {
+  readonly index: number
+  /** Why it failed. */
+  readonly reason?: string | undefined
+}
+
+/** @throws CommandError NOT_FOUND unless one of the documents has it */
+export function requirePart(
+  name: string,
+  part: string,
+  all: ReadonlyArray<{ readonly document: object }>,
+) {
+  const known = all.flatMap(({ document }) => partsOf(document).map((each) => each.name))
+  const names = [...new Set([MAIN_PART, ...known])]
+  if (!names.includes(part))
+    throw new CommandError(
+      'NOT_FOUND',
+      `${name} has no part ${part}`,
+      `Its parts: ${names.join(', ')}`,
+    )
+}
+
+export function withPart(given: string) {
+  return <T extends ListedTask & Pick<IndexedTask, 'reason'>>(task: T): T => ({
+    ...task,
+    part: given === MAIN_PART ? undefined : given || failedPartOf(task.reason),
+  })
+}
+
+export function hasIndex(index: string | undefined): (task: IndexedTask) => boolean {
+  return (task) => index === undefined || String(task.index) === index
+}
+
