@@ -1,7 +1,12 @@
 /** Connects this process' own terminal, or its streams, to a session on an agent. */
+import { containerOf } from './tasks.ts'
+import { type Terminal } from '../terminal/terminal.ts'
+import { CommandError } from '../base/command-error.ts'
+import { type Task } from '../../protocol/v1/task.ts'
+import { randomUUID } from 'node:crypto'
 import { PassThrough } from 'node:stream'
 import type { Payload, Reply } from '../../protocol/message.ts'
-import { WriteSession, writeSessionBytesMax } from '../../protocol/sessions.ts'
+import { OpenSession, WriteSession, writeSessionBytesMax } from '../../protocol/sessions.ts'
 import type { ContainerId } from '../../protocol/v1/ids.ts'
 import { InputSender, withRetry } from '../client/retrying.ts'
 import { type Input, readSession, type SessionCall, writeSession } from '../client/session.ts'
@@ -17,6 +22,43 @@ export interface SessionOptions {
   readonly terminal: boolean
   /** Calls back when nobody reads the output any more. */
   readonly onClosed: (listener: () => void) => void
+}
+
+export interface Exec {
+  readonly program: string
+  readonly args: readonly string[]
+  /** Whether to pass standard input on. */
+  readonly input: boolean
+  readonly tty: boolean
+}
+
+/**
+ * Runs a command in the container of a task, and resolves with its exit code.
+ * @throws CommandError NOT_RUNNING or SESSION_LOST
+ */
+export async function execInTask(
+  client: ClusterClient,
+  task: Task,
+  { program: value, args, input, tty }: Exec,
+  { env: { TERM = 'xterm' }, onClosed }: Terminal,
+): Promise<number> {
+  const agentId = task.agent_id.value
+  const containerId = { value: randomUUID(), parent: containerOf(task) }
+  const variables = tty ? [{ name: 'TERM', value: TERM }] : []
+  await client.agent(agentId, OpenSession, {
+    open_session: {
+      container_id: containerId,
+      command: { shell: false, value, arguments: [value, ...args], environment: { variables } },
+      ...(tty && { tty_info: windowInfo() }),
+    },
+  })
+  const code = await joinSession({ client, agentId, containerId, input, terminal: tty, onClosed })
+  if (code >= 0) return code
+  throw new CommandError(
+    'SESSION_LOST',
+    'The connection to the command was lost, so its exit code is unknown.',
+    `Check its effects, and whether the task is still running: meseta task info ${task.task_id.value}`,
+  )
 }
 
 /** Runs until the command has ended, and resolves with its exit code. */

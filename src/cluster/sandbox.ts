@@ -85,19 +85,6 @@ export async function followFile({ write, ended, warn, ...file }: FollowOptions)
   }
 }
 
-/** The bytes at an offset; undefined while the file does not exist. */
-export async function readAt(
-  file: Pick<FollowOptions, 'client' | 'agentId' | 'path'>,
-  offset: number,
-): Promise<Uint8Array | undefined> {
-  try {
-    return (await followCall(file)({ path: file.path, offset })).data
-  } catch (error) {
-    if (error instanceof CommandError && error.code === 'NOT_FOUND') return undefined
-    throw error
-  }
-}
-
 /** Requests parts of files from an agent; an older agent is asked in the way that it knows. */
 export function followCall({
   client,

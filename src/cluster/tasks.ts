@@ -15,7 +15,7 @@ import { CommandError } from '../base/command-error.ts'
 import { containerStatusOf } from '../client/task.ts'
 import { MAIN_PART } from '../workloads/spec.ts'
 import type { ClusterClient } from './connection.ts'
-import { resolveId } from './ids.ts'
+import { type Candidate, type Caution, idsIn, resolveToEnd, resolveId } from './ids.ts'
 
 /** Active, unreachable and completed tasks. */
 export async function allTasks(client: ClusterClient): Promise<Task[]> {
@@ -23,72 +23,104 @@ export async function allTasks(client: ClusterClient): Promise<Task[]> {
   return [...listed.tasks, ...listed.unreachable_tasks, ...listed.completed_tasks]
 }
 
-/** Finds a task by unique prefix of its id, or as FRAMEWORK/TASK. */
-export async function findTask(client: ClusterClient, given: string): Promise<Task> {
-  const all = await allTasks(client)
-  return resolveTask(all, withRole(all, given))
+/** A task that a user may name. */
+export interface TaskCandidate extends Candidate {
+  /** Of several tasks with the same name, these are meant. */
+  readonly isLive: boolean
 }
 
-/** A member of a team sees the tasks of one role, and may leave it out, as in the names of services. */
-export function withRole(tasks: readonly Task[], given: string): string {
-  const ids = tasks.map(({ task_id }) => task_id.value)
-  if (given === '' || ids.some((id) => id.startsWith(given))) return given
-  const [role, ...others] = new Set(ids.map((id) => roleOfTaskId(splitTaskId(id).task_id)))
-  if (role === undefined || others.length > 0) return given
-  const full = idPrefixOf(qualifyName(given, role))
-  return ids.some((id) => id.startsWith(full)) ? full : given
+/**
+ * The task that a user means. Besides an id or its prefix, that is the name of an instance, as in
+ * `web-0` or `shop/web-0`, or of a service with one instance. A name means the task that lives, or
+ * else the last one.
+ * @param tasks oldest first
+ * @throws CommandError NOT_FOUND, or AMBIGUOUS_ID with the candidates
+ */
+export function resolveTask<C extends TaskCandidate>(typed: string, tasks: readonly C[]): C {
+  return resolveId('task', ...narrow(typed, tasks))
 }
 
-function resolveTask(tasks: readonly Task[], given: string): Task {
-  return resolveId('task', given, candidatesOf(tasks, [given])).task
+/** What to look for, and the tasks to look among. */
+function narrow<C extends TaskCandidate>(typed: string, all: readonly C[]): [string, C[]] {
+  const given = withRole(all, typed)
+  // An init task or sidecar counts only if it is named, because its id begins with its main task's.
+  const tasks = all.filter(({ id }) => {
+    const { task_id, part } = splitTaskId(id)
+    return part === undefined || given.includes(partTaskId(task_id, ''))
+  })
+  const named = tasks.filter(({ id }) => namesOf(id).includes(given))
+  if (named.length === 0 || tasks.some(({ id }) => id === given)) return [given, tasks]
+  const live = named.filter(({ isLive }) => isLive)
+  const last = new Map(named.map((task) => [namesOf(task.id)[0], task]))
+  const meant = live.length > 0 ? live : [...last.values()]
+  return [typed, meant.map((task) => ({ ...task, names: [typed], label: task.id }))]
 }
 
-/** The same for commands that need a running task: those that have ended count only without one. */
+/** `web-0` and `web` for `web-0-1a790bac`. */
+function namesOf(id: string): string[] {
+  return /^((.+)-\d+)-[0-9a-f]{8}$/.exec(id)?.slice(1) ?? []
+}
+
+/** As ids spell it. A member of a team sees the tasks of one role, and may leave it out. */
+function withRole(tasks: readonly Candidate[], typed: string): string {
+  const roles = new Set(tasks.map(({ id }) => roleOfTaskId(splitTaskId(id).task_id)))
+  const full = idPrefixOf(qualifyName(typed, roles.size === 1 ? [...roles][0] : undefined))
+  const beginsAnId = (text: string) => tasks.some(({ id }) => id.startsWith(text))
+  return [typed, full].find(beginsAnId) ?? typed
+}
+
+/** The master's tasks may also be named as FRAMEWORK/TASK. */
+async function candidatesOf(client: ClusterClient) {
+  const changed = ({ statuses }: Task) => statuses?.at(-1)?.timestamp ?? 0
+  const tasks = (await allTasks(client)).sort((a, b) => changed(a) - changed(b))
+  return tasks.map((task) => {
+    const label = `${task.framework_id.value}/${task.task_id.value}`
+    return { id: task.task_id.value, names: [label], label, isLive: !isTerminal(task.state), task }
+  })
+}
+
+export async function findTask(client: ClusterClient, typed: string): Promise<Task> {
+  return resolveTask(typed, await candidatesOf(client)).task
+}
+
+/** @param caution for a command that ends the tasks: all are confirmed before it changes anything */
+export async function findTasks(
+  client: ClusterClient,
+  operands: readonly string[],
+  caution?: Caution<Candidate>,
+): Promise<Task[]> {
+  const all = await candidatesOf(client)
+  const found = new Set<Task>()
+  for (const typed of idsIn(operands, all)) {
+    const { task } = caution
+      ? await resolveToEnd('task', ...narrow(typed, all), caution)
+      : resolveTask(typed, all)
+    found.add(task)
+  }
+  return [...found]
+}
+
+/** For commands that need a running task: other tasks count only if none that runs matches. */
 export async function findRunningTask(
   client: ClusterClient,
   typed: string,
   part = '',
 ): Promise<Task> {
-  const all = await allTasks(client)
-  const given = withRole(all, typed)
+  const all = await candidatesOf(client)
   const isMain = part === '' || part === MAIN_PART
+  const [given, meant] = narrow(typed, all)
   // A main task has not started while its init tasks run.
-  const running = all.filter(({ state }) =>
-    isMain ? state === 'TASK_RUNNING' : !isTerminal(state),
-  )
-  const isAny = running.some(({ task_id }) => task_id.value.startsWith(given))
-  const main = resolveTask(isAny ? running : all, given)
+  const running = meant.filter(({ task, isLive }) => (isMain ? task.state === 'TASK_RUNNING' : isLive))
+  const isAny = running.some(({ id, names }) => id.startsWith(given) || names.includes(given))
+  const main = resolveId('task', given, isAny ? running : meant).task
   if (isMain) return main
   const prefix = partTaskId(main.task_id.value, '')
-  const parts = all.filter(({ task_id }) => task_id.value.startsWith(prefix))
+  const parts = all.filter(({ id }) => id.startsWith(prefix)).map(({ task }) => task)
   const nameOf = ({ task_id }: Task) => task_id.value.slice(prefix.length)
   const found = parts.find((task) => nameOf(task) === part)
   if (found !== undefined) return found
   const next = `Its parts: ${[MAIN_PART, ...parts.map(nameOf)].join(', ')}`
   throw new CommandError('NOT_FOUND', `${main.task_id.value} has no part ${part}`, next)
-}
-
-/** `web-0` means the instance that runs now, although the ids of those before it begin alike. */
-export function withoutPredecessors(tasks: readonly Task[], given: readonly string[]): Task[] {
-  const matches = ({ task_id }: Task, each: string) =>
-    /-\d+$/.test(each) && task_id.value.startsWith(`${each}-`)
-  const live = tasks.filter(({ state }) => !isTerminal(state))
-  const replaced = given.filter((each) => live.some((task) => matches(task, each)))
-  return tasks.filter(
-    (task) => !isTerminal(task.state) || !replaced.some((each) => matches(task, each)),
-  )
-}
-
-/** An init task or sidecar counts only if it is named, because its id begins with its main task's. */
-export function candidatesOf(tasks: readonly Task[], given: readonly string[]) {
-  const mayBeMeant = (task: Task) => {
-    const { task_id, part } = splitTaskId(task.task_id.value)
-    return part === undefined || given.some((each) => each.includes(partTaskId(task_id, '')))
-  }
-  return tasks.filter(mayBeMeant).map((task) => {
-    const label = `${task.framework_id.value}/${task.task_id.value}`
-    return { id: task.task_id.value, names: [label], label, task }
-  })
 }
 
 /** The master's current record of the task; undefined if the master has forgotten it. */

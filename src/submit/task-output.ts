@@ -1,6 +1,10 @@
-/** Prints and follows the output of the tasks that a service or a run lists. */
+/** Prints and follows the output of tasks, which the scheduler or the master lists. */
+import { allTasks, currentTask } from '../cluster/tasks.ts'
+import { sandboxPath } from '../client/task.ts'
+import { type Task } from '../../protocol/v1/task.ts'
+import { isTerminal } from '../../protocol/v1/status.ts'
 import { setTimeout as pause } from 'node:timers/promises'
-import { CommandError, codeOf, exitCodes } from '../base/command-error.ts'
+import { commandError, CommandError, codeOf, exitCodes } from '../base/command-error.ts'
 import { offsetOfLast } from '../client/sandbox-file.ts'
 import { idOf, type RecordedTask, type Sandbox } from '../client/task-files.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
@@ -26,7 +30,12 @@ export interface OutputOptions {
   readonly stderr: boolean
   /** Number of last lines; -1: all. */
   readonly tail: number
+  /** Leaves out what was written before this time. */
+  readonly sinceMs?: number
 }
+
+/** Where output and warnings go. */
+type Printer = Pick<Terminal, 'out' | 'note'>
 
 export interface OutputSource {
   readonly client: ClusterClient
@@ -37,38 +46,89 @@ export interface OutputSource {
 
 /** How often to ask the scheduler for new and ended tasks. */
 const lookMs = 1000
+/** How often to ask the master. An agent reports the end of a task sooner, unless that is lost. */
+const masterPollMs = 5000
+/** How long a task that has just been launched may be unknown to the master. */
+const unknownMs = 10_000
 /** How often to look for the sandbox of a task that is starting. */
 const startMs = 200
 /** Number of tasks that are read at the same time, unless they are followed. */
 const readersMax = 8
 
 /** Prints one stream of one task as it is; with `follow` until the task has ended. */
-export async function printTask(
-  source: OutputSource,
+export function printTask(
+  { client, terminal, list }: OutputSource,
   task: ListedTask,
-  { follow, stderr, tail }: OutputOptions,
+  options: OutputOptions,
 ): Promise<void> {
-  const { client, terminal } = source
+  const lives = ({ tasks }: TaskList) =>
+    tasks.some((each) => each.task_id === task.task_id && each.isLive)
+  const check = async () => lives(await list())
+  return whileLive(options.follow && task.isLive, check, lookMs, async (ended) => {
+    const sandbox = await sandboxOf(client, task, ended)
+    await printStream(client, sandbox, { ...options, ended }, terminal)
+  })
+}
+
+/**
+ * Like `printTask`, for a task that the master lists.
+ * @param prefix for each line
+ * @throws CommandError NOT_FOUND if the task has left no output
+ */
+export function printMasterTask(
+  client: ClusterClient,
+  task: Task,
+  options: OutputOptions & { readonly prefix?: string | undefined },
+  printer: Printer,
+): Promise<void> {
+  // A task that the master has forgotten has ended.
+  const lives = (now: Task | undefined) => now !== undefined && !isTerminal(now.state)
+  const check = async () => lives(await currentTask(client, task))
+  const sandbox = { agentId: task.agent_id.value, path: sandboxPath(task) }
+  return whileLive(options.follow && lives(task), check, masterPollMs, (ended) => {
+    const stream = { ...options, ended, taskId: task.task_id.value, mustExist: true }
+    return printStream(client, sandbox, stream, printer)
+  })
+}
+
+/** Prints one stream of a task that has just been launched. */
+export async function followTask(
+  client: ClusterClient,
+  taskId: string,
+  options: Omit<OutputOptions, 'tail'>,
+  printer: Printer,
+): Promise<void> {
+  // The master may not know the task yet, or another is being elected.
+  const untilMs = performance.now() + (options.follow ? unknownMs : 0)
+  for (; ; await pause(lookMs / 2)) {
+    const isLate = performance.now() >= untilMs
+    const tasks = await allTasks(client).catch((error) => {
+      if (isLate) throw error
+    })
+    const task = tasks?.find(({ task_id }) => task_id.value === taskId)
+    if (task !== undefined) return printMasterTask(client, task, { ...options, tail: -1 }, printer)
+    if (isLate) throw commandError('NOT_FOUND', { kind: 'task', id: taskId })
+  }
+}
+
+/** Runs `print`, and meanwhile asks from time to time whether its task still lives. */
+async function whileLive(
+  isLiveAtFirst: boolean,
+  check: () => Promise<boolean>,
+  pollMs: number,
+  print: (ended: () => boolean) => Promise<void>,
+): Promise<void> {
   const watch = new AbortController()
-  let isLive = follow && task.isLive
+  let isLive = isLiveAtFirst
   const update = async () => {
-    for await (const { tasks } of changesOf(source, watch.signal)) {
-      isLive = tasks.some((each) => each.task_id === task.task_id && each.isLive)
-    }
+    for await (const now of answersOf(check, false, pollMs, watch.signal)) isLive = now
   }
   const updated = isLive ? update() : undefined
   // Its error is reported below.
   updated?.catch(() => {
     isLive = false
   })
-  try {
-    const ended = () => !isLive
-    const sandbox = await sandboxOf(client, task, ended)
-    const stream = { name: stderr ? 'stderr' : 'stdout', tail, ended } as const
-    await printStream(source, sandbox, stream, terminal.out)
-  } finally {
-    watch.abort()
-  }
+  await print(() => !isLive).finally(() => watch.abort())
   await updated
 }
 
@@ -93,13 +153,10 @@ export async function printTasks(
     const ended = () => !live.has(task.task_id)
     const sandbox = await sandboxOf(client, task, ended)
     const streams = names.map(async (name) => {
-      const prefix = `${idOf(task).padEnd(width)} ${name} | `
       const paint = name === 'stderr' ? terminal.color.yellow : terminal.color.dim
-      const prefixed = new PrefixedLines(paint(prefix))
-      const write = (data: Uint8Array) => terminal.out(prefixed.add(data))
-      await printStream(source, sandbox, { name, tail: lines, ended }, write).finally(() =>
-        terminal.out(prefixed.rest()),
-      )
+      const prefix = paint(`${idOf(task).padEnd(width)} ${name} | `)
+      const stream = { stderr: name === 'stderr', tail: lines, ended, prefix }
+      await printStream(client, sandbox, stream, terminal)
     })
     await Promise.all(streams)
   }
@@ -126,12 +183,13 @@ export async function printTasks(
   for (const task of shown) if (live.has(task.task_id)) begin(task, tail)
   const seen = new Set(first.tasks.map(({ task_id }) => task_id))
   try {
-    for await (const list of changesOf(source)) {
+    for await (const list of answersOf(source.list, { tasks: [], isOver: true }, lookMs)) {
       live = liveIn(list)
       for (const task of list.tasks) {
         if (!seen.has(task.task_id)) begin(task, -1)
         seen.add(task.task_id)
       }
+      if (list.isOver) break
     }
   } finally {
     live = new Set()
@@ -144,17 +202,24 @@ function liveIn({ tasks }: TaskList): Set<string> {
   return new Set(tasks.filter(({ isLive }) => isLive).map(({ task_id }) => task_id))
 }
 
-/** The list from time to time, until it is over. It outlasts changes of the leading scheduler. */
-async function* changesOf({ list }: OutputSource, signal?: AbortSignal): AsyncGenerator<TaskList> {
+/**
+ * Asks from time to time. It outlasts changes of the leader.
+ * @param removed the answer once the service or job is removed
+ */
+async function* answersOf<T>(
+  ask: () => Promise<T>,
+  removed: T,
+  pollMs: number,
+  signal?: AbortSignal,
+): AsyncGenerator<T> {
   for (;;) {
-    await pause(lookMs, undefined, { signal }).catch(() => undefined)
+    await pause(pollMs, undefined, { signal }).catch(() => undefined)
     if (signal?.aborted) return
-    const now = await list().catch((error): TaskList | undefined => {
-      if (codeOf(error) === 'NOT_FOUND') return { tasks: [], isOver: true }
+    const now = await ask().catch((error): T | undefined => {
+      if (codeOf(error) === 'NOT_FOUND') return removed
       if (!(error instanceof CommandError) || error.code === 'DENIED') throw error
     })
     if (now !== undefined) yield now
-    if (now?.isOver) return
   }
 }
 
@@ -174,24 +239,49 @@ async function sandboxOf(
   return findSandbox(client, task)
 }
 
-interface Stream {
-  readonly name: 'stdout' | 'stderr'
-  readonly tail: number
+interface Stream extends Omit<OutputOptions, 'follow'> {
   readonly ended: () => boolean
+  /** For each line. */
+  readonly prefix?: string | undefined
+  /** The task whose end is the end of the stream; default: its executor. */
+  readonly taskId?: string | undefined
+  /** Whether a missing file is an error once the task has ended. */
+  readonly mustExist?: boolean
+}
+
+/** Prints standard output and standard error of a sandbox to our own, until the task has ended. */
+export async function printStreams(
+  client: ClusterClient,
+  sandbox: Sandbox,
+  stream: Omit<Stream, 'stderr'>,
+  { out, err, note }: Terminal,
+): Promise<void> {
+  await Promise.all([
+    printStream(client, sandbox, { ...stream, stderr: false }, { out, note }),
+    printStream(client, sandbox, { ...stream, stderr: true }, { out: err, note }),
+  ])
 }
 
 async function printStream(
-  { client, terminal }: OutputSource,
+  client: ClusterClient,
   { agentId, path: sandbox }: Sandbox,
-  { name, tail, ended }: Stream,
-  write: (data: Uint8Array) => void,
+  { stderr, tail, sinceMs = 0, ended, prefix, taskId, mustExist }: Stream,
+  { out, note }: Printer,
 ): Promise<void> {
-  const file = { client, agentId, path: `${sandbox}/${name}` }
-  const startOfTail = () =>
-    offsetOfLast(followCall(file), file.path, tail).catch((error) => {
-      if (codeOf(error) !== 'NOT_FOUND') throw error
-      return 0
-    })
-  const offset = tail < 0 ? 0 : await startOfTail()
-  await followFile({ ...file, offset, write, ended, warn: terminal.note })
+  const path = `${sandbox}/${stderr ? 'stderr' : 'stdout'}`
+  const file = { client, agentId, path, ...(taskId && { taskId }) }
+  const start = async () => {
+    const call = followCall(file)
+    const asks = (mustExist && ended()) || sinceMs > 0
+    const first = asks ? (await call({ path, offset: 0, length: 0, since: sinceMs / 1000 })).offset : 0
+    return tail < 0 ? first : Math.max(first, await offsetOfLast(call, path, tail))
+  }
+  const offset = await start().catch((error) => {
+    if (codeOf(error) !== 'NOT_FOUND') throw error
+    if (!mustExist || !ended()) return 0
+    throw commandError('NOT_FOUND', { kind: 'file', id: `${path} on ${agentId}` })
+  })
+  const lines = prefix === undefined ? undefined : new PrefixedLines(prefix)
+  const write = (data: Uint8Array) => out(lines?.add(data) ?? data)
+  await followFile({ ...file, offset, write, ended, warn: note }).finally(() => lines && out(lines.rest()))
 }

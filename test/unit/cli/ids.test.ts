@@ -8,7 +8,7 @@ import {
   resolveId,
   resolveToEnd,
 } from '../../../src/cluster/ids.ts'
-import { findRunningTask, withoutPredecessors, withRole } from '../../../src/cluster/tasks.ts'
+import { findTasks, resolveTask, findRunningTask } from '../../../src/cluster/tasks.ts'
 import { nearest } from '../../../src/input/suggestions.ts'
 import { assert, suite } from '../../support/suite.ts'
 
@@ -166,21 +166,48 @@ test('a guess differs in at most a third of its letters', () => {
   assert.is(nearest('zzz', ['agent']), undefined)
 })
 
+/** Oldest first. Those with a `!` have ended. */
+const meant = (typed: string, ...ids: string[]) =>
+  resolveTask(typed, ids.map((id) => ({ id: id.replace('!', ''), isLive: !id.includes('!') }))).id
+
 test('whoever sees the tasks of only one role may leave it out', () => {
-  const tasks = (...ids: string[]) => ids.map((value) => ({ task_id: { value } })) as never[]
-  const own = 'shop~web-0-1a790bac'
-  assert.is(withRole(tasks(own), 'web-0'), 'shop~web-0')
-  assert.is(withRole(tasks(own), 'shop/web-0'), 'shop~web-0')
-  assert.is(withRole(tasks(own), 'db-0'), 'db-0')
-  assert.is(withRole(tasks(own, 'db-0-25d8840c'), 'web-0'), 'web-0')
+  const [own, other] = ['shop~web-0-1a790bac', 'db-0-25d8840c']
+  assert.is(meant('web-0', own), own)
+  for (const typed of ['shop/web', 'shop/web-0', 'shop/web-0-1a', 'shop~web'])
+    assert.is(meant(typed, own, other), own)
+  assert.throws(() => meant('db-0', own), /no task db-0/)
+  assert.throws(() => meant('web-0', own, other), /no task web-0/)
 })
 
-test('the number of an instance means its present task', () => {
-  const task = (value: string, state: string) => ({ task_id: { value }, state }) as never
-  const [old, present] = [task('web-0-1a', 'TASK_KILLED'), task('web-0-2b', 'TASK_RUNNING')]
-  assert.equal(withoutPredecessors([old, present], ['web-0']), [present])
-  assert.equal(withoutPredecessors([old, present], ['web-0-1a']), [old, present])
-  assert.equal(withoutPredecessors([old], ['web-0']), [old])
+test('the name of an instance means its present task, or else its last one', () => {
+  const [first, second] = ['web-1-1a790bac', 'web-1-25d8840c']
+  const others = ['web-10-3b3b3b3b', 'web-admin-0-4c4c4c4c', `${second}.proxy`]
+  assert.is(meant('web-1', second, `${first}!`, ...others), second)
+  assert.is(meant('web-1', `${first}!`, `${second}!`, ...others), second)
+  assert.is(meant('web-1-1a', `${first}!`, second), first)
+  assert.is(meant('web-1', 'web-1!', second), 'web-1')
+  assert.is(meant(`${second}.pro`, second, ...others), `${second}.proxy`)
+})
+
+test('the name of a service with several instances lists them', () => {
+  const ids = ['shop~web-0-0f0f0f0f!', 'shop~web-0-1a790bac', 'shop~web-1-25d8840c']
+  assert.throws(
+    () => meant('shop/web', ...ids, 'shop~web-admin-0-4c4c4c4c'),
+    /shop\/web is ambiguous, it matches 2: shop~web-0-1a790bac, shop~web-1-25d8840c\./,
+  )
+})
+
+test('names of instances may be a list, and need no confirmation', async () => {
+  const tasks = ['shop~web-0-1a790bac', 'db-0-25d8840c'].map((value) => ({
+    task_id: { value },
+    framework_id: { value: 'f' },
+    state: 'TASK_RUNNING',
+  }))
+  const get_tasks = { tasks, unreachable_tasks: [], completed_tasks: [] }
+  const client = { master: async () => ({ get_tasks }) } as unknown as ClusterClient
+  const caution = { yes: false, terminal: { ask: async () => 'no' } }
+  assert.equal(await findTasks(client, ['shop/web-0,db'], caution), tasks)
+  assert.is(await findRunningTask(client, 'shop/web'), tasks[0])
 })
 
 test.run()

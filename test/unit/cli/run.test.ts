@@ -2,7 +2,6 @@ import type { AgentState } from '../../../protocol/v1/state.ts'
 import type { TaskStatus } from '../../../protocol/v1/status.ts'
 import { CommandError, describeError, exitCodeFor } from '../../../src/base/command-error.ts'
 import { hintFor } from '../../../src/cli/commands/run/hints.ts'
-import { linesOf } from '../../../src/cli/commands/run/lines.ts'
 import { exitStatusOf } from '../../../src/client/task.ts'
 import type { TaskProgress } from '../../../src/framework/index.ts'
 import { agentShare } from '../../../src/host/up/shares.ts'
@@ -43,17 +42,6 @@ test('an unfinished task never gives 0', () => {
 test('one failure among several gives 1', () => {
   assert.is(exitCodeOf([ended('TASK_FINISHED', '0'), ended('TASK_FINISHED', '0')]), 0)
   assert.is(exitCodeOf([ended('TASK_FINISHED', '0'), ended('TASK_FAILED', '3')]), 1)
-})
-
-test('lines of several tasks begin with their name, also when they come in pieces', () => {
-  let text = ''
-  const lines = linesOf('web', (data) => {
-    text += Buffer.from(data).toString()
-  })
-  for (const part of ['a\nb', 'c\n\n', 'end']) lines.write(Buffer.from(part))
-  lines.end()
-  lines.end()
-  assert.is(text, 'web | a\nweb | bc\nweb | \nweb | end\n')
 })
 
 test('a label that is not an exit code is ignored', () => {

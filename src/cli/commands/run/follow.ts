@@ -3,6 +3,9 @@
  * the end the framework is always torn down, which kills all remaining tasks.
  */
 
+import { onStopSignals } from '../../../base/signals.ts'
+import { oneLine } from '../../../terminal/plain-text.ts'
+import { printStreams } from '../../../submit/task-output.ts'
 import { setTimeout as pause } from 'node:timers/promises'
 import { GetMaster } from '../../../../protocol/operator/index.ts'
 import { systemPorts } from '../../../adapters/index.ts'
@@ -12,7 +15,6 @@ import { exitCodes } from '../../../base/command-error.ts'
 import { exitStatusOf, sandboxPath } from '../../../client/task.ts'
 import { type ClusterClient, transportOf } from '../../../cluster/connection.ts'
 import { inputOf, type Typing, typeInto } from '../../../cluster/exec.ts'
-import { followFile } from '../../../cluster/sandbox.ts'
 import {
   CallError,
   connectScheduler,
@@ -28,7 +30,6 @@ import { checkVolumes, explainWaiting } from '../../../submit/tasks/waiting.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { durationText } from '../../../terminal/times.ts'
 import { hintFor } from './hints.ts'
-import { linesOf } from './lines.ts'
 import { PreemptionNotes } from './preemptions.ts'
 import { countingProgress, quietProgress } from './progress.ts'
 import { singleWork, type Work } from './specs.ts'
@@ -238,7 +239,7 @@ function typeFor({ client, options, terminal }: FollowRun, { agentId, status }: 
 }
 
 /** Prints both outputs of a task as they grow; resolves once all of both has been printed. */
-async function streams(
+function streams(
   run: FollowRun,
   task: TaskProgress,
   frameworkId: string,
@@ -246,29 +247,15 @@ async function streams(
 ): Promise<void> {
   const { client, terminal } = run
   const { taskId = '', status } = task
-  const sandbox = sandboxPath({
+  const path = sandboxPath({
     framework_id: { value: frameworkId },
     ...(status?.executor_id && { executor_id: status.executor_id }),
     ...(status && { statuses: [status] }),
     task_id: { value: taskId },
   })
-  const file = (output: string, write: (data: Uint8Array) => void) =>
-    followFile({
-      client,
-      agentId: task.agentId ?? '',
-      path: `${sandbox}/${output}`,
-      ...(name !== undefined && { taskId }),
-      write,
-      ended: () => task.done,
-      warn: terminal.note,
-    })
-  if (name === undefined) {
-    await Promise.all([file('stdout', terminal.out), file('stderr', terminal.err)])
-    return
-  }
-  const [out, err] = [terminal.out, terminal.err].map((write) => linesOf(name, write))
-  await Promise.all([file('stdout', out!.write), file('stderr', err!.write)])
-  for (const each of [out, err]) each!.end()
+  const inGroup = name !== undefined && { taskId, prefix: `${oneLine(name)} | ` }
+  const stream = { tail: -1, ended: () => task.done, ...inGroup }
+  return printStreams(client, { agentId: task.agentId ?? '', path }, stream, terminal)
 }
 
 /**
@@ -276,17 +263,15 @@ async function streams(
  * second signal ends the program immediately.
  */
 function stopReason(timeoutMs: number | undefined, terminal: Terminal) {
-  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
   let resolveAsked: (why: string) => void = () => {}
   const asked = new Promise<string>((resolve) => {
     resolveAsked = resolve
   })
   let count = 0
-  const onSignal = (signal: string) => {
+  const forgetSignals = onStopSignals((signal) => {
     if (++count > 1) process.exit(exitCodes.interrupted)
     resolveAsked(signal)
-  }
-  for (const signal of signals) process.on(signal, onSignal)
+  })
   terminal.onClosed(() => resolveAsked('closed'))
   const timer =
     timeoutMs === undefined
@@ -297,7 +282,7 @@ function stopReason(timeoutMs: number | undefined, terminal: Terminal) {
     asked,
     forget() {
       systemClock.clearTimeout(timer)
-      for (const signal of signals) process.off(signal, onSignal)
+      forgetSignals()
     },
   }
 }

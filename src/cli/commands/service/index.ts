@@ -1,4 +1,5 @@
 /** `meseta service`: long-running programs. */
+import { serviceExec } from './exec.ts'
 import { serviceExport } from './export.ts'
 import Type from 'typebox'
 import {
@@ -168,6 +169,7 @@ export const serviceCommand = noun(
     ls,
     info,
     serviceLogs,
+    serviceExec,
     scale,
     update,
     promote,

@@ -1,4 +1,5 @@
 /** `meseta service logs` */
+import { resolveTask } from '../../../cluster/tasks.ts'
 import { hasIndex, type IndexedTask, logSettings, requirePart, withPart } from '../../options/logs.ts'
 import Type from 'typebox'
 import { GetTasks } from '../../../../protocol/operator/index.ts'
@@ -6,7 +7,6 @@ import { GetInstances, GetService, GetVersions } from '../../../../protocol/work
 import { idPrefixOf } from '../../../../protocol/work/names.ts'
 import { CommandError, commandError, usage } from '../../../base/command-error.ts'
 import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
-import { notFound, resolveId } from '../../../cluster/ids.ts'
 import { connectionSettings } from '../../../settings/shared-settings.ts'
 import { callScheduler, roleSetting } from '../../../submit/client.ts'
 import { type ListedTask, printTask, printTasks } from '../../../submit/task-output.ts'
@@ -67,7 +67,7 @@ export const serviceLogs = command({
       }
       const task =
         taskId !== ''
-          ? resolveId('task', taskId, first.tasks.map(withId))
+          ? resolveTask(taskId, first.tasks.map(withId))
           : previous
             ? lastFailed(name, first.tasks)
             : (firstInstance(first.tasks) ??

@@ -1,16 +1,14 @@
 /** `meseta task attach`: connects to the input and output of a task's own command. */
 
+import { printStreams } from '../../../submit/task-output.ts'
 import Type from 'typebox'
 import { isTerminal } from '../../../../protocol/v1/status.ts'
 import type { Task } from '../../../../protocol/v1/task.ts'
 import { exitCodes } from '../../../base/command-error.ts'
-import { offsetOfLast } from '../../../client/sandbox-file.ts'
 import { exitStatusOf, sandboxPath } from '../../../client/task.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { inputOf, typeInto, windowInfo } from '../../../cluster/exec.ts'
-import { followCall, followFile } from '../../../cluster/sandbox.ts'
 import { containerOf, currentTask, findRunningTask } from '../../../cluster/tasks.ts'
-import type { Terminal } from '../../../terminal/terminal.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 
 export const attachCommand = clusterCommand({
@@ -36,7 +34,9 @@ export const attachCommand = clusterCommand({
     if (hasTerminal) await write({ tty_info: windowInfo() })
     const typing = typeInto(write, { terminal: hasTerminal, closes: false })
     try {
-      const shown = show(task, options.tail, client, terminal)
+      const sandbox = { agentId: target.agentId, path: sandboxPath(task) }
+      const stream = { tail: options.tail, taskId: task.task_id.value, ended: () => false }
+      const shown = printStreams(client, sandbox, stream, { ...terminal, note() {} })
       if ((await Promise.race([shown, typing.trouble, typing.left])) === 'left') return
       return await exitCodeOf(task, client)
     } finally {
@@ -44,17 +44,6 @@ export const attachCommand = clusterCommand({
     }
   },
 })
-
-/** Prints both outputs until the task has ended. */
-async function show(task: Task, lines: number, client: ClusterClient, terminal: Terminal) {
-  const target = { client, agentId: task.agent_id.value, taskId: task.task_id.value }
-  const follow = async (name: string, write: (data: Uint8Array) => void) => {
-    const path = `${sandboxPath(task)}/${name}`
-    const offset = await offsetOfLast(followCall(target), path, lines)
-    await followFile({ ...target, path, offset, write, ended: () => false })
-  }
-  await Promise.all([follow('stdout', terminal.out), follow('stderr', terminal.err)])
-}
 
 /** The final status arrives a moment after the last output. */
 async function exitCodeOf(task: Task, client: ClusterClient): Promise<number> {

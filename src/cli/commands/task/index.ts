@@ -7,14 +7,8 @@ import type { Task } from '../../../../protocol/v1/task.ts'
 import { exitStatusOf, sandboxPath } from '../../../client/task.ts'
 import { agentsOf } from '../../../cluster/agents.ts'
 import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
-import { idFilter, namesIn, resolveAllToEnd } from '../../../cluster/ids.ts'
-import {
-  allTasks,
-  candidatesOf,
-  findTask,
-  withoutPredecessors,
-  withRole,
-} from '../../../cluster/tasks.ts'
+import { idFilter, namesIn } from '../../../cluster/ids.ts'
+import { findTasks, allTasks, findTask } from '../../../cluster/tasks.ts'
 import { UsageReader } from '../../../cluster/usage.ts'
 import {
   connectionSettings,
@@ -123,7 +117,7 @@ const info = clusterCommand({
   name: 'info',
   operands: '<id>',
   summary: 'Show one task and the history of its states.',
-  examples: [['meseta task info web-3', 'the task whose id begins with web-3']],
+  examples: [['meseta task info web-3', 'instance 3 of the service web'], ['meseta task info shop/web', 'the only instance of a service in the role shop']],
   shared: outputSettings,
   async run({ client, options, operands, terminal }) {
     const task = await findTask(client, operands[0]!)
@@ -158,7 +152,7 @@ const kill = clusterCommand({
   about: 'On a terminal, it asks before it acts on a prefix of an id, unless you give --yes.',
   examples: [
     ['meseta task kill web-3 web-4', 'two tasks'],
-    ['meseta task kill web', 'the task whose id begins with web'],
+    ['meseta task kill web', 'the only instance of web, or the task whose id begins with web'],
   ],
   shared: yesSetting,
   own: {
@@ -171,11 +165,7 @@ const kill = clusterCommand({
   },
   async run({ client, options, operands, terminal }) {
     const policy = { grace_period: { nanoseconds: options.grace_ms * 1e6 } }
-    const all = await allTasks(client)
-    const given = operands.map((each) => withRole(all, each))
-    const candidates = candidatesOf(withoutPredecessors(all, given), given)
-    const caution = { yes: options.yes, terminal }
-    for (const { task } of await resolveAllToEnd('task', given, candidates, caution)) {
+    for (const task of await findTasks(client, operands, { yes: options.yes, terminal })) {
       const { framework_id, task_id, state } = task
       if (isTerminal(state)) {
         terminal.out(`${task_id.value} has already ended (${state})\n`)

@@ -1,0 +1,46 @@
+/** `meseta service exec`: runs a command beside an instance. */
+import Type from 'typebox'
+import { GetInstances } from '../../../../protocol/work/index.ts'
+import { CommandError } from '../../../base/command-error.ts'
+import { execInTask } from '../../../cluster/exec.ts'
+import { findRunningTask } from '../../../cluster/tasks.ts'
+import { callScheduler, roleSetting } from '../../../submit/client.ts'
+import { clusterCommand } from '../../options/cluster-command.ts'
+import { aboutExec, execOf, execSettings } from '../../options/exec.ts'
+import { resolveWorkload } from '../../workloads/names.ts'
+
+/** The best first. One that is starting may run an init task or a sidecar. */
+const states = ['available', 'running', 'starting']
+
+export const serviceExec = clusterCommand({
+  name: 'exec',
+  operands: '<name> <command...>',
+  summary: 'Run a command in the container of an instance, as its user.',
+  about: aboutExec,
+  examples: [
+    ['meseta service exec -it web -- bash', 'a shell in the first available instance'],
+    ['meseta service exec shop/web --index 2 -- ps x', 'the processes of instance 2'],
+  ],
+  passThrough: 'name',
+  shared: roleSetting,
+  own: {
+    index: Type.Optional(
+      Type.Integer({ description: 'number of the instance; default: the first available one', minimum: 0 }),
+    ),
+    ...execSettings,
+  },
+  async run({ client, options, operands: [given = '', ...words], terminal }) {
+    const { index, part } = options
+    const exec = execOf(words, options)
+    const name = await resolveWorkload(client, 'service', given)
+    const { get_instances } = await callScheduler(client, GetInstances, { get_instances: { name } })
+    const wanted = get_instances.instances.filter((each) => each.index === (index ?? each.index))
+    const [instance] = states.flatMap((state) => wanted.filter((each) => each.state === state))
+    if (instance === undefined) {
+      const which = index === undefined ? 'no instance' : `no instance ${index}`
+      const next = `To see its instances: meseta service info ${name}`
+      throw new CommandError('NOT_RUNNING', `${name} has ${which} that is running`, next)
+    }
+    return execInTask(client, await findRunningTask(client, instance.task_id, part), exec, terminal)
+  },
+})
