@@ -38,6 +38,8 @@ const serviceState = Type.Object({
   reason: Type.Optional(Type.String()),
   /** The instance that failed last and is to start again. */
   failing: Type.Optional(Uint32),
+  /** An instance has failed several times in a row, and is not available. */
+  keeps_failing: Type.Optional(Type.Boolean()),
   /** Number of instances that have yet to move after REBALANCE_SERVICE. */
   moving: Type.Optional(Uint32),
   /** How many instances it has given back to other roles, and when and for which the last one. */

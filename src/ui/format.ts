@@ -117,6 +117,7 @@ const states: Readonly<Record<TaskState | AgentCondition | FrameworkCondition, S
 const workloadStates: Readonly<Record<string, StateLabel>> = {
   running: ['run', 'running'],
   starting: ['start', 'starting'],
+  failing: ['fail', 'failing'],
   available: ['run', 'available'],
   ending: ['kill', 'ending'],
   updating: ['start', 'updating'],

@@ -1,4 +1,5 @@
 /** The versions of a service and its recent failures, on a whole cluster in memory. */
+import { shownState } from '../../src/client/service-state.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'
 
@@ -146,6 +147,23 @@ test('an instance that is killed as unhealthy has an exit code, too', async () =
   await w.until(async () => (await info(w)).failures.length > 0)
   const [{ reason, exit_code }] = (await info(w)).failures
   assert.equal([reason, exit_code], ['its health check failed', 128 + 15])
+  await w.stop()
+})
+
+test('a service is failing from its second failure in a row until it recovers', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  const health = { command: 'false', interval: 1, grace: 2, failures: 1 }
+  await w.apply({ service: { web: { command: 'sleep infinity', health } } })
+  const shown = new Map<number, Set<string>>()
+  await w.until(async () => {
+    const { service, failures } = await info(w)
+    shown.set(failures.length, (shown.get(failures.length) ?? new Set()).add(shownState(service)))
+    assert.is(service.state, 'starting')
+    return failures.length === 3
+  })
+  assert.equal([...(shown.get(1) ?? []), ...(shown.get(2) ?? [])], ['starting', 'failing'])
+  await deploy(w, {})
+  assert.is((await w.service(name)).keeps_failing, undefined)
   await w.stop()
 })
 

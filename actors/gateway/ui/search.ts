@@ -1,5 +1,6 @@
 /** Searches everything that has a name. */
 
+import { shownState } from '../../../src/client/service-state.ts'
 import type { SearchResult } from '../../../src/ui/view-models.ts'
 import type { Contents } from '../mirror/index.ts'
 import { link } from './location.ts'
@@ -26,12 +27,12 @@ export function search(
       wanted,
       services,
       ({ name }) => [name],
-      ({ name, state, available, count }) => ({
+      (service) => ({
         kind: 'service',
-        name,
-        state,
-        text: `${available} of ${count} available`,
-        link: link('services', name),
+        name: service.name,
+        state: shownState(service),
+        text: `${service.available} of ${service.count} available`,
+        link: link('services', service.name),
       }),
     ),
     ...best(

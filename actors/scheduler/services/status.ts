@@ -28,7 +28,7 @@ import {
 } from './service.ts'
 import { awaitsPromotion } from './updates/updates.ts'
 import { documentOfVersion } from './updates/versions.ts'
-import { checkText, type ServiceWorkload, servicePrefix } from './workload.ts'
+import { PROVEN_MS, checkText, type ServiceWorkload, servicePrefix } from './workload.ts'
 
 export function serviceState(
   state: SchedulerState,
@@ -39,9 +39,10 @@ export function serviceState(
   const service = workload.document
   const { name, owner, document, count, members, target, outcome } = service
   const demand = document.scale?.demand === undefined ? undefined : workload.demand
+  const repeated = repeatedFailureOf(service, nowMs)
   const reasons = [
     explainPreempted(service),
-    reasonOf(state, workload, sees) ?? demand?.problem ?? idlenessOf(service),
+    reasonOf(state, workload, sees) ?? (repeated && failureText(repeated)) ?? demand?.problem ?? idlenessOf(service),
   ]
   const reason = reasons.filter((each) => each !== undefined).join('; ')
   const [failing] = failureOf(service.failures, target, nowMs) ?? []
@@ -58,6 +59,7 @@ export function serviceState(
     state: stateOf(service, nowMs),
     ...(reason !== '' && { reason }),
     ...(failing !== undefined && { failing: Number(failing) }),
+    ...(repeated !== undefined && { keeps_failing: true }),
     ...(moving > 0 && { moving }),
     ...(service.preemptions !== undefined && {
       preemptions: preemptionsState(service.preemptions),
@@ -131,10 +133,7 @@ function reasonOf(
     )
   if (awaited.length > 0) return `waits for ${awaited.join(', ')}`
   const failure = failureOf(failures, target, state.cx.now())
-  if (failure !== undefined) {
-    const [index, { count, reason }] = failure
-    return `instance ${index} failed ${count === 1 ? 'once' : `${count} times`}: ${reason}`
-  }
+  if (failure !== undefined) return failureText(failure)
   const hosts = explainHosts(workload.document)
   if (hosts !== undefined) return uncheckedOf(workload) ?? hosts
   if (!wanted) return uncheckedOf(workload) ?? movesOf(workload.document)
@@ -162,6 +161,21 @@ function failureOf(failures: Service['failures'], target: number, nowMs: number)
   return Object.entries(failures).find(
     ([, { version, until_ms }]) => version === target && until_ms > nowMs,
   )
+}
+
+/** Also while the instance tries again, so that the state does not flicker. */
+function repeatedFailureOf(service: Service, nowMs: number) {
+  const { failures, members, target, count: wanted } = service
+  return Object.entries(failures).find(([key, { version, count, until_ms }]) => {
+    const index = Number(key)
+    if (version !== target || count < 2 || nowMs > until_ms + PROVEN_MS) return false
+    if (index >= wanted && !isGlobal(service)) return false
+    return !members.some((task) => task.index === index && isAvailable(service, task, nowMs))
+  })
+}
+
+function failureText([index, { count, reason }]: [string, Service['failures'][string]]): string {
+  return `instance ${index} failed ${count === 1 ? 'once' : `${count} times`}: ${reason}`
 }
 
 /** An instance that has not passed its init tasks or its health check. Perhaps it never will. */

@@ -26,7 +26,7 @@ import { initDeployments, trackDeployments } from './updates/deployments.ts'
 import { recoverOutcomes } from './updates/versions.ts'
 
 /** An instance that ran for this long did work, so its failures are counted from 1 again. */
-const PROVEN_MS = 600_000
+export const PROVEN_MS = 600_000
 /** A new instance without a place after this time does not fit beside the old one. */
 const ROOM_MS = 5000
 /** Nothing tells a service when an obstacle outside of it is gone. */

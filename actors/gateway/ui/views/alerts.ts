@@ -1,4 +1,5 @@
 /** Problems that need attention, for the overview. */
+import { shownState } from '../../../../src/client/service-state.ts'
 import type { AgentState } from '../../../../protocol/v1/state.ts'
 import { expectsScheduler } from '../../../../src/client/work-scheduler.ts'
 import type { AgentCondition, Alert } from '../../../../src/ui/view-models.ts'
@@ -69,16 +70,13 @@ function readWorkloads({ frameworks }: Contents, sources: ViewSources) {
 /** Services that lack instances for a known reason, and jobs whose last run failed. */
 function workloadAlerts({ services, jobs }: Workloads): Alert[] {
   return [
-    ...services.flatMap(({ name, state, available, count, reason }): Alert[] =>
-      available >= count || reason === undefined
-        ? []
-        : [
-            {
-              ...{ state, kind: 'service', name, link: link('services', name) },
-              text: `is incomplete: ${reason}`,
-            },
-          ],
-    ),
+    ...services.flatMap((service): Alert[] => {
+      const { name, available, count, reason } = service
+      if (available >= count || reason === undefined) return []
+      const state = shownState(service)
+      const text = `is ${state === 'failing' ? state : 'incomplete'}: ${reason}`
+      return [{ state, kind: 'service', name, link: link('services', name), text }]
+    }),
     ...jobs.flatMap(({ name, last }): Alert[] =>
       last?.state !== 'failed' && last?.state !== 'missed'
         ? []

@@ -1,4 +1,5 @@
 /** Services and jobs, as described by their scheduler. */
+import { shownState } from '../../../../src/client/service-state.ts'
 import type { Message, Payload, Reply } from '../../../../protocol/message.ts'
 import { type Route, splitRoute } from '../../../../protocol/routes.ts'
 import {
@@ -87,10 +88,10 @@ export async function servicesView(
 }
 
 function serviceRow(service: ServiceState): ServiceRow {
-  const { name, state, count, running, available, version, description, reason } = service
+  const { name, count, running, available, version, description, reason } = service
   return {
     name,
-    state,
+    state: shownState(service),
     count,
     running,
     available,

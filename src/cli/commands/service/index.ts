@@ -1,4 +1,5 @@
 /** `meseta service`: long-running programs. */
+import { shownState } from '../../../client/service-state.ts'
 import { serviceExec } from './exec.ts'
 import { serviceExport } from './export.ts'
 import Type from 'typebox'
@@ -193,7 +194,7 @@ const listing: Listing<ServiceState> = {
   document: (service) => service,
   columns: [
     { title: 'NAME', value: ({ name }) => name },
-    { title: 'STATE', value: ({ state }) => state },
+    { title: 'STATE', value: shownState },
     { title: 'AVAILABLE', value: ({ available, count }) => `${available}/${count}`, right: true },
     { title: 'VERSION', value: ({ version }) => String(version), right: true },
     { title: 'REASON', value: ({ reason }) => reason ?? '-' },

@@ -1,4 +1,5 @@
 /** `meseta service info`: the state of a service, its instances, and why they failed. */
+import { shownState } from '../../../client/service-state.ts'
 import { stripVTControlCharacters } from 'node:util'
 import {
   GetInstances,
@@ -59,7 +60,8 @@ async function renderInfo(
   const failures = await withLastOutput(client, described.failures ?? [])
   if (output === 'json') return renderJson({ ...described, failures, instances })
   const { service, reverts_to } = described
-  const { state, reason, count, running, available, version, outcome, owner } = service
+  const state = shownState(service)
+  const { reason, count, running, available, version, outcome, owner } = service
   const ended =
     outcome && `version ${outcome.version}, ${timestamp(outcome.ended * 1000)}: ${outcome.reason}`
   const silent = await silentHosts(client)

@@ -1,4 +1,5 @@
 /** The commands that replace the instances of a service. */
+import { shownState } from '../../../client/service-state.ts'
 import { setTimeout as sleep } from 'node:timers/promises'
 import Type from 'typebox'
 import {
@@ -125,7 +126,9 @@ async function follow(
   }
 }
 
-function progressLine({ name, state, available, count, reason, version }: ServiceState): string {
+function progressLine(service: ServiceState): string {
+  const { name, available, count, reason, version } = service
+  const state = shownState(service)
   const ready =
     available > count
       ? `${available} available, ${count} wanted`
