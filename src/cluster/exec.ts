@@ -1,16 +1,17 @@
 /** Connects this process' own terminal, or its streams, to a session on an agent. */
-import { containerOf } from './tasks.ts'
-import { type Terminal } from '../terminal/terminal.ts'
-import { CommandError } from '../base/command-error.ts'
-import { type Task } from '../../protocol/v1/task.ts'
+
 import { randomUUID } from 'node:crypto'
 import { PassThrough } from 'node:stream'
 import type { Payload, Reply } from '../../protocol/message.ts'
 import { OpenSession, WriteSession, writeSessionBytesMax } from '../../protocol/sessions.ts'
 import type { ContainerId } from '../../protocol/v1/ids.ts'
+import type { Task } from '../../protocol/v1/task.ts'
+import { CommandError } from '../base/command-error.ts'
 import { InputSender, withRetry } from '../client/retrying.ts'
 import { type Input, readSession, type SessionCall, writeSession } from '../client/session.ts'
+import type { Terminal } from '../terminal/terminal.ts'
 import type { ClusterClient } from './connection.ts'
+import { containerOf } from './tasks.ts'
 
 export interface SessionOptions {
   readonly client: ClusterClient

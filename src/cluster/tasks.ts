@@ -15,7 +15,7 @@ import { CommandError } from '../base/command-error.ts'
 import { containerStatusOf } from '../client/task.ts'
 import { MAIN_PART } from '../workloads/spec.ts'
 import type { ClusterClient } from './connection.ts'
-import { type Candidate, type Caution, idsIn, resolveToEnd, resolveId } from './ids.ts'
+import { type Candidate, type Caution, idsIn, resolveId, resolveToEnd } from './ids.ts'
 
 /** Active, unreachable and completed tasks. */
 export async function allTasks(client: ClusterClient): Promise<Task[]> {
@@ -110,7 +110,9 @@ export async function findRunningTask(
   const isMain = part === '' || part === MAIN_PART
   const [given, meant] = narrow(typed, all)
   // A main task has not started while its init tasks run.
-  const running = meant.filter(({ task, isLive }) => (isMain ? task.state === 'TASK_RUNNING' : isLive))
+  const running = meant.filter(({ task, isLive }) =>
+    isMain ? task.state === 'TASK_RUNNING' : isLive,
+  )
   const isAny = running.some(({ id, names }) => id.startsWith(given) || names.includes(given))
   const main = resolveId('task', given, isAny ? running : meant).task
   if (isMain) return main

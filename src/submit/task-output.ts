@@ -1,14 +1,15 @@
 /** Prints and follows the output of tasks, which the scheduler or the master lists. */
-import { allTasks, currentTask } from '../cluster/tasks.ts'
-import { sandboxPath } from '../client/task.ts'
-import { type Task } from '../../protocol/v1/task.ts'
-import { isTerminal } from '../../protocol/v1/status.ts'
+
 import { setTimeout as pause } from 'node:timers/promises'
-import { commandError, CommandError, codeOf, exitCodes } from '../base/command-error.ts'
+import { isTerminal } from '../../protocol/v1/status.ts'
+import type { Task } from '../../protocol/v1/task.ts'
+import { CommandError, codeOf, commandError, exitCodes } from '../base/command-error.ts'
 import { offsetOfLast } from '../client/sandbox-file.ts'
+import { sandboxPath } from '../client/task.ts'
 import { idOf, type RecordedTask, type Sandbox } from '../client/task-files.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { followCall, followFile } from '../cluster/sandbox.ts'
+import { allTasks, currentTask } from '../cluster/tasks.ts'
 import { PrefixedLines } from '../terminal/prefixed-lines.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import { findSandbox, lookForSandbox } from './sandboxes.ts'
@@ -273,7 +274,9 @@ async function printStream(
   const start = async () => {
     const call = followCall(file)
     const asks = (mustExist && ended()) || sinceMs > 0
-    const first = asks ? (await call({ path, offset: 0, length: 0, since: sinceMs / 1000 })).offset : 0
+    const first = asks
+      ? (await call({ path, offset: 0, length: 0, since: sinceMs / 1000 })).offset
+      : 0
     return tail < 0 ? first : Math.max(first, await offsetOfLast(call, path, tail))
   }
   const offset = await start().catch((error) => {
@@ -283,5 +286,7 @@ async function printStream(
   })
   const lines = prefix === undefined ? undefined : new PrefixedLines(prefix)
   const write = (data: Uint8Array) => out(lines?.add(data) ?? data)
-  await followFile({ ...file, offset, write, ended, warn: note }).finally(() => lines && out(lines.rest()))
+  await followFile({ ...file, offset, write, ended, warn: note }).finally(
+    () => lines && out(lines.rest()),
+  )
 }

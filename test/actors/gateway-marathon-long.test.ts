@@ -355,7 +355,14 @@ test('secrets are converted as in the import, and an app shows them as it was gi
   const secrets = { a: { source: '/shop/db' }, b: { source: 'key' } }
   const env = { MODE: 'live', DB: { secret: 'a' } }
   const volumes = [{ containerPath: 'key', secret: 'b' }]
-  const app = { id: '/web', cmd: 'sleep infinity', instances: 0, secrets, env, container: { volumes } }
+  const app = {
+    id: '/web',
+    cmd: 'sleep infinity',
+    instances: 0,
+    secrets,
+    env,
+    container: { volumes },
+  }
   const stored = async () =>
     (await w.call({ type: 'GET_SERVICE', get_service: { name: 'web' } })).get_service.document
   assert.is((await ask('POST apps', app)).status, 201)

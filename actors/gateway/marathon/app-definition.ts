@@ -11,14 +11,14 @@ import type {
   WorkTask,
 } from '../../../protocol/work/index.ts'
 import type { Constraint } from '../../../src/workloads/import/constraints.ts'
-import { fromMarathon } from '../../../src/workloads/import/marathon/index.ts'
 import type { MarathonApp } from '../../../src/workloads/import/marathon/app.ts'
+import { isOwnVariable } from '../../../src/workloads/import/marathon/fields.ts'
+import { fromMarathon } from '../../../src/workloads/import/marathon/index.ts'
 import { nameOf } from '../../../src/workloads/import/marathon/paths.ts'
 import { networkOf } from '../../../src/workloads/network.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
 import { containerOf, withoutScheme } from './containers.ts'
 import { versionFieldsOf } from './deployment-state.ts'
-import { isOwnVariable } from '../../../src/workloads/import/marathon/fields.ts'
 import { portsOf, portVariable } from './ports.ts'
 
 /** The document as written by the user, after its check. */
@@ -68,7 +68,9 @@ function secretsVariableOf({ secrets = {}, env = {}, container }: App): Record<s
   if (Object.keys(secrets).length === 0) return {}
   const variables = Object.entries(env).filter(([, value]) => typeof value !== 'string')
   const volumes = (container?.volumes ?? []).filter(({ secret }) => secret)
-  return { [secretsVariable]: JSON.stringify({ secrets, env: Object.fromEntries(variables), volumes }) }
+  return {
+    [secretsVariable]: JSON.stringify({ secrets, env: Object.fromEntries(variables), volumes }),
+  }
 }
 
 /** Variables that Marathon sets, according to its documentation. */
@@ -116,7 +118,10 @@ export function appOf(service: Service, idOfName: (name: string) => string): App
     disk: document.disk,
     gpus: document.gpus ?? 0,
     ...(user !== undefined && image_user !== true && { user }),
-    env: { ...Object.fromEntries(Object.entries(env).filter(([name]) => !isOwnVariable(name))), ...secretVariables },
+    env: {
+      ...Object.fromEntries(Object.entries(env).filter(([name]) => !isOwnVariable(name))),
+      ...secretVariables,
+    },
     ...(secrets !== undefined && { secrets }),
     labels: labels === undefined ? { ...document.labels } : JSON.parse(labels),
     constraints: constraintsOf(document),

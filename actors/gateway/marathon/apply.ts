@@ -5,12 +5,12 @@ import {
   ScaleService,
   type WorkChange,
 } from '../../../protocol/work/index.ts'
+import { newId } from '../../../src/workloads/import/marathon/fields.ts'
 import { appsAt, fullPath, nameOf } from '../../../src/workloads/import/marathon/paths.ts'
 import { type App, appOf, idOf, type Service, stampOf } from './app-definition.ts'
 import type { Change } from './changes.ts'
 import { type Dependencies, pathsOf } from './dependencies.ts'
 import { type Action, lastDeployment } from './deployment-state.ts'
-import { newId } from '../../../src/workloads/import/marathon/fields.ts'
 import { servicePortsOf, withServicePorts } from './ports.ts'
 import { MarathonError } from './responses.ts'
 import {

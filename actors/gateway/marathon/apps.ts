@@ -1,5 +1,6 @@
 /** `/v2/apps`: reads, creates, changes and removes apps. */
 import { ScaleService } from '../../../protocol/work/index.ts'
+import { appFields } from '../../../src/workloads/import/marathon/fields.ts'
 import { fullPath } from '../../../src/workloads/import/marathon/paths.ts'
 import { type App, appOf, idOf, type Service } from './app-definition.ts'
 import { applyApps, applyDocuments, nextVersionMs, removeAll } from './apply.ts'
@@ -13,7 +14,6 @@ import {
   serviceOf,
 } from './dependencies.ts'
 import { deploymentId } from './deployment-state.ts'
-import { appFields } from '../../../src/workloads/import/marathon/fields.ts'
 import { parseLabelSelector } from './labels.ts'
 import type { RequestContext } from './request-context.ts'
 import { MarathonError, marathonResponse } from './responses.ts'

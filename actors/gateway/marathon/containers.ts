@@ -1,10 +1,14 @@
 /** The field `container` of a service's app. */
-import { type Volume } from '../../../src/workloads/import/container.ts'
+import type { Volume } from '../../../src/workloads/import/container.ts'
 import type { AppPort } from '../../../src/workloads/import/marathon/app.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
 
 /** Undefined if there is nothing to say. */
-export function containerOf(document: ServiceDocument, portMappings?: readonly AppPort[], secretVolumes: readonly Volume[] = []) {
+export function containerOf(
+  document: ServiceDocument,
+  portMappings?: readonly AppPort[],
+  secretVolumes: readonly Volume[] = [],
+) {
   const { image, image_user, user, workdir, stop_signal, cap_add = [] } = document
   const volumes = [...volumesOf(document), ...secretVolumes]
   if (image === undefined && volumes.length === 0 && portMappings === undefined) return undefined

@@ -1,8 +1,18 @@
 /** What a change of a group does to the apps below it. Pure. */
-import { fullPath, isBelow, parentOf } from '../../../src/workloads/import/marathon/paths.ts'
-import { type App, idOf, type Service } from './app-definition.ts'
+
 import { appFields } from '../../../src/workloads/import/marathon/fields.ts'
-import { flag, list, number, object, type Rule, refused, text, where } from '../../../src/workloads/import/rules.ts'
+import { fullPath, isBelow, parentOf } from '../../../src/workloads/import/marathon/paths.ts'
+import {
+  flag,
+  list,
+  number,
+  object,
+  type Rule,
+  refused,
+  text,
+  where,
+} from '../../../src/workloads/import/rules.ts'
+import { type App, idOf, type Service } from './app-definition.ts'
 import { validationError } from './validate-body.ts'
 
 export interface GroupUpdate {

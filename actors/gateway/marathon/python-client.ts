@@ -8,7 +8,10 @@ import type { RequestContext } from './request-context.ts'
  * The library does not name itself, so its headers give it away: it sends a content type even without
  * a body, and unlike clients of event streams it does not forbid caching. `compat` overrides that.
  */
-export function isForPython({ query, headers }: Pick<RequestContext, 'query' | 'headers'>): boolean {
+export function isForPython({
+  query,
+  headers,
+}: Pick<RequestContext, 'query' | 'headers'>): boolean {
   const chosen = query.choice('compat', ['marathon-python', 'none'])
   if (chosen !== undefined) return chosen !== 'none'
   if (!headers.get('user-agent')?.startsWith('python-requests/')) return false

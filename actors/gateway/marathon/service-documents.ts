@@ -1,6 +1,7 @@
 /** Turns definitions of apps into documents for the scheduler. */
-import { secretUses } from '../../../src/workloads/import/marathon/index.ts'
+
 import { isDeepStrictEqual } from 'node:util'
+import { secretUses } from '../../../src/workloads/import/marathon/index.ts'
 import { type App, documentOf, type Service, stampOf } from './app-definition.ts'
 import { validationError } from './validate-body.ts'
 
@@ -14,7 +15,8 @@ export function documentFrom(app: App, stamp: string | undefined): Record<string
     throw refuse('/healthChecks(0)', 'needs a command, or the portIndex of a port of the app')
   }
   for (const { path, name, isDefined, isValid } of secretUses(app)) {
-    if (!isDefined) throw refuse(path, 'needs a secret that the field secrets defines with a source')
+    if (!isDefined)
+      throw refuse(path, 'needs a secret that the field secrets defines with a source')
     if (!isValid) throw refuse(path, `has the source ${name}, which is not the name of a secret`)
   }
   return document
@@ -39,8 +41,11 @@ export function mergedDocument(
     if (!isDeepStrictEqual(before[field], after[field])) merged[field] = after[field]
   }
   // The app does not show the secrets that were given to its service, so they stay.
-  const others = Object.entries(document.secrets ?? {}).filter(([place]) => !Object.hasOwn(before.secrets ?? {}, place))
-  if (merged.secrets !== document.secrets) merged.secrets = { ...Object.fromEntries(others), ...(after.secrets as object) }
+  const others = Object.entries(document.secrets ?? {}).filter(
+    ([place]) => !Object.hasOwn(before.secrets ?? {}, place),
+  )
+  if (merged.secrets !== document.secrets)
+    merged.secrets = { ...Object.fromEntries(others), ...(after.secrets as object) }
   // A script that changes the image may not know that the service has data.
   merged.storage ??= document.storage
   // The app's `cmd` or `args` may stand for both fields.

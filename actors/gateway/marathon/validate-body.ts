@@ -2,9 +2,9 @@
 
 import { isObject } from '../../../protocol/is-object.ts'
 import { withoutNulls } from '../../../src/workloads/import/nulls.ts'
+import type { Problem, Rule } from '../../../src/workloads/import/rules.ts'
 import { absoluteId } from './app-definition.ts'
 import { MarathonError } from './responses.ts'
-import type { Problem, Rule } from '../../../src/workloads/import/rules.ts'
 
 export interface ValidatedBody {
   readonly fields: Readonly<Record<string, unknown>>

@@ -28,7 +28,7 @@ import {
 } from './service.ts'
 import { awaitsPromotion } from './updates/updates.ts'
 import { documentOfVersion } from './updates/versions.ts'
-import { PROVEN_MS, checkText, type ServiceWorkload, servicePrefix } from './workload.ts'
+import { checkText, PROVEN_MS, type ServiceWorkload, servicePrefix } from './workload.ts'
 
 export function serviceState(
   state: SchedulerState,
@@ -42,7 +42,10 @@ export function serviceState(
   const repeated = repeatedFailureOf(service, nowMs)
   const reasons = [
     explainPreempted(service),
-    reasonOf(state, workload, sees) ?? (repeated && failureText(repeated)) ?? demand?.problem ?? idlenessOf(service),
+    reasonOf(state, workload, sees) ??
+      (repeated && failureText(repeated)) ??
+      demand?.problem ??
+      idlenessOf(service),
   ]
   const reason = reasons.filter((each) => each !== undefined).join('; ')
   const [failing] = failureOf(service.failures, target, nowMs) ?? []

@@ -1,29 +1,29 @@
 /** The options and operands that `meseta task exec` and `meseta service exec` share. */
 import Type from 'typebox'
 import { usage } from '../../base/command-error.ts'
-import { type Exec } from '../../cluster/exec.ts'
+import type { Exec } from '../../cluster/exec.ts'
 
 export const aboutExec =
   'Exits with the exit code of the command. The command ends when the task or this program ends. The host of the ' +
   'task needs Perl, which is part of every Debian installation.'
 
 export const execSettings = {
-    part: Type.String({
-      description: 'a sidecar or init task of the instance, in place of its main task',
-      default: '',
-      placeholder: 'NAME',
-    }),
-    interactive: Type.Boolean({
-      description: 'pass standard input to the command',
-      default: false,
-      short: 'i',
-    }),
-    tty: Type.Boolean({
-      description: 'allocate a terminal for the command',
-      default: false,
-      short: 't',
-    }),
-  }
+  part: Type.String({
+    description: 'a sidecar or init task of the instance, in place of its main task',
+    default: '',
+    placeholder: 'NAME',
+  }),
+  interactive: Type.Boolean({
+    description: 'pass standard input to the command',
+    default: false,
+    short: 'i',
+  }),
+  tty: Type.Boolean({
+    description: 'allocate a terminal for the command',
+    default: false,
+    short: 't',
+  }),
+}
 
 /** @param words the operands after the name, which are passed on unchanged */
 export function execOf(

@@ -2,7 +2,7 @@
 import Type from 'typebox'
 import { failedPartOf } from '../../../protocol/work/names.ts'
 import { CommandError } from '../../base/command-error.ts'
-import { type ListedTask } from '../../submit/task-output.ts'
+import type { ListedTask } from '../../submit/task-output.ts'
 import { partsOf } from '../../workloads/parts.ts'
 import { MAIN_PART } from '../../workloads/spec.ts'
 
@@ -57,4 +57,3 @@ export function withPart(given: string) {
 export function hasIndex(index: string | undefined): (task: IndexedTask) => boolean {
   return (task) => index === undefined || String(task.index) === index
 }
-

@@ -1,5 +1,5 @@
 /** Finds a service or job by what the user typed. */
-import { exactName } from '../../submit/planning.ts'
+
 import { GetJobs, GetServices } from '../../../protocol/work/index.ts'
 import {
   type Namespaces,
@@ -12,6 +12,7 @@ import { CommandError } from '../../base/command-error.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { type Caution, notFound, resolveId, resolveToEnd } from '../../cluster/ids.ts'
 import { callScheduler, roleOf } from '../../submit/client.ts'
+import { exactName } from '../../submit/planning.ts'
 
 /**
  * The full name for a name or a unique prefix. It looks in one role only: that in the name, else

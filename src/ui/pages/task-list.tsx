@@ -80,7 +80,9 @@ const keyOf = ({ framework, id, started }: TaskRow) => `${framework} ${id} ${sta
 export function TaskTable({ rows, without }: { rows: readonly TaskRow[]; without: Name }) {
   const shown = (Object.keys(columns) as Name[]).filter((name) => name !== without)
   return (
-<div class="own-tasks"><Table label="Tasks" columns={shown.map((name) => columns[name])} rows={rows} keyOf={keyOf} /></div>
+    <div class="own-tasks">
+      <Table label="Tasks" columns={shown.map((name) => columns[name])} rows={rows} keyOf={keyOf} />
+    </div>
   )
 }
 

@@ -1,11 +1,12 @@
 /** Converts Chronos' jobs, and lists all differences. */
-import { fetched } from './marathon/fields.ts'
-import { anything, ignored, list, object, unconvertedNotes } from './rules.ts'
+
 import { type Constraint, placeFrom } from './constraints.ts'
 import { imageFields, type Parameter, type Volume, volumeFields } from './container.ts'
 import type { Imported } from './imported.ts'
+import { fetched } from './marathon/fields.ts'
 import { nameOf } from './marathon/paths.ts'
 import { withoutNulls } from './nulls.ts'
+import { anything, ignored, list, object, unconvertedNotes } from './rules.ts'
 
 /** The used fields of a job in Chronos' API. */
 export interface ChronosJob {

@@ -58,7 +58,10 @@ export function noted(rule: Rule, usual?: unknown): Rule {
 /** A sentence for each field that an import leaves out, so that none is lost silently. */
 export function unconvertedNotes(given: unknown, rule: Rule): string[] {
   const notes = rule(given, '').flatMap(({ path, advice }) => {
-    const field = path.slice(1).replaceAll(/\(\d+\)/g, '').replaceAll('/', '.')
+    const field = path
+      .slice(1)
+      .replaceAll(/\(\d+\)/g, '')
+      .replaceAll('/', '.')
     return advice === undefined ? [] : `${field} is not converted: ${advice}`
   })
   return [...new Set(notes)]

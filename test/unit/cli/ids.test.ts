@@ -8,7 +8,7 @@ import {
   resolveId,
   resolveToEnd,
 } from '../../../src/cluster/ids.ts'
-import { findTasks, resolveTask, findRunningTask } from '../../../src/cluster/tasks.ts'
+import { findRunningTask, findTasks, resolveTask } from '../../../src/cluster/tasks.ts'
 import { nearest } from '../../../src/input/suggestions.ts'
 import { assert, suite } from '../../support/suite.ts'
 
@@ -168,7 +168,10 @@ test('a guess differs in at most a third of its letters', () => {
 
 /** Oldest first. Those with a `!` have ended. */
 const meant = (typed: string, ...ids: string[]) =>
-  resolveTask(typed, ids.map((id) => ({ id: id.replace('!', ''), isLive: !id.includes('!') }))).id
+  resolveTask(
+    typed,
+    ids.map((id) => ({ id: id.replace('!', ''), isLive: !id.includes('!') })),
+  ).id
 
 test('whoever sees the tasks of only one role may leave it out', () => {
   const [own, other] = ['shop~web-0-1a790bac', 'db-0-25d8840c']

@@ -1,6 +1,7 @@
 /** Problems that need attention, for the overview. */
-import { shownState } from '../../../../src/client/service-state.ts'
+
 import type { AgentState } from '../../../../protocol/v1/state.ts'
+import { shownState } from '../../../../src/client/service-state.ts'
 import { expectsScheduler } from '../../../../src/client/work-scheduler.ts'
 import type { AgentCondition, Alert } from '../../../../src/ui/view-models.ts'
 import { askNodes } from '../../cluster/ask-nodes.ts'

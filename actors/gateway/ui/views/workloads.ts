@@ -1,5 +1,5 @@
 /** Services and jobs, as described by their scheduler. */
-import { shownState } from '../../../../src/client/service-state.ts'
+
 import type { Message, Payload, Reply } from '../../../../protocol/message.ts'
 import { type Route, splitRoute } from '../../../../protocol/routes.ts'
 import {
@@ -13,6 +13,7 @@ import {
   type RunState,
   type ServiceState,
 } from '../../../../protocol/work/index.ts'
+import { shownState } from '../../../../src/client/service-state.ts'
 import { certificateWarnings } from '../../../../src/proxy/certificate.ts'
 import type { MissingView } from '../../../../src/ui/view-models.ts'
 import type {

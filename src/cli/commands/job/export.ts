@@ -25,4 +25,3 @@ export const jobExport = clusterCommand({
     terminal.out(renderDocuments('job', documents, options.output))
   },
 })
-

@@ -1,6 +1,5 @@
 /** `meseta job`: commands that run on a schedule, after other jobs or on request, and then end. */
-import { jobLogs } from './logs.ts'
-import { jobExport } from './export.ts'
+
 import Type from 'typebox'
 import {
   GetJob,
@@ -38,6 +37,8 @@ import {
   waitSettings,
 } from '../../workloads/job-wait.ts'
 import { resolveWorkload } from '../../workloads/names.ts'
+import { jobExport } from './export.ts'
+import { jobLogs } from './logs.ts'
 import { runCommand, startCommand } from './run.ts'
 
 const shared = { ...outputSettings, ...roleSetting }

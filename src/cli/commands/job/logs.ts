@@ -65,4 +65,3 @@ export const jobLogs = command({
 async function runsOf(client: ClusterClient, name: string): Promise<RunState[]> {
   return (await callScheduler(client, GetJob, { get_job: { name } })).get_job.runs
 }
-

@@ -3,15 +3,13 @@
  * the end the framework is always torn down, which kills all remaining tasks.
  */
 
-import { onStopSignals } from '../../../base/signals.ts'
-import { oneLine } from '../../../terminal/plain-text.ts'
-import { printStreams } from '../../../submit/task-output.ts'
 import { setTimeout as pause } from 'node:timers/promises'
 import { GetMaster } from '../../../../protocol/operator/index.ts'
 import { systemPorts } from '../../../adapters/index.ts'
 import { pinoLog } from '../../../adapters/system/pino-log.ts'
 import { systemClock } from '../../../adapters/system/system-clock.ts'
 import { exitCodes } from '../../../base/command-error.ts'
+import { onStopSignals } from '../../../base/signals.ts'
 import { exitStatusOf, sandboxPath } from '../../../client/task.ts'
 import { type ClusterClient, transportOf } from '../../../cluster/connection.ts'
 import { inputOf, type Typing, typeInto } from '../../../cluster/exec.ts'
@@ -21,12 +19,14 @@ import {
   type TaskProgress,
   TaskRun,
 } from '../../../framework/index.ts'
+import { printStreams } from '../../../submit/task-output.ts'
 import { exitCodeOf } from '../../../submit/tasks/exit-status.ts'
 import { unableAgents } from '../../../submit/tasks/features.ts'
 import { frameworkError, frameworkOf, tornDown } from '../../../submit/tasks/framework.ts'
 import type { RunOptions } from '../../../submit/tasks/options.ts'
 import { attributePatterns, hasAttribute } from '../../../submit/tasks/plan.ts'
 import { checkVolumes, explainWaiting } from '../../../submit/tasks/waiting.ts'
+import { oneLine } from '../../../terminal/plain-text.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { durationText } from '../../../terminal/times.ts'
 import { hintFor } from './hints.ts'

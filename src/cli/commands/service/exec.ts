@@ -25,7 +25,10 @@ export const serviceExec = clusterCommand({
   shared: roleSetting,
   own: {
     index: Type.Optional(
-      Type.Integer({ description: 'number of the instance; default: the first available one', minimum: 0 }),
+      Type.Integer({
+        description: 'number of the instance; default: the first available one',
+        minimum: 0,
+      }),
     ),
     ...execSettings,
   },

@@ -2,7 +2,7 @@
 import Type from 'typebox'
 import { GetService, GetVersions } from '../../../../protocol/work/index.ts'
 import { usage } from '../../../base/command-error.ts'
-import { type ClusterClient } from '../../../cluster/connection.ts'
+import type { ClusterClient } from '../../../cluster/connection.ts'
 import { notFound } from '../../../cluster/ids.ts'
 import { outputSettings } from '../../../settings/shared-settings.ts'
 import { callScheduler, roleSetting } from '../../../submit/client.ts'
@@ -51,4 +51,3 @@ async function serviceDocument(client: ClusterClient, name: string, at: number):
     versions.map(({ number }) => ({ id: String(number) })),
   )
 }
-

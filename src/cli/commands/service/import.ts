@@ -5,7 +5,11 @@ import { outputSettings } from '../../../settings/shared-settings.ts'
 import { roleSetting } from '../../../submit/client.ts'
 import { renderJson } from '../../../terminal/listing.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
-import { findingText, type Location, type Project } from '../../../workloads/import/compose/index.ts'
+import {
+  findingText,
+  type Location,
+  type Project,
+} from '../../../workloads/import/compose/index.ts'
 import { type Imported, importDocuments } from '../../../workloads/import/index.ts'
 import { tomlTable, tomlValue } from '../../../workloads/toml-text.ts'
 import { command } from '../../options/command.ts'

@@ -1,7 +1,5 @@
 /** `meseta service`: long-running programs. */
-import { shownState } from '../../../client/service-state.ts'
-import { serviceExec } from './exec.ts'
-import { serviceExport } from './export.ts'
+
 import Type from 'typebox'
 import {
   GetServices,
@@ -10,6 +8,7 @@ import {
   type ServiceState,
 } from '../../../../protocol/work/index.ts'
 import { usage } from '../../../base/command-error.ts'
+import { shownState } from '../../../client/service-state.ts'
 import { withCluster } from '../../../cluster/connection.ts'
 import { silentHosts } from '../../../cluster/health.ts'
 import {
@@ -25,11 +24,13 @@ import { type Listing, printOrWatch, renderListing } from '../../../terminal/lis
 import { service as serviceField } from '../../../workloads/spec.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 import { command, noun } from '../../options/command.ts'
-import { serviceImport } from './import.ts'
-import { serviceLogs } from './logs.ts'
 import { resolveWorkload } from '../../workloads/names.ts'
+import { serviceExec } from './exec.ts'
+import { serviceExport } from './export.ts'
 import { history } from './history.ts'
+import { serviceImport } from './import.ts'
 import { describeService, info } from './info.ts'
+import { serviceLogs } from './logs.ts'
 import { storage, wipe } from './storage.ts'
 import { routes, traffic } from './traffic.ts'
 import { promote, rebalance, restart, revert, update } from './updates.ts'

@@ -1,5 +1,5 @@
 /** `meseta service info`: the state of a service, its instances, and why they failed. */
-import { shownState } from '../../../client/service-state.ts'
+
 import { stripVTControlCharacters } from 'node:util'
 import {
   GetInstances,
@@ -9,6 +9,7 @@ import {
   type WorkTask,
 } from '../../../../protocol/work/index.ts'
 import { failedPartOf, roleOfName } from '../../../../protocol/work/names.ts'
+import { shownState } from '../../../client/service-state.ts'
 import { idOf } from '../../../client/task-files.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { silentHosts } from '../../../cluster/health.ts'

@@ -1,16 +1,23 @@
 /** `meseta service logs` */
-import { resolveTask } from '../../../cluster/tasks.ts'
-import { hasIndex, type IndexedTask, logSettings, requirePart, withPart } from '../../options/logs.ts'
+
 import Type from 'typebox'
 import { GetTasks } from '../../../../protocol/operator/index.ts'
 import { GetInstances, GetService, GetVersions } from '../../../../protocol/work/index.ts'
 import { idPrefixOf } from '../../../../protocol/work/names.ts'
 import { CommandError, commandError, usage } from '../../../base/command-error.ts'
 import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
+import { resolveTask } from '../../../cluster/tasks.ts'
 import { connectionSettings } from '../../../settings/shared-settings.ts'
 import { callScheduler, roleSetting } from '../../../submit/client.ts'
 import { type ListedTask, printTask, printTasks } from '../../../submit/task-output.ts'
 import { command } from '../../options/command.ts'
+import {
+  hasIndex,
+  type IndexedTask,
+  logSettings,
+  requirePart,
+  withPart,
+} from '../../options/logs.ts'
 import { resolveWorkload } from '../../workloads/names.ts'
 
 export const serviceLogs = command({

@@ -1,5 +1,5 @@
 /** The commands that replace the instances of a service. */
-import { shownState } from '../../../client/service-state.ts'
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import Type from 'typebox'
 import {
@@ -12,6 +12,7 @@ import {
   type ServiceState,
 } from '../../../../protocol/work/index.ts'
 import { usage } from '../../../base/command-error.ts'
+import { shownState } from '../../../client/service-state.ts'
 import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
 import { connectionSettings, outputSettings } from '../../../settings/shared-settings.ts'
 import { applyWork, localAuthor, renderChanges } from '../../../submit/applying.ts'

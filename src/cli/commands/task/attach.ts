@@ -1,6 +1,5 @@
 /** `meseta task attach`: connects to the input and output of a task's own command. */
 
-import { printStreams } from '../../../submit/task-output.ts'
 import Type from 'typebox'
 import { isTerminal } from '../../../../protocol/v1/status.ts'
 import type { Task } from '../../../../protocol/v1/task.ts'
@@ -9,6 +8,7 @@ import { exitStatusOf, sandboxPath } from '../../../client/task.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { inputOf, typeInto, windowInfo } from '../../../cluster/exec.ts'
 import { containerOf, currentTask, findRunningTask } from '../../../cluster/tasks.ts'
+import { printStreams } from '../../../submit/task-output.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 
 export const attachCommand = clusterCommand({

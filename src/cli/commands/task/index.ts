@@ -8,7 +8,7 @@ import { exitStatusOf, sandboxPath } from '../../../client/task.ts'
 import { agentsOf } from '../../../cluster/agents.ts'
 import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
 import { idFilter, namesIn } from '../../../cluster/ids.ts'
-import { findTasks, allTasks, findTask } from '../../../cluster/tasks.ts'
+import { allTasks, findTask, findTasks } from '../../../cluster/tasks.ts'
 import { UsageReader } from '../../../cluster/usage.ts'
 import {
   connectionSettings,
@@ -117,7 +117,10 @@ const info = clusterCommand({
   name: 'info',
   operands: '<id>',
   summary: 'Show one task and the history of its states.',
-  examples: [['meseta task info web-3', 'instance 3 of the service web'], ['meseta task info shop/web', 'the only instance of a service in the role shop']],
+  examples: [
+    ['meseta task info web-3', 'instance 3 of the service web'],
+    ['meseta task info shop/web', 'the only instance of a service in the role shop'],
+  ],
   shared: outputSettings,
   async run({ client, options, operands, terminal }) {
     const task = await findTask(client, operands[0]!)

@@ -2,8 +2,8 @@
 import { isTable } from '../../literal.ts'
 import type { Constraint } from '../constraints.ts'
 import type { Parameter, Volume } from '../container.ts'
-import { appsAt, fullPath, nameOf } from './paths.ts'
 import { withoutNulls } from '../nulls.ts'
+import { appsAt, fullPath, nameOf } from './paths.ts'
 
 export type Labels = Readonly<Record<string, string>>
 

@@ -2,15 +2,18 @@
 import { isObject } from '../../../../protocol/is-object.ts'
 import { type Constraint, placeFrom } from '../constraints.ts'
 import { convertedParameters, type Volume } from '../container.ts'
-import { noted, readOnly, refusedByApi,
+import {
   flag,
   ignored,
   list,
   map,
+  noted,
   number,
   object,
   type Rule,
+  readOnly,
   refused,
+  refusedByApi,
   text,
   where,
 } from '../rules.ts'
@@ -176,7 +179,10 @@ export function fetched(more: Readonly<Record<string, Rule>> = {}): Rule {
 export const isOwnVariable = (name: string) => /^(?:MARATHON_APP_|MESETA_MARATHON_)/.test(name)
 
 const env: Rule = (value, path) => [
-  ...map((each, place) => (isObject(each) ? object({ secret: text }) : text)(each, place))(value, path),
+  ...map((each, place) => (isObject(each) ? object({ secret: text }) : text)(each, place))(
+    value,
+    path,
+  ),
   ...Object.keys(value ?? {})
     .filter(isOwnVariable)
     .flatMap((name) => refusedByApi('is set from the app')(name, `${path}/${name}`)),
@@ -248,11 +254,11 @@ export const appFields = object({
     ...object({ networkName: text, discovery: refused('name the ports with ports') })(value, path),
   ],
   gpus: whole,
-  acceptedResourceRoles: noted(where(list(text), (value: readonly string[]) => value.includes('*'), oneRole)),
-  role: refused(oneRole, '*'),
-  executor: only('//cmd',
-    'the command runs without a custom executor',
+  acceptedResourceRoles: noted(
+    where(list(text), (value: readonly string[]) => value.includes('*'), oneRole),
   ),
+  role: refused(oneRole, '*'),
+  executor: only('//cmd', 'the command runs without a custom executor'),
   executorResources: refused('the command runs without a custom executor'),
   resourceLimits: refused('an instance gets the resources that it requests'),
   secrets: map(object({ source: text })),

@@ -1,11 +1,12 @@
 /** Converts Marathon's apps to services, and lists all differences. */
-import { unconvertedNotes } from '../rules.ts'
-import { appFields } from './fields.ts'
+
 import { referenceProblem } from '../../../security/secrets/index.ts'
 import { placeFrom } from '../constraints.ts'
 import { imageFields, volumeFields } from '../container.ts'
 import type { Imported } from '../imported.ts'
+import { unconvertedNotes } from '../rules.ts'
 import type { FoundApp, MarathonApp } from './app.ts'
+import { appFields } from './fields.ts'
 import { routeFromLabels } from './lb.ts'
 import { networkFields, portName, portsOfApp } from './ports.ts'
 
@@ -86,15 +87,29 @@ export function secretUses({ env = {}, secrets = {}, container }: MarathonApp) {
     const source = typeof key === 'string' ? (secrets[key]?.source ?? key) : ''
     const name = source.replace(/^\/+/, '').replaceAll('/', '-')
     const isDefined = typeof key === 'string' && secrets[key]?.source !== undefined
-    return { field, place, path, name, isDefined, isValid: referenceProblem({ name }) === undefined }
+    return {
+      field,
+      place,
+      path,
+      name,
+      isDefined,
+      isValid: referenceProblem({ name }) === undefined,
+    }
   }
   return [
     ...Object.entries(env)
       .filter(([, value]) => typeof value !== 'string')
-      .map(([name, value]) => use('env', name, `/env/${name}`, (value as { secret?: unknown }).secret)),
+      .map(([name, value]) =>
+        use('env', name, `/env/${name}`, (value as { secret?: unknown }).secret),
+      ),
     ...(container?.volumes ?? []).flatMap(({ containerPath: path, secret }, index) => {
       if (!secret) return []
-      return use('volumes', path.includes('/') ? path : `./${path}`, `/container/volumes(${index})`, secret)
+      return use(
+        'volumes',
+        path.includes('/') ? path : `./${path}`,
+        `/container/volumes(${index})`,
+        secret,
+      )
     }),
   ]
 }
