@@ -6,6 +6,7 @@ import { clusterFor } from '../support/cluster.ts'
 import { Running } from '../support/meseta.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
+import { until } from '../support/wait.ts'
 
 const test = suite('commands about services')
 const directory = temporaryDirectory('service-commands')
@@ -64,6 +65,15 @@ update = { healthy_after = "1h", failures = 1 }`)
   await meseta(`service update ${file(await meseta('service export web'))}`)
   assert.is(await meseta('service export web'), `${good}count = 1\n`)
   assert.match(await meseta('service rebalance web'), 'stays as it is')
+})
+
+test('service exec enters an instance, and exits with the code of its command', slow, async () => {
+  await meseta(`service update ${file(`${good}count = 2`)}`)
+  const isUp = async () => /2 running/.test(await meseta('service info web'))
+  await until(isUp, { what: 'two instances', timeoutMs: 120_000, intervalMs: 500 })
+  assert.is(await meseta('service exec web --index 1 -- printenv MESETA_INDEX'), '1\n')
+  await meseta('service exec web -- ls --no-such-option', 2)
+  assert.match(await meseta('service exec web --index 2 true', 1), 'no instance 2 that is running')
 })
 
 test('plan and apply say at once that an update has no room', slow, async () => {
