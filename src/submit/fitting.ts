@@ -1,12 +1,12 @@
 /** Finds services and jobs that the agents have no room for. Pure. */
 import type { WorkTask } from '../../protocol/work/index.ts'
 import { amountsOf, amountText } from '../terminal/amounts.ts'
-import { attributePattern } from '../workloads/attribute-pattern.ts'
+import { attributePattern } from '../workloads/fit/attributes.ts'
 import { minimumAvailable } from '../workloads/budget.ts'
 import { hostPorts } from '../workloads/network.ts'
 import { launchAmounts } from '../workloads/parts.ts'
 import type { JobDocument, ServiceDocument, WorkloadDocuments } from '../workloads/spec.ts'
-import { type AgentDescription, Vacancy } from '../workloads/vacancy.ts'
+import { type AgentDescription, Vacancy } from '../workloads/fit/vacancy.ts'
 
 type Agents = readonly AgentDescription[]
 

@@ -1,7 +1,7 @@
 /** The field `place` of a document: where tasks may run. Pure. */
 
 import type { Pattern } from '../../../src/input/regex.ts'
-import { attributePattern } from '../../../src/workloads/attribute-pattern.ts'
+import { attributePattern } from '../../../src/workloads/fit/attributes.ts'
 import type { Place } from '../../../src/workloads/spec.ts'
 import type { TaskRecord } from '../task-records.ts'
 

@@ -1,5 +1,5 @@
 import type { CommandError } from '../../../src/base/command-error.ts'
-import { healthOf } from '../../../src/cli/commands/run/health.ts'
+import { healthOf } from '../../../src/submit/tasks/health.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('health')

@@ -1,7 +1,7 @@
 /** Values of documents stay as they were typed. */
 import { referencesOf } from '../../../src/submit/tasks/secrets.ts'
 import { variablesOf } from '../../../src/submit/variables.ts'
-import { attributePattern } from '../../../src/workloads/attribute-pattern.ts'
+import { attributePattern } from '../../../src/workloads/fit/attributes.ts'
 import { type Field, readAs } from '../../../src/workloads/fields.ts'
 import { readFile } from '../../../src/workloads/files.ts'
 import { taskGroup } from '../../../src/workloads/group.ts'

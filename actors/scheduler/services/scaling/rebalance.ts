@@ -4,7 +4,7 @@
  */
 import type { AgentState } from '../../../../protocol/v1/state.ts'
 import { roleOfName } from '../../../../protocol/work/names.ts'
-import { Vacancy } from '../../../../src/workloads/vacancy.ts'
+import { Vacancy } from '../../../../src/workloads/fit/vacancy.ts'
 import { Constraints, SpreadCounts } from '../../placement/constraints.ts'
 import type { SchedulerState } from '../../state.ts'
 import type { TaskRecord } from '../../task-records.ts'

@@ -17,7 +17,7 @@ import { parseDuration } from '../../../terminal/times.ts'
 import { command } from '../../options/command.ts'
 import { follow } from './follow.ts'
 import { groupWork } from './group.ts'
-import { healthOf } from './health.ts'
+import { healthOf } from '../../../submit/tasks/health.ts'
 
 export const runCommand = command({
   name: 'run',

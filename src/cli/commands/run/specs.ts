@@ -5,7 +5,7 @@ import { volumesWanted } from '../../../submit/tasks/feasibility.ts'
 import type { RunOptions } from '../../../submit/tasks/options.ts'
 import { secretsOf } from '../../../submit/tasks/secrets.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
-import { healthOf } from './health.ts'
+import { healthOf } from '../../../submit/tasks/health.ts'
 
 /** What is to run. */
 export interface Work {

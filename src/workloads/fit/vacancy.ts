@@ -1,6 +1,6 @@
 /** The room on an agent for further tasks, from the master's description of it. Pure. */
-import type { Resource } from '../../protocol/v1/resources.ts'
-import type { AgentState } from '../../protocol/v1/state.ts'
+import type { Resource } from '../../../protocol/v1/resources.ts'
+import type { AgentState } from '../../../protocol/v1/state.ts'
 import {
   filter,
   formatValue,
@@ -9,10 +9,10 @@ import {
   resources,
   subtract,
   unallocate,
-} from '../resources/index.ts'
-import { wantedPorts } from './network.ts'
-import { launchAmounts, type WithParts } from './parts.ts'
-import type { Template } from './spec.ts'
+} from '../../resources/index.ts'
+import { wantedPorts } from '../network.ts'
+import { launchAmounts, type WithParts } from '../parts.ts'
+import type { Template } from '../spec.ts'
 
 export type AgentDescription = Pick<
   AgentState,

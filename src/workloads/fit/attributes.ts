@@ -1,7 +1,7 @@
 /** Matches the attributes of agents against `place.on` and `place.not_on`. */
-import { ok, type Result } from '../../protocol/result.ts'
-import { compilePattern, type Pattern } from '../input/regex.ts'
-import { formatValue, parseValue } from '../resources/index.ts'
+import { ok, type Result } from '../../../protocol/result.ts'
+import { compilePattern, type Pattern } from '../../input/regex.ts'
+import { formatValue, parseValue } from '../../resources/index.ts'
 
 /**
  * An agent's `version:1.10` is a number, as in Mesos, and its text is `1.1`. So a number also matches

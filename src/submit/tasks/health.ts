@@ -1,8 +1,8 @@
 /** `--health` and its options, which have the names that docker gives them. Pure. */
-import type { HealthCheck } from '../../../../protocol/v1/command.ts'
-import { usage } from '../../../base/command-error.ts'
-import type { RunOptions } from '../../../submit/tasks/options.ts'
-import { parseDuration } from '../../../terminal/times.ts'
+import type { HealthCheck } from '../../../protocol/v1/command.ts'
+import { usage } from '../../base/command-error.ts'
+import type { RunOptions } from './options.ts'
+import { parseDuration } from '../../terminal/times.ts'
 
 type Options = Pick<
   RunOptions,
