@@ -67,6 +67,11 @@ const agentInfo = Type.Object({
 export interface AgentInfo extends Static<typeof agentInfo> {}
 export const AgentInfo = named<AgentInfo>('AgentInfo', agentInfo)
 
+/** The names of those that an agent lacks. */
+export function missingFeatures(features: AgentInfo['features'] = []): string[] {
+  return features.flatMap(({ name, missing }) => (missing === undefined ? [] : name))
+}
+
 export const MasterCapabilityType = Type.Enum([
   'UNKNOWN',
   'AGENT_UPDATE',

@@ -76,6 +76,8 @@ const offer = Type.Object({
   domain: Type.Optional(DomainInfo),
   resources: Type.Optional(Type.Array(Resource)),
   attributes: Type.Optional(Type.Array(Attribute)),
+  /** Meseta only: the names of the `features` that the agent lacks. */
+  missing_features: Type.Optional(Type.Array(Type.String())),
   /** This framework's executors on the agent. */
   executor_ids: Type.Optional(Type.Array(ExecutorId)),
   unavailability: Type.Optional(Unavailability),

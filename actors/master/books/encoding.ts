@@ -6,6 +6,7 @@
 import type { Share } from '../../../protocol/allocator.ts'
 import { encode } from '../../../protocol/codec.ts'
 import { encodeFields, type Fields, field, Splicer } from '../../../protocol/splice.ts'
+import { missingFeatures } from '../../../protocol/v1/agent.ts'
 import type {
   AgentInfo,
   FrameworkInfo,
@@ -31,14 +32,16 @@ export function encodeAgentPart(
 const agentParts = new Slab()
 
 function agentPart(
-  { id, hostname, attributes, domain }: AgentInfo,
+  { id, hostname, attributes, domain, features }: AgentInfo,
   unavailability: Unavailability | undefined,
 ) {
+  const missing_features = missingFeatures(features)
   return {
     agent_id: id!,
     hostname,
     ...(attributes !== undefined && { attributes }),
     ...(domain !== undefined && { domain }),
+    ...(missing_features.length > 0 && { missing_features }),
     ...(unavailability !== undefined && { unavailability }),
   }
 }
