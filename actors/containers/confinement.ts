@@ -8,7 +8,7 @@ import { teamUids } from '../../protocol/teams.ts'
 import type { ContainerInfo, LinuxInfo } from '../../protocol/v1/container.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
 import { imageCapabilities } from '../../src/containers/images/index.ts'
-import { resources, scalarMillis } from '../../src/resources/index.ts'
+import { inRanges, portRanges, resources, scalarMillis } from '../../src/resources/index.ts'
 import type { Rights } from '../../src/runtime/index.ts'
 import { relaxing } from '../../src/security/acl/index.ts'
 import type { Confinement, ContainerConfig, TeamSettings } from './config.ts'
@@ -86,12 +86,10 @@ export function mappedPortProblem(
   container: ContainerInfo | undefined,
   list: readonly Resource[],
 ): string | undefined {
-  const ranges = list.flatMap(({ name, ranges }) => (name === 'ports' && ranges?.range) || [])
+  const ranges = portRanges(list)
   const foreign = (container?.network_infos ?? [])
     .flatMap(({ port_mappings = [] }) => port_mappings)
-    .find(
-      ({ host_port }) => !ranges.some(({ begin, end }) => begin <= host_port && host_port <= end),
-    )
+    .find(({ host_port }) => !inRanges(ranges, host_port))
   return foreign && `the host port ${foreign.host_port} is not among the ports of the task`
 }
 

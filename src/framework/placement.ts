@@ -3,6 +3,7 @@
 import type { PortMapping } from '../../protocol/v1/container.ts'
 import type { Offer } from '../../protocol/v1/offer.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
+import { inRanges } from '../resources/index.ts'
 import { serviceReservation } from '../resources/service-storage.ts'
 
 /** The request of a task. `mem` and `disk` are in MB. */
@@ -144,9 +145,7 @@ export class Room {
 
   #portsWith(port: number): Resource | undefined {
     if (this.#takenPorts.has(port)) return undefined
-    const isIn = ({ ranges }: Resource) =>
-      (ranges?.range ?? []).some(({ begin, end }) => begin <= port && port <= end)
-    return this.#ports.find(isIn)
+    return this.#ports.find(({ ranges }) => inRanges(ranges?.range ?? [], port))
   }
 
   #freePort(chosen: ReadonlySet<number>): number | undefined {

@@ -5,7 +5,7 @@
  * function accepts any list of valid ranges (begin <= end) and returns a canonical one; a canonical
  * list is not copied. Bounds are safe integers, which `validateResource` (R4) checks.
  */
-import type { ValueRange } from '../../protocol/v1/resources.ts'
+import type { Resource, ValueRange } from '../../protocol/v1/resources.ts'
 
 export type RangeList = readonly ValueRange[]
 
@@ -52,6 +52,15 @@ export function containsRanges(outer: RangeList, inner: RangeList): boolean {
     if (holder === undefined || range.begin < holder.begin || range.end > holder.end) return false
   }
   return true
+}
+
+export function inRanges(ranges: RangeList, value: number): boolean {
+  return ranges.some(({ begin, end }) => begin <= value && value <= end)
+}
+
+/** The ranges of all resources named `ports`, as they are. */
+export function portRanges(list: readonly Resource[] = []): RangeList {
+  return list.flatMap(({ name, ranges }) => (name === 'ports' && ranges?.range) || [])
 }
 
 export function equalRanges(left: RangeList, right: RangeList): boolean {

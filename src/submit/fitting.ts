@@ -1,12 +1,17 @@
 /** Finds services and jobs that the agents have no room for. Pure. */
+
 import type { WorkTask } from '../../protocol/work/index.ts'
+import { roleOfName } from '../../protocol/work/names.ts'
+import { inRanges, portRanges } from '../resources/index.ts'
 import { amountsOf, amountText } from '../terminal/amounts.ts'
-import { attributePattern } from '../workloads/fit/attributes.ts'
 import { minimumAvailable } from '../workloads/budget.ts'
+import { attributeOf, attributePattern } from '../workloads/fit/attributes.ts'
+import { featuresOf, missingFeature } from '../workloads/fit/features.ts'
+import { type AgentDescription, needsOf, Vacancy } from '../workloads/fit/vacancy.ts'
 import { hostPorts } from '../workloads/network.ts'
 import { launchAmounts } from '../workloads/parts.ts'
 import type { JobDocument, ServiceDocument, WorkloadDocuments } from '../workloads/spec.ts'
-import { type AgentDescription, Vacancy } from '../workloads/fit/vacancy.ts'
+import { obstacleText } from './tasks/feasibility.ts'
 
 type Agents = readonly AgentDescription[]
 
@@ -22,13 +27,21 @@ export function findUnplaceable(
   const active = agents.filter(({ active }) => active)
   return new Map(
     all.flatMap(([name, document]) => {
-      const excess = active.length === 0 ? undefined : excessOf(document, active)
+      const role = roleOfName(name.slice(name.indexOf('/') + 1))
+      const excess = active.length === 0 ? undefined : excessOf(document, active, role)
       return excess === undefined ? [] : [[name, excess] as const]
     }),
   )
 }
 
-function excessOf(document: ServiceDocument | JobDocument, agents: Agents): string | undefined {
+function excessOf(
+  document: ServiceDocument | JobDocument,
+  agents: Agents,
+  role?: string,
+): string | undefined {
+  const features = featuresOf(document, role)
+  const missing = new Set(agents.map(({ agent_info }) => missingFeature(agent_info, features)))
+  if (!missing.has(undefined)) return `fits on no agent: needs ${[...missing].join('; ')}`
   for (const name of ['cpus', 'mem', 'disk', 'gpus'] as const) {
     const wanted = (launchAmounts(document)[name] ?? 0) * 1000
     const most = Math.max(
@@ -40,22 +53,17 @@ function excessOf(document: ServiceDocument | JobDocument, agents: Agents): stri
     }
   }
   for (const [name, wanted] of Object.entries(document.place.on)) {
-    const isThere = (agent: AgentDescription) => matches(wanted, new Vacancy(agent).valueOf(name))
+    const isThere = (agent: AgentDescription) =>
+      matches(wanted, attributeOf(agent.agent_info, name))
     if (!agents.some(isThere)) return `fits on no agent: none has the ${name} ${wanted}`
   }
   const port = Object.values(hostPorts(document.ports)).find(
-    (number) => number > 0 && !agents.some((agent) => offersPort(agent, number)),
+    (number) =>
+      number > 0 && !agents.some((agent) => inRanges(portRanges(agent.total_resources), number)),
   )
   return port === undefined
     ? undefined
     : `fits on no agent: wants port ${port}, which none of them offers; see --resources in "meseta start agent --help"`
-}
-
-function offersPort({ total_resources = [] }: AgentDescription, port: number): boolean {
-  return total_resources.some(
-    ({ name, ranges }) =>
-      name === 'ports' && ranges?.range?.some(({ begin, end }) => begin <= port && port <= end),
-  )
 }
 
 function matches(pattern: string, value: string | undefined): boolean {
@@ -71,6 +79,7 @@ export function findNoRoom(
   document: ServiceDocument,
   instances: ReadonlyArray<Pick<WorkTask, 'agent_id' | 'state'>>,
   agents: Agents,
+  role?: string,
 ): string | undefined {
   const { count = 1, mode, storage, update, place } = document
   if (mode === 'global') return undefined
@@ -95,7 +104,10 @@ export function findNoRoom(
         running.filter(({ agent_id }) => all.get(agent_id)?.valueOf(name) === value).length >= most
       )
     })
-    return full === undefined ? vacancy.lacks(document) : `place.max_per.${full[0]} is ${full[1]}`
+    if (full !== undefined) return `place.max_per.${full[0]} is ${full[1]}`
+    const [first] = vacancy.fit(needsOf(document, role)).obstacles
+    // Without amounts, so that agents have the same reasons.
+    return first?.kind === 'amount' ? `not enough free ${first.name}` : first && obstacleText(first)
   })
   if (obstacles.length === 0 || obstacles.includes(undefined)) return undefined
   const causes = [...new Set(obstacles)].join('; ')

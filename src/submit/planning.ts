@@ -1,8 +1,9 @@
 /** What a change of services and jobs will do, before it is made. */
+
 import { GetAgents } from '../../protocol/operator/index.ts'
 import type { AgentState } from '../../protocol/v1/state.ts'
 import { GetInstances, GetJob, GetService, type WorkChange } from '../../protocol/work/index.ts'
-import { qualifyName, shortName } from '../../protocol/work/names.ts'
+import { qualifyName, roleOfName, shortName } from '../../protocol/work/names.ts'
 import { CommandError } from '../base/command-error.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { differencesOf } from '../workloads/differences.ts'
@@ -98,7 +99,7 @@ export async function noRoomFor(
 ): Promise<string | undefined> {
   const name = exactName(client, fullName)
   const answer = await callScheduler(client, GetInstances, { get_instances: { name } })
-  return findNoRoom(document, answer.get_instances.instances, agents)
+  return findNoRoom(document, answer.get_instances.instances, agents, roleOfName(fullName))
 }
 
 /** The scheduler answers with full names, in which it may have filled in the role. */

@@ -69,7 +69,11 @@ export function variablesOf(pairs: readonly string[]): Record<string, string> {
   return Object.fromEntries(
     pairs.map((pair) => {
       const [, name, value] = /^([^=\s]+)=(.*)$/s.exec(pair) ?? []
-      if (name === undefined) throw usage(`a variable must be KEY=VALUE, not '${pair}'`)
+      if (name === undefined)
+        throw usage(
+          `a variable must be KEY=VALUE, not '${pair}'`,
+          `Example: ${/^\w+$/.test(pair) ? pair : 'KEY'}=VALUE`,
+        )
       checkVariableName(name)
       return [name, value ?? '']
     }),

@@ -4,7 +4,13 @@ import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { CommandInfo } from '../../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../../protocol/v1/container.ts'
 import type { Volume } from '../../../protocol/v1/resources.ts'
-import { isPersistentVolume, resources, scalarMillis } from '../../../src/resources/index.ts'
+import {
+  inRanges,
+  isPersistentVolume,
+  portRanges,
+  resources,
+  scalarMillis,
+} from '../../../src/resources/index.ts'
 import type { ContainerConfig } from '../config.ts'
 import { withSecretFile } from '../isolators/secrets.ts'
 import type { ContainerPaths } from '../paths.ts'
@@ -95,12 +101,9 @@ function networkOptions(
     return err('names in network_infos need docker.network USER')
   if (port_mappings.length > 0 && (network === 'HOST' || network === 'NONE'))
     return err('port mappings need docker.network BRIDGE or USER')
-  const ranges = list
-    .filter(({ name }) => name === 'ports')
-    .flatMap(({ ranges }) => ranges?.range ?? [])
   const options = [`--network=${network === 'USER' ? names[0] : network.toLowerCase()}`]
   for (const { host_port, container_port, protocol = 'tcp' } of port_mappings) {
-    if (!ranges.some(({ begin, end }) => begin <= host_port && host_port <= end))
+    if (!inRanges(portRanges(list), host_port))
       return err(`the host port ${host_port} is not among the ports of the task`)
     options.push(`--publish=${host_port}:${container_port}/${protocol.toLowerCase()}`)
   }

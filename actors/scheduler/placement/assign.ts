@@ -9,6 +9,7 @@
  */
 
 import { idPrefixOf } from '../../../protocol/work/names.ts'
+import { featuresOf } from '../../../src/workloads/fit/features.ts'
 import { tasksOf } from '../../../src/workloads/parts.ts'
 import { rolesOfName } from '../roles.ts'
 import type { VolumeBinding } from '../services/storage/storage.ts'
@@ -327,7 +328,7 @@ export class Assignment {
   }
 
   #request(
-    { group, workload }: Waiter,
+    { group, workload, role }: Waiter,
     pendingTask: PendingTask,
     { constraints, counts }: Turn,
   ): PlacementRequest {
@@ -335,6 +336,7 @@ export class Assignment {
     const template = group.template(pendingTask.version)
     return {
       template,
+      features: featuresOf(template, role),
       constraints,
       counts,
       binding: bindingFor(group, pendingTask),

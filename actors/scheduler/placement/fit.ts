@@ -1,10 +1,12 @@
 /**
- * Whether a task fits an offer, by its resources, ports and rules (`place` in its document). Pure,
+ * Whether a task fits an offer, by its features, resources, ports and rules (`place` in its document). Pure,
  * except that a placed task uses up its part of the offer.
  */
 import type { Offer, OfferOperation, Resource } from '../../../protocol/v1/index.ts'
 import { Room } from '../../../src/framework/index.ts'
-import { formatValue } from '../../../src/resources/index.ts'
+import { inRanges } from '../../../src/resources/index.ts'
+import { attributeOf } from '../../../src/workloads/fit/attributes.ts'
+import { type Feature, missingInOffer } from '../../../src/workloads/fit/features.ts'
 import { hostPorts, wantedPorts } from '../../../src/workloads/network.ts'
 import { launchAmounts } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
@@ -78,18 +80,13 @@ export class RemainingOffer {
   }
 
   valueOf(attribute: string): string | undefined {
-    const { hostname, attributes, domain } = this.offer
-    if (attribute === 'host') return hostname
-    const named = attributes?.findLast(({ name }) => name === attribute)
-    if (named !== undefined) return formatValue(named)
-    return attribute === 'region' || attribute === 'zone'
-      ? domain?.fault_domain?.[attribute].name
-      : undefined
+    return attributeOf(this.offer, attribute)
   }
 
   /** In a few words, why the task does not fit; undefined if it does. */
   placementFailure({
     template,
+    features,
     constraints,
     counts,
     binding,
@@ -99,6 +96,8 @@ export class RemainingOffer {
     if (agentId !== undefined && agentId !== this.offer.agent_id.value) return 'is another host'
     const broken = constraints.broken(this, counts)
     if (broken !== undefined) return broken
+    const missing = features?.length ? missingInOffer(this.offer, features) : undefined
+    if (missing !== undefined) return missing
     if (template.storage !== undefined) {
       const problem = bindingFailure(template, binding, this.offer, this.#room)
       if (problem !== undefined) return problem
@@ -108,7 +107,7 @@ export class RemainingOffer {
     }
     const wanted = wantedPorts(template.ports)
     const fixed = wanted.filter((port) => port > 0)
-    const taken = fixed.find((port) => !this.#ports.some(({ free }) => holds(free, port)))
+    const taken = fixed.find((port) => !this.#ports.some(({ free }) => inRanges(free, port)))
     if (taken !== undefined) return `port ${taken} is not free`
     const free = this.#ports.reduce((sum, { free }) => sum + sizeOf(free), 0)
     return free < wanted.length ? 'too few free ports' : undefined
@@ -164,8 +163,8 @@ export class RemainingOffer {
   ): { readonly port: number; readonly resource: Resource } | undefined {
     for (const { resource, free } of this.#ports) {
       const port = wanted > 0 ? wanted : nthPort(free, Math.floor(random * sizeOf(free)))
-      if (port === undefined || !holds(free, port)) continue
-      const range = free.find(({ begin, end }) => begin <= port && port <= end) as Range
+      if (port === undefined || !inRanges(free, port)) continue
+      const range = free.find((each) => inRanges([each], port)) as Range
       const parts = [
         { begin: range.begin, end: port - 1 },
         { begin: port + 1, end: range.end },
@@ -181,8 +180,8 @@ export class RemainingOffer {
 }
 
 /** Equal for tasks that fit the same offers, if they have no storage and no `max_per`. */
-export function shapeOf({ template, isSpare }: PlacementRequest): object {
-  return [amountsOf(template, isSpare), wantedPorts(template.ports)]
+export function shapeOf({ template, features, isSpare }: PlacementRequest): object {
+  return [amountsOf(template, isSpare), wantedPorts(template.ports), features]
 }
 
 function amountsOf(template: Template, isSpare = false) {
@@ -212,10 +211,6 @@ function portsOf({ resources = [] }: Offer): Ports[] {
     .map((resource) => ({ resource, free: [...(resource.ranges?.range ?? [])] }))
 }
 
-function holds(ranges: readonly Range[], port: number): boolean {
-  return ranges.some(({ begin, end }) => begin <= port && port <= end)
-}
-
 function nthPort(ranges: readonly Range[], index: number): number | undefined {
   let left = index
   for (const { begin, end } of ranges) {
@@ -231,6 +226,8 @@ function sizeOf(ranges: readonly Range[]): number {
 
 export interface PlacementRequest {
   readonly template: Template
+  /** What the template needs from the agent. */
+  readonly features?: readonly Feature[]
   readonly constraints: Constraints
   /** Of its siblings. Placing a task adds to them. */
   readonly counts: SpreadCounts

@@ -2,8 +2,11 @@
  * Predicts when a waiting group can start, by placing it on the agents as they will be. Tasks of
  * jobs end, at the latest by their time limits. Instances of services stay. Pure.
  */
+
+import { missingFeatures } from '../../../protocol/v1/agent.ts'
 import type { AgentState, Offer, Resource } from '../../../protocol/v1/index.ts'
 import { isAllocatableTo, upgrade } from '../../../src/resources/index.ts'
+import { featuresOf } from '../../../src/workloads/fit/features.ts'
 import { lastingAmounts } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import { bindingIdOf, isVolume } from '../services/storage/storage.ts'
@@ -40,7 +43,8 @@ export function forecast(group: TaskGroup, outlook: Outlook): Forecast | undefin
     const counts = new SpreadCounts(group.members)
     return group.pending.slice(0, group.together ? undefined : 1).map(({ version, agentId }) => {
       const template = group.template(version)
-      return { template, constraints, counts, agentId, random: 0, newBindingId: '' }
+      const features = featuresOf(template, role)
+      return { template, features, constraints, counts, agentId, random: 0, newBindingId: '' }
     })
   }
   const fits = (agents: Agents) => Array.isArray(placeAll(requests(), [...agents.values()]))
@@ -130,13 +134,14 @@ function usableBy(role: string, resources: readonly Resource[] = []): Resource[]
 }
 
 function wholeOffer(agent: AgentState, role: string): Offer {
-  const { hostname, attributes, domain } = agent.agent_info
+  const { hostname, attributes, domain, features } = agent.agent_info
   return {
     id: { value: '' },
     framework_id: { value: '' },
     agent_id: { value: idOf(agent) },
     hostname,
     resources: usableBy(role, agent.total_resources),
+    missing_features: missingFeatures(features),
     ...(attributes && { attributes }),
     ...(domain && { domain }),
   }

@@ -2,6 +2,7 @@
 import type { Offer } from '../../../protocol/v1/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
+import { featuresOf } from '../../../src/workloads/fit/features.ts'
 import type { SchedulerState } from '../state.ts'
 import { Constraints, SpreadCounts } from './constraints.ts'
 import type { TaskGroup } from './groups.ts'
@@ -41,8 +42,10 @@ export function preempt(state: SchedulerState, group: TaskGroup, rank: number): 
       : []
   })
   if (lower.length === 0) return AGAIN_MS
+  const template = group.template(pendingTask.version)
   const request = {
-    template: group.template(pendingTask.version),
+    template,
+    features: featuresOf(template, roleOfName(group.name) ?? state.roles.main),
     constraints: new Constraints(group.place, state.region),
     counts: new SpreadCounts(group.members.filter(({ ending }) => ending !== true)),
     random: 0,

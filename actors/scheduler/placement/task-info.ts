@@ -1,25 +1,21 @@
 /** Describes tasks to the master. */
 
 import type { NetworkInfo } from '../../../protocol/v1/container.ts'
-import type {
-  CommandInfo,
-  ContainerInfo,
-  HealthCheck,
-  TaskInfo,
-} from '../../../protocol/v1/index.ts'
-import type { Secret, Volume } from '../../../protocol/v1/resources.ts'
+import type { CommandInfo, HealthCheck, TaskInfo } from '../../../protocol/v1/index.ts'
 import { partTaskId } from '../../../protocol/work/names.ts'
-import { boundingCapabilities } from '../../../src/containers/images/index.ts'
 import { networkOf, ownPorts, protocolOf, tcpPortNames } from '../../../src/workloads/network.ts'
 import { partsOf } from '../../../src/workloads/parts.ts'
-import type { HealthDocument, TaskDocument, Template } from '../../../src/workloads/spec.ts'
+import type { HealthDocument, Template } from '../../../src/workloads/spec.ts'
+import {
+  commandOf,
+  containerOf,
+  limitsOf,
+  secretVariables,
+} from '../../../src/workloads/task-info.ts'
 import { additionsFor, type PlacedTask } from './additions.ts'
 import type { Placement } from './fit.ts'
 import type { TaskGroup } from './groups.ts'
 import { withNodeCommand } from './node-task.ts'
-
-/** The directory that all tasks of an instance see, in each of their sandboxes. */
-const SHARED = 'shared'
 
 /** One task of an instance, with all resources of the instance. */
 export function taskInfoOf(
@@ -32,16 +28,24 @@ export function taskInfoOf(
   const own = ownPorts(template.ports, ports)
   const { command, args, env, user, health, fetch = [] } = task
   const added = additionsFor(placedTask)
-  const container = containerOf({ ...placedTask, task }, added.volumes)
+  const isInGroup = partsOf(template).length > 0
+  // The network of a group belongs to its executor.
+  const network = isInGroup ? undefined : networkInfo(template, ports)
+  const container = containerOf(task, {
+    isInGroup,
+    isFresh: group.isFresh?.(pendingTask.version) === true,
+    volumes: [...added.volumes],
+    ...(network !== undefined && { network_infos: [network] }),
+  })
   const uris = [...fetch.map((value) => ({ value })), ...added.uris]
   const labels = Object.entries(added.labels).map(([key, value]) => ({ key, value }))
-  const limits = Object.entries(task.limits ?? {})
+  const limits = limitsOf(task)
   const variables = {
     ...(task.port_variables !== false && { ...portVariables(own), HOST: offer.hostname }),
     ...group.variables(pendingTask),
     ...peers,
     ...added.variables,
-    ...Object.fromEntries(secretsOf(task).filter(([name]) => !isFile(name))),
+    ...secretVariables(task),
     // Last, because a run may replace a secret with a value of its own.
     ...env,
   }
@@ -72,14 +76,7 @@ export function taskInfoOf(
       ...(uris.length > 0 && { uris }),
     },
     ...(container !== undefined && { container }),
-    ...(limits.length > 0 && {
-      limits: Object.fromEntries(
-        limits.map(([name, value]) => [
-          name,
-          { value: value === 'none' ? 'Infinity' : (value as number) },
-        ]),
-      ),
-    }),
+    ...(limits !== undefined && { limits }),
     ...(labels.length > 0 && { labels: { labels } }),
     ...killPolicy(group),
     ...(health !== undefined && { health_check: healthCheck(health, checked, environment) }),
@@ -105,73 +102,6 @@ function killPolicy({
   }
 }
 
-/** Only names: the agent looks up the values. */
-function secretsOf({ secrets = {} }: TaskDocument): Array<readonly [name: string, Secret]> {
-  return Object.entries(secrets).map(([variable, name]) => [
-    variable,
-    { type: 'REFERENCE', reference: { name } },
-  ])
-}
-
-function isFile(name: string): boolean {
-  return name.includes('/')
-}
-
-function containerOf(
-  { group, pendingTask, placed, template, task }: PlacedTask,
-  added: readonly Volume[],
-): ContainerInfo | undefined {
-  const { command, args, image, image_user, stop_signal, workdir, cap_add = [] } = task
-  const isInGroup = partsOf(template).length > 0
-  // The network of a group belongs to its executor.
-  const network = isInGroup ? undefined : networkInfo(template, placed.ports)
-  const isFresh = group.isFresh?.(pendingTask.version) === true
-  const linux_info = {
-    ...(cap_add.length > 0 && boundingCapabilities(image !== undefined, cap_add)),
-    // Otherwise its limits would be those of the group.
-    ...(isInGroup && { share_cgroups: false }),
-  }
-  const fields = {
-    ...(command === undefined && args !== undefined && { replace_cmd: true }),
-    ...(image_user === true && { image_user }),
-    ...(stop_signal !== undefined && { stop_signal }),
-    ...(workdir !== undefined && { workdir }),
-    ...(Object.keys(linux_info).length > 0 && { linux_info }),
-    ...(network !== undefined && { network_infos: [network] }),
-    ...(image !== undefined && {
-      mesos: {
-        image: {
-          type: 'DOCKER' as const,
-          docker: { name: image },
-          ...(isFresh && { cached: false }),
-        },
-      },
-    }),
-  }
-  const volumes = [...(isInGroup ? sharedVolumes(task) : []), ...volumesOf(task), ...added]
-  const isPlain = Object.keys(fields).length + volumes.length === 0
-  return isPlain ? undefined : { type: 'MESOS', ...fields, volumes }
-}
-
-function volumesOf(task: TaskDocument): Volume[] {
-  const ofHost = (task.volumes ?? []).map((volume): Volume => {
-    const [host_path = '', container_path = '', mode] = volume.split(':')
-    return { host_path, container_path, mode: mode === 'ro' ? 'RO' : 'RW' }
-  })
-  const files = secretsOf(task)
-    .filter(([name]) => isFile(name))
-    .map(([container_path, secret]): Volume => {
-      return { container_path, mode: 'RO', source: { type: 'SECRET', secret } }
-    })
-  return [...ofHost, ...files]
-}
-
-function sharedVolumes({ shared }: TaskDocument): Volume[] {
-  const source = { type: 'SANDBOX_PATH', sandbox_path: { type: 'PARENT', path: SHARED } } as const
-  const paths = shared === undefined ? [SHARED] : [SHARED, shared]
-  return paths.map((container_path) => ({ container_path, mode: 'RW', source }))
-}
-
 export function networkInfo(
   template: Template,
   ports: Placement['ports'],
@@ -185,13 +115,6 @@ export function networkInfo(
     ...(protocolOf(template.ports[port]) === 'udp' && { protocol: 'udp' }),
   }))
   return { name, ...(port_mappings.length > 0 && { port_mappings }) }
-}
-
-export function commandOf(command: Template['command'], args?: readonly string[]): CommandInfo {
-  if (command === undefined) return { shell: false, ...(args && { arguments: [...args] }) }
-  return typeof command === 'string'
-    ? { shell: true, value: command }
-    : { shell: false, value: command[0] as string, arguments: [...command, ...(args ?? [])] }
 }
 
 function healthCheck(

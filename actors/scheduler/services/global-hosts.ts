@@ -2,8 +2,11 @@
  * Finds the hosts of a global service: the active agents that match its `place`. Offers show neither
  * full agents nor those that have left, so the scheduler asks the master again and again.
  */
+
 import { isDeepStrictEqual } from 'node:util'
 import type { AgentState } from '../../../protocol/v1/index.ts'
+import { inRanges, portRanges } from '../../../src/resources/index.ts'
+import { featuresOf } from '../../../src/workloads/fit/features.ts'
 import { wantedPorts } from '../../../src/workloads/network.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import { Constraints, SpreadCounts } from '../placement/constraints.ts'
@@ -68,6 +71,7 @@ function matchesOf(state: SchedulerState, service: Service, survey: Survey): Map
   const { template } = versionOf(service, versionToLaunch(service)) as Version
   const roles = rolesOfName(state.roles, name)
   const constraints = new Constraints(document.place, state.region)
+  const features = featuresOf(template, roles.main)
   const own = new Map(members.map((task) => [task.agent_id, task]))
   const others = [...state.tasks.values()]
     .filter(({ workload }) => workload.document !== service)
@@ -80,7 +84,7 @@ function matchesOf(state: SchedulerState, service: Service, survey: Survey): Map
     // The survey shows neither what is reserved for an instance, nor revocable resources.
     const hasOwnRoom = (template.storage !== undefined && bound.has(id)) || task?.borrowed
     const counts = task === undefined ? all : none
-    const request = { template, constraints, counts, random: 0, newBindingId: '' }
+    const request = { template, features, constraints, counts, random: 0, newBindingId: '' }
     const problem = hasOwnRoom ? undefined : room.placementFailure(request)
     return problem ?? portProblem(template, agents.get(id), task)
   }
@@ -101,13 +105,9 @@ function portProblem(
   agent: AgentState | undefined,
   task: TaskRecord | undefined,
 ): string | undefined {
-  const ranges = (agent?.allocated_resources ?? []).flatMap(
-    ({ name, ranges }) => (name === 'ports' && ranges?.range) || [],
-  )
+  const ranges = portRanges(agent?.allocated_resources)
   const taken = wantedPorts(ports).find(
-    (port) =>
-      !Object.values(task?.ports ?? {}).includes(port) &&
-      ranges.some(({ begin, end }) => begin <= port && port <= end),
+    (port) => !Object.values(task?.ports ?? {}).includes(port) && inRanges(ranges, port),
   )
   return taken === undefined ? undefined : `port ${taken} is not free`
 }

@@ -70,8 +70,7 @@ const run = command({
       throw usage(
         `--volume: ${own} must be a directory of the host; persistent volumes are for tasks`,
       )
-    const rest = { publish: [], limit: [], cpus: 0, mem: 0, disk: 0 }
-    const { container, uris } = containerOf({ ...options, ...rest, interactive: false, tty: false })
+    const { container, uris } = containerOf(options)
     const variables = options.env.map((pair) => {
       const equals = pair.indexOf('=')
       if (equals < 1) throw usage(`--env: '${pair}' must be KEY=VALUE`)

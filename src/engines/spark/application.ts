@@ -16,6 +16,7 @@ import { containerOf } from '../../submit/tasks/container.ts'
 import { frameworkError, frameworkOf } from '../../submit/tasks/framework.ts'
 import { type Explanation, explainWaiting } from '../../submit/tasks/waiting.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
+import { featuresNeeded } from '../../workloads/fit/features.ts'
 import type { Channel } from './channel.ts'
 import { Executors } from './executors.ts'
 import type { Installation } from './installation.ts'
@@ -42,7 +43,9 @@ const AGENTS_AGE_MS = 60_000
 export async function runApplication(submission: Submission, channel: Channel): Promise<void> {
   const { client, options, terminal, spark } = submission
   const { name, webUrl, roleSetting, executor: settings } = channel.start
-  const placement = placementOf(options, { ...settings, cpus: settings.cores })
+  const wanted = placementOf(options, { ...settings, cpus: settings.cores })
+  const parts = containerOf(wanted)
+  const placement = { ...wanted, features: featuresNeeded([parts]) }
   const note = (line: string) => terminal.note(`meseta: ${line}`)
   if (roleSetting !== null && !options.role)
     note(`warning: ${roleSetting} has no effect, so the role is *. Choose another with --role.`)
@@ -84,7 +87,7 @@ export async function runApplication(submission: Submission, channel: Channel): 
   let explanation: Explanation | undefined
   let onEmpty = () => {}
   const executors: Executors = new Executors(master, {
-    template: { spark, settings, ...containerOf(placement) },
+    template: { spark, settings, ...parts },
     attributes: options.attribute,
     localityWaitMs: options.locality_wait_ms,
     clock: systemClock,

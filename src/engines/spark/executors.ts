@@ -8,7 +8,8 @@ import { isTerminal, type TaskStatus } from '../../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../../protocol/v1/task.ts'
 import { type Driver, type Need, Room } from '../../framework/index.ts'
 import type { Clock } from '../../runtime/ports.ts'
-import { hasAttribute } from '../../submit/tasks/plan.ts'
+import { hasAttribute } from '../../workloads/fit/attributes.ts'
+import { featuresNeeded, missingInOffer } from '../../workloads/fit/features.ts'
 import type { FromDriver, ToDriver } from './channel.ts'
 import { type ExecutorTemplate, executorTask } from './executor-task.ts'
 import { shareOut } from './locality.ts'
@@ -260,7 +261,8 @@ export class Executors {
 
   /** For how long no executor should start on the agent of an offer; 0: it may. */
   #avoidMs(offer: Offer): number {
-    const { attributes, clock, note } = this.#options
+    const { attributes, template, clock, note } = this.#options
+    if (template.container && missingInOffer(offer, featuresNeeded([template]))) return AVOID_MS
     if (!attributes.every((each) => hasAttribute(offer.attributes ?? [], each))) return AVOID_MS
     const now = clock.monotonic()
     const isInMaintenance = this.#untilMaintenanceMs(offer) === 0

@@ -152,8 +152,7 @@ export function placementOf(
     role: role || process.env[frameworkVariables.role] || '*',
     user: user || process.env[frameworkVariables.user] || '',
     ...{ attribute, image, fetch, cpus, mem, gpus },
-    ...{ disk: 0, volume: [], publish: [], limit: [], net: '', revocable: false },
-    ...{ interactive: false, tty: false },
+    ...{ disk: 0, volume: [], publish: [], net: '', revocable: false },
   }
 }
 

@@ -1,58 +1,73 @@
-/** The container options of `meseta run`: image, files, volumes, network and limits. Pure. */
+/** Converts the options of a task to its description, and that to a task for the SDK. Pure. */
 import { isIP } from 'node:net'
 import { isAbsolute, resolve } from 'node:path'
 import type { CommandUri } from '../../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../../protocol/v1/container.ts'
-import type { TaskInfo } from '../../../protocol/v1/task.ts'
 import { usage } from '../../base/command-error.ts'
 import { windowInfo } from '../../cluster/exec.ts'
 import { sourceOf } from '../../containers/fetcher/index.ts'
 import { imageSource, isArchiveName } from '../../containers/images/index.ts'
 import type { PortRequest, TaskSpec } from '../../framework/index.ts'
 import { parseAmount } from '../../resources/index.ts'
+import * as taskInfo from '../../workloads/task-info.ts'
 import { imageVolumes } from './mounts.ts'
 import type { RunOptions } from './options.ts'
-import { type ProcessOptions, processOf } from './process.ts'
-import { rightsOf } from './rights.ts'
+import { processOf } from './process.ts'
+import { capabilitiesOf, rlimitsOf } from './rights.ts'
 
-type Options = Pick<
-  RunOptions,
-  | ('image' | 'fetch' | 'volume' | 'net' | 'publish' | 'limit' | 'cpus' | 'mem' | 'disk')
-  | ('interactive' | 'tty')
-> &
-  Partial<Pick<RunOptions, 'ip' | 'mount' | 'cap_add' | 'cap_drop' | 'ulimit'>> &
-  ProcessOptions
+type Options = Partial<RunOptions>
+type Parts = Pick<TaskSpec, 'container' | 'uris' | 'limits'>
+
+/**
+ * The options as the fields of a document, without variables, amounts and the network.
+ * @throws CommandError USAGE
+ */
+export function describeTask(
+  options: Options,
+  operands: readonly string[] = [],
+): taskInfo.TaskDescription {
+  const { fetch = [], volume = [], limit = [] } = options
+  const image = imageOf(options.image, fetch)
+  const volumes = volume.filter(isHostVolume).map(checkedVolume)
+  for (const uri of fetch) uriOf(uri, image)
+  return {
+    ...processOf(options, operands),
+    ...capabilitiesOf(options),
+    ...(image !== undefined && { image }),
+    ...(volumes.length > 0 && { volumes }),
+    ...(fetch.length > 0 && { fetch }),
+    ...(limit.length > 0 && { limits: limitsOf(options) }),
+  }
+}
 
 /**
  * The parts of a task.
+ * @param options what a description lacks
  * @throws CommandError USAGE
  */
-export function containerOf(options: Options): Pick<TaskSpec, 'container' | 'uris' | 'limits'> {
-  const image = imageOf(options)
-  const volumes = [
-    ...options.volume.filter(isHostVolume).map(hostVolume),
-    ...imageVolumes(options.mount ?? [], (name) => imageOf({ ...options, image: name })),
-  ]
-  const container: ContainerInfo = {
-    type: 'MESOS',
-    ...(image !== undefined && { mesos: { image: { type: 'DOCKER', docker: { name: image } } } }),
-    ...(volumes.length > 0 && { volumes }),
+export function containerOf(
+  options: Options,
+  task = describeTask(options),
+  { volumes = [], ...more }: taskInfo.ContainerAdditions = {},
+): Parts {
+  const { image, fetch = [] } = task
+  const container = taskInfo.containerOf(task, {
+    volumes: [...volumes, ...imageVolumes(options.mount ?? [], (name) => imageOf(name, fetch))],
     ...networksOf(options),
-    ...rightsOf(options),
-    ...processOf(options),
+    ...rlimitsOf(options),
     ...(options.interactive && { stdin: true }),
     ...(options.tty && { tty_info: windowInfo() }),
-  }
-  const uris = options.fetch.map((value) => uriOf(value, image))
-  const limits = limitsOf(options)
+    ...more,
+  })
+  const limits = taskInfo.limitsOf(task)
   return {
-    ...(Object.keys(container).length > 1 && { container }),
-    ...(uris.length > 0 && { uris }),
+    ...(container !== undefined && { container }),
+    ...(fetch.length > 0 && { uris: fetch.map((value) => uriOf(value, image)) }),
     ...(limits !== undefined && { limits }),
   }
 }
 
-function networksOf({ net, ip = '' }: Options): Pick<ContainerInfo, 'network_infos'> {
+function networksOf({ net = '', ip = '' }: Options): Pick<ContainerInfo, 'network_infos'> {
   if (ip === '') return net === '' ? {} : { network_infos: [{ name: net }] }
   const family = isIP(ip)
   if (family === 0) throw usage(`--ip: '${ip}' is not an IP address`)
@@ -63,7 +78,7 @@ function networksOf({ net, ip = '' }: Options): Pick<ContainerInfo, 'network_inf
 }
 
 /** A path is on the agent's host; a downloaded archive is in the sandbox. */
-function imageOf({ image, fetch }: Options): string | undefined {
+export function imageOf(image = '', fetch: readonly string[] = []): string | undefined {
   if (image === '') return undefined
   if (/^\.{0,2}\//.test(image)) return resolve(image)
   if (isArchiveName(image) && !fetch.some((uri) => fileName(uri) === image)) return resolve(image)
@@ -90,17 +105,17 @@ export function isHostVolume(text: string): boolean {
   return /^(?:\/|(?:\.\.?|~)(?::|$)|[.~][^:]*\/)/.test(text)
 }
 
-function hostVolume(text: string) {
-  const [host_path = '', container_path, mode = 'rw'] = text.split(':')
-  if (!isAbsolute(host_path))
-    throw usage(`--volume: '${host_path}' must be an absolute path on the agent's host`)
-  if (container_path === undefined)
-    throw usage(`--volume: add the mount point of ${host_path}, as in ${host_path}:data`)
-  return { host_path, container_path, mode: mode === 'ro' ? ('RO' as const) : ('RW' as const) }
+function checkedVolume(text: string): string {
+  const [path = '', mountPoint] = text.split(':')
+  if (!isAbsolute(path))
+    throw usage(`--volume: '${path}' must be an absolute path on the agent's host`)
+  if (mountPoint === undefined)
+    throw usage(`--volume: add the mount point of ${path}, as in ${path}:data`)
+  return text
 }
 
 /** `8080:80`, `80` for any free port of the host, `53:53/udp`. */
-export function portsOf({ publish = [], net }: Pick<Options, 'publish' | 'net'>): PortRequest[] {
+export function portsOf({ publish = [], net = '' }: Options): PortRequest[] {
   if (publish.length > 0 && ['', 'host', 'none'].includes(net))
     throw usage(
       '--publish: not needed on the network of the host, where all ports are accessible',
@@ -121,16 +136,19 @@ export function portsOf({ publish = [], net }: Pick<Options, 'publish' | 'net'>)
 
 const limited = ['cpus', 'mem', 'disk', 'pids'] as const
 
-/** `mem:512m`; `cpus` alone limits a task to its request. */
-function limitsOf(options: Options): TaskInfo['limits'] {
-  if (options.limit.length === 0) return undefined
-  const limits: Record<string, { value: number }> = {}
-  for (const text of options.limit.flatMap((each) => each.split(','))) {
+/** `mem:512m`; `cpus` alone limits a task to its request, and `cpus:none` lifts the agent's limit. */
+function limitsOf({ limit = [], ...options }: Options): Record<string, number | 'none'> {
+  const limits: Record<string, number | 'none'> = {}
+  for (const text of limit.flatMap((each) => each.split(','))) {
     const [given = '', amount] = text.split(/[:=]/)
     const name = limited.find((each) => each === given.trim())
     if (name === undefined)
       throw usage(`--limit: '${given}' must be one of ${limited.join(', ')}, as in mem:512`)
-    const requested = name === 'pids' ? 0 : options[name]
+    if ((name === 'cpus' || name === 'mem') && /^\s*none\s*$/i.test(amount ?? '')) {
+      limits[name] = 'none'
+      continue
+    }
+    const requested = name === 'pids' ? 0 : (options[name] ?? 0)
     if (amount === undefined && requested === 0)
       throw usage(`--limit: add an amount, as in ${name}:100`)
     const parsed = amount === undefined ? undefined : parseAmount(name, amount)
@@ -140,7 +158,7 @@ function limitsOf(options: Options): TaskInfo['limits'] {
       throw usage(`--limit: requires a request for ${name}, as in --${name} ${value}`)
     if (value < requested)
       throw usage(`--limit: ${name}:${value} is less than the request, ${requested}`)
-    limits[name] = { value }
+    limits[name] = value
   }
   return limits
 }

@@ -12,31 +12,30 @@ import { agentsOf } from '../../cluster/agents.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { type VolumeEntry, volumesOf } from '../../cluster/reserved.ts'
 import type { VolumeRequest } from '../../framework/index.ts'
-import { isAllocatableTo, resources } from '../../resources/index.ts'
+import { inRanges, isAllocatableTo } from '../../resources/index.ts'
 import { amountText } from '../../terminal/amounts.ts'
+import type { Feature } from '../../workloads/fit/features.ts'
+import { type Obstacle, Vacancy } from '../../workloads/fit/vacancy.ts'
 import { isHostVolume, portsOf } from './container.ts'
-import { featuresWanted, missingFeature } from './features.ts'
 import { frameworkOf } from './framework.ts'
 import type { RunOptions } from './options.ts'
-import { checkFit, type Verdict } from './plan.ts'
 
 /** What decides where a task of `run` can be placed. */
-export type PlacementOptions = Pick<
-  RunOptions,
-  | 'image'
-  | 'publish'
-  | 'net'
-  | 'limit'
-  | 'cpus'
-  | 'mem'
-  | 'disk'
-  | 'gpus'
-  | 'volume'
-  | 'attribute'
-  | 'role'
-  | 'user'
-  | 'revocable'
->
+export interface PlacementOptions
+  extends Pick<RunOptions, 'cpus' | 'mem' | 'disk' | 'gpus' | 'revocable' | 'role' | 'user'>,
+    Pick<RunOptions, 'publish' | 'net' | 'volume' | 'attribute'> {
+  readonly features?: readonly Feature[]
+}
+
+/** The result for one agent. */
+export interface Verdict {
+  readonly agentId: string
+  readonly hostname: string
+  /** How many such tasks it could run at the same time. */
+  readonly fits: number
+  /** One sentence for each requirement that the agent does not meet. Empty if it meets all. */
+  readonly lacks: readonly string[]
+}
 
 /** The state of the cluster. */
 export interface ClusterSnapshot {
@@ -77,10 +76,9 @@ export function feasibility(
   { agents, quotas, explanations }: ClusterSnapshot,
   placement: PlacementOptions,
 ): Verdict[] {
-  const { cpus, mem, disk, gpus, revocable, attribute: attributes, role } = placement
-  const request = { cpus, mem, disk, gpus, revocable }
+  const { attribute: attributes, role } = placement
+  const ports = portsOf(placement).map(({ host = 0 }) => host)
   const volumes = volumesOf(agents)
-  const features = featuresWanted(placement)
   const quota = quotaRoom(quotas, placement)
   const bars = new Map(
     explanations
@@ -88,23 +86,41 @@ export function feasibility(
       .map(({ agent_id, message }) => [agent_id.value, message] as const),
   )
   return agents.map((agent) => {
-    const verdict = checkFit(seenBy(agent, role), { request, attributes })
-    const bar = bars.get(verdict.agentId)
-    const lack = missingFeature(agent, features)
+    const { id: { value: agentId } = { value: '' }, hostname } = agent.agent_info
+    const vacancy = new Vacancy(agent, { role, withoutOffered: true })
+    const { count, obstacles } = vacancy.fit({ ...placement, attributes, ports })
+    const bar = bars.get(agentId) ?? (agent.active ? undefined : 'the agent is not active')
     const lacks = [
       ...(bar === undefined ? [] : [bar]),
-      ...(lack === undefined ? [] : [lack]),
-      ...portLacks(agent, placement),
-      ...verdict.lacks.filter((lack) => bar === undefined || lack !== 'the agent is not active'),
-      ...volumesWanted(placement).flatMap(({ id }) =>
-        volumeProblem(volumes, verdict.agentId, id, role),
-      ),
+      ...obstacles.map(obstacleText),
+      ...volumesWanted(placement).flatMap(({ id }) => volumeProblem(volumes, agentId, id, role)),
       ...quota.lacks,
     ]
     // A volume is in one place, and most have one user at a time.
     const most = volumesWanted(placement).length > 0 ? 1 : quota.fits
-    return { ...verdict, lacks, fits: lacks.length > 0 ? 0 : Math.min(verdict.fits, most) }
+    return { agentId, hostname, fits: lacks.length > 0 ? 0 : Math.min(count, most), lacks }
   })
+}
+
+export function obstacleText(obstacle: Obstacle): string {
+  switch (obstacle.kind) {
+    case 'feature':
+      return obstacle.reason
+    case 'attribute':
+      return `attribute: wants ${obstacle.wanted}`
+    case 'port': {
+      const { port, ranges } = obstacle
+      if (inRanges(ranges, port)) return `port ${port} is not free`
+      const offered = ranges.map(({ begin, end }) => `${begin}-${end}`).join(', ') || 'none'
+      return `port ${port}: the agent offers ${offered}`
+    }
+    case 'amount': {
+      const { name, wanted, free, total, offered } = obstacle
+      const text = (millis: number) => amountText(name, millis)
+      const also = offered > 0 ? `, ${text(offered)} offered to others` : ''
+      return `${name}: wants ${text(wanted)}, ${text(free)} of ${text(total)} free${also}`
+    }
+  }
 }
 
 /** `db:data`: the volume db, mounted at data. */
@@ -140,20 +156,6 @@ export function requireVolumes(
   }
 }
 
-/** The agent without its volumes and without resources reserved for other roles. */
-function seenBy(agent: AgentState, role: string): AgentState {
-  const plain = (list: AgentState['total_resources']) =>
-    resources(list ?? []).filter(
-      (resource) => resource.disk === undefined && isAllocatableTo(resource, role),
-    )
-  return {
-    ...agent,
-    total_resources: plain(agent.total_resources),
-    allocated_resources: plain(agent.allocated_resources),
-    offered_resources: plain(agent.offered_resources),
-  }
-}
-
 function volumeProblem(
   volumes: readonly VolumeEntry[],
   agentId: string,
@@ -171,19 +173,6 @@ function volumeProblem(
   return [
     `volume: ${here.length > 0 ? `${id} belongs to role ${here[0]?.role}` : `${id} does not exist`}`,
   ]
-}
-
-/** Requested host ports that the agent does not have free. */
-function portLacks({ total_resources = [] }: AgentState, placement: PlacementOptions): string[] {
-  const ranges = total_resources.flatMap(({ name, ranges }) =>
-    name === 'ports' ? (ranges?.range ?? []) : [],
-  )
-  const offered = ranges.map(({ begin, end }) => `${begin}-${end}`).join(', ') || 'none'
-  return portsOf(placement).flatMap(({ host }) =>
-    host === undefined || ranges.some(({ begin, end }) => begin <= host && host <= end)
-      ? []
-      : [`port ${host}: the agent offers ${offered}`],
-  )
 }
 
 /** How many such tasks fit into the limits of the role and its parents. */

@@ -1,22 +1,21 @@
-/** The options of `meseta run` that say how the process starts and stops. Pure. */
-import type { ContainerInfo } from '../../../protocol/v1/container.ts'
+/** The options that say how the process of a task starts and stops. Pure. */
 import { usage } from '../../base/command-error.ts'
 import { signalNumber } from '../../containers/signals.ts'
+import type { TaskDescription } from '../../workloads/task-info.ts'
 import type { RunOptions } from './options.ts'
 
-export type ProcessOptions = Partial<
-  Pick<RunOptions, 'image' | 'args' | 'image_user' | 'stop_signal' | 'workdir' | 'shell'>
->
-
 /** @throws CommandError USAGE */
-export function processOf({
-  image = '',
-  args = false,
-  image_user = false,
-  stop_signal = '',
-  workdir = '',
-  shell = false,
-}: ProcessOptions): Pick<ContainerInfo, 'replace_cmd' | 'image_user' | 'stop_signal' | 'workdir'> {
+export function processOf(
+  {
+    image = '',
+    args = false,
+    image_user = false,
+    stop_signal = '',
+    workdir = '',
+    shell = false,
+  }: Partial<RunOptions>,
+  operands: readonly string[],
+): TaskDescription {
   const forImages = {
     '--args': args,
     '--image-user': image_user,
@@ -31,9 +30,17 @@ export function processOf({
   if (!['', 'image'].includes(stop_signal) && signalNumber(stop_signal) === undefined)
     throw usage(`--stop-signal: '${stop_signal}' is not a signal`, 'Example: --stop-signal SIGQUIT')
   return {
-    ...(args && { replace_cmd: true }),
+    ...(args
+      ? { args: operands }
+      : operands.length > 0 && { command: shell ? operands.join(' ') : operands }),
     ...(image_user && { image_user }),
     ...(stop_signal !== '' && { stop_signal }),
     ...(workdir !== '' && { workdir }),
   }
+}
+
+/** An image's own command gets the image's own stop signal, as in docker. */
+export function withImageSignal<Task extends TaskDescription>(task: Task): Task {
+  const isImagesOwn = task.image !== undefined && task.command === undefined
+  return isImagesOwn ? { stop_signal: 'image', ...task } : task
 }

@@ -5,27 +5,25 @@ import {
   type RlimitInfo,
 } from '../../../protocol/v1/container.ts'
 import { usage } from '../../base/command-error.ts'
-import { boundingCapabilities } from '../../containers/images/index.ts'
+import type { TaskDescription } from '../../workloads/task-info.ts'
 import type { RunOptions } from './options.ts'
 
-type Options = Partial<Pick<RunOptions, 'image' | 'cap_add' | 'cap_drop' | 'ulimit'>>
+type Options = Partial<Pick<RunOptions, 'cap_add' | 'cap_drop' | 'ulimit'>>
 type Rlimit = NonNullable<RlimitInfo['rlimits']>[number]
 
 const all = LinuxCapability.enum.filter((name) => name !== 'UNKNOWN')
 
 /** @throws CommandError USAGE */
-export function rightsOf({
-  image = '',
-  cap_add = [],
-  cap_drop = [],
-  ulimit = [],
-}: Options): Pick<ContainerInfo, 'linux_info' | 'rlimit_info'> {
-  const [added, dropped] = [namesOf(cap_add, '--cap-add'), namesOf(cap_drop, '--cap-drop')]
-  const changes = added.length + dropped.length > 0
+export function capabilitiesOf({ cap_add = [], cap_drop = [] }: Options): TaskDescription {
   return {
-    ...(changes && { linux_info: boundingCapabilities(image !== '', added, dropped) }),
-    ...(ulimit.length > 0 && { rlimit_info: { rlimits: ulimit.map(rlimitOf) } }),
+    ...(cap_add.length > 0 && { cap_add: namesOf(cap_add, '--cap-add') }),
+    ...(cap_drop.length > 0 && { cap_drop: namesOf(cap_drop, '--cap-drop') }),
   }
+}
+
+/** @throws CommandError USAGE */
+export function rlimitsOf({ ulimit = [] }: Options): Pick<ContainerInfo, 'rlimit_info'> {
+  return ulimit.length === 0 ? {} : { rlimit_info: { rlimits: ulimit.map(rlimitOf) } }
 }
 
 function namesOf(given: readonly string[], option: string): readonly LinuxCapability[] {

@@ -3,17 +3,20 @@
  * reason changes.
  */
 import { GetAgents } from '../../../protocol/operator/index.ts'
+import type { Offer } from '../../../protocol/v1/offer.ts'
 import { CommandError } from '../../base/command-error.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
+import { hasAttribute } from '../../workloads/fit/attributes.ts'
+import { missingFeature, missingInOffer } from '../../workloads/fit/features.ts'
 import {
   feasibility,
   type PlacementOptions,
   readClusterSnapshot,
   requireVolumes,
+  type Verdict,
   volumesWanted,
 } from './feasibility.ts'
-import type { Verdict } from './plan.ts'
 
 /**
  * Time until the first check, and the longest time between two. Each asks the master for all
@@ -23,14 +26,33 @@ const lookMs = { first: 3000, max: 60_000 }
 /** Maximum number of reasons on one line. */
 const listedMax = 3
 
-/** @throws CommandError NOT_FOUND if waiting cannot help */
-export async function checkVolumes(
+/**
+ * Returns a test for the offers of agents that have the wanted features and attributes.
+ * @throws CommandError NOT_FOUND if waiting cannot help
+ */
+export async function usableOffers(
   client: ClusterClient,
   placement: PlacementOptions,
-): Promise<void> {
-  if (volumesWanted(placement).length === 0) return
-  const { agents, recovered_agents } = (await client.master(GetAgents)).get_agents
-  requireVolumes({ agents, awaited: recovered_agents.length }, placement)
+): Promise<(offer: Offer) => boolean> {
+  const { features = [], attribute } = placement
+  // The offers of older masters do not name missing features.
+  const unable = new Map<string | undefined, string>()
+  if (features.length + volumesWanted(placement).length > 0) {
+    const { agents, recovered_agents } = (await client.master(GetAgents)).get_agents
+    requireVolumes({ agents, awaited: recovered_agents.length }, placement)
+    for (const { agent_info } of agents) {
+      const reason = missingFeature(agent_info, features)
+      if (reason !== undefined) unable.set(agent_info.id?.value, reason)
+    }
+    if (unable.size > 0 && unable.size === agents.length + recovered_agents.length) {
+      const reasons = [...new Set(unable.values())]
+      throw new CommandError('NOT_FOUND', 'no agent can do that', reasons.join('\n  '))
+    }
+  }
+  return (offer) =>
+    !unable.has(offer.agent_id.value) &&
+    missingInOffer(offer, features) === undefined &&
+    attribute.every((wanted) => hasAttribute(offer.attributes ?? [], wanted))
 }
 
 export interface Explanation {

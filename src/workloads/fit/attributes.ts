@@ -1,7 +1,22 @@
-/** Matches the attributes of agents against `place.on` and `place.not_on`. */
+/** Matches the attributes of agents against `place` of a document, and against `--attribute`. */
 import { ok, type Result } from '../../../protocol/result.ts'
-import { compilePattern, type Pattern } from '../../input/regex.ts'
-import { formatValue, parseValue } from '../../resources/index.ts'
+import type { AgentInfo } from '../../../protocol/v1/agent.ts'
+import type { Attribute } from '../../../protocol/v1/resources.ts'
+import { compilePattern, literalPattern, type Pattern } from '../../input/regex.ts'
+import { equalAttributes, formatValue, parseAttributes, parseValue } from '../../resources/index.ts'
+
+/** The value for an agent or its offer. Every agent has `host`, and one in a fault domain `region` and `zone`. */
+export function attributeOf(
+  { hostname, attributes, domain }: Pick<AgentInfo, 'hostname' | 'attributes' | 'domain'>,
+  attribute: string,
+): string | undefined {
+  if (attribute === 'host') return hostname
+  const named = attributes?.findLast(({ name }) => name === attribute)
+  if (named !== undefined) return formatValue(named)
+  return attribute === 'region' || attribute === 'zone'
+    ? domain?.fault_domain?.[attribute].name
+    : undefined
+}
 
 /**
  * An agent's `version:1.10` is a number, as in Mesos, and its text is `1.1`. So a number also matches
@@ -13,4 +28,25 @@ export function attributePattern(source: string): Result<Pattern, string> {
   if (!compiled.ok || !parsed.ok || parsed.value.type !== 'SCALAR') return compiled
   const number = formatValue(parsed.value)
   return ok((text) => text === number || compiled.value(text))
+}
+
+/** Whether an attribute matches `wanted`, in the notation of `--attributes`: `site:Bad Homburg`. */
+export function hasAttribute(attributes: readonly Attribute[], wanted: string): boolean {
+  const parsed = parseAttributes(wanted)
+  return (
+    parsed.ok &&
+    parsed.value.every((each) =>
+      attributes.some((attribute) => equalAttributes([attribute], [each])),
+    )
+  )
+}
+
+/** The wanted attributes as patterns for the master, which compares only text and takes `host` for the host name. */
+export function attributePatterns(wanted: readonly string[]): Record<string, string> {
+  const parsed = parseAttributes(wanted.join(';'))
+  return Object.fromEntries(
+    (parsed.ok ? parsed.value : []).flatMap(({ name, text }) =>
+      text === undefined || name === 'host' ? [] : [[name, literalPattern(text.value)]],
+    ),
+  )
 }

@@ -1,101 +1,159 @@
-/** The room on an agent for further tasks, from the master's description of it. Pure. */
+/** Whether an agent can run a task, from the master's description of the agent. Pure. */
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import type { AgentState } from '../../../protocol/v1/state.ts'
 import {
   filter,
-  formatValue,
+  inRanges,
+  isAllocatableTo,
   isRevocable,
+  portRanges,
+  type Quantities,
   quantitiesOf,
+  type RangeList,
   resources,
-  subtract,
-  unallocate,
+  subtractRanges,
 } from '../../resources/index.ts'
+import { serviceReservation } from '../../resources/service-storage.ts'
 import { wantedPorts } from '../network.ts'
-import { launchAmounts, type WithParts } from '../parts.ts'
+import { type Amounts, launchAmounts } from '../parts.ts'
 import type { Template } from '../spec.ts'
+import { attributeOf, hasAttribute } from './attributes.ts'
+import { type Feature, featuresOf, missingFeature } from './features.ts'
 
 export type AgentDescription = Pick<
   AgentState,
-  'active' | 'total_resources' | 'allocated_resources'
+  'active' | 'total_resources' | 'allocated_resources' | 'offered_resources'
 > & {
-  readonly agent_info: Pick<AgentState['agent_info'], 'id' | 'hostname' | 'attributes' | 'domain'>
+  readonly agent_info: Pick<
+    AgentState['agent_info'],
+    'id' | 'hostname' | 'attributes' | 'domain' | 'features'
+  >
 }
 
-type Request = Pick<Template, 'cpus' | 'mem' | 'disk' | 'gpus' | 'ports'> & WithParts
+/** What a task needs from its agent. */
+export interface Needs extends Partial<Amounts> {
+  /** It may use revocable resources. */
+  readonly revocable?: boolean
+  /** Ports of the host; 0 for each free one. */
+  readonly ports?: readonly number[]
+  /** In the notation of `--attributes`: `rack:r7`. */
+  readonly attributes?: readonly string[]
+  readonly features?: readonly Feature[]
+}
 
-const AMOUNTS = ['cpus', 'mem', 'disk', 'gpus'] as const
+/** A reason against an agent. Amounts are thousandths. */
+export type Obstacle =
+  | { readonly kind: 'feature'; readonly reason: string }
+  | { readonly kind: 'port'; readonly port: number; readonly ranges: RangeList }
+  | { readonly kind: 'attribute'; readonly wanted: string }
+  | ({ readonly kind: 'amount'; readonly name: string } & Readonly<
+      Record<'wanted' | 'free' | 'total' | 'offered', number>
+    >)
 
+export interface Fit {
+  /** How many such tasks the agent could run at the same time. */
+  readonly count: number
+  readonly obstacles: readonly Obstacle[]
+}
+
+export function needsOf(template: Template, role?: string): Needs {
+  const { cpus, mem, disk, gpus } = launchAmounts(template)
+  const ports = wantedPorts(template.ports)
+  return { cpus, mem, disk, gpus, ports, features: featuresOf(template, role) }
+}
+
+interface Viewpoint {
+  /** May also use what is reserved for it; default: any role's reservations count. */
+  readonly role?: string | undefined
+  /** What is offered to frameworks is not free. */
+  readonly withoutOffered?: boolean
+}
+
+type Stock = Readonly<Record<'total' | 'used' | 'offered', Quantities>>
+
+/** The room on an agent for further tasks. */
 export class Vacancy {
   readonly isActive: boolean
-  /** Of its fault domain. */
+  /** The region of its fault domain. */
   readonly region: string | undefined
-  readonly #attributes: ReadonlyMap<string, string>
-  readonly #free: readonly Resource[]
-  /** Thousandths by name; ports are counted. */
-  readonly #amounts: Map<string, number>
-  readonly #takenPorts = new Set<number>()
+  readonly #info: AgentDescription['agent_info']
+  readonly #firm: Stock
+  readonly #revocable: Stock
+  readonly #ports: RangeList
+  #freePorts: RangeList
+  readonly #taken = new Map<string, number>()
 
-  /** @param role may also use what is reserved for it; default: any role's reservations count */
-  constructor(agent: AgentDescription, role?: string) {
-    const { hostname, attributes = [], domain } = agent.agent_info
-    const { region, zone } = domain?.fault_domain ?? {}
+  constructor(agent: AgentDescription, { role, withoutOffered }: Viewpoint = {}) {
     this.isActive = agent.active
-    this.region = region?.name
-    this.#attributes = new Map([
-      ...(region === undefined ? [] : [['region', region.name] as const]),
-      ...(zone === undefined ? [] : [['zone', zone.name] as const]),
-      ...attributes.map((each) => [each.name, formatValue(each)] as const),
-      ['host', hostname] as const,
-    ])
-    const used = unallocate(resources(agent.allocated_resources ?? []))
-    const free = filter(subtract(resources(agent.total_resources ?? []), used), (each) => {
-      const reservation = each.reservations?.at(-1)
-      // Labels mark what is kept for one instance with storage.
-      const isForAll =
-        reservation?.labels === undefined && (role ?? reservation?.role) === reservation?.role
-      return !isRevocable(each) && (reservation === undefined || isForAll)
+    this.#info = agent.agent_info
+    this.region = agent.agent_info.domain?.fault_domain?.region.name
+    const usable = (list: readonly Resource[] = []) =>
+      filter(
+        resources(list),
+        (each) =>
+          each.disk === undefined &&
+          serviceReservation(each) === undefined &&
+          (role === undefined || isAllocatableTo(each, role)),
+      )
+    const total = usable(agent.total_resources)
+    const used = usable(agent.allocated_resources)
+    const offered = usable(withoutOffered ? agent.offered_resources : [])
+    const stock = (test: (resource: Resource) => boolean): Stock => ({
+      total: quantitiesOf(filter(total, test)),
+      used: quantitiesOf(filter(used, test)),
+      offered: quantitiesOf(filter(offered, test)),
     })
-    this.#free = [...free]
-    this.#amounts = new Map(quantitiesOf(free))
+    this.#firm = stock((each) => !isRevocable(each))
+    this.#revocable = stock(isRevocable)
+    this.#ports = portRanges(total)
+    this.#freePorts = subtractRanges(this.#ports, portRanges(used))
   }
 
   valueOf(attribute: string): string | undefined {
-    return this.#attributes.get(attribute)
+    return attributeOf(this.#info, attribute)
   }
 
-  /** In a few words, why a task does not fit; undefined if it does. */
-  lacks(request: Request): string | undefined {
-    const port = fixedPorts(request).find((each) => !this.#hasPort(each))
-    if (port !== undefined) return `port ${port} is not free`
-    const short = amountsOf(request).find(([name, each]) => each > (this.#amounts.get(name) ?? 0))
-    return short && `not enough free ${short[0]}`
+  fit(needs: Needs): Fit {
+    const { revocable, ports = [], attributes = [], features = [] } = needs
+    const reason = missingFeature(this.#info, features)
+    const obstacles: Obstacle[] = reason === undefined ? [] : [{ kind: 'feature', reason }]
+    const fixed = ports.filter((port) => port > 0)
+    for (const port of fixed)
+      if (!inRanges(this.#freePorts, port))
+        obstacles.push({ kind: 'port', port, ranges: this.#ports })
+    let count = fixed.length > 0 ? 1 : Number.POSITIVE_INFINITY
+    for (const [name, wanted] of amountsOf(needs)) {
+      const firm = amountIn(this.#firm, name, this.#taken.get(name))
+      // A task has either revocable or non-revocable resources of a name, never both.
+      const lent = revocable ? amountIn(this.#revocable, name).free : 0
+      const places = Math.floor(firm.free / wanted) + Math.floor(lent / wanted)
+      count = Math.min(count, places)
+      if (places === 0) obstacles.push({ kind: 'amount', name, wanted, ...firm })
+    }
+    for (const wanted of attributes)
+      if (!hasAttribute(this.#info.attributes ?? [], wanted))
+        obstacles.push({ kind: 'attribute', wanted })
+    return { count: obstacles.length > 0 ? 0 : count, obstacles }
   }
 
-  take(request: Request): void {
-    for (const port of fixedPorts(request)) this.#takenPorts.add(port)
-    for (const [name, amount] of amountsOf(request))
-      this.#amounts.set(name, (this.#amounts.get(name) ?? 0) - amount)
-  }
-
-  #hasPort(port: number): boolean {
-    const ranges = this.#free.flatMap(
-      ({ name, ranges }) => (name === 'ports' && ranges?.range) || [],
-    )
-    return (
-      !this.#takenPorts.has(port) && ranges.some(({ begin, end }) => begin <= port && port <= end)
-    )
+  take(needs: Needs): void {
+    const ports = (needs.ports ?? []).map((port) => ({ begin: port, end: port }))
+    this.#freePorts = subtractRanges(this.#freePorts, ports)
+    for (const [name, amount] of amountsOf(needs))
+      this.#taken.set(name, (this.#taken.get(name) ?? 0) + amount)
   }
 }
 
-function fixedPorts({ ports }: Request): number[] {
-  return wantedPorts(ports).filter((port) => port > 0)
+function amountIn(stock: Stock, name: string, taken = 0) {
+  const total = stock.total.get(name) ?? 0
+  const offered = stock.offered.get(name) ?? 0
+  const free = Math.max(0, total - (stock.used.get(name) ?? 0) - offered - taken)
+  return { free, total, offered }
 }
 
-function amountsOf(request: Request): Array<readonly [name: string, thousandths: number]> {
-  return [
-    ...AMOUNTS.map(
-      (name) => [name, Math.round((launchAmounts(request)[name] ?? 0) * 1000)] as const,
-    ),
-    ['ports', wantedPorts(request.ports).length * 1000] as const,
-  ]
+/** Without those that are 0. Ports are counted. */
+function amountsOf({ cpus, mem, disk, gpus, ports }: Needs) {
+  return Object.entries({ cpus, mem, disk, gpus, ports: ports?.length })
+    .map(([name, amount = 0]) => [name, Math.round(amount * 1000)] as const)
+    .filter(([, thousandths]) => thousandths > 0)
 }

@@ -1,8 +1,10 @@
 import type { CommandError } from '../../../src/base/command-error.ts'
-import { rightsOf } from '../../../src/submit/tasks/rights.ts'
+import { containerOf } from '../../../src/submit/tasks/container.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('rights')
+const rightsOf = (options: Parameters<typeof containerOf>[0]) =>
+  containerOf(options).container ?? {}
 const bounding = (options: Parameters<typeof rightsOf>[0]) =>
   rightsOf(options).linux_info?.bounding_capabilities?.capabilities
 

@@ -7,9 +7,10 @@ import type { TaskProgress } from '../../../src/framework/index.ts'
 import { agentShare } from '../../../src/host/up/shares.ts'
 import { parseAttributes, parseResources } from '../../../src/resources/index.ts'
 import { exitCodeOf } from '../../../src/submit/tasks/exit-status.ts'
-import { checkFit, hasAttribute } from '../../../src/submit/tasks/plan.ts'
+import { feasibility } from '../../../src/submit/tasks/feasibility.ts'
 import { sizeText } from '../../../src/terminal/amounts.ts'
 import { age, durationText, parseDuration, timestampWithZone } from '../../../src/terminal/times.ts'
+import { hasAttribute } from '../../../src/workloads/fit/attributes.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('run')
@@ -66,6 +67,14 @@ function agent(fields: Partial<AgentState> = {}): AgentState {
     total_resources: scalars('cpus:4;mem:1024'),
     ...fields,
   }
+}
+
+function checkFit(
+  one: AgentState,
+  { request, attributes }: { request: object; attributes: string[] },
+) {
+  const placement = { ...request, attribute: attributes, role: '*', volume: [] }
+  return feasibility({ agents: [one], quotas: [], explanations: [] }, placement)[0]
 }
 
 test('a plan counts how many tasks fit', () => {

@@ -4,7 +4,7 @@
  */
 import type { AgentState } from '../../../../protocol/v1/state.ts'
 import { roleOfName } from '../../../../protocol/work/names.ts'
-import { Vacancy } from '../../../../src/workloads/fit/vacancy.ts'
+import { needsOf, Vacancy } from '../../../../src/workloads/fit/vacancy.ts'
 import { Constraints, SpreadCounts } from '../../placement/constraints.ts'
 import type { SchedulerState } from '../../state.ts'
 import type { TaskRecord } from '../../task-records.ts'
@@ -19,7 +19,10 @@ export function rebalance(
   const document = documentOf(service)
   const constraints = new Constraints(document.place, state.region)
   const role = roleOfName(service.name) ?? state.roles.main
-  const all = new Map(agents.map((agent) => [agent.agent_info.id?.value, new Vacancy(agent, role)]))
+  const needs = needsOf(document, role)
+  const all = new Map(
+    agents.map((agent) => [agent.agent_info.id?.value, new Vacancy(agent, { role })]),
+  )
   const placesOf = (vacancy: Vacancy) =>
     Object.fromEntries(constraints.attributes.map((name) => [name, vacancy.valueOf(name) ?? '']))
   const instances = service.members.filter((task) => task.ending !== true && all.has(task.agent_id))
@@ -43,12 +46,12 @@ export function rebalance(
     for (const each of open) {
       if (least === 0) break
       if (atAgent(each) >= least) continue
-      if ((constraints.broken(each, counts) ?? each.lacks(document)) !== undefined) continue
+      if (constraints.broken(each, counts) !== undefined || each.fit(needs).count === 0) continue
       target = each
       least = atAgent(each)
     }
     if (target === undefined) return
-    target.take(document)
+    target.take(needs)
     staying.delete(source)
     arriving.push({ places: placesOf(target) })
     // Each move gets as much time as a step of an update.

@@ -21,18 +21,17 @@ import {
 } from '../../../framework/index.ts'
 import { printStreams } from '../../../submit/task-output.ts'
 import { exitCodeOf } from '../../../submit/tasks/exit-status.ts'
-import { unableAgents } from '../../../submit/tasks/features.ts'
 import { frameworkError, frameworkOf, tornDown } from '../../../submit/tasks/framework.ts'
 import type { RunOptions } from '../../../submit/tasks/options.ts'
-import { attributePatterns, hasAttribute } from '../../../submit/tasks/plan.ts'
-import { checkVolumes, explainWaiting } from '../../../submit/tasks/waiting.ts'
+import { explainWaiting, usableOffers } from '../../../submit/tasks/waiting.ts'
 import { oneLine } from '../../../terminal/plain-text.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { durationText } from '../../../terminal/times.ts'
+import { attributePatterns } from '../../../workloads/fit/attributes.ts'
 import { hintFor } from './hints.ts'
 import { PreemptionNotes } from './preemptions.ts'
 import { countingProgress, quietProgress } from './progress.ts'
-import { singleWork, type Work } from './specs.ts'
+import type { Work } from './specs.ts'
 
 export interface FollowRun {
   readonly client: ClusterClient
@@ -42,8 +41,7 @@ export interface FollowRun {
   readonly name: string
   readonly timeoutMs: number | undefined
   readonly graceMs: number
-  /** Tasks that run together. Absent: the command. */
-  readonly work?: Work
+  readonly work: Work
 }
 
 /** Time after the grace period for the statuses of killed tasks to arrive. */
@@ -56,10 +54,8 @@ export async function follow(run: FollowRun): Promise<number> {
   const { client, options, terminal } = run
   // Fails early, with the right exit code, if there is no leader.
   await client.master(GetMaster)
-  const { specs, group, wants: placement, helpers } = run.work ?? singleWork(run)
-  await checkVolumes(client, options)
-  const unable = new Set<string>()
-  for (const each of placement) for (const id of await unableAgents(client, each)) unable.add(id)
+  const { specs, group, placement, helpers } = run.work
+  const accepts = await usableOffers(client, placement)
   const single = specs.length === 1 && group === undefined
   const isHelper = ({ spec }: TaskProgress) => helpers.has(spec.name)
   const outputs: Promise<void>[] = []
@@ -78,11 +74,7 @@ export async function follow(run: FollowRun): Promise<number> {
   const tasks = new TaskRun({
     tasks: specs,
     ...(group && { group }),
-    ...((unable.size > 0 || options.attribute.length > 0) && {
-      accepts: (offer) =>
-        !unable.has(offer.agent_id.value) &&
-        options.attribute.every((wanted) => hasAttribute(offer.attributes ?? [], wanted)),
-    }),
+    accepts,
     ...(options.attribute.length > 0 && { on: attributePatterns(options.attribute) }),
     onUnsatisfiable: () => void explanation.tell(),
     onPreemption: (preemption) => preemptions.started(preemption),
@@ -129,7 +121,7 @@ export async function follow(run: FollowRun): Promise<number> {
     throw tornDown('run')
   })
   const stop = stopReason(run.timeoutMs, terminal)
-  const explanation = explainWaiting(client, placement[0] ?? options, terminal, () =>
+  const explanation = explainWaiting(client, placement, terminal, () =>
     tasks.progress.every(({ state, done }) => done || state === 'WAITING'),
   )
   try {

@@ -2,18 +2,16 @@
  * `meseta run --file`: tasks that run together on one agent. The options of the command apply to all
  * of them; the network and persistent volumes belong to the group.
  */
-import type { Volume } from '../../../../protocol/v1/resources.ts'
 import { usage } from '../../../base/command-error.ts'
 import type { TaskSpec } from '../../../framework/index.ts'
-import { containerOf, isHostVolume, portsOf } from '../../../submit/tasks/container.ts'
+import { containerOf, describeTask, imageOf, portsOf } from '../../../submit/tasks/container.ts'
 import { volumesWanted } from '../../../submit/tasks/feasibility.ts'
-import type { RunOptions } from '../../../submit/tasks/options.ts'
-import { type GroupedTask, taskGroup } from '../../../workloads/group.ts'
+import { featuresNeeded } from '../../../workloads/fit/features.ts'
+import { taskGroup } from '../../../workloads/group.ts'
+import { validateTask } from '../../../workloads/spec.ts'
+import { parentVolume } from '../../../workloads/task-info.ts'
 import { readDocument } from '../../workloads/reading.ts'
 import { type Given, specOf, uniqueName, type Work } from './specs.ts'
-
-/** A directory that all tasks of a group see. */
-const sharedFolder = 'shared'
 
 const advice = 'docs/run/containers.md describes such files.'
 
@@ -29,75 +27,50 @@ export function groupWork(given: Omit<Given, 'operands'>): Work {
   const { options, name } = given
   const { task } = readDocument(options.file, taskGroup, { advice, refuse })
   const unique = uniqueName(name)
-  const persistent = volumesWanted(options)
+  const volumes = volumesWanted(options).map((each) => ({ ...each, path: each.path ?? each.id }))
+  const common = describeTask(options)
+  const ofTask = { ...given, options: { ...options, net: '', ip: '', publish: [], volume: [] } }
+  const additions = { isInGroup: true, volumes: volumes.map(({ path }) => parentVolume(path)) }
   const all = Object.entries(task).map(([own, document]) => {
-    const asked = optionsOf(document, options)
-    const { command, args = [] } = document
-    const isLine = typeof command === 'string'
-    const operands = isLine ? [command] : [...(command ?? []), ...args]
-    const spec = specOf({ ...given, options: { ...asked, shell: isLine }, operands })
-    const shared = [sharedFolder, ...persistent.map(({ id, path }) => path ?? id)]
-    const volumes = [...(spec.container?.volumes ?? []), ...shared.map(parentFolder)]
-    // Otherwise its limits would be those of the group.
-    const linux_info = { ...spec.container?.linux_info, share_cgroups: false }
-    const container = { ...spec.container, type: 'MESOS' as const, volumes, linux_info }
-    return { own, document, asked, spec: { ...spec, name: `${unique}-${own}`, container } }
+    const { cpus = options.cpus, mem = options.mem, disk = options.disk } = document
+    const described = {
+      ...common,
+      ...document,
+      cpus,
+      mem,
+      disk,
+      image: imageOf(document.image, document.fetch),
+      volumes: [...(common.volumes ?? []), ...(document.volumes ?? [])],
+      cap_add: [...(common.cap_add ?? []), ...(document.cap_add ?? [])],
+    }
+    const problem = validateTask(described)
+    if (problem !== undefined) throw usage(`${options.file}: task.${own} ${problem}`)
+    const spec = { ...specOf(ofTask, described, additions), name: `${unique}-${own}` }
+    return { own, isHelper: document.helper, spec }
   })
+  const specs = all.map(({ spec }) => spec)
   const total = (name: 'cpus' | 'mem' | 'disk') =>
-    all.reduce((sum, { asked }) => sum + asked[name], 0)
-  const sum = { ...options, cpus: total('cpus'), mem: total('mem'), disk: total('disk') }
+    specs.reduce((sum, spec) => sum + (spec[name] ?? 0), 0)
   const names = new Map<TaskSpec, string>(all.map(({ own, spec }) => [spec, own]))
-  const width = Math.max(...[...names.values()].map(({ length }) => length))
-  const { container } = containerOf({
-    ...options,
-    image: '',
-    fetch: [],
-    limit: [],
-    volume: [],
-    mount: [],
-    ...{ cap_add: [], cap_drop: [], ulimit: [], stop_signal: '' },
-  })
-  return {
-    specs: all.map(({ spec }) => spec),
-    group: {
-      name: unique,
-      nameOf: (spec) => (names.get(spec) ?? '').padEnd(width),
-      volumes: persistent.map(({ id, path, ...more }) => ({ id, path: path ?? id, ...more })),
-      publish: portsOf(options),
-      ...(container && { container }),
-    },
-    wants: [sum, ...all.map(({ asked }) => asked)],
-    helpers: new Set(all.filter(({ document }) => document.helper).map(({ spec }) => spec.name)),
+  const width = Math.max(...all.map(({ own }) => own.length))
+  const group = {
+    name: unique,
+    nameOf: (spec: TaskSpec) => (names.get(spec) ?? '').padEnd(width),
+    volumes,
+    publish: portsOf(options),
+    ...containerOf({ net: options.net, ip: options.ip }),
   }
-}
-
-function parentFolder(path: string): Volume {
-  const source = { type: 'SANDBOX_PATH', sandbox_path: { type: 'PARENT', path } } as const
-  return { mode: 'RW', container_path: path, source }
-}
-
-/** What `run` would be told for this task alone. */
-function optionsOf(document: GroupedTask, options: RunOptions): RunOptions {
-  const { cpus = options.cpus, mem = options.mem, disk = options.disk } = document
-  const { image = '', volumes = [], fetch = [], limits = {} } = document
-  const { env, secrets = {}, user = options.user } = document
-  const { image_user = false, workdir = '', stop_signal = options.stop_signal } = document
-  const file = Object.keys(secrets).find((name) => name.includes('/'))
-  if (file !== undefined) throw usage(`the secret ${file} is a file, which only services can have`)
-  const pairs = (values: Readonly<Record<string, string>>) =>
-    Object.entries(values).map(([name, value]) => `${name}=${value}`)
+  const features = featuresNeeded([group, ...specs])
   return {
-    ...options,
-    ...{ cpus, mem, disk, image, fetch: [...fetch], user },
-    ...{ image_user, workdir, stop_signal },
-    args: document.args !== undefined && document.command === undefined,
-    cap_add: [...options.cap_add, ...(document.cap_add ?? [])],
-    ...{ net: '', ip: '', publish: [] },
-    volume: [...options.volume.filter(isHostVolume), ...volumes],
-    limit: Object.entries(limits).flatMap(([name, value]) =>
-      value === undefined ? [] : `${name}:${value}`,
-    ),
-    env: [...options.env, ...pairs(env)],
-    secret: [...options.secret, ...pairs(secrets)],
+    specs,
+    group,
+    placement: {
+      ...options,
+      cpus: total('cpus'),
+      mem: total('mem'),
+      disk: total('disk'),
+      features,
+    },
+    helpers: new Set(all.filter(({ isHelper }) => isHelper).map(({ spec }) => spec.name)),
   }
 }

@@ -4,20 +4,21 @@ import { basename } from 'node:path'
 import { exitCodes, usage } from '../../../base/command-error.ts'
 import { withCluster } from '../../../cluster/connection.ts'
 import { formatFault, parseAttributes } from '../../../resources/index.ts'
-import { containerOf, portsOf } from '../../../submit/tasks/container.ts'
-import { feasibility, readClusterSnapshot } from '../../../submit/tasks/feasibility.ts'
+import {
+  feasibility,
+  readClusterSnapshot,
+  type Verdict,
+} from '../../../submit/tasks/feasibility.ts'
 import { callerName } from '../../../submit/tasks/framework.ts'
 import { withShortMounts } from '../../../submit/tasks/mounts.ts'
 import { type RunOptions, runSettings, shared } from '../../../submit/tasks/options.ts'
-import type { Verdict } from '../../../submit/tasks/plan.ts'
-import { checkVariableName, secretsOf } from '../../../submit/tasks/secrets.ts'
 import { renderJson, renderTable } from '../../../terminal/listing.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { parseDuration } from '../../../terminal/times.ts'
 import { command } from '../../options/command.ts'
 import { follow } from './follow.ts'
 import { groupWork } from './group.ts'
-import { healthOf } from '../../../submit/tasks/health.ts'
+import { singleWork } from './specs.ts'
 
 export const runCommand = command({
   name: 'run',
@@ -73,38 +74,25 @@ export const runCommand = command({
       terminal.note(`warning: --user is empty, so the task runs as ${callerName()}`)
     const options = withShortMounts(given)
     const times = checked(options, operands)
-    if (options.plan) {
-      return withCluster(options, async (client) =>
-        plan(feasibility(await readClusterSnapshot(client, options), options), options, terminal),
-      )
-    }
-    if (operands.length === 0 && options.image === '' && options.file === '') {
+    if (operands.length === 0 && options.image === '' && options.file === '' && !options.plan)
       throw usage('the command is missing', 'Example: meseta run -- echo hello')
-    }
-    const name = nameOf(options, operands)
-    const run = { options, terminal, operands, name, ...times }
-    const work = options.file === '' ? undefined : groupWork(run)
-    return withCluster(options, (client) => follow({ client, ...run, ...(work && { work }) }))
+    const run = { options, terminal, operands, name: nameOf(options, operands), ...times }
+    const work = options.file === '' ? singleWork(run) : groupWork(run)
+    return withCluster(options, async (client) => {
+      if (!options.plan) return follow({ client, ...run, work })
+      const snapshot = await readClusterSnapshot(client, options)
+      return plan(feasibility(snapshot, work.placement), options, terminal)
+    })
   },
 })
 
 /** Checks what the schema cannot, before anything is connected. @throws CommandError USAGE */
 function checked(options: RunOptions, operands: readonly string[]) {
-  const { attribute, env, timeout, kill_grace } = options
+  const { attribute, timeout, kill_grace } = options
   for (const wanted of attribute) {
     const parsed = parseAttributes(wanted)
     if (!parsed.ok) throw usage(`--attribute: ${formatFault(parsed.error)}`)
   }
-  for (const pair of env) {
-    if (!/^[^=\s]+=/.test(pair)) {
-      throw usage(`--env: '${pair}' must be KEY=VALUE, as in ${pair.trim() || 'KEY'}=VALUE`)
-    }
-    checkVariableName(pair.slice(0, pair.indexOf('=')))
-  }
-  containerOf(options)
-  healthOf(options)
-  portsOf(options)
-  secretsOf(options, process.env)
   checkFile(options, operands)
   const { interactive, tty, instances } = options
   if ((interactive || tty) && instances > 1) throw usage('--interactive, --tty: need a single task')

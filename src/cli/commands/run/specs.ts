@@ -1,22 +1,30 @@
 /** The tasks of `meseta run`, for the SDK. */
+
+import { usage } from '../../../base/command-error.ts'
 import type { TaskGroup, TaskSpec } from '../../../framework/index.ts'
-import { containerOf, portsOf } from '../../../submit/tasks/container.ts'
-import { volumesWanted } from '../../../submit/tasks/feasibility.ts'
-import type { RunOptions } from '../../../submit/tasks/options.ts'
-import { secretsOf } from '../../../submit/tasks/secrets.ts'
-import type { Terminal } from '../../../terminal/terminal.ts'
+import { containerOf, describeTask, portsOf } from '../../../submit/tasks/container.ts'
+import { type PlacementOptions, volumesWanted } from '../../../submit/tasks/feasibility.ts'
 import { healthOf } from '../../../submit/tasks/health.ts'
+import type { RunOptions } from '../../../submit/tasks/options.ts'
+import { withImageSignal } from '../../../submit/tasks/process.ts'
+import { secretsOf } from '../../../submit/tasks/secrets.ts'
+import { variablesOf } from '../../../submit/variables.ts'
+import type { Terminal } from '../../../terminal/terminal.ts'
+import { featuresNeeded } from '../../../workloads/fit/features.ts'
+import {
+  type ContainerAdditions,
+  commandOf,
+  secretVariables,
+  type TaskDescription,
+} from '../../../workloads/task-info.ts'
 
 /** What is to run. */
 export interface Work {
   readonly specs: readonly TaskSpec[]
   /** Set if they run together on one agent. */
   readonly group?: TaskGroup & { readonly nameOf: (spec: TaskSpec) => string }
-  /**
-   * Options that tell what an agent needs. The first have the amounts of all that one agent must
-   * have room for.
-   */
-  readonly wants: readonly RunOptions[]
+  /** What one agent must have: for a task, or for the whole group. */
+  readonly placement: PlacementOptions
   /** Names of specs that end with the others, and whose end does not matter. */
   readonly helpers: ReadonlySet<string>
 }
@@ -36,47 +44,46 @@ export function uniqueName(name: string): string {
 
 /** One command, as often as wanted. */
 export function singleWork(given: Given): Work {
-  const { instances } = given.options
+  const { options, operands } = given
+  const { instances } = options
   const unique = uniqueName(given.name)
   const width = String(instances).length
-  const spec = specOf(given)
+  const spec = specOf(given, describeTask(options, operands))
   const specs = Array.from({ length: instances }, (_, index) => ({
     ...spec,
     name: instances === 1 ? unique : `${unique}-${String(index + 1).padStart(width, '0')}`,
   }))
-  return { specs, wants: [given.options], helpers: new Set() }
+  const placement = { ...options, features: featuresNeeded([spec]) }
+  return { specs, placement, helpers: new Set() }
 }
 
-export function specOf({ options, operands, graceMs, terminal }: Given): Omit<TaskSpec, 'name'> {
-  const { cpus, mem, disk, gpus, volume, revocable, env, user, shell, tty } = options
-  const isImagesOwn = options.image !== '' && (options.args || operands.length === 0)
-  const stop_signal = options.stop_signal || (isImagesOwn ? 'image' : '')
+/** The options apply where the description is silent. @throws CommandError USAGE */
+export function specOf(
+  { options, graceMs, terminal }: Omit<Given, 'operands'>,
+  task: TaskDescription,
+  additions?: ContainerAdditions,
+): Omit<TaskSpec, 'name'> {
+  const { cpus = options.cpus, mem = options.mem, disk = options.disk, user = options.user } = task
+  const { gpus, revocable, tty } = options
+  const { value: command = '', arguments: args, shell = false } = commandOf(task.command, task.args)
   const publish = portsOf(options)
-  const volumes = volumesWanted({ volume })
+  const volumes = volumesWanted(options)
   const healthCheck = healthOf(options)
+  const env = { ...variablesOf(options.env), ...task.env }
+  const secrets = { ...secretsOf(options, terminal.env), ...secretVariables(task) }
+  const twice = Object.keys(secrets).find((name) => Object.hasOwn(env, name))
+  if (twice !== undefined) throw usage(`${twice} is both a secret and a plain variable`)
   return {
-    ...{ cpus, mem, ...(disk > 0 && { disk }), ...(volumes.length > 0 && { volumes }), revocable },
-    ...{
-      ...(gpus > 0 && { gpus }),
-      ...(publish.length > 0 && { publish }),
-      ...containerOf({ ...options, stop_signal }),
-      ...(healthCheck !== undefined && { healthCheck }),
-    },
-    // Without a command, the image's own command runs.
-    ...(shell
-      ? { command: operands.join(' '), shell: true }
-      : { command: isImagesOwn ? '' : (operands[0] ?? ''), args: operands, shell: false }),
-    env: {
-      ...(tty && { TERM: terminal.env.TERM ?? 'xterm' }),
-      ...Object.fromEntries(env.map((pair) => splitPair(pair))),
-    },
-    secrets: secretsOf(options, terminal.env),
+    ...{ cpus, mem, revocable, command, shell, secrets },
+    ...(args !== undefined && { args }),
+    ...(disk > 0 && { disk }),
+    ...(gpus > 0 && { gpus }),
+    ...(volumes.length > 0 && { volumes }),
+    ...(publish.length > 0 && { publish }),
+    ...containerOf(options, withImageSignal(task), additions),
+    ...(healthCheck !== undefined && { healthCheck }),
+    env: { ...(tty && { TERM: terminal.env.TERM ?? 'xterm' }), ...env },
     ...(user !== '' && { user }),
     killGraceSeconds: graceMs / 1000,
   }
-}
-
-function splitPair(pair: string): [string, string] {
-  const equals = pair.indexOf('=')
-  return [pair.slice(0, equals), pair.slice(equals + 1)]
 }

@@ -1,0 +1,100 @@
+/**
+ * The optional features that a task needs from its agent. A feature is listed only if an agent
+ * without it refuses the task (actors/containers/isolators/).
+ */
+import { type AgentInfo, agentFeatures } from '../../../protocol/v1/agent.ts'
+import { imageSource } from '../../containers/images/index.ts'
+import type { TaskSpec } from '../../framework/index.ts'
+import { networkOf } from '../network.ts'
+import { tasksOf } from '../parts.ts'
+import type { JobDocument, Template } from '../spec.ts'
+import { containerOf, limitsOf } from '../task-info.ts'
+
+export type Feature = keyof typeof agentFeatures
+
+/** The parts of a task, or of a group's executor, that may need a feature. */
+export interface TaskParts {
+  readonly container?: TaskSpec['container'] | undefined
+  readonly limits?: TaskSpec['limits'] | undefined
+  readonly volumes?: TaskSpec['volumes'] | undefined
+}
+
+/** What an agent needs to run all of these. */
+export function featuresNeeded(all: readonly TaskParts[]): Feature[] {
+  return [...new Set(all.flatMap(featuresOfTask))]
+}
+
+function featuresOfTask({ container, limits = {}, volumes = [] }: TaskParts): Feature[] {
+  const { mesos, linux_info, network_infos = [], volumes: mounts = [] } = container ?? {}
+  const images = [mesos, ...mounts].flatMap((each) => each?.image?.docker?.name ?? [])
+  const networks = network_infos.flatMap(({ name = 'host' }) => (name === 'host' ? [] : name))
+  const isLimited = (name: string) => Number.isFinite(Number(limits[name]?.value))
+  // A link does for a writable directory in the sandbox.
+  const isMounted = (path = '', isReadOnly = false) => isReadOnly || path.startsWith('/')
+  const needed: Partial<Record<Feature, boolean>> = {
+    images: images.length > 0,
+    registry: images.map(imageSource).some((source) => source.ok && source.value.isRemote),
+    network: networks.length > 0,
+    bridge: networks.some((name) => name !== 'none'),
+    mounts:
+      volumes.some(({ path, readOnly }) => isMounted(path, readOnly)) ||
+      mounts.some(
+        ({ host_path, container_path, mode }) =>
+          host_path !== undefined && isMounted(container_path, mode === 'RO'),
+      ),
+    capabilities: mesos?.image === undefined && linux_info?.bounding_capabilities !== undefined,
+    cpus: isLimited('cpus'),
+    mem: isLimited('mem'),
+    pids: isLimited('pids'),
+  }
+  return (Object.keys(needed) as Feature[]).filter((name) => needed[name])
+}
+
+/** The scheduler asks for each task that it places. */
+const ofTemplates = new WeakMap<Template | JobDocument, readonly Feature[]>()
+
+/** What an instance of a service or job needs, with its init tasks and sidecars. */
+export function featuresOf(template: Template | JobDocument, role = '*'): readonly Feature[] {
+  let features = ofTemplates.get(template)
+  if (features === undefined) {
+    const name = networkOf(template)
+    const network = name === undefined ? {} : { network_infos: [{ name }] }
+    features = featuresNeeded(
+      tasksOf(template).map((task) => ({
+        container: containerOf(task, network),
+        limits: limitsOf(task),
+      })),
+    )
+    ofTemplates.set(template, features)
+  }
+  // The role may be that of a team, whose memory an agent limits by measuring it if it has to.
+  return role !== '*' && features.includes('mem')
+    ? features.filter((name) => name !== 'mem')
+    : features
+}
+
+/**
+ * `images: it does not run as root`, or undefined. An agent that does not report its features may
+ * have all.
+ */
+export function missingFeature(
+  { features = [] }: Pick<AgentInfo, 'features'>,
+  needed: readonly Feature[],
+): string | undefined {
+  for (const feature of needed) {
+    const missing = features.find(({ name }) => name === feature)?.missing
+    if (missing !== undefined) return `${agentFeatures[feature]}: ${missing}`
+  }
+  return undefined
+}
+
+/** The same check for an offer, which has only the names: `does not support images`. */
+export function missingInOffer(
+  offer: { readonly missing_features?: readonly string[] },
+  needed: readonly Feature[],
+): string | undefined {
+  for (const feature of needed)
+    if (offer.missing_features?.includes(feature))
+      return `does not support ${agentFeatures[feature]}`
+  return undefined
+}
