@@ -1,6 +1,6 @@
 /** Attributes of agents: parsing, comparing, looking up. */
 import { ok } from '../../protocol/result.ts'
-import type { Attribute, ValueType } from '../../protocol/v1/resources.ts'
+import type { Attribute } from '../../protocol/v1/resources.ts'
 import { refuse, splitEntries } from './entries.ts'
 import type { Checked } from './fault.ts'
 import { equalRanges } from './ranges.ts'
@@ -38,15 +38,6 @@ export function formatAttributes(attributes: readonly Attribute[]): string {
 /** Whether both have the same items, in any order. */
 export function equalAttributes(left: readonly Attribute[], right: readonly Attribute[]): boolean {
   return left.length === right.length && containsAll(left, right) && containsAll(right, left)
-}
-
-/** The first attribute of that name and type. */
-export function findAttribute(
-  attributes: readonly Attribute[],
-  name: string,
-  type: ValueType,
-): Attribute | undefined {
-  return attributes.find((attribute) => attribute.name === name && attribute.type === type)
 }
 
 /** In the format of Mesos' v0 JSON: scalars as numbers, everything else as text. */

@@ -114,12 +114,6 @@ export function contains(outer: Resources, inner: Resources): boolean {
   return true
 }
 
-/** Whether one document fits; false for an invalid one. */
-export function containsResource(outer: Resources, resource: Resource): boolean {
-  if (validateResource(resource) !== undefined) return false
-  return contains(outer, merge([upgrade(resource)]))
-}
-
 /** Whether both have the same contents, in any order. */
 export function equals(left: Resources, right: Resources): boolean {
   return (

@@ -5,15 +5,12 @@
  * missing name means 0 in quantities, and unlimited in limits.
  */
 import { ok } from '../../protocol/result.ts'
-import type { ValueRange } from '../../protocol/v1/resources.ts'
 import { parseAmount } from './amount.ts'
-import { distinct, merge, type Resources } from './collection.ts'
+import { distinct, type Resources } from './collection.ts'
 import { parseEntries, refuse } from './entries.ts'
 import type { Checked } from './fault.ts'
-import { coalesce, unionRanges } from './ranges.ts'
 import { formatScalar, fromMillis, toMillis } from './scalar.ts'
-import { unionSets } from './sets.ts'
-import { itemsOf, quantityMillis, rangesOf } from './values.ts'
+import { quantityMillis } from './values.ts'
 
 /** Thousandths by name. */
 export type Quantities = ReadonlyMap<string, number>
@@ -109,34 +106,4 @@ export function scalarMillis(collection: Resources, name: string): number | unde
 export function wholeMegabytes(collection: Resources, name: 'mem' | 'disk'): number | undefined {
   const millis = scalarMillis(collection, name)
   return millis === undefined ? undefined : Math.trunc(millis / 1000)
-}
-
-/** All integers in ranges with that name, merged; empty if there are none. */
-export function rangesNamed(
-  collection: Resources,
-  name: string,
-): readonly ValueRange[] | undefined {
-  let result: readonly ValueRange[] | undefined
-  for (const resource of collection) {
-    if (resource.name !== name || resource.type !== 'RANGES') continue
-    const ranges = coalesce(rangesOf(resource))
-    result = result === undefined ? ranges : unionRanges(result, ranges)
-  }
-  return result
-}
-
-/** All items of sets with that name; empty if there are none. */
-export function itemsNamed(collection: Resources, name: string): readonly string[] | undefined {
-  let result: readonly string[] | undefined
-  for (const resource of collection) {
-    if (resource.name !== name || resource.type !== 'SET') continue
-    result = unionSets(result ?? [], itemsOf(resource))
-  }
-  return result
-}
-
-/** Name, type and amount of the scalars, without their identity. A shared resource counts once. */
-export function strippedScalars(collection: Resources): Resources {
-  const scalars = distinct(collection).filter((resource) => resource.type === 'SCALAR')
-  return merge(scalars.map(({ name, type, scalar }) => ({ name, type, ...(scalar && { scalar }) })))
 }

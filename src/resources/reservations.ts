@@ -1,43 +1,9 @@
-/** Reserves and allocates whole collections. */
-import { err, ok } from '../../protocol/result.ts'
 import type { ReservationInfo, Resource } from '../../protocol/v1/resources.ts'
 import { type Resources, transform } from './collection.ts'
-import { type Checked, fault, firstFault } from './fault.ts'
-import { topReservation } from './resource.ts'
-import { validateResource } from './validation.ts'
 
 /** Without any reservation. Everything else stays. */
 export function toUnreserved(collection: Resources): Resources {
   return transform(collection, (resource) => withStack(resource, []))
-}
-
-/**
- * Adds `reservation` on top of every stack. Refused if the result would be invalid: its role must
- * be below that of the current top, and only the bottom of a stack may be STATIC.
- */
-export function pushReservation(
-  collection: Resources,
-  reservation: ReservationInfo,
-): Checked<Resources> {
-  const pushed = collection.map((resource) =>
-    withStack(resource, [...(resource.reservations ?? []), reservation]),
-  )
-  const problem = firstFault(pushed, '', validateResource)
-  if (problem !== undefined) return err(problem)
-  return ok(
-    transform(collection, (resource) =>
-      withStack(resource, [...(resource.reservations ?? []), reservation]),
-    ),
-  )
-}
-
-/** Removes the top of every stack. Refused if one of the resources is unreserved. */
-export function popReservation(collection: Resources): Checked<Resources> {
-  const unreserved = collection.findIndex((resource) => topReservation(resource) === undefined)
-  if (unreserved !== -1) {
-    return err(fault('R10', `[${unreserved}].reservations`, 'must contain a reservation to remove'))
-  }
-  return ok(transform(collection, withoutTop))
 }
 
 /** Allocates every element to `role`. */

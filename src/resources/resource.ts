@@ -181,16 +181,6 @@ export function isAllocatableTo(resource: Resource, role: string): boolean {
   return top === undefined || top.role === role || isStrictSubrole(role, top.role ?? '*')
 }
 
-export function isReservedToSubtree(resource: Resource, role: string): boolean {
-  const reserved = topReservation(resource)?.role
-  return reserved !== undefined && (reserved === role || isStrictSubrole(reserved, role))
-}
-
-export function isAllocatedToSubtree(resource: Resource, role: string): boolean {
-  const allocated = resource.allocation_info?.role
-  return allocated !== undefined && (allocated === role || isStrictSubrole(allocated, role))
-}
-
 export function isPersistentVolume(resource: Resource): boolean {
   return resource.disk?.persistence !== undefined
 }

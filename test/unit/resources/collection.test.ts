@@ -4,7 +4,6 @@ import {
   agentResources,
   allocate,
   contains,
-  containsResource,
   distinct,
   equalResources,
   equals,
@@ -12,17 +11,13 @@ import {
   find,
   isAddable,
   isAllocatableTo,
-  isAllocatedToSubtree,
   isDynamicallyReserved,
   isReserved,
-  isReservedToSubtree,
   isSubtractable,
   match,
   multiply,
   none,
   parseResources,
-  popReservation,
-  pushReservation,
   resources,
   shrink,
   subtract,
@@ -150,11 +145,6 @@ collections('copies of a shared resource are counted', () => {
   assert.equal(subtract(one, three), none)
 })
 
-collections('a document that is not valid is contained in nothing', () => {
-  assert.ok(containsResource(parse('cpus:2'), scalar('cpus', 1, { role: '*' })))
-  assert.not(containsResource(parse('cpus:2'), scalar('cpus', -1)))
-})
-
 collections('neither adding nor subtracting changes its arguments', () => {
   const a = parse('cpus:2;ports:[1-9]')
   const b = parse('cpus:1;ports:[3-4,11-12]')
@@ -218,35 +208,12 @@ reservations('a child role may consume what its ancestor has reserved', () => {
   assert.not(isAllocatableTo(stacked, 'eng'))
 })
 
-reservations('subtrees take in the role itself', () => {
-  assert.ok(isReservedToSubtree(stacked, 'eng'))
-  assert.ok(isReservedToSubtree(stacked, 'eng/prod'))
-  assert.not(isReservedToSubtree(scalar('cpus', 1), 'eng'))
-  assert.ok(isAllocatedToSubtree(allocated(stacked, 'eng/prod/x'), 'eng'))
-  assert.not(isAllocatedToSubtree(stacked, 'eng'))
-})
-
 reservations('clearing reservations merges and keeps everything else', () => {
   const revocable = scalar('cpus', 1, { revocable: {} })
   same(
     toUnreserved(add(parse('cpus:1;cpus(eng):2;cpus(ops):3'), collect(revocable))),
     add(parse('cpus:6'), collect(revocable)),
   )
-})
-
-reservations('push refines and pop undoes it', () => {
-  const eng = parse('cpus(eng):2')
-  const pushed = must(pushReservation(eng, dynamic('eng/prod', 'p')))
-  assert.equal(pushed[0]?.reservations, [fixed('eng'), dynamic('eng/prod', 'p')])
-  same(must(popReservation(pushed)), eng)
-  same(must(popReservation(eng)), parse('cpus:2'))
-})
-
-reservations('push refuses what would not be valid, pop what is unreserved', () => {
-  refused(pushReservation(parse('cpus(eng):2'), dynamic('ops')), 'R10', '[0].reservations[1].role')
-  refused(pushReservation(parse('cpus(eng):2'), fixed('eng/prod')), 'R10')
-  refused(pushReservation(parse('cpus:2'), dynamic('*')), 'R10')
-  refused(popReservation(parse('cpus(eng):1;cpus:2')), 'R10', '[1].reservations')
 })
 
 reservations('allocation is put on every element and taken off again', () => {

@@ -2,19 +2,16 @@ import {
   addQuantities,
   containsQuantities,
   formatQuantities,
-  itemsNamed,
   parseQuantities,
   quantitiesOf,
-  rangesNamed,
   scalarMillis,
-  strippedScalars,
   subtractQuantities,
   sum,
   wholeMegabytes,
   withinLimits,
 } from '../../../src/resources/index.ts'
 import { assert, suite } from '../../support/suite.ts'
-import { collect, must, parse, refused, same, scalar, sharedVolume } from './support.ts'
+import { collect, must, parse, refused, sharedVolume } from './support.ts'
 
 const test = suite('quantities')
 
@@ -36,7 +33,6 @@ test('a shared resource counts once however many copies there are', () => {
   const volume = collect(sharedVolume('v1', 64, 'eng'))
   assert.is(quantitiesOf(sum([volume, volume, volume])).get('disk'), 64_000)
   assert.is(scalarMillis(sum([volume, volume]), 'disk'), 64_000)
-  same(strippedScalars(sum([volume, volume])), parse('disk:64'))
 })
 
 test('a missing name counts as zero, and subtraction stops there', () => {
@@ -77,21 +73,9 @@ test('text gives amounts, and a repeated name adds up', () => {
 
 test('values of one name come from all elements', () => {
   const all = parse('ports:[1-3];ports(eng):[4-5];z:{a};z(eng):{b};mem:31.9')
-  assert.equal(rangesNamed(all, 'ports'), [{ begin: 1, end: 5 }])
-  assert.equal(itemsNamed(all, 'z'), ['a', 'b'])
   assert.is(wholeMegabytes(all, 'mem'), 31)
-  assert.is(rangesNamed(all, 'mem'), undefined)
-  assert.is(itemsNamed(all, 'mem'), undefined)
   assert.is(scalarMillis(all, 'cpus'), undefined)
   assert.is(wholeMegabytes(all, 'disk'), undefined)
-})
-
-test('stripping keeps only names and amounts of scalars', () => {
-  const revocable = scalar('cpus', 1, { revocable: {} })
-  same(
-    strippedScalars(collect(...parse('cpus:1;mem(eng):2;ports:[1-2]'), revocable)),
-    parse('cpus:2;mem:2'),
-  )
 })
 
 test.run()

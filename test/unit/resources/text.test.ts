@@ -1,7 +1,6 @@
 import {
   attributesToV0,
   equalAttributes,
-  findAttribute,
   formatAttributes,
   formatResource,
   formatValue,
@@ -285,12 +284,6 @@ attributes('an empty key or value and sets are refused', () => {
   for (const text of ['rack', 'rack:', ':r7', 'a:1;b', 'zones:{a,b}']) {
     refused(parseAttributes(text), 'PARSE')
   }
-})
-
-attributes('a lookup finds the first of its name and type', () => {
-  const list = must(parseAttributes('a:x;a:1;a:2'))
-  assert.is(findAttribute(list, 'a', 'SCALAR')?.scalar?.value, 1)
-  assert.is(findAttribute(list, 'b', 'SCALAR'), undefined)
 })
 
 attributes('equality is mutual containment at the same length', () => {
