@@ -4,7 +4,7 @@ import { basename, join, resolve } from 'node:path'
 import { parseAddress, splitAddresses } from '../../adapters/nats/address.ts'
 import { usage } from '../../base/command-error.ts'
 import { callerName } from '../../submit/tasks/framework.ts'
-import { commandFields } from '../../submit/variables.ts'
+import { variableFields } from '../../submit/variables.ts'
 import { type JobDocument, job as jobField } from '../../workloads/spec.ts'
 import { OVERHEAD_MB } from './defaults.ts'
 import { patternsOf } from './executors.ts'
@@ -130,7 +130,7 @@ export function driverJob(
     ...['sh', '-c', script, 'spark-driver', ...paths],
     ...[...submit, ...argumentsOf(there, keys), sendLocal(program), ...programArguments],
   ]
-  const fields = commandFields(words, {
+  const fields = variableFields({
     user: options.user || (isInTeam ? '' : callerName()),
     login: hasTaskLogin ? ['framework'] : [],
     env: options.driver_env,
@@ -138,6 +138,7 @@ export function driverJob(
   })
   const read = jobField.read({
     ...fields,
+    command: words,
     secrets: { ...fields.secrets, ...(!hasTaskLogin && loginSecrets(options)) },
     description: `Spark driver of ${basename(program)}`,
     cpus: Number(options.driver_cores || setting('spark.driver.cores') || 1),

@@ -3,12 +3,13 @@ import { isIP } from 'node:net'
 import { isAbsolute, resolve } from 'node:path'
 import type { CommandUri } from '../../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../../protocol/v1/container.ts'
+import type { Attribute } from '../../../protocol/v1/resources.ts'
 import { usage } from '../../base/command-error.ts'
 import { windowInfo } from '../../cluster/exec.ts'
 import { sourceOf } from '../../containers/fetcher/index.ts'
 import { imageSource, isArchiveName } from '../../containers/images/index.ts'
 import type { PortRequest, TaskSpec } from '../../framework/index.ts'
-import { parseAmount } from '../../resources/index.ts'
+import { formatFault, parseAmount, parseAttributes } from '../../resources/index.ts'
 import * as taskInfo from '../../workloads/task-info.ts'
 import { imageVolumes } from './mounts.ts'
 import type { RunOptions } from './options.ts'
@@ -131,6 +132,15 @@ export function portsOf({ publish = [], net = '' }: Options): PortRequest[] {
       ...(host !== undefined && { host: Number(host) }),
       ...(protocol !== undefined && { protocol }),
     }
+  })
+}
+
+/** @throws CommandError USAGE */
+export function attributesOf({ attribute = [] }: Options): Attribute[] {
+  return attribute.flatMap((wanted) => {
+    const parsed = parseAttributes(wanted)
+    if (!parsed.ok) throw usage(`--attribute: ${formatFault(parsed.error)}`)
+    return parsed.value
   })
 }
 

@@ -1,8 +1,8 @@
 /** `--health` and its options, which have the names that docker gives them. Pure. */
 import type { HealthCheck } from '../../../protocol/v1/command.ts'
 import { usage } from '../../base/command-error.ts'
-import type { RunOptions } from './options.ts'
 import { parseDuration } from '../../terminal/times.ts'
+import type { RunOptions } from './options.ts'
 
 type Options = Pick<
   RunOptions,
@@ -24,6 +24,36 @@ export function healthOf(options: Options): HealthCheck | undefined {
     timeout_seconds: timeout,
     consecutive_failures: health_retries,
     grace_period_seconds: grace,
+  }
+}
+
+/**
+ * The same check as the field `health` of a document.
+ * @param portName finds the port of an address among those of the task
+ * @throws CommandError USAGE
+ */
+export function healthDocument(
+  options: Options,
+  portName: (port: string) => string,
+): object | undefined {
+  // The port may be a name or absent, so a number stands in for it.
+  const address = /^((?:http|tcp):\/\/(?:\[::1\]|[^:/\s]+))(?::([\w-]+))?(\/\S*)?$/i
+  const [, start, port = '', path = ''] = address.exec(options.health.trim()) ?? []
+  const check = healthOf(
+    start === undefined ? options : { ...options, health: `${start}:1${path}` },
+  )
+  if (check === undefined) return undefined
+  const { command, http, tcp } = check
+  if (command === undefined && start === undefined)
+    throw usage('--health: the address must be http://localhost:PORT/PATH or tcp://localhost:PORT')
+  return {
+    ...(command && { command: command.value }),
+    ...(http && { http: http.path, port: portName(port) }),
+    ...(tcp && { tcp: portName(port) }),
+    interval: check.interval_seconds,
+    timeout: check.timeout_seconds,
+    failures: check.consecutive_failures,
+    grace: check.grace_period_seconds,
   }
 }
 

@@ -1,20 +1,9 @@
-/** The settings of `meseta run`. */
+/** The options of a task, and the other options of `meseta run`. */
 import Type, { type Static } from 'typebox'
 import { connectionSettings, outputSettings } from '../../settings/shared-settings.ts'
 
-/** Settings that only `run` has. */
-export const runSettings = {
-  name: Type.String({
-    description: 'prefix of the task ids (default: the name of the program)',
-    default: '',
-    placeholder: 'NAME',
-  }),
-  file: Type.String({
-    description: 'run the tasks in this document together on one agent; - for the standard input',
-    default: '',
-    short: 'f',
-    placeholder: 'FILE',
-  }),
+/** What `run`, `service run` and `job run` share. */
+export const taskSettings = {
   cpus: Type.Number({
     description: 'cpus for each task',
     default: 0.1,
@@ -32,6 +21,33 @@ export const runSettings = {
     default: 0,
     minimum: 0,
     amount: 'disk',
+  }),
+  gpus: Type.Integer({
+    description: 'GPUs for each task',
+    default: 0,
+    minimum: 0,
+  }),
+  env: Type.Array(Type.String(), {
+    description: 'environment variable of the tasks',
+    default: [],
+    short: 'e',
+    placeholder: 'K=V',
+  }),
+  secret: Type.Array(Type.String(), {
+    description:
+      'environment variable that is kept secret, with its current value here or the value of a secret on the agents',
+    default: [],
+    placeholder: 'K[=SECRET]',
+  }),
+  user: Type.String({
+    description:
+      'user to run as; with an image also one of its users, or USER:GROUP (default: the calling user)',
+    default: '',
+    placeholder: 'USER',
+  }),
+  shell: Type.Boolean({
+    description: 'run the operands as one line with sh -c',
+    default: false,
   }),
   image: Type.String({
     description:
@@ -58,16 +74,24 @@ export const runSettings = {
     default: [],
     placeholder: 'URI',
   }),
+  volume: Type.Array(Type.String({ pattern: '^[^:]+(:[^:]+(:r[ow])?)?$' }), {
+    description:
+      "persistent volume of the role or absolute path on the agent's host, and its mount point in the task; :ro for read-only",
+    default: [],
+    short: 'v',
+    placeholder: 'ID|DIR[:PATH[:ro]]',
+  }),
+  mount: Type.Array(Type.String(), {
+    description:
+      'the long form of --volume, as in docker: type=bind|volume|image, source=, target=, readonly. Images are read-only unless readonly=false',
+    default: [],
+    placeholder: 'KEY=VALUE,...',
+  }),
   net: Type.String({
     description:
       'network: host, none, bridge, or the name of a network on the agent (default: host)',
     default: '',
     placeholder: 'NAME',
-  }),
-  ip: Type.String({
-    description: 'with --net: IP address of the task',
-    default: '',
-    placeholder: 'ADDRESS',
   }),
   publish: Type.Array(Type.String(), {
     description: 'with --net: forward a port of the host to a port of the task',
@@ -80,20 +104,15 @@ export const runSettings = {
     default: [],
     placeholder: 'NAME[:AMOUNT]',
   }),
-  ulimit: Type.Array(Type.String(), {
-    description: 'limit of the kernel for each process, as in nofile=1024:2048',
-    default: [],
-    placeholder: 'NAME=SOFT[:HARD]',
-  }),
   cap_add: Type.Array(Type.String(), {
     description: 'Linux capability to add for programs that run as root, as in NET_ADMIN; or ALL',
     default: [],
     placeholder: 'NAME',
   }),
-  cap_drop: Type.Array(Type.String(), {
-    description: 'Linux capability to take away; or ALL',
+  attribute: Type.Array(Type.String({ pattern: '^[^:]+:.' }), {
+    description: 'only on agents with this attribute, as in rack:r7',
     default: [],
-    placeholder: 'NAME',
+    placeholder: 'NAME:VALUE',
   }),
   health: Type.String({
     description:
@@ -121,78 +140,6 @@ export const runSettings = {
     default: '10s',
     placeholder: 'TIME',
   }),
-  gpus: Type.Integer({
-    description: 'GPUs for each task',
-    default: 0,
-    minimum: 0,
-  }),
-  instances: Type.Integer({
-    description: 'number of tasks',
-    default: 1,
-    minimum: 1,
-    maximum: 100_000,
-    short: 'n',
-  }),
-  env: Type.Array(Type.String(), {
-    description: 'environment variable of the tasks',
-    default: [],
-    short: 'e',
-    placeholder: 'K=V',
-  }),
-  secret: Type.Array(Type.String(), {
-    description:
-      'environment variable that is kept secret, with its current value here or the value of a secret on the agents',
-    default: [],
-    placeholder: 'K[=SECRET]',
-  }),
-  timeout: Type.String({
-    description: 'kill running tasks after this time, as in 30s or 5m, and exit with 124',
-    default: '',
-    placeholder: 'TIME',
-  }),
-  role: Type.String({ description: 'role to run in', default: '*', placeholder: 'ROLE' }),
-  volume: Type.Array(Type.String({ pattern: '^[^:]+(:[^:]+(:r[ow])?)?$' }), {
-    description:
-      "persistent volume of the role or absolute path on the agent's host, and its mount point in the task; :ro for read-only",
-    default: [],
-    short: 'v',
-    placeholder: 'ID|DIR[:PATH[:ro]]',
-  }),
-  mount: Type.Array(Type.String(), {
-    description:
-      'the long form of --volume, as in docker: type=bind|volume|image, source=, target=, readonly. Images are read-only unless readonly=false',
-    default: [],
-    placeholder: 'KEY=VALUE,...',
-  }),
-  revocable: Type.Boolean({
-    description: 'use revocable resources where available; the tasks may be killed at any time',
-    default: false,
-  }),
-  user: Type.String({
-    description:
-      'user to run as; with an image also one of its users, or USER:GROUP (default: the calling user)',
-    default: '',
-    placeholder: 'USER',
-  }),
-  interactive: Type.Boolean({
-    description: 'pass standard input to the task',
-    default: false,
-    short: 'i',
-  }),
-  tty: Type.Boolean({
-    description: 'allocate a terminal for the task',
-    default: false,
-    short: 't',
-  }),
-  shell: Type.Boolean({
-    description: 'run the operands as one line with sh -c',
-    default: false,
-  }),
-  attribute: Type.Array(Type.String({ pattern: '^[^:]+:.' }), {
-    description: 'only on agents with this attribute, as in rack:r7',
-    default: [],
-    placeholder: 'NAME:VALUE',
-  }),
   stop_signal: Type.String({
     description:
       "signal that asks a task to end, or 'image' for the image's own (default: the image's if its own command runs, otherwise SIGTERM)",
@@ -203,6 +150,64 @@ export const runSettings = {
     description: 'time between the stop signal and SIGKILL when a task is killed',
     default: '3s',
     placeholder: 'TIME',
+  }),
+}
+
+/** document.ts tells users why services and jobs lack the additional ones. */
+export const runSettings = {
+  name: Type.String({
+    description: 'prefix of the task ids (default: the name of the program)',
+    default: '',
+    placeholder: 'NAME',
+  }),
+  file: Type.String({
+    description: 'run the tasks in this document together on one agent; - for the standard input',
+    default: '',
+    short: 'f',
+    placeholder: 'FILE',
+  }),
+  instances: Type.Integer({
+    description: 'number of tasks',
+    default: 1,
+    minimum: 1,
+    maximum: 100_000,
+    short: 'n',
+  }),
+  ...taskSettings,
+  ip: Type.String({
+    description: 'with --net: IP address of the task',
+    default: '',
+    placeholder: 'ADDRESS',
+  }),
+  ulimit: Type.Array(Type.String(), {
+    description: 'limit of the kernel for each process, as in nofile=1024:2048',
+    default: [],
+    placeholder: 'NAME=SOFT[:HARD]',
+  }),
+  cap_drop: Type.Array(Type.String(), {
+    description: 'Linux capability to take away; or ALL',
+    default: [],
+    placeholder: 'NAME',
+  }),
+  timeout: Type.String({
+    description: 'kill running tasks after this time, as in 30s or 5m, and exit with 124',
+    default: '',
+    placeholder: 'TIME',
+  }),
+  role: Type.String({ description: 'role to run in', default: '*', placeholder: 'ROLE' }),
+  revocable: Type.Boolean({
+    description: 'use revocable resources where available; the tasks may be killed at any time',
+    default: false,
+  }),
+  interactive: Type.Boolean({
+    description: 'pass standard input to the task',
+    default: false,
+    short: 'i',
+  }),
+  tty: Type.Boolean({
+    description: 'allocate a terminal for the task',
+    default: false,
+    short: 't',
   }),
   plan: Type.Boolean({
     description: 'only show which agents could run it now, and what the others lack',

@@ -13,9 +13,7 @@ import { assert, suite } from '../../support/suite.ts'
 const test = suite('prospects')
 
 const placement: PlacementOptions = {
-  image: '',
   net: '',
-  limit: [],
   gpus: 0,
   cpus: 1,
   mem: 100,
@@ -59,6 +57,16 @@ test('the command counts resources that are free for the role, not those reserve
   assert.is(judged({ agents })[0]?.fits, 3)
   assert.is(judged({ agents }, { role: 'eng/web' })[0]?.fits, 3)
   assert.is(judged({ agents }, { role: '*' })[0]?.fits, 1)
+})
+
+test('a port of the host must be offered and free, and serves one task', () => {
+  const host = agent('a', 'cpus:4;mem:1024;ports:[31000-31009]')
+  const agents = [{ ...host, allocated_resources: parsed('ports:[31000-31000]') }]
+  const verdict = (port: number) =>
+    judged({ agents }, { net: 'bridge', publish: [`${port}:80`] })[0]
+  assert.is(verdict(31_001)?.fits, 1)
+  assert.equal(verdict(31_000)?.lacks, ['port 31000 is not free'])
+  assert.equal(verdict(80)?.lacks, ['port 80: the agent offers 31000-31009'])
 })
 
 test('a volume elsewhere, or of another role, rules out an agent', () => {

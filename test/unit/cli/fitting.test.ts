@@ -33,6 +33,18 @@ test('a host or an attribute that no agent has is named', () => {
   assert.match(fault({ place: { on: { rack: 'r[12]' } } }) ?? '', /none has the rack r\[12\]/)
 })
 
+test('a feature that no agent has is named, with what the agents lack for it', () => {
+  const features = [{ name: 'network', missing: 'it does not run as root' }]
+  const able = agent('cpus:1;mem:64')
+  const unable = { ...able, agent_info: { hostname: 'b', features } }
+  const { value } = work.read({ job: { a: { command: 'x', net: 'none' } } })
+  assert.is(
+    findUnplaceable(value, [unable]).get('job/a'),
+    'fits on no agent: needs separate networks: it does not run as root',
+  )
+  assert.is(findUnplaceable(value, [unable, able]).size, 0)
+})
+
 test('a cluster without agents says nothing about what will fit', () => {
   const read = work.read({ job: { a: { command: 'x', cpus: 500 } } })
   assert.is(read.ok && findUnplaceable(read.value, []).size, 0)

@@ -11,6 +11,7 @@ import {
 } from '../../../actors/scheduler/placement/search.ts'
 import { stream } from '../../../src/adapters/index.ts'
 import { parseResources } from '../../../src/resources/index.ts'
+import { featuresOf } from '../../../src/workloads/fit/features.ts'
 import { service as field } from '../../../src/workloads/spec.ts'
 import { assert, suite } from '../../support/suite.ts'
 
@@ -136,5 +137,21 @@ for (const spread of ['host', 'zone']) {
     assert.ok(looksPerTask(900) < 1.1 * looksPerTask(90))
   })
 }
+
+test('a task goes to an agent that has the features for it and for its sidecars', () => {
+  const hostFor = (given: object, role?: string) => {
+    const missing_features = ['network', 'images', 'mem']
+    const plain = new RemainingOffer({ ...candidate('plain').offer, missing_features })
+    const request = requestFor(given)
+    const features = featuresOf(request.template, role)
+    return placeAll([{ ...request, features }], [plain, candidate('root')])[0].offer.hostname
+  }
+  const limits = { mem: 64 }
+  for (const given of [{ net: 'none' }, { limits }, { sidecar: { log: { image: '/log.tar' } } }])
+    assert.is(hostFor(given), 'root')
+  for (const given of [{}, { net: 'host' }, { limits: { mem: 'none' } }])
+    assert.is(hostFor(given), 'plain')
+  assert.is(hostFor({ limits }, 'team'), 'plain', 'an agent may measure the memory of a team')
+})
 
 test.run()

@@ -13,7 +13,8 @@ import { callScheduler, roleSetting } from '../../../submit/client.ts'
 import { runSentence } from '../../../submit/job-listings.ts'
 import { packFiles, sendFiles } from '../../../submit/local-files.ts'
 import { archiveOf, type FileToSend, fileToSend, sendFile } from '../../../submit/sending.ts'
-import { commandFields, variableSettings, variablesOf, wordsOf } from '../../../submit/variables.ts'
+import { documentHints, documentSettings, readOptions } from '../../../submit/tasks/document.ts'
+import { variablesOf, wordsOf } from '../../../submit/variables.ts'
 import { renderJson } from '../../../terminal/listing.ts'
 import { type JobDocument, job as jobField } from '../../../workloads/spec.ts'
 import { command } from '../../options/command.ts'
@@ -70,10 +71,7 @@ const jobSettings = {
     default: '',
     placeholder: 'DURATION',
   }),
-  cpus: Type.Number({ description: 'cpus for each task', default: 0.1, amount: 'cpus' }),
-  mem: Type.Number({ description: 'memory for each task, in MB', default: 32, amount: 'mem' }),
-  gpus: Type.Integer({ description: 'GPUs for each task', default: 0, minimum: 0 }),
-  ...variableSettings('tasks'),
+  ...documentSettings,
 }
 
 export const runCommand = command({
@@ -101,12 +99,14 @@ export const runCommand = command({
     ...inputSettings,
     ...waitSettings,
   },
+  unknownOptionHint: { ...documentHints, '--timeout': 'The time limit of a run is --time-limit.' },
   run: ({ options, operands: [name = '', ...rest], terminal }) => {
     if (/^--?\w/.test(rest[0] ?? ''))
       throw usage(`put ${rest[0]} with the other options, before or after ${name}`)
     const words = wordsOf(rest)
-    const given = words.length === 0 ? jobsIn(name) : described(name, options, words)
-    if (words.length === 0 && describesJob(options))
+    const isFile = words.length === 0 && options.image === ''
+    const given = isFile ? jobsIn(name) : described(name, options, words)
+    if (isFile && describesJob(options))
       terminal.note(
         `warning: ${name} describes the job, so options such as --count and --env are ignored`,
       )
@@ -118,6 +118,11 @@ export const runCommand = command({
       throw usage(`--each needs one job, but ${name} has several`)
     if (options.each !== '' && options.count > 1)
       throw usage('--each makes a task for each line: leave out --count')
+    const { each, args, replace } = options
+    if (each !== '' && args && replace !== '' && words.some((word) => word.includes(replace)))
+      throw usage(
+        `--args: ${replace} stands for the line only in a command; read $MESETA_ITEM instead`,
+      )
     const inputs = inputsOf(options)
     const packed = packFiles({
       job: Object.fromEntries(
@@ -222,21 +227,16 @@ function describesJob(options: Described): boolean {
 }
 
 function described(name: string, options: Described, words: readonly string[]) {
-  const { schedule, zone, count, together, retries, time_limit, cpus, mem, gpus } = options
+  const { schedule, zone, count, together, retries, time_limit } = options
   const { parallelism, concurrency, keep } = options
-  const read = jobField.read({
-    ...commandFields(words, options),
-    ...{ zone, count, together, retries, keep, cpus, mem },
+  const document = readOptions(['job', jobField], options, words, {
+    ...{ zone, count, together, retries, keep },
     ...(schedule !== '' && { schedule }),
     ...(time_limit !== '' && { time_limit }),
     ...(parallelism > 0 && { parallelism }),
     ...(concurrency > 1 && { concurrency }),
-    ...(gpus > 0 && { gpus }),
   })
-  if (read.ok) return { [name]: read.value }
-  const subject = ([field]: readonly string[]) =>
-    field === undefined ? 'the job' : `--${field.replaceAll('_', '-')}`
-  throw usage(read.error.map(({ path, problem }) => `${subject(path)} ${problem}`).join('\n'))
+  return { [name]: document }
 }
 
 /** Reads `--send` and `--each`, so that mistakes are reported before the cluster is asked. */

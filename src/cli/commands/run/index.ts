@@ -3,7 +3,7 @@
 import { basename } from 'node:path'
 import { exitCodes, usage } from '../../../base/command-error.ts'
 import { withCluster } from '../../../cluster/connection.ts'
-import { formatFault, parseAttributes } from '../../../resources/index.ts'
+import { attributesOf } from '../../../submit/tasks/container.ts'
 import {
   feasibility,
   readClusterSnapshot,
@@ -68,6 +68,11 @@ export const runCommand = command({
   ],
   shared,
   own: runSettings,
+  unknownOptionHint: {
+    '--count': 'The number of tasks is --instances.',
+    '--port': 'Named ports are for services and jobs. To forward one: --net bridge --publish 80',
+    '--login': 'Only the scheduler makes logins for tasks: use "meseta job run".',
+  },
   run({ options: given, operands, terminal, sources }) {
     // In a script, `--user "$UNSET"` runs the task as the caller, who may be root.
     if (sources.flags.get('--user') === '')
@@ -88,11 +93,8 @@ export const runCommand = command({
 
 /** Checks what the schema cannot, before anything is connected. @throws CommandError USAGE */
 function checked(options: RunOptions, operands: readonly string[]) {
-  const { attribute, timeout, kill_grace } = options
-  for (const wanted of attribute) {
-    const parsed = parseAttributes(wanted)
-    if (!parsed.ok) throw usage(`--attribute: ${formatFault(parsed.error)}`)
-  }
+  const { timeout, kill_grace } = options
+  attributesOf(options)
   checkFile(options, operands)
   const { interactive, tty, instances } = options
   if ((interactive || tty) && instances > 1) throw usage('--interactive, --tty: need a single task')

@@ -19,7 +19,8 @@ import {
 } from '../../../settings/shared-settings.ts'
 import { applyWork, renderChanges } from '../../../submit/applying.ts'
 import { callScheduler, roleSetting } from '../../../submit/client.ts'
-import { commandFields, variableSettings, wordsOf } from '../../../submit/variables.ts'
+import { documentHints, documentSettings, readOptions } from '../../../submit/tasks/document.ts'
+import { wordsOf } from '../../../submit/variables.ts'
 import { type Listing, printOrWatch, renderListing } from '../../../terminal/listing.ts'
 import { service as serviceField } from '../../../workloads/spec.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
@@ -39,7 +40,7 @@ const shared = { ...connectionSettings, ...roleSetting, ...outputSettings }
 
 const run = command({
   name: 'run',
-  operands: '<name> <command...>',
+  operands: '<name> [command...]',
   passThrough: 'name',
   summary: 'Run a command as a service that is kept running.',
   about:
@@ -50,29 +51,14 @@ const run = command({
       "meseta service run --count 3 --port http web 'python3 -m http.server $PORT'",
       'three instances with separate ports; a single operand is a shell command',
     ],
+    [
+      'meseta service run --image docker://nginx --net bridge -p 80 --health http://localhost/ web',
+      "an image's own command, with a health check",
+    ],
   ],
   shared,
   own: {
     count: Type.Integer({ description: 'number of instances', default: 1, minimum: 0, short: 'n' }),
-    cpus: Type.Number({
-      description: 'cpus for each instance',
-      default: 0.1,
-      minimum: 0,
-      amount: 'cpus',
-    }),
-    mem: Type.Number({
-      description: 'memory for each instance, in MB',
-      default: 32,
-      minimum: 0,
-      amount: 'mem',
-    }),
-    gpus: Type.Integer({ description: 'GPUs for each instance', default: 0, minimum: 0 }),
-    port: Type.Array(Type.String(), {
-      description:
-        'name of a port; its number is in the variable PORT_NAME, and for the first one also in PORT',
-      default: [],
-      placeholder: 'NAME',
-    }),
     route: Type.String({
       description: 'route through proxies: a port, or a host name on the shared port',
       default: '',
@@ -83,26 +69,22 @@ const run = command({
       default: '',
       placeholder: 'SIZE',
     }),
-    ...variableSettings('instances'),
+    ...documentSettings,
+  },
+  unknownOptionHint: {
+    ...documentHints,
+    '--timeout': 'A service runs until it is removed. A job has --time-limit.',
   },
   run: ({ options, operands, terminal }) => {
     const [name = '', ...given] = operands
-    const { count, cpus, mem, gpus, port: ports, route, storage } = options
-    const read = serviceField.read({
-      ...commandFields(wordsOf(given), options),
-      ...{ count, cpus, mem, ports },
-      ...(gpus > 0 && { gpus }),
+    const { count, route, storage } = options
+    const document = readOptions(['service', serviceField], options, wordsOf(given), {
+      count,
       ...(route !== '' && { route }),
       ...(storage !== '' && { storage }),
     })
-    if (!read.ok) {
-      const faults = read.error.map(({ path: [field], problem }) =>
-        field === undefined ? `the service ${problem}` : `--${field} ${problem}`,
-      )
-      throw usage(faults.join('\n'))
-    }
     return withCluster(options, async (client) => {
-      const changes = await applyWork(client, { service: { [name]: read.value } })
+      const changes = await applyWork(client, { service: { [name]: document } })
       terminal.out(renderChanges(changes, options.output, terminal))
     })
   },

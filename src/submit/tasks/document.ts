@@ -1,0 +1,169 @@
+/** The options of `service run` and `job run`, as the fields of a document. Pure. */
+import Type from 'typebox'
+import { usage } from '../../base/command-error.ts'
+import { literalPattern } from '../../input/regex.ts'
+import { formatValue } from '../../resources/index.ts'
+import type { Values } from '../../settings/settings.ts'
+import type { Field } from '../../workloads/fields.ts'
+import { type Ports, servicePortOf, tcpPortNames } from '../../workloads/network.ts'
+import { variableFields } from '../variables.ts'
+import { attributesOf, describeTask, isHostVolume, portsOf } from './container.ts'
+import { healthDocument } from './health.ts'
+import { withShortMounts } from './mounts.ts'
+import { taskSettings } from './options.ts'
+import { withImageSignal } from './process.ts'
+
+const { fetch, limit, volume, mount, secret, user, health, kill_grace } = taskSettings
+
+/** The options of a task. Some mean a little less, because the scheduler stores and starts it. */
+export const documentSettings = {
+  ...taskSettings,
+  fetch: like(fetch, { description: `${descriptionOf(fetch)}. Files are not made executable` }),
+  limit: like(limit, {
+    description: 'hard limit for cpus, mem or disk (without an amount: the requested amount)',
+  }),
+  volume: like(volume, {
+    description:
+      "absolute path on the agent's host, and its mount point in the task; :ro for read-only",
+    placeholder: 'DIR:PATH[:ro]',
+  }),
+  mount: like(mount, {
+    description: 'the long form of --volume, as in docker: type=bind, source=, target=, readonly',
+  }),
+  secret: like(secret, {
+    description: 'environment variable with the value of a secret (see "meseta secret")',
+    placeholder: 'K=SECRET',
+  }),
+  user: like(user, {
+    description: "user to run as (default: the team's user, else the scheduler's --user)",
+  }),
+  health: like(health, {
+    description: `${descriptionOf(health)}. PORT is a name from --port or a published port of the task (default: the first)`,
+  }),
+  kill_grace: like(kill_grace, {
+    description: `${descriptionOf(kill_grace)} (default: the agent's)`,
+    default: '',
+  }),
+  port: Type.Array(Type.String(), {
+    description:
+      'name of a port; its number is in the variable PORT_NAME, and for the first one also in PORT',
+    default: [],
+    placeholder: 'NAME',
+  }),
+  login: Type.Array(Type.String(), {
+    description: 'give the tasks a login in their role: actors or framework',
+    default: [],
+    placeholder: 'KIND',
+  }),
+}
+
+function like<Schema extends object>(schema: Schema, keywords: object): Schema {
+  // TypeBox marks a schema with properties that a spread would leave out.
+  return Object.assign(
+    Object.defineProperties({}, Object.getOwnPropertyDescriptors(schema)),
+    keywords,
+  ) as Schema
+}
+
+function descriptionOf(schema: object): string {
+  return (schema as { description: string }).description
+}
+
+const unattended =
+  'Nobody is attached to such a task. To enter one: meseta task exec -it TASK -- sh'
+const noField = 'Services and jobs cannot set this; only "meseta run" can.'
+
+/** Why the other options of `meseta run` are absent. */
+export const documentHints = {
+  '--instances': 'The number of tasks is --count.',
+  '--interactive': unattended,
+  '--tty': unattended,
+  '--ip': 'A task and its replacement may run at the same time, so they cannot have one address.',
+  '--revocable': 'For revocable resources, write a document with class = "spare".',
+  '--plan': 'To see what would happen, write a document and use "meseta apply --plan".',
+  '--cap-drop': noField,
+  '--ulimit': noField,
+}
+
+type Options = Values<typeof documentSettings>
+
+/**
+ * @param words one word is a line for the shell, several are a program and its arguments
+ * @param own the fields that only a service or only a job has
+ * @throws CommandError USAGE
+ */
+export function readOptions<Document>(
+  [kind, field]: readonly ['service' | 'job', Field<Document>],
+  options: Options,
+  words: readonly string[],
+  own: object,
+): Document {
+  if (words.length === 0 && options.image === '') throw usage('the command is missing')
+  const read = field.read({ ...taskFields(withShortMounts(options), words), ...own })
+  if (read.ok) return read.value
+  const subject = ([name]: readonly string[]) =>
+    name === undefined ? `the ${kind}` : `--${(flags[name] ?? name).replaceAll('_', '-')}`
+  throw usage(read.error.map(({ path, problem }) => `${subject(path)} ${problem}`).join('\n'))
+}
+
+/** The options whose fields have other names. */
+const flags: Readonly<Record<string, string>> = {
+  limits: 'limit',
+  volumes: 'volume',
+  ports: 'port',
+  secrets: 'secret',
+  place: 'attribute',
+}
+
+function taskFields(options: Options, words: readonly string[]): object {
+  const { cpus, mem, disk, gpus, net, kill_grace, args } = options
+  const task = describeTask(
+    { ...options, shell: options.shell || (words.length === 1 && !args) },
+    words,
+  )
+  const persistent = options.volume.find((text) => !isHostVolume(text))
+  if (persistent !== undefined)
+    throw usage(
+      `--volume: ${persistent} must be a directory of the host`,
+      'A service gets persistent volumes of its own with --storage.',
+    )
+  if (options.mount.length > 0) throw usage('--mount: only "meseta run" can mount an image')
+  if (task.limits?.pids !== undefined) throw usage('--limit: only "meseta run" can limit pids')
+  const ports = portFields(options)
+  const on = attributesOf(options).map((each) => [each.name, literalPattern(formatValue(each))])
+  return {
+    ...withImageSignal(task),
+    ...variableFields(options),
+    cpus,
+    mem,
+    disk,
+    ports,
+    health: healthDocument(options, (wanted) => portName(ports, wanted)),
+    place: { on: Object.fromEntries(on) },
+    ...(gpus > 0 && { gpus }),
+    ...(net !== '' && { net }),
+    ...(kill_grace !== '' && { kill_grace }),
+  }
+}
+
+/** `--publish 31080:80` becomes the port `tcp-31080-80`. */
+function portFields(options: Options): Ports {
+  const published = portsOf(options).map(({ host, container, protocol = 'tcp' }) => [
+    [protocol, host, container].filter(Boolean).join('-'),
+    { host: host ?? 0, to: container, ...(protocol === 'udp' && { protocol }) },
+  ])
+  return Object.fromEntries([...options.port.map((name) => [name, 0]), ...published])
+}
+
+/** @param wanted a name, a number in the task's own network, or empty for the first port */
+function portName(ports: Ports, wanted: string): string {
+  const name = tcpPortNames(ports).find(
+    (each) =>
+      wanted === '' || wanted === each || Number(wanted) === servicePortOf(ports[each] ?? 0),
+  )
+  if (name !== undefined) return name
+  throw usage(
+    `--health: the task has no port ${wanted}`.trim(),
+    'Example: --port http --health http://localhost:http/ready, or --net bridge -p 80 --health tcp://localhost:80',
+  )
+}
