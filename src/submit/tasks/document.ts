@@ -80,7 +80,7 @@ export const documentHints = {
   '--tty': unattended,
   '--ip': 'A task and its replacement may run at the same time, so they cannot have one address.',
   '--revocable': 'For revocable resources, write a document with class = "spare".',
-  '--plan': 'To see what would happen, write a document and use "meseta apply --plan".',
+  '--plan': 'To see what would happen, write a document and use "meseta plan".',
   '--cap-drop': noField,
   '--ulimit': noField,
 }

@@ -141,10 +141,11 @@ for (const spread of ['host', 'zone']) {
 test('a task goes to an agent that has the features for it and for its sidecars', () => {
   const hostFor = (given: object, role?: string) => {
     const missing_features = ['network', 'images', 'mem']
-    const plain = new RemainingOffer({ ...candidate('plain').offer, missing_features })
+    const root = candidate('root', undefined, 'cpus:2;mem:4096;disk:10')
+    const plain = new RemainingOffer({ ...root.offer, hostname: 'plain', missing_features })
     const request = requestFor(given)
     const features = featuresOf(request.template, role)
-    return placeAll([{ ...request, features }], [plain, candidate('root')])[0].offer.hostname
+    return placeAll([{ ...request, features }], [plain, root])[0].offer.hostname
   }
   const limits = { mem: 64 }
   for (const given of [{ net: 'none' }, { limits }, { sidecar: { log: { image: '/log.tar' } } }])
