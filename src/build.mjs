@@ -23,7 +23,7 @@ import {
 } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import { bundleCommand } from './packages/bundle.mjs'
+import { bundleCommand, includePerl } from './packages/bundle.mjs'
 
 const root = resolve(import.meta.dirname, '..')
 const forDevelopment = process.argv.includes('--development')
@@ -98,6 +98,7 @@ async function bundle() {
       plugins: [
         { name: 'typebox', setup: bundleTypebox },
         { name: 'tests', setup: keepPlaceOfTests },
+        includePerl(root),
       ],
     }),
     // In one file, because each further module would delay every command.

@@ -70,7 +70,7 @@ async function bundle(esbuild, { name, command, hosted = [] }, { root, directory
     supported: { 'dynamic-import': false },
     // They load native code from their folders.
     external: ['classic-level', 'msgpackr-extract'],
-    plugins: command === undefined ? [] : [onlyCommand(command)],
+    plugins: [includePerl(root), ...(command === undefined ? [] : [onlyCommand(command)])],
     legalComments: 'none',
     // Every process reads the whole file and keeps it. Names stay, for stack traces.
     minifyWhitespace: true,
@@ -83,6 +83,18 @@ async function bundle(esbuild, { name, command, hosted = [] }, { root, directory
   const escaped = (letter) => `\\u${letter.charCodeAt(0).toString(16).padStart(4, '0')}`
   writeFileSync(outfile, readFileSync(outfile, 'utf8').replaceAll(/[\x80-\uffff]/g, escaped))
   return Object.keys(metafile.inputs)
+}
+
+/** Puts the programs in Perl into the code, so a running node keeps its own through an upgrade. */
+export function includePerl(root) {
+  const setup = ({ onLoad }) =>
+    onLoad({ filter: /[\\/]base[\\/]perl-programs\.ts$/ }, ({ path }) => ({
+      contents: readFileSync(path, 'utf8').replaceAll(/textOf\('(.+)'\)/g, (_, file) =>
+        JSON.stringify(readFileSync(join(root, file), 'utf8')),
+      ),
+      loader: 'ts',
+    }))
+  return { name: 'perl', setup }
 }
 
 /** Leaves out the other commands that `cli/program.ts` lists. */

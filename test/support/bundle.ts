@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { build } from 'esbuild'
+import { includePerl } from '../../src/packages/bundle.mjs'
 
 const project = resolve(import.meta.dirname, '..', '..')
 
@@ -44,7 +45,10 @@ export async function bundle(
     banner: {
       js: "const require = process.getBuiltinModule('module').createRequire(process.argv[1])",
     },
-    plugins: [{ name: 'sources', setup: ({ onLoad }) => onLoad({ filter: /\.ts$/ }, load) }],
+    plugins: [
+      includePerl(project),
+      { name: 'sources', setup: ({ onLoad }) => onLoad({ filter: /\.ts$/ }, load) },
+    ],
     logLevel: 'error',
   })
 }

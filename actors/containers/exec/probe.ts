@@ -2,6 +2,8 @@
  * Asks a server of a task that has its own network. The server may listen only on loopback there, and
  * the host may have no way to the network.
  */
+
+import { probeProgram } from '../../../src/base/perl-programs.ts'
 import type { Ports } from '../../../src/runtime/index.ts'
 import { namespaceFor } from '../isolators/network.ts'
 import type { ContainerPaths } from '../paths.ts'
@@ -9,19 +11,6 @@ import { isolatorConfig, readPlan } from '../plan.ts'
 import { recordOf } from '../programs.ts'
 import { readText } from '../record.ts'
 import { execInContainer } from './check.ts'
-
-/** Part of every Debian installation, unlike programs for HTTP. */
-const program = `
-use IO::Socket::IP;
-my ($port, $path, @addresses) = @ARGV;
-for my $address (@addresses) {
-  my $server = IO::Socket::IP->new(PeerHost => $address, PeerPort => $port) or next;
-  exit 0 if $path eq '';
-  print $server "GET $path HTTP/1.0\\r\\nHost: localhost:$port\\r\\n\\r\\n";
-  print $1 if (<$server> // '') =~ m{^HTTP/\\S+ (\\d+)};
-  exit 0;
-}
-exit 1;`
 
 export interface Probe {
   readonly port: number
@@ -48,7 +37,16 @@ export async function probe(
   const addresses = ['127.0.0.1', '::1', ...(address === undefined ? [] : [address])]
   const options = {
     command: 'nsenter',
-    args: [`--net=${namespace}`, 'perl', '-e', program, '--', String(port), path, ...addresses],
+    args: [
+      `--net=${namespace}`,
+      'perl',
+      '-e',
+      probeProgram,
+      '--',
+      String(port),
+      path,
+      ...addresses,
+    ],
     ...{ cwd: '/', env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' }, detached: true },
     ...{ record, stdoutPath: `${record}.log` },
   }

@@ -1,6 +1,6 @@
 /**
  * Sessions: commands that run in a container, with input and output for a client. Their streams are
- * files, and a small program (program.ts) monitors each session. So a session survives a restart of
+ * files, and a small program (session.pl) monitors each session. So a session survives a restart of
  * the agent, and ends without the agent's help when the client or the task is gone.
  */
 

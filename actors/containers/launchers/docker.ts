@@ -1,12 +1,13 @@
 /**
  * Containers of type DOCKER. The docker command creates them, so that all of its options are
- * available. A small program next to each container (docker-program.ts) starts and represents it.
+ * available. A small program next to each container (docker.pl) starts and represents it.
  * So the agent can recover, signal and watch them like all others.
  */
 
 import { posix } from 'node:path'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { NetworkInfo } from '../../../protocol/v1/container.ts'
+import { dockerProgram } from '../../../src/base/perl-programs.ts'
 import {
   type Ports,
   ProcessError,
@@ -22,7 +23,6 @@ import { outputOf } from '../programs.ts'
 import { pause, readText } from '../record.ts'
 import type { Program } from '../spawn.ts'
 import { commandOptions, dockerNameOf, persistentPaths } from './docker-options.ts'
-import { dockerProgram } from './docker-program.ts'
 import { sandboxPath } from './oci-config.ts'
 
 const path = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'

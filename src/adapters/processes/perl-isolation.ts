@@ -1,13 +1,8 @@
-/**
- * The part of the launcher in Perl that gives a command its namespaces, mounts and rights. It makes the
- * system calls itself, so root runs no program from among the mounts of a task, and the task's
- * variables are never on a command line, where all users could read them.
- *
- * The launcher gets a list of steps, each a name and a fixed number of words (`stepsOf`).
- */
+/** The command lines of the launcher in Perl and of late-mount.pl, and the steps for isolation.pl. */
 import { existsSync } from 'node:fs'
 import { posix } from 'node:path'
 import { LinuxCapability } from '../../../protocol/v1/container.ts'
+import { isolationProgram, lateMountProgram, launcherProgram } from '../../base/perl-programs.ts'
 import type { SpawnOptions } from '../../runtime/ports.ts'
 import { rlimitNames } from '../../runtime/rlimits.ts'
 
@@ -17,10 +12,18 @@ const systemCalls: Partial<Record<string, readonly number[]>> = {
   arm64: [40, 97, 268, 167, 90, 91, 261],
 }
 
+const execve: Partial<Record<string, number>> = { x64: 59, arm64: 221 }
+
 export const systemPerl = '/usr/bin/perl'
 
 /** Elsewhere the programs of util-linux do it (namespaces.ts). */
 export const isolatesInPerl = process.platform === 'linux' && process.arch in systemCalls
+
+/** @param cgroups folders of control groups that it may use */
+export function launcherCommand(perl: string, cgroups: readonly string[]): [string, ...string[]] {
+  const numbers = [(systemCalls[process.arch] ?? []).join(), String(execve[process.arch] ?? 0)]
+  return [perl, '-e', isolationProgram + launcherProgram, '--', ...numbers, ...cgroups]
+}
 
 /** Without the first, `UNKNOWN`, they are in the order of their numbers. */
 const capabilityNames: readonly string[] = LinuxCapability.enum.slice(1)
@@ -65,124 +68,6 @@ export function stepsOf({ namespaces, mounts, reachable, rights = {} }: SpawnOpt
   return steps.flat().map(String)
 }
 
-export const perlIsolation = String.raw`
-my ($mount, $unshare, $setns, $prctl, $capget, $capset, $prlimit) = (${systemCalls[process.arch] ?? ''});
-my ($bind, $recursive, $remount, $slave) = (0x1000, 0x4000, 0x20, 0x80000);
-my %mountFlags = (nosuid => 2, nodev => 4, noexec => 8, nosymfollow => 0x100, noatime => 0x400, nodiratime => 0x800);
-my ($pathOnly, $kept, $workPath, $workInode, $self, $work, @sources) = 010000000 | $closeOnExec;
-
-# Copies its arguments, because Perl passes no constant text to the kernel.
-sub call { my ($number, @arguments) = @_; return syscall($number, @arguments) >= 0 }
-
-sub give_up {
-  my ($what, $status) = @_;
-  print STDERR "cannot $what: $!\n";
-  POSIX::_exit($status // 126);
-}
-
-# All mounts at a place and below it. It runs in /proc/self. The kernel writes blanks in their paths as \040.
-sub make_read_only {
-  my $place = POSIX::open($_[0], $pathOnly) // return;
-  my $top = readlink("fd/$place") // return;
-  open my $mounts, '<', 'mountinfo' or return;
-  for (my @lines = <$mounts>) {
-    my ($path, $options) = (split / /)[4, 5];
-    $path =~ s/\\([0-7]{3})/chr oct $1/ge;
-    next if index("$path/", "$top/") != 0;
-    my $flags = $remount | $bind | 1;
-    $flags |= $mountFlags{$_} // 0 for split /,/, $options;
-    call($mount, 0, $path, 0, $flags, 0) or return;
-  }
-  return 1;
-}
-
-# Each takes its words from the list.
-my %steps = (
-  join => sub {
-    my $path = shift @{ $_[0] };
-    my $namespace = POSIX::open($path, O_RDONLY | $closeOnExec);
-    $namespace and call($setns, 0 + $namespace, 0) or give_up("join $path", 1);
-  },
-  # The kernel removes the mounts with the last process, whatever is killed.
-  separate => sub {
-    call($unshare, 0x20000) and call($mount, 0, '/', 0, $recursive | $slave, 0) or give_up('have mounts of its own');
-  },
-  find => sub {
-    my $path = shift @{ $_[0] };
-    push @sources, POSIX::open($path, $pathOnly) // give_up("mount $path");
-  },
-  # In a namespace that a task controls, the same path could lead to a directory that only root can reach.
-  enter => sub {
-    chdir $workPath or give_up("enter $workPath");
-    $! = ENOENT, give_up("enter $workPath") if $workInode ne join ' ', (stat '.')[0, 1];
-    !@sources or opendir($self, '/proc/self') && opendir($work, '.') or give_up('open /proc');
-  },
-  bind => sub {
-    my ($target, $mode) = splice @{ $_[0] }, 0, 2;
-    chdir $self and call($mount, 'fd/' . (0 + shift @sources), $target, 0, $bind | $recursive, 0)
-      and ($mode eq 'rw' || make_read_only($target)) and chdir $work or give_up("mount at $target");
-  },
-  # The working directory stays in the directory that the new one covers.
-  show => sub {
-    my ($parent, $names) = splice @{ $_[0] }, 0, 2;
-    chdir $parent or return;
-    call($mount, 'tmpfs', $parent, 'tmpfs', 14, 'mode=755,size=4k') or give_up("mount at $parent");
-    for my $name (grep { -d } split m{/}, $names) {
-      mkdir "$parent/$name" and call($mount, $name, "$parent/$name", 0, $bind | $recursive, 0)
-        or give_up("mount $parent/$name");
-    }
-  },
-  limit => sub {
-    my ($name, $number, @values) = splice @{ $_[0] }, 0, 4;
-    call($prlimit, 0, 0 + $number, pack('Q2', map { $_ eq '' ? ~0 : $_ } @values), 0)
-      or give_up("set the limit $name", 1);
-  },
-  bound => sub {
-    my $mask = 0 + shift @{ $_[0] };
-    for my $bit (grep { !($mask >> $_ & 1) } 0 .. 63) {
-      my $has = syscall $prctl, 23, $bit, 0, 0, 0;
-      last if $has < 0;
-      !$has or call($prctl, 24, $bit, 0, 0, 0) or give_up('drop capabilities', 1);
-    }
-  },
-  # Through the change of the user, after which grant() completes it.
-  keep => sub {
-    $kept = 0 + shift @{ $_[0] };
-    call($prctl, 8, 1, 0, 0, 0) or give_up('keep capabilities', 1);
-  },
-  freeze => sub { call($prctl, 38, 1, 0, 0, 0) or give_up('forbid new privileges', 1) },
-  umask => sub { umask shift @{ $_[0] } },
-);
-
-sub isolate {
-  ($workPath, my @words) = @_;
-  $workInode = join ' ', (stat '.')[0, 1];
-  $steps{ shift @words }->(\@words) while @words;
-}
-
-sub grant {
-  return if !defined $kept;
-  my ($header, $sets) = (pack('Li', 0x20080522, 0), "\0" x 24);
-  syscall($capget, $header, $sets) >= 0 or give_up('read capabilities', 1);
-  my @own = unpack 'L6', $sets;
-  my @wanted = ($kept & 0xffffffff, $kept >> 32);
-  # Effective, permitted and inheritable, for each half. Root keeps what it has.
-  my @sets = map { $> == 0 ? (@own[3 * $_, 3 * $_ + 1], $wanted[$_]) : ($wanted[$_]) x 3 } 0, 1;
-  call($capset, $header, pack 'L6', @sets) or give_up('get capabilities', 1);
-  call($prctl, 47, 2, $_, 0, 0) or give_up('get capabilities', 1) for grep { $kept >> $_ & 1 } 0 .. 63;
-}
-`
-
-/** Takes the file before it enters the namespace, where a task may have put links on the way to it. */
-const lateMount = String.raw`
-my ($setns, $pid, $source, $target, $nothing) = (0 + shift, @ARGV, '');
-my $tree = syscall 428, -100, $source, 1;
-$tree >= 0 and open my $namespace, '<', "/proc/$pid/ns/mnt" or die "$!\n";
-die "it shares the mounts of the host\n" if (stat $namespace)[1] == (stat '/proc/self/ns/mnt')[1];
-my $readOnly = pack 'Q4', 1, 0, 0, 0;
-syscall 442, $tree, $nothing, 0x1000, $readOnly, length $readOnly;
-syscall($setns, fileno $namespace, 0) == 0 and syscall(429, $tree, $nothing, -100, $target, 0x14) == 0 or die "$!\n";`
-
 /** The command that mounts a file of the host read-only for a running process. */
 export function lateMountCommand(pid: number, source: string, target: string) {
   const [, , setns] = systemCalls[process.arch] ?? []
@@ -196,7 +81,7 @@ export function lateMountCommand(pid: number, source: string, target: string) {
     }
   return {
     command: systemPerl,
-    args: ['-e', lateMount, String(setns), String(pid), source, target],
+    args: ['-e', lateMountProgram, String(setns), String(pid), source, target],
     ...place,
   }
 }

@@ -17,8 +17,7 @@ import {
 import { clearGroup, groupFolders } from './cgroups.ts'
 import { Launcher } from './launcher.ts'
 import { copyOutput, removePipes } from './output-pipes.ts'
-import { systemPerl } from './perl-isolation.ts'
-import { perlProgram } from './perl-program.ts'
+import { launcherCommand, systemPerl } from './perl-isolation.ts'
 import { readProcName } from './proc-stat.ts'
 import { hasProc, isRunning, readProcess, someRunningInGroup } from './process-table.ts'
 import { Reaper } from './reaper.ts'
@@ -89,7 +88,7 @@ export function systemProcesses(options: SystemProcessesOptions): SystemProcesse
   const { cgroups = groupFolders() } = options
   const plain = new Launcher([process.execPath, ...nodeOptions, nodeProgram, ...cgroups], watcher)
   const launcher =
-    perl === '' ? plain : new Launcher([perl, '-e', perlProgram, '--', ...cgroups], watcher, plain)
+    perl === '' ? plain : new Launcher(launcherCommand(perl, cgroups), watcher, plain)
 
   function startSome(): void {
     const end = clock.monotonic() + sliceMs

@@ -1,6 +1,6 @@
 /** Runs commands with an open standard input or a terminal, which a task can ask for. */
 import type { ContainerInfo } from '../../../protocol/v1/container.ts'
-import { sessionProgram } from './program.ts'
+import { sessionProgram } from '../../base/perl-programs.ts'
 
 export interface WindowSize {
   readonly rows: number

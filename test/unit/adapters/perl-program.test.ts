@@ -1,14 +1,24 @@
 /** The launcher's program in Perl, by Perl's own eyes. */
 import { spawnSync } from 'node:child_process'
-import { perlProgram } from '../../../src/adapters/processes/perl-program.ts'
+import { isolationProgram, launcherProgram } from '../../../src/base/perl-programs.ts'
+import { pipeSuffixes, suffixes } from '../../../src/runtime/process-record.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('launcher in Perl')
 const withPerl = spawnSync('perl', ['-e', '']).error === undefined ? test : test.skip
 
-withPerl('the program compiles without a warning', () => {
-  const { stderr } = spawnSync('perl', ['-wc', '-e', perlProgram], { encoding: 'utf8' })
+withPerl('its two parts compile together without a warning', () => {
+  const { stderr } = spawnSync('perl', ['-wc', '-e', isolationProgram + launcherProgram], {
+    encoding: 'utf8',
+  })
   assert.is(stderr, '-e syntax OK\n')
+})
+
+test('it names the files of a record as their readers do', () => {
+  for (const suffix of [suffixes.shim, suffixes.pid, suffixes.exit, pipeSuffixes.directory])
+    assert.ok(launcherProgram.includes(`"$record${suffix}"`), suffix)
+  for (const suffix of [pipeSuffixes.stdoutPath, pipeSuffixes.stderrPath])
+    assert.ok(launcherProgram.includes(`'${suffix}'`), suffix)
 })
 
 /** A full pipe blocks a write until the reader wakes up, and alarms interrupt it in the meantime. */
@@ -26,7 +36,7 @@ print "$alarms alarms, $written bytes\n";
 `
 
 withPerl('a signal does not prevent that a limit is set', () => {
-  const set = /^sub set \{.*?^\}/ms.exec(perlProgram)?.[0] ?? ''
+  const set = /^sub set \{.*?^\}/ms.exec(launcherProgram)?.[0] ?? ''
   const program = `use strict; use POSIX (); use Fcntl; use Errno 'EINTR'; use Time::HiRes; ${set} ${interruptedWrite}`
   const { stdout, stderr } = spawnSync('perl', ['-e', program], { encoding: 'utf8' })
   assert.is(stdout, '3 alarms, 5 bytes\n', stderr)

@@ -1,11 +1,8 @@
-/**
- * Starts a container that docker has created, and lives as long as it does, for `perl -e`. It
- * passes on the container's output, its exit status, and requests to end it. It uses the daemon's
- * socket, and reconnects after a restart of the daemon. Arguments: the socket, the container, and a
- * folder. In that folder `state` contains docker's description of the container, at its start and
- * at its end, and `problem` says why it does not run.
- */
-export const dockerProgram = String.raw`
+# Starts a container that docker has created, and lives as long as it does. It
+# passes on the container's output, its exit status, and requests to end it. It uses the daemon's
+# socket, and reconnects after a restart of the daemon. Arguments: the socket, the container, and a
+# folder. In that folder `state` contains docker's description of the container, at its start and
+# at its end, and `problem` says why it does not run.
 use strict;
 use POSIX ();
 use Socket;
@@ -97,4 +94,3 @@ for (;;) {
   exit 137 if defined $status && $status == 404;
   select undef, undef, undef, 0.2;
 }
-`

@@ -1,25 +1,15 @@
-/**
- * The launcher in Perl, for `perl -e` (see `launcher.ts` for its requests and answers). Its
- * arguments are folders of control groups that it may use. In the first one that works, each
- * command gets a group of its own, which none of its processes can leave. A test checks the program
- * with `perl -c`.
- *
- * A command needs one fork and one exec. Moving a process into a group blocks every fork and exit on
- * the machine for a millisecond. So in version 2 it is created in its group, and in version 1 its only
- * thread moves itself, which needs no such lock. This one process copies the output of all commands,
- * through pipes as output-pipes.ts describes them.
- *
- * After a fork, each page of memory that parent or child touches costs a page fault, and these cost
- * more than the system calls. So commands that arrive together are first all prepared, then forked
- * one right after the other, and a child computes nothing that its parent can compute for it.
- */
-import { pipeSuffixes, suffixes } from '../../runtime/process-record.ts'
-import { perlIsolation } from './perl-isolation.ts'
-
-/** The number of execve(2), by the name of the architecture in Node. */
-const execve: Partial<Record<string, number>> = { x64: 59, arm64: 221 }
-
-export const perlProgram = String.raw`
+# The launcher (see launcher.ts for its requests and answers). It runs with isolation.pl before it.
+# Its arguments are the number of execve(2), or 0, and folders of control groups that it may use. In
+# the first one that works, each command gets a group of its own, which none of its processes can leave.
+#
+# A command needs one fork and one exec. Moving a process into a group blocks every fork and exit on
+# the machine for a millisecond. So in version 2 it is created in its group, and in version 1 its only
+# thread moves itself, which needs no such lock. This one process copies the output of all commands,
+# through pipes as output-pipes.ts describes them.
+#
+# After a fork, each page of memory that parent or child touches costs a page fault, and these cost
+# more than the system calls. So commands that arrive together are first all prepared, then forked
+# one right after the other, and a child computes nothing that its parent can compute for it.
 use strict;
 use POSIX ();
 use Fcntl;
@@ -29,7 +19,8 @@ chdir '/';
 my ($input, $output, $owned, %running, @full) = ('', '', 1);
 my ($cloneIntoCgroup, $clone3) = (1 << 33, 435);
 my $clones = eval { pack 'Q', $cloneIntoCgroup };
-my $execve = length pack('p', '') == 8 ? ${execve[process.arch] ?? 0} : 0;
+my $execve = 0 + shift;
+$execve = 0 if length pack('p', '') != 8;
 my ($closeOnExec, $duplicate) = (02000000, 1030);
 my $batchMax = 32;
 my $nothing = POSIX::open('/dev/null', O_RDONLY | $closeOnExec) // die;
@@ -100,7 +91,7 @@ sub close_pipes {
     vec($pipes, $pipe, 1) = 0;
     POSIX::close($_) for $pipe, delete $files{$pipe};
   }
-  rmdir "$record${pipeSuffixes.directory}" if $isPiped;
+  rmdir "$record.pipes" if $isPiped;
 }
 
 # ---- control groups
@@ -173,10 +164,9 @@ sub clear {
   return;
 }
 
-# ---- namespaces and rights
-${perlIsolation}
 # ---- commands
 
+# The names of a record's files are those of src/runtime/process-record.ts.
 sub begin_all {
   my %records;
   my @commands = map { prepare(\%records, split /\0/, $_, -1) } @_;
@@ -198,7 +188,7 @@ sub prepare {
   my @arguments = splice @variables, 0, $count;
   my $command = {
     id => $id, directory => $directory, record => $record, user => $user, pid => 0, outputs => [], made => [], steps => \@steps,
-    claimPath => "$record${suffixes.shim}", pidPath => "$record${suffixes.pid}",
+    claimPath => "$record.shim", pidPath => "$record.pid",
     arguments => \@arguments, argv => pack('p*', @arguments, undef),
     variables => \@variables, envp => pack('p*', @variables, undef),
   };
@@ -208,9 +198,9 @@ sub prepare {
     $! = EEXIST;
     return refuse($command, "cannot claim $$command{claimPath}");
   }
-  $isPiped &&= mkdir("$record${pipeSuffixes.directory}", 0700) || $! == EEXIST;
+  $isPiped &&= mkdir("$record.pipes", 0700) || $! == EEXIST;
   $$command{isPiped} = $isPiped;
-  for ([$stdout, '${pipeSuffixes.stdoutPath}'], [$stderr, '${pipeSuffixes.stderrPath}']) {
+  for ([$stdout, '.pipes/stdout'], [$stderr, '.pipes/stderr']) {
     my ($path, $suffix) = @$_;
     my $output = open_output($path, $isPiped ? "$record$suffix" : undef, $user)
       or return refuse($command, "cannot open output $path");
@@ -332,7 +322,7 @@ sub ended {
   close_pipes($record, $isPiped, @outputs);
   my $signal = $status & 127;
   my $code = $signal ? 128 + $signal : $status >> 8;
-  if (open my $file, '>', "$record${suffixes.exit}") { print $file "$code\n" }
+  if (open my $file, '>', "$record.exit") { print $file "$code\n" }
   answer($id, 'ended', $code);
 }
 
@@ -382,4 +372,3 @@ while ($owned || %running || @full) {
   @full = grep { !clear($_) } @full if @full;
 }
 rmdir $groups if defined $groups;
-`

@@ -1,20 +1,11 @@
-/**
- * A Perl program that runs a command and holds its standard streams. Node cannot open terminals, and
- * would take 40 MB for each command.
- *
- * Its arguments are the directory of the streams (streams.ts), its owner, the size of the terminal
- * (`24x80`, or empty for pipes), whether the command is a container runtime (`1` or empty), the size
- * at which output files are rotated (0: never), and the command. The owner is a process, with which
- * the command ends. The command of a task has none: then output goes to the task's own files.
- * SIGCONT says that there is new input, and that the client is still there.
- */
-import { segmentBytes, segmentsMax } from './streams.ts'
-
-/** A command whose client is silent for this long gets SIGTERM, and then SIGKILL. */
-const idleTimeoutSeconds = 20
-const graceSeconds = 3
-
-export const sessionProgram = String.raw`
+# Runs a command and holds its standard streams. Node cannot open terminals, and
+# would take 40 MB for each command.
+#
+# Its arguments are the directory of the streams (streams.ts), its owner, the size of the terminal
+# (`24x80`, or empty for pipes), whether the command is a container runtime (`1` or empty), the size
+# at which output files are rotated (0: never), and the command. The owner is a process, with which
+# the command ends. The command of a task has none: then output goes to the task's own files.
+# SIGCONT says that there is new input, and that the client is still there.
 use strict;
 use POSIX ();
 use Fcntl;
@@ -22,6 +13,10 @@ use Errno qw(EAGAIN EINTR ENOENT ESRCH);
 $0 = 'meseta-session';
 my ($directory, $owner, $size, $isRuntime, $limit, @command) = @ARGV;
 my ($input, $closing, $status, $ending, $master, $stdin, $inner, @streams) = ('');
+# As in streams.ts.
+my ($segmentBytes, $segmentsMax) = (1_000_000, 4);
+# A command whose client is silent for this long gets SIGTERM, and then SIGKILL.
+my ($idleTimeoutSeconds, $graceSeconds) = (20, 3);
 
 my $tick = POSIX::sysconf(POSIX::_SC_CLK_TCK());
 sub now { return (POSIX::times())[0] / $tick }
@@ -107,7 +102,7 @@ my (%known, @known);
 
 # The first letter of a file is its kind.
 sub take {
-  return if length $input > 1 << 20 or !opendir my $files, $directory;
+  return if length $input > 1 << 20 or !opendir(my $files, $directory);
   for my $name (sort grep { /^stdin\./ } readdir $files) {
     sysopen my $file, "$directory/$name", O_RDONLY or next;
     my $data = do { local $/; <$file> } // '';
@@ -142,7 +137,7 @@ sub feed {
 
 sub has_room {
   my ($stream) = @_;
-  my $oldest = int(($stream->{written} // 0) / ${segmentBytes}) - ${segmentsMax} + 1;
+  my $oldest = int(($stream->{written} // 0) / $segmentBytes) - $segmentsMax + 1;
   return $owner eq '' || $oldest < 0 || !-e "$directory/$stream->{name}.$oldest";
 }
 
@@ -170,8 +165,8 @@ sub pass {
   }
   while (length $data) {
     my $written = $stream->{written} // 0;
-    my $part = substr $data, 0, ${segmentBytes} - $written % ${segmentBytes}, '';
-    my $name = "$directory/$stream->{name}." . int $written / ${segmentBytes};
+    my $part = substr $data, 0, $segmentBytes - $written % $segmentBytes, '';
+    my $name = "$directory/$stream->{name}." . int $written / $segmentBytes;
     sysopen my $file, $name, O_WRONLY | O_CREAT | O_APPEND, 0644 or return 0;
     syswrite $file, $part;
     $stream->{written} = $written + length $part;
@@ -192,11 +187,11 @@ while (1) {
   resize_inner($child) if defined $inner;
   $status //= $? if waitpid($child, POSIX::WNOHANG()) == $child;
   if ($owner ne '') {
-    my $left = now() - $seen > ${idleTimeoutSeconds} || !kill(0, $owner) && $! == ESRCH;
+    my $left = now() - $seen > $idleTimeoutSeconds || !kill(0, $owner) && $! == ESRCH;
     last if defined $status && $left;
     end() if $left && !defined $ending;
   }
-  kill 'KILL', -$child if !defined $status && defined $ending && now() - $ending > ${graceSeconds};
+  kill 'KILL', -$child if !defined $status && defined $ending && now() - $ending > $graceSeconds;
   my ($readable, $writable) = ('', '');
   my @free = grep { has_room($_) } @streams;
   vec($readable, fileno $_, 1) = 1 for $woken, map { $_->{from} } @free;
@@ -213,4 +208,3 @@ while (1) {
   @streams = grep { !$over{$_} } @streams;
 }
 exit($status & 127 ? 128 + ($status & 127) : $status >> 8);
-`
