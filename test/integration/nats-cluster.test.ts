@@ -1,8 +1,8 @@
 /** What holds across the routes of a broker cluster, on three real servers. */
 
 import { natsTransport } from '../../src/adapters/nats/nats.ts'
-import { type NatsCluster, startNatsCluster } from '../../src/adapters/nats/nats-cluster.ts'
 import type { Connection, ConnectionStatus } from '../../src/runtime/ports.ts'
+import { type NatsCluster, startNatsCluster } from '../support/nats-cluster.ts'
 import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'
 

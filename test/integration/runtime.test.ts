@@ -4,7 +4,6 @@ import { fileURLToPath } from 'node:url'
 import { connect } from 'nats'
 import { systemPorts } from '../../src/adapters/index.ts'
 import { natsTransport } from '../../src/adapters/nats/nats.ts'
-import { startNatsCluster } from '../../src/adapters/nats/nats-cluster.ts'
 import { startNatsServer } from '../../src/adapters/nats/nats-server.ts'
 import {
   type Context,
@@ -18,6 +17,7 @@ import {
 } from '../../src/runtime/index.ts'
 import { Bytes, Echo, journal, Note, worker } from '../support/actors.ts'
 import { natsServerFor } from '../support/nats.ts'
+import { startNatsCluster } from '../support/nats-cluster.ts'
 import { programArgs } from '../support/program.ts'
 import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'

@@ -1,5 +1,5 @@
 /**
- * Starts a nats-server on loopback, for tests and for `meseta up` without a broker of its own. The server
+ * Starts a nats-server on loopback, for tests and benchmarks. The server
  * ends when this process exits. On Linux the kernel also kills it if this process dies (`setpriv`).
  */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
@@ -59,6 +59,9 @@ export class NatsServerError extends Error {
   }
 }
 
+export const noNatsServer =
+  'there is no nats-server: install it (Debian: apt-get install nats-server), or set NATS_SERVER_BIN to its path'
+
 const startTimeoutMs = 10_000
 const stopTimeoutMs = 5_000
 const loopback = '127.0.0.1'
@@ -87,16 +90,13 @@ export function findNatsServer(): string | undefined {
  */
 export async function startNatsServer(options: NatsServerOptions = {}): Promise<NatsServer> {
   const binary = options.binary ?? findNatsServer()
-  if (!binary) {
-    throw new NatsServerError(
-      'NOT_FOUND',
-      'there is no nats-server: install it (Debian: apt-get install nats-server), or set NATS_SERVER_BIN to its path',
-    )
-  }
+  if (!binary) throw new NatsServerError('NOT_FOUND', noNatsServer)
   const directory = mkdtempSync(join(options.directory ?? tmpdir(), 'meseta-nats-'))
   const config = join(directory, 'nats-server.conf')
   writeFileSync(config, configuration(options))
-  const child = spawnBound(binary, ['-c', config])
+  const [program = '', ...args] = [...endingWithUs(), binary, '-c', config]
+  // A session of its own, so that Ctrl-C in the terminal does not end it before its clients.
+  const child = spawn(program, args, { stdio: ['ignore', 'ignore', 'pipe'], detached: true })
   const log = new Log(child)
   const endWithUs = () => child.kill('SIGKILL')
   process.on('exit', endWithUs)
@@ -151,7 +151,7 @@ export async function startNatsServer(options: NatsServerOptions = {}): Promise<
   }
 }
 
-function configuration(options: NatsServerOptions): string {
+export function configuration(options: NatsServerOptions): string {
   const { host = loopback, port = anyPort, maxPayload, routes, config } = options
   const lines = [`listen: "${host}:${port}"`]
   if (maxPayload !== undefined) lines.push(`max_payload: ${maxPayload}`)
@@ -164,18 +164,26 @@ function configuration(options: NatsServerOptions): string {
   return `${lines.join('\n')}\n`
 }
 
-/** Spawns a program that the kernel kills if this process dies. */
-function spawnBound(binary: string, args: readonly string[]): ChildProcess {
-  const binding = ['--pdeathsig', 'KILL']
-  const bindable = spawnSync('setpriv', [...binding, 'true'], { stdio: 'ignore' }).status === 0
-  const [command, all] = bindable ? ['setpriv', [...binding, binary, ...args]] : [binary, [...args]]
-  // A session of its own, so that Ctrl-C in the terminal does not end it before its clients.
-  return spawn(command, all, { stdio: ['ignore', 'ignore', 'pipe'], detached: true })
+/** What stands before a command so that the kernel kills it if this process dies. Empty without `setpriv`. */
+export function endingWithUs(): string[] {
+  const option = '--pdeathsig=KILL'
+  const works = spawnSync('setpriv', [option, 'true'], { stdio: 'ignore' }).status === 0
+  return works ? ['setpriv', option] : []
 }
 
-interface Ports {
+export interface ServerPorts {
   readonly client: number
   readonly route: number | undefined
+}
+
+/** The ports that a server has chosen, once its log says that clients (and routes) can connect. */
+export function portsIn(log: string, withRoutes: boolean): ServerPorts | undefined {
+  const [client, route] = ['client', 'route'].map((kind) => {
+    const found = new RegExp(`Listening for ${kind} connections on \\S+:(\\d+)\\n`).exec(log)
+    return found ? Number(found[1]) : undefined
+  })
+  const isReady = log.includes('Server is ready') && (!withRoutes || route !== undefined)
+  return isReady && client !== undefined ? { client, route } : undefined
 }
 
 /** The server's log, which contains the ports that it chose. */
@@ -197,18 +205,16 @@ class Log {
     withRoutes: boolean,
     exited: Promise<unknown>,
     timeoutMs: number,
-  ): Promise<Ports | undefined> {
+  ): Promise<ServerPorts | undefined> {
     return new Promise((resolve) => {
-      const settle = (ports: Ports | undefined) => {
+      const settle = (ports: ServerPorts | undefined) => {
         clearTimeout(timer)
         this.#child.stderr?.off('data', look)
         resolve(ports)
       }
       const look = () => {
-        if (!this.text.includes('Server is ready')) return
-        const [client, route] = [this.#port('client'), this.#port('route')]
-        if (client === undefined) settle(undefined)
-        else if (!withRoutes || route !== undefined) settle({ client, route })
+        const ports = portsIn(this.text, withRoutes)
+        if (ports !== undefined) settle(ports)
       }
       const timer = setTimeout(() => settle(undefined), timeoutMs)
       this.#child.stderr?.on('data', look)
@@ -232,11 +238,6 @@ class Log {
       stderr?.on('data', look)
       void exited.then(settle)
     })
-  }
-
-  #port(kind: 'client' | 'route'): number | undefined {
-    const found = new RegExp(`Listening for ${kind} connections on \\S+:(\\d+)\\n`).exec(this.text)
-    return found ? Number(found[1]) : undefined
   }
 }
 

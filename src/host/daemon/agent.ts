@@ -2,7 +2,7 @@
 import type { ServerList } from '../../../protocol/servers.ts'
 import type { Log } from '../../runtime/ports.ts'
 import { type Address, agentName, brokerUrl } from '../../security/servers/server.ts'
-import { SupervisedChild } from './child.ts'
+import { SupervisedChild } from '../processes/child.ts'
 import type { Host, HostFile } from './host.ts'
 import { nodeCommand } from './programs.ts'
 import { listOf } from './requests.ts'

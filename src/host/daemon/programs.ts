@@ -4,7 +4,7 @@ import { chmodSync, lchownSync, mkdirSync, readdirSync, statSync } from 'node:fs
 import { dirname, join } from 'node:path'
 import { readConfiguration, settingIn } from '../../security/broker/configuration.ts'
 import { serverUser } from '../../security/servers/server.ts'
-import { ownCommand } from './child.ts'
+import { type NodeArguments, startCommandLine } from '../processes/command-lines.ts'
 import { type Host, isRoot } from './host.ts'
 
 export interface User {
@@ -47,12 +47,9 @@ export function asUser(user: User | undefined): string[] {
   return [...ids, '--no-new-privs', ...capabilities]
 }
 
-export interface NodeCommand {
-  readonly module: string
-  readonly name: string
+export interface NodeCommand extends NodeArguments {
   readonly natsUrl: string
   readonly credentials: string
-  readonly flags: readonly string[]
   /** Settings of the module that the configuration file may override. */
   readonly defaults?: Readonly<Record<string, string>>
 }
@@ -62,12 +59,12 @@ export function nodeCommand(host: Host, node: NodeCommand): string[] {
   const unset = Object.entries(defaults)
     .filter(([key]) => configured(host, module, key) === undefined)
     .map(([key, value]) => `--${key.replaceAll('_', '-')}=${value}`)
-  return ownCommand([
-    // Named, so that a node that cannot read the file fails instead of running without its rules.
-    ...['start', `--config=${host.config}`, `--name=${name}`, `--cluster=${host.file?.cluster}`],
-    ...[`--nats=${natsUrl}`, `--nats-credentials=${credentials}`],
-    ...[module, ...flags, ...unset],
-  ])
+  // Named, so that a node that cannot read the file fails instead of running without its rules.
+  const config = `--config=${host.config}`
+  return startCommandLine(
+    { cluster: `${host.file?.cluster}`, natsUrl, credentials, flags: [config] },
+    { module, name, flags: [...flags, ...unset] },
+  )
 }
 
 /** The operator's value for an option of a module, if there is one. */

@@ -9,6 +9,7 @@ import { withCluster } from '../../cluster/connection.ts'
 import { installedFile } from '../../installed.ts'
 import type { Log } from '../../runtime/ports.ts'
 import { issuerOf } from '../../security/broker/accounts.ts'
+import { httpCredentialsFile } from '../../security/http/token-file.ts'
 import { keysOf, writeBrokerFiles } from '../../security/servers/broker-files.ts'
 import {
   clientPort,
@@ -19,15 +20,14 @@ import {
 } from '../../security/servers/server.ts'
 import {
   certificateOf,
-  httpCredentialsFile,
   parseShared,
   type SharedAuthority,
   untaggedMembers,
   writeFiles,
 } from '../../security/servers/shared-authority.ts'
+import { Broker } from '../processes/broker.ts'
+import { SupervisedChild } from '../processes/child.ts'
 import { serverListOf } from './admission.ts'
-import { Broker } from './broker.ts'
-import { SupervisedChild } from './child.ts'
 import type { Host, ServerFile } from './host.ts'
 import { type Copy, Listener } from './listener.ts'
 import { healthOf, joinLogs, replicatedParts } from './membership.ts'
@@ -91,7 +91,15 @@ export class RunningServer implements Service, Copy {
     this.shared = host.shared
     this.list = serverListOf(this.shared)
     const onChange = (line: string) => log.write('warn', line)
-    this.#broker = new Broker(this.#path('broker'), this.#user, onChange)
+    this.#broker = new Broker({
+      name: 'nats-server',
+      configPath: this.#path('broker', 'nats.conf'),
+      // The kernel ends it if this process dies.
+      wrapper: ['setpriv', ...asUser(this.#user), '--pdeathsig=KILL'],
+      isPersistent: true,
+      onChange,
+      onOutput: (text) => process.stderr.write(text),
+    })
     this.#nodes = (['authority', 'master', 'scheduler', 'gateway'] as const).map(
       (part) =>
         new SupervisedChild({

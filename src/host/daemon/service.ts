@@ -1,6 +1,6 @@
 /** What `meseta daemon` runs: the server of a host, or its agent. */
 import { setTimeout as pause } from 'node:timers/promises'
-import type { SupervisedChild } from './child.ts'
+import type { SupervisedChild } from '../processes/child.ts'
 
 export interface Service {
   /** What it is not ready for yet; undefined if it is ready. */

@@ -1,94 +1,116 @@
 /**
  * The brokers of `meseta up`: one nats-server on loopback, or several joined by routes. One that
- * dies is restarted on its ports, with back-off, while clients switch to another.
+ * dies is restarted on its ports, while clients switch to another.
  */
-import { type NatsCluster, startNatsCluster } from '../../adapters/nats/nats-cluster.ts'
-import { type NatsServer, NatsServerError } from '../../adapters/nats/nats-server.ts'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import {
+  configuration,
+  endingWithUs,
+  findNatsServer,
+  noNatsServer,
+  portsIn,
+  type ServerPorts,
+} from '../../adapters/nats/nats-server.ts'
+import { CommandError } from '../../base/command-error.ts'
+import { Broker } from '../processes/broker.ts'
+import type { SupervisedChild } from '../processes/child.ts'
 
 export interface BrokersOptions {
   readonly count: number
   /** Port of the first broker, or another if that is in use. 0: any. */
   readonly port: number
+  /** The work directory of the cluster. */
+  readonly directory: string
   /** Additional lines for their configuration. */
   readonly config?: string
-  /** Called at each end and before each restart. */
+  /** Called at each unexpected end. */
   readonly onChange: (line: string) => void
 }
 
-const backoffMinMs = 200
-const backoffMaxMs = 5000
 /** Answers to operators are not split, so the limit must fit the tasks of a busy day. */
 const maxPayload = 8 * 1024 * 1024
 
 export class Brokers {
-  /** Addresses of all brokers, separated by commas. */
-  readonly url: string
-  readonly #cluster: NatsCluster
-  readonly #onChange: (line: string) => void
-  /** The brokers that are restarting. */
-  readonly #down = new Set<number>()
-  #stopped = false
+  readonly #options: BrokersOptions
+  readonly #children: SupervisedChild[] = []
+  /** By name, of those that have started. */
+  readonly #ports = new Map<string, ServerPorts>()
 
-  private constructor(cluster: NatsCluster, onChange: (line: string) => void) {
-    this.#cluster = cluster
-    this.#onChange = onChange
-    this.url = cluster.urls.join(',')
-    for (const [index, server] of cluster.servers.entries()) void this.#watch(index, server)
+  private constructor(options: BrokersOptions) {
+    this.#options = options
+    process.once('exit', () => this.kill())
   }
 
-  /** @throws NatsServerError NOT_FOUND, START_FAILED */
-  static async start({ count, port, onChange, config }: BrokersOptions): Promise<Brokers> {
-    const options = { count, maxPayload, ...(config !== undefined && { config }) }
-    if (port === 0) return new Brokers(await startNatsCluster(options), onChange)
+  /** @throws CommandError START_FAILED; then none is left running */
+  static async start(options: BrokersOptions): Promise<Brokers> {
+    const { count, port, directory } = options
+    if (findNatsServer() === undefined) throw new CommandError('START_FAILED', noNatsServer)
+    mkdirSync(join(directory, 'logs'), { recursive: true })
+    const brokers = new Brokers(options)
     try {
-      return new Brokers(await startNatsCluster({ ...options, port }), onChange)
+      for (let index = 0; index < count; index++) {
+        const name = count === 1 ? 'nats-server' : `nats-server-${index + 1}`
+        if (index > 0 || port === 0) await brokers.#start(name)
+        else await brokers.#start(name, port).catch(() => brokers.#start(name))
+      }
     } catch (error) {
-      if (!(error instanceof NatsServerError) || error.code === 'NOT_FOUND') throw error
-      return new Brokers(await startNatsCluster(options), onChange)
+      await brokers.stop()
+      throw new CommandError('START_FAILED', (error as Error).message)
     }
+    return brokers
+  }
+
+  async #start(name: string, port?: number): Promise<void> {
+    const { count, directory, onChange } = this.#options
+    this.#configure(name, port)
+    const { child } = new Broker({
+      name,
+      configPath: join(directory, `${name}.conf`),
+      logPath: join(directory, 'logs', `${name}.log`),
+      wrapper: endingWithUs(),
+      onChange,
+      saysReady: (output) => {
+        const ports = portsIn(output, count > 1)
+        if (ports !== undefined) this.#ports.set(name, ports)
+        return ports !== undefined
+      },
+    })
+    this.#children.push(child)
+    await child.start()
+    // For restarts, each must know its own ports and those of all others.
+    for (const [each, { client, route }] of this.#ports) this.#configure(each, client, route)
+  }
+
+  /** A broker chooses the ports that are not given. */
+  #configure(name: string, port?: number, routePort?: number): void {
+    const { count, directory, config = '' } = this.#options
+    const others = [...this.#ports].filter(([other]) => other !== name)
+    const to = others.map(([, { route }]) => `nats-route://127.0.0.1:${route}`)
+    const routes = count > 1 && { routes: { to, ...(routePort && { port: routePort }) } }
+    const text = configuration({ maxPayload, config, ...(port && { port }), ...routes })
+    writeFileSync(join(directory, `${name}.conf`), text)
+  }
+
+  /** Addresses of all brokers, separated by commas. */
+  get url(): string {
+    return [...this.#ports.values()].map(({ client }) => `nats://127.0.0.1:${client}`).join(',')
   }
 
   /** Process ids by name, without the brokers that are down. */
   get pids(): ReadonlyArray<readonly [name: string, pid: number]> {
-    return this.#cluster.servers.flatMap(({ pid }, index) =>
-      this.#down.has(index) ? [] : [[this.#name(index), pid] as const],
+    return this.#children.flatMap(({ name, pid, isReady }) =>
+      isReady && pid !== undefined ? [[name, pid] as const] : [],
     )
-  }
-
-  #name(index: number): string {
-    return this.#cluster.servers.length === 1 ? 'nats-server' : `nats-server-${index + 1}`
-  }
-
-  async #watch(index: number, first: NatsServer): Promise<void> {
-    let waitMs = backoffMinMs
-    let current: NatsServer | undefined = first
-    for (;;) {
-      if (current !== undefined) {
-        await current.exited
-        this.#down.add(index)
-        waitMs = backoffMinMs
-      }
-      if (this.#stopped) return
-      this.#onChange(`${this.#name(index)} ended; restarting in ${waitMs} ms`)
-      await new Promise((resolve) => setTimeout(resolve, waitMs))
-      if (this.#stopped) return
-      current = await this.#cluster.restart(index).catch(() => undefined)
-      if (current !== undefined) this.#down.delete(index)
-      waitMs = Math.min(waitMs * 2, backoffMaxMs)
-      // The broker was stopped while it was starting, and nobody else would end it.
-      if (this.#stopped) await current?.stop()
-    }
   }
 
   /** Stops all brokers; none is left when this resolves. */
   async stop(): Promise<void> {
-    this.#stopped = true
-    await this.#cluster.stop()
+    await Promise.all(this.#children.map((child) => child.stop()))
   }
 
   /** Kills all brokers at once. */
   kill(): void {
-    this.#stopped = true
-    for (const server of this.#cluster.servers) void server.kill()
+    for (const child of this.#children) child.kill()
   }
 }

@@ -21,8 +21,9 @@ import {
   transportOf,
 } from '../../cluster/connection.ts'
 import { nodesWith } from '../../cluster/nodes.ts'
-import { ownCommand, SupervisedChild } from '../daemon/child.ts'
 import { retryingTransport, retryTimeoutMs } from '../node/host.ts'
+import { SupervisedChild } from '../processes/child.ts'
+import { type NodeArguments, startCommandLine } from '../processes/command-lines.ts'
 import { Brokers } from './brokers.ts'
 import { resolving } from './host-names.ts'
 import { killProcessesIn } from './leftovers.ts'
@@ -115,7 +116,7 @@ export class LocalCluster {
 
   /**
    * Starts everything and resolves with the agents when all have registered.
-   * @throws NatsServerError NOT_FOUND if there is no broker to start; CommandError START_FAILED
+   * @throws CommandError START_FAILED
    */
   async start(): Promise<MasterAgents> {
     const { workDirectory, masters, agents, scheduler, sharesProcess, onChange } = this.#options
@@ -175,8 +176,8 @@ export class LocalCluster {
   }
 
   async #startBrokers(): Promise<void> {
-    const { brokers: count, port, onChange } = this.#options
-    const brokers = await Brokers.start({ count, port, onChange })
+    const { brokers: count, port, workDirectory: directory, onChange } = this.#options
+    const brokers = await Brokers.start({ count, port, directory, onChange })
     this.#brokers = brokers
     this.#natsUrl = brokers.url
     if (this.#stopped !== undefined) await brokers.stop()
@@ -262,17 +263,16 @@ export class LocalCluster {
     const ofProxy =
       module === 'proxy' ? warningsIn((line) => onChange(`warning: ${line}`)) : undefined
     const onText = onOutput ? (text: string) => onOutput(name, text) : ofProxy
+    const logging = [`--log-level=${logLevel}`, '--log-format=json']
     const child = new SupervisedChild({
       name,
       command: () => [
         ...(module === 'agent' ? (this.#resolving ?? []) : []),
-        ...ownCommand([
-          ...['start', '--name', name, '--nats', this.#natsUrl, '--cluster', cluster],
-          ...(natsCredentials === '' ? [] : ['--nats-credentials', natsCredentials]),
-          ...['--log-level', logLevel, '--log-format', 'json'],
-          ...this.#argumentsOf(first),
-          ...others.flatMap((node) => ['--and', ...this.#argumentsOf(node), '--name', node.name]),
-        ]),
+        ...startCommandLine(
+          { cluster, natsUrl: this.#natsUrl, credentials: natsCredentials, flags: logging },
+          this.#argumentsOf(first),
+          ...others.map((node) => this.#argumentsOf(node)),
+        ),
       ],
       logPath: this.logPath(name),
       stopMs,
@@ -295,7 +295,7 @@ export class LocalCluster {
       onChange(`${each.padEnd(12)} pid ${child.pid}`)
   }
 
-  #argumentsOf({ name, module, flags = [] }: NodeToStart): string[] {
+  #argumentsOf({ name, module, flags = [] }: NodeToStart): NodeArguments {
     const { workDirectory, tls = {} } = this.#options
     // Switches take no value on a command line.
     const assigned = flags.map(([flag, value]) => (value === 'true' ? flag : `${flag}=${value}`))
@@ -305,7 +305,7 @@ export class LocalCluster {
     if (module === 'agent') assigned.push(`--names-dir=${join(workDirectory, 'names')}`)
     for (const [key, path] of Object.entries(tls))
       if (path !== '') assigned.push(`--${key.replace('_', '-')}=${path}`)
-    return [module, ...assigned]
+    return { module, name, flags: assigned }
   }
 
   /** A client of this cluster. Like a node, it waits for a broker that is not there yet. */

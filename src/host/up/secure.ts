@@ -32,8 +32,7 @@ export async function startSecured(
 ): Promise<SecuredBrokers> {
   const port = await freePort(wanted.port)
   const { config, ...security } = makeSecurity(wanted, port)
-  const { count, onChange } = wanted
-  const brokers = await Brokers.start({ count, port, onChange, config })
+  const brokers = await Brokers.start({ ...wanted, port, config })
   return { ...security, brokers, url: brokers.url.replaceAll('nats://', 'tls://') }
 }
 

@@ -15,17 +15,12 @@ export interface ChildOptions {
   readonly onChange: (line: string) => void
   /** Receives its output as it is written. */
   readonly onOutput?: (text: string) => void
-  /** For a program other than a node: the output that says that it is ready. Needs `onOutput`. */
-  readonly readyOutput?: RegExp
+  /** For a program other than a node: whether its output so far says that it is ready. Needs `onOutput`. */
+  readonly saysReady?: (output: string) => boolean
   /** Whether to restart it even if its first start fails. */
   readonly isPersistent?: boolean
   /** How long an orderly stop may take before SIGKILL, ms. */
   readonly stopMs: number
-}
-
-/** The command line of this program with other arguments. */
-export function ownCommand(args: readonly string[]): string[] {
-  return [process.execPath, ...process.execArgv, process.argv[1]!, ...args]
 }
 
 const backoffMinMs = 200
@@ -88,7 +83,7 @@ export class SupervisedChild {
   }
 
   #spawn(): void {
-    const { command, logPath, onOutput, readyOutput } = this.#options
+    const { command, logPath, onOutput, saysReady } = this.#options
     const [program = '', ...args] = command()
     const log = logPath === undefined ? 'inherit' : openSync(logPath, 'a')
     // In a session of its own, because Ctrl-C at the terminal is for this process, which stops all
@@ -101,9 +96,13 @@ export class SupervisedChild {
     this.#process = child
     const startedMs = performance.now()
     if (onOutput) {
+      let output = ''
       const tee = (chunk: Buffer) => {
         if (logPath !== undefined) appendFileSync(logPath, chunk)
-        if (readyOutput?.test(chunk.toString()) && this.#process === child) this.#settle()
+        if (saysReady !== undefined && !this.#isReady && this.#process === child) {
+          output += chunk
+          if (saysReady(output)) this.#settle()
+        }
         onOutput(chunk.toString())
       }
       child.stdout?.on('data', tee)

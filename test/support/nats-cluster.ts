@@ -5,7 +5,11 @@
  * takes a moment to learn of a subscription, and silently loses the messages between two servers when one
  * of them dies.
  */
-import { type NatsServer, type NatsServerOptions, startNatsServer } from './nats-server.ts'
+import {
+  type NatsServer,
+  type NatsServerOptions,
+  startNatsServer,
+} from '../../src/adapters/nats/nats-server.ts'
 
 export interface NatsClusterOptions extends Omit<NatsServerOptions, 'routes'> {
   /** Number of servers; a single one has no routes. `port` is that of the first. */

@@ -1,10 +1,14 @@
-/** The broker of a server, which loads new files without a restart. */
+/** A supervised nats-server, which loads new files without a restart. */
 import { EventEmitter, once } from 'node:events'
-import { join } from 'node:path'
 import { findNatsServer } from '../../adapters/nats/nats-server.ts'
 import { CommandError } from '../../base/command-error.ts'
-import { SupervisedChild } from './child.ts'
-import { asUser, type User } from './programs.ts'
+import { type ChildOptions, SupervisedChild } from './child.ts'
+
+export interface BrokerOptions extends Omit<ChildOptions, 'command' | 'stopMs'> {
+  readonly configPath: string
+  /** Stands before its command. */
+  readonly wrapper: readonly string[]
+}
 
 const stopMs = 5000
 const reloadTimeoutMs = 20_000
@@ -13,20 +17,14 @@ export class Broker {
   readonly child: SupervisedChild
   readonly #reloads = new EventEmitter()
 
-  constructor(directory: string, user: User | undefined, onChange: (line: string) => void) {
+  constructor({ configPath, wrapper, onOutput, ...options }: BrokerOptions) {
     this.child = new SupervisedChild({
-      name: 'nats-server',
-      // The kernel ends it if this process dies.
-      command: () => [
-        ...['setpriv', ...asUser(user), '--pdeathsig=KILL'],
-        ...[findNatsServer() ?? 'nats-server', '-c', join(directory, 'nats.conf')],
-      ],
-      readyOutput: /Server is ready/,
-      isPersistent: true,
+      saysReady: (output) => output.includes('Server is ready'),
+      ...options,
+      command: () => [...wrapper, findNatsServer() ?? 'nats-server', '-c', configPath],
       stopMs,
-      onChange,
       onOutput: (text) => {
-        process.stderr.write(text)
+        onOutput?.(text)
         const [line] = /(?:Reloaded server|Failed to reload).*/.exec(text) ?? []
         if (line !== undefined) this.#reloads.emit('line', line)
       },
