@@ -2,6 +2,7 @@
 import { X509Certificate } from 'node:crypto'
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { httpCredentialsFile, tokensText } from '../http/token-file.ts'
 import { tokensOf } from './accounts.ts'
 import { Authority } from './authority.ts'
 import { accountsConf, withoutAccounts } from './brokers.ts'
@@ -56,7 +57,9 @@ export function replaceAuthority(old: Authority, now: Date): void {
       const files: Files = Object.fromEntries([
         ...taken.map((path) => [path, read(fresh, path)]),
         ...edited,
-        ...(read(directory, 'http.json') === '' ? [] : [['http.json', '{ "credentials": [] }\n']]),
+        ...(read(directory, httpCredentialsFile) === ''
+          ? []
+          : [[httpCredentialsFile, tokensText([])]]),
       ])
       return { state, files }
     })

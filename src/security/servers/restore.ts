@@ -3,7 +3,7 @@ import type { Authority } from '../broker/authority.ts'
 import type { Role } from '../broker/roles.ts'
 import { isWaiting, type Verdict, withVerdicts, withWaitingLogins } from '../broker/waiting.ts'
 import type { Credential } from '../http/credentials.ts'
-import { readTokens, writeTokens } from './http-tokens.ts'
+import { readTokens, tokenFileOf, writeTokens } from '../http/token-file.ts'
 import { removeServer, revise, type SharedAuthority } from './shared-authority.ts'
 
 /** A login for the brokers, or a token for HTTP. */
@@ -21,8 +21,8 @@ export function restoreShared(saved: SharedAuthority, scratch: string, now: Date
     draft.restoring = true
     authority.amend('the restore', (keys) => withWaitingLogins(keys, now), now)
     writeTokens(
-      authority,
-      readTokens(authority).map((each) => ({ ...each, waiting: true })),
+      tokenFileOf(authority),
+      readTokens(tokenFileOf(authority)).map((each) => ({ ...each, waiting: true })),
     )
   })
   // Hosts may know versions that came after the backup, or after an earlier restore.
@@ -31,7 +31,7 @@ export function restoreShared(saved: SharedAuthority, scratch: string, now: Date
 
 export function waitingLogins(authority: Authority): Login[] {
   const logins = authority.issued.filter(isWaiting).map(({ name, role }) => ({ name, role }))
-  const tokens = readTokens(authority).filter(({ waiting }) => waiting)
+  const tokens = readTokens(tokenFileOf(authority)).filter(({ waiting }) => waiting)
   return [...logins, ...tokens.map(loginOf)]
 }
 
@@ -41,13 +41,13 @@ export function decideLogins(
   now: Date,
 ): void {
   authority.amend('the confirmation of logins', (keys) => withVerdicts(keys, verdictOn, now), now)
-  const tokens = readTokens(authority).flatMap((each) => {
+  const tokens = readTokens(tokenFileOf(authority)).flatMap((each) => {
     const { waiting, ...confirmed } = each
     const verdict = waiting ? verdictOn(loginOf(each)) : undefined
     if (verdict === undefined) return [each]
     return verdict === 'confirm' ? [confirmed] : []
   })
-  writeTokens(authority, tokens)
+  writeTokens(tokenFileOf(authority), tokens)
 }
 
 const loginOf = ({ principal }: Credential): Login => ({ name: principal, role: 'token' })

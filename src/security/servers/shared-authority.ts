@@ -10,7 +10,7 @@ import { MesetaError } from '../../../protocol/errors.ts'
 import { version } from '../../version.ts'
 import { Authority, type Issued } from '../broker/authority.ts'
 import { type Files, rewrite } from '../broker/store.ts'
-import type { Credential } from '../http/credentials.ts'
+import { httpCredentialsFile, tokensIn, tokensText } from '../http/token-file.ts'
 import type { JoinTokenRecord } from './join-tokens.ts'
 import { agentName, clientPort, loginsOf, nodeName, type Server } from './server.ts'
 
@@ -62,7 +62,6 @@ export interface Revised<T> {
   readonly credentials: Readonly<Record<string, string>>
 }
 
-export const httpCredentialsFile = 'http.json'
 const keyFiles = ['authority.json', 'ca.pem', 'ca-key.pem', httpCredentialsFile]
 
 /** A server has all keys anyway, so its agent gets each new login through the document. */
@@ -77,9 +76,7 @@ export const hasKeysOf = ({ files }: SharedAuthority, text: string): boolean =>
 /** The members whose login or token is from release 0.3.0, and does not say that it is a member's. */
 export function untaggedMembers({ files }: SharedAuthority): string[] {
   const { issued } = JSON.parse(files['authority.json'] ?? '') as { issued: Issued[] }
-  const { credentials } = JSON.parse(files[httpCredentialsFile] ?? '') as {
-    credentials: Credential[]
-  }
+  const credentials = tokensIn(Buffer.from(files[httpCredentialsFile] ?? ''))
   const tokens = new Set(credentials.filter(({ tags }) => !tags).map(({ principal }) => principal))
   const members = issued.filter(({ role, revoked }) => role === 'member' && revoked === undefined)
   const untagged = members.filter(({ name, tags }) => !tags || tokens.has(name))
@@ -108,7 +105,7 @@ function knownFiles(files: Files): Files {
 export function createShared(cluster: string, scratch: string, now: Date): SharedAuthority {
   return inTemporary(scratch, (directory) => {
     Authority.create(directory, { cluster, masters: [], brokers: [] }, [], now)
-    writeFiles(directory, { [httpCredentialsFile]: '{ "credentials": [] }\n' })
+    writeFiles(directory, { [httpCredentialsFile]: tokensText([]) })
     const lists = { servers: [], removed: [], join_tokens: [] }
     const files = readFiles(directory, keyFiles)
     return { format: 1, version: 0, change: '', cluster, keys_made_by: version, ...lists, files }

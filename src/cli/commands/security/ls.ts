@@ -1,11 +1,11 @@
 import Type from 'typebox'
 import type { Issued } from '../../../security/broker/authority.ts'
 import type { Credential } from '../../../security/http/credentials.ts'
+import { readTokens, tokenFileOf } from '../../../security/http/token-file.ts'
 import { outputSettings } from '../../../settings/shared-settings.ts'
 import { type Listing, renderListing } from '../../../terminal/listing.ts'
 import { timestamp } from '../../../terminal/times.ts'
 import { command } from '../../options/command.ts'
-import { readTokens, tokenFileOf } from './http-tokens.ts'
 import { directorySetting, placeOf } from './place.ts'
 
 export const lsCommand = command({

@@ -1,11 +1,11 @@
 import { EndSessions } from '../../../../protocol/operator/index.ts'
 import { commandError } from '../../../base/command-error.ts'
 import { withCluster } from '../../../cluster/connection.ts'
+import { readTokens, removeToken, tokenFileOf } from '../../../security/http/token-file.ts'
 import { confirmed, yesSetting } from '../../../settings/shared-settings.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { command } from '../../options/command.ts'
 import { findingsOf, reloadLine } from './brokers.ts'
-import { readTokens, removeToken, tokenFileOf } from './http-tokens.ts'
 import { directorySetting, type Place, placeOf } from './place.ts'
 
 export const revokeCommand = command({

@@ -4,9 +4,15 @@ import Type from 'typebox'
 import { loginTags } from '../../../../protocol/teams.ts'
 import { commandError } from '../../../base/command-error.ts'
 import { Authority } from '../../../security/broker/authority.ts'
+import {
+  newToken,
+  readTokens,
+  removeToken,
+  setToken,
+  tokenFileOf,
+} from '../../../security/http/token-file.ts'
 import { parseDuration } from '../../../terminal/times.ts'
 import { command } from '../../options/command.ts'
-import { newToken, readTokens, removeToken, setToken, tokenFileOf } from './http-tokens.ts'
 import { checkName, directorySetting, placeOf } from './place.ts'
 
 const defaultFile = 'meseta-security/http.json'

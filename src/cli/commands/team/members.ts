@@ -12,12 +12,12 @@ import {
 import { webAddress } from '../../../host/daemon/web-address.ts'
 import { authorityOf } from '../../../host/doctor/authority.ts'
 import type { Authority } from '../../../security/broker/authority.ts'
+import { newToken, readTokens, setToken, tokenFileOf } from '../../../security/http/token-file.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { parseDuration } from '../../../terminal/times.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 import { noun } from '../../options/command.ts'
 import { reloadLine } from '../security/brokers.ts'
-import { newToken, readTokens, setToken, tokenFileOf } from '../security/http-tokens.ts'
 import { encodeJoinToken } from '../security/join-token.ts'
 import {
   checkName,

@@ -3,7 +3,7 @@ import { loginTags } from '../../../../../protocol/teams.ts'
 import type { Authority, Issued } from '../../../../security/broker/authority.ts'
 import { nameProblem, roleNames } from '../../../../security/broker/roles.ts'
 import type { Credential } from '../../../../security/http/credentials.ts'
-import { readTokens } from '../../../../security/servers/http-tokens.ts'
+import { readTokens, tokenFileOf } from '../../../../security/http/token-file.ts'
 import { loginsOf, type Server } from '../../../../security/servers/server.ts'
 import type { Step } from '../steps.ts'
 
@@ -20,7 +20,7 @@ export function formerLogins(old: Authority, servers: readonly Server[], now: Da
 }
 
 export function formerTokens(old: Authority): Credential[] {
-  return readTokens(old).filter(
+  return readTokens(tokenFileOf(old)).filter(
     ({ principal, expires }) =>
       nameProblem(principal) === undefined &&
       (expires === undefined || new Date(expires) > new Date()),

@@ -2,12 +2,13 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { usage } from '../../../base/command-error.ts'
-import { decodeText } from '../../../input/file-text.ts'
-import { parseJsonText } from '../../../input/json-text.ts'
-import { writeWhole } from '../../../security/broker/store.ts'
-import { type Credential, digestOf, parseCredentials } from '../../../security/http/credentials.ts'
-import { httpCredentialsFile } from '../../../security/servers/shared-authority.ts'
+import { usage } from '../../base/command-error.ts'
+import { decodeText } from '../../input/file-text.ts'
+import { parseJsonText } from '../../input/json-text.ts'
+import { rewrite } from '../broker/store.ts'
+import { type Credential, digestOf, parseCredentials } from './credentials.ts'
+
+export const httpCredentialsFile = 'http.json'
 
 export const tokenFileOf = ({ directory }: { readonly directory: string }): string =>
   join(directory, httpCredentialsFile)
@@ -19,9 +20,13 @@ export const newToken = (): string => randomBytes(32).toString('base64url')
  * @throws CommandError USAGE
  */
 export function readTokens(path: string): Credential[] {
-  if (!existsSync(path)) return []
+  return existsSync(path) ? tokensIn(readFileSync(path), path) : []
+}
+
+/** @throws CommandError USAGE */
+export function tokensIn(content: Uint8Array, path = httpCredentialsFile): Credential[] {
   try {
-    const text = decodeText(readFileSync(path))
+    const text = decodeText(content)
     const credentials = text.ok ? parseCredentials(parseJsonText(text.value)) : text
     if (credentials.ok) return credentials.value
     throw new Error(credentials.error)
@@ -33,14 +38,14 @@ export function readTokens(path: string): Credential[] {
 /** Replaces any token of the same name. */
 export function setToken(path: string, token: string, terms: Credential): void {
   const others = readTokens(path).filter(({ principal }) => principal !== terms.principal)
-  write(path, [...others, { ...terms, secret_sha256: digestOf(token) }])
+  writeTokens(path, [...others, { ...terms, secret_sha256: digestOf(token) }])
 }
 
 /** Returns whether there was one. */
 export function removeToken(path: string, name: string): boolean {
   const present = readTokens(path)
   const others = present.filter(({ principal }) => principal !== name)
-  if (others.length < present.length) write(path, others)
+  if (others.length < present.length) writeTokens(path, others)
   return others.length < present.length
 }
 
@@ -50,13 +55,17 @@ export function tagToken(path: string, name: string, tag: string): void {
   const isUntagged = ({ principal, tags }: Credential) => principal === name && !tags?.includes(tag)
   const tagged = (each: Credential) => ({ ...each, tags: [...(each.tags ?? []), tag] })
   if (present.some(isUntagged))
-    write(
+    writeTokens(
       path,
       present.map((each) => (isUntagged(each) ? tagged(each) : each)),
     )
 }
 
-function write(path: string, credentials: readonly Credential[]): void {
+export function writeTokens(path: string, credentials: readonly Credential[]): void {
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
-  writeWhole(path, `${JSON.stringify({ credentials }, undefined, 2)}\n`, 0o600)
+  rewrite(path, tokensText(credentials), 0o600)
+}
+
+export function tokensText(credentials: readonly Credential[]): string {
+  return `${JSON.stringify({ credentials }, undefined, 2)}\n`
 }
