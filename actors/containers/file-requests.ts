@@ -5,6 +5,7 @@ import type { Reply } from '../../protocol/message.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import { CHUNK_BYTES, GetSentFile, sentFileOf } from '../../protocol/work/files.ts'
 import { filesOfVolume } from '../../protocol/work/task-files.ts'
+import { sleep } from '../../src/base/time.ts'
 import type { Context, Outcome } from '../../src/runtime/index.ts'
 import { type ContainerConfig, roleOf } from './config.ts'
 import type { IsolatorContext } from './isolator.ts'
@@ -87,7 +88,7 @@ async function requestChunk(sha256: string, chunk: number, context: IsolatorCont
     if (outcome.error.code === 'DENIED')
       throw failed('the broker does not let agents ask the scheduler; run "meseta security renew"')
     if (attempt === ATTEMPTS_MAX) throw failed('no scheduler answers')
-    await unlessAborted(new Promise<void>((done) => ports.clock.setTimeout(done, PAUSE_MS)), signal)
+    await unlessAborted(sleep(ports.clock, PAUSE_MS), signal)
   }
 }
 

@@ -1,4 +1,6 @@
 /** Finds a container's process by its record, and ensures that nothing of it survives. */
+
+import { sleep } from '../../src/base/time.ts'
 import {
   DiskError,
   type Identity,
@@ -75,7 +77,7 @@ async function killCommand(record: string, ports: Ports): Promise<boolean> {
 }
 
 export function pause({ clock }: Ports, ms = retryMs): Promise<void> {
-  return new Promise((resolve) => clock.setTimeout(resolve, ms))
+  return sleep(clock, ms)
 }
 
 /** Finds the process that may start the command, or prevents any start. */

@@ -8,6 +8,7 @@ import { Detect, LeaderFound, NoLeader } from '../../protocol/detector.ts'
 import { decode, encode } from '../../protocol/index.ts'
 import { Leader } from '../../protocol/leader.ts'
 import { type Subjects, subjects } from '../../protocol/subjects.ts'
+import { backoff } from '../../src/base/time.ts'
 import type { ChildSpec, Context, Pid } from '../../src/runtime/index.ts'
 import { table } from '../../src/runtime/index.ts'
 
@@ -71,7 +72,7 @@ function ask(state: State, cx: Context): void {
   cx.publish(state.subjects.leader, encode({}), { reply: state.inbox })
   cx.after('ask again', state.retryMs * (0.5 + cx.random.next() / 2), () => {
     if (state.leader !== undefined) return
-    state.retryMs = Math.min(2 * state.retryMs, state.retryMaxMs)
+    state.retryMs = backoff(state.retryMs, state.retryMaxMs)
     ask(state, cx)
   })
 }

@@ -1,6 +1,7 @@
 /** The options of a gateway. */
 import Type, { type Static } from 'typebox'
 import { MesetaError } from '../../protocol/errors.ts'
+import { parseHostPort } from '../../src/input/address.ts'
 import { isIpAddress } from '../../src/input/ip-address.ts'
 
 const count = (description: string, standard: number) =>
@@ -92,10 +93,8 @@ export function parseAgentListeners(texts: readonly string[]): AgentListener[] {
 
 /** @throws MesetaError USAGE */
 export function parseListen(listen: string, option = 'listen'): Address {
-  const [, bracketed, plain, port] = /^(?:\[([^\]]+)\]|([^:[\]]+)):(\d{1,5})$/.exec(listen) ?? []
-  const host = bracketed ?? plain
-  const isAddress = host !== undefined && (isIpAddress(host) || host === 'localhost')
-  if (isAddress && Number(port) <= 65_535) return { host, port: Number(port) }
+  const address = parseHostPort(listen)
+  if (address && (isIpAddress(address.host) || address.host === 'localhost')) return address
   const problem = `${option}: must be an IP address and a port, as in 127.0.0.1:5050, not ${JSON.stringify(listen)}`
   throw new MesetaError('USAGE', { problem })
 }

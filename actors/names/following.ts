@@ -10,6 +10,7 @@ import {
 } from '../../protocol/names.ts'
 import { joinPages } from '../../protocol/paging.ts'
 import { subjects } from '../../protocol/subjects.ts'
+import { backoff } from '../../src/base/time.ts'
 import { bucketDigests, bucketOf } from '../../src/names/digests.ts'
 import type { Context } from '../../src/runtime/index.ts'
 
@@ -139,7 +140,7 @@ export function followNames(cx: Context, hasNames: boolean, listener: NamesListe
     else listener.failed()
     if (code === 'RATE_LIMITED' || (code === 'TIMEOUT' && entries.size > SMALL_MAX)) {
       readAfter(cx.random.next() * backoffMs)
-      backoffMs = Math.min(2 * backoffMs, BACKOFF_MS_MAX)
+      backoffMs = backoff(backoffMs, BACKOFF_MS_MAX)
     } else if (differences.length > 0 && !isDenied) {
       // A scheduler has begun to lead since the request.
       readAfter(100)

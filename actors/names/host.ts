@@ -2,6 +2,7 @@
 import { basename, dirname, resolve } from 'node:path'
 import type { NameTable } from '../../protocol/names.ts'
 import { lateMountCommand } from '../../src/adapters/processes/perl-isolation.ts'
+import { sleep } from '../../src/base/time.ts'
 import {
   documentOf,
   isUsed,
@@ -72,7 +73,7 @@ export class NamesHost {
     processes.kill(status.pid, 'SIGTERM', false)
     const deadline = clock.monotonic() + STOP_MS
     while ((await this.#running()) !== undefined && clock.monotonic() < deadline)
-      await new Promise<void>((done) => clock.setTimeout(done, POLL_MS))
+      await sleep(clock, POLL_MS)
   }
 
   async #running(): Promise<ResolverStatus | undefined> {

@@ -12,6 +12,7 @@ import { joinPages } from '../../protocol/paging.ts'
 import { type Route, validateWorkEvent } from '../../protocol/routes.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import { validateScalingEvent } from '../../protocol/work/scaling.ts'
+import { parseHostPort } from '../../src/input/address.ts'
 import { exposition, expositionType } from '../../src/metrics/prometheus.ts'
 import { ProxyServer } from '../../src/proxy/server.ts'
 import { trustedProxies } from '../../src/proxy/trusted.ts'
@@ -171,9 +172,8 @@ type Flag = 'listen' | 'metrics'
 /** @throws MesetaError USAGE */
 function addressOf(options: ProxyOptions, flag: Flag): { host: string; port: number } {
   const given = options[flag]
-  const [, bracketed, plain, port] = /^(?:\[([^\]]+)\]|([^:[\]]+)):(\d{1,5})$/.exec(given) ?? []
-  const host = bracketed ?? plain
-  if (host !== undefined && Number(port) <= 65_535) return { host, port: Number(port) }
+  const address = parseHostPort(given)
+  if (address !== undefined) return address
   const problem = `${flag}: must be an address and a port, as in 127.0.0.1:8000, not ${JSON.stringify(given)}`
   throw new MesetaError('USAGE', { problem })
 }

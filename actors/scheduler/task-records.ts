@@ -1,6 +1,7 @@
 /** The scheduler's records of tasks. */
 import type { TaskLogin } from '../../protocol/task-logins.ts'
 import type { TaskStatus } from '../../protocol/v1/status.ts'
+import { backoff } from '../../src/base/time.ts'
 
 /** A task from the moment it is recorded until it has ended. */
 export interface TaskRecord {
@@ -78,5 +79,5 @@ const PAUSE_MS = 1000
 const PAUSE_MS_MAX = 300_000
 
 export function backoffMs(failures: number, firstMs = PAUSE_MS): number {
-  return Math.min(firstMs * 2 ** Math.min(failures - 1, 20), PAUSE_MS_MAX)
+  return backoff(firstMs, PAUSE_MS_MAX, Math.min(failures - 1, 20))
 }

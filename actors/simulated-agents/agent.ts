@@ -30,6 +30,7 @@ import {
   type TaskStatus,
 } from '../../protocol/v1/status.ts'
 import type { Task, TaskInfo } from '../../protocol/v1/task.ts'
+import { backoff } from '../../src/base/time.ts'
 import { type ChildSpec, type Context, type Pid, table } from '../../src/runtime/index.ts'
 
 /** Tasks that an agent has from before the master started, the same number for each. */
@@ -216,7 +217,7 @@ function register(state: State, cx: Context, pauseMs = retryMs): void {
       if (outcome.ok) registered(state, leader, agentId, cx)
     })
   }
-  const nextMs = Math.min(2 * pauseMs, retryMaxMs)
+  const nextMs = backoff(pauseMs, retryMaxMs)
   cx.after('register', pauseMs, () => register(state, cx, nextMs))
 }
 

@@ -9,6 +9,7 @@ import {
   UpdateStored,
 } from '../../protocol/updates.ts'
 import { isTerminal } from '../../protocol/v1/status.ts'
+import { backoff } from '../../src/base/time.ts'
 import { hex } from '../../src/base/uuid.ts'
 import type { Context, Pid, Store, StoreOperation } from '../../src/runtime/index.ts'
 import * as streams from './streams.ts'
@@ -160,7 +161,7 @@ function forward(state: UpdatesState, stream: streams.Stream, cx: Context): void
   const framework_id = { value: stream.framework }
   cx.send(state.args.owner, ForwardUpdate, { framework_id, status: first.status })
   cx.after(timerId(stream), stream.intervalMs, () => {
-    stream.intervalMs = Math.min(2 * stream.intervalMs, state.args.retryMaxMs)
+    stream.intervalMs = backoff(stream.intervalMs, state.args.retryMaxMs)
     forward(state, stream, cx)
   })
 }

@@ -6,12 +6,13 @@
  *    AES-256-GCM, and followed by the tag, which also covers the header.
  * 3. the SHA-256 of both, which tells a damaged file from a wrong passphrase
  */
-import { createCipheriv, createDecipheriv, createHash, randomBytes, scryptSync } from 'node:crypto'
+import { createHash, randomBytes, scryptSync } from 'node:crypto'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import Type, { type Static } from 'typebox'
 import { pack, unpack } from '../../protocol/codec.ts'
 import { checker } from '../../protocol/message.ts'
 import { err, ok, type Result } from '../../protocol/result.ts'
+import { cipher, decipher, encipher, nonceBytes } from '../base/aes-gcm.ts'
 
 /** Incremented when older readers would misread the file. New kinds of parts do not need that. */
 const format = 'meseta backup 1'
@@ -20,8 +21,6 @@ const formatWithPolicy = 'meseta backup 2'
 const formats = [format, formatWithPolicy] as const
 const beginning = Buffer.from('{"format":"meseta backup ')
 
-const cipher = 'aes-256-gcm'
-const tagBytes = 16
 const checksumBytes = 32
 /** The minimum in OWASP's Password Storage Cheat Sheet. It takes 128 MiB. */
 const scrypt = { N: 2 ** 17, r: 8, p: 1, maxmem: 2 ** 28 }
@@ -77,7 +76,7 @@ export function encodeBackup(
   passphrase?: string,
 ): Buffer {
   const salt = randomBytes(16).toString('base64')
-  const nonce = randomBytes(12)
+  const nonce = randomBytes(nonceBytes)
   const encryption = { cipher, kdf: 'scrypt', salt, nonce: nonce.toString('base64') } as const
   const header: Header = {
     format: parts.some(hasPolicy) ? formatWithPolicy : format,
@@ -89,10 +88,8 @@ export function encodeBackup(
   }
   const head = Buffer.from(`${JSON.stringify(header)}\n`)
   let body: Buffer = gzipSync(pack(parts))
-  if (passphrase !== undefined) {
-    const sealing = createCipheriv(cipher, keyOf(passphrase, salt), nonce).setAAD(head)
-    body = Buffer.concat([sealing.update(body), sealing.final(), sealing.getAuthTag()])
-  }
+  if (passphrase !== undefined)
+    body = encipher(body, { key: keyOf(passphrase, salt), nonce, associated: head })
   return Buffer.concat([head, body, checksumOf(head, body)])
 }
 
@@ -141,14 +138,8 @@ function decrypt(
 ): Result<Buffer> {
   if (passphrase === undefined) return err('it is encrypted: add --passphrase-file')
   const key = keyOf(passphrase, salt)
-  try {
-    const options = { authTagLength: tagBytes }
-    const opening = createDecipheriv(cipher, key, Buffer.from(nonce, 'base64'), options)
-    opening.setAAD(head).setAuthTag(body.subarray(-tagBytes))
-    return ok(Buffer.concat([opening.update(body.subarray(0, -tagBytes)), opening.final()]))
-  } catch {
-    return err('the passphrase is wrong')
-  }
+  const plain = decipher(body, { key, nonce: Buffer.from(nonce, 'base64'), associated: head })
+  return plain === undefined ? err('the passphrase is wrong') : ok(plain)
 }
 
 function split(bytes: Buffer) {

@@ -56,8 +56,3 @@ export interface PartKind<Content = unknown> {
     options: RestoreOptions,
   ): Promise<Step | undefined>
 }
-
-/** `1 agent`, `2 agents` */
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`
-}

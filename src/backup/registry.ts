@@ -4,6 +4,7 @@ import { checker } from '../../protocol/message.ts'
 import { Registry, RestoreRegistry } from '../../protocol/registrar.ts'
 import { GetJob, GetJobs } from '../../protocol/work/index.ts'
 import { CommandError, codeOf, commandError } from '../base/command-error.ts'
+import { counted } from '../base/counted.ts'
 import type { RecordedTask } from '../client/task-files.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import type { Ask } from '../framework/asking.ts'
@@ -12,7 +13,7 @@ import { fromRegistry, isMember, occupiedBy, restore } from '../registry/index.t
 import { parsePid, pid } from '../runtime/index.ts'
 import { callScheduler } from '../submit/client.ts'
 import { tasksOfRun } from '../submit/sandboxes.ts'
-import { counted, type PartKind } from './parts.ts'
+import type { PartKind } from './parts.ts'
 import { isReadAlone, logsAmong } from './replicas.ts'
 
 /** A large registry is written in one go. */

@@ -1,7 +1,7 @@
 /** Tells an operator what the scheduler has found after a restore. */
 import type { NewerTask, RestoreRecord } from '../../protocol/restore.ts'
+import { counted } from '../base/counted.ts'
 import { renderTable } from '../terminal/listing.ts'
-import { counted } from './parts.ts'
 
 export function reportOf(record: RestoreRecord): string {
   const { phase, adopted = 0, absent = [], newer = [], newer_count = newer.length } = record

@@ -14,7 +14,8 @@ import { FetchVariable } from '../../protocol/state.ts'
 import { CommandError } from '../base/command-error.ts'
 import { pid } from '../runtime/index.ts'
 import { callScheduler } from '../submit/client.ts'
-import { type Cluster, counted, type PartKind } from './parts.ts'
+import type { Cluster, PartKind } from './parts.ts'
+import { counted } from '../base/counted.ts'
 import {
   checkState,
   occupied,

@@ -6,7 +6,8 @@ import { ExchangeKeys, KEY_BYTES, keyringId } from '../../protocol/secret-keys.t
 import { CommandError } from '../base/command-error.ts'
 import { pid } from '../runtime/index.ts'
 import { idOfKey } from '../security/secrets/index.ts'
-import { type Cluster, counted, type PartKind } from './parts.ts'
+import type { Cluster, PartKind } from './parts.ts'
+import { counted } from '../base/counted.ts'
 
 const kind = 'secret-keys'
 

@@ -8,7 +8,8 @@ import { LocateState, VALUE_BYTES_MAX } from '../../protocol/state.ts'
 import { CommandError } from '../base/command-error.ts'
 import { pid } from '../runtime/index.ts'
 import type { Part } from './file.ts'
-import { type Cluster, counted, type PartKind, type SaveOptions } from './parts.ts'
+import type { Cluster, PartKind, SaveOptions } from './parts.ts'
+import { counted } from '../base/counted.ts'
 import {
   hasQuorum,
   isReadAlone,

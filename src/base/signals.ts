@@ -1,16 +1,29 @@
-/** The signals that end an application. */
+/** The signals that end a program. */
 import { isatty } from 'node:tty'
 
+type Listener = (signal: NodeJS.Signals) => void
+
+const stopSignals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP']
+
 /** Returns a function that removes the listener. */
-export function onStopSignals(listener: (signal: NodeJS.Signals) => void): () => void {
-  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
-  // Node undoes what `nohup` does to the signal, but its redirections show.
-  const survivesHangUp = ![0, 1, 2].some((descriptor) => isatty(descriptor))
-  const handle = (signal: NodeJS.Signals) => {
-    if (signal !== 'SIGHUP' || !survivesHangUp) listener(signal)
-  }
-  for (const signal of signals) process.on(signal, handle)
+export function onSignals(listener: Listener): () => void {
+  for (const signal of stopSignals) process.on(signal, listener)
   return () => {
-    for (const signal of signals) process.off(signal, handle)
+    for (const signal of stopSignals) process.off(signal, listener)
   }
+}
+
+/** Ignores SIGHUP under `nohup`. Node undoes what that does to the signal, but its redirections show. */
+export function onStopSignals(listener: Listener): () => void {
+  const survivesHangUp = ![0, 1, 2].some((descriptor) => isatty(descriptor))
+  return onSignals((signal) => {
+    if (signal !== 'SIGHUP' || !survivesHangUp) listener(signal)
+  })
+}
+
+/** Resolves with the first of the signals. If it comes again, it ends the process. */
+export function nextSignal(signals = stopSignals): Promise<NodeJS.Signals> {
+  return new Promise((resolve) => {
+    for (const signal of signals) process.once(signal, resolve)
+  })
 }

@@ -1,4 +1,5 @@
 /** Statistics for a few measurements. */
+import { setTimeout as pause } from 'node:timers/promises'
 
 export function median(values: readonly number[]): number {
   return percentile(values, 50)
@@ -26,7 +27,7 @@ export async function inWindows(
   const rates: number[] = []
   for (let window = 0; window <= count; window++) {
     const [begin, at] = [counter(), performance.now()]
-    await new Promise((resolve) => setTimeout(resolve, ms))
+    await pause(ms)
     const rate = ((counter() - begin) / (performance.now() - at)) * 1000
     if (window > 0) rates.push(rate)
   }

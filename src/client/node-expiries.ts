@@ -1,6 +1,7 @@
 /** When the logins and certificates of a cluster's nodes and brokers end. */
 import { decode, encode } from '../../protocol/codec.ts'
 import { expiryPrefix, nodeServiceName } from '../../protocol/node.ts'
+import { sleep } from '../base/time.ts'
 import type { Clock, Connection, Expiry } from '../runtime/ports.ts'
 
 /** Nobody knows how many nodes will answer, so answers are collected for this long. */
@@ -32,7 +33,7 @@ export async function clusterExpiries(
   })
   try {
     connection.publish(`$SRV.PING.${nodeServiceName}`, encode({}, 'json'), inbox)
-    const collected = new Promise<void>((resolve) => clock.setTimeout(resolve, collectMs))
+    const collected = sleep(clock, collectMs)
     const [brokers = []] = await Promise.all([connection.brokerExpiries?.(), collected])
     return [...found, ...brokers].sort((left, right) => left.endMs - right.endMs)
   } finally {

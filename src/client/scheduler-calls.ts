@@ -3,6 +3,8 @@
  * answer is lost if its broker or the scheduler dies. A change is then repeated until it is
  * answered. It takes effect once, because the scheduler knows it by its id.
  */
+
+import { sleep } from '../base/time.ts'
 import type { Clock, Random } from '../runtime/ports.ts'
 
 /** Sends a call. Rejects with an error that has a `code`. */
@@ -48,7 +50,7 @@ export class SchedulerCalls {
         const limitMs = lost === undefined ? this.#retryTimeoutMs : REPEAT_MS
         if (this.#clock.monotonic() - beginMs >= limitMs) throw lost ?? error
       }
-      await new Promise<void>((resolve) => this.#clock.setTimeout(resolve, PAUSE_MS))
+      await sleep(this.#clock, PAUSE_MS)
     }
   }
 }

@@ -1,4 +1,6 @@
 /** The client's side of a session (protocol/sessions.ts), over any transport. */
+
+import { setTimeout as pause } from 'node:timers/promises'
 import type { Message, Payload, Reply } from '../../protocol/message.ts'
 import {
   ReadSession,
@@ -53,8 +55,7 @@ export async function writeSession(
   const parts = data === undefined ? [input] : inParts(data)
   for (const part of parts) {
     const request = { write_session: { container_id, ...part } }
-    while (!(await call(WriteSession, request)).write_session.taken)
-      await new Promise((resolve) => setTimeout(resolve, pauseMs))
+    while (!(await call(WriteSession, request)).write_session.taken) await pause(pauseMs)
   }
 }
 

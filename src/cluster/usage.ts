@@ -1,6 +1,7 @@
 /** Cpu and memory usage of containers, as reported by their agents. */
 import { GetContainers } from '../../protocol/operator/index.ts'
 import type { ContainerState } from '../../protocol/v1/state.ts'
+import { mebibyte } from '../base/bytes.ts'
 import { CommandError } from '../base/command-error.ts'
 import type { ClusterClient } from './connection.ts'
 
@@ -19,7 +20,6 @@ export interface ContainerUsage {
 
 /** Number of agents that are asked at the same time. */
 const askedMax = 32
-const mebibyte = 2 ** 20
 
 /** Samples the containers of some agents. Each sample reports the usage since the previous one. */
 export class UsageReader {

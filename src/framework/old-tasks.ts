@@ -8,6 +8,7 @@
  */
 import type { Offer } from '../../protocol/v1/offer.ts'
 import type { TaskStatus } from '../../protocol/v1/status.ts'
+import { backoff } from '../base/time.ts'
 import type { Context } from '../runtime/index.ts'
 import type { Driver } from './driver.ts'
 
@@ -79,9 +80,7 @@ export class OldTasks {
     for (const tasks of [[], [{ task_id: { value: this.#probe } }]]) {
       this.#driver.call({ type: 'RECONCILE', framework_id, reconcile: { tasks } })
     }
-    this.#cx.after('old tasks', againMs, () =>
-      this.#question(Math.min(againMs * 2, ASK_AGAIN_MS_MAX)),
-    )
+    this.#cx.after('old tasks', againMs, () => this.#question(backoff(againMs, ASK_AGAIN_MS_MAX)))
   }
 
   #settle(): void {

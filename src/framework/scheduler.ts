@@ -13,6 +13,7 @@ import type { Call, Event, SubscribeReply } from '../../protocol/scheduler.ts'
 import { validateEvent } from '../../protocol/scheduler.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import type { Offer } from '../../protocol/v1/offer.ts'
+import { backoff } from '../base/time.ts'
 import {
   type AskError,
   type ChildSpec,
@@ -285,7 +286,7 @@ function readReply(data: Uint8Array): Outcome<SubscribeReply> {
 
 function retryLater(state: SchedulerState, cx: Context): void {
   const { retryMs = 100, retryMsMax = 5000 } = state.options
-  const ceiling = Math.min(retryMs * 2 ** Math.min(state.failures++, 16), retryMsMax)
+  const ceiling = backoff(retryMs, retryMsMax, Math.min(state.failures++, 16))
   // Random, so that a thousand frameworks do not return at the same moment.
   cx.after('retry', ceiling / 2 + (cx.random.next() * ceiling) / 2, () =>
     cx.raise({ type: 'RETRY' }),

@@ -2,6 +2,8 @@
  * Periodic work of a subscribed scheduler: checks that the master is alive, and reconciles tasks
  * and operations whose updates may be lost.
  */
+
+import { backoff } from '../base/time.ts'
 import type { Context } from '../runtime/index.ts'
 import type { SchedulerState } from './scheduler-state.ts'
 
@@ -64,7 +66,7 @@ function reconcile(state: SchedulerState, cx: Context): void {
     }
   })
   cx.after('reconcile', state.reconcileMs, () => reconcile(state, cx))
-  state.reconcileMs = Math.min(state.reconcileMs * 2, RECONCILE_MAX_MS)
+  state.reconcileMs = backoff(state.reconcileMs, RECONCILE_MAX_MS)
 }
 
 /** A single message might be too large. */

@@ -3,9 +3,10 @@
  * queries. It runs apart from the agent (main.ts), so that tasks keep their names while that restarts.
  */
 import { createHash } from 'node:crypto'
-import { readFileSync, renameSync, statSync, writeFileSync } from 'node:fs'
+import { readFileSync, statSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
 import type { NameTable } from '../../protocol/names.ts'
+import { replaceFile } from '../adapters/storage/whole-file.ts'
 import { namesFiles, type ResolverJob, type ResolverStatus } from './directory.ts'
 import { type DnsServer, serveDns, type Upstream } from './dns-server.ts'
 import { changeRoute, claimRange, hasTable, loadRules, run } from './kernel.ts'
@@ -144,8 +145,7 @@ export class Resolver {
     this.#status = { ...this.#status, ...change }
     const { status } = this.#files
     try {
-      writeFileSync(`${status}.new`, JSON.stringify(this.#status))
-      renameSync(`${status}.new`, status)
+      replaceFile(status, JSON.stringify(this.#status))
     } catch {
       // The disk is full or the directory is gone. Neither is a reason to stop serving.
     }

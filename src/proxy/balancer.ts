@@ -3,6 +3,7 @@
  * for a time that grows with each failure. Pure, except for its own memory.
  */
 import type { Route, RouteTarget } from '../../protocol/routes.ts'
+import { backoff } from '../base/time.ts'
 
 const PAUSE_MS = 1000
 const PAUSE_MS_MAX = 30_000
@@ -41,7 +42,7 @@ export class Balancer {
   /** The instance was unreachable. */
   failed({ task_id }: RouteTarget, nowMs: number): void {
     const failures = (this.#health.get(task_id)?.failures ?? 0) + 1
-    const pauseMs = Math.min(PAUSE_MS * 2 ** (failures - 1), PAUSE_MS_MAX)
+    const pauseMs = backoff(PAUSE_MS, PAUSE_MS_MAX, failures - 1)
     this.#health.set(task_id, { failures, untilMs: nowMs + pauseMs })
   }
 

@@ -1,6 +1,7 @@
 /** The ports of a proxy, which it opens and closes as routes come and go, and their clients. */
 import type { EventEmitter } from 'node:events'
 import { type AddressInfo, Server, type Socket } from 'node:net'
+import { sleep } from '../base/time.ts'
 import type { Clock } from '../runtime/ports.ts'
 
 export interface ListenersOptions {
@@ -94,7 +95,7 @@ export class Listeners {
     const untilMs = clock.monotonic() + graceMs
     for (const listener of listeners) listener.close()
     do {
-      await new Promise<void>((resolve) => clock.setTimeout(resolve, STOP_POLL_MS))
+      await sleep(clock, STOP_POLL_MS)
       for (const listener of listeners) listener.closeIdleConnections?.()
       if (clock.monotonic() > untilMs) for (const client of this.#clients) client.destroy()
     } while (this.#clients.size > 0)

@@ -11,6 +11,7 @@ import { readFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parse, TomlError } from 'smol-toml'
+import { isObject } from '../../protocol/is-object.ts'
 import { usage } from '../base/command-error.ts'
 import { decodeText } from '../input/file-text.ts'
 import { nearest } from '../input/suggestions.ts'
@@ -134,9 +135,7 @@ function tablesOf(content: Readonly<Record<string, unknown>>, name?: string): Ta
 }
 
 function isTable(value: unknown): value is Readonly<Record<string, unknown>> {
-  return (
-    typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof Date)
-  )
+  return isObject(value) && !(value instanceof Date)
 }
 
 function isSameName(left: string | undefined, right: string | undefined): boolean {

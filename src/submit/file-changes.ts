@@ -6,6 +6,7 @@ import { structuredPatch } from 'diff'
 import { CHUNK_BYTES, GetFile, sentFileOf } from '../../protocol/work/files.ts'
 import { type PackedEntry, unpackEntries } from '../../protocol/work/task-files.ts'
 import { CommandError } from '../base/command-error.ts'
+import { counted } from '../base/counted.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import type { Difference } from '../workloads/differences.ts'
 import type { TaskDocument } from '../workloads/spec.ts'
@@ -141,7 +142,7 @@ function changeOf(old: Entry | undefined, next: Entry | undefined) {
 
 function describe({ data, executable, substitute, address }: Entry): string {
   if (data === undefined) return address ?? 'folder'
-  const size = data.length === 1 ? '1 byte' : `${data.length} bytes`
+  const size = counted(data.length, 'byte')
   return `${size}${executable ? ', executable' : ''}${substitute ? ', substituted' : ''}`
 }
 

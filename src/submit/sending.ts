@@ -22,6 +22,7 @@ import {
   SendFile,
   sentFileAddress,
 } from '../../protocol/work/files.ts'
+import { mebibyte } from '../base/bytes.ts'
 import { CommandError, usage } from '../base/command-error.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { callScheduler } from './client.ts'
@@ -32,9 +33,8 @@ import { callScheduler } from './client.ts'
  */
 export const SENT_TIME = Date.UTC(2000, 0, 1) / 1000
 
-const MIB = 1024 * 1024
 /** Before compression. */
-const PLAIN_BYTES_MAX = 1024 * MIB
+const PLAIN_BYTES_MAX = 1024 * mebibyte
 const tooLargeAdvice = 'Put large data on a web server and use "fetch", or mount it with "volumes".'
 
 export interface FileToSend {
@@ -46,7 +46,9 @@ export interface FileToSend {
 /** @throws CommandError USAGE if it is too large */
 export function fileToSend(data: Uint8Array, fileName: string, option: string): FileToSend {
   if (data.length > SENT_FILE_BYTES_MAX) {
-    const [size, limit] = [data.length, SENT_FILE_BYTES_MAX].map((each) => Math.ceil(each / MIB))
+    const [size, limit] = [data.length, SENT_FILE_BYTES_MAX].map((each) =>
+      Math.ceil(each / mebibyte),
+    )
     throw usage(`${option}: ${size} MiB to send; the limit is ${limit} MiB`, tooLargeAdvice)
   }
   const sha256 = createHash('sha256').update(data).digest('hex')
@@ -114,7 +116,10 @@ function entriesOf(paths: readonly string[], excluded: readonly string[]): Map<s
       throw usage(`--send: ${other} and ${source} would both be ${name} in the sandbox`)
     if (other === undefined) bytes += stats.size
     if (bytes > PLAIN_BYTES_MAX)
-      throw usage(`--send: the files have more than ${PLAIN_BYTES_MAX / MIB} MiB`, tooLargeAdvice)
+      throw usage(
+        `--send: the files have more than ${PLAIN_BYTES_MAX / mebibyte} MiB`,
+        tooLargeAdvice,
+      )
     if (name !== '') entries.set(name, { source, stats })
     if (!stats.isDirectory()) return
     const real = realpathSync(source)

@@ -3,6 +3,9 @@
  * and, with the original documents, JSON.
  */
 import { toJson } from '../../protocol/json.ts'
+import { systemClock } from '../adapters/system/system-clock.ts'
+import { nextSignal } from '../base/signals.ts'
+import { withTimeout } from '../base/time.ts'
 import { oneLine, ownCodes, widthOf } from './plain-text.ts'
 import type { Terminal } from './terminal.ts'
 
@@ -107,18 +110,10 @@ export async function printOrWatch(
     terminal.out(await render())
     return
   }
-  const interrupted = new Promise<'stop'>((resolve) =>
-    process.once('SIGINT', () => resolve('stop')),
-  )
+  const interrupted = nextSignal(['SIGINT'])
   for (;;) {
     const text = await render()
     terminal.out(terminal.live ? ownCodes('\u001b[2J\u001b[H') + text : `${text}\n`)
-    let timer: NodeJS.Timeout | undefined
-    const pause = new Promise<'go'>((resolve) => {
-      timer = setTimeout(() => resolve('go'), interval_ms)
-    })
-    const next = await Promise.race([interrupted, pause])
-    clearTimeout(timer)
-    if (next === 'stop') return
+    if (await withTimeout(interrupted, systemClock, interval_ms)) return
   }
 }

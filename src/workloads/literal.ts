@@ -1,3 +1,5 @@
+import { isObject } from '../../protocol/is-object.ts'
+
 /**
  * A value without quotes, which its format reads as a number, a boolean, a date or null. Only the
  * field knows what is meant: `1.10` is a number as `cpus`, and four characters as a variable.
@@ -29,6 +31,5 @@ export function typedValue(given: unknown): unknown {
 
 /** A table of a document, as opposed to a list, a date or a literal. */
 export function isTable(value: unknown): value is Readonly<Record<string, unknown>> {
-  if (typeof value !== 'object' || value === null) return false
-  return !(Array.isArray(value) || value instanceof Date || value instanceof Literal)
+  return isObject(value) && !(value instanceof Date || value instanceof Literal)
 }

@@ -2,6 +2,7 @@
 import type { Payload } from '../../../protocol/message.ts'
 import type { GetContainers } from '../../../protocol/operator/index.ts'
 import type { ContainerState } from '../../../protocol/v1/state.ts'
+import { mebibyte } from '../../../src/base/bytes.ts'
 import {
   type Resources,
   resources,
@@ -19,8 +20,6 @@ import { type Counters, GroupUsage } from '../usage/groups.ts'
 import { heldBy } from '../usage/held.ts'
 import { type ProcessUsage, usageIn } from '../usage/processes.ts'
 import type { LaunchedContainer } from './launched/state.ts'
-
-const mebibyte = 2 ** 20
 
 const groups = new WeakMap<Executor, GroupUsage>()
 

@@ -9,6 +9,7 @@ import type { Payload } from '../../../protocol/message.ts'
 import { type FollowFile, followFileBytesMax } from '../../../protocol/operator/index.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
 import { concat, encodeFields } from '../../../protocol/splice.ts'
+import { backoff } from '../../../src/base/time.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { isLive } from '../phases.ts'
 import type { AgentState } from '../state.ts'
@@ -87,7 +88,7 @@ export function followFile(
             followers.waiting.delete(timer)
             poll(false, nextMs)
           })
-        again(pauseMs, Math.min(2 * pauseMs, pauseMsMax))
+        again(pauseMs, backoff(pauseMs, pauseMsMax))
         followers.waiting.set(timer, { path: request.path, poll: () => again(0, pauseMsMin) })
       },
     )

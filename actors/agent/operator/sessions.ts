@@ -14,6 +14,7 @@ import type {
   WriteSession,
 } from '../../../protocol/sessions.ts'
 import { type ContainerId, idProblem } from '../../../protocol/v1/ids.ts'
+import { backoff } from '../../../src/base/time.ts'
 import { windowOf } from '../../../src/containers/exec/input.ts'
 import type { Context, ProcessSignal } from '../../../src/runtime/index.ts'
 import {
@@ -256,7 +257,7 @@ function read(
         const isEmpty = stdout.length + stderr.length === 0
         if (isEmpty && exit_code === undefined && cx.monotonic() < deadlineMs) {
           const again = (nextMs: number) => () => poll(nextMs)
-          cx.after(timer, pauseMs, again(Math.min(2 * pauseMs, pauseMsMax)))
+          cx.after(timer, pauseMs, again(backoff(pauseMs, pauseMsMax)))
           found.wake = () => cx.after(timer, 0, again(pauseMsMin))
           return
         }

@@ -11,6 +11,7 @@ import {
   UpdateResources,
 } from '../../../protocol/agent.ts'
 import type { Payload } from '../../../protocol/message.ts'
+import { backoff } from '../../../src/base/time.ts'
 import { type Resources, sum } from '../../../src/resources/index.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import { isLive } from '../phases.ts'
@@ -173,7 +174,7 @@ function send(state: AgentState, key: string, cx: Context): void {
     status,
   })
   cx.after(timerId(key), operation.intervalMs, () => {
-    operation.intervalMs = Math.min(2 * operation.intervalMs, state.options.update_retry_max_ms)
+    operation.intervalMs = backoff(operation.intervalMs, state.options.update_retry_max_ms)
     send(state, key, cx)
   })
 }

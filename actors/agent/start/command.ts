@@ -1,5 +1,6 @@
 /** Lets tasks run the agent's own `meseta`, however it is installed. */
 import { posix } from 'node:path'
+import { singleQuoted } from '../../../src/input/shell.ts'
 import { installedCommand } from '../../../src/installed.ts'
 import type { Ports } from '../../../src/runtime/index.ts'
 
@@ -14,7 +15,7 @@ export async function commandVariable(
   // Such a disk has no programs.
   if (disk.setMode === undefined) return {}
   const path = posix.join(workDir, 'bin', 'meseta')
-  const words = installedCommand().map((word) => `'${word.replaceAll("'", "'\\''")}'`)
+  const words = installedCommand().map(singleQuoted)
   const script = new TextEncoder().encode(`#!/bin/sh\nexec ${words.join(' ')} "$@"\n`)
   try {
     await disk.makeDirectory(posix.dirname(path), 0o755)

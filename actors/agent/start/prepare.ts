@@ -9,6 +9,7 @@ import type { AgentInfo } from '../../../protocol/v1/agent.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { openChecksummed } from '../../../src/adapters/storage/checksummed-store.ts'
 import { makeDurableDirectory } from '../../../src/adapters/storage/durable-directory.ts'
+import { mebibyte } from '../../../src/base/bytes.ts'
 import { decodeText } from '../../../src/input/file-text.ts'
 import {
   agentResources,
@@ -193,7 +194,6 @@ async function resourcesText(option: string, disk: Pick<Disk, 'readFile'>): Prom
 }
 
 async function detect(options: AgentOptions, { host, disk }: Ports) {
-  const mebibyte = 2 ** 20
   try {
     // The directory's own entry must be durable, too.
     await makeDurableDirectory(disk, options.work_dir)

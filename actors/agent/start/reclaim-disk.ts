@@ -5,10 +5,10 @@
  * yet.
  */
 import { dirname } from 'node:path'
+import { mebibyte } from '../../../src/base/bytes.ts'
 import { type Disk, type Ports, parseIdentity, recordSuffixes } from '../../../src/runtime/index.ts'
 import { agentPath } from '../disk/paths.ts'
 
-const mebibyte = 2 ** 20
 /** The output of tasks stays, unless it is what fills the disk. */
 const outputMax = mebibyte
 

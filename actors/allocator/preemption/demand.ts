@@ -1,6 +1,7 @@
 /** Which tasks wait, and how far pending offers already serve them. */
 import type { Request } from '../../../protocol/v1/framework.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
+import { backoff } from '../../../src/base/time.ts'
 import { merge } from '../../../src/resources/index.ts'
 import { bundleOf, EMPTY } from '../bundle.ts'
 import type { Cluster } from '../cluster.ts'
@@ -142,7 +143,7 @@ export function noteReturn(
         hadVictims,
         keptUntilMs,
       })
-    } else demand.pausedUntilMs = nowMs + Math.min(PAUSE_MS * 2 ** demand.refusals++, PAUSE_MS_MAX)
+    } else demand.pausedUntilMs = nowMs + backoff(PAUSE_MS, PAUSE_MS_MAX, demand.refusals++)
   }
 }
 

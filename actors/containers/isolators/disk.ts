@@ -1,5 +1,6 @@
 /** Ends a container whose sandbox and image changes exceed its disk limit. */
 import { ok } from '../../../protocol/result.ts'
+import { mebibyte } from '../../../src/base/bytes.ts'
 import { resources, scalarMillis } from '../../../src/resources/index.ts'
 import type { Ports } from '../../../src/runtime/index.ts'
 import type { ContainerConfig } from '../config.ts'
@@ -15,7 +16,6 @@ interface DiskConfig {
   readonly watchMs: number
 }
 
-const mebibyte = 2 ** 20
 const program = 'du'
 
 export const disk: Isolator<DiskConfig> = {

@@ -6,6 +6,7 @@
  */
 import { basename, dirname } from 'node:path'
 import { err, ok } from '../../../protocol/result.ts'
+import { mebibyte } from '../../../src/base/bytes.ts'
 import { isRevocable, resources, scalarMillis } from '../../../src/resources/index.ts'
 import type { Ports } from '../../../src/runtime/index.ts'
 import type { ContainerConfig } from '../config.ts'
@@ -37,7 +38,6 @@ export interface LimitsConfig {
 const periodUs = 100_000
 const quotaMinUs = 1000
 export const memoryMinMb = 32
-const mebibyte = 2 ** 20
 const hardMemory = /\/memory\.(max|limit_in_bytes|memsw\.limit_in_bytes)$/
 /** Version 1 limits the sum of memory and swap. */
 const withSwap = 'memory.memsw.limit_in_bytes'

@@ -4,6 +4,7 @@
  * other tasks of the same role on this agent get them.
  */
 import { sentFileOf } from '../../../protocol/work/files.ts'
+import { sleep } from '../../../src/base/time.ts'
 import { cacheEntry, cacheKey } from '../../../src/containers/fetcher/index.ts'
 import { type ContainerConfig, roleOf } from '../config.ts'
 import { chunksOf, unlessAborted } from '../file-requests.ts'
@@ -38,7 +39,7 @@ export async function withSentFiles(
   const other = missing.map((address) => receiving.get(entryOf(address))).find(Boolean)
   if (other !== undefined) {
     // That fetch may go on with slow downloads long after the files are in the cache.
-    const recheck = new Promise<void>((done) => ports.clock.setTimeout(done, 1000))
+    const recheck = sleep(ports.clock, 1000)
     await unlessAborted(Promise.race([other, recheck]), signal)
     return withSentFiles(context, fetch)
   }

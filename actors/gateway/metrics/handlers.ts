@@ -9,11 +9,11 @@ import {
   type MasterCall,
 } from '../../../protocol/operator/index.ts'
 import { GetJobs, GetServices } from '../../../protocol/work/index.ts'
+import { withTimeout } from '../../../src/base/time.ts'
 import { expectsScheduler } from '../../../src/client/work-scheduler.ts'
 import { parseDuration } from '../../../src/input/duration.ts'
 import { exposition, expositionType, type Family, single } from '../../../src/metrics/prometheus.ts'
 import { parsePid } from '../../../src/runtime/index.ts'
-import type { Clock } from '../../../src/runtime/ports.ts'
 import { version } from '../../../src/version.ts'
 import { authorize } from '../access/viewers.ts'
 import { askNodes } from '../cluster/ask-nodes.ts'
@@ -34,10 +34,10 @@ const scrapeTimeoutMs = 2000
 export async function handlePrometheus(context: GatewayContext): Promise<Response> {
   const { clock } = context.cluster
   const [values, known, work = [schedulerUp(false)], expiries = []] = await Promise.all([
-    withTimeout(readValues(context).catch(refused), scrapeTimeoutMs, clock),
-    withTimeout(readNodes(context).catch(refused), scrapeTimeoutMs, clock),
-    withTimeout(readWorkloads(context), scrapeTimeoutMs, clock),
-    withTimeout(expiryFamilies(context).catch(refused), scrapeTimeoutMs, clock),
+    withTimeout(readValues(context).catch(refused), clock, scrapeTimeoutMs),
+    withTimeout(readNodes(context).catch(refused), clock, scrapeTimeoutMs),
+    withTimeout(readWorkloads(context), clock, scrapeTimeoutMs),
+    withTimeout(expiryFamilies(context).catch(refused), clock, scrapeTimeoutMs),
   ])
   const families: Family[] = [
     {
@@ -105,8 +105,8 @@ async function mesosMetrics(
   const { leader, cluster } = context
   const { clock, traffic } = cluster
   const [values, known] = await Promise.all([
-    withTimeout(pendingValues, timeoutMs, clock),
-    withTimeout(readNodes(context).catch(refused), timeoutMs, clock),
+    withTimeout(pendingValues, clock, timeoutMs),
+    withTimeout(readNodes(context).catch(refused), clock, timeoutMs),
   ])
   const { nodes = [], masters = 0 } = known ?? {}
   const leading = leader()
@@ -161,12 +161,4 @@ function schedulerUp(isUp: boolean): Family {
 
 function refused(error: unknown): undefined {
   if (!(error instanceof CallRefused)) throw error
-}
-
-/** Undefined if it takes too long. */
-function withTimeout<T>(work: Promise<T>, ms: number, clock: Clock): Promise<T | undefined> {
-  return new Promise((resolve, reject) => {
-    const timer = clock.setTimeout(() => resolve(undefined), Math.min(ms, 2 ** 31 - 1))
-    work.then(resolve, reject).finally(() => clock.clearTimeout(timer))
-  })
 }

@@ -1,5 +1,6 @@
 /** One stream for each tab: the content of the current page, sent again after each change. */
 
+import { sleep } from '../../../src/base/time.ts'
 import type { Clock } from '../../../src/runtime/ports.ts'
 import type { PageAction } from '../../../src/ui/view-models.ts'
 import { ResponseStream } from '../http/response-stream.ts'
@@ -59,13 +60,9 @@ async function send(
     }
     frame = made.frame
     view = made.view
-    await pause(clock, pauseMs)
+    await sleep(clock, pauseMs)
     await changedOrLate(mirror, version, clock, signal)
   }
-}
-
-function pause(clock: Clock, ms: number): Promise<void> {
-  return new Promise((resolve) => clock.setTimeout(resolve, ms))
 }
 
 async function changedOrLate(

@@ -1,3 +1,4 @@
+import { withTimeout as within } from '../../../src/base/time.ts'
 import type { Clock } from '../../../src/runtime/ports.ts'
 import { CallRefused } from '../http/responses.ts'
 
@@ -7,12 +8,9 @@ export function withTimeout<T>(
   clock: Clock,
   timeoutMs: number,
 ): Promise<T | undefined> {
-  return new Promise((resolve, reject) => {
-    const timer = clock.setTimeout(() => resolve(undefined), timeoutMs)
-    answer
-      .then(resolve, (error: unknown) =>
-        error instanceof CallRefused ? resolve(undefined) : reject(error),
-      )
-      .finally(() => clock.clearTimeout(timer))
+  const unlessRefused = answer.catch((error: unknown) => {
+    if (error instanceof CallRefused) return undefined
+    throw error
   })
+  return within(unlessRefused, clock, timeoutMs)
 }

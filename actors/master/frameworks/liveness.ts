@@ -15,6 +15,7 @@
  * that its lost calls contained.
  */
 
+import { backoff } from '../../../src/base/time.ts'
 import { type Context, type Delivery, inSlices } from '../../../src/runtime/index.ts'
 import { NO_PROBE, sendEvent, silencePrefix, silenceSubject } from '../books/events.ts'
 import { connectFramework, markSuspect } from '../books/frameworks.ts'
@@ -96,7 +97,7 @@ function probeLater(
     disconnectFramework(state, framework, 'nothing is subscribed to its events', cx)
     return
   }
-  const next = { number: number + 1, waitMs: Math.min(2 * waitMs, PROBE_MS_MAX), deadlineMs }
+  const next = { number: number + 1, waitMs: backoff(waitMs, PROBE_MS_MAX), deadlineMs }
   cx.after(heartbeatTimer(framework), waitMs, () => probe(state, framework, next, cx))
 }
 

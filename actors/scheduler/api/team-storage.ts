@@ -6,6 +6,7 @@
 import { type Failure, failure } from '../../../protocol/errors.ts'
 import type { WorkCall } from '../../../protocol/work/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
+import { mebibyte } from '../../../src/base/bytes.ts'
 import { ancestorsOf } from '../../../src/resources/index.ts'
 import type { Acls } from '../../../src/security/acl/index.ts'
 import { otherDocumentOf } from '../jobs/changes.ts'
@@ -19,8 +20,7 @@ import type { SchedulerState } from '../state.ts'
 import type { Workload } from '../workload.ts'
 import { documentsOf } from './namespaces.ts'
 
-const MIB = 1024 * 1024
-const DOCUMENTS_BYTES = 256 * MIB
+const DOCUMENTS_BYTES = 256 * mebibyte
 /** Each file, secret and document is also a record, so that countless tiny ones fill a part too. */
 const RECORD_BYTES = 1024
 
@@ -132,9 +132,9 @@ function demandOf(
 /** The teams without a size of their own share what the others leave. */
 function filesPart({ teamRoles }: Acls, team: string): number {
   const own = teamRoles.get(team)?.files_mib
-  if (own !== undefined) return own * MIB
+  if (own !== undefined) return own * mebibyte
   const given = [...teamRoles.values()].flatMap((each) => each?.files_mib ?? [])
-  const rest = Math.max(0, STORED_BYTES_MAX - sum(given, (mib) => mib * MIB))
+  const rest = Math.max(0, STORED_BYTES_MAX - sum(given, (mib) => mib * mebibyte))
   return rest / (teamRoles.size - given.length + 1)
 }
 
@@ -162,6 +162,6 @@ function sum<T>(all: Iterable<T>, sizeOf: (each: T) => number): number {
 }
 
 function sizeText(bytes: number): string {
-  if (bytes < MIB) return `${Math.max(0, Math.floor(bytes / 1024))} KiB`
-  return `${Math.floor((10 * bytes) / MIB) / 10} MiB`
+  if (bytes < mebibyte) return `${Math.max(0, Math.floor(bytes / 1024))} KiB`
+  return `${Math.floor((10 * bytes) / mebibyte) / 10} MiB`
 }

@@ -16,6 +16,7 @@ import {
   validateFileCall,
 } from '../../../protocol/work/files.ts'
 import { qualifyName, roleOfName } from '../../../protocol/work/names.ts'
+import { mebibyte } from '../../../src/base/bytes.ts'
 import { localModuleOf } from '../../../src/workloads/module.ts'
 import type { JobDocument, Template, WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import { isLocal, sourcesIn } from '../../../src/workloads/task-files.ts'
@@ -29,9 +30,8 @@ import type { Job } from './job.ts'
 
 const filePrefix = 'file/'
 const CHUNKS = 'chunks'
-const MIB = 1024 * 1024
 /** For all files together. The leader keeps them in memory. */
-export const STORED_BYTES_MAX = 256 * MIB
+export const STORED_BYTES_MAX = 256 * mebibyte
 /** How long a file that nothing needs is kept, so that its sender can apply the document. */
 const UNUSED_MS = 60_000
 
@@ -129,7 +129,7 @@ function refusalOfFile(state: SchedulerState, key: string, size: number): Failur
   const total = () => [...state.files.values()].reduce((sum, file) => sum + file.size, size)
   if (total() > STORED_BYTES_MAX) sweep(state)
   if (total() <= STORED_BYTES_MAX) return undefined
-  const problem = `The scheduler has no room for these files: it keeps ${STORED_BYTES_MAX / MIB} MiB for all services and jobs. Remove those that are no longer needed, as with "meseta job rm".`
+  const problem = `The scheduler has no room for these files: it keeps ${STORED_BYTES_MAX / mebibyte} MiB for all services and jobs. Remove those that are no longer needed, as with "meseta job rm".`
   return failure('CONFLICT', { problem })
 }
 

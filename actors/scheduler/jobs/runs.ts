@@ -1,4 +1,6 @@
 /** The life of a run: its request, the ends of its tasks, a retry, and its removal from the list. */
+
+import { backoff } from '../../../src/base/time.ts'
 import type { JobDocument } from '../../../src/workloads/spec.ts'
 import { preemptionText, withPreemption } from '../preemptions.ts'
 import type { TaskRecord } from '../task-records.ts'
@@ -158,7 +160,7 @@ function elementFailed(run: Run, element: Element, end: TaskEnd, nowMs: number):
   run.reason = count > 1 ? `task ${element.index}: ${reason}` : reason
   const { failures, forgiven = 0 } = together ? run : element
   const attempts = failures - forgiven
-  const retry_ms = nowMs + Math.min(RETRY_MS * 2 ** (attempts - 1), RETRY_MS_MAX)
+  const retry_ms = nowMs + backoff(RETRY_MS, RETRY_MS_MAX, attempts - 1)
   const failed = {
     ...element,
     reason,

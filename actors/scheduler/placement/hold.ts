@@ -8,6 +8,7 @@
  * random pause. Otherwise two frameworks with gangs could block each other for ever.
  */
 
+import { backoff } from '../../../src/base/time.ts'
 import { rolesOfName } from '../roles.ts'
 import { servicePrefix } from '../services/workload.ts'
 import { type SchedulerState, scheduleEvaluation } from '../state.ts'
@@ -53,7 +54,7 @@ export function reviewHold(state: SchedulerState, waiters: readonly Waiter[]): v
     state.hold = { ...hold, waiter, forecast: predicted, untilMs }
     return
   }
-  const pauseMs = Math.min(PAUSE_MS * 2 ** waiter.wait.tries++, PAUSE_MS_MAX)
+  const pauseMs = backoff(PAUSE_MS, PAUSE_MS_MAX, waiter.wait.tries++)
   waiter.wait.againMs = nowMs + pauseMs * (0.5 + cx.random.next())
   // Its holding has made others decline offers that they can use now.
   state.isRevived.clear()

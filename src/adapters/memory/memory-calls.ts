@@ -1,4 +1,6 @@
 /** Gives calls to the in-memory disk a duration and failures, and ends them with their process. */
+
+import { sleep } from '../../base/time.ts'
 import { type Clock, DiskError } from '../../runtime/ports.ts'
 import { requireAbsolute } from '../storage/disk.ts'
 
@@ -83,6 +85,6 @@ export class DiskCalls {
   }
 
   #pass(ms: number): Promise<void> {
-    return new Promise((resolve) => this.#clock.setTimeout(resolve, ms))
+    return sleep(this.#clock, ms)
   }
 }

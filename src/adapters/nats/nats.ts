@@ -15,6 +15,7 @@
  */
 import { readFileSync } from 'node:fs'
 import { isIP } from 'node:net'
+import { setTimeout as pause } from 'node:timers/promises'
 import {
   type Connection,
   type ConnectionStatus,
@@ -139,7 +140,7 @@ export function natsTransport(options: NatsTransportOptions): Transport {
             (isFirst && mayBeBusy(cause)) || performance.now() + reconnectWaitMs < deadline
           if (!patient || !isTemporary(cause)) throw connectFailed(options.servers, cause)
         }
-        await new Promise((resolve) => setTimeout(resolve, reconnectWaitMs))
+        await pause(reconnectWaitMs)
       }
     },
   }

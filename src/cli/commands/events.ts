@@ -16,6 +16,7 @@ import { paintState } from '../../terminal/states.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { timestamp } from '../../terminal/times.ts'
 import { command } from '../options/command.ts'
+import { nextSignal } from '../../base/signals.ts'
 
 type Event = ClusterEvent | (ScalingEvent & { readonly timestamp?: undefined })
 
@@ -48,7 +49,7 @@ export const eventsCommand = command({
       const ended = new Promise<void>((resolve) => {
         enough = resolve
       })
-      for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, enough)
+      void nextSignal(['SIGINT', 'SIGTERM']).then(enough)
       const show = (event: Event) => {
         if (left <= 0) return
         terminal.out(

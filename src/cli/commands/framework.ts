@@ -19,6 +19,7 @@ import type { Terminal } from '../../terminal/terminal.ts'
 import { age, timeMs, timestamp } from '../../terminal/times.ts'
 import { clusterCommand, viewCommand } from '../options/cluster-command.ts'
 import { noun } from '../options/command.ts'
+import { counted } from '../../base/counted.ts'
 
 /** A framework, and whether it has ended. */
 interface Row {
@@ -293,5 +294,5 @@ function summaryOf(explanations: readonly OfferExplanation[]): string {
   const parts = [...counts]
     .sort((a, b) => b[1] - a[1])
     .map(([reason, count]) => `${count} ${reason}`)
-  return `${agents} agent${agents === 1 ? '' : 's'}: ${parts.join(', ')}`
+  return `${counted(agents, 'agent')}: ${parts.join(', ')}`
 }

@@ -1,5 +1,5 @@
 /** `meseta registry`: backups of the masters' registry. */
-import { readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import Type from 'typebox'
 import { isBackup } from '../../backup/file.ts'
 import { leadingNode, restoreRegistry } from '../../backup/registry.ts'
@@ -17,6 +17,7 @@ import { renderFacts, renderJson } from '../../terminal/listing.ts'
 import { timestamp } from '../../terminal/times.ts'
 import { clusterCommand } from '../options/cluster-command.ts'
 import { command, noun } from '../options/command.ts'
+import { writeWhole } from '../../adapters/storage/whole-file.ts'
 
 const withoutLeader =
   'One master has it, too: add --node NAME. To see who is left: meseta log status'
@@ -49,9 +50,7 @@ const save = clusterCommand({
     const backup = await asNode(options, (ask) => readRegistry(ask, source, new Date()))
     if (file === '-') return terminal.out(backupText(backup))
     // An interrupted backup leaves the previous one intact.
-    const unfinished = `${file}.${process.pid}`
-    writeFileSync(unfinished, backupText(backup), { mode: 0o600, flush: true })
-    renameSync(unfinished, file)
+    writeWhole(file, backupText(backup), 0o600)
     terminal.out(`saved to ${file}: ${summaryOf(backup)}\n`)
   },
 })

@@ -1,5 +1,6 @@
 /** `meseta store`: named variables in a replicated log. */
 import { readFileSync } from 'node:fs'
+import { setTimeout as pause } from 'node:timers/promises'
 import Type from 'typebox'
 import type { NodeInfo } from '../../../protocol/node.ts'
 import {
@@ -92,7 +93,7 @@ function retrying(ask: Ask): Ask {
         const passes = error instanceof CallError && passing.has(error.code)
         if (!passes || performance.now() >= untilMs) throw error
         // Random, so that two clients that compete for the log do not retry at the same time.
-        await new Promise((resolve) => setTimeout(resolve, 100 + Math.random() * 400))
+        await pause(100 + Math.random() * 400)
       }
     }
   }

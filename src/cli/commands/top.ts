@@ -1,4 +1,6 @@
 /** `meseta top`: current resource usage of tasks. */
+
+import { setTimeout as pause } from 'node:timers/promises'
 import Type from 'typebox'
 import { agentsOf } from '../../cluster/agents.ts'
 import { idFilter } from '../../cluster/ids.ts'
@@ -54,7 +56,7 @@ export const topCommand = clusterCommand({
       return { hosts, usage: await reader.look([...hosts.keys()].filter(isMeant)) }
     }
     await look()
-    await new Promise((resolve) => setTimeout(resolve, firstMs))
+    await pause(firstMs)
     const watch = terminal.live && !options.once && output !== 'json' && output !== 'name'
     await printOrWatch({ watch, interval_ms: options.refresh_ms }, terminal, async () => {
       const { hosts, usage } = await look()

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { usage } from '../../base/command-error.ts'
 import { decodeText } from '../../input/file-text.ts'
+import { singleQuoted } from '../../input/shell.ts'
 import { COUNT_MAX, type JobDocument } from '../../workloads/spec.ts'
 
 /** A line becomes a variable of its task. */
@@ -51,8 +52,7 @@ export function withItem(
 }
 
 function shellWord(word: string, placeholder: string): string {
-  const quoted = (text: string) =>
-    /^[\w@%+:,./-]*$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`
+  const quoted = (text: string) => (/^[\w@%+:,./-]*$/.test(text) ? text : singleQuoted(text))
   return word.split(placeholder).map(quoted).join('"$MESETA_ITEM"') || "''"
 }
 

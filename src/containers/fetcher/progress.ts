@@ -2,6 +2,7 @@
  * The progress of a download. The downloading program prints it as lines, less often the longer it
  * takes, and its agent reads the last one on demand.
  */
+import { mebibyte } from '../../base/bytes.ts'
 
 interface Progress {
   /** The source without possible secrets. */
@@ -13,7 +14,6 @@ interface Progress {
 
 const prefix = 'progress '
 const firstMs = 1000
-const mebibyte = 2 ** 20
 
 /** Prints it at intervals, until the returned function is called. */
 export function reportProgress(readProgress: () => Promise<Progress> | Progress): () => void {

@@ -1,6 +1,7 @@
 /** Runs what a host has joined as, until a signal. */
 import { rmSync, writeFileSync } from 'node:fs'
 import { CommandError } from '../../base/command-error.ts'
+import { onSignals } from '../../base/signals.ts'
 import type { Log } from '../../runtime/ports.ts'
 import { serviceManager } from '../node/systemd.ts'
 import { runAgent } from './agent.ts'
@@ -24,7 +25,7 @@ export async function runDaemon(host: Host, log: Log): Promise<void> {
     events.push(event)
     wake()
   }
-  for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, () => report('stop'))
+  onSignals(() => report('stop'))
 
   let server: RunningServer | undefined
   let agent: Service | undefined

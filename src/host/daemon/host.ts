@@ -7,10 +7,10 @@ import { homedir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import Type from 'typebox'
 import type { ServerList } from '../../../protocol/servers.ts'
+import { rewrite, syncToDisk, writeWhole } from '../../adapters/storage/whole-file.ts'
 import { CommandError } from '../../base/command-error.ts'
 import type { ConnectionOptions } from '../../cluster/connection.ts'
 import { readConfiguration, withSettings } from '../../security/broker/configuration.ts'
-import { rewrite, syncToDisk, writeWhole } from '../../security/broker/store.ts'
 import { adminName, brokerUrl, isLoopback, type Server } from '../../security/servers/server.ts'
 import {
   agentLoginFile,

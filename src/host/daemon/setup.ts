@@ -12,9 +12,9 @@ import {
   serverPortMax,
 } from '../../../protocol/servers.ts'
 import { findNatsServer } from '../../adapters/nats/nats-server.ts'
+import { writeWhole } from '../../adapters/storage/whole-file.ts'
 import { CommandError, usage } from '../../base/command-error.ts'
 import { readConfiguration, settingIn } from '../../security/broker/configuration.ts'
-import { writeWhole } from '../../security/broker/store.ts'
 import { pinOf } from '../../security/servers/join-tokens.ts'
 import { clientPort, defaultPort, isLoopback, routePort } from '../../security/servers/server.ts'
 import { parseShared } from '../../security/servers/shared-authority.ts'

@@ -12,13 +12,13 @@ import {
   writeSync,
 } from 'node:fs'
 import { join } from 'node:path'
+import { mebibyte } from '../../base/bytes.ts'
 import type { Finding } from './finding.ts'
 
 /** Where the services of the package keep their data. */
 export const stateDirectories = ['/var/lib/meseta/master', '/var/lib/meseta/agent']
 const agentUnit = 'meseta-agent.service'
 
-const mebibyte = 2 ** 20
 const freeMinimum = 0.1
 const writes = 10
 /** A master writes to disk before it answers, so slow writes matter, ms. */

@@ -2,6 +2,7 @@
 import { GetAcls, GetAgents } from '../../../protocol/operator/index.ts'
 import type { Policy } from '../../../protocol/teams.ts'
 import { CommandError } from '../../base/command-error.ts'
+import { counted } from '../../base/counted.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { nodesOf } from '../../cluster/nodes.ts'
 import { teamsInAcls } from '../../registry/index.ts'
@@ -55,7 +56,7 @@ export function rulesFindings(
       next: 'Upgrade them. Until then, only their own --acls keeps logins out of their tasks.',
     })
   if (findings.length === 0 && (isStored || count > 0)) {
-    const what = `the cluster keeps ${count} ${count === 1 ? 'team' : 'teams'}${acls ? ' and an ACL document' : ''}`
+    const what = `the cluster keeps ${counted(count, 'team')}${acls ? ' and an ACL document' : ''}`
     findings.push({ check, level: 'ok', what })
   }
   return findings

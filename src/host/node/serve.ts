@@ -6,6 +6,7 @@ import type { Static, TObject } from 'typebox'
 import { systemPorts } from '../../adapters/index.ts'
 import { pinoLog } from '../../adapters/system/pino-log.ts'
 import { CommandError, codeOf, exitCodes, usage } from '../../base/command-error.ts'
+import { onSignals } from '../../base/signals.ts'
 import {
   type ClusterClient,
   type ConnectionOptions,
@@ -189,7 +190,7 @@ function endOfProcess(): Promise<string> {
       asked = true
       resolve(why)
     }
-    for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, stop)
+    onSignals(stop)
     process.on('disconnect', () => stop('parent'))
     // The parent may have died while this process was loading. Without a channel this is undefined.
     if (process.connected === false) stop('parent')

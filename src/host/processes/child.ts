@@ -4,6 +4,7 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { appendFileSync, closeSync, openSync, readFileSync } from 'node:fs'
+import { backoff } from '../../base/time.ts'
 
 export interface ChildOptions {
   readonly name: string
@@ -136,7 +137,7 @@ export class SupervisedChild {
     }
     if (performance.now() - startedMs > settledMs) this.#backoffMs = backoffMinMs
     const waitMs = this.#backoffMs
-    this.#backoffMs = Math.min(this.#backoffMs * 2, backoffMaxMs)
+    this.#backoffMs = backoff(this.#backoffMs, backoffMaxMs)
     this.#options.onChange(`${this.name} ended (${how}); restarting in ${waitMs} ms`)
     this.#restart = setTimeout(() => this.#spawn(), waitMs)
   }

@@ -12,7 +12,9 @@ import {
   portsIn,
   type ServerPorts,
 } from '../../adapters/nats/nats-server.ts'
+import { systemClock } from '../../adapters/system/system-clock.ts'
 import { CommandError } from '../../base/command-error.ts'
+import { withTimeout } from '../../base/time.ts'
 import { Broker } from '../processes/broker.ts'
 import type { SupervisedChild } from '../processes/child.ts'
 
@@ -28,6 +30,7 @@ export interface BrokersOptions {
   readonly onChange: (line: string) => void
 }
 
+const startMs = 30_000
 /** Answers to operators are not split, so the limit must fit the tasks of a busy day. */
 const maxPayload = 8 * 1024 * 1024
 
@@ -77,7 +80,11 @@ export class Brokers {
       },
     })
     this.#children.push(child)
-    await child.start()
+    const hasStarted = child.start().then(() => true)
+    if (!(await withTimeout(hasStarted, systemClock, startMs))) {
+      await child.stop()
+      throw new Error(`${name} did not start:\n${child.tail()}`)
+    }
     // For restarts, each must know its own ports and those of all others.
     for (const [each, { client, route }] of this.#ports) this.#configure(each, client, route)
   }

@@ -7,12 +7,13 @@
  * and stop, agents end their tasks first, and the kernel kills the brokers.
  */
 
-import { mkdirSync, renameSync, writeFileSync } from 'node:fs'
+import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { decode } from '../../../protocol/codec.ts'
 import type { MasterAgents } from '../../../protocol/operator/index.ts'
 import type { WorkEvent } from '../../../protocol/routes.ts'
 import { systemHost } from '../../adapters/index.ts'
+import { replaceFile } from '../../adapters/storage/whole-file.ts'
 import { CommandError } from '../../base/command-error.ts'
 import {
   type ClusterClient,
@@ -334,8 +335,7 @@ export class LocalCluster {
     if (text === this.#written) return
     this.#written = text
     const path = join(workDirectory, 'up.json')
-    writeFileSync(`${path}.new`, text)
-    renameSync(`${path}.new`, path)
+    replaceFile(path, text)
   }
 
   /** Stops agents, masters and brokers, in this order. Nothing is left when this resolves. */

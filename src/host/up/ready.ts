@@ -1,4 +1,6 @@
 /** Waits until a cluster that was just started is usable. */
+
+import { setTimeout as pause } from 'node:timers/promises'
 import { GetAgents, type MasterAgents } from '../../../protocol/operator/index.ts'
 import { CommandError } from '../../base/command-error.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
@@ -32,7 +34,7 @@ export async function awaitAgents(
         `See the logs in ${logs}.`,
       )
     }
-    await new Promise((resolve) => setTimeout(resolve, lookAgainMs))
+    await pause(lookAgainMs)
   }
 }
 

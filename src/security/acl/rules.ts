@@ -4,6 +4,8 @@
  * A rule with names matches only the principals and objects that it names. It grants them access,
  * and does not restrict others. A rule with NONE matches everybody and denies access.
  */
+
+import { isObject } from '../../../protocol/is-object.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { Team } from '../../../protocol/teams.ts'
 import { type Action, actions, type ObjectField } from './actions.ts'
@@ -83,10 +85,6 @@ function namesOf(given: unknown): Result<Names> {
   if (type !== 'SOME') return err('.type: must be SOME, ANY or NONE')
   const isList = Array.isArray(values) && values.every((each) => typeof each === 'string')
   return isList ? ok(new Set<string>(values)) : err('.values: must be a list of strings')
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 /** The action of the deciding rule. */

@@ -9,7 +9,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { isIP } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { rewrite, syncToDisk } from './store.ts'
+import { rewrite, syncToDisk } from '../../adapters/storage/whole-file.ts'
 
 const newKey = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes']
 /** The authority's certificate is part of all credentials, so it has to last. */

@@ -3,24 +3,10 @@
  * contents of all other files into one file. If the command dies after that, the next one to read
  * the state writes the rest.
  */
-import {
-  closeSync,
-  existsSync,
-  fchmodSync,
-  fchownSync,
-  fsyncSync,
-  mkdirSync,
-  openSync,
-  readFileSync,
-  realpathSync,
-  renameSync,
-  rmSync,
-  type Stats,
-  statSync,
-  writeFileSync,
-} from 'node:fs'
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { MesetaError } from '../../../protocol/errors.ts'
+import { rewrite, writeWhole } from '../../adapters/storage/whole-file.ts'
 
 /** Contents by path. Only `.creds` files and the keys of certificates are secret. */
 export type Files = Readonly<Record<string, string>>
@@ -76,61 +62,6 @@ function load<State>(directory: string): (State & Unfinished) | undefined {
 
 function save(directory: string, state: object): void {
   writeWhole(join(directory, stateFile), `${JSON.stringify(state, undefined, 2)}\n`, 0o600)
-}
-
-/**
- * Writes a file that an operator may have given an owner, a mode or a link, and keeps these.
- * @param mode of a new file
- */
-export function rewrite(path: string, text: string, mode = 0o644): void {
-  if (!existsSync(path)) writeWhole(path, text, mode)
-  else if (readFileSync(path, 'utf8') !== text)
-    writeWhole(realpathSync(path), text, 0o600, statSync(path))
-}
-
-/**
- * Others can never read a secret file, and a power failure leaves the old file or the new one.
- * @param like a file whose owner and mode it gets in the end
- */
-export function writeWhole(
-  path: string,
-  text: string | Uint8Array,
-  mode: number,
-  like?: Stats,
-): void {
-  const unfinished = `${path}.new`
-  rmSync(unfinished, { force: true })
-  const file = openSync(unfinished, 'wx', mode)
-  try {
-    writeFileSync(file, text)
-    if (like !== undefined) copyAccess(like, file)
-    fsyncSync(file)
-  } finally {
-    closeSync(file)
-  }
-  renameSync(unfinished, path)
-  // The new name is on disk only once its directory is.
-  syncToDisk(dirname(path))
-}
-
-/** Makes a file or a directory survive a power failure. */
-export function syncToDisk(path: string): void {
-  const file = openSync(path, 'r')
-  try {
-    fsyncSync(file)
-  } finally {
-    closeSync(file)
-  }
-}
-
-function copyAccess({ uid, gid, mode }: Stats, file: number): void {
-  try {
-    fchownSync(file, uid, gid)
-  } catch (error) {
-    // Only root may give files away.
-    if (codeOf(error) !== 'EPERM') throw error
-  }
-  fchmodSync(file, mode)
 }
 
 /**

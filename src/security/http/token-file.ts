@@ -2,10 +2,10 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { rewrite } from '../../adapters/storage/whole-file.ts'
 import { usage } from '../../base/command-error.ts'
 import { decodeText } from '../../input/file-text.ts'
 import { parseJsonText } from '../../input/json-text.ts'
-import { rewrite } from '../broker/store.ts'
 import { type Credential, digestOf, parseCredentials } from './credentials.ts'
 
 export const httpCredentialsFile = 'http.json'

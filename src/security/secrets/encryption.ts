@@ -1,10 +1,7 @@
 /** Encrypts the secrets of the cluster for the scheduler's log, with AES-256-GCM. */
-import { createCipheriv, createDecipheriv, createHash } from 'node:crypto'
+import { createHash } from 'node:crypto'
+import { decipher, encipher, nonceBytes } from '../../base/aes-gcm.ts'
 import type { Random } from '../../runtime/ports.ts'
-
-const cipher = 'aes-256-gcm'
-const NONCE_BYTES = 12
-const TAG_BYTES = 16
 
 export interface Encrypted {
   /** The id of the key. */
@@ -25,9 +22,8 @@ export function encrypt(
   key: Uint8Array,
   random: Pick<Random, 'bytes'>,
 ): Encrypted {
-  const nonce = random.bytes(NONCE_BYTES)
-  const sealing = createCipheriv(cipher, key, nonce).setAAD(Buffer.from(name))
-  const data = Buffer.concat([sealing.update(value), sealing.final(), sealing.getAuthTag()])
+  const nonce = random.bytes(nonceBytes)
+  const data = encipher(value, { key, nonce, associated: Buffer.from(name) })
   return { key: idOfKey(key), nonce, data }
 }
 
@@ -37,14 +33,7 @@ export function decrypt(
   { nonce, data }: Encrypted,
   key: Uint8Array,
 ): Uint8Array | undefined {
-  try {
-    const opening = createDecipheriv(cipher, key, nonce, { authTagLength: TAG_BYTES })
-    opening.setAAD(Buffer.from(name)).setAuthTag(data.subarray(-TAG_BYTES))
-    // A copy, because a small buffer shares its memory with others.
-    return new Uint8Array(
-      Buffer.concat([opening.update(data.subarray(0, -TAG_BYTES)), opening.final()]),
-    )
-  } catch {
-    return undefined
-  }
+  const value = decipher(data, { key, nonce, associated: Buffer.from(name) })
+  // A copy, because a small buffer shares its memory with others.
+  return value && new Uint8Array(value)
 }

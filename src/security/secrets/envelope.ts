@@ -3,14 +3,13 @@
  * and so can any node or agent with a login from release 0.2.
  */
 import {
-  createCipheriv,
-  createDecipheriv,
   createPublicKey,
   diffieHellman,
   generateKeyPairSync,
   hkdfSync,
   type KeyObject,
 } from 'node:crypto'
+import { decipher, encipher, nonceBytes } from '../../base/aes-gcm.ts'
 
 export interface Envelope {
   /** Of the sender, made for this message. */
@@ -18,10 +17,8 @@ export interface Envelope {
   readonly data: Uint8Array
 }
 
-const cipher = 'aes-256-gcm'
-const TAG_BYTES = 16
 /** Each key encrypts only one message. */
-const nonce = new Uint8Array(12)
+const nonce = new Uint8Array(nonceBytes)
 
 export class Recipient {
   readonly #keys = generateKeyPairSync('x25519')
@@ -30,10 +27,7 @@ export class Recipient {
   /** Undefined if it is damaged, or meant for another. */
   open({ public_key, data }: Envelope): Uint8Array | undefined {
     try {
-      const key = sharedKey(this.#keys.privateKey, public_key)
-      const decipher = createDecipheriv(cipher, key, nonce, { authTagLength: TAG_BYTES })
-      decipher.setAuthTag(data.subarray(-TAG_BYTES))
-      return Buffer.concat([decipher.update(data.subarray(0, -TAG_BYTES)), decipher.final()])
+      return decipher(data, { key: sharedKey(this.#keys.privateKey, public_key), nonce })
     } catch {
       return undefined
     }
@@ -44,8 +38,7 @@ export class Recipient {
 export function envelopeFor(publicKey: Uint8Array, content: Uint8Array): Envelope | undefined {
   const own = generateKeyPairSync('x25519')
   try {
-    const encipher = createCipheriv(cipher, sharedKey(own.privateKey, publicKey), nonce)
-    const data = Buffer.concat([encipher.update(content), encipher.final(), encipher.getAuthTag()])
+    const data = encipher(content, { key: sharedKey(own.privateKey, publicKey), nonce })
     return { public_key: bytesOf(own.publicKey), data }
   } catch {
     return undefined

@@ -3,10 +3,10 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TaskLogin } from '../../../protocol/task-logins.ts'
+import { rewrite } from '../../adapters/storage/whole-file.ts'
 import { type Keys, tokensOf } from '../broker/accounts.ts'
 import { accountsConf } from '../broker/brokers.ts'
 import { isCertified, makeCertificate } from '../broker/certificates.ts'
-import { rewrite } from '../broker/store.ts'
 import { clientPort, isLoopback, routePort, type Server } from './server.ts'
 import { certificateOf, type SharedAuthority } from './shared-authority.ts'
 

@@ -14,6 +14,7 @@ import type { ContainerId } from '../../../../protocol/v1/ids.ts'
 import type { Resource } from '../../../../protocol/v1/resources.ts'
 import { isTerminal, type TaskStatus } from '../../../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../../../protocol/v1/task.ts'
+import { backoff } from '../../../../src/base/time.ts'
 import { exitStatusOf } from '../../../../src/client/task.ts'
 import { withoutInput } from '../../../../src/containers/exec/input.ts'
 import { isPersistentVolume } from '../../../../src/resources/index.ts'
@@ -122,7 +123,7 @@ function pollUntil(
   const timer = `containers ${cx.newId()}`
   const next = (pauseMs: number) =>
     poll(cx.monotonic() >= deadlineMs, () =>
-      cx.after(timer, pauseMs, () => next(Math.min(2 * pauseMs, pauseMsMax))),
+      cx.after(timer, pauseMs, () => next(backoff(pauseMs, pauseMsMax))),
     )
   next(pauseMsMin)
 }

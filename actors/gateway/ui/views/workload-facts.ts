@@ -1,4 +1,6 @@
 /** The document of a service or job as names and values. */
+
+import { shellWord } from '../../../../src/input/shell.ts'
 import type { Fact } from '../../../../src/ui/fact.ts'
 import { partsOf, type WithParts } from '../../../../src/workloads/parts.ts'
 
@@ -55,9 +57,7 @@ function shownOf({ command, args, env, files, storage, ...task }: Document): Doc
 /** A list is quoted as for a shell, so that its arguments are distinguishable. */
 function commandText(command: unknown): unknown {
   if (!Array.isArray(command)) return command
-  const quoted = (word: string) =>
-    /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
-  return command.map(String).map(quoted).join(' ')
+  return command.map(String).map(shellWord).join(' ')
 }
 
 function wordsOf(name: string): string {

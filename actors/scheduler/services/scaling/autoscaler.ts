@@ -3,6 +3,7 @@ import { decode, encode } from '../../../../protocol/codec.ts'
 import { joinPages } from '../../../../protocol/paging.ts'
 import { subjects } from '../../../../protocol/subjects.ts'
 import type { ContainerState } from '../../../../protocol/v1/state.ts'
+import { mebibyte } from '../../../../src/base/bytes.ts'
 import { lastingAmounts } from '../../../../src/workloads/parts.ts'
 import { type SchedulerState, saveWorkload } from '../../state.ts'
 import { ServiceWorkload } from '../workload.ts'
@@ -12,7 +13,6 @@ import { setCount } from './indexes.ts'
 const POLL_MS = 15_000
 const TIMEOUT_MS = 5000
 const PAGE_SIZE = 1000
-const MEBIBYTE = 2 ** 20
 
 interface Reading {
   /** Cpu seconds since the container started. */
@@ -121,6 +121,6 @@ export function measure(
   const isMeasured = user !== undefined && last !== undefined && at > last.at
   if (!isMeasured) return
   const cpu = Math.max(0, user + system - last.used) / (at - last.at)
-  const memory = (statistics.mem_rss_bytes ?? 0) / MEBIBYTE
+  const memory = (statistics.mem_rss_bytes ?? 0) / mebibyte
   usages.set(id, { cpu: (100 * cpu) / (cpus || 1), mem: (100 * memory) / (mem || 1) })
 }

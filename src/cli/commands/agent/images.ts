@@ -5,8 +5,8 @@ import { exitCodes } from '../../../base/command-error.ts'
 import { agentsOf, idOf } from '../../../cluster/agents.ts'
 import { idsIn, resolveId } from '../../../cluster/ids.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
+import { mebibyte } from '../../../base/bytes.ts'
 
-const mebibyte = 2 ** 20
 /** Layers may have a hundred thousand files. */
 const pruneMs = 120_000
 

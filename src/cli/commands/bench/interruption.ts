@@ -3,8 +3,8 @@
 import { CommandError, exitCodes } from '../../../base/command-error.ts'
 import { BenchError } from '../../../bench/failure.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
+import { onSignals } from '../../../base/signals.ts'
 
-const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 /** A wrapper such as `npx` passes on a Ctrl-C that this process has got itself. */
 const echoMs = 1000
 
@@ -24,7 +24,7 @@ export async function untilInterrupted(
     if (performance.now() - firstMs > echoMs) process.exit(exitCodes.interrupted)
     controller.abort()
   }
-  for (const name of signals) process.on(name, interrupt)
+  const forgetSignals = onSignals(interrupt)
   terminal.onClosed(() => controller.abort())
   try {
     await run(controller.signal)
@@ -36,6 +36,6 @@ export async function untilInterrupted(
       ? new CommandError(error.code, error.message, error.advice)
       : error
   } finally {
-    for (const name of signals) process.off(name, interrupt)
+    forgetSignals()
   }
 }

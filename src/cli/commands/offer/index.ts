@@ -14,6 +14,7 @@ import { viewCommand } from '../../options/cluster-command.ts'
 import { command, noun } from '../../options/command.ts'
 import { findRunningFramework } from '../framework.ts'
 import { watchCommand } from './watch.ts'
+import { counted } from '../../../base/counted.ts'
 
 const ls = viewCommand({
   name: 'ls',
@@ -69,7 +70,7 @@ const rescind = command({
       }
       const { rescind_offers } = await client.master(RescindOffers, { rescind_offers: selection })
       const { count } = rescind_offers
-      terminal.out(`rescinded ${count} offer${count === 1 ? '' : 's'}\n`)
+      terminal.out(`rescinded ${counted(count, 'offer')}\n`)
     })
   },
 })

@@ -13,6 +13,7 @@ import type { Terminal } from '../../../terminal/terminal.ts'
 import { timestamp } from '../../../terminal/times.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 import { frameworkCandidates } from '../framework.ts'
+import { nextSignal } from '../../../base/signals.ts'
 
 /**
  * A third of the duration of a watch, because a new leader does not know about existing watches.
@@ -56,7 +57,7 @@ export const watchCommand = clusterCommand({
     const ended = new Promise<void>((resolve) => {
       end = resolve
     })
-    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, end)
+    void nextSignal(['SIGINT', 'SIGTERM']).then(end)
     client.connection.subscribe(client.subjects.allOffers, ({ subject, data }) => {
       const id = client.subjects.parseOffers(subject)
       if (id === undefined || !isMeant(id)) return

@@ -8,7 +8,7 @@ import {
   readConfiguration,
   settingIn,
 } from '../../../security/broker/configuration.ts'
-import { rewrite, syncToDisk, writeWhole } from '../../../security/broker/store.ts'
+import { rewrite, syncToDisk, writeWhole } from '../../../adapters/storage/whole-file.ts'
 import { systemConfigDirectory, userConfigDirectory } from '../../../settings/config-file.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { decodeJoinToken, type JoinToken } from './join-token.ts'

@@ -9,6 +9,7 @@ import { systemPorts } from '../../../adapters/index.ts'
 import { findNatsServer } from '../../../adapters/nats/nats-server.ts'
 import { pinoLog } from '../../../adapters/system/pino-log.ts'
 import { exitCodes, usage } from '../../../base/command-error.ts'
+import { onSignals } from '../../../base/signals.ts'
 import { bundle } from '../../../bundled.ts'
 import { checkCluster, transportOf } from '../../../cluster/connection.ts'
 import { makeWritable } from '../../../host/node/host.ts'
@@ -360,15 +361,13 @@ function interruption(terminal: Terminal, endNow: () => void): Promise<string> {
   return new Promise((resolvePromise) => {
     terminal.onClosed(() => resolvePromise('closed'))
     let asked = false
-    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-      process.on(signal, () => {
-        if (asked) {
-          endNow()
-          process.exit(exitCodes.interrupted)
-        }
-        asked = true
-        resolvePromise(signal)
-      })
-    }
+    onSignals((signal) => {
+      if (asked) {
+        endNow()
+        process.exit(exitCodes.interrupted)
+      }
+      asked = true
+      resolvePromise(signal)
+    })
   })
 }

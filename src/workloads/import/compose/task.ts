@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { shellWord } from '../../../input/shell.ts'
 import { duration } from '../../fields.ts'
 import { template } from '../../task-spec.ts'
 import { pathOf, readEnvFile, shownPath } from './disk.ts'
@@ -63,7 +64,7 @@ function buildAdvice(build: Value, tag: string, source: string): string {
     // Their values may be passwords.
     ...pairs.flatMap((pair) => ['--build-arg', String(pair).replace(/=.*/s, '=...')]),
     folder === undefined ? String(context) : shownPath(folder),
-  ].map((word) => (/^[\w./:=@+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`))
+  ].map(shellWord)
   const more = Object.keys(rest).length > 0 ? `, also with its ${Object.keys(rest).join(', ')}` : ''
   const command = (name: string) => `docker build -t ${name} ${options.join(' ')}${more}`
   if (source.startsWith('/'))

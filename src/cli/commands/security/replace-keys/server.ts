@@ -1,12 +1,12 @@
 /** Replaces the keys on one server. The other hosts fetch theirs with new join tokens. */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { writeWhole } from '../../../../adapters/storage/whole-file.ts'
 import { CommandError } from '../../../../base/command-error.ts'
 import type { Host } from '../../../../host/daemon/host.ts'
 import { commandOn, dirFlag, launch } from '../../../../host/daemon/launch.ts'
 import { surveyServers } from '../../../../host/doctor/servers.ts'
 import type { Authority, Issued } from '../../../../security/broker/authority.ts'
-import { writeWhole } from '../../../../security/broker/store.ts'
 import { hostRoles, newJoinToken, pinOf } from '../../../../security/servers/join-tokens.ts'
 import { checkedServers, replaceShared } from '../../../../security/servers/replacement.ts'
 import { addressText, agentName, type Server } from '../../../../security/servers/server.ts'

@@ -1,0 +1,2 @@
+/** Mesos' megabyte, in bytes. */
+export const mebibyte = 2 ** 20
