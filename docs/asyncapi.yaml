@@ -10410,6 +10410,10 @@ components:
           type: "array"
           items:
             $ref: "#/components/schemas/Attribute"
+        missing_features:
+          type: "array"
+          items:
+            type: "string"
         executor_ids:
           type: "array"
           items:
@@ -12366,6 +12370,8 @@ components:
           type: "integer"
           minimum: 0
           maximum: 4294967295
+        keeps_failing:
+          type: "boolean"
         moving:
           type: "integer"
           minimum: 0

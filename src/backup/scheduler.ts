@@ -12,10 +12,10 @@ import { GetScheduler } from '../../protocol/scheduler-identity.ts'
 import { keyRecord } from '../../protocol/secret-keys.ts'
 import { FetchVariable } from '../../protocol/state.ts'
 import { CommandError } from '../base/command-error.ts'
+import { counted } from '../base/counted.ts'
 import { pid } from '../runtime/index.ts'
 import { callScheduler } from '../submit/client.ts'
 import type { Cluster, PartKind } from './parts.ts'
-import { counted } from '../base/counted.ts'
 import {
   checkState,
   occupied,

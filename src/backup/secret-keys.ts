@@ -4,10 +4,10 @@ import { checker } from '../../protocol/message.ts'
 import { Bytes } from '../../protocol/schema.ts'
 import { ExchangeKeys, KEY_BYTES, keyringId } from '../../protocol/secret-keys.ts'
 import { CommandError } from '../base/command-error.ts'
+import { counted } from '../base/counted.ts'
 import { pid } from '../runtime/index.ts'
 import { idOfKey } from '../security/secrets/index.ts'
 import type { Cluster, PartKind } from './parts.ts'
-import { counted } from '../base/counted.ts'
 
 const kind = 'secret-keys'
 

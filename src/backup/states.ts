@@ -6,10 +6,10 @@ import { schedulerStateId } from '../../protocol/restore.ts'
 import { Bytes } from '../../protocol/schema.ts'
 import { LocateState, VALUE_BYTES_MAX } from '../../protocol/state.ts'
 import { CommandError } from '../base/command-error.ts'
+import { counted } from '../base/counted.ts'
 import { pid } from '../runtime/index.ts'
 import type { Part } from './file.ts'
 import type { Cluster, PartKind, SaveOptions } from './parts.ts'
-import { counted } from '../base/counted.ts'
 import {
   hasQuorum,
   isReadAlone,

@@ -19,7 +19,10 @@ export function encipher(content: Uint8Array, { key, nonce, associated }: Cipher
 }
 
 /** Undefined if the data has changed, or was encrypted in another way. */
-export function decipher(data: Uint8Array, { key, nonce, associated }: CipherSettings): Buffer | undefined {
+export function decipher(
+  data: Uint8Array,
+  { key, nonce, associated }: CipherSettings,
+): Buffer | undefined {
   try {
     const opening = createDecipheriv(cipher, key, nonce, { authTagLength: tagBytes })
     if (associated !== undefined) opening.setAAD(associated)

@@ -10,7 +10,11 @@ export function sleep(clock: Pick<Timers<unknown>, 'setTimeout'>, ms: number): P
 }
 
 /** Undefined if it takes too long. The work goes on. */
-export function withTimeout<T, Handle>(work: Promise<T>, clock: Timers<Handle>, ms: number): Promise<T | undefined> {
+export function withTimeout<T, Handle>(
+  work: Promise<T>,
+  clock: Timers<Handle>,
+  ms: number,
+): Promise<T | undefined> {
   return new Promise((resolve, reject) => {
     const timer = clock.setTimeout(() => resolve(undefined), ms)
     work.then(resolve, reject).finally(() => clock.clearTimeout(timer))

@@ -1,6 +1,7 @@
 /** `meseta backup`: one file with all that a cluster cannot learn again. */
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import Type from 'typebox'
+import { writeWhole } from '../../adapters/storage/whole-file.ts'
 import {
   type Contents,
   decodeHeader,
@@ -20,7 +21,6 @@ import { reportOf } from '../../backup/report.ts'
 import { lastRestore } from '../../backup/scheduler.ts'
 import { CommandError, usage } from '../../base/command-error.ts'
 import { namesIn } from '../../cluster/ids.ts'
-import { writeWhole } from '../../adapters/storage/whole-file.ts'
 import { connectionSettings, outputSettings } from '../../settings/shared-settings.ts'
 import { renderFacts, renderJson } from '../../terminal/listing.ts'
 import { timestamp } from '../../terminal/times.ts'

@@ -9,6 +9,7 @@ import {
 } from '../../../protocol/events.ts'
 import { toJson } from '../../../protocol/json.ts'
 import { type ScalingEvent, validateScalingEvent } from '../../../protocol/work/scaling.ts'
+import { nextSignal } from '../../base/signals.ts'
 import { withCluster } from '../../cluster/connection.ts'
 import { connectionSettings, outputSettings } from '../../settings/shared-settings.ts'
 import { oneLine } from '../../terminal/plain-text.ts'
@@ -16,7 +17,6 @@ import { paintState } from '../../terminal/states.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { timestamp } from '../../terminal/times.ts'
 import { command } from '../options/command.ts'
-import { nextSignal } from '../../base/signals.ts'
 
 type Event = ClusterEvent | (ScalingEvent & { readonly timestamp?: undefined })
 

@@ -9,6 +9,7 @@ import {
 } from '../../../protocol/operator/index.ts'
 import type { FrameworkState } from '../../../protocol/v1/state.ts'
 import { CommandError } from '../../base/command-error.ts'
+import { counted } from '../../base/counted.ts'
 import { findAgent } from '../../cluster/agents.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { type Candidate, resolveId, resolveToEnd } from '../../cluster/ids.ts'
@@ -19,7 +20,6 @@ import type { Terminal } from '../../terminal/terminal.ts'
 import { age, timeMs, timestamp } from '../../terminal/times.ts'
 import { clusterCommand, viewCommand } from '../options/cluster-command.ts'
 import { noun } from '../options/command.ts'
-import { counted } from '../../base/counted.ts'
 
 /** A framework, and whether it has ended. */
 interface Row {

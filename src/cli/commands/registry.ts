@@ -1,6 +1,7 @@
 /** `meseta registry`: backups of the masters' registry. */
 import { readFileSync } from 'node:fs'
 import Type from 'typebox'
+import { writeWhole } from '../../adapters/storage/whole-file.ts'
 import { isBackup } from '../../backup/file.ts'
 import { leadingNode, restoreRegistry } from '../../backup/registry.ts'
 import { CommandError, codeOf, usage } from '../../base/command-error.ts'
@@ -17,7 +18,6 @@ import { renderFacts, renderJson } from '../../terminal/listing.ts'
 import { timestamp } from '../../terminal/times.ts'
 import { clusterCommand } from '../options/cluster-command.ts'
 import { command, noun } from '../options/command.ts'
-import { writeWhole } from '../../adapters/storage/whole-file.ts'
 
 const withoutLeader =
   'One master has it, too: add --node NAME. To see who is left: meseta log status'

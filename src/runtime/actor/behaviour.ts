@@ -95,12 +95,9 @@ export function table<S, const Ms extends readonly Message[], A = undefined>(
   options: TableOptions<S, Ms, A>,
 ): Behaviour<A> {
   const dispatch = dispatcher<S>(options)
-  const logic: ActorLogic<
-    TableSnapshot<S>,
-    Envelope | XStateEvent,
-    { cx: RuntimeContext; args: A }
-  > = {
-    getInitialSnapshot: (_scope, { cx, args }) => {
+  const logic: ActorLogic<TableSnapshot<S>, Envelope | XStateEvent, { cx: Context; args: A }> = {
+    getInitialSnapshot: (_scope, { cx: context, args }) => {
+      const cx = context as RuntimeContext
       requireOwnNode(options.label, cx.version)
       const state = options.init(args, cx)
       cx.watch(state)

@@ -1,11 +1,11 @@
 /** `meseta agent prune`: frees disk space on agents. */
 import Type from 'typebox'
 import type { ImagesPruned } from '../../../../protocol/operator/images.ts'
+import { mebibyte } from '../../../base/bytes.ts'
 import { exitCodes } from '../../../base/command-error.ts'
 import { agentsOf, idOf } from '../../../cluster/agents.ts'
 import { idsIn, resolveId } from '../../../cluster/ids.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
-import { mebibyte } from '../../../base/bytes.ts'
 
 /** Layers may have a hundred thousand files. */
 const pruneMs = 120_000

@@ -1,9 +1,9 @@
 /** Ends a benchmark in order when the user asks for it. */
 
 import { CommandError, exitCodes } from '../../../base/command-error.ts'
+import { onSignals } from '../../../base/signals.ts'
 import { BenchError } from '../../../bench/failure.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
-import { onSignals } from '../../../base/signals.ts'
 
 /** A wrapper such as `npx` passes on a Ctrl-C that this process has got itself. */
 const echoMs = 1000

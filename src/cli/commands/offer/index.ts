@@ -4,6 +4,7 @@ import { GetOffers, RescindOffers } from '../../../../protocol/operator/index.ts
 import type { FrameworkId, OfferId } from '../../../../protocol/v1/ids.ts'
 import type { Offer } from '../../../../protocol/v1/offer.ts'
 import { usage } from '../../../base/command-error.ts'
+import { counted } from '../../../base/counted.ts'
 import { findAgent } from '../../../cluster/agents.ts'
 import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
 import { idsIn, resolveId } from '../../../cluster/ids.ts'
@@ -14,7 +15,6 @@ import { viewCommand } from '../../options/cluster-command.ts'
 import { command, noun } from '../../options/command.ts'
 import { findRunningFramework } from '../framework.ts'
 import { watchCommand } from './watch.ts'
-import { counted } from '../../../base/counted.ts'
 
 const ls = viewCommand({
   name: 'ls',

@@ -5,6 +5,7 @@ import { toJson } from '../../../../protocol/json.ts'
 import { WatchOffers } from '../../../../protocol/operator/index.ts'
 import { type Event, validateEvent } from '../../../../protocol/scheduler.ts'
 import type { Offer } from '../../../../protocol/v1/offer.ts'
+import { nextSignal } from '../../../base/signals.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { idFilter } from '../../../cluster/ids.ts'
 import { outputSettings } from '../../../settings/shared-settings.ts'
@@ -13,7 +14,6 @@ import type { Terminal } from '../../../terminal/terminal.ts'
 import { timestamp } from '../../../terminal/times.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 import { frameworkCandidates } from '../framework.ts'
-import { nextSignal } from '../../../base/signals.ts'
 
 /**
  * A third of the duration of a watch, because a new leader does not know about existing watches.

@@ -13,4 +13,3 @@ export function hintFor([program = '', ...rest]: readonly string[]): string | un
   if (!/[\s|&;<>$()`*?]/.test(program) && !builtIns.has(program)) return undefined
   return `To run a line with a shell: meseta run --shell ${shellWord([program, ...rest].join(' '))}`
 }
-

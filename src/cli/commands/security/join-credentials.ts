@@ -2,13 +2,13 @@
 import { spawnSync } from 'node:child_process'
 import { chownSync, existsSync, mkdirSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
+import { rewrite, syncToDisk, writeWhole } from '../../../adapters/storage/whole-file.ts'
 import { usage } from '../../../base/command-error.ts'
 import {
   configurationOf,
   readConfiguration,
   settingIn,
 } from '../../../security/broker/configuration.ts'
-import { rewrite, syncToDisk, writeWhole } from '../../../adapters/storage/whole-file.ts'
 import { systemConfigDirectory, userConfigDirectory } from '../../../settings/config-file.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { decodeJoinToken, type JoinToken } from './join-token.ts'
