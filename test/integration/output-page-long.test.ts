@@ -32,7 +32,6 @@ if (chromium === undefined) {
 
       const [address] = /http:\/\/[\w.:]+/.exec(up.stdout + up.stderr)
       const { page } = await open(`${address}/#/jobs/report`)
-      page.setDefaultTimeout(90_000)
       await page.getByRole('link', { name: /^report-1-0/ }).click()
       await page.getByText('total=42').waitFor()
       await page.getByRole('link', { name: 'Files', exact: true }).click()

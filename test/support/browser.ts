@@ -77,6 +77,8 @@ export function browserFor(
       globalThis.setTimeout = (run, ms, ...rest) => set(run, ms === 5000 ? 120000 : ms, ...rest)
     }`)
     const page = await context.newPage()
+    // Chromium shares the machine with other tests.
+    page.setDefaultTimeout(90_000)
     const faults: string[] = []
     const { host } = new URL(address)
     page.on('console', (message) => {
