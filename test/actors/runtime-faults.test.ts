@@ -104,6 +104,17 @@ for (const [name, looping] of Object.entries(loops)) {
   })
 }
 
+test('a reply after the end of the handler is logged', async () => {
+  const w = world()
+  const behaviour = tableWith((_state, _body, cx) => void queueMicrotask(() => cx.reply(1)))
+  const children = [child({ id: 'faulty', behaviour, args: undefined })]
+  const probe = await w.probe(await w.start('a', { children }))
+  await probe.turn((cx) => cx.ask(faulty, Go, {}, {}, () => undefined))
+  await w.advance(10)
+  assert.match(w.troubles('a')[0].message, 'Use cx.hold and cx.answer')
+  await w.stop()
+})
+
 test('a machine needs neither cx nor state in its context', async () => {
   const w = world()
   const behaviour = chartWith(

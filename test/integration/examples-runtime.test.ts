@@ -42,6 +42,19 @@ test("a separate program starts a node with the package's exports alone", async 
   assert.equal(await run(copies, 'greeter-alone.mjs', broker().url), ['hello, world'])
 })
 
+test('a node says so when a forgotten promise ends it', async () => {
+  const path = join(copies, 'forgetful.mjs')
+  writeFileSync(
+    path,
+    `import { nodeModule, Type } from 'meseta/runtime'
+    export default nodeModule({ name: 'forgetful', summary: 'Forgets.', options: Type.Object({}),
+      children: () => (Promise.reject(new Error('no database')), []) })`,
+  )
+  const { code, stderr } = await new Running(['start', '--nats', broker().url, path]).ended
+  assert.is(code, 1)
+  assert.match(stderr, /no database.*nothing handles a rejected promise/)
+})
+
 test('authors test their actors without a broker', async () => {
   const lines = await run(copies, 'greeter.test.mjs')
   assert.ok(lines.includes('# pass 1') && lines.includes('# fail 0'), lines.join('\n'))

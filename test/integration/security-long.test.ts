@@ -19,6 +19,7 @@ import { until } from '../support/wait.ts'
 const test = suite('security')
 const directory = temporaryDirectory('security')
 const authority = join(directory, 'authority')
+const greeter = join(import.meta.dirname, '../../examples/greeter.mjs')
 const file = (name: string) => join(authority, 'credentials', `${name}.creds`)
 /** A loopback address of this process alone, so that the port can be the usual one. */
 const host = `127.${1 + ((process.pid >> 14) % 250)}.${(process.pid >> 7) & 127}.${1 + (process.pid & 127)}`
@@ -216,6 +217,16 @@ test('custom nodes hear the announcements of their groups', async () => {
   connection.publish('meseta.group.workers', new Uint8Array())
   await until(() => isHeard, { what: 'the announcement' })
   await connection.close()
+})
+
+test('brokers have no system account, which a reload of nats-server 2.10 would delete', () => {
+  assert.match(readFileSync(join(authority, 'accounts.conf'), 'utf8'), /^no_system_account: true$/m)
+})
+
+test('a node learns that it needs the name of its login', async () => {
+  const { code, stderr } = await as('worker', 'start', '--name', 'other', greeter)
+  assert.is(code, 5)
+  assert.match(stderr, 'its login is for worker. Add --name worker')
 })
 
 test('an executor has credentials for its own subjects, and for no others', async () => {

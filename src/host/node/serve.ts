@@ -18,7 +18,7 @@ import {
 import { isToken, type LogLevel, type NodeModule, type Transport } from '../../runtime/index.ts'
 import type { Log } from '../../runtime/ports.ts'
 import { canIssueRuns } from '../../security/broker/runs.ts'
-import { isIssued } from '../../security/broker/tokens.ts'
+import { claimsOf, isIssued } from '../../security/broker/tokens.ts'
 import { boundHeap } from './heap.ts'
 import {
   childrenOf,
@@ -54,11 +54,18 @@ interface NamedNode extends NodeToServe {
 }
 
 /** What the nodes of a process share. */
-interface Surroundings {
+interface Shared {
   /** Resolves with the reason to stop. */
   readonly ending: Promise<string>
   readonly systemd: ServiceManager
   onUp(): void
+}
+
+/** The runtime cannot tell which actor caused these, so Node ends the process. */
+const outsideOfActors = {
+  unhandledRejection:
+    'the node ends because nothing handles a rejected promise. Use cx.job to wait',
+  uncaughtException: 'the node ends because a callback threw. Use cx.after or cx.job to wait',
 }
 
 const modulesWithoutLog = ['agent', 'gateway', 'proxy']
@@ -73,6 +80,9 @@ export async function serve(given: readonly NodeToServe[]): Promise<void> {
     throw usage(`two nodes are called ${twice}`, 'Put a --name after each module.')
   const first = nodes[0]!
   passOnConnection(first)
+  process.on('uncaughtExceptionMonitor', (error, origin) =>
+    first.log.write('fatal', outsideOfActors[origin], { error: String(error) }),
+  )
   const systemd = serviceManager(process.env, (problem) => first.log.write('warn', problem))
   let stopAll: (why: string) => void = () => {}
   const ending = Promise.race([endOfProcess(), new Promise<string>((end) => (stopAll = end))])
@@ -122,7 +132,7 @@ function passOnConnection({ settings, name }: NamedNode): void {
 
 async function runNode(
   { module, options, settings, name, log }: NamedNode,
-  { ending, systemd, onUp }: Surroundings,
+  { ending, systemd, onUp }: Shared,
 ): Promise<void> {
   const { cluster } = settings
   if (!isToken(name))
@@ -150,7 +160,9 @@ async function runNode(
     await requirePlace(hosting, transport)
     return hostModule(hosting, children)
   }
-  const hosted = await Promise.race([start(), ending])
+  const hosted = await Promise.race([start(), ending]).catch((error: unknown) => {
+    throw issued ? withNameOfLogin(error, name, claimsOf(login).name) : error
+  })
   if (typeof hosted === 'string') return
   log.write('info', `${name} is up`, { module: module.name, cluster, pid: process.pid })
   onUp()
@@ -176,6 +188,16 @@ async function runNode(
     const code = failure.isLasting ? 'NEEDS_OPERATOR' : 'NODE_FAILED'
     throw new CommandError(code, failure.problem, 'The log above says why.')
   }
+}
+
+/** A login lets a node receive messages only under the login's name. */
+function withNameOfLogin(error: unknown, name: string, loginName: unknown): unknown {
+  if (codeOf(error) !== 'DENIED' || loginName === name) return error
+  return new CommandError(
+    'DENIED',
+    (error as Error).message,
+    `This node is called ${name}, but its login is for ${loginName}. Add --name ${loginName}, or use another login.`,
+  )
 }
 
 /**

@@ -178,11 +178,17 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   }
 
   reply(body: unknown): void {
-    this.answer(this.hold(), body)
+    this.answer(this.#request(), body)
   }
 
   refuse(error: AskError): void {
-    this.deny(this.hold(), error)
+    this.deny(this.#request(), error)
+  }
+
+  #request(): ReplyTo | undefined {
+    if (this.current === undefined)
+      this.log('warn', 'an answer outside a handler is dropped. Use cx.hold and cx.answer')
+    return this.hold()
   }
 
   hold(): ReplyTo | undefined {
