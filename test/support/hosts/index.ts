@@ -23,7 +23,7 @@ export function hostsProblem(): string | undefined {
   if (!existsSync('/dev/loop-control')) return 'test hosts need loop devices'
   const programs = ['/lib/systemd/systemd', 'cc', 'ip', 'mkfs.ext4', 'xfs_io']
   const missing = programs.find((name) => spawnSync('sh', ['-c', `command -v ${name}`]).status)
-  return missing && `test hosts need ${missing}`
+  return missing && `test hosts need ${missing}. Type: node src/setup.mjs --all`
 }
 
 export class Hosts {
