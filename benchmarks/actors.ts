@@ -9,7 +9,7 @@ import Table from 'cli-table3'
 import { systemClock, systemPorts } from '../src/adapters/index.ts'
 import { memoryBroker } from '../src/adapters/memory/memory-broker.ts'
 import type { ActorsCase } from '../src/bench/actors.ts'
-import { median, spread } from '../src/bench/statistics.ts'
+import { median, spread } from './support/statistics.ts'
 import {
   type ChildSpec,
   type Context,

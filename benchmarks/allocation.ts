@@ -16,7 +16,7 @@
 import { execFileSync } from 'node:child_process'
 import Table from 'cli-table3'
 import { ActivateAgent, ReviveOffers, type Share } from '../protocol/allocator.ts'
-import { median } from '../src/bench/statistics.ts'
+import { median } from './support/statistics.ts'
 import { cases, type Setting } from './support/allocation-cases.ts'
 import {
   type AllocatorWorld,

@@ -7,7 +7,7 @@
 import { spawnSync } from 'node:child_process'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
-import { median, spread } from '../src/bench/statistics.ts'
+import { median, spread } from './support/statistics.ts'
 import { installedFile } from '../src/installed.ts'
 import { agentsAdded, startBenchCluster } from './support/bench-cluster.ts'
 

@@ -18,7 +18,7 @@ import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { subjects } from '../protocol/subjects.ts'
 import { lightScheduler } from '../src/bench/light-scheduler.ts'
-import { median } from '../src/bench/statistics.ts'
+import { median } from './support/statistics.ts'
 import { TaskStream } from '../src/bench/task-stream.ts'
 import {
   agentsAdded,

@@ -8,7 +8,7 @@
  */
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
-import { median } from '../src/bench/statistics.ts'
+import { median } from './support/statistics.ts'
 import { type Host, Hosts, hostsProblem } from '../test/support/hosts/index.ts'
 import { until } from '../test/support/wait.ts'
 

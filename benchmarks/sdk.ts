@@ -10,7 +10,7 @@ import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { lightScheduler } from '../src/bench/light-scheduler.ts'
 import { ownUsage } from '../src/bench/processes.ts'
-import { inWindows, median, spread } from '../src/bench/statistics.ts'
+import { inWindows, median, spread } from './support/statistics.ts'
 import { connectScheduler } from '../src/framework/index.ts'
 import {
   agentsAdded,

@@ -9,7 +9,7 @@ import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { subjects } from '../protocol/subjects.ts'
 import { lightScheduler } from '../src/bench/light-scheduler.ts'
-import { inWindows, median } from '../src/bench/statistics.ts'
+import { inWindows, median } from './support/statistics.ts'
 import {
   agentsAdded,
   type BenchCluster,

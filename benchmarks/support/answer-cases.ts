@@ -2,7 +2,7 @@
 import { encode, type Format } from '../../protocol/codec.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import { type LightEvents, lightScheduler } from '../../src/bench/light-scheduler.ts'
-import { median, percentile } from '../../src/bench/statistics.ts'
+import { median, percentile } from './statistics.ts'
 import {
   agentsAdded,
   type BenchCluster,

@@ -11,7 +11,7 @@ import {
 } from '../../protocol/allocator.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
 import type { Metric } from '../../protocol/v1/state.ts'
-import { median } from '../../src/bench/statistics.ts'
+import { median } from './statistics.ts'
 import { pid } from '../../src/runtime/index.ts'
 import {
   type AllocatorWorld,

@@ -1,6 +1,6 @@
 /** The table at the end of a chaos run. */
 import Table from 'cli-table3'
-import { median } from '../../src/bench/statistics.ts'
+import { median } from '../../benchmarks/support/statistics.ts'
 import type { RunResult } from './run.ts'
 
 /** Number of violations that are printed; the others are counted. */

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { parse } from 'yaml'
 import { outdated } from '../../../docs/generate/index.ts'
-import { asyncApiDocument } from '../../../protocol/asyncapi.ts'
+import { asyncApiDocument } from '../../../docs/generate/asyncapi.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('protocol documentation')
