@@ -9,7 +9,6 @@ import Table from 'cli-table3'
 import { systemClock, systemPorts } from '../src/adapters/index.ts'
 import { memoryBroker } from '../src/adapters/memory/memory-broker.ts'
 import type { ActorsCase } from '../src/bench/actors.ts'
-import { median, spread } from './support/statistics.ts'
 import {
   type ChildSpec,
   type Context,
@@ -20,6 +19,7 @@ import {
   table,
 } from '../src/runtime/index.ts'
 import { measurePlan } from './support/plans.ts'
+import { median, spread } from './support/statistics.ts'
 
 const { values: flags } = parseArgs({
   options: {

@@ -16,7 +16,6 @@
 import { execFileSync } from 'node:child_process'
 import Table from 'cli-table3'
 import { ActivateAgent, ReviveOffers, type Share } from '../protocol/allocator.ts'
-import { median } from './support/statistics.ts'
 import { cases, type Setting } from './support/allocation-cases.ts'
 import {
   type AllocatorWorld,
@@ -24,6 +23,7 @@ import {
   type Cycle,
   heapMiB,
 } from './support/allocator-world.ts'
+import { median } from './support/statistics.ts'
 
 interface Figures {
   readonly name: string

@@ -13,7 +13,6 @@ import { execFileSync } from 'node:child_process'
 import Table from 'cli-table3'
 import { Allocation, ReviveOffers, type Share } from '../protocol/allocator.ts'
 import type { Resource } from '../protocol/v1/resources.ts'
-import { median } from './support/statistics.ts'
 import { pid } from '../src/runtime/index.ts'
 import {
   type AllocatorWorld,
@@ -25,6 +24,7 @@ import {
   portsUpTo,
   scalar,
 } from './support/allocator-world.ts'
+import { median } from './support/statistics.ts'
 
 interface Size {
   readonly agents: number

@@ -7,9 +7,9 @@
 import { spawnSync } from 'node:child_process'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
-import { median, spread } from './support/statistics.ts'
 import { installedFile } from '../src/installed.ts'
 import { agentsAdded, startBenchCluster } from './support/bench-cluster.ts'
+import { median, spread } from './support/statistics.ts'
 
 const { values: flags } = parseArgs({
   options: {

@@ -18,7 +18,6 @@ import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { subjects } from '../protocol/subjects.ts'
 import { lightScheduler } from '../src/bench/light-scheduler.ts'
-import { median } from './support/statistics.ts'
 import { TaskStream } from '../src/bench/task-stream.ts'
 import {
   agentsAdded,
@@ -29,6 +28,7 @@ import {
 } from './support/bench-cluster.ts'
 import { interruptions } from './support/interruptions.ts'
 import { type FailOver, Masters } from './support/masters.ts'
+import { median } from './support/statistics.ts'
 
 const { values: flags } = parseArgs({
   options: {

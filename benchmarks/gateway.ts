@@ -15,10 +15,10 @@ import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { type OffersResult, transports } from '../src/bench/frameworks.ts'
 import { readRecords } from '../src/bench/http-scheduler.ts'
-import { inWindows, median } from './support/statistics.ts'
 import { installedFile } from '../src/installed.ts'
 import { drawOffers, mesos } from './support/offers-chart.ts'
 import { measurePlan } from './support/plans.ts'
+import { inWindows, median } from './support/statistics.ts'
 
 const { values: flags } = parseArgs({
   options: {

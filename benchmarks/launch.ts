@@ -19,7 +19,6 @@ import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import type { TasksResult } from '../src/bench/frameworks.ts'
 import { lightScheduler } from '../src/bench/light-scheduler.ts'
-import { inWindows, median, percentile, spread } from './support/statistics.ts'
 import { TaskStream, type TaskStreamOptions } from '../src/bench/task-stream.ts'
 import { dockerArchive, hasImages } from '../test/support/image.ts'
 import { bareBundle } from './support/bare-bundle.ts'
@@ -31,6 +30,7 @@ import {
   startBenchCluster,
 } from './support/bench-cluster.ts'
 import { measurePlan } from './support/plans.ts'
+import { inWindows, median, percentile, spread } from './support/statistics.ts'
 
 const { values: flags } = parseArgs({
   options: {

@@ -22,11 +22,11 @@ import { defaultCluster } from '../protocol/subjects.ts'
 import { systemPorts } from '../src/adapters/index.ts'
 import { natsTransport } from '../src/adapters/nats/nats.ts'
 import { startNatsServer } from '../src/adapters/nats/nats-server.ts'
-import { inWindows, median, percentile, spread } from './support/statistics.ts'
 import { connectAsker } from '../src/framework/asking.ts'
 import { installedFile } from '../src/installed.ts'
 import { type ChildSpec, type Context, child, pid, startNode, table } from '../src/runtime/index.ts'
 import { type EtcdCluster, etcdVersion, startEtcd } from './support/etcd.ts'
+import { inWindows, median, percentile, spread } from './support/statistics.ts'
 
 const { values: flags } = parseArgs({
   options: {

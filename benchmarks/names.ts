@@ -8,9 +8,9 @@
  */
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
-import { median } from './support/statistics.ts'
 import { type Host, Hosts, hostsProblem } from '../test/support/hosts/index.ts'
 import { until } from '../test/support/wait.ts'
+import { median } from './support/statistics.ts'
 
 const { values: flags } = parseArgs({
   options: {

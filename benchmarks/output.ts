@@ -10,10 +10,10 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { followFileBytesMax, GetAgents } from '../protocol/operator/index.ts'
-import { median, spread } from './support/statistics.ts'
 import { connectCluster } from '../src/cluster/connection.ts'
 import { followFile } from '../src/cluster/sandbox.ts'
 import { agentsAdded, startBenchCluster } from './support/bench-cluster.ts'
+import { median, spread } from './support/statistics.ts'
 
 const { values: flags } = parseArgs({
   options: {

@@ -19,9 +19,9 @@ import { ApplyRegistry, RecoverRegistry, type RegistryOperation } from '../proto
 import type { AgentInfo } from '../protocol/v1/agent.ts'
 import { stream, systemClock, systemPorts } from '../src/adapters/index.ts'
 import { memoryBroker } from '../src/adapters/memory/memory-broker.ts'
-import { median } from './support/statistics.ts'
 import { child, type Node, type Pid, pid, startNode, table } from '../src/runtime/index.ts'
 import { portsUpTo, scalar, timed } from './support/allocator-world.ts'
+import { median } from './support/statistics.ts'
 
 const quick = process.argv.includes('--quick')
 const sizes = quick ? [1000] : [10_000, 20_000, 30_000, 50_000]

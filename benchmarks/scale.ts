@@ -16,9 +16,9 @@
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { type LightScheduler, lightScheduler } from '../src/bench/light-scheduler.ts'
-import { median, percentile } from './support/statistics.ts'
 import { TaskStream } from '../src/bench/task-stream.ts'
 import { agentsAdded, simulatedAgentsModule, startBenchCluster } from './support/bench-cluster.ts'
+import { median, percentile } from './support/statistics.ts'
 
 const { values: flags } = parseArgs({
   options: {

@@ -10,7 +10,6 @@ import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { lightScheduler } from '../src/bench/light-scheduler.ts'
 import { ownUsage } from '../src/bench/processes.ts'
-import { inWindows, median, spread } from './support/statistics.ts'
 import { connectScheduler } from '../src/framework/index.ts'
 import {
   agentsAdded,
@@ -18,6 +17,7 @@ import {
   simulatedAgentsModule,
   startBenchCluster,
 } from './support/bench-cluster.ts'
+import { inWindows, median, spread } from './support/statistics.ts'
 
 const { values: flags } = parseArgs({
   options: {

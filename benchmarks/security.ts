@@ -9,13 +9,13 @@ import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { subjects } from '../protocol/subjects.ts'
 import { lightScheduler } from '../src/bench/light-scheduler.ts'
-import { inWindows, median } from './support/statistics.ts'
 import {
   agentsAdded,
   type BenchCluster,
   simulatedAgentsModule,
   startBenchCluster,
 } from './support/bench-cluster.ts'
+import { inWindows, median } from './support/statistics.ts'
 
 const { values: flags } = parseArgs({
   options: {

@@ -12,10 +12,10 @@ import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { ApplyWork, ScaleService } from '../protocol/work/index.ts'
 import { lightScheduler } from '../src/bench/light-scheduler.ts'
-import { median } from './support/statistics.ts'
 import { TaskStream } from '../src/bench/task-stream.ts'
 import { callScheduler } from '../src/submit/client.ts'
 import { agentsAdded, simulatedAgentsModule, startBenchCluster } from './support/bench-cluster.ts'
+import { median } from './support/statistics.ts'
 import { applyWork, schedulerClient, untilRunning } from './support/work.ts'
 
 const { values: flags } = parseArgs({

@@ -1,6 +1,8 @@
 /** Runs the isolators in order, and destroys them in reverse (see isolator.ts). */
 import { err, ok, type Result } from '../../protocol/result.ts'
+import type { ContainerInfo } from '../../protocol/v1/container.ts'
 import type { ResourceStatistics } from '../../protocol/v1/state.ts'
+import { signalNumber } from '../../src/containers/signals.ts'
 import { type Mount, type Ports, parseGroup, recordSuffixes } from '../../src/runtime/index.ts'
 import type { ContainerConfig } from './config.ts'
 import { confinementProblem } from './confinement.ts'
@@ -24,11 +26,9 @@ import { privileges } from './isolators/privileges.ts'
 import { quota } from './isolators/quota.ts'
 import { secrets } from './isolators/secrets.ts'
 import { volumes } from './isolators/volumes.ts'
-import type { ContainerPaths } from './paths.ts'
-import { planPath, setupPath } from './paths.ts'
+import { type ContainerPaths, planPath, setupPath } from './paths.ts'
 import { isolatorConfig, type Plan, readPlan } from './plan.ts'
 import { pause, readText } from './record.ts'
-import { unsupported } from './unsupported.ts'
 
 /** Each isolator knows only its own configuration. */
 // biome-ignore lint/suspicious/noExplicitAny: each isolator gets the configuration that it planned.
@@ -230,3 +230,30 @@ function isolatorsOf(plan: Plan) {
     return isolator === undefined ? [] : [[isolator, config] as const]
   })
 }
+
+/** What a task cannot have on this agent; undefined if there is nothing. */
+function unsupported(container: ContainerInfo | undefined): string | undefined {
+  if (container === undefined) return undefined
+  const { type, linux_info = {}, tty_info, hostname, mesos } = container
+  // The docker isolator checks these.
+  if (type === 'DOCKER') return undefined
+  if (tty_info !== undefined) return 'a terminal for the command'
+  const { image_user, stop_signal = 'SIGTERM', workdir } = container
+  if (stop_signal !== 'image' && signalNumber(stop_signal) === undefined)
+    return `the stop signal '${stop_signal}'`
+  if (workdir !== undefined && workdir !== 'image' && !workdir.startsWith('/'))
+    return `the relative workdir '${workdir}'`
+  if (mesos?.image !== undefined) return undefined
+  if (image_user) return `image_user ${imageless}`
+  if (stop_signal === 'image') return `the image's stop signal ${imageless}`
+  if (workdir !== undefined) return `a workdir ${imageless}`
+  const { share_pid_namespace, ipc_mode, shm_size, seccomp } = linux_info
+  if (hostname !== undefined) return `a host name of its own ${imageless}`
+  if (share_pid_namespace === false || ipc_mode === 'PRIVATE')
+    return `namespaces of its own ${imageless}`
+  if (shm_size !== undefined) return `linux_info.shm_size ${imageless}`
+  if (seccomp !== undefined && !seccomp.unconfined) return `a seccomp profile ${imageless}`
+  return undefined
+}
+
+const imageless = 'for a task without an image'

@@ -2,7 +2,6 @@
 import { encode, type Format } from '../../protocol/codec.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import { type LightEvents, lightScheduler } from '../../src/bench/light-scheduler.ts'
-import { median, percentile } from './statistics.ts'
 import {
   agentsAdded,
   type BenchCluster,
@@ -11,6 +10,7 @@ import {
   startBenchCluster,
 } from './bench-cluster.ts'
 import { type Latencies, Prober, type Question } from './prober.ts'
+import { median, percentile } from './statistics.ts'
 import type { Turn } from './turn-probe.ts'
 
 /** One line of the report; times in ms. */

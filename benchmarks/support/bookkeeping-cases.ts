@@ -11,7 +11,6 @@ import {
 } from '../../protocol/allocator.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
 import type { Metric } from '../../protocol/v1/state.ts'
-import { median } from './statistics.ts'
 import { pid } from '../../src/runtime/index.ts'
 import {
   type AllocatorWorld,
@@ -26,6 +25,7 @@ import {
 } from './allocator-world.ts'
 import { mixedWorkload } from './mixed-workload.ts'
 import { sortDeep, sortFlat } from './share-tree-work.ts'
+import { median } from './statistics.ts'
 
 /** One line of the report. */
 export interface Line {

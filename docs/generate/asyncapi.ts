@@ -12,7 +12,12 @@ import type { Message } from '../../protocol/message.ts'
 import { GetNames, NamesChanged } from '../../protocol/names.ts'
 import { agentCalls, masterCalls } from '../../protocol/operator/index.ts'
 import { workEvents } from '../../protocol/routes.ts'
-import { OffersEvent, RescindEvent, schedulerCalls, schedulerEvents } from '../../protocol/scheduler.ts'
+import {
+  OffersEvent,
+  RescindEvent,
+  schedulerCalls,
+  schedulerEvents,
+} from '../../protocol/scheduler.ts'
 import { defaultCluster, type ExecutorAddress, subjects } from '../../protocol/subjects.ts'
 import { GetTaskLogins } from '../../protocol/task-logins.ts'
 import * as documents from '../../protocol/v1/index.ts'

@@ -7,8 +7,8 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { stringify } from 'yaml'
-import { asyncApiDocument } from './asyncapi.ts'
 import { errorPage } from '../../protocol/errors.ts'
+import { asyncApiDocument } from './asyncapi.ts'
 import { commandPages } from './command-page.ts'
 import { statechartPage } from './statechart-page.ts'
 

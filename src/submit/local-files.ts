@@ -18,9 +18,8 @@ import type {
   TaskDocument,
   WorkloadDocuments,
 } from '../workloads/spec.ts'
-import { substituteAll } from '../workloads/substitution.ts'
+import { substituteAll, type Variables } from '../workloads/substitution.ts'
 import { isBelow, isLocal, mapFiles } from '../workloads/task-files.ts'
-import { variablesOf } from '../workloads/task-variables.ts'
 import { tomlKey } from '../workloads/toml-text.ts'
 import { moduleFiles } from './module-files.ts'
 import { type FileToSend, fileToSend, sendFile } from './sending.ts'
@@ -163,4 +162,24 @@ function tooMuch(source: string, limit: string): Error {
 export async function sendFiles(client: ClusterClient, { files }: PackedWork): Promise<void> {
   const distinct = new Map(files.map((each) => [`${roleOfName(each[0])} ${each[1].sha256}`, each]))
   for (const [name, file] of distinct.values()) await sendFile(client, name, file)
+}
+
+/** Their values are not known yet, so they are empty. */
+function variablesOf(document: ServiceDocument | JobDocument, task: TaskDocument): Variables {
+  const hasOwn = document.port_variables !== false
+  const ports = hasOwn ? Object.keys(document.ports) : []
+  const names = [
+    ...Object.keys(task.env),
+    ...Object.keys(task.secrets ?? {}),
+    ...['MESOS_SANDBOX', ...(hasOwn ? ['HOST'] : [])],
+    ...(ports.length > 0 ? ['PORT'] : []),
+    ...ports.flatMap((port, index) => [`PORT${index}`, `PORT_${upper(port)}`]),
+  ]
+  // Which of the scheduler's own exist depends on the launch, so the agent checks those.
+  const isKnown = (name: string) => names.includes(name) || name.startsWith('MESETA_')
+  return { names, valueOf: (name) => (isKnown(name) ? '' : undefined) }
+}
+
+function upper(name: string): string {
+  return name.toUpperCase().replaceAll('-', '_')
 }

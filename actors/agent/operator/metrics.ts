@@ -5,10 +5,10 @@ import type { TaskState } from '../../../protocol/v1/status.ts'
 import { readUtf8OrEmpty } from '../../../src/input/disk-text.ts'
 import { filter, isRevocable, type Resources, scalarMillis } from '../../../src/resources/index.ts'
 import type { Context, Disk } from '../../../src/runtime/index.ts'
+import type { HostSupport } from '../../containers/index.ts'
 import { type ExecutorPhase, isLive } from '../phases.ts'
 import { type AgentState, executorsOf } from '../state.ts'
 import { usageOf } from '../usage/held.ts'
-import { storageMetrics } from './storage-metrics.ts'
 
 export async function agentMetrics(state: AgentState, cx: Context): Promise<Metric[]> {
   const values = { ...ownMetrics(state, cx.monotonic()), ...state.counts }
@@ -77,5 +77,28 @@ async function memoryOf(disk: Disk, total: number): Promise<Record<string, numbe
   return {
     'system/mem_total_bytes': total,
     'system/mem_free_bytes': Number(free ?? 0) * 1024,
+  }
+}
+
+/** Metrics of what containers share on the disk, under Mesos' names: downloads and disk quotas. */
+async function storageMetrics(
+  { fetcher, disk: { quotas } }: HostSupport,
+  disk: Disk,
+): Promise<Record<string, number>> {
+  const listed = (directory: string) => disk.list(directory).catch(() => [])
+  const cached = await listed(fetcher.directory)
+  const stats = await Promise.all(
+    cached.map((name) => disk.stat(`${fetcher.directory}/${name}`).catch(() => undefined)),
+  )
+  const projects = quotas === undefined ? 0 : quotas.last - quotas.first + 1
+  const taken = quotas === undefined ? [] : await listed(quotas.claims)
+  return {
+    'containerizer/fetcher/cache_size_total_bytes': fetcher.cacheBytes,
+    'containerizer/fetcher/cache_size_used_bytes': stats.reduce(
+      (sum, found) => sum + (found?.size ?? 0),
+      0,
+    ),
+    'containerizer/mesos/disk/project_ids_total': projects,
+    'containerizer/mesos/disk/project_ids_free': projects - taken.length,
   }
 }

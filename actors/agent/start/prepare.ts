@@ -2,7 +2,7 @@
  * Converts an operator's options to an agent's arguments. Every error that can be found before the
  * start is reported here, in one sentence.
  */
-import { resolve } from 'node:path'
+import { posix, resolve } from 'node:path'
 import { IsIPv4, IsIPv6 } from 'typebox/format'
 import { MesetaError } from '../../../protocol/errors.ts'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
@@ -11,6 +11,8 @@ import { openChecksummed } from '../../../src/adapters/storage/checksummed-store
 import { makeDurableDirectory } from '../../../src/adapters/storage/durable-directory.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
 import { decodeText } from '../../../src/input/file-text.ts'
+import { singleQuoted } from '../../../src/input/shell.ts'
+import { installedCommand } from '../../../src/installed.ts'
 import {
   agentResources,
   applyCheckpointed,
@@ -38,7 +40,6 @@ import type { AgentOptions } from '../options.ts'
 import { readCheckpointed } from '../resources/ledger-store.ts'
 import { loadEstimator, type ResourceEstimator } from '../usage/estimators.ts'
 import { loadController, type QosController } from '../usage/qos.ts'
-import { commandVariable } from './command.ts'
 import { usedBy, withHeld } from './detected.ts'
 import { reclaimDisk } from './reclaim-disk.ts'
 import { differenceOf } from './reconfiguration.ts'
@@ -241,4 +242,29 @@ function checkpointedResourcesProblem(
   const flags = resources(info.resources ?? [])
   const total = applyCheckpointed(flags, resources(checkpointed))
   return total.ok ? undefined : total.error.message
+}
+
+/**
+ * Writes a script that every user may run, and returns the variable with its path. An installation
+ * has no such file of its own: its `main.js` needs a Node, which may not be on a task's PATH.
+ */
+async function commandVariable(
+  workDir: string,
+  { disk, log }: Pick<Ports, 'disk' | 'log'>,
+): Promise<{ readonly MESETA_COMMAND?: string }> {
+  // Such a disk has no programs.
+  if (disk.setMode === undefined) return {}
+  const path = posix.join(workDir, 'bin', 'meseta')
+  const words = installedCommand().map(singleQuoted)
+  const script = new TextEncoder().encode(`#!/bin/sh\nexec ${words.join(' ')} "$@"\n`)
+  try {
+    await disk.makeDirectory(posix.dirname(path), 0o755)
+    // Tasks that outlived the last agent may be running it.
+    await disk.writeFile(`${path}.new`, script, 0o755)
+    await disk.rename(`${path}.new`, path)
+  } catch (error) {
+    // On a full disk, the script of the last start still serves.
+    log.write('warn', 'could not write the command for tasks', { path, error: String(error) })
+  }
+  return { MESETA_COMMAND: path }
 }

@@ -4,9 +4,13 @@
  * docs/start/web.md is the guide for users.
  */
 
+import type { Reply } from '../../../protocol/message.ts'
+import type { GetContainers } from '../../../protocol/operator/index.ts'
 import type { Ports } from '../../../src/runtime/ports.ts'
 import { loginOf } from '../../../src/security/http/index.ts'
+import type { Usage } from '../../../src/ui/view-models.ts'
 import { contextForLogin } from '../access/viewers.ts'
+import { askAgent } from '../agent/calls.ts'
 import type { GatewayContext } from '../context.ts'
 import { Query } from '../http/query.ts'
 import { json, text } from '../http/responses.ts'
@@ -17,9 +21,9 @@ import type { History } from './history.ts'
 import { liveStream } from './live.ts'
 import { locationLengthMax } from './location.ts'
 import { deniedActions } from './permissions.ts'
+import { withoutUndefined } from './rows.ts'
 import { search } from './search.ts'
 import { withTimeout } from './timeout.ts'
-import { usageOf } from './usage.ts'
 import { ViewCache } from './view-cache.ts'
 import { explainOffers } from './views/offer-reasons.ts'
 import { listWorkloads } from './views/workloads.ts'
@@ -103,4 +107,24 @@ export function webUi(
       (await assets.answer(name, request.headers)) ?? text(404, `There is no page ${pathname}.`)
     )
   }
+}
+
+/** `?agent=ID&container=ID`: null if the container is gone or nothing is measured there. */
+async function usageOf(query: URLSearchParams, context: GatewayContext): Promise<Response> {
+  const wanted = query.get('container')
+  const call = { type: 'GET_CONTAINERS', get_containers: { show_nested: true } } as const
+  const answer = await askAgent(query.get('agent') ?? '', call, context)
+  const { containers = [] } = (answer as Reply<typeof GetContainers>).get_containers
+  const found = containers.find(({ container_id }) => container_id.value === wanted)
+  const measured = found?.resource_statistics
+  if (measured === undefined) return json(null)
+  const { timestamp, cpus_user_time_secs: user, cpus_system_time_secs: system } = measured
+  const usage: Usage = {
+    at: timestamp * 1000,
+    ...withoutUndefined({
+      cpuSeconds: user === undefined ? undefined : user + (system ?? 0),
+      mem: measured.mem_rss_bytes === undefined ? undefined : measured.mem_rss_bytes / 2 ** 20,
+    }),
+  }
+  return json(usage)
 }

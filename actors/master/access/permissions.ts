@@ -4,7 +4,12 @@ import type { MasterCall } from '../../../protocol/operator/index.ts'
 import type { Call } from '../../../protocol/scheduler.ts'
 import { taskOfPrincipal } from '../../../protocol/task-logins.ts'
 import type { OfferOperation, Resource, TaskInfo } from '../../../protocol/v1/index.ts'
-import { reservationRole, topReservation, upgrade } from '../../../src/resources/index.ts'
+import {
+  equalReservations,
+  reservationRole,
+  topReservation,
+  upgrade,
+} from '../../../src/resources/index.ts'
 import {
   allocatedRole,
   permissionsForContainer,
@@ -18,7 +23,6 @@ import { selectOffers } from '../operator/offers.ts'
 import { operationOf } from '../operator/resource-calls.ts'
 import { weightRole } from '../operator/weights.ts'
 import type { Permission } from './index.ts'
-import { permissionsForReservation } from './reservations.ts'
 import {
   permissionsForServiceStorage,
   reservedRolesOf,
@@ -222,4 +226,32 @@ function permissionsForExplanation(
 ): Permission[] {
   const info = frameworks.get(framework_id?.value ?? '')?.info ?? framework_info
   return (info === undefined ? [] : rolesOf(info)).map((role) => ['use_role', role])
+}
+
+/**
+ * A reservation needs permission for its role. An operator may also move reserved resources from the
+ * stack of `source` to another one, which needs permission for each reservation that this removes or
+ * adds.
+ */
+function permissionsForReservation({
+  source = [],
+  resources = [],
+}: NonNullable<OfferOperation['reserve']> = {}): Permission[] {
+  if (source.length === 0)
+    return resources.map((one) => ['reserve_resources', reservationRole(upgrade(one))])
+  // All resources of a list have the same stack, or the call is invalid.
+  const [former, next] = [stackOf(source), stackOf(resources)]
+  const differs = former.findIndex((one, index) => {
+    const other = next[index]
+    return other === undefined || !equalReservations(one, other)
+  })
+  const kept = differs === -1 ? former.length : differs
+  return [
+    ...former.slice(kept).map(({ principal }): Permission => ['unreserve_resources', principal]),
+    ...next.slice(kept).map(({ role }): Permission => ['reserve_resources', role]),
+  ]
+}
+
+function stackOf([first]: readonly Resource[]) {
+  return (first && upgrade(first).reservations) ?? []
 }

@@ -2,6 +2,7 @@
 
 import { Measure } from '../../../protocol/allocator.ts'
 import { encode } from '../../../protocol/codec.ts'
+import { Positions } from '../../../protocol/log.ts'
 import { masterCalls } from '../../../protocol/operator/index.ts'
 import { schedulerCalls, schedulerEvents } from '../../../protocol/scheduler.ts'
 import {
@@ -16,11 +17,10 @@ import {
   quantityMillis,
   withoutAllocation,
 } from '../../../src/resources/index.ts'
-import type { Context } from '../../../src/runtime/index.ts'
+import { type Context, pid } from '../../../src/runtime/index.ts'
 import type { MasterState } from '../books/state.ts'
 import type { Usage } from '../books/surveys.ts'
 import { measureCalls } from '../intake/intake.ts'
-import { measureReplicas } from './replicas.ts'
 import { survey } from './usage.ts'
 
 /**
@@ -232,5 +232,24 @@ class Amounts {
   #count(resource: Resource, times: number): void {
     const key = (isRevocable(resource) ? 'revocable_' : '') + resource.name
     this.#millis.set(key, (this.#millis.get(key) ?? 0) + quantityMillis(resource) * times)
+  }
+}
+
+/** Calls `then` with a gauge for each other master: 1 if its replica answers in time, else 0. */
+function measureReplicas(
+  { masters }: MasterState,
+  timeoutMs: number,
+  cx: Context,
+  then: (gauges: Record<string, number>) => void,
+): void {
+  const others = masters.filter((node) => node !== cx.node)
+  const gauges: Record<string, number> = {}
+  let left = others.length
+  if (left === 0) then(gauges)
+  for (const node of others) {
+    cx.ask(pid('log', node), Positions, {}, { timeoutMs }, ({ ok }) => {
+      gauges[`registrar/log/replicas/${node}/reachable`] = Number(ok)
+      if (--left === 0) then(gauges)
+    })
   }
 }

@@ -4,7 +4,7 @@
  */
 import { hostNameOf } from '../../../protocol/domains.ts'
 import { shortName } from '../../../protocol/work/names.ts'
-import type { PlacedTask, TaskAdditions } from '../placement/placed.ts'
+import type { PlacedTask } from '../placement/placed.ts'
 import { isReady, type Service } from '../services/service.ts'
 import { ServiceWorkload, servicePrefix } from '../services/workload.ts'
 import type { TaskRecord } from '../task-records.ts'
@@ -17,13 +17,13 @@ type Variables = Record<string, string>
 const LISTED_MAX = 256
 
 /** The resources of a task, and its ports as other hosts see them. */
-export function ownVariables({ task, template, placed }: PlacedTask): Partial<TaskAdditions> {
+export function ownVariables({ task, template, placed }: PlacedTask): Variables {
   const own = { ...template, ...task }
   const amounts = (['cpus', 'mem', 'disk', 'gpus'] as const).map((name) => [
     `MESETA_${name.toUpperCase()}`,
     String(own[name] ?? 0),
   ])
-  return { variables: { ...Object.fromEntries(amounts), ...portVariables('MESETA_HOST', placed) } }
+  return { ...Object.fromEntries(amounts), ...portVariables('MESETA_HOST', placed) }
 }
 
 /** What the instances of a service have in common. */

@@ -1,6 +1,4 @@
 /** Tasks that have found their place, and are about to be launched. */
-import type { CommandInfo } from '../../../protocol/v1/index.ts'
-import type { Secret, Volume } from '../../../protocol/v1/resources.ts'
 import type { TaskDocument, Template } from '../../../src/workloads/spec.ts'
 import type { Placement } from './fit.ts'
 import type { PendingTask, TaskGroup } from './groups.ts'
@@ -26,12 +24,4 @@ export interface PlacedTask {
   readonly task: TaskDocument
   /** The name of the init task or sidecar. */
   readonly part?: string
-}
-
-export interface TaskAdditions {
-  /** The document's own `env` and `secrets` win over them. */
-  readonly variables: Readonly<Record<string, string | Secret>>
-  readonly labels: Readonly<Record<string, string>>
-  readonly volumes: readonly Volume[]
-  readonly uris: NonNullable<CommandInfo['uris']>
 }

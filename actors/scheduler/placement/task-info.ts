@@ -2,20 +2,24 @@
 
 import type { NetworkInfo } from '../../../protocol/v1/container.ts'
 import type { CommandInfo, HealthCheck, TaskInfo } from '../../../protocol/v1/index.ts'
-import { partTaskId } from '../../../protocol/work/names.ts'
+import { sentFileOf } from '../../../protocol/work/files.ts'
+import { nodeNameOf, partTaskId } from '../../../protocol/work/names.ts'
+import { volumeOfFiles } from '../../../protocol/work/task-files.ts'
+import { healthOf, READY_FILE } from '../../../src/workloads/module.ts'
 import { networkOf, ownPorts, protocolOf, tcpPortNames } from '../../../src/workloads/network.ts'
 import { partsOf } from '../../../src/workloads/parts.ts'
-import type { HealthDocument, Template } from '../../../src/workloads/spec.ts'
+import type { HealthDocument, TaskDocument, Template } from '../../../src/workloads/spec.ts'
+import { longForm } from '../../../src/workloads/task-files.ts'
 import {
   commandOf,
   containerOf,
   limitsOf,
   secretVariables,
 } from '../../../src/workloads/task-info.ts'
-import { additionsFor, type PlacedTask } from './additions.ts'
+import { ownVariables } from '../names/variables.ts'
 import type { Placement } from './fit.ts'
 import type { TaskGroup } from './groups.ts'
-import { withNodeCommand } from './node-task.ts'
+import type { PlacedTask } from './placed.ts'
 
 /** One task of an instance, with all resources of the instance. */
 export function taskInfoOf(
@@ -27,24 +31,25 @@ export function taskInfoOf(
   const { offer, resources, ports } = placed
   const own = ownPorts(template.ports, ports)
   const { command, args, env, user, health, fetch = [] } = task
-  const added = additionsFor(placedTask)
   const isInGroup = partsOf(template).length > 0
   // The network of a group belongs to its executor.
   const network = isInGroup ? undefined : networkInfo(template, ports)
   const container = containerOf(task, {
     isInGroup,
     isFresh: group.isFresh?.(pendingTask.version) === true,
-    volumes: [...added.volumes],
+    volumes: Object.entries(task.files ?? {}).map(([path, file]) => {
+      const { source = '', ...options } = longForm(file)
+      return volumeOfFiles(path, { ...options, sha256: sentFileOf(source) })
+    }),
     ...(network !== undefined && { network_infos: [network] }),
   })
-  const uris = [...fetch.map((value) => ({ value })), ...added.uris]
-  const labels = Object.entries(added.labels).map(([key, value]) => ({ key, value }))
+  const uris = fetch.map((value) => ({ value }))
   const limits = limitsOf(task)
   const variables = {
     ...(task.port_variables !== false && { ...portVariables(own), HOST: offer.hostname }),
     ...group.variables(pendingTask),
     ...peers,
-    ...added.variables,
+    ...ownVariables(placedTask),
     ...secretVariables(task),
     // Last, because a run may replace a secret with a value of its own.
     ...env,
@@ -77,7 +82,6 @@ export function taskInfoOf(
     },
     ...(container !== undefined && { container }),
     ...(limits !== undefined && { limits }),
-    ...(labels.length > 0 && { labels: { labels } }),
     ...killPolicy(group),
     ...(health !== undefined && { health_check: healthCheck(health, checked, environment) }),
     ...(numbered.length > 0 && {
@@ -148,4 +152,22 @@ function portVariables(ports: Readonly<Record<string, number>>): Record<string, 
     variables[`PORT_${name.toUpperCase().replaceAll('-', '_')}`] = String(number)
   }
   return variables
+}
+
+/** The task of a document with a `module`: `meseta start` of its agent. Pure. */
+const script = `exec "\${MESETA_COMMAND:?this agent is too old to run a module: upgrade it}" start "$@"`
+
+/** Any other task stays as it is. */
+function withNodeCommand(placed: PlacedTask): TaskDocument {
+  const { group, pendingTask, taskId, template, task, part } = placed
+  const { module, storage } = template
+  if (module === undefined || part !== undefined) return task
+  // Without storage, an instance and its replacement run at the same time.
+  const name = nodeNameOf(storage === undefined ? taskId : `${group.name}-${pendingTask.index}`)
+  const options = ['--name', name, '--ready-file', READY_FILE]
+  return {
+    ...task,
+    command: ['/bin/sh', '-c', script, 'meseta', ...options, `./${module}`],
+    ...(group.run === undefined && { health: healthOf(template) }),
+  }
 }

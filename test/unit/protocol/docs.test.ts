@@ -1,8 +1,8 @@
 /** The generated pages of the documentation. */
 import { readFileSync } from 'node:fs'
 import { parse } from 'yaml'
-import { outdated } from '../../../docs/generate/index.ts'
 import { asyncApiDocument } from '../../../docs/generate/asyncapi.ts'
+import { outdated } from '../../../docs/generate/index.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('protocol documentation')

@@ -2,6 +2,7 @@
 import type { AgentState } from '../../../../protocol/v1/state.ts'
 import type { Fact } from '../../../../src/ui/fact.ts'
 import type {
+  AgentBar,
   AgentCondition,
   AgentRow,
   AgentsView,
@@ -10,7 +11,7 @@ import type {
   MissingView,
 } from '../../../../src/ui/view-models.ts'
 import type { Contents } from '../../mirror/index.ts'
-import type { PageLocation } from '../location.ts'
+import { link, type PageLocation } from '../location.ts'
 import {
   byText,
   countedValues,
@@ -28,9 +29,9 @@ import {
   frameworkName,
   msOf,
   rounded,
+  taskRow,
   withoutUndefined,
 } from '../rows.ts'
-import { agentBars } from './agent-bars.ts'
 import type { ViewSources } from './sources.ts'
 import { latestTasks } from './tasks.ts'
 
@@ -302,4 +303,32 @@ function reservationsOf({ total_resources = [] }: AgentState): AgentView['reserv
     volumes,
     amounts: [...sums].map(([name, value]): Fact => ({ name, value: String(rounded(value)) })),
   }))
+}
+
+/** The agents of a small cluster with their tasks, which shows what runs where. */
+const agentsMax = 60
+/** Maximum number of tasks that stay distinguishable in one bar. */
+const tasksMax = 100
+
+/** Undefined if there are too many agents. */
+function agentBars(contents: Contents, resource: 'cpus' | 'mem'): AgentBar[] | undefined {
+  const { agents, tasks } = contents
+  if (agents.size === 0 || agents.size > agentsMax) return undefined
+  const ofAgents = new Map<string, AgentBar['tasks'][number][]>()
+  for (const row of tasks) {
+    if (row.list === 'completed') continue
+    const { id, name, framework, frameworkName, [resource]: amount } = taskRow(row, contents)
+    const own = entryOf(ofAgents, row.agent, () => [])
+    if (own.length >= tasksMax) continue
+    const to = link('tasks', framework, id)
+    own.push({ name: name || id, framework, frameworkName, amount, link: to })
+  }
+  return [...agents]
+    .map(([id, agent]) => ({
+      host: agent.agent_info.hostname,
+      condition: conditionOf(agent),
+      total: agentSums(agent).total[resource],
+      tasks: (ofAgents.get(id) ?? []).sort((left, right) => byText(left.name, right.name)),
+    }))
+    .sort((left, right) => byText(left.host, right.host))
 }

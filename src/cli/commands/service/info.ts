@@ -27,10 +27,10 @@ import {
 } from '../../../terminal/listing.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { age, timestamp } from '../../../terminal/times.ts'
+import { partsOf } from '../../../workloads/parts.ts'
 import type { ServiceDocument } from '../../../workloads/spec.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 import { resolveWorkload } from '../../workloads/names.ts'
-import { partFacts } from '../../workloads/parts.ts'
 
 export const info = clusterCommand({
   name: 'info',
@@ -197,4 +197,20 @@ const failureListing: Listing<ServiceFailure> = {
     { title: 'TASK', value: ({ task_id }) => task_id },
     { title: 'REASON', value: ({ reason }) => printable(reason) },
   ],
+}
+
+/** Only those that the service has. */
+function partFacts(document: ServiceDocument): Array<readonly [string, string]> {
+  const names = (wanted: string) =>
+    partsOf(document).flatMap(({ kind, name }) => (kind === wanted ? name : []))
+  const storage = Object.entries(document.storage ?? {}).map(([at, size]) => `${at} (${size} MB)`)
+  const facts = {
+    mode: document.mode === 'global' ? ['global: one instance on every matching host'] : [],
+    'init tasks': names('init'),
+    sidecars: names('sidecar'),
+    storage,
+  }
+  return Object.entries(facts).flatMap(([title, values]) =>
+    values.length === 0 ? [] : [[title, values.join(', ')] as const],
+  )
 }

@@ -7,6 +7,7 @@ import { connectionSettings } from '../../../settings/shared-settings.ts'
 import { printMasterTask } from '../../../submit/task-output.ts'
 import { parseDuration } from '../../../terminal/times.ts'
 import { command } from '../../options/command.ts'
+import { logSettings } from '../../options/logs.ts'
 
 export const logsCommand = command({
   name: 'logs',
@@ -28,16 +29,8 @@ export const logsCommand = command({
       default: false,
       short: 'f',
     }),
-    stderr: Type.Boolean({
-      description: 'print standard error instead of standard output',
-      default: false,
-    }),
-    tail: Type.Integer({
-      description: 'number of last lines to print; -1: all',
-      default: -1,
-      minimum: -1,
-      placeholder: 'LINES',
-    }),
+    stderr: logSettings.stderr,
+    tail: logSettings.tail,
     since: Type.String({
       description: 'only output of this last period, as in 10m; it may start some seconds earlier',
       default: '',

@@ -7,7 +7,6 @@ import type { Imported } from '../imported.ts'
 import { unconvertedNotes } from '../rules.ts'
 import type { FoundApp, MarathonApp } from './app.ts'
 import { appFields } from './fields.ts'
-import { routeFromLabels } from './lb.ts'
 import { networkFields, portName, portsOfApp } from './ports.ts'
 
 export { appsOf } from './app.ts'
@@ -167,4 +166,38 @@ function healthOf(app: MarathonApp, notes: string[]) {
       : `healthChecks: ${protocol} is not converted: use a command that checks the instance`,
   )
   return undefined
+}
+
+/** Converts the labels by which Marathon-lb publishes an app (`HAPROXY_0_VHOST`) to a route. Pure. */
+type Labels = Readonly<Record<string, string>>
+
+interface ConvertedLabels {
+  /** Undefined: it was not published, or on a port only, which clients must choose anew. */
+  readonly route?: Readonly<Record<string, unknown>>
+  readonly notes: readonly string[]
+}
+
+/** `ports`: names of the app's ports, in order. */
+function routeFromLabels(labels: Labels, ports: readonly string[]): ConvertedLabels {
+  const names = Object.keys(labels).filter((name) => name.startsWith('HAPROXY_'))
+  if (names.length === 0) return { notes: [] }
+  const indexes = [...new Set(names.flatMap((name) => /^HAPROXY_(\d+)_/.exec(name)?.[1] ?? []))]
+  const [index] = indexes.filter((each) => labels[`HAPROXY_${each}_VHOST`] !== undefined)
+  const port = ports[Number(index)]
+  if (index === undefined || port === undefined) {
+    return { notes: ['labels: HAPROXY_ has no host name: publish a port with route.listen'] }
+  }
+  const label = (name: string) => labels[`HAPROXY_${index}_${name}`]
+  const used = new Set(['GROUP', ...['VHOST', 'PATH', 'STICKY'].map((name) => `${index}_${name}`)])
+  const others = names.filter((name) => !used.has(name.slice('HAPROXY_'.length)))
+  const path = label('PATH')
+  return {
+    route: {
+      hosts: (label('VHOST') ?? '').split(',').map((host) => host.trim()),
+      ...(path?.startsWith('/') && { path }),
+      ...(label('STICKY') === 'true' && { sticky: true }),
+      port,
+    },
+    notes: others.map((name) => `labels: ${name} is left out: see the fields of route`),
+  }
 }
