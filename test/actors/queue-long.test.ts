@@ -116,6 +116,22 @@ for (const [why, fields] of [
   })
 }
 
+for (const [what, fields] of [
+  ['one task on each host', { cpus: 1, place: { max_per: { host: 1 } } }],
+  ['tasks that leave a part of each host', { cpus: 2.5 }],
+] as const) {
+  test(`a gang with ${what} starts within a quota that two whole hosts would use up`, async () => {
+    const { w, reaches, submit } = await cluster({ agents: 3 })
+    const quota_configs = [{ role: 'red', limits: { cpus: { value: 8 } } }]
+    await w.request('meseta.master.call', { type: 'UPDATE_QUOTA', update_quota: { quota_configs } })
+    await submit('red/large', { ...gang, count: 3, ...fields })
+    await reaches('red/large', 'finished', 15_000)
+    await submit('red/next', { command: 'sleep 1', cpus: 4 })
+    await reaches('red/next', 'finished', 5000)
+    await w.stop()
+  })
+}
+
 test('an instance of a service does not wait behind a gang', async () => {
   const { w, reaches, submit } = await cluster()
   await submit('long', { command: 'sleep 60', count: 4 })

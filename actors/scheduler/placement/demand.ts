@@ -1,6 +1,6 @@
 /**
  * Tells a master that preempts which tasks wait, in each role. The master ends tasks of other roles
- * for them, so the demand has only those that would use the room.
+ * for them, so the demand has only those that would use the room. A gang within a quota asks any master.
  */
 import type { Need } from '../../../src/framework/index.ts'
 import { literalPattern } from '../../../src/input/regex.ts'
@@ -9,16 +9,40 @@ import type { SchedulerState } from '../state.ts'
 import { SpreadCounts } from './constraints.ts'
 import type { TaskGroup } from './groups.ts'
 import { NEEDS_MAX, needOf } from './needs.ts'
+import { topRoleOf } from './order.ts'
 import type { Waiter } from './waiting.ts'
 
 export function stateDemand(state: SchedulerState, waiters: readonly Waiter[]): void {
-  if (!state.isMasterPreempting) return
-  const needs = inTurns(joined(waiters.flatMap((each) => needsOf(state, each)))).slice(0, NEEDS_MAX)
-  const demand = JSON.stringify(needs)
+  const { driver, offers, isMasterPreempting } = state
+  const exact = needsOfHolder(state)
+  const isExact = exact.length > 0
+  if (!isExact && !isMasterPreempting && state.demand === undefined) return
+  const waiting = isMasterPreempting ? waiters.flatMap((each) => needsOf(state, each)) : []
+  const needs = isExact ? exact : inTurns(joined(waiting)).slice(0, NEEDS_MAX)
+  const demand = JSON.stringify([isExact, needs])
   if (demand === state.demand) return
   state.demand = demand
   // Good placement has to see all agents.
-  state.driver.request(needs, { wholeOffers: true })
+  driver.request(needs, { wholeOffers: !isExact && isMasterPreempting })
+  if (!isExact) return
+  const held = [...offers.values()].filter((each) => each.allocation_info?.role === exact[0]?.role)
+  for (const { id } of held) offers.delete(id.value)
+  driver.decline(held, { refuse_seconds: 0 })
+}
+
+/**
+ * Held offers count towards a quota. Whole ones can use it up before a gang has all its agents, so
+ * a gang that has room asks for exactly that room.
+ */
+function needsOfHolder({ hold, surveyor }: SchedulerState): Need[] {
+  const places = hold?.forecast.places
+  if (hold === undefined || places === undefined || places.size > NEEDS_MAX) return []
+  const { group, role, workload } = hold.waiter
+  // The class "spare" must not make the master preempt.
+  if (!group.together || workload.rank === 0 || !surveyor.last?.limits.has(topRoleOf(role)))
+    return []
+  const need = needOf(group.template(group.pending[0]?.version ?? 0), group.place, role)
+  return [...places].map(([agentId, count]) => ({ ...need, agentId, count }))
 }
 
 function needsOf({ roles }: SchedulerState, { group, workload, wait }: Waiter): Need[] {

@@ -47,7 +47,8 @@ export function forecast(group: TaskGroup, outlook: Outlook): Forecast | undefin
       return { template, features, constraints, counts, agentId, random: 0, newBindingId: '' }
     })
   }
-  const fits = (agents: Agents) => Array.isArray(placeAll(requests(), [...agents.values()]))
+  const place = (agents: Agents) => placeAll(requests(), [...agents.values()])
+  const fits = (agents: Agents) => Array.isArray(place(agents))
   const empty = new Map(
     survey.agents.map((agent) => [idOf(agent), new RemainingOffer(wholeOffer(agent, role))]),
   )
@@ -76,7 +77,13 @@ export function forecast(group: TaskGroup, outlook: Outlook): Forecast | undefin
       ),
     )
   if (!fitsAt(Number.POSITIVE_INFINITY)) return { agents, awaitsJobs: false }
-  if (fitsAt(Number.NEGATIVE_INFINITY)) return { agents, awaitsJobs: false, fitsNow: true }
+  const now = place(occupied(lasting, jobs))
+  if (Array.isArray(now)) {
+    const places = new Map<string, number>()
+    for (const { offer } of now)
+      places.set(offer.agent_id.value, (places.get(offer.agent_id.value) ?? 0) + 1)
+    return { agents, awaitsJobs: false, fitsNow: true, places }
+  }
   const ends = [...new Set(jobs.map(({ endMs = 0 }) => endMs))]
     .filter(Number.isFinite)
     .sort((a, b) => a - b)

@@ -42,6 +42,8 @@ export interface Forecast {
   readonly awaitsJobs: boolean
   /** There is room for it, and only the offer is missing. */
   readonly fitsNow?: boolean
+  /** If it fits now: how many of its tasks each agent would get, by id. */
+  readonly places?: ReadonlyMap<string, number>
   /** By when time limits have made room for it; undefined if they do not. */
   readonly startMs?: number
 }
