@@ -25,6 +25,8 @@ export interface Kill {
 
 const alive: ReadonlySet<TaskState> = new Set(['TASK_STAGING', 'TASK_STARTING', 'TASK_RUNNING'])
 
+const forgotten: ReadonlySet<TaskState> = new Set(['TASK_GONE', 'TASK_LOST', 'TASK_UNKNOWN'])
+
 interface Known {
   readonly agentId: string
   state: TaskState
@@ -32,6 +34,8 @@ interface Known {
   heardMs: number
   /** Reconciliation has asked, and there has been no answer yet. */
   asked: boolean
+  /** A question has been sent, so an answer may come after its end. */
+  wasAsked?: boolean
   /** The last kill, if there was one. */
   kill?: Kill
   /** The uuid of the final status of a former task with its id. */
@@ -45,6 +49,7 @@ const ENDS_MAX = 1000
 export class KnownTasks {
   readonly #tasks = new Map<string, Known>()
   readonly #ends = new LRUCache<string, Uint8Array>({ max: ENDS_MAX })
+  readonly #endsAfterQuestion = new LRUCache<string, TaskState>({ max: ENDS_MAX })
 
   get size(): number {
     return this.#tasks.size
@@ -57,6 +62,7 @@ export class KnownTasks {
   launched(taskId: string, agentId: string, nowMs: number): void {
     const formerEnd = this.#ends.get(taskId)
     const state = 'TASK_STAGING'
+    this.#endsAfterQuestion.delete(taskId)
     this.#tasks.set(taskId, { agentId, state, heardMs: nowMs, asked: false, formerEnd })
   }
 
@@ -64,6 +70,19 @@ export class KnownTasks {
   isEndOfFormer({ task_id, uuid }: TaskStatus): boolean {
     const end = this.#tasks.get(task_id.value)?.formerEnd
     return end !== undefined && uuid !== undefined && Buffer.compare(end, uuid) === 0
+  }
+
+  /**
+   * A question about a task may cross its end. The master has then forgotten it, and would give it
+   * a second, different end. Such an answer repeats the real end instead.
+   */
+  withKnownEnd(status: TaskStatus): TaskStatus {
+    const { task_id, state, reason } = status
+    if (reason !== 'REASON_RECONCILIATION' || !forgotten.has(state)) return status
+    const end = this.#tasks.has(task_id.value)
+      ? undefined
+      : this.#endsAfterQuestion.get(task_id.value)
+    return end === undefined ? status : { ...status, state: end }
   }
 
   killed(taskId: string, kill: Kill): void {
@@ -84,6 +103,7 @@ export class KnownTasks {
   heard(status: TaskStatus, nowMs: number): void {
     const taskId = status.task_id.value
     if (terminalTaskStates.has(status.state)) {
+      if (this.#tasks.get(taskId)?.wasAsked) this.#endsAfterQuestion.set(taskId, status.state)
       this.#tasks.delete(taskId)
       // A copy, because the uuid may be a view into a whole message.
       if (status.uuid !== undefined) this.#ends.set(taskId, new Uint8Array(status.uuid))
@@ -116,8 +136,9 @@ export class KnownTasks {
   unreconciled(): Array<{ task_id: { value: string }; agent_id: { value: string } }> {
     const asked = []
     for (const [taskId, known] of this.#tasks) {
-      if (known.asked)
-        asked.push({ task_id: { value: taskId }, agent_id: { value: known.agentId } })
+      if (!known.asked) continue
+      known.wasAsked = true
+      asked.push({ task_id: { value: taskId }, agent_id: { value: known.agentId } })
     }
     return asked
   }

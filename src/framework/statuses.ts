@@ -6,8 +6,9 @@ import type { OperationStatus, TaskStatus } from '../../protocol/v1/status.ts'
 import type { Context } from '../runtime/index.ts'
 import type { SchedulerState } from './scheduler-state.ts'
 
-export function takeStatus(state: SchedulerState, status: TaskStatus, cx: Context): void {
+export function takeStatus(state: SchedulerState, given: TaskStatus, cx: Context): void {
   const { driver } = state
+  const status = state.tasks.withKnownEnd(given)
   // Its acknowledgement was lost. The author would take it for the end of the new task.
   if (state.tasks.isEndOfFormer(status)) {
     driver.acknowledge(status)

@@ -33,4 +33,17 @@ test('the acknowledgement of an end does not overtake a question about the task'
   assert.equal(sent, ['RECONCILE', 'ACKNOWLEDGE'])
 })
 
+test('an answer that comes after the end of a task repeats that end', () => {
+  const tasks = new KnownTasks()
+  const about = (state, reason) => ({ task_id: { value: 't' }, state, reason })
+  const answer = about('TASK_GONE', 'REASON_RECONCILIATION')
+  tasks.launched('t', 'a1', 0)
+  tasks.markAllUnreconciled()
+  tasks.unreconciled()
+  tasks.heard(about('TASK_DROPPED', 'REASON_INVALID_OFFERS'), 1)
+  assert.is(tasks.withKnownEnd(answer).state, 'TASK_DROPPED')
+  tasks.launched('t', 'a1', 2)
+  assert.is(tasks.withKnownEnd(answer).state, 'TASK_GONE')
+})
+
 test.run()
