@@ -10,7 +10,8 @@ import type { Offer } from 'meseta/protocol'
 const servers = process.argv[2]?.split(',')
 const need = { cpus: 0.1, mem: 32 }
 let launched = 0
-let finished = 0
+// A status may arrive twice.
+const finished = new Set<string>()
 
 function offers(all: readonly Offer[], driver: Driver): void {
   for (const offer of all) {
@@ -38,7 +39,8 @@ const { frameworkId, ended } = await connectScheduler({
     offers,
     update(status, driver) {
       console.log(`${status.task_id.value} ${status.state}`)
-      if (status.state === 'TASK_FINISHED' && ++finished === 5) driver.teardown()
+      if (status.state === 'TASK_FINISHED') finished.add(status.task_id.value)
+      if (finished.size === 5) driver.teardown()
     },
   },
 })

@@ -10,7 +10,8 @@ const servers = process.argv[2]?.split(',')
 const need = { cpus: 0.5, mem: 64 }
 /** Tasks to launch. */
 let missing = 3
-let running = 0
+// A status may arrive twice.
+const running = new Set<string>()
 
 function ask(driver: Driver): void {
   if (missing > 0) driver.request([{ ...need, count: missing }])
@@ -23,6 +24,7 @@ function offers(all: readonly Offer[], driver: Driver): void {
     const tasks = []
     while (missing > 0 && room.lacks(need).length === 0) {
       const id = `sized-${missing--}`
+      running.add(id)
       const resources = room.take(need)
       const command = { value: 'sleep 1' }
       tasks.push({ name: id, task_id: { value: id }, agent_id: offer.agent_id, resources, command })
@@ -43,9 +45,9 @@ const { ended } = await connectScheduler({
   callbacks: {
     unsatisfiable: ([first]) => console.log(`no agent can ever take a task: ${first?.reason}`),
     offers,
-    update({ state }, driver) {
-      if (state === 'TASK_RUNNING') running++
-      if (state === 'TASK_FINISHED' && --running === 0 && missing === 0) driver.teardown()
+    update({ task_id, state }, driver) {
+      if (state === 'TASK_FINISHED') running.delete(task_id.value)
+      if (running.size === 0 && missing === 0) driver.teardown()
     },
   },
 })

@@ -24,7 +24,9 @@ async function takeNumbers(): Promise<number[]> {
 }
 
 const waiting = await takeNumbers()
-let left = waiting.length
+const count = waiting.length
+// A status may arrive twice.
+const finished = new Set<string>()
 
 function offers(all: readonly Offer[], driver: Driver): void {
   for (const offer of all) {
@@ -48,7 +50,7 @@ const { ended } = await connectScheduler({
     offers,
     update({ task_id, state: now }, driver) {
       if (now === 'TASK_FINISHED') console.log(`${task_id.value} ${now}`)
-      if (now === 'TASK_FINISHED' && --left === 0) driver.teardown()
+      if (now === 'TASK_FINISHED' && finished.add(task_id.value).size === count) driver.teardown()
     },
   },
 })

@@ -46,6 +46,9 @@ function answer(offer: Offer, driver: Driver): void {
   } else driver.decline([offer], { refuse_seconds: 1 })
 }
 
+// A status may arrive twice.
+const finished = new Set<string>()
+
 const { ended } = await connectScheduler({
   ...(servers && { servers }),
   framework: { name: 'till', user: 'nobody', role, failover_timeout: 60 },
@@ -55,7 +58,9 @@ const { ended } = await connectScheduler({
     },
     update({ task_id, state, message }) {
       console.log(`${task_id.value} ${state}${state === 'TASK_FAILED' ? ` ${message}` : ''}`)
-      if (state === 'TASK_FINISHED') step = task_id.value === 'writer' ? 'read' : 'give back'
+      if (state !== 'TASK_FINISHED' || finished.has(task_id.value)) return
+      finished.add(task_id.value)
+      step = task_id.value === 'writer' ? 'read' : 'give back'
     },
     operation({ operation_id, state, message = '' }, driver) {
       console.log(`${operation_id?.value} ${state} ${message}`.trim())

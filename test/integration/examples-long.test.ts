@@ -24,7 +24,8 @@ async function output(name: string, folder = copies): Promise<string[]> {
     env: userEnvironment(),
     timeout: 80_000,
   })
-  return stdout.trim().split('\n')
+  // On a busy machine, a status is repeated before its acknowledgement arrives.
+  return [...new Set(stdout.trim().split('\n'))]
 }
 
 test("with the SDK: the guide's own program runs in a checkout and as a copy", slow, async () => {
