@@ -40,6 +40,16 @@ async function withDatabases() {
   return made
 }
 
+test("a team sees what a framework uses in the team's role, and no more", async () => {
+  const { w, master } = await withDatabases()
+  const used = async (login?: string) =>
+    (await master(login, 'GET_FRAMEWORKS')).get_frameworks.frameworks[0].allocated_resources.find(
+      ({ name }) => name === 'mem',
+    ).scalar.value
+  assert.is(3 * (await used('ann')), await used(undefined))
+  await w.stop()
+})
+
 for (const [how, agents, cpus, red, blue] of [
   ['on one agent', 1, 16, { seconds: 10, cpus: 1 }, { seconds: 10, cpus: 1 }],
   ['with tasks of different lengths', 4, 4, { seconds: 23, cpus: 1 }, { seconds: 7, cpus: 1 }],

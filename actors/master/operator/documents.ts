@@ -2,12 +2,7 @@
 
 import type { MasterTasks } from '../../../protocol/operator/index.ts'
 import { HELD_OFFER_MS } from '../../../protocol/operator/offers.ts'
-import type {
-  ExecutorState,
-  FrameworkInfo,
-  FrameworkState,
-  Resource,
-} from '../../../protocol/v1/index.ts'
+import type { ExecutorState, FrameworkInfo, FrameworkState } from '../../../protocol/v1/index.ts'
 import type { InverseOffer } from '../../../protocol/v1/offer.ts'
 import { entries } from '../../../src/paging/index.ts'
 import { none, type Resources } from '../../../src/resources/index.ts'
@@ -65,12 +60,14 @@ export function* frameworksDocument(
   nowMs: number,
 ) {
   const sees = ({ info }: { readonly info: FrameworkInfo }) => seesFramework(may, info)
-  const seen = (all: Resource[]) =>
-    all.filter(({ allocation_info }) => may('use_role', allocation_info?.role))
+  const isSeen = (role: string | undefined) => may('use_role', role)
   const holdings = new Map<string, Holdings>()
   for (const [id, { used, offered }] of usage.frameworks) {
-    const allocated_resources = seen(documents(yield* mergeAll([used])))
-    const offered_resources = seen(documents(yield* mergeAll(offered.values())))
+    // Before the sum, which has no roles. All resources of a task have the same one.
+    const usedSeen = [...used].filter(([[first]]) => isSeen(first?.allocation_info?.role))
+    const offeredSeen = [...offered].flatMap(([role, tally]) => (isSeen(role) ? tally : []))
+    const allocated_resources = documents(yield* mergeAll([new Map(usedSeen)]))
+    const offered_resources = documents(yield* mergeAll(offeredSeen))
     holdings.set(id, { allocated_resources, offered_resources })
   }
   const inverse = new Map<Framework, InverseOffer[]>()
