@@ -99,26 +99,31 @@ test('the program for docker notes why a container does not start', async () => 
   assert.is(noted('problem'), 'no such file')
 })
 
-test("the launcher of MPI runs the daemon's command, passes on other output, and ends as mpirun does", async () => {
-  const bin = temporaryDirectory('mpi')
-  const mpirun = `#!/bin/sh
-echo "MESETA_LAUNCH mesetatask0 echo daemon > ${bin}/pipe"
+for (const [shell, before, after] of [
+  ['bash', '', ''],
+  ['sh', '( test ! -r ./.profile || . ./.profile;', ')'],
+]) {
+  test(`the launcher of MPI runs the daemon's command for ${shell}, passes on other output, and ends as mpirun does`, async () => {
+    const bin = temporaryDirectory('mpi')
+    const mpirun = `#!/bin/sh
+echo "MESETA_LAUNCH mesetatask0 ${before} echo daemon > ${bin}/pipe ${after}"
 echo "$(cat ${bin}/pipe) for $*"
 exit 3`
-  writeFileSync(join(bin, 'mpirun.openmpi'), mpirun, { mode: 0o755 })
-  spawnSync('mkfifo', [join(bin, 'pipe')])
-  const { code, stdout, stderr } = await run(programs.mpiLauncher, ['ring', 'one'], {
-    PATH: `${bin}:/usr/bin:/bin`,
-    MESETA_INDEX: '0',
-    MESETA_COUNT: '1',
-    MESETA_HOSTS: 'localhost',
-    MESETA_MASTER: 'localhost:0',
-    MPI_SECRET: 'secret',
-    MPI_RANKS: '2',
-    MPI_PER_TASK: '2',
+    writeFileSync(join(bin, 'mpirun.openmpi'), mpirun, { mode: 0o755 })
+    spawnSync('mkfifo', [join(bin, 'pipe')])
+    const { code, stdout, stderr } = await run(programs.mpiLauncher, ['ring', 'one'], {
+      PATH: `${bin}:/usr/bin:/bin`,
+      MESETA_INDEX: '0',
+      MESETA_COUNT: '1',
+      MESETA_HOSTS: 'localhost',
+      MESETA_MASTER: 'localhost:0',
+      MPI_SECRET: 'secret',
+      MPI_RANKS: '2',
+      MPI_PER_TASK: '2',
+    })
+    assert.match(stdout, /^daemon for .* -np 2 .* ring one\n$/, stderr)
+    assert.is(code, 3)
   })
-  assert.match(stdout, /^daemon for .* -np 2 .* ring one\n$/, stderr)
-  assert.is(code, 3)
-})
+}
 
 test.run()

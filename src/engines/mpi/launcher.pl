@@ -31,6 +31,8 @@ sub start { # Daemons of one machine must not share a temporary directory.
 }
 sub daemon { # Takes the addresses over which the tasks reach each other, and the command.
   my ($addresses, $command) = split / /, $_[0], 2;
+  # For a user whose shell is sh or ksh, Open MPI adds a subshell that reads .profile.
+  $command =~ s/^\s*\( test ! -r [^;]*;(.*)\)\s*$/$1/;
   local %ENV = %ENV;
   avoid_bridges(split /,/, $addresses) if $addresses;
   start("tmp$index", undef, '/bin/sh', '-c', "exec $command");
