@@ -58,11 +58,11 @@ function client(w: WorkWorld) {
     groupDeployments: new GroupDeployments(),
     address: () => ({ hostname: 'gate', port: 5050 }),
   } as unknown as GatewayContext
-  const open = (line: string, body?: unknown, headers = {}): Promise<Response> => {
+  const open = (line: string, body?: unknown): Promise<Response> => {
     const [method = '', path = ''] = line.split(' ')
     const url = new URL(`http://gate:5050/v2/${path}`)
     const text = typeof body === 'string' ? body : JSON.stringify(body)
-    const request = new Request(url, { method, headers, ...(text !== undefined && { body: text }) })
+    const request = new Request(url, { method, ...(text !== undefined && { body: text }) })
     return handleMarathon(request, routeOf(url.pathname), context)
   }
   const ask = async (line: string, body?: unknown): Promise<Answered> => {
@@ -293,15 +293,6 @@ test('a service of the scheduler is an app, and keeps the fields that Marathon l
   assert.equal(await declined(), { reason: 'InsufficientCpus', declined: 1, processed: 1 })
   const [forPython] = (await ask('GET queue?compat=marathon-python')).body.queue
   assert.equal(Object.keys(forPython), ['app', 'count', 'delay', 'since', 'processedOffersSummary'])
-  const json = 'application/json'
-  const ofScript = { 'user-agent': 'python-requests/2.32.3', accept: json }
-  const ofLibrary = { ...ofScript, 'content-type': json }
-  const hasRole = async (line: string, headers: object) =>
-    /"(?:role|enforceRole)"/.test(await (await ask.open(line, undefined, headers)).text())
-  for (const line of ['GET queue', 'GET groups']) {
-    assert.equal([await hasRole(line, ofLibrary), await hasRole(line, ofScript)], [false, true])
-    assert.ok(await hasRole(`${line}?compat=none`, ofLibrary))
-  }
   const upgradeStrategy = { minimumHealthCapacity: 0, maximumOverCapacity: 0 }
   await ask('PATCH apps/my_db', { taskKillGracePeriodSeconds: 7, upgradeStrategy })
   const answer = await w.call({ type: 'GET_SERVICE', get_service: { name: 'my_db' } })

@@ -61,7 +61,7 @@ interface TaskFields {
   readonly version: string
 }
 
-export async function streamEvents({ query, headers, deps }: RequestContext): Promise<Response> {
+export async function streamEvents({ query, deps }: RequestContext): Promise<Response> {
   const wanted = query.list('event_type')
   const strange = wanted.find((each) => !types.includes(each) && !silent.includes(each))
   if (strange !== undefined) {
@@ -114,7 +114,7 @@ export async function streamEvents({ query, headers, deps }: RequestContext): Pr
         const tellsDeployments =
           wanted.length === 0 || deploymentEvents.some((each) => wanted.includes(each))
         const stopWatching = tellsDeployments
-          ? watchDeployments({ services, groups }, deps, tell, isForPython({ query, headers }))
+          ? watchDeployments({ services, groups }, deps, tell, isForPython(query))
           : () => {}
         let beat: unknown
         const beatOn = () => {

@@ -23,10 +23,9 @@ function groupResponse(
   id: string,
   members: readonly Service[],
   services: readonly Service[],
-  context: RequestContext,
+  { query, deps }: RequestContext,
   withStatus: boolean,
 ): Response {
-  const { query, deps } = context
   const requested = query.list('embed')
   const embeds = (what: string) =>
     requested.length === 0 || requested.some((each) => each === what || each.startsWith(`${what}.`))
@@ -48,7 +47,7 @@ function groupResponse(
       // Its apps keep them.
       dependencies: [],
       ...(version !== undefined && { version }),
-      ...(!isForPython(context) && { enforceRole: false }),
+      ...(!isForPython(query) && { enforceRole: false }),
     }
   }
   return marathonResponse(200, groupOf(id), headers)

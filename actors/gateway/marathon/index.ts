@@ -74,7 +74,7 @@ export const marathonRoutes: ReadonlyArray<
  * @param read returns the body; undefined if it is too long
  */
 export async function routeRequest(
-  { method, url, headers }: Pick<Request, 'method' | 'url' | 'headers'>,
+  { method, url }: Pick<Request, 'method' | 'url'>,
   rest: string,
   read: () => Promise<Uint8Array | undefined>,
   deps: Dependencies,
@@ -98,7 +98,7 @@ export async function routeRequest(
     checkFlags(query, page)
     const text = await bodyText(read)
     refuseParametersInBody(text, page === killAppTasks ? ['host', 'killCount'] : [])
-    return await page({ deps, query, headers, parts, body: async () => parsed(text) })
+    return await page({ deps, query, parts, body: async () => parsed(text) })
   } catch (error) {
     return errorResponse(error instanceof MarathonError ? error : refusedBy(error))
   }

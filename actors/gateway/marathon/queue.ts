@@ -7,7 +7,7 @@ import { isForPython } from './python-client.ts'
 import type { RequestContext } from './request-context.ts'
 import { marathonResponse } from './responses.ts'
 
-export async function showQueue({ query, headers, deps }: RequestContext): Promise<Response> {
+export async function showQueue({ query, deps }: RequestContext): Promise<Response> {
   const services = await allServices(deps)
   const path = pathsOf(services)
   const now = deps.clock.now() / 1000
@@ -21,7 +21,7 @@ export async function showQueue({ query, headers, deps }: RequestContext): Promi
       delay: { timeLeftSeconds: Math.max(Math.ceil(retry_at - now), 0), overdue: retry_at <= now },
       since: timeOf(Math.max(lastDeployment(service).started, failures?.at(-1)?.ended ?? 0)),
       processedOffersSummary: summaryOf(service),
-      ...(!isForPython({ query, headers }) && {
+      ...(!isForPython(query) && {
         role,
         ...(state.reason !== undefined && { reason: state.reason }),
       }),

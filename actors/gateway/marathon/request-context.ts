@@ -5,7 +5,6 @@ import type { Dependencies } from './dependencies.ts'
 export interface RequestContext {
   readonly deps: Dependencies
   readonly query: Query
-  readonly headers: Headers
   /** Parameters in the path. The first is the app's id, including its slash. */
   readonly parts: readonly string[]
   /** The body as JSON. Rejects with Refused. */
