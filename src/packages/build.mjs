@@ -52,8 +52,10 @@ function program(directory) {
   const launcher = '#!/bin/sh\nlib=$(dirname "$(readlink -f "$0")")/../lib\n'
   const start = 'exec "$lib/node" "$lib/dist/src/cli/main.js" "$@"\n'
   writeFileSync(join(directory, 'bin', 'meseta'), launcher + start, { mode: 0o755 })
-  for (const path of ['dist', 'examples', 'package.json', 'LICENSE'])
+  const manual = ['README.md', 'benchmarks/README.md', 'docs']
+  for (const path of ['dist', 'examples', 'package.json', 'LICENSE', ...manual])
     cpSync(join(root, path), join(lib, path), { recursive: true })
+  rmSync(join(lib, 'docs', 'generate'), { recursive: true })
   const listed = execFileSync('npm', ['ls', '--omit=dev', '--all', '--parseable'], {
     cwd: root,
     encoding: 'utf8',
@@ -86,7 +88,8 @@ function debian(directory) {
   mkdirSync(join(tree, 'usr/bin'), { recursive: true })
   symlinkSync('../lib/meseta/bin/meseta', join(tree, 'usr/bin/meseta'))
   mkdirSync(join(tree, 'usr/share/meseta'), { recursive: true })
-  symlinkSync('../../lib/meseta/lib/examples', join(tree, 'usr/share/meseta/examples'))
+  for (const name of ['examples', 'docs'])
+    symlinkSync(`../../lib/meseta/lib/${name}`, join(tree, 'usr/share/meseta', name))
   for (const unit of units) place(join(files, unit), `lib/systemd/system/${unit}`)
   place(join(files, 'meseta.sysusers'), 'usr/lib/sysusers.d/meseta.conf')
   place(join(files, 'config.toml'), 'etc/meseta/config.toml')
