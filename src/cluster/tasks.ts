@@ -46,7 +46,9 @@ function narrow<C extends TaskCandidate>(typed: string, all: readonly C[]): [str
   // An init task or sidecar counts only if it is named, because its id begins with its main task's.
   const tasks = all.filter(({ id }) => {
     const { task_id, part } = splitTaskId(id)
-    return part === undefined || given.includes(partTaskId(task_id, ''))
+    return (
+      part === undefined || given.includes(partTaskId(task_id, '')) || namesOf(id).includes(given)
+    )
   })
   const named = tasks.filter(({ id }) => namesOf(id).includes(given))
   if (named.length === 0 || tasks.some(({ id }) => id === given)) return [given, tasks]
@@ -56,16 +58,18 @@ function narrow<C extends TaskCandidate>(typed: string, all: readonly C[]): [str
   return [typed, meant.map((task) => ({ ...task, names: [typed], label: task.id }))]
 }
 
-/** `web-0` and `web` for `web-0-1a790bac`. */
+/** `web-0` and `web` for `web-0-1a790bac`; `web-0.logs` and `web.logs` for its sidecar. */
 function namesOf(id: string): string[] {
-  return /^((.+)-\d+)-[0-9a-f]{8}$/.exec(id)?.slice(1) ?? []
+  const [, instance, service, part = ''] = /^((.+)-\d+)-[0-9a-f]{8}(\.[^.]+)?$/.exec(id) ?? []
+  return instance === undefined ? [] : [instance + part, service + part]
 }
 
 /** As ids spell it. A member of a team sees the tasks of one role, and may leave it out. */
 function withRole(tasks: readonly Candidate[], typed: string): string {
   const roles = new Set(tasks.map(({ id }) => roleOfTaskId(splitTaskId(id).task_id)))
   const full = idPrefixOf(qualifyName(typed, roles.size === 1 ? [...roles][0] : undefined))
-  const beginsAnId = (text: string) => tasks.some(({ id }) => id.startsWith(text))
+  const beginsAnId = (text: string) =>
+    tasks.some(({ id }) => id.startsWith(text) || namesOf(id).includes(text))
   return [typed, full].find(beginsAnId) ?? typed
 }
 

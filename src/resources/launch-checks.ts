@@ -117,8 +117,10 @@ export function checkLimits(
 ): Fault | undefined {
   const names = Object.keys(limits)
   if (names.length === 0) return undefined
-  // An agent that cannot limit anything keeps the promise of no limit.
-  const isLimited = names.some((name) => Number(limits[name]!.value) !== Number.POSITIVE_INFINITY)
+  // An agent without cgroups keeps the promise of no limit, and can measure a sandbox.
+  const isLimited = names.some(
+    (name) => name !== 'disk' && Number(limits[name]!.value) !== Number.POSITIVE_INFINITY,
+  )
   if (isLimited && !context.supported) {
     return fault('LIMITS', 'limits', 'needs an agent with the capability TASK_RESOURCE_LIMITS')
   }

@@ -32,6 +32,13 @@ export async function resolveWorkload(
   const wanted = qualifyName(shortName(given), namespace)
   if (shortName(given) === '' || !candidates.some(({ id }) => id.startsWith(wanted))) {
     const error = notFound(kind, wanted, candidates)
+    const [, service = ''] = /^(.+)-\d+$/.exec(wanted) ?? []
+    if (kind === 'service' && names.includes(service))
+      throw new CommandError(
+        error.code,
+        error.message,
+        `Did you mean ${service}? The commands of "meseta task" take the name of an instance.`,
+      )
     const elsewhere = names.find((name) => shortName(name) === shortName(given))
     if (elsewhere === undefined) throw error
     const full = qualifyName(elsewhere, '*')

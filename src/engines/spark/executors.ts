@@ -263,7 +263,7 @@ export class Executors {
   #avoidMs(offer: Offer): number {
     const { attributes, template, clock, note } = this.#options
     if (template.container && missingInOffer(offer, featuresNeeded([template]))) return AVOID_MS
-    if (!attributes.every((each) => hasAttribute(offer.attributes ?? [], each))) return AVOID_MS
+    if (!attributes.every((each) => hasAttribute(offer, each))) return AVOID_MS
     const now = clock.monotonic()
     const isInMaintenance = this.#untilMaintenanceMs(offer) === 0
     const untilMs = isInMaintenance

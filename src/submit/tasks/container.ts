@@ -123,7 +123,8 @@ export function portsOf({ publish = [], net = '' }: Options): PortRequest[] {
       'For a separate network: --net bridge',
     )
   return publish.map((text) => {
-    const [, host, container, protocol] = /^(?:(\d+):)?(\d+)(?:\/(tcp|udp))?$/.exec(text) ?? []
+    const [, host, container, protocol] =
+      /^(?:(\d+):)?(\d+)(?:\/(tcp|udp))?$/.exec(text.toLowerCase()) ?? []
     const numbers = [host, container].filter((each) => each !== undefined).map(Number)
     if (container === undefined || numbers.some((port) => port < 1 || port > 65_535))
       throw usage(`--publish: '${text}' must be HOST:CONTAINER or CONTAINER, as in 31080:80`)
@@ -151,7 +152,7 @@ function limitsOf({ limit = [], ...options }: Options): Record<string, number | 
   const limits: Record<string, number | 'none'> = {}
   for (const text of limit.flatMap((each) => each.split(','))) {
     const [given = '', amount] = text.split(/[:=]/)
-    const name = limited.find((each) => each === given.trim())
+    const name = limited.find((each) => each === given.trim().toLowerCase())
     if (name === undefined)
       throw usage(`--limit: '${given}' must be one of ${limited.join(', ')}, as in mem:512`)
     if ((name === 'cpus' || name === 'mem') && /^\s*none\s*$/i.test(amount ?? '')) {

@@ -130,7 +130,21 @@ function taskFields(options: Options, words: readonly string[]): object {
   if (options.mount.length > 0) throw usage('--mount: only "meseta run" can mount an image')
   if (task.limits?.pids !== undefined) throw usage('--limit: only "meseta run" can limit pids')
   const ports = portFields(options)
-  const on = attributesOf(options).map((each) => [each.name, literalPattern(formatValue(each))])
+  const on = new Map<string, string>()
+  for (const each of attributesOf(options)) {
+    const pattern = literalPattern(formatValue(each))
+    if ((on.get(each.name) ?? pattern) !== pattern)
+      throw usage(
+        `--attribute: ${each.name} has two values`,
+        `To allow either, write a document with place = { on = { ${each.name} = "a|b" } }.`,
+      )
+    on.set(each.name, pattern)
+  }
+  if (options.health.trim().startsWith('/') && options.port.length + options.publish.length > 0)
+    throw usage(
+      `--health: ${options.health} could be a path or a program`,
+      `For a path: --health http://localhost${options.health}. For a program: --health "exec ${options.health}"`,
+    )
   return {
     ...withImageSignal(task),
     ...variableFields(options),

@@ -52,7 +52,7 @@ export async function usableOffers(
   return (offer) =>
     !unable.has(offer.agent_id.value) &&
     missingInOffer(offer, features) === undefined &&
-    attribute.every((wanted) => hasAttribute(offer.attributes ?? [], wanted))
+    attribute.every((wanted) => hasAttribute(offer, wanted))
 }
 
 export interface Explanation {

@@ -1,13 +1,14 @@
 /** Matches the attributes of agents against `place` of a document, and against `--attribute`. */
 import { ok, type Result } from '../../../protocol/result.ts'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
-import type { Attribute } from '../../../protocol/v1/resources.ts'
 import { compilePattern, literalPattern, type Pattern } from '../../input/regex.ts'
 import { equalAttributes, formatValue, parseAttributes, parseValue } from '../../resources/index.ts'
 
+type Described = Pick<AgentInfo, 'hostname' | 'attributes' | 'domain'>
+
 /** The value for an agent or its offer. Every agent has `host`, and one in a fault domain `region` and `zone`. */
 export function attributeOf(
-  { hostname, attributes, domain }: Pick<AgentInfo, 'hostname' | 'attributes' | 'domain'>,
+  { hostname, attributes, domain }: Described,
   attribute: string,
 ): string | undefined {
   if (attribute === 'host') return hostname
@@ -31,22 +32,26 @@ export function attributePattern(source: string): Result<Pattern, string> {
 }
 
 /** Whether an attribute matches `wanted`, in the notation of `--attributes`: `site:Bad Homburg`. */
-export function hasAttribute(attributes: readonly Attribute[], wanted: string): boolean {
+export function hasAttribute(agent: Described, wanted: string): boolean {
   const parsed = parseAttributes(wanted)
   return (
     parsed.ok &&
-    parsed.value.every((each) =>
-      attributes.some((attribute) => equalAttributes([attribute], [each])),
+    parsed.value.every(
+      (each) =>
+        agent.attributes?.some((attribute) => equalAttributes([attribute], [each])) ||
+        attributeOf(agent, each.name) === formatValue(each),
     )
   )
 }
 
-/** The wanted attributes as patterns for the master, which compares only text and takes `host` for the host name. */
+/** The wanted attributes as patterns for the master. It compares only text, takes `host` for the host name, and knows no fault domains. */
 export function attributePatterns(wanted: readonly string[]): Record<string, string> {
   const parsed = parseAttributes(wanted.join(';'))
   return Object.fromEntries(
     (parsed.ok ? parsed.value : []).flatMap(({ name, text }) =>
-      text === undefined || name === 'host' ? [] : [[name, literalPattern(text.value)]],
+      text === undefined || ['host', 'region', 'zone'].includes(name)
+        ? []
+        : [[name, literalPattern(text.value)]],
     ),
   )
 }

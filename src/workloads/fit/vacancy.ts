@@ -131,8 +131,7 @@ export class Vacancy {
       if (places === 0) obstacles.push({ kind: 'amount', name, wanted, ...firm })
     }
     for (const wanted of attributes)
-      if (!hasAttribute(this.#info.attributes ?? [], wanted))
-        obstacles.push({ kind: 'attribute', wanted })
+      if (!hasAttribute(this.#info, wanted)) obstacles.push({ kind: 'attribute', wanted })
     return { count: obstacles.length > 0 ? 0 : count, obstacles }
   }
 

@@ -190,6 +190,8 @@ test('the name of an instance means its present task, or else its last one', () 
   assert.is(meant('web-1-1a', `${first}!`, second), first)
   assert.is(meant('web-1', 'web-1!', second), 'web-1')
   assert.is(meant(`${second}.pro`, second, ...others), `${second}.proxy`)
+  assert.is(meant('web-1.proxy', second, ...others), `${second}.proxy`)
+  assert.is(meant('shop/web-1.proxy', `shop~${second}.proxy`, first), `shop~${second}.proxy`)
 })
 
 test('the name of a service with several instances lists them', () => {

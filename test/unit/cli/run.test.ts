@@ -127,11 +127,12 @@ test('attributes are matched in the notation used for agents', () => {
   const given = 'site:Bad Homburg;rack:r1,zone:b;level:10;build:007;url:http://x:80/'
   const parsed = parseAttributes(given)
   const attributes = parsed.ok ? parsed.value : []
-  for (const text of given.split(';')) assert.ok(hasAttribute(attributes, text), text)
-  assert.ok(hasAttribute(attributes, ' site: Bad Homburg'))
-  assert.ok(hasAttribute(attributes, 'level:10.0'))
+  for (const text of given.split(';')) assert.ok(hasAttribute({ attributes }, text), text)
+  assert.ok(hasAttribute({ attributes }, ' site: Bad Homburg'))
+  assert.ok(hasAttribute({ attributes }, 'level:10.0'))
+  assert.ok(hasAttribute({ hostname: 'h2' }, 'host:h2'))
   for (const text of ['site:BadHomburg', 'site:Bad', 'rack:r1', 'zone:b', 'level:1', 'level']) {
-    assert.not(hasAttribute(attributes, text), text)
+    assert.not(hasAttribute({ attributes }, text), text)
   }
 })
 

@@ -85,7 +85,7 @@ test('the health check of a service finds its port by name or number, or takes t
   assert.equal(check('http://localhost/up?a=1'), { http: '/up?a=1', port: 'admin', ...times })
   assert.is(check('http://localhost:80').port, 'tcp-31080-80')
   assert.is(check('tcp://localhost:admin').tcp, 'admin')
-  assert.is(check('/bin/check').command, '/bin/check')
+  assert.is(check('bin/check').command, 'bin/check')
   assert.throws(() => check('tcp://localhost:53'), /the task has no port 53/)
   assert.throws(() => check('https://localhost/'), /must be http:/)
 })
@@ -96,6 +96,8 @@ test('what a document cannot say is refused, with the name of the option', () =>
     [{ mount: ['type=image,source=a,target=b'] }, /--mount: only "meseta run"/],
     [{ limit: ['pids:5'] }, /--limit: only "meseta run"/],
     [{ port: ['8080'] }, /^--port /],
+    [{ attribute: ['rack:a', 'rack:b'] }, /--attribute: rack has two values/],
+    [{ port: ['http'], health: '/ready' }, /could be a path or a program/],
     [{ kill_grace: 'soon' }, /^--kill-grace /],
   ]
   for (const [given, problem] of refused) assert.throws(() => asService(given), problem)

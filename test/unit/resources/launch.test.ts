@@ -91,6 +91,8 @@ test('a limit needs a request, and is not below it', () => {
   const where = { supported: true, sharesCgroups: false }
   const requested = eng('cpus:1;mem:32')
   accepted(checkLimits({}, requested, { supported: false, sharesCgroups: true }))
+  const disk = { disk: { value: 10 } }
+  accepted(checkLimits(disk, eng('disk:10'), { supported: false, sharesCgroups: false }))
   const none = { mem: { value: Number.POSITIVE_INFINITY } }
   accepted(checkLimits(none, requested, { supported: false, sharesCgroups: false }))
   accepted(checkLimits({ cpus: { value: 1 }, mem: { value: Infinity } }, requested, where))

@@ -131,7 +131,11 @@ function checkFile(options: RunOptions, operands: readonly string[]): void {
     const value = options[name]
     return Array.isArray(value) ? value.length > 0 : Boolean(value)
   })
-  if (given !== undefined) throw usage(`--file, --${given}: they cannot be given together`)
+  if (given === undefined) return
+  throw usage(
+    `--file, --${given.replace('_', '-')}: they cannot be given together`,
+    'Each task in the file has its own image, args, image_user, workdir, fetch and limits.',
+  )
 }
 
 /** `/usr/bin/make` gives `make`. Ids are names of directories. */
