@@ -133,7 +133,12 @@ function drainAndKill(
   const kill = (): void =>
     records.whenWritten(workload.record, () => {
       if (!tasks.has(task_id)) return
-      driver.kill(task_id, { agentId: agent_id })
+      const seconds = workload.killGrace?.(task)
+      const grace_period = { nanoseconds: Math.round((seconds ?? 0) * 1e9) }
+      driver.kill(task_id, {
+        agentId: agent_id,
+        ...(seconds !== undefined && { killPolicy: { grace_period } }),
+      })
       // If it is unreachable, the SDK repeats the kill when its agent returns. Until then, it
       // must not act beside its successor.
       if (task.state === 'unreachable') logins.end(task_id)

@@ -48,6 +48,8 @@ export interface Workload {
   onBound?(task: TaskRecord, binding: VolumeBinding): void
   /** How long a task that gets no new requests may finish the current ones, ms. */
   drainMs?(task: TaskRecord): number
+  /** Seconds between SIGTERM and SIGKILL, if they replace those of the task's launch. */
+  killGrace?(task: TaskRecord): number | undefined
   /** When a time limit ends the task at the latest. */
   deadlineMs?(task: TaskRecord): number | undefined
   /** Its work that waits for something other than resources, for the queue. */

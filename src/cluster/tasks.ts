@@ -27,6 +27,8 @@ export async function allTasks(client: ClusterClient): Promise<Task[]> {
 export interface TaskCandidate extends Candidate {
   /** Of several tasks with the same name, these are meant. */
   readonly isLive: boolean
+  /** The top-level role in which it runs, if its id may not say so. */
+  readonly role?: string | undefined
 }
 
 /**
@@ -65,9 +67,13 @@ function namesOf(id: string): string[] {
 }
 
 /** As ids spell it. A member of a team sees the tasks of one role, and may leave it out. */
-function withRole(tasks: readonly Candidate[], typed: string): string {
-  const roles = new Set(tasks.map(({ id }) => roleOfTaskId(splitTaskId(id).task_id)))
-  const full = idPrefixOf(qualifyName(typed, roles.size === 1 ? [...roles][0] : undefined))
+function withRole(tasks: readonly TaskCandidate[], typed: string): string {
+  const inIds = tasks.map(({ id }) => roleOfTaskId(splitTaskId(id).task_id))
+  // The tasks of a team's own frameworks have any ids.
+  const isOneTeam = new Set(tasks.map(({ role }, at) => role ?? inIds[at])).size === 1
+  const roles = new Set(inIds.filter((role) => role !== undefined))
+  const role = isOneTeam && roles.size === 1 ? [...roles][0] : undefined
+  const full = idPrefixOf(qualifyName(typed, role))
   const beginsAnId = (text: string) =>
     tasks.some(({ id }) => id.startsWith(text) || namesOf(id).includes(text))
   return [typed, full].find(beginsAnId) ?? typed
@@ -79,7 +85,9 @@ async function candidatesOf(client: ClusterClient) {
   const tasks = (await allTasks(client)).sort((a, b) => changed(a) - changed(b))
   return tasks.map((task) => {
     const label = `${task.framework_id.value}/${task.task_id.value}`
-    return { id: task.task_id.value, names: [label], label, isLive: !isTerminal(task.state), task }
+    const role = task.resources?.[0]?.allocation_info?.role?.split('/')[0]
+    const isLive = !isTerminal(task.state)
+    return { id: task.task_id.value, names: [label], label, isLive, role, task }
   })
 }
 

@@ -2,6 +2,7 @@
 
 import type { TaskStatus } from '../../../protocol/v1/status.ts'
 import { exitStatusOf } from '../../../src/client/task.ts'
+import { partsOf } from '../../../src/workloads/parts.ts'
 import type { ServiceDocument, Template } from '../../../src/workloads/spec.ts'
 import { routesOf } from '../../../src/workloads/traffic.ts'
 import type { TaskGroup } from '../placement/groups.ts'
@@ -191,6 +192,12 @@ export class ServiceWorkload implements Workload {
   drainMs(task: TaskRecord): number {
     const drains = routesOf(this.document.document).map(({ drain }) => drain * 1000)
     return isReady(this.document, task) ? Math.max(0, ...drains) : 0
+  }
+
+  killGrace(task: TaskRecord): number | undefined {
+    // The grace period of a kill would have to cover all tasks of a group together.
+    const isGroup = partsOf(this.templateOf(task)).length > 0
+    return isGroup ? undefined : this.document.document.kill_grace
   }
 
   get rank(): number {

@@ -20,7 +20,7 @@ export const listNodes = command({
   name: 'ls',
   summary: 'List the nodes with their kind, host, version, uptime and memory.',
   about:
-    'It asks the nodes themselves, so it needs no master, and lists none that is down. The kind is the name of the module that a node hosts. Nodes of one process show its memory each. Nodes before 0.4.0 tell no host, version or memory. With logins, an administrator sees all nodes but proxies and those of tasks, and a task sees those of its role.',
+    'It asks the nodes themselves, so it needs no master, and lists none that is down. The kind is the name of the module that a node hosts. Nodes that share a process each show the memory of that process. Nodes older than 0.4.0 do not report a host, version or memory. With logins, an administrator sees all nodes but proxies and those of tasks, and a task sees those of its role.',
   examples: [
     ['meseta node ls', 'the nodes of the cluster'],
     ['meseta node ls -o json', 'for scripts'],

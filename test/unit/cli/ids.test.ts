@@ -180,6 +180,8 @@ test('whoever sees the tasks of only one role may leave it out', () => {
     assert.is(meant(typed, own, other), own)
   assert.throws(() => meant('db-0', own), /no task db-0/)
   assert.throws(() => meant('web-0', own, other), /no task web-0/)
+  const ofTeam = [own, other].map((id) => ({ id, isLive: true, role: 'shop' }))
+  assert.is(resolveTask('web-0', ofTeam).id, own)
 })
 
 test('the name of an instance means its present task, or else its last one', () => {

@@ -35,6 +35,7 @@ const lookMs = 250
 const candidatesMax = 32
 /** Longer than a task waits for anything before it fails. */
 const silenceMs = 300_000
+const suspectMs = 30_000
 
 export async function runOnCluster(
   client: ClusterClient,
@@ -153,6 +154,8 @@ async function follow(
         throw new BenchError(
           `the task on ${reporter?.hostname} has been silent for ${silenceMs / 1000} s`,
         )
+      if (performance.now() - heardMs > suspectMs)
+        progress.show(`waiting for the task on ${reporter?.hostname}`, 'a host may be unreachable')
       run = await look()
     }
     if (left > 0) await Promise.race([reading, sleep(silenceMs, undefined, { signal, ref: false })])

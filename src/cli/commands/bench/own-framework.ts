@@ -57,6 +57,7 @@ export async function framework({ options, operands, terminal }: Invocation<Opti
     progress.note(`  NATS  ${url}, cluster ${defaultCluster}`)
     progress.note(`  HTTP  http://${master}/api/v1/scheduler`)
     if (words.length > 0) {
+      progress.note('The command finds these in MESETA_NATS_URL and MESOS_MASTER.')
       progress.share()
       program = new Program(words, { ...environmentFor(url), MESOS_MASTER: master })
     } else {

@@ -126,7 +126,7 @@ function checkFile(options: RunOptions, operands: readonly string[]): void {
   if (options.file === '') return
   if (operands.length > 0)
     throw usage('--file: the file has the commands, so there can be no other')
-  if (options.instances > 1) throw usage('--file, --instances: such tasks run once')
+  if (options.instances > 1) throw usage('--file, --instances: the tasks of a file run only once')
   const given = ownOptions.find((name) => {
     const value = options[name]
     return Array.isArray(value) ? value.length > 0 : Boolean(value)

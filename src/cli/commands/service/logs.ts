@@ -117,7 +117,7 @@ function lastFailed(name: string, tasks: readonly IndexedTask[]): IndexedTask {
   const task = tasks.findLast(({ isLive }) => !isLive)
   if (task !== undefined) return task
   const next = `To see its recent failures: meseta service info ${name}`
-  throw new CommandError('NOT_FOUND', `no such instance of ${name} has failed recently`, next)
+  throw new CommandError('NOT_FOUND', `found no recent failure of ${name}`, next)
 }
 
 /** The scheduler does not list instances that were stopped, but the master may remember them. */
