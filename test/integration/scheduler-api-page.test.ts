@@ -31,7 +31,8 @@ function inWordsOf(shown: Document, real: Document, names: Map<string, string>):
   }
   if (typeof real !== 'object') return real
   if (Array.isArray(real)) return real.map((item, at) => inWordsOf(shown?.[at], item, names))
-  const fields = Object.entries(real).map(([key, value]) => [
+  const { missing_features: _, ...onEveryHost } = real
+  const fields = Object.entries(onEveryHost).map(([key, value]) => [
     key,
     varying.has(key) && typeof value === typeof shown?.[key]
       ? shown[key]
