@@ -13,7 +13,6 @@ import type { Values } from '../../settings/settings.ts'
 import { resolveSettings, type Sources, section } from '../../settings/settings.ts'
 import { configSetting } from '../../settings/shared-settings.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
-import { durationText } from '../../terminal/times.ts'
 import { type Example, fullName, type OptionHint, refusal, withExample } from './usage-errors.ts'
 
 /** The input of a command. */
@@ -228,10 +227,9 @@ function optionsOf(setting: Setting): Option[] {
   return [option, setting.default === true ? negative : negative.hideHelp()]
 }
 
-function helpLine({ description, default: value, variable, kind, placeholder }: Setting): string {
-  const isMs = placeholder === 'DURATION' && typeof value === 'number' && variable.endsWith('_MS')
+function helpLine({ description, default: value, variable, kind }: Setting): string {
   const none = value === undefined || value === '' || (Array.isArray(value) && value.length === 0)
-  const shown = none || kind === 'boolean' ? '' : `default: ${isMs ? durationText(value) : value}; `
+  const shown = none || kind === 'boolean' ? '' : `default: ${String(value)}; `
   const more = kind === 'list' ? 'may be repeated; ' : ''
   return `${description} (${more}${shown}${variable})`
 }
