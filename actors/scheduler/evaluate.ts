@@ -9,7 +9,7 @@ import { preempt } from './placement/preempt.ts'
 import { rolesOfName } from './roles.ts'
 import { releaseFormerValues } from './secrets/updates.ts'
 import { publishRoute } from './services/traffic/routing.ts'
-import { type SchedulerState, VACATE_MS } from './state.ts'
+import { killOf, type SchedulerState, VACATE_MS } from './state.ts'
 import type { TaskRecord } from './task-records.ts'
 import type { Plan, Workload } from './workload.ts'
 
@@ -126,19 +126,14 @@ function drainAndKill(
   task: TaskRecord,
   leastMs: number,
 ): void {
-  const { task_id, agent_id } = task
+  const { task_id } = task
   const drainMs = Math.max(workload.drainMs?.(task) ?? 0, leastMs)
   task.ending = true
   // The next leader must know the decision that led to it.
   const kill = (): void =>
     records.whenWritten(workload.record, () => {
       if (!tasks.has(task_id)) return
-      const seconds = workload.killGrace?.(task)
-      const grace_period = { nanoseconds: Math.round((seconds ?? 0) * 1e9) }
-      driver.kill(task_id, {
-        agentId: agent_id,
-        ...(seconds !== undefined && { killPolicy: { grace_period } }),
-      })
+      driver.kill(task_id, killOf(workload, task))
       // If it is unreachable, the SDK repeats the kill when its agent returns. Until then, it
       // must not act beside its successor.
       if (task.state === 'unreachable') logins.end(task_id)

@@ -216,7 +216,7 @@ export function removeWorkload(
     for (const task of workload.members()) {
       state.tasks.delete(task.task_id)
       state.logins.end(task.task_id, STOPPING_MS)
-      state.driver.kill(task.task_id, { agentId: task.agent_id })
+      state.driver.kill(task.task_id, killOf(workload, task))
     }
     done()
   }
@@ -345,4 +345,12 @@ export interface PendingRemoval {
   /** Continues once the answer is written. Before that, the record must not be removed. */
   whenRecorded(then: () => void): void
   done(): void
+}
+
+/** The options for the kill of a task. */
+export function killOf(workload: Workload, task: TaskRecord): Parameters<Driver['kill']>[1] {
+  const seconds = workload.killGrace?.(task)
+  if (seconds === undefined) return { agentId: task.agent_id }
+  const grace_period = { nanoseconds: Math.round(seconds * 1e9) }
+  return { agentId: task.agent_id, killPolicy: { grace_period } }
 }

@@ -180,19 +180,22 @@ test('a new leader does not count on an instance that the last one told to end',
   await w.stop()
 })
 
-test('a longer kill_grace applies to an instance that already runs', async () => {
-  const w = await WorkWorld.start({ agents: 1 })
-  w.world.ports('a1').processes.script('/bin/sh', { onTerminate: 'ignore' })
-  const web = (fields: object) => ({ service: { web: { command: 'serve', ...fields } } })
-  await w.apply(web({ kill_grace: 2 }))
-  await w.reaches('web', 'running')
-  await w.apply(web({ kill_grace: 60, count: 0 }))
-  await w.world.advance(50_000)
-  assert.is(w.running().length, 1)
-  await w.world.advance(20_000)
-  assert.is(w.running().length, 0)
-  await w.stop()
-})
+for (const how of ['scaled down', 'removed']) {
+  test(`a longer kill_grace applies to a running instance that is ${how}`, async () => {
+    const w = await WorkWorld.start({ agents: 1 })
+    w.world.ports('a1').processes.script('/bin/sh', { onTerminate: 'ignore' })
+    const web = (fields: object) => ({ service: { web: { command: 'serve', ...fields } } })
+    await w.apply(web({ kill_grace: 2 }))
+    await w.reaches('web', 'running')
+    await w.apply(web({ kill_grace: 60, count: how === 'removed' ? 1 : 0 }))
+    if (how === 'removed') await w.call({ type: 'REMOVE_SERVICE', remove_service: { name: 'web' } })
+    await w.world.advance(50_000)
+    assert.is(w.running().length, 1)
+    await w.world.advance(20_000)
+    assert.is(w.running().length, 0)
+    await w.stop()
+  })
+}
 
 test('an old instance stays while there is room beside it, or none anywhere', async () => {
   const w = await WorkWorld.start()

@@ -115,6 +115,13 @@ const flags: Readonly<Record<string, string>> = {
   place: 'attribute',
 }
 
+const healthTimes = [
+  'health_interval',
+  'health_timeout',
+  'health_retries',
+  'health_start_period',
+] as const
+
 function taskFields(options: Options, words: readonly string[]): object {
   const { cpus, mem, disk, gpus, net, kill_grace, args } = options
   const task = describeTask(
@@ -140,6 +147,11 @@ function taskFields(options: Options, words: readonly string[]): object {
       )
     on.set(each.name, pattern)
   }
+  const tuned = healthTimes.find(
+    (key) => options[key] !== (taskSettings[key] as { default?: unknown }).default,
+  )
+  if (tuned !== undefined && options.health.trim() === '')
+    throw usage(`--${tuned.replaceAll('_', '-')}: requires --health`)
   if (options.health.trim().startsWith('/') && options.port.length + options.publish.length > 0)
     throw usage(
       `--health: ${options.health} could be a path or a program`,

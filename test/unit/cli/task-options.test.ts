@@ -98,6 +98,7 @@ test('what a document cannot say is refused, with the name of the option', () =>
     [{ port: ['8080'] }, /^--port /],
     [{ attribute: ['rack:a', 'rack:b'] }, /--attribute: rack has two values/],
     [{ port: ['http'], health: '/ready' }, /could be a path or a program/],
+    [{ health_interval: '5s' }, /--health-interval: requires --health/],
     [{ kill_grace: 'soon' }, /^--kill-grace /],
   ]
   for (const [given, problem] of refused) assert.throws(() => asService(given), problem)
