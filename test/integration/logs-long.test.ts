@@ -67,7 +67,12 @@ test('the log of the masters is shown, with the leader as its writer', slow, asy
 })
 
 test('no other client can write to it', slow, async () => {
-  const { code, stderr } = await run('log', 'append', 'x')
+  // A follower's own campaign may take over the writer that the command asks.
+  const append = async () => {
+    const ended = await run('log', 'append', 'x')
+    return ended.stderr.includes('LOG_NOT_ELECTED') ? undefined : ended
+  }
+  const { code, stderr } = await until(append, { what: 'an answer', timeoutMs: 120_000 })
   assert.is(code, 1)
   assert.match(stderr, /LOG_LEASED: .* is leased to master-/, stderr)
 })

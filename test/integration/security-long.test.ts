@@ -220,7 +220,8 @@ test('custom nodes hear the announcements of their groups', async () => {
 })
 
 test('brokers have no system account, which a reload of nats-server 2.10 would delete', () => {
-  assert.match(readFileSync(join(authority, 'accounts.conf'), 'utf8'), /^no_system_account: true$/m)
+  const path = join(authority, 'brokers', host.replaceAll('.', '-'), 'accounts.conf')
+  assert.match(readFileSync(path, 'utf8'), /^no_system_account: true$/m)
 })
 
 test('a node learns that it needs the name of its login', async () => {
