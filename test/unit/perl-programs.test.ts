@@ -1,4 +1,4 @@
-/** The programs in Perl, each by itself. The launcher and that of sessions have further tests. */
+/** The programs in Perl, each by itself. The launcher and the session program have more tests. */
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'

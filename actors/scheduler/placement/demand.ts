@@ -1,6 +1,7 @@
 /**
  * Tells a master that preempts which tasks wait, in each role. The master ends tasks of other roles
- * for them, so the demand has only those that would use the room. A gang within a quota asks any master.
+ * for them, so the demand has only those that would use the room.
+ * A gang within a quota also sends a request to a master that does not preempt.
  */
 import type { Need } from '../../../src/framework/index.ts'
 import { literalPattern } from '../../../src/input/regex.ts'

@@ -67,7 +67,7 @@ export function featuresOf(template: Template | JobDocument, role = '*'): readon
     )
     ofTemplates.set(template, features)
   }
-  // The role may be that of a team, whose memory an agent limits by measuring it if it has to.
+  // The role may belong to a team. Without cgroups, an agent limits a team's memory by measuring it.
   return role !== '*' && features.includes('mem')
     ? features.filter((name) => name !== 'mem')
     : features

@@ -169,7 +169,7 @@ export function fetched(more: Readonly<Record<string, Rule>> = {}): Rule {
   })
   const unpacked = ignored('archives are always unpacked', true)
   return (value, path) => [
-    // Here `false` is no empty value.
+    // Here `false` is not an empty value.
     ...(isObject(value) && value.extract === false ? unpacked(false, `${path}/extract`) : []),
     ...fields(value, path),
   ]
