@@ -25,7 +25,7 @@ const runTask = Type.Object({
   failures: Uint32,
   /** Number of its attempts that were preempted, unless its run is a gang. Absent: none. */
   preemptions: Type.Optional(Uint32),
-  /** Of its last attempt, if that failed or was preempted. */
+  /** Of its last attempt, if that failed, was preempted or is unreachable. */
   reason: Type.Optional(Type.String()),
   exit_code: Type.Optional(Uint32),
   ...taskUsageFields,

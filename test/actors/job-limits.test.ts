@@ -47,6 +47,24 @@ test('a task that exceeds its time limit fails alone, and a retry can give it mo
   await stop()
 })
 
+test('a run, its task and the next run name the unreachable host that they wait for', async () => {
+  const { w, call, run, reaches, stop } = await world({ j: { command: 'sleep 100000' } })
+  await call('START_JOB')
+  await reaches('running')
+  await w.crash('a1')
+  await w.until(async () => (await run()).reason !== undefined, 400_000)
+  const reason = 'a1 is unreachable, and must return or be marked gone'
+  assert.is((await run()).reason, reason)
+  assert.is((await call('GET_RUN_TASKS', { run: 1 })).get_run_tasks.tasks[0].reason, reason)
+  await call('STOP_RUN', { run: 1 })
+  await call('START_JOB')
+  assert.is((await run('j', 2)).reason, `waits for run 1 to end; ${reason}`)
+  await w.boot('a1')
+  await reaches('running', 'j', 2)
+  assert.is((await run('j', 2)).reason, undefined)
+  await stop()
+})
+
 test('the status of a task that cannot enter its workdir is explained', async () => {
   const j = { command: 'work', retries: 0 }
   const { call, run, reaches, processes, stop } = await world({

@@ -90,7 +90,8 @@ export class RunDescriber {
   }
 
   #waitReason(job: Job, run: Run): string | undefined {
-    if (!isActive(run) || run.members.length > 0) return undefined
+    if (!isActive(run)) return undefined
+    if (run.members.length > 0) return unreachableReason(run.members)
     if (!isQueued(run)) {
       const name = groupName(job, run)
       return this.#quotaReason(name) ?? explainPlacementFailure(this.#state, name, this.#sees)
@@ -101,11 +102,21 @@ export class RunDescriber {
 }
 
 function queueReason(job: Job): string {
-  const [first, ...more] = runsWithTurn(job)
+  const runs = runsWithTurn(job)
+  const [first, ...more] = runs
   if (first === undefined) return 'waits for its turn'
-  return more.length === 0
-    ? `waits for run ${first.number} to end`
-    : `waits for one of ${more.length + 1} runs to end`
+  const awaited = more.length === 0 ? `run ${first.number}` : `one of ${runs.length} runs`
+  const cause = unreachableReason(runs.flatMap(({ members }) => members))
+  return `waits for ${awaited} to end${cause === undefined ? '' : `; ${cause}`}`
+}
+
+/** Such tasks may still run, so nothing replaces them. */
+function unreachableReason(tasks: readonly TaskRecord[]): string | undefined {
+  const away = tasks.filter(({ state }) => state === 'unreachable')
+  const [host, ...more] = new Set(away.map((task) => task.host))
+  if (host === undefined) return undefined
+  const hosts = more.length === 0 ? `${host} is` : `${host} and ${more.length} more are`
+  return `${hosts} unreachable, and must return or be marked gone`
 }
 
 /** The last task of each index from `from` to below `to`. */
@@ -117,7 +128,16 @@ export function* tasksOf(run: Run, to: number, from = 0): Iterable<RunTask> {
     const counts = { failures, ...(preemptions !== undefined && { preemptions }) }
     if (task !== undefined) {
       const { task_id, agent_id, host } = task
-      yield { index, task_id, agent_id, hostname: host, state: 'running', ...counts }
+      const reason = unreachableReason([task])
+      yield {
+        index,
+        task_id,
+        agent_id,
+        hostname: host,
+        state: 'running',
+        ...counts,
+        ...(reason !== undefined && { reason }),
+      }
     } else if (element !== undefined) {
       const { task_id, agent_id, host, state, reason, exit_code } = element
       yield {
