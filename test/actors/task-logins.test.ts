@@ -72,6 +72,22 @@ test('a task starts only when a broker accepts its login, and says why it waits'
   assert.match(variables()[0].MESETA_NATS_CREDENTIALS, /^\/a\/.*\/\.nats\.creds$/)
 })
 
+test('a gang counts whole against the limit of logins', async () => {
+  const { w, variables, serverOf } = await cluster()
+  const gang = (count) => ({ job: { gang: { ...web, count, together: true } } })
+  const refusal = await w.request('meseta.work.call', {
+    type: 'APPLY_WORK',
+    apply_work: { work: gang(1001) },
+  })
+  assert.match(JSON.stringify(refusal), 'job.gang needs 1001 logins together')
+  await w.apply({ service: { web }, ...gang(999) })
+  await serverOf('one').until(() => variables().length === 2)
+  await w.call({ type: 'START_JOB', start_job: { name: 'gang' } })
+  await w.world.advance(1000)
+  const { get_run } = await w.call({ type: 'GET_RUN', get_run: { name: 'gang', run: 1 } })
+  assert.match(get_run.run.reason, 'waits for a login')
+})
+
 test('a server that has fallen silent does not hold up the tasks', async () => {
   const { w, variables, serverOf } = await cluster()
   const [one, two] = [serverOf('one'), serverOf('two')]

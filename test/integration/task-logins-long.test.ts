@@ -126,7 +126,13 @@ asRoot('actors hear those of their role, and nothing else', slow, async () => {
 
 asRoot('actors reach no part of the cluster', slow, async () => {
   const { MESETA_FRAMEWORK_ID: id } = tasks['shop/f'].env
-  for (const rest of ['master.call', 'work.call', 'agent.A.call', `framework.${id}.call`])
+  for (const rest of [
+    'master.call',
+    'work.call',
+    'agent.A.call',
+    `framework.${id}.call`,
+    `framework.${id}.event`,
+  ])
     assert.is(await ask(tasks['lab/a'], `meseta.${rest}`, {}), 'PERMISSIONS_VIOLATION', rest)
   // The broker allows these, but nobody listens in its account.
   for (const subject of ['meseta.work.logins', 'meseta.work.file', '$SRV.PING'])

@@ -55,8 +55,10 @@ export class Running {
   /** Resolves when its standard output or error matches. */
   async says(pattern: RegExp): Promise<void> {
     await until(() => pattern.test(this.stdout) || pattern.test(this.stderr), {
-      what: `the command to say ${pattern}; it said:\n${this.stdout}${this.stderr}`,
+      what: `the command to say ${pattern}`,
       timeoutMs: exitTimeoutMs,
+    }).catch((error) => {
+      throw new Error(`${error.message}; it said:\n${this.stdout}${this.stderr}`)
     })
   }
 }

@@ -18,9 +18,10 @@ import { rolesOfName } from '../roles.ts'
 import type { SchedulerState } from '../state.ts'
 import type { TaskRecord } from '../task-records.ts'
 
-/** Every change makes the brokers load all of them. */
+/** Every change makes the brokers load all of them, and the JWT of an account has at most 1 MiB. */
 const ROLE_LOGINS_MAX = 1000
 
+const limit = `the tasks of a role can have ${ROLE_LOGINS_MAX} at once`
 const unavailable =
   'only the servers of "meseta init" issue logins to tasks: store one as a secret, and name its file in the variable MESETA_NATS_CREDENTIALS'
 
@@ -38,6 +39,10 @@ export function problemOfLogins(
   { logins }: SchedulerState,
   documents: WorkloadDocuments,
 ): string | undefined {
+  if (logins.mode === 'none') return undefined
+  for (const [name, job] of Object.entries(documents.job))
+    if (job.together && job.count > ROLE_LOGINS_MAX && needsCredentials(job))
+      return `job.${name} needs ${job.count} logins together, but ${limit}`
   if (logins.mode !== 'unavailable') return undefined
   for (const kind of ['service', 'job'] as const) {
     for (const [name, document] of Object.entries<Asking>(documents[kind]))
@@ -49,7 +54,7 @@ export function problemOfLogins(
 /** Why the pending tasks cannot get their logins now; undefined if they can, or need none. */
 export function missingLoginOf(
   { logins, roles }: SchedulerState,
-  { name, pending, template }: TaskGroup,
+  { name, pending, template, together }: TaskGroup,
 ): string | undefined {
   const [next] = pending
   if (logins.mode === 'none' || next === undefined) return undefined
@@ -57,21 +62,28 @@ export function missingLoginOf(
   if (logins.mode === 'unavailable') return `needs a login, but ${unavailable}`
   if (logins.issuer === undefined) return 'waits for a server to issue its login'
   if (!logins.isMasterReady) return 'waits for a master of release 0.4 or later to check its login'
-  return logins.countIn(rolesOfName(roles, name).main) < ROLE_LOGINS_MAX
-    ? undefined
-    : `waits for a login: the tasks of a role can have ${ROLE_LOGINS_MAX} at once`
+  const count = logins.countIn(rolesOfName(roles, name).main) + (together ? pending.length : 1)
+  return count <= ROLE_LOGINS_MAX ? undefined : `waits for a login: ${limit}`
 }
 
 /** Leaves out the launches that cannot get a login now. A gang cannot be split. */
 export function withinLoginLimit(state: SchedulerState, launches: readonly Launch[]): Launch[] {
   const { logins, roles } = state
-  let added = 0
+  const counts = new Map<string, number>()
+  const gangs = new Map<TaskGroup, boolean>()
+  const reserve = ({ name }: TaskGroup, wanted: number): boolean => {
+    const role = rolesOfName(roles, name).main
+    const count = (counts.get(role) ?? logins.countIn(role)) + wanted
+    if (count <= ROLE_LOGINS_MAX) counts.set(role, count)
+    return count <= ROLE_LOGINS_MAX
+  }
   return launches.filter(({ group, pendingTask }) => {
     if (logins.mode === 'none' || !needsCredentials(group.template(pendingTask.version)))
       return true
     if (logins.issuer === undefined || !logins.isMasterReady) return false
-    const count = logins.countIn(rolesOfName(roles, group.name).main) + added++
-    return group.together || count < ROLE_LOGINS_MAX
+    if (!group.together) return reserve(group, 1)
+    if (!gangs.has(group)) gangs.set(group, reserve(group, group.pending.length))
+    return gangs.get(group)
   })
 }
 

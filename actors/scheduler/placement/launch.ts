@@ -73,9 +73,10 @@ export function launchAll(
     return own
   }
   const variables = new PeerVariables(state.workloads)
-  for (const [offer, own] of groupBy(assignment.launches, ({ placed }) => placed.offer)) {
+  const admitted = withinLoginLimit(state, assignment.launches)
+  for (const [offer, own] of groupBy(admitted, ({ placed }) => placed.offer)) {
     const role = offer.allocation_info?.role ?? ''
-    const launches = withinLoginLimit(state, withinOneMessage(state, own))
+    const launches = withinOneMessage(state, own)
     if (launches.length === 0) continue
     launchOn(state, take(offer), launches, variables, nowMs, () => {
       if (assignment.yielded.has(role)) reviveSoon(state, role)

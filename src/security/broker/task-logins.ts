@@ -87,5 +87,6 @@ function permissionsOf(cluster: string, { framework }: TaskLogin): Permissions {
   const { masterCall, frameworkCalls } = subjects(cluster)
   const open = framework === undefined ? [] : [masterCall, frameworkCalls]
   const deny = sharedSubjects(cluster).services.filter((subject) => !open.includes(subject))
-  return { publish: ['>'], subscribe: ['>'], deny }
+  // In a shared account, another task could otherwise pose as the master.
+  return { publish: ['>'], subscribe: ['>'], deny: [...deny, `${cluster}.framework.*.event`] }
 }

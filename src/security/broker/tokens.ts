@@ -60,7 +60,7 @@ export function accountToken(operator: KeyPair, account: Account, nowMs: number)
   const { name, key, signingKeys, exports, imports, revocations } = account
   const from = imports?.from
   const each = (subjects: readonly string[] = [], type: 'service' | 'stream', more: object = {}) =>
-    subjects.map((subject) => ({ name: subject, subject, type, ...more }))
+    subjects.map((subject) => ({ subject, type, ...more }))
   const share = { account: from, share: true }
   const nats = {
     type: 'account',
