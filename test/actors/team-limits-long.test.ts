@@ -327,6 +327,44 @@ test('wildcards and routes for all hosts need a grant, and granted names belong 
   await w.stop()
 })
 
+test("a name below another team's wildcard is routed whole, unless both were granted it", async () => {
+  const { w, setTeam, apply } = await cluster()
+  await setTeam('shop', { hosts: ['*.shop.example'] })
+  await setTeam('lab', { hosts: ['pay.shop.example'] })
+  const api = routed({ host: 'pay.shop.example', path: '/api' })
+  const refusal = 'may not route only some paths of pay.shop.example'
+  assert.match(await apply('bob', { service: { api } }), refusal)
+  assert.is(await apply('bob', { service: { api, rest: routed('pay.shop.example') } }), undefined)
+  const moved = { service: { rest: routed('lab.example') } }
+  assert.match(await apply('bob', moved), refusal)
+  await setTeam('shop', { hosts: ['*.shop.example', 'pay.shop.example'] })
+  assert.is(await apply('bob', moved), undefined)
+  await w.stop()
+})
+
+test('a host name stays taken while a failed update could bring it back', async () => {
+  const { w, apply } = await cluster()
+  const web = (host, more) => ({ service: { web: { ...routed(host), count: 1, ...more } } })
+  await apply('ann', web('old.example', {}))
+  await w.world.advance(30_000)
+  await apply('ann', web('new.example', { env: { NEW: 'yes' } }))
+  const taking = { service: { app: routed({ host: 'old.example', path: '/app' }) } }
+  assert.match(await apply('bob', taking), 'a service of another role uses')
+  await w.world.advance(60_000)
+  assert.is(await apply('bob', taking), undefined)
+  await w.stop()
+})
+
+test('a team is refused if DNS cannot tell it from another', async () => {
+  const { w, master, setTeam } = await cluster()
+  for (const name of ['a.b/c', 'shop/dev', 'a_b/d']) await setTeam(name)
+  for (const name of ['Shop', 'LAB/ci', 'shop/Dev', 'a_b/c', 'a_b']) {
+    const { error } = await master(undefined, 'ADD_TEAM', { name, settings: {} })
+    assert.match(error.message, `the team ${name} would share DNS names`)
+  }
+  await w.stop()
+})
+
 test('the ports that a proxy shares need a grant, whatever their numbers', async () => {
   const { w, apply, setTeam } = await cluster()
   const proxy = { node: 'edge', unserved: [], shared_ports: [8888, 8889] }

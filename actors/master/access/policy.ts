@@ -3,6 +3,7 @@
  * agents, and answers schedulers and gateways, which ask for them.
  */
 import { EndSessionsOf, UpdatePolicy } from '../../../protocol/agent.ts'
+import { domainOf } from '../../../protocol/domains.ts'
 import { fail } from '../../../protocol/errors.ts'
 import type { AnyOf } from '../../../protocol/family.ts'
 import type { policyCalls, TeamState } from '../../../protocol/operator/index.ts'
@@ -91,7 +92,8 @@ function operationOf(
   switch (call.type) {
     case 'ADD_TEAM': {
       const { name, settings } = call.add_team
-      const problem = teamProblem(name, settings)
+      const problem =
+        teamProblem(name, settings) ?? domainProblem(name, [...access.acls.teamRoles.keys()])
       return problem === undefined ? ok({ type: call.type, name, settings }) : err(problem)
     }
     case 'REMOVE_TEAM':
@@ -116,6 +118,18 @@ function operationOf(
       return ok({ type: call.type, acls: { document } })
     }
   }
+}
+
+/** Roles that DNS cannot tell apart would answer for each other's services. */
+function domainProblem(name: string, teams: readonly string[]): string | undefined {
+  if (teams.includes(name)) return undefined
+  const cutLike = (role: string, other: string) =>
+    role.split('/', other.split('/').length).join('/')
+  const twin = teams.find((team) => {
+    const [own, other] = [cutLike(name, team), cutLike(team, name)]
+    return own !== other && domainOf(own) === domainOf(other)
+  })
+  return twin && `the team ${name} would share DNS names with the team ${twin}; choose another name`
 }
 
 export function endSessions(state: MasterState, principal: string, cx: Context): object {

@@ -13,7 +13,7 @@ import {
   type Routed,
   routesOf,
 } from '../../../src/workloads/traffic.ts'
-import type { Service } from '../services/service.ts'
+import { type Service, versionOf } from '../services/service.ts'
 import { servicesOf } from '../services/traffic/routing.ts'
 import { sharedPorts } from '../services/traffic/unserved.ts'
 import { revertTarget } from '../services/updates/versions.ts'
@@ -64,7 +64,7 @@ export function foreignHostIn(
   const others = [...services.values()].filter(({ name }) => !isOwn(name))
   const shared = [...SHARED_PORTS, ...sharedPorts(state)]
   const hostsIn = (all: readonly Service[]) =>
-    all.flatMap(({ document }) => hostsOf(document, shared).map(({ host }) => host))
+    all.flatMap(routedBy).flatMap((document) => hostsOf(document, shared).map(({ host }) => host))
   const grantsTo = (isMeant: (role: string) => boolean) =>
     [...acls.teamRoles].flatMap(([role, team]) =>
       isMeant(role) ? (team?.hosts ?? []).map((host) => host.toLowerCase().replace(/\.$/, '')) : [],
@@ -85,17 +85,42 @@ export function foreignHostIn(
       [...services].filter(isOfTeam).map(([name, { document }]) => [name, document]),
     )
     const changed = Object.entries(wanted).filter(isOfTeam)
+    const after = new Map([...before, ...changed])
     for (const [name, document] of changed) {
       const refusal =
         refusalOfHosts(claims, before.get(name), document) ??
         refusalOfPorts(state, newPorts(before.get(name), document), reservedPorts)
       if (refusal !== undefined) return refusal
     }
-    const ports = portsIn(new Map([...before, ...changed]).values())
+    const known = partlyRouted(claims, before.values())
+    const partial = partlyRouted(claims, after.values()).find((host) => !known.includes(host))
+    if (partial !== undefined)
+      return `route only some paths of ${partial}, because a wildcard of another team would get the others. Also route its path /`
+    const ports = portsIn(after.values())
     if (ports > Math.max(PORTS_MAX, portsIn(before.values())))
       return `route more than ${PORTS_MAX} ports of the proxies in one team`
   }
   return undefined
+}
+
+/** An update that fails brings the former routes back, and no call is checked then. */
+function routedBy(service: Service): Array<Routed | undefined> {
+  const from = service.update?.from
+  return [service.document, from === undefined ? undefined : versionOf(service, from)?.settings]
+}
+
+/** The hosts that lack the path `/`, below a wildcard that another team has been granted. */
+function partlyRouted(
+  { shared, grantedToOthers }: Claims,
+  documents: Iterable<Routed | undefined>,
+): string[] {
+  const routed = [...documents].flatMap((document) => hostsOf(document, shared))
+  const whole = routed.filter(({ host, claim }) => claim === hostClaim(host, '/'))
+  const wholeHosts = whole.map(({ host }) => host)
+  return routed
+    .map(({ host }) => host)
+    .filter((host) => !grantedToOthers.includes(host))
+    .filter((host) => closestMatch(grantedToOthers, host) > closestMatch(wholeHosts, host))
 }
 
 /** Whether `foreignHostIn` needs a survey of the agents. */
