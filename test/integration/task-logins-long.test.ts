@@ -219,10 +219,15 @@ asRoot('it launches tasks only as its own user, and its team may tear it down', 
   await asAnn(`framework teardown ${id} --yes`)
 })
 
-const isRefused = (task: Task) =>
+/** During a reload, a login can also end with a TLS error, which says nothing about it. */
+const isRefused = (task: Task, attempts = 5) =>
   task.logIn().then(
     () => false,
-    ({ code }) => code === 'AUTHORIZATION_VIOLATION',
+    (error) => {
+      if (error.code === 'AUTHORIZATION_VIOLATION') return true
+      if (attempts === 1) throw error
+      return isRefused(task, attempts - 1)
+    },
   )
 
 asRoot('a login ends with its task, and the others of the role stay connected', slow, async () => {
