@@ -1,0 +1,185 @@
+/** The port for processes. See ports.ts. */
+import type { TaskUsage } from '../../protocol/v1/status.ts'
+
+/** A process started by `Processes.spawn`, or found by `adopt`. */
+export interface ProcessHandle {
+  readonly pid: number
+  /** Distinguishes it from a later process with the same pid (start time in kernel ticks). */
+  readonly startTime: string
+  /**
+   * Resolves when the process has ended. Both values are null for an adopted process, because only
+   * its parent learns its status.
+   */
+  readonly exited: Promise<{
+    readonly code: number | null
+    readonly signal: string | null
+    /** Only with `SpawnOptions.measure`. */
+    readonly usage?: TaskUsage
+  }>
+}
+
+/** Where to find what a process has used. Without a counter, the launcher estimates if it can. */
+export interface Measure {
+  /** `cpu.stat` or `cpuacct.usage` of a control group. Default: `cpu.stat` of its first group. */
+  readonly cpu?: string
+  /** `memory.peak` or `memory.max_usage_in_bytes` of a control group. */
+  readonly memory?: string
+  /** The process only stands for the work, which others do. */
+  readonly durationOnly?: boolean
+}
+
+export interface SpawnOptions {
+  readonly command: string
+  readonly args: readonly string[]
+  readonly cwd: string
+  /** The whole environment: nothing is inherited. */
+  readonly env: Readonly<Record<string, string>>
+  /** Files to which standard output and error are appended; absent = discarded. */
+  readonly stdoutPath?: string
+  readonly stderrPath?: string
+  /**
+   * The process writes to pipes, and its launcher appends to the files. On Linux, a process that has
+   * the file itself erases it when it opens `/dev/stdout`. The files are complete when its end is
+   * reported. Only with `record`.
+   */
+  readonly pipesOutput?: boolean
+  /** The size at which the launcher rotates each of these files. Only with `pipesOutput`. */
+  readonly outputBytesMax?: number
+  /** Makes it the leader of a new session (and process group), which outlives this process. */
+  readonly detached: boolean
+  /**
+   * Path prefix of the files with which the process can be found, and its exit status read, after
+   * its parent is gone (`ports/record.ts`). Implies `detached`. `exited` returns 128 + n for signal
+   * n. When the process ends, everything that it started is killed, including other sessions.
+   * Without control groups, such processes are recognised by their working directory below the
+   * directory of that prefix, or by a variable that contains it. A program that cannot start ends
+   * with 126 or 127. If `<record>.shim` already exists, nothing is started, and the call rejects
+   * with SPAWN_FAILED.
+   */
+  readonly record?: string
+  /** Numeric user and group to switch to permanently; needs root. */
+  readonly uid?: number
+  readonly gid?: number
+  /**
+   * All of its groups; default only one. Only with `record`. The user also becomes the owner of the
+   * output files.
+   */
+  readonly groups?: readonly number[]
+  /**
+   * Control groups that it starts in, created by the caller. The first one contains all of its
+   * processes, and is emptied and removed when it ends. The caller removes the others. Only with
+   * `record`.
+   */
+  readonly cgroups?: readonly string[]
+  /**
+   * Files of control groups, and what they hold from its start on, in order. Their folders and those in `cgroups` are
+   * made if they are missing. If one cannot be written the process does not start. Only with `record`.
+   */
+  readonly limits?: ReadonlyArray<readonly [path: string, text: string]>
+  /** Its end says what it has used, and so does its record. Only with `record`. */
+  readonly measure?: Measure
+  /**
+   * Directories that it sees in another place, or read-only. Only with `record`; needs root on
+   * Linux. If one does not exist, the process ends with 126.
+   */
+  readonly mounts?: readonly Mount[]
+  /**
+   * Directories that it can reach although their parents are closed to its user. It sees nothing
+   * else in those parents. Those that do not exist are left out. Needs the same as `mounts`.
+   */
+  readonly reachable?: readonly string[]
+  /**
+   * It gets a read-only copy of /dev that lacks these paths. Among its mounts, the copy is also at the empty
+   * directory `copy`, where root can change it. Needs the same as `mounts`, and the launcher in Perl.
+   */
+  readonly hiddenDevices?: {
+    readonly paths: readonly string[]
+    readonly copy: string
+    /** Devices that it may open there, whatever their mode on the host. */
+    readonly granted?: readonly string[]
+  }
+  /** Paths of namespaces that it joins. Only with `record`; needs root on Linux. */
+  readonly namespaces?: Partial<Readonly<Record<'net' | 'mount', string>>>
+  /** Only with `record`; needs util-linux. If they cannot be granted, the process ends with 1. */
+  readonly rights?: Rights
+}
+
+/** Where the output of a process with `pipesOutput` goes. */
+export interface RecordedOutput extends Pick<SpawnOptions, 'stdoutPath' | 'stderrPath'> {
+  readonly record: string
+}
+
+/** What a process may do and use, besides the permissions of its user. */
+export interface Rights {
+  /** Capabilities of Linux, such as `NET_RAW`. Needs root. */
+  readonly capabilities?: {
+    /** The most that it can ever have, including the programs that it starts. */
+    readonly bounding: readonly string[]
+    /** What it has from its start on. Absent: everything for root, nothing for others. */
+    readonly effective?: readonly string[]
+  }
+  /** No program that it starts gets more rights, whatever the file says. */
+  readonly noNewPrivileges?: boolean
+  /** Permissions that its new files lack. Absent: those that the files of its starter lack. */
+  readonly umask?: number
+  /** By the kernel's name of the resource, such as `nofile`. */
+  readonly limits?: Readonly<Record<string, ResourceLimit>>
+}
+
+/** Absent: unlimited. The process itself may raise the soft limit up to the hard one. */
+export interface ResourceLimit {
+  readonly soft?: number
+  readonly hard?: number
+}
+
+/** A directory or file, and where the process sees it. */
+export interface Mount {
+  readonly source: string
+  readonly target: string
+  readonly readOnly: boolean
+}
+
+/** Signals that processes are sent, with their numbers on Linux. */
+export const processSignals = {
+  ...{ SIGHUP: 1, SIGINT: 2, SIGQUIT: 3, SIGKILL: 9, SIGUSR1: 10, SIGUSR2: 12 },
+  ...{ SIGTERM: 15, SIGCONT: 18, SIGSTOP: 19 },
+} as const
+export type ProcessSignal = keyof typeof processSignals
+
+/** Operating-system processes. */
+export interface Processes {
+  /** Rejects with ProcessError if the program cannot be started. */
+  spawn(options: SpawnOptions): Promise<ProcessHandle>
+  /**
+   * Finds a live process again; undefined if it has ended, or its pid belongs to another.
+   * @param output to copy if its launcher is killed
+   */
+  adopt(pid: number, startTime: string, output?: RecordedOutput): Promise<ProcessHandle | undefined>
+  /**
+   * Sends a signal to a process or, with `group`, to its whole process group. Returns false if
+   * there is none.
+   */
+  kill(pid: number, signal: ProcessSignal | number, group: boolean): boolean
+  /** Whether any process of the group is alive, not counting zombies. */
+  groupAlive(pgid: number): boolean
+  /** Kills everything that a recorded process has left behind, in case its launcher died first. */
+  endRemains(record: string): void
+  /**
+   * Kills all processes in a control group and below it. Returns true once the group is gone; until
+   * then, call it again.
+   */
+  clearGroup(folder: string): boolean
+}
+
+export class ProcessError extends Error {
+  readonly code: 'SPAWN_FAILED' | 'NOT_FOUND' | 'DENIED'
+  constructor(
+    code: 'SPAWN_FAILED' | 'NOT_FOUND' | 'DENIED',
+    message: string,
+    options?: ErrorOptions,
+  ) {
+    super(message, options)
+    this.name = 'ProcessError'
+    this.code = code
+  }
+}
