@@ -15,7 +15,7 @@ import { dismiss, noteEvenCount } from '../../host/daemon/membership.ts'
 import { hostPortText } from '../../input/address.ts'
 import { parsePid } from '../../runtime/index.ts'
 import { Authority } from '../../security/broker/authority.ts'
-import { agentName, nodeName } from '../../security/servers/server.ts'
+import { agentName, nodeName, proxyName } from '../../security/servers/server.ts'
 import { confirmed, outputSettings, yesSetting } from '../../settings/shared-settings.ts'
 import { type Listing, renderListing } from '../../terminal/listing.ts'
 import { command, noun } from '../options/command.ts'
@@ -98,13 +98,13 @@ const rm = command({
       throw new CommandError('NOT_FOUND', `there is no server ${name}`, `The servers: ${names}`)
     }
     confirmed(options, `${name} stops being a server, and can return only as a new one`)
-    const hasAgent = Authority.open(host.keys)?.find(agentName(name)) !== undefined
+    const authority = Authority.open(host.keys)
+    const logins = [agentName(name), proxyName(name)].filter((each) => authority?.find(each))
     await dismiss(host, server, terminal.note)
     terminal.out(`${name} is removed\n`)
-    if (hasAgent)
-      terminal.note(
-        `Its agent stays in the cluster. If the host is gone for good: meseta security revoke ${agentName(name)} --yes`,
-      )
+    const revocations = logins.map((each) => `meseta security revoke ${each} --yes`).join('; ')
+    if (logins.includes(agentName(name)))
+      terminal.note(`Its agent stays in the cluster. If the host is gone for good: ${revocations}`)
     noteEvenCount(servers.length - 1, terminal)
   },
 })

@@ -9,8 +9,8 @@ import {
   parseJoinToken,
   refusalOf,
 } from '../../security/servers/join-tokens.ts'
-import { admitProxy, proxyName } from '../../security/servers/proxies.ts'
-import { addressText, agentName } from '../../security/servers/server.ts'
+import { admitProxy } from '../../security/servers/proxies.ts'
+import { addressText, agentName, proxyName } from '../../security/servers/server.ts'
 import { addServer, type Draft, serverListOf } from '../../security/servers/shared-authority.ts'
 import { distribute, storeChange } from './changes.ts'
 import type { Host } from './host.ts'
@@ -134,5 +134,5 @@ async function removeLost(host: Host, name: string, log: (line: string) => void)
       `--replace: the server ${name} is still running`,
       `Join without --replace, then remove it: meseta server rm ${name} --yes`,
     )
-  await dismiss(host, lost, log)
+  await dismiss(host, lost, log, { isLost: true })
 }

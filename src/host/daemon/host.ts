@@ -11,13 +11,13 @@ import { rewrite, syncToDisk, writeWhole } from '../../adapters/storage/whole-fi
 import { CommandError } from '../../base/command-error.ts'
 import type { ConnectionOptions } from '../../cluster/connection.ts'
 import { readConfiguration, withSettings } from '../../security/broker/configuration.ts'
-import { proxyName } from '../../security/servers/proxies.ts'
 import {
   type Address,
   adminName,
   agentName,
   brokerUrl,
   isLoopback,
+  proxyName,
   type Server,
 } from '../../security/servers/server.ts'
 import {

@@ -7,6 +7,7 @@ import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
 import { restoreServers } from '../../cluster/health/logs.ts'
 import { addMember, removeMember } from '../../cluster/members.ts'
 import { asNode } from '../../cluster/nodes.ts'
+import { dismissProxy } from '../../security/servers/proxies.ts'
 import { nodeName, type Part, type Server } from '../../security/servers/server.ts'
 import { removeServer } from '../../security/servers/shared-authority.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
@@ -58,6 +59,7 @@ export async function dismiss(
   host: Host,
   server: Server,
   progress: (line: string) => void,
+  { isLost = false } = {},
 ): Promise<void> {
   if (host.shared.servers.every(({ id }) => id === server.id))
     throw new CommandError(
@@ -70,7 +72,10 @@ export async function dismiss(
   })
   const { shared } = await storeChange(
     host,
-    (draft) => removeServer(draft, server.id, new Date()),
+    (draft) => {
+      removeServer(draft, server.id, new Date())
+      dismissProxy(draft, server.name, isLost, new Date())
+    },
     server.id,
   )
   for (const problem of await distribute(host, shared)) progress(problem)

@@ -13,13 +13,13 @@ import { CommandError, usage } from '../../base/command-error.ts'
 import { hostPortText, parseHostPort } from '../../input/address.ts'
 import { readConfiguration, settingIn } from '../../security/broker/configuration.ts'
 import { pinOf } from '../../security/servers/join-tokens.ts'
-import { proxyName } from '../../security/servers/proxies.ts'
 import {
   adminName,
   agentName,
   clientPort,
   defaultPort,
   isLoopback,
+  proxyName,
   routePort,
 } from '../../security/servers/server.ts'
 import { parseShared } from '../../security/servers/shared-authority.ts'

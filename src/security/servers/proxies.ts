@@ -1,9 +1,8 @@
 /** The logins of the proxies that hosts run. */
 import { CommandError } from '../../base/command-error.ts'
 import type { JoinTokenRecord } from './join-tokens.ts'
+import { agentName, proxyName } from './server.ts'
 import type { Draft } from './shared-authority.ts'
-
-export const proxyName = (host: string): string => `proxy-${host}`
 
 /** A proxy reads the keys of all certificates, which an agent cannot. */
 export const allowsProxy = ({ role, proxy }: JoinTokenRecord): boolean =>
@@ -42,4 +41,11 @@ export function admitProxy(
       'the token admits no proxies, which can read the keys of all certificates',
       'Create one that does on a server: meseta join-token create agent --proxy',
     )
+}
+
+/** The proxy of a removed server keeps its login only if the host goes on as an agent. */
+export function dismissProxy({ authority }: Draft, host: string, isLost: boolean, now: Date): void {
+  const stays = !isLost && authority.find(agentName(host)) !== undefined
+  const proxy = authority.find(proxyName(host))
+  if (!stays && proxy?.role === 'proxy') authority.revoke(proxy.name, now)
 }

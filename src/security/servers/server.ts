@@ -50,6 +50,7 @@ export type Part = 'authority' | 'master' | 'scheduler' | 'gateway'
 export const nodeName = (part: Part, { id }: Pick<Server, 'id'>): string => `${part}-${id}`
 
 export const agentName = (host: string): string => `agent-${host}`
+export const proxyName = (host: string): string => `proxy-${host}`
 
 /** For the commands on a server, and for its replica of the authority. */
 export const adminName = ({ id }: Pick<Server, 'id'>): string => `admin-${id}`

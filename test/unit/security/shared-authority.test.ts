@@ -10,6 +10,7 @@ import {
   pinOf,
   refusalOf,
 } from '../../../src/security/servers/join-tokens.ts'
+import { dismissProxy } from '../../../src/security/servers/proxies.ts'
 import { pinsOf, replaceShared } from '../../../src/security/servers/replacement.ts'
 import { restoreShared } from '../../../src/security/servers/restore.ts'
 import {
@@ -146,6 +147,19 @@ test('the successor of a server gets another id, and the old logins are revoked'
   assert.equal(revokedIn(next), ['admin-a', 'master-a', 'scheduler-a', 'gateway-a'])
   assert.not.ok('credentials/master-a.creds' in next.files)
   assert.is(next.version, first.version + 1)
+})
+
+test("a removed server keeps its proxy's login only if it goes on as an agent", () => {
+  const keepsProxy = (roles, isLost) => {
+    const next = after(first, (draft) => {
+      for (const role of roles) draft.authority.issue({ role, name: `${role}-a` }, now)
+      dismissProxy(draft, 'a', isLost, now)
+    })
+    return !revokedIn(next).includes('proxy-a')
+  }
+  assert.ok(keepsProxy(['proxy', 'agent'], false))
+  assert.not.ok(keepsProxy(['proxy', 'agent'], true))
+  assert.not.ok(keepsProxy(['proxy'], false))
 })
 
 test('the logins of agents and people are handed out, but not shared', () => {

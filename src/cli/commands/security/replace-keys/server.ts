@@ -9,7 +9,12 @@ import { surveyServers } from '../../../../host/doctor/servers.ts'
 import type { Authority, Issued } from '../../../../security/broker/authority.ts'
 import { hostRoles, newJoinToken, pinOf } from '../../../../security/servers/join-tokens.ts'
 import { checkedServers, replaceShared } from '../../../../security/servers/replacement.ts'
-import { addressText, agentName, type Server } from '../../../../security/servers/server.ts'
+import {
+  addressText,
+  agentName,
+  proxyName,
+  type Server,
+} from '../../../../security/servers/server.ts'
 import { certificateOf } from '../../../../security/servers/shared-authority.ts'
 import { confirmed } from '../../../../settings/shared-settings.ts'
 import { renderFacts } from '../../../../terminal/listing.ts'
@@ -145,6 +150,7 @@ function stepsFor(
   const others = servers.filter(({ id }) => id !== own.id).map(({ name }) => name)
   const logins = formerLogins(old, servers, now)
   const hasJoined = ({ role, name }: Issued) => role === 'agent' && name.startsWith(agentName(''))
+  const renewsItself = ({ name }: Issued) => servers.some((each) => proxyName(each.name) === name)
   const agents = logins
     .filter(hasJoined)
     .map(({ name }) => name.slice(agentName('').length))
@@ -162,7 +168,7 @@ function stepsFor(
     [
       'Here, issue new logins and hand them over. A thief may have added names, so leave out those that you do not know',
       loginLines(
-        logins.filter((each) => !hasJoined(each)),
+        logins.filter((each) => !hasJoined(each) && !renewsItself(each)),
         formerTokens(old),
         { meseta, dir: dirFlag(host) },
       ),
