@@ -1,6 +1,7 @@
 /** What the teams of the cluster mean for a launch. Pure. */
 import type { RunTasks } from '../../../protocol/agent.ts'
 import type { Payload } from '../../../protocol/message.ts'
+import { isInSubtree } from '../../../src/resources/index.ts'
 import {
   type Acls,
   allocatedRole,
@@ -22,7 +23,17 @@ export function teamSettingsOf(acls: Acls, launch: Launch): TeamSettings | undef
   if (role === undefined) return framework.principal ? undefined : settingsOfAdmin(acls, named)
   const team = teamOfRole(acls, role)
   const names = team === undefined ? [] : [team.user.name, ...team.users]
-  return { isInTeam: true, team, users: usersNamed(acls, names) }
+  // Documents from before a role became a team have the user of a team above it. The scheduler does
+  // not let the members of the lower team name that one.
+  const inherited = [...acls.teamRoles.values()].flatMap((above) =>
+    above &&
+    !framework.principal &&
+    isInSubtree(role, above.name) &&
+    named.includes(above.user.name)
+      ? above.user.name
+      : [],
+  )
+  return { isInTeam: true, team, users: usersNamed(acls, [...names, ...inherited]) }
 }
 
 /** For a container outside all teams, whose starter may use any user. */

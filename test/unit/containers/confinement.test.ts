@@ -179,6 +179,7 @@ test("a team's user is for its role, the roles below it, and admins", () => {
     ...noAcls,
     teamRoles: new Map([
       ['shop', shop],
+      ['shop/dev', { ...shop, name: 'shop/dev', user: { name: 'team-shop-dev', uid: 7 } }],
       ['lab', undefined],
     ]),
   }
@@ -195,6 +196,8 @@ test("a team's user is for its role, the roles below it, and admins", () => {
   }
   assert.equal([mayUse('shop', 'ann'), mayUse('shop/web', 'ann'), mayUse('*')], [true, true, true])
   assert.equal([mayUse('lab'), mayUse('*', 'spark')], [false, false])
+  // In a team below it, only services and jobs keep it.
+  assert.equal([mayUse('shop/dev'), mayUse('shop/dev', 'spark')], [true, false])
 })
 
 const inImage = (linux_info: ContainerInfo['linux_info']): Given => ({
