@@ -10,7 +10,10 @@ import { answered, identified, name } from './fields.ts'
 
 export const SECRET_BYTES_MAX = 128 * 1024
 
-/** Only a warning, because the agents may have a file of that name. */
+/**
+ * Only a warning, because the agents may have a file of that name.
+ * @param secret with its role, or the command would replace a secret in the role of the login
+ */
 export function missingSecretWarning(secret: string): string {
   return `needs the secret ${secret}, which is not set in its role: run "meseta secret set ${secret}", unless the agents have it as a file`
 }

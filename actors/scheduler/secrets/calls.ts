@@ -115,7 +115,8 @@ export function secretWarnings(
   document: ServiceDocument | JobDocument,
 ): string[] {
   const missing = secretsIn(document)
-    .filter((secret) => !hasSecret(state, secretOf(name, secret)))
+    .map((secret) => secretOf(name, secret))
+    .filter((secret) => !hasSecret(state, secret))
     .map(missingSecretWarning)
   return 'update' in document ? [...missing, ...tlsWarnings(state, name, document)] : missing
 }

@@ -1,5 +1,7 @@
 /** Calls about services. */
+
 import { type Failure, failure } from '../../../protocol/errors.ts'
+import { qualifyName, roleOfName } from '../../../protocol/work/names.ts'
 import { entries } from '../../../src/paging/index.ts'
 import { existingService, frameworksSeenBy, maySee } from '../api/access.ts'
 import type { Answer, Caller, Handlers } from '../api/handlers.ts'
@@ -160,7 +162,7 @@ export const serviceCalls: Handlers<Types> = {
       const { secret } = versions.find(({ number }) => number === target) ?? {}
       if (wanted === undefined && version === undefined && secret !== undefined)
         return refusal(
-          `only the secret ${secret} of ${name} has changed: to go back, set its former value with "meseta secret set"`,
+          `only the secret ${secret} of ${name} has changed: to go back, set its former value with "meseta secret set ${qualifyName(secret, roleOfName(name))}"`,
         )
       if (wanted === undefined) {
         const numbers = versions.map(({ number }) => number).join(', ')

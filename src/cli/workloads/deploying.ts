@@ -37,7 +37,10 @@ function withoutSuppliedSecrets(
   changes: readonly ShownChange[],
   { secrets }: Application,
 ): ShownChange[] {
-  const supplied = [...secrets.keys()].map((name) => missingSecretWarning(shortName(name)))
+  // Names in the scheduler's default role have no prefix.
+  const supplied = [...secrets.keys()]
+    .flatMap((name) => [name, shortName(name)])
+    .map(missingSecretWarning)
   return changes.map(({ warnings = [], ...change }) => {
     const left = warnings.filter((each) => !supplied.includes(each))
     return left.length === 0 ? change : { ...change, warnings: left }
