@@ -5642,6 +5642,8 @@ components:
                 type: "array"
                 items:
                   type: "string"
+              default_team:
+                type: "string"
     masterCall.ADD_TEAM:
       name: "ADD_TEAM"
       summary: "Adds a team, or changes the given settings of one."
@@ -5749,6 +5751,8 @@ components:
                 type: "string"
                 minLength: 1
                 maxLength: 256
+              as_default:
+                type: "boolean"
     masterCall.ADD_MEMBER.reply:
       name: "ADD_MEMBER reply"
       summary: "Answers ADD_MEMBER."
@@ -12124,6 +12128,8 @@ components:
                 type: "array"
                 items:
                   type: "string"
+              left_default:
+                type: "string"
         acls:
           type: "object"
           required:

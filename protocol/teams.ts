@@ -46,6 +46,8 @@ export const Team = named<Team>('Team', team)
 export const Member = Type.Object({
   name: Type.String(),
   teams: Type.Array(Type.String()),
+  /** Its default team, if it has left that one but not all. Otherwise the first is the default. */
+  left_default: Type.Optional(Type.String()),
 })
 export type Member = Static<typeof Member>
 
@@ -81,7 +83,8 @@ export const policyChanges = {
   /** Settings that are not given have their defaults. Repeating it changes only those given. */
   ADD_TEAM: { name: TeamName, settings: Type.Partial(Type.Object(teamSettings)) },
   REMOVE_TEAM: { name: TeamName },
-  ADD_MEMBER: { team: TeamName, name: LoginName },
+  /** With `as_default`, the login's names without a role then belong to this team. */
+  ADD_MEMBER: { team: TeamName, name: LoginName, as_default: Type.Optional(Type.Boolean()) },
   REMOVE_MEMBER: { team: TeamName, name: LoginName },
   /** For a login that has left all its teams. It is then an ordinary login again. */
   FORGET_MEMBER: { name: LoginName },

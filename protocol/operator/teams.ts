@@ -31,6 +31,8 @@ export const GetTeams = member(
       teams: Type.Array(TeamState),
       /** Logins that are not in a team any more, and can do nothing. */
       former_members: Type.Array(Type.String()),
+      /** For a member: the team of her names without a role. She may have left it. */
+      default_team: Type.Optional(Type.String()),
     }),
   }),
 )

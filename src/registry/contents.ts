@@ -37,6 +37,8 @@ export interface Contents {
   readonly teams: Map<string, Team>
   /** The teams of each login that is or was in one, without those of the ACL document. */
   readonly members: Map<string, string[]>
+  /** The default team of each login that has left it, and is still in others. */
+  readonly leftDefaults: Map<string, string>
   /** At most one, with the id `aclsId`. */
   readonly acls: Map<string, StoredAcls>
   /** Capabilities that a master needs to lead with these contents. */
@@ -76,6 +78,7 @@ export function emptyContents(): Contents {
     quotas: new Map(),
     teams: new Map(),
     members: new Map(),
+    leftDefaults: new Map(),
     acls: new Map(),
     capabilities: new Map(),
     usageDays: new Map(),
@@ -149,11 +152,14 @@ export function hasPolicy({ teams, members, acls }: Contents): boolean {
   return teams.size + members.size + acls.size > 0
 }
 
-export function policyOf({ teams, members, acls }: Contents): Policy {
+export function policyOf({ teams, members, leftDefaults, acls }: Contents): Policy {
   const stored = acls.get(aclsId)
   return {
     teams: [...teams.values()],
-    members: [...members].map(([name, roles]) => ({ name, teams: roles })),
+    members: [...members].map(([name, roles]) => {
+      const left_default = leftDefaults.get(name)
+      return { name, teams: roles, ...(left_default !== undefined && { left_default }) }
+    }),
     ...(stored !== undefined && { acls: stored }),
   }
 }
@@ -179,7 +185,10 @@ export function fromRegistry(registry: Registry): Contents {
   for (const config of registry.quotas) contents.quotas.set(config.role, config)
   const { teams = [], members = [], acls } = registry.policy ?? {}
   for (const team of teams) contents.teams.set(team.name, team)
-  for (const member of members) contents.members.set(member.name, member.teams)
+  for (const { name, teams: roles, left_default } of members) {
+    contents.members.set(name, roles)
+    if (left_default !== undefined) contents.leftDefaults.set(name, left_default)
+  }
   if (acls !== undefined) contents.acls.set(aclsId, acls)
   return contents
 }

@@ -54,6 +54,7 @@ const checks: Readonly<Record<Kind, Check>> = {
   quotas: checker('quota_config', QuotaConfig),
   teams: checker('team', Team),
   members: checker('teams', Type.Array(Type.String())),
+  leftDefaults: checker('team', Type.String()),
   acls: checker('acls', StoredAcls),
   capabilities: checker('capability', Type.Literal(true)),
   usageDays: checker('rows', Bytes),

@@ -58,6 +58,7 @@ function restorePolicy(contents: Contents, saved: Contents): Change[] {
   return [
     ...replace(contents, 'teams', saved.teams),
     ...replace(contents, 'members', new Map<string, unknown>([...others, ...saved.members])),
+    ...replace(contents, 'leftDefaults', saved.leftDefaults),
     ...(isKept ? [] : replace(contents, 'acls', saved.acls)),
   ]
 }

@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import { type StoredAcls, type Team, teamUids } from '../../protocol/teams.ts'
-import { aclsId, put, remove } from './contents.ts'
+import { aclsId, type Change, type Contents, put, remove } from './contents.ts'
 import { changed, type Decisions, refused, unchanged } from './decision.ts'
 
 /** The id follows from the name, so a team that is added again owns the files that it had. */
@@ -58,14 +58,22 @@ export const teams: Decisions<Operation> = {
     const leaving = [...contents.members].filter(([, roles]) => roles.includes(name))
     return changed([
       ...remove(contents, 'teams', name),
-      ...leaving.map(([login, roles]) => put('members', login, without(roles, name))),
+      ...leaving.flatMap(([login, roles]) => keepOnly(contents, login, without(roles, name))),
     ])
   },
 
-  ADD_MEMBER(contents, { team, name }) {
+  ADD_MEMBER(contents, { team, name, as_default }) {
     if (!contents.teams.has(team) && !teamsInAcls(contents.acls.get(aclsId)).has(team))
       return refused(`there is no team ${team}`)
     const roles = contents.members.get(name) ?? []
+    const listed = firstInAcls(contents, name)
+    if (as_default && listed !== undefined && listed !== team)
+      return refused(`the ACL document makes ${listed} the default team of ${name}`)
+    if (as_default || contents.leftDefaults.get(name) === team)
+      return changed([
+        put('members', name, [team, ...without(roles, team)]),
+        ...remove(contents, 'leftDefaults', name),
+      ])
     return roles.includes(team) ? unchanged : changed([put('members', name, [...roles, team])])
   },
 
@@ -73,13 +81,13 @@ export const teams: Decisions<Operation> = {
     if (teamsInAcls(contents.acls.get(aclsId)).get(team)?.includes(name))
       return refused(`the ACL document lists ${name} in ${team}: remove the name there`)
     const roles = contents.members.get(name) ?? []
-    return roles.includes(team) ? changed([put('members', name, without(roles, team))]) : unchanged
+    return roles.includes(team)
+      ? changed(keepOnly(contents, name, without(roles, team)))
+      : unchanged
   },
 
   FORGET_MEMBER(contents, { name }) {
-    const listed = [...teamsInAcls(contents.acls.get(aclsId))]
-    const team =
-      contents.members.get(name)?.[0] ?? listed.find(([, logins]) => logins.includes(name))?.[0]
+    const team = contents.members.get(name)?.[0] ?? firstInAcls(contents, name)
     if (team !== undefined) return refused(`${name} is still in the team ${team}`)
     return changed(remove(contents, 'members', name))
   },
@@ -97,9 +105,22 @@ export const teams: Decisions<Operation> = {
       // Members that were added to a team which only the former document had.
       ...[...contents.members]
         .filter(([, roles]) => !roles.every(remains))
-        .map(([login, roles]) => put('members', login, roles.filter(remains))),
+        .flatMap(([login, roles]) => keepOnly(contents, login, roles.filter(remains))),
     ])
   },
+}
+
+/** If the next team became the default, a command for `db` would silently reach another database. */
+function keepOnly(contents: Contents, login: string, roles: string[]): Change[] {
+  const kept = put('members', login, roles)
+  const team = contents.leftDefaults.get(login) ?? contents.members.get(login)?.[0]
+  return team === undefined || roles.length === 0 || roles.includes(team)
+    ? [kept, ...remove(contents, 'leftDefaults', login)]
+    : [kept, put('leftDefaults', login, team)]
+}
+
+function firstInAcls({ acls }: Contents, login: string): string | undefined {
+  return [...teamsInAcls(acls.get(aclsId))].find(([, logins]) => logins.includes(login))?.[0]
 }
 
 function without(roles: readonly string[], role: string): string[] {

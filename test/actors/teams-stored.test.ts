@@ -82,6 +82,51 @@ test('a member is limited to her team at once, and can do nothing when she has l
   await w.stop()
 })
 
+test('a member who leaves her default team gets another only from an admin', async () => {
+  const { w, admin, work, master, newLeader } = await cluster()
+  for (const team of ['shop', 'lab', 'qa']) {
+    await admin('ADD_TEAM', { name: team, settings: {} })
+    await admin('ADD_MEMBER', { team, name: 'ann' })
+  }
+  const meant = async (name = 'db') => {
+    const service = { [name]: { command: 'true' } }
+    const { error, apply_work } = await work('ann', 'APPLY_WORK', { work: { service }, plan: true })
+    return error?.message ?? apply_work.changes[0].name
+  }
+  await admin('REMOVE_MEMBER', { team: 'shop', name: 'ann' })
+  await newLeader()
+  assert.match(await meant(), 'ann may not use the role shop')
+  assert.is(await meant('lab/db'), 'lab/db')
+  assert.is((await master('ann', 'GET_TEAMS')).get_teams.default_team, 'shop')
+  await admin('ADD_MEMBER', { team: 'shop', name: 'ann' })
+  assert.is(await meant(), 'shop/db')
+  await admin('REMOVE_TEAM', { name: 'shop' })
+  assert.match(await meant(), 'ann may not use the role shop')
+  await admin('ADD_MEMBER', { team: 'qa', name: 'ann', as_default: true })
+  assert.is(await meant(), 'qa/db')
+  for (const team of ['qa', 'lab']) await admin('REMOVE_MEMBER', { team, name: 'ann' })
+  await admin('ADD_MEMBER', { team: 'lab', name: 'ann' })
+  assert.is(await meant(), 'lab/db')
+  await w.stop()
+})
+
+test('the advice for a missing secret names its role', async () => {
+  const { w, work } = await cluster()
+  const service = { 'shop/dev/db': { ...db, secrets: { A: 'pw' } } }
+  const { apply_work } = await work(undefined, 'APPLY_WORK', { work: { service }, plan: true })
+  assert.match(apply_work.changes[0].warnings.join(), '"meseta secret set shop/dev/pw"')
+  await w.stop()
+})
+
+test('a member may not name the user of the team above hers', async () => {
+  const { w, admin, apply } = await cluster()
+  for (const name of ['shop', 'shop/dev']) await admin('ADD_TEAM', { name, settings: {} })
+  await admin('ADD_MEMBER', { team: 'shop/dev', name: 'dan' })
+  const service = { db: { ...db, user: 'team-shop' } }
+  assert.match(await apply('dan', { service }), 'dan may not run tasks as team-shop')
+  await w.stop()
+})
+
 test("a team's documents get its user, and name another only if an admin allows that", async () => {
   const { w, admin, apply, work } = await cluster()
   for (const name of ['shop', 'lab']) await admin('ADD_TEAM', { name, settings: {} })

@@ -14,6 +14,7 @@ import { policyOf, teamsInAcls } from '../../../src/registry/index.ts'
 import { type Context, deepFreeze } from '../../../src/runtime/index.ts'
 import {
   aclsOfPolicy,
+  defaultTeamOf,
   digestOfAcls,
   type May,
   parseAcls,
@@ -149,11 +150,13 @@ export function aclsDocument(state: MasterState) {
   }
 }
 
-export function teamsDocument(state: MasterState, may: May) {
+export function teamsDocument(state: MasterState, may: May, caller: string | undefined) {
+  const default_team = caller && defaultTeamOf(state.access.acls, caller)
   const former = [...state.access.acls.teams].filter(([, roles]) => roles.length === 0)
   return {
     teams: teamStates(state).filter(({ name }) => may('view_roles', name)),
     former_members: may('view_flags', undefined) ? former.map(([name]) => name).sort() : [],
+    ...(default_team && { default_team }),
   }
 }
 

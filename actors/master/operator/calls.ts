@@ -112,7 +112,7 @@ function carryOut(
     case 'GET_ACLS':
       return answer(ok({ type, get_acls: aclsDocument(state) }))
     case 'GET_TEAMS':
-      return answer(ok({ type, get_teams: teamsDocument(state, may) }))
+      return answer(ok({ type, get_teams: teamsDocument(state, may, caller) }))
     case 'ADD_TEAM':
     case 'REMOVE_TEAM':
     case 'ADD_MEMBER':

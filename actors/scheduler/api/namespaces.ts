@@ -12,16 +12,19 @@ import {
   shortName,
   withName,
 } from '../../../protocol/work/names.ts'
+import { defaultTeamOf } from '../../../src/security/acl/index.ts'
 import { pathText } from '../../../src/workloads/fields.ts'
 import { dependencyName } from '../../../src/workloads/lifecycle.ts'
 import { renamed, type WorkloadDocuments, work } from '../../../src/workloads/spec.ts'
 import type { SchedulerState } from '../state.ts'
 import type { Caller } from './handlers.ts'
 
-/** A login in several teams has the role of the first, unless one of them is the default role. */
+/** A login has the role of its default team, unless one of its teams is the default role. */
 export function namespacesFor({ roles }: SchedulerState, caller: Caller | undefined): Namespaces {
   const team = caller?.acls.teams.get(caller.principal) ?? []
-  const login_role = team.includes(roles.main) ? undefined : team[0]
+  const login_role = team.includes(roles.main)
+    ? undefined
+    : caller && defaultTeamOf(caller.acls, caller.principal)
   return { default_role: roles.main, ...(login_role !== undefined && { login_role }) }
 }
 

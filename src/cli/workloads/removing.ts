@@ -40,9 +40,9 @@ export async function remove(
     )
     const next = unused.length > 0 ? unused : left
     const tasks = await Promise.all(next.map(({ name }) => tasksOf(client, name)))
-    for (const { name } of next)
+    for (const { name, fullName } of next)
       await attempt(
-        `service ${name}`,
+        `service ${fullName}`,
         callScheduler(client, RemoveService, { remove_service: { name } }),
       )
     await awaitEnd(client, tasks.flat(), Math.max(...next.map(({ grace }) => grace)), terminal)

@@ -24,6 +24,7 @@ export {
   aclsAnnotation,
   aclsAnnotations,
   aclsOfPolicy,
+  defaultTeamOf,
   digestOfAcls,
   noPolicy,
 } from './policy.ts'

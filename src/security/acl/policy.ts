@@ -28,7 +28,16 @@ export function aclsOfPolicy(policy: Policy, own?: AclDocument): Result<Acls> {
     ...shared.value.teamRoles,
     ...policy.teams.map((team) => [team.name, team] as const),
   ])
-  return ok({ ...local.value, teams, teamRoles })
+  const leftDefaults = new Map<string, string>()
+  for (const { name, left_default } of policy.members)
+    if (left_default !== undefined && !shared.value.teams.has(name))
+      leftDefaults.set(name, left_default)
+  return ok({ ...local.value, teams, teamRoles, ...(leftDefaults.size > 0 && { leftDefaults }) })
+}
+
+/** The team to which a login's names without a role belong. It grants nothing. */
+export function defaultTeamOf({ teams, leftDefaults }: Acls, login: string): string | undefined {
+  return leftDefaults?.get(login) ?? teams.get(login)?.[0]
 }
 
 /** A newer master may have actions that nobody asks for here. */

@@ -23,6 +23,8 @@ export interface Acls {
   readonly permissive: boolean | undefined
   readonly rules: ReadonlyMap<string, readonly Rule[]>
   readonly teams: Teams
+  /** The default team of each login that has left it, and is still in others. */
+  readonly leftDefaults?: ReadonlyMap<string, string>
   /** The roles of all teams, with the settings of those from `meseta team add`. */
   readonly teamRoles: ReadonlyMap<string, Team | undefined>
 }

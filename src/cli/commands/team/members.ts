@@ -45,7 +45,8 @@ const add = clusterCommand({
   summary: 'Add a member to a team, and print the line that logs her in.',
   about:
     'She runs the line on her own machine. It sets up the command, and shows her token for the web UI. Send it to her ' +
-    'privately. If she is already in the team, she gets a new line. If she is in another one, she keeps her login.',
+    'privately. If she is already in the team, she gets a new line. If she is in another one, she keeps her login; ' +
+    '--ttl then issues a further one, and replaces her token.',
   examples: [
     ['meseta team member add shop ann', 'prints "meseta join ..."'],
     ['meseta team member add shop ann --ttl 90d', 'her login ends after 90 days'],
@@ -55,13 +56,19 @@ const add = clusterCommand({
     ...directorySetting,
     ...ttlSetting,
     login: Type.Boolean({ description: 'issue a login and a token', default: true }),
+    as_default: Type.Boolean({
+      description: 'make it the team of her names without a role',
+      default: false,
+    }),
   },
   async run({ client, options, operands: [team = '', name = ''], terminal }) {
     if (options.login) checkName(name)
     const lifeMs = lifeMsOf(options.ttl)
     const { teams } = await teamsOf(client)
     const isInTeam = findTeam(teams, team).members.includes(name)
-    const isInAnother = !isInTeam && teams.some(({ members }) => members.includes(name))
+    const { as_default } = options
+    const keepsLogin =
+      (as_default || !isInTeam) && teams.some(({ members }) => members.includes(name))
     const place = keysOf(options, terminal)
     const present = place?.open().find(name)
     if (present !== undefined && !['member', 'operator', 'framework'].includes(present.role))
@@ -70,8 +77,10 @@ const add = clusterCommand({
         'Choose another name.',
       )
     // The team first, so that the login never exists without it.
-    await client.master(AddMember, { add_member: { team, name } })
-    terminal.note(`${name} is in the team ${team}.`)
+    await client.master(AddMember, {
+      add_member: { team, name, ...(as_default && { as_default }) },
+    })
+    terminal.note(`${name} is in the team ${team}${as_default ? ', which is her default' : ''}.`)
     if (present?.role === 'operator')
       terminal.note(
         `warning: ${name} is an operator, and so hears the events of all teams. To end that, run "meseta security revoke ${name} --yes", and repeat this command.`,
@@ -80,7 +89,7 @@ const add = clusterCommand({
     if (
       present !== undefined &&
       present.waiting === undefined &&
-      isInAnother &&
+      keepsLogin &&
       lifeMs === undefined
     )
       return terminal.note(`She keeps her login. For a new one: meseta team member login ${name}`)
@@ -196,6 +205,7 @@ async function printLogin(
     )
   const now = new Date()
   const expires = lifeMs === undefined ? undefined : new Date(now.getTime() + lifeMs)
+  const hasLogin = place.open().find(name) !== undefined
   const token = newToken()
   const tags = [loginTags.member, loginTags.team]
   const needsReload = await place.change((authority: Authority) => {
@@ -206,6 +216,10 @@ async function printLogin(
   const authority = place.open()
   if (needsReload && !place.isShared)
     terminal.note(`She can log in only after a reload of the brokers. ${reloadLine(authority)}`)
+  if (hasLogin && expires !== undefined)
+    terminal.note(
+      `warning: --ttl limits only this login, and the token that replaces hers. To end her former logins, run "meseta security revoke ${name} --yes", and repeat this command.`,
+    )
   const { host } = place
   const line = encodeJoinToken({
     ...authority.memberOf('member', name),
@@ -226,6 +240,10 @@ export async function endMembership(
 ): Promise<void> {
   const { former_members } = await teamsOf(client)
   const leaving = names.filter((name) => former_members.includes(name))
+  for (const name of names.filter((each) => !leaving.includes(each)))
+    terminal.note(
+      `If that was the default team of ${name}, she must now name a role. To give her another: meseta team member add TEAM ${name} --as-default`,
+    )
   if (leaving.length === 0) return
   const place = keysOf(options, terminal)
   const tokens = place ? readTokens(tokenFileOf(place)).map(({ principal }) => principal) : []
