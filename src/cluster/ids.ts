@@ -86,9 +86,18 @@ export async function resolveToEnd<C extends Candidate>(
   kind: string,
   given: string,
   candidates: readonly C[],
+  caution: Caution<C>,
+): Promise<C> {
+  return confirmMatch(kind, given, resolveId(kind, given, candidates), caution)
+}
+
+/** Asks unless `given` is the id or a name of the match. @throws CommandError USAGE */
+export async function confirmMatch<C extends Candidate>(
+  kind: string,
+  given: string,
+  match: C,
   { yes, terminal: { ask }, describe, strict = false }: Caution<C>,
 ): Promise<C> {
-  const match = resolveId(kind, given, candidates)
   const { id, names, label = id } = match
   if (yes || id === given || names?.includes(given)) return match
   const found = `${given} matches the ${kind} ${label}${describe ? `, ${describe(match)}` : ''}`

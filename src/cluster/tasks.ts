@@ -15,7 +15,8 @@ import { CommandError } from '../base/command-error.ts'
 import { containerStatusOf } from '../client/task.ts'
 import { MAIN_PART } from '../workloads/spec.ts'
 import type { ClusterClient } from './connection.ts'
-import { type Candidate, type Caution, idsIn, resolveId, resolveToEnd } from './ids.ts'
+import { type Candidate, type Caution, idsIn, notFound, resolveId, resolveToEnd } from './ids.ts'
+import { type VisibleTeams, visibleTeams } from './teams.ts'
 
 /** Active, unreachable and completed tasks. */
 export async function allTasks(client: ClusterClient): Promise<Task[]> {
@@ -43,8 +44,12 @@ export function resolveTask<C extends TaskCandidate>(typed: string, tasks: reado
 }
 
 /** What to look for, and the tasks to look among. */
-function narrow<C extends TaskCandidate>(typed: string, all: readonly C[]): [string, C[]] {
-  const given = withRole(all, typed)
+function narrow<C extends TaskCandidate>(
+  typed: string,
+  all: readonly C[],
+  teams?: VisibleTeams,
+): [string, C[]] {
+  const given = withRole(all, typed, teams)
   // An init task or sidecar counts only if it is named, because its id begins with its main task's.
   const tasks = all.filter(({ id }) => {
     const { task_id, part } = splitTaskId(id)
@@ -66,17 +71,45 @@ function namesOf(id: string): string[] {
   return instance === undefined ? [] : [instance + part, service + part]
 }
 
-/** As ids spell it. A member of a team sees the tasks of one role, and may leave it out. */
-function withRole(tasks: readonly TaskCandidate[], typed: string): string {
-  const inIds = tasks.map(({ id }) => roleOfTaskId(splitTaskId(id).task_id))
+const roleInId = ({ id }: TaskCandidate) => roleOfTaskId(splitTaskId(id).task_id)
+
+function isKnown(tasks: readonly TaskCandidate[], text: string): boolean {
+  return tasks.some(
+    ({ id, names }) => id.startsWith(text) || names?.includes(text) || namesOf(id).includes(text),
+  )
+}
+
+/**
+ * As ids spell it. A name without a role is in the only role that has tasks, or else in the default team.
+ * @throws CommandError NOT_FOUND if only other roles have the name
+ */
+function withRole(tasks: readonly TaskCandidate[], typed: string, teams?: VisibleTeams): string {
+  const { names = [], defaultTeam } = teams ?? {}
+  const inIds = tasks.map(roleInId)
   // The tasks of a team's own frameworks have any ids.
   const isOneTeam = new Set(tasks.map(({ role }, at) => role ?? inIds[at])).size === 1
   const roles = new Set(inIds.filter((role) => role !== undefined))
-  const role = isOneTeam && roles.size === 1 ? [...roles][0] : undefined
-  const full = idPrefixOf(qualifyName(typed, role))
-  const beginsAnId = (text: string) =>
-    tasks.some(({ id }) => id.startsWith(text) || namesOf(id).includes(text))
-  return [typed, full].find(beginsAnId) ?? typed
+  // She no longer sees the tasks of a team that she has left, but may still mean them.
+  const hasLeft = defaultTeam !== undefined && !names.includes(defaultTeam)
+  const role = isOneTeam && roles.size === 1 && !hasLeft ? [...roles][0] : defaultTeam
+  const found = [typed, idPrefixOf(qualifyName(typed, role))].find((text) => isKnown(tasks, text))
+  if (found !== undefined) return found
+  const elsewhere = [...roles]
+    .map((each) => `${each}/${typed}`)
+    .filter((name) => isKnown(tasks, idPrefixOf(name)))
+  if (elsewhere.length === 0) return typed
+  const { code, message } = notFound('task', typed, [])
+  throw new CommandError(code, message, `Did you mean ${elsewhere.slice(0, 10).join(' or ')}?`)
+}
+
+/** Asks for the login's teams only if the meaning depends on them. */
+async function narrowFor<C extends TaskCandidate>(
+  client: ClusterClient,
+  typed: string,
+  all: readonly C[],
+) {
+  const lacksRole = !typed.includes('/') && !isKnown(all, typed) && all.some(roleInId)
+  return narrow(typed, all, lacksRole ? await visibleTeams(client) : undefined)
 }
 
 /** The master's tasks may also be named as FRAMEWORK/TASK. */
@@ -92,7 +125,7 @@ async function candidatesOf(client: ClusterClient) {
 }
 
 export async function findTask(client: ClusterClient, typed: string): Promise<Task> {
-  return resolveTask(typed, await candidatesOf(client)).task
+  return resolveId('task', ...(await narrowFor(client, typed, await candidatesOf(client)))).task
 }
 
 /** @param caution for a command that ends the tasks: all are confirmed before it changes anything */
@@ -104,9 +137,10 @@ export async function findTasks(
   const all = await candidatesOf(client)
   const found = new Set<Task>()
   for (const typed of idsIn(operands, all)) {
+    const meant = await narrowFor(client, typed, all)
     const { task } = caution
-      ? await resolveToEnd('task', ...narrow(typed, all), caution)
-      : resolveTask(typed, all)
+      ? await resolveToEnd('task', ...meant, caution)
+      : resolveId('task', ...meant)
     found.add(task)
   }
   return [...found]
@@ -120,7 +154,7 @@ export async function findRunningTask(
 ): Promise<Task> {
   const all = await candidatesOf(client)
   const isMain = part === '' || part === MAIN_PART
-  const [given, meant] = narrow(typed, all)
+  const [given, meant] = await narrowFor(client, typed, all)
   // A main task has not started while its init tasks run.
   const running = meant.filter(({ task, isLive }) =>
     isMain ? task.state === 'TASK_RUNNING' : isLive,

@@ -51,7 +51,7 @@ async function member(settings: object = {}) {
     return { changes: changes.map(({ change }) => change), notes: notes.join('\n') }
   }
   return {
-    ...{ w, client, setTeam, directory },
+    ...{ w, client, admin, setTeam, directory },
     plan: run(planApplication),
     apply: run(applyApplication),
     async userOf(name: string) {
@@ -156,6 +156,29 @@ test('a member names a service by its project, with or without her team', async 
   const missing = await resolveWorkload(client, 'service', 'store/web').catch(String)
   assert.match(missing, 'shop/store/web')
   await w.stop()
+})
+
+test('a name in one of her teams never means a project of another', async () => {
+  const { w, client, admin, apply } = await member()
+  await apply(db)
+  await admin('ADD_TEAM', { name: 'store', settings: {} })
+  await admin('ADD_MEMBER', { team: 'store', name: 'ann' })
+  assert.match(
+    await resolveWorkload(client, 'service', 'store/db').catch(String),
+    'no service store/db',
+  )
+  await w.stop()
+})
+
+test('a login outside the teams confirms a removal below its --role', async () => {
+  const client = {
+    role: 'shop',
+    master: async () => ({ get_teams: { teams: [] } }),
+    scheduler: { send: async () => ({ get_services: { services: [{ name: 'shop/qa/api' }] } }) },
+  }
+  const caution = { yes: false, terminal: {}, strict: true }
+  const refusal = await resolveWorkload(client, 'service', 'qa/api', caution).catch(String)
+  assert.match(refusal, 'qa/api matches the service shop/qa/api')
 })
 
 test.run()

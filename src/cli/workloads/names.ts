@@ -10,14 +10,17 @@ import {
 } from '../../../protocol/work/names.ts'
 import { CommandError } from '../../base/command-error.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
-import { type Caution, notFound, resolveId, resolveToEnd } from '../../cluster/ids.ts'
+import { type Caution, confirmMatch, notFound, resolveId } from '../../cluster/ids.ts'
+import { visibleTeams } from '../../cluster/teams.ts'
+import { isWithin } from '../../security/acl/index.ts'
 import { callScheduler, roleOf } from '../../submit/client.ts'
 import { exactName } from '../../submit/planning.ts'
 
 /**
  * The full name for a name or a unique prefix. It looks in one role only: that in the name, else
  * that of `--role`, else that of the login's team, else the default role. A role in the name may
- * begin below that of `--role` or of the team, as the role of a Compose project does.
+ * begin below that of `--role` or of the team, as the role of a Compose project does, unless it
+ * belongs to a team that the login sees.
  * @param caution for irreversible commands
  * @throws CommandError NOT_FOUND, AMBIGUOUS_ID or USAGE
  */
@@ -32,7 +35,12 @@ export async function resolveWorkload(
   const hasNames = (role: string | undefined) => names.some((name) => roleOfName(name) === role)
   const whole = named === undefined ? own : namespaceOf(named, namespaces)
   const below = own && named && `${own}/${named}`
-  const namespace = below && !hasNames(whole) && hasNames(below) ? below : whole
+  const isBelow =
+    below &&
+    !hasNames(whole) &&
+    hasNames(below) &&
+    !isWithin((await visibleTeams(client)).names, named)
+  const namespace = isBelow ? below : whole
   const candidates = names.filter((name) => roleOfName(name) === namespace).map((id) => ({ id }))
   const wanted = qualifyName(shortName(given), namespace)
   if (shortName(given) === '' || !candidates.some(({ id }) => id.startsWith(wanted))) {
@@ -49,10 +57,10 @@ export async function resolveWorkload(
     const full = qualifyName(elsewhere, '*')
     throw new CommandError(error.code, error.message, `Did you mean ${full}, in another role?`)
   }
-  const { id } =
-    caution === undefined
-      ? resolveId(kind, wanted, candidates)
-      : await resolveToEnd(kind, wanted, candidates, caution)
+  const { id } = resolveId(kind, wanted, candidates)
+  // A login outside the teams can use any role, so it may have meant the one that it typed.
+  const isGuess = isBelow && namespaces.login_role === undefined
+  if (caution !== undefined) await confirmMatch(kind, isGuess ? given : wanted, { id }, caution)
   // Later calls must not move a name of the default role into that of --role.
   return own === undefined ? id : qualifyName(id, '*')
 }

@@ -241,4 +241,25 @@ test('names of instances may be a list, and need no confirmation', async () => {
   assert.is(await findRunningTask(client, 'shop/web'), tasks[0])
 })
 
+test("a member's short names are in her default team, even if she has left it", async () => {
+  const find = (typed: string, team: string, ...instances: string[]) => {
+    const tasks = instances.map((name) => ({
+      task_id: { value: `${name}-1a790bac` },
+      framework_id: { value: 'f' },
+      state: 'TASK_RUNNING',
+    }))
+    const get_tasks = { tasks, unreachable_tasks: [], completed_tasks: [] }
+    const get_teams = { teams: [{ name: team }], default_team: 'shop' }
+    const client = { master: async () => ({ get_tasks, get_teams }) } as unknown as ClusterClient
+    return findRunningTask(client, typed).then(
+      ({ task_id }) => task_id.value,
+      ({ advice }) => advice,
+    )
+  }
+  const all = ['shop~dev~db-0', 'shop~db-0', 'shop~dev~web-0']
+  assert.is(await find('db-0', 'shop', ...all), 'shop~db-0-1a790bac')
+  assert.is(await find('web', 'shop', ...all), 'Did you mean shop/dev/web?')
+  assert.is(await find('db-0', 'lab', 'lab~db-0'), 'Did you mean lab/db-0?')
+})
+
 test.run()
