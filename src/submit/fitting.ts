@@ -92,6 +92,23 @@ export function quotaWarning(
   return undefined
 }
 
+type QuotaInUse = QuotaConfig & { readonly consumed?: QuotaConfig['limits'] }
+
+/** Which limit leaves no room for one more instance. */
+function quotaObstacle(
+  document: ServiceDocument,
+  quotas: readonly QuotaInUse[],
+): string | undefined {
+  for (const { role, limits = {}, consumed = {} } of quotas) {
+    for (const name of ['cpus', 'mem', 'disk', 'gpus'] as const) {
+      const left = (limits[name]?.value ?? Number.POSITIVE_INFINITY) - (consumed[name]?.value ?? 0)
+      if (millisOf({ role, document, count: 1 }, name) > Math.max(0, Math.round(left * 1000)))
+        return `not enough ${name} left in the quota of ${role}`
+    }
+  }
+  return undefined
+}
+
 function millisOf({ document, count }: RoleDemand, name: 'cpus' | 'mem' | 'disk' | 'gpus'): number {
   // Revocable resources are outside the quota.
   if (document.class === 'spare') return 0
@@ -116,11 +133,13 @@ export function outageWarning(name: string, document: ServiceDocument): string |
 /**
  * Why an update to this document cannot proceed: no new instance fits beside the old ones, and the
  * budget lets none of them end first.
+ * @param quotas those that apply to its role
  */
 export function findNoRoom(
   document: ServiceDocument,
   instances: ReadonlyArray<Pick<WorkTask, 'agent_id' | 'state'>>,
   agents: Agents,
+  quotas: readonly QuotaInUse[] = [],
 ): string | undefined {
   const { count = 1, mode, update, place } = document
   if (mode === 'global') return undefined
@@ -151,9 +170,11 @@ export function findNoRoom(
     // Without amounts, so that agents have the same reasons.
     return first?.kind === 'amount' ? `not enough free ${first.name}` : first && obstacleText(first)
   })
-  if (obstacles.length === 0 || obstacles.includes(undefined)) return undefined
-  const causes = [...new Set(obstacles)].join('; ')
+  const hasHost = obstacles.length === 0 || obstacles.includes(undefined)
+  const causes = hasHost ? quotaObstacle(document, quotas) : [...new Set(obstacles)].join('; ')
+  if (causes === undefined) return undefined
+  const remedy = hasHost ? 'make room in the quota' : 'add an agent'
   return update.canary > 0
-    ? `cannot be updated: no canary fits beside the old instances (${causes}). Set update.canary = 0, or add an agent`
-    : `cannot be updated: no new instance fits beside the old ones (${causes}), and all of them must stay available. Set update.min_available = ${count - 1}, or add an agent`
+    ? `cannot be updated: no canary fits beside the old instances (${causes}). Set update.canary = 0, or ${remedy}`
+    : `cannot be updated: no new instance fits beside the old ones (${causes}), and all of them must stay available. Set update.min_available = ${count - 1}, or ${remedy}`
 }

@@ -106,7 +106,10 @@ export async function visibleAgents(client: ClusterClient): Promise<readonly Age
 }
 
 /** As for the agents. Only named roles have one. */
-async function visibleQuotas(client: ClusterClient, changes: readonly WorkChange[]) {
+async function visibleQuotas(
+  client: ClusterClient,
+  changes: ReadonlyArray<Pick<WorkChange, 'name'>>,
+) {
   if (changes.every(({ name }) => roleOfName(name) === undefined)) return []
   try {
     return (await client.master(GetQuota)).get_quota.status.configs
@@ -135,7 +138,9 @@ export async function noRoomFor(
 ): Promise<string | undefined> {
   const name = exactName(client, fullName)
   const answer = await callScheduler(client, GetInstances, { get_instances: { name } })
-  return findNoRoom(document, answer.get_instances.instances, agents)
+  const quotas = await visibleQuotas(client, [{ name: fullName }])
+  const own = quotas.filter(({ role }) => fullName.startsWith(`${role}/`))
+  return findNoRoom(document, answer.get_instances.instances, agents, own)
 }
 
 /** The scheduler answers with full names, in which it may have filled in the role. */

@@ -141,7 +141,7 @@ test('a member cannot remove the reservation of a role above her team', async ()
   await w.stop()
 })
 
-test('a job whose storage exceeds the limit says so', async () => {
+test('a job names the limit that its storage exceeds, or that idle reservations use up', async () => {
   const { w, work, setQuota, reserve, apply } = await cluster()
   await setQuota('lab', { limits: { disk: { value: 100 } } })
   await reserve('bob', 'disk:50', 'lab/ci')
@@ -154,6 +154,12 @@ test('a job whose storage exceeds the limit says so', async () => {
     assert.match(JSON.stringify(await work('bob', 'GET_JOB', { name: 'fill' })), reason)
   }
   assert.is((await work('bob', 'GET_QUEUE')).get_queue.queue[0].reason, reason)
+  await setQuota('shop', { limits: { cpus: { value: 1 } } })
+  await reserve('ann', 'cpus:1', 'shop/ci')
+  await apply('ann', { job: { j: sleeper } })
+  await work('ann', 'START_JOB', { name: 'j' })
+  await w.world.advance(5000)
+  assert.match(JSON.stringify(await work('ann', 'GET_QUEUE')), '1 cpus, including its idle')
   await w.stop()
 })
 

@@ -9,7 +9,7 @@ import { lockedSecretOf } from '../secrets/launching.ts'
 import { storageOf } from '../services/storage/named.ts'
 import { explainTie } from '../services/storage/waiting.ts'
 import type { SchedulerState } from '../state.ts'
-import { addAmounts, excessOf } from './amounts.ts'
+import { addAmounts, excessOf, noAmounts } from './amounts.ts'
 import type { TaskGroup } from './groups.ts'
 import type { SeesFramework } from './holders.ts'
 import { Shares, topRoleOf } from './order.ts'
@@ -87,10 +87,18 @@ export function explainQuota(
   // Shares leave out the volumes that exist.
   if (storage > 0) used.disk = (surveyor.last?.consumed.get(top)?.disk ?? used.disk) + storage
   const wanted = addAmounts(used, template, group.together ? group.pending.length : 1)
-  const excess = excessOf(wanted, limits)
+  const byTasks = excessOf(wanted, limits)
+  // The master also counts idle reservations. A task with a reservation of its own adds nothing.
+  const consumed = addAmounts(noAmounts(), surveyor.last?.consumed.get(top) ?? {})
+  const adds =
+    group.pending[0]?.binding === undefined &&
+    !group.together &&
+    state.workloads.get(group.record)?.rank !== 0
+  const excess = byTasks ?? (adds ? excessOf(addAmounts(consumed, template, 1), limits) : undefined)
   if (excess === undefined) return undefined
+  const others = byTasks ? '' : ', including its idle reservations and other frameworks'
   const unit = excess === 'mem' || excess === 'disk' ? `MB of ${excess}` : excess
-  return `the quota of ${top} limits it to ${limits[excess]} ${unit}`
+  return `the quota of ${top} limits it to ${limits[excess]} ${unit}${others}`
 }
 
 /** The size of the volumes that its next task must create, MB. */

@@ -59,20 +59,35 @@ test('a cluster without agents says nothing about what will fit', () => {
 })
 
 test('an update that has no room beside the old instance, and may not end it, is named', () => {
-  const noRoom = (given: object, used = 'cpus:3;ports:[31000-31000]') => {
+  const noRoom = (given: object, used = 'cpus:3;ports:[31000-31000]', quotas = []) => {
     const read = work.read({ service: { web: { command: 'x', count: 1, ...given } } })
     const host = {
       ...agent('cpus:4;mem:1024;ports:[31000-31009]'),
       agent_info: { id: { value: 'S0' }, hostname: 'a' },
       allocated_resources: agent(used).total_resources,
     }
-    return findNoRoom(read.value.service.web, [{ agent_id: 'S0', state: 'available' }], [host])
+    return findNoRoom(
+      read.value.service.web,
+      [{ agent_id: 'S0', state: 'available' }],
+      [host],
+      quotas,
+    )
   }
   assert.is(noRoom({ cpus: 1, ports: ['http'] }), undefined)
   assert.match(noRoom({ cpus: 3 }), /not enough free cpus.* update.min_available = 0/)
   assert.match(noRoom({ ports: { http: 31_000 } }), 'port 31000 is not free')
   assert.match(noRoom({ place: { max_per: { host: 1 } } }), 'place.max_per.host is 1')
   assert.match(noRoom({ cpus: 3, update: { min_available: 0, canary: 1 } }), 'no canary fits')
+  const quota = {
+    role: 'shop',
+    limits: { cpus: { value: 0.4 } },
+    consumed: { cpus: { value: 0.3 } },
+  }
+  assert.is(noRoom({ cpus: 0.1 }, undefined, [quota]), undefined)
+  assert.match(
+    noRoom({ cpus: 0.2 }, undefined, [quota]),
+    'not enough cpus left in the quota of shop',
+  )
   for (const way of [{ update: { min_available: 0 } }, { update: { surge: 0 } }, { storage: 10 }])
     assert.is(noRoom({ cpus: 3, ...way }), undefined)
 })
