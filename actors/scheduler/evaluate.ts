@@ -11,6 +11,7 @@ import { waitersOf } from './placement/order.ts'
 import { preempt } from './placement/preempt.ts'
 import { rolesOfName } from './roles.ts'
 import { releaseFormerValues } from './secrets/updates.ts'
+import { formerUsers, withoutDeadlock } from './services/storage/handover.ts'
 import { withoutHeldStorage } from './services/storage/transfers/holders.ts'
 import { watchData } from './services/storage/waiting.ts'
 import { publishRoute } from './services/traffic/routing.ts'
@@ -126,7 +127,8 @@ function decideAll(state: SchedulerState, nowMs: number): boolean {
       while (steps < STEPS_MAX && workload.settle(nowMs)) steps++
       if (steps > 0) state.records.put(record, workload.document)
       const toLeave = colocation === undefined ? leaving : agentsToLeave(colocation, leaving)
-      return withoutHeldStorage(state, workload, workload.decide({ nowMs, leaving: toLeave }))
+      const wanted = workload.decide({ nowMs, leaving: toLeave })
+      return withoutHeldStorage(state, workload, withoutDeadlock(state, workload, wanted))
     }
     const plan = state.adoption?.plan(workload, decide) ?? decide()
     state.plans.set(record, plan)
@@ -137,7 +139,11 @@ function decideAll(state: SchedulerState, nowMs: number): boolean {
     state.names.update(workload)
     publishRoute(state, workload)
   }
-  return isNew
+  const awaited = state.formerUsers
+  state.formerUsers = formerUsers(state)
+  // The tasks that have waited for one of them have declined their offers.
+  const left = new Set(state.formerUsers.map(({ task }) => task))
+  return isNew || awaited.some(({ task }) => !left.has(task))
 }
 
 /** Kills a task when it has had time to finish its requests. */

@@ -44,6 +44,7 @@ import { loadSecrets, onKeysAdded } from './secrets/updates.ts'
 import { serviceContext } from './services/context.ts'
 import { startAutoscaler } from './services/scaling/autoscaler.ts'
 import { hasStorage, type Service } from './services/service.ts'
+import { recoverRemovedTasks } from './services/storage/handover.ts'
 import { followVolumes } from './services/storage/moved-volumes.ts'
 import { type NamedStorage, namedPrefix } from './services/storage/named.ts'
 import type { VolumeBindings } from './services/storage/storage.ts'
@@ -224,10 +225,12 @@ function subscribe(
       { type: 'REGION_AWARE' as const },
     ],
   }
-  const tasks = members.map(({ task_id, agent_id }: TaskRecord) => ({
-    taskId: task_id,
-    agentId: agent_id,
-  }))
+  const tasks = [...members, ...recoverRemovedTasks(named, members)].map(
+    ({ task_id, agent_id }: TaskRecord) => ({
+      taskId: task_id,
+      agentId: agent_id,
+    }),
+  )
   const options = {
     framework,
     tasks,

@@ -22,7 +22,17 @@ import type { Hold, Wait } from './placement/waiting.ts'
 import { type FrameworkRoles, rolesOfName } from './roles.ts'
 import type { Secrets } from './secrets/store.ts'
 import { addressOf } from './services/hosts.ts'
-import { dropUnplacedStorage, type NamedStorage, noteStorageUse } from './services/storage/named.ts'
+import {
+  type FormerUser,
+  followRemovedTask,
+  recordRemovedTasks,
+} from './services/storage/handover.ts'
+import {
+  dropUnplacedStorage,
+  type NamedStorage,
+  namedPrefix,
+  noteStorageUse,
+} from './services/storage/named.ts'
 import type { VolumeBindings } from './services/storage/storage.ts'
 import { noTransfers, type Transfers } from './services/storage/transfers/transfer.ts'
 import type { RecordStore } from './store.ts'
@@ -112,6 +122,7 @@ export interface SchedulerState {
   readonly namedStorage: Map<string, NamedStorage>
   /** As of the last evaluation. */
   colocations: Colocations
+  formerUsers: readonly FormerUser[]
   readonly transfers: Transfers
   /** Files that were sent for jobs, by `ROLE/SHA-256`; the default role has no prefix. */
   readonly files: Map<string, SentFile>
@@ -188,6 +199,7 @@ export function createState(
     retainedVolumes: new Map(),
     namedStorage: new Map(),
     colocations: new Colocations({ namedStorage: new Map(), workloads: new Map() }, []),
+    formerUsers: [],
     transfers: noTransfers(),
     files: new Map(),
     removals: [],
@@ -237,11 +249,15 @@ export function removeWorkload(
     scheduleEvaluation(state)
     done()
   }
-  whenRecorded(() => {
+  const remove = () => {
     // A new one with the same name has already overwritten the record.
     if (state.workloads.has(record)) state.records.whenWritten(record, end)
     else state.records.remove(record, end)
-  })
+  }
+  const storage = recordRemovedTasks(state, workload).map(({ name }) => ({
+    record: namedPrefix + name,
+  }))
+  whenRecorded(() => whenSaved(state, storage, remove))
 }
 
 /** Forgets what a workload wanted, and why that did not fit. What it wants next counts as new. */
@@ -296,11 +312,14 @@ export function onStatusUpdate(
 ): Promise<void> | undefined {
   const taskId = status.task_id.value
   // The main task tells what becomes of its init tasks and sidecars.
-  if (isPartTaskId(taskId) || state.adoption?.onStatus(status)) return undefined
+  if (isPartTaskId(taskId)) return undefined
   const known = state.tasks.get(taskId)
   const nowMs = state.cx.now()
   // TASK_UNKNOWN: the master no longer knows the agent.
   const isOver = isTerminal(status.state) || status.state === 'TASK_UNKNOWN'
+  const isRemoved = followRemovedTask(state, status, isOver)
+  if (isRemoved) scheduleEvaluation(state)
+  if (state.adoption?.onStatus(status) && !isRemoved) return undefined
   if (isOver) state.logins.end(taskId)
   if (known === undefined) {
     // Its service was removed while the agent was unreachable.

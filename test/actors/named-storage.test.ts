@@ -235,6 +235,16 @@ test('a plan warns if a service no longer gets named storage that has data', asy
   await w.stop()
 })
 
+test('a plan warns if a placement excludes the host with the data', async () => {
+  const w = await WorkWorld.start()
+  const on = (host: string) => ({ service: { db: sharing({ place: { on: { host } } }) } })
+  await w.apply(on('a2'))
+  await running(w, 'db')
+  const { warnings = [] } = (await plan(w, on('a1'))).apply_work.changes[0]
+  assert.match(warnings.join(), /on a2: host is a2, not a1.*"meseta storage move media"/)
+  await w.stop()
+})
+
 test('a plan warns if a service with named storage changes its user', async () => {
   const w = await WorkWorld.start({ agents: 1 })
   await w.apply({ service: { web: { ...sharing(), user: 'root' } } })

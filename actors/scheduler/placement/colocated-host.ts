@@ -4,6 +4,7 @@ import { namedStoragePrefix } from '../../../src/resources/service-storage.ts'
 import { featuresOf } from '../../../src/workloads/fit/features.ts'
 import { lastingAmounts } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
+import { problemOfHandover } from '../services/storage/handover.ts'
 import { storageOf } from '../services/storage/named.ts'
 import type { StorageNeed } from '../services/storage/named-volumes.ts'
 import type { SchedulerState } from '../state.ts'
@@ -34,7 +35,7 @@ export interface Tie {
 
 /** Undefined if the task can run anywhere. */
 export function tieOf(
-  { colocations, namedStorage }: SchedulerState,
+  { colocations, namedStorage, formerUsers }: SchedulerState,
   group: TaskGroup,
   { version, index, binding }: PendingTask,
 ): Tie | undefined {
@@ -42,7 +43,11 @@ export function tieOf(
   const names = storageOf(group.name, group.template(version)).map(([name]) => name)
   if (colocation === undefined && names.length === 0) return undefined
   const missing = names.find((name) => !namedStorage.has(name))
-  if (missing !== undefined) return { colocation, data: [], problem: missingText(missing) }
+  const problem =
+    missing === undefined
+      ? problemOfHandover(formerUsers, group.record, names)
+      : missingText(missing)
+  if (problem !== undefined) return { colocation, data: [], problem }
   // Its own data first, so that it can run while that of the others is elsewhere.
   const own = colocations.dataIn(names)
   if (binding?.used) own.push({ holder: { service: group.name, index }, binding })

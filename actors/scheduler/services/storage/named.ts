@@ -32,6 +32,8 @@ export interface NamedStorage extends HasIdempotencyRecords {
   services?: readonly string[]
   /** Of the last document with it. When that is gone, its group still prefers this host. */
   same_host?: string | undefined
+  /** The tasks of removed services and jobs that may still run on it (handover.ts). */
+  removed_tasks?: readonly TaskRecord[]
 }
 
 /**

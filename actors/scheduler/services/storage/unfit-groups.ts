@@ -3,7 +3,8 @@ import { launchAmounts } from '../../../../src/workloads/parts.ts'
 import { ownStorage } from '../../../../src/workloads/storage.ts'
 import { AMOUNT_NAMES, type Amounts, addAmounts, noAmounts } from '../../placement/amounts.ts'
 import { storageNeeds, tryMembers } from '../../placement/colocated-host.ts'
-import type { Colocation, Member } from '../../placement/colocation.ts'
+import { type Colocation, commandFor, type Member } from '../../placement/colocation.ts'
+import { Constraints, SpreadCounts } from '../../placement/constraints.ts'
 import { unusedAgents } from '../../placement/forecast.ts'
 import { rolesOfName } from '../../roles.ts'
 import type { SchedulerState } from '../../state.ts'
@@ -11,7 +12,7 @@ import type { SchedulerState } from '../../state.ts'
 /** On the host of the group, or on the agent where most of it fits. */
 export function unfitIn(
   state: SchedulerState,
-  { members, host }: Colocation,
+  { members, host, data }: Colocation,
 ): Array<readonly [Member, string]> {
   const role = rolesOfName(state.roles, members[0]?.name ?? '').storage
   const trials = []
@@ -20,6 +21,15 @@ export function unfitIn(
     if (host !== undefined && host.agent_id !== agent_id.value) continue
     const free = room.amounts()
     const unfit = tryMembers(state, members, room)
+    // Instances that run there need no room, but their successors could not start.
+    for (const member of data.length > 0 ? members : []) {
+      const broken = new Constraints(member.place, state.region).broken(room, new SpreadCounts([]))
+      if (broken !== undefined)
+        unfit.set(
+          member,
+          `${broken}. Change its placement, or move the data with "${commandFor('move', data[0]!.holder)}"`,
+        )
+    }
     if (unfit.size === 0) return []
     trials.push({ agentId: agent_id.value, hostname, free, unfit })
   }

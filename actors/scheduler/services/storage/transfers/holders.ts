@@ -13,6 +13,7 @@ import type { TaskRecord } from '../../../task-records.ts'
 import type { Plan, Workload } from '../../../workload.ts'
 import { type Service, type Version, versionOf, versionToLaunch } from '../../service.ts'
 import { ServiceWorkload, servicePrefix } from '../../workload.ts'
+import { removedTasksOn } from '../handover.ts'
 import { saveNamed, storageOf, tasksWith, usersOfStorage } from '../named.ts'
 import { NAMED_FOLDER } from '../named-volumes.ts'
 import type { VolumeBinding } from '../storage.ts'
@@ -122,12 +123,13 @@ export function usersOf(state: SchedulerState, holders: readonly Holder[]): Work
 
 export function tasksOfHolders(state: SchedulerState, holders: readonly Holder[]): TaskRecord[] {
   const names = storageIn(holders)
-  return usersOf(state, holders).flatMap((workload) => {
+  const members = usersOf(state, holders).flatMap((workload) => {
     const isHolder = ({ index }: TaskRecord) =>
       workload instanceof ServiceWorkload &&
       holders.some((each) => isSameHolder(each, { service: workload.document.name, index }))
     return [...[...workload.members()].filter(isHolder), ...tasksWith(workload, names)]
   })
+  return [...members, ...names.flatMap((name) => removedTasksOn(state.namedStorage.get(name)))]
 }
 
 /** Ends the tasks that mount storage while it is switched, and launches none. Those of jobs run again. */

@@ -1,0 +1,132 @@
+/**
+ * Named storage passes from one service to the next only when the tasks of the first have ended. A
+ * database often saves as it stops, and a successor that has started sooner would overwrite that.
+ */
+import type { TaskStatus } from '../../../../protocol/v1/index.ts'
+import { dependencyName } from '../../../../src/workloads/lifecycle.ts'
+import type { SchedulerState } from '../../state.ts'
+import { applyStatus, type TaskRecord } from '../../task-records.ts'
+import type { Plan, Workload } from '../../workload.ts'
+import { hasWantedVersion, type Service, versionOf } from '../service.ts'
+import { ServiceWorkload, servicePrefix } from '../workload.ts'
+import { type NamedStorage, saveNamed, storageOf, tasksWith } from './named.ts'
+
+/** A task that may still run on storage that it has lost. */
+export interface FormerUser {
+  readonly storage: string
+  readonly task: TaskRecord
+  /** Of its service, unless that is removed. */
+  readonly record?: string
+}
+
+export function formerUsers({ namedStorage, workloads }: SchedulerState): FormerUser[] {
+  if (namedStorage.size === 0) return []
+  return [
+    ...[...namedStorage.values()].flatMap((storage) =>
+      removedTasksOn(storage).map((task) => ({ storage: storage.name, task })),
+    ),
+    ...[...workloads.values()].flatMap(formerUsersIn),
+  ]
+}
+
+function formerUsersIn(workload: Workload): FormerUser[] {
+  if (!(workload instanceof ServiceWorkload)) return []
+  const { record, document: service } = workload
+  return service.members
+    .filter(({ version }) => version !== service.target)
+    .flatMap((task) =>
+      storageOf(service.name, workload.templateOf(task))
+        .filter(([storage]) => !wantedStorage(service).includes(storage))
+        .map(([storage]) => ({ storage, task, record })),
+    )
+}
+
+function wantedStorage(service: Service): string[] {
+  return storageOf(service.name, versionOf(service)?.template ?? {}).map(([name]) => name)
+}
+
+/** Those on another agent have a volume that the storage has given up. */
+export function removedTasksOn(storage: NamedStorage | undefined): TaskRecord[] {
+  const { removed_tasks = [], binding } = storage ?? {}
+  return removed_tasks.filter(({ agent_id }) => agent_id === binding?.agent_id)
+}
+
+/** Why a task of this service or job must not start on this storage yet; undefined if it may. */
+export function problemOfHandover(
+  users: readonly FormerUser[],
+  record: string,
+  names: readonly string[],
+): string | undefined {
+  const user = users.find((each) => each.record !== record && names.includes(each.storage))
+  if (user === undefined) return undefined
+  const { task_id, host, agent_id, state } = user.task
+  const text = `waits for the task ${task_id} on ${host} to end, which still has the storage ${user.storage}`
+  if (state !== 'unreachable') return text
+  return `${text}. If the host is lost, run "meseta agent gone ${agent_id} --yes"`
+}
+
+/** Notes the tasks of a service or job that is being removed. Returns the storage that has changed. */
+export function recordRemovedTasks(state: SchedulerState, workload: Workload): NamedStorage[] {
+  return [...state.namedStorage.values()].flatMap((storage) => {
+    const tasks = tasksWith(workload, [storage.name]).map(({ login: _, ...task }) => task)
+    if (tasks.length === 0) return []
+    storage.removed_tasks = [...removedTasksOn(storage), ...tasks]
+    saveNamed(state, storage)
+    return storage
+  })
+}
+
+/** Returns whether the status is about such a task. */
+export function followRemovedTask(
+  state: SchedulerState,
+  status: TaskStatus,
+  isOver: boolean,
+): boolean {
+  let isFound = false
+  for (const storage of state.namedStorage.values()) {
+    const tasks = storage.removed_tasks
+    const task = tasks?.find(({ task_id }) => task_id === status.task_id.value)
+    if (tasks === undefined || task === undefined) continue
+    isFound = true
+    if (isOver) storage.removed_tasks = tasks.filter((each) => each !== task)
+    if (isOver || applyStatus(task, status, state.cx.now())) saveNamed(state, storage)
+  }
+  return isFound
+}
+
+/**
+ * For a new leader: the tasks to ask the master about. If the last one died in the middle of a
+ * removal, the service still has its tasks, and nothing waits for them.
+ */
+export function recoverRemovedTasks(
+  all: readonly NamedStorage[],
+  members: readonly TaskRecord[],
+): TaskRecord[] {
+  const kept = new Set(members.map(({ task_id }) => task_id))
+  for (const storage of all)
+    storage.removed_tasks &&= removedTasksOn(storage).filter(({ task_id }) => !kept.has(task_id))
+  return all.flatMap(removedTasksOn)
+}
+
+/** Old instances end first if their successors wait for that, as when two services swap their storage. */
+export function withoutDeadlock(state: SchedulerState, workload: Workload, plan: Plan): Plan {
+  const own = formerUsersIn(workload).filter(
+    ({ task }) => task.ending !== true && !hasWantedVersion(workload.document as Service, task),
+  )
+  if (own.length === 0) return plan
+  const users = formerUsers(state)
+  const awaited = new Set([workload.record])
+  const needed = new Set<string>()
+  for (const record of awaited) {
+    const other = state.workloads.get(record)
+    if (!(other instanceof ServiceWorkload)) continue
+    const { document: service } = other
+    const isDone = service.stable === service.target && service.members.length >= service.count
+    for (const name of isDone ? [] : wantedStorage(service)) needed.add(name)
+    for (const user of users) if (user.record && needed.has(user.storage)) awaited.add(user.record)
+    if (other.awaited().length > 0)
+      for (const each of service.document.after) awaited.add(servicePrefix + dependencyName(each))
+  }
+  const stopped = own.filter(({ storage }) => needed.has(storage)).map(({ task }) => task)
+  return { ...plan, kills: [...new Set([...plan.kills, ...stopped])] }
+}
