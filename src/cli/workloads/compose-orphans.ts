@@ -9,6 +9,7 @@ import {
   type ClusterFacts,
   type Converted,
   isMadeBy,
+  namesIn,
   type Project,
 } from '../../workloads/import/compose/index.ts'
 import type { ServiceDocument, WorkloadDocuments } from '../../workloads/spec.ts'
@@ -39,9 +40,12 @@ export function orphansOf(
         terminal.note(
           `warning: ${name} has its data at ${paths.join(', ')} for itself: a service with another name does not get it`,
         )
-      if (isOwn && removes) return [{ kind, name, document }]
+      // It has become a part of another service, or a job, and must not run twice.
+      const isReplaced = namesIn(project).work.includes(short)
+      if (isOwn && (removes || isReplaced)) return [{ kind, name, document }]
       const advice = isOwn ? 'add --remove-orphans' : `meseta ${kind} rm ${name}`
-      terminal.note(`warning: ${kind} ${name} is not in the file, and stays: ${advice}`)
+      const what = isReplaced ? `is no longer a ${kind} of its own` : 'is not in the file'
+      terminal.note(`warning: ${kind} ${name} ${what}, and stays: ${advice}`)
       return []
     }),
   )

@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { orphansOf } from '../../../src/cli/workloads/compose-orphans.ts'
 import { deletablePaths, namesIn } from '../../../src/workloads/import/compose/index.ts'
 import { clusterWith, convert, load } from '../../support/compose.ts'
 import { assert, suite } from '../../support/suite.ts'
@@ -177,6 +178,59 @@ test('live folders stay when the file is applied from another machine', async ()
   )
   assert.equal([elsewhere.web, elsewhere.db, elsewhere.livePaths], [first.web, first.db, []])
   assert.match(elsewhere.warnings[0], "on the project's host, not on this machine")
+})
+
+test('on several hosts, a folder with the data of a single instance is live, as before a removal', async () => {
+  const yaml = `services:
+  db: { image: app, volumes: ["./data:/data"] }
+  web: { image: app, scale: 2, volumes: ["./html:/html"] }`
+  const [files, facts] = [{ 'data/dump': 'a', 'html/index': 'a' }, { localHosts: ['h1'] }]
+  const cluster = clusterWith([], facts)
+  const first = await convert(yaml, files, { cluster })
+  assert.equal(first.db.volumes, [`${first.directory}/data:/data`])
+  assert.equal([first.db.place, first.web.files], [{ on: { host: 'h1' } }, { '/html': './html' }])
+  const second = await again(first, yaml, {}, { facts })
+  assert.equal([second.db.volumes, second.web.files], [first.db.volumes, first.web.files])
+
+  const placed = yaml.replace(
+    'app,',
+    'app, deploy: { placement: { constraints: [node.hostname==h2] } },',
+  )
+  assert.equal((await convert(placed, files, { cluster })).db.files, { '/data': './data' })
+  const copied = await convert(yaml, files)
+  assert.equal((await again(copied, yaml, {}, { facts })).db.files, copied.db.files)
+})
+
+test('a service that becomes a sidecar is removed, unlike one that leaves the file', async () => {
+  const first = await convert(
+    'services: { vpn: { image: a }, db: { image: a }, old: { image: a } }',
+  )
+  const yaml = 'services: { vpn: { image: a }, db: { image: a, network_mode: "service:vpn" } }'
+  const { project, work } = await again(first, yaml)
+  const isWanted = (_: string, name: string) => work.some((each) => each.name === name)
+  const removed = orphansOf(
+    project,
+    'shop',
+    clusterWith(first.work),
+    { isWanted, removes: false },
+    { note() {} },
+  )
+  assert.equal(
+    removed.map(({ name }) => name),
+    ['shop/db'],
+  )
+})
+
+test('it warns of a dependency without replicas', async () => {
+  const yaml = 'services: { db: { image: a, scale: 0 }, web: { image: a, depends_on: [db] } }'
+  assert.match((await convert(yaml)).warnings.join(), 'has no replicas: web waits')
+})
+
+test('it says that a missing folder still shows the storage inside it', async () => {
+  const { warnings } = await convert(`services:
+  db: { image: a, volumes: ["./data/db:/db"] }
+  backup: { image: a, volumes: ["./data:/src:ro"] }`)
+  assert.match(warnings.join(), 'backup.volumes.0 shows only the storage inside it')
 })
 
 test('a project that runs elsewhere, or says so, gets no live folders', async () => {

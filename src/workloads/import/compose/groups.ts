@@ -1,4 +1,5 @@
 /** Checks the services and jobs of a project against each other. */
+import { countOf } from './deploy.ts'
 import { type Group, membersOf, needsOf, routesOf, storageOf } from './documents.ts'
 import type { Member } from './members.ts'
 import { nameOf } from './site.ts'
@@ -62,6 +63,9 @@ export function checkGroups(
       const other = members.find((each) => each.key === key)
       if (condition === 'service_healthy' && other?.health === undefined)
         findings.warn(at.at, 'has no health check: it counts as healthy once it runs')
+      const isStopped = ({ value }: Member) => findings.attempt(() => countOf(value)) === 0
+      if (other !== undefined && isStopped(other) && !isStopped(member))
+        findings.warn(at.at, `has no replicas: ${member.key} waits until it gets one`)
       if (isWeak && condition !== 'service_started')
         findings.warn(at.at, 'is waited for even if it fails, although it is not required')
     }

@@ -234,6 +234,8 @@ export class Mounts {
       holes.push(place)
     }
     if (exists) this.#copy(at, around(holes, target, source))
+    else if (holes.some((each) => isBelow(each, target) && this.named.has(each)))
+      this.#warn(at, `shows only the storage inside it: ${shownPath(source)} does not exist`)
     else this.#warn(at, `is not mounted: ${shownPath(source)} does not exist`)
     if (isReadOnly) return
     const couldBeLive = this.#stores.isHere && !this.#stores.wantsCopies

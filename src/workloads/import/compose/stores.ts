@@ -2,7 +2,7 @@
  * Decides where the data of each volume and folder is. Data that exists stays where it is, whatever
  * the folder holds by now, and wherever the command runs.
  */
-import { statSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { posix, relative } from 'node:path'
 import { isBelow } from '../../task-files.ts'
 import { countOf, modeOf, patternOf } from './deploy.ts'
@@ -40,6 +40,8 @@ export class Stores {
   readonly #mounts: readonly Mount[]
   readonly #layout: Layout
   readonly #decided = new Map<Mount, Store>()
+  /** The only mounts that may become live; undefined if any may. */
+  readonly #eligible: readonly Mount[] | undefined
   /** The pattern of the hosts that have the live folders. */
   readonly liveHosts: string
   /** Whether the command is on their machine. */
@@ -60,10 +62,14 @@ export class Stores {
       .map(({ key }) => (this.#outline(key).stored!.document.place as { on: Fields }).on.host)
       .find((pattern) => typeof pattern === 'string')
     this.liveHosts = pinned ?? local.join('|')
-    const isFree = layout.isOneHost && hosts.every((host) => localHosts.includes(host))
+    const isAllHere = hosts.every((host) => localHosts.includes(host))
+    const isFree = pinned !== undefined || !hasOtherHosts || (layout.isOneHost && isAllHere)
+    this.#eligible = isFree
+      ? undefined
+      : mounts.flatMap((each) => this.#sharersOfData(each, isAllHere))
     this.isHere =
       pinned === undefined
-        ? local.length > 0 && (isFree || !hasOtherHosts)
+        ? local.length > 0 && this.#eligible?.length !== 0
         : local.some((host) => pinned.split('|').includes(host))
   }
 
@@ -80,6 +86,30 @@ export class Stores {
       .sort((a, b) => a.source.length - b.source.length)
   }
 
+  /**
+   * A folder with files to which a single instance writes may have been live before a removal, and a
+   * copy would lose its writes. Returns the mounts that show it, unless one may belong on another host.
+   */
+  #sharersOfData(mount: Mount, isAllHere: boolean): Mount[] {
+    const { type, source, isReadOnly } = mount
+    if (this.#layout.isOneHost || type !== 'folder' || isReadOnly) return []
+    if (!this.#layout.cluster?.localHosts.length) return []
+    const sharers = this.#mounts.filter((each) => each.type === 'folder' && overlap(each, mount))
+    const isFree = ({ key }: Mount) => {
+      const { value, stored } = this.#outline(this.#outline(key).joins ?? key)
+      const hasMore = this.#mounts.some((each) => each.key === key && !sharers.includes(each))
+      const isPlaced = value.get('deploy', 'placement') ?? value.get('x-meseta', 'place')
+      return !stored && !isPlaced && !isOnManyHosts(value) && (isAllHere || !hasMore)
+    }
+    const isData = () =>
+      !this.#isReplicated(mount) && sharers.every(isFree) && isFilledFolder(source)
+    return this.#project.findings.attempt(isData) ? sharers : []
+  }
+
+  #mayBecomeLive(mount: Mount): boolean {
+    return this.isHere && (this.#eligible?.includes(mount) ?? true)
+  }
+
   #decide(mount: Mount): Store {
     if (mount.type === 'tmpfs') return { kind: 'none' }
     if (mount.type === 'folder') return this.#ofFolder(mount)
@@ -87,7 +117,10 @@ export class Stores {
     // What is only read elsewhere, as /etc/localtime, ties a project to no host.
     const isOwn = !mount.isReadOnly || isBelow(mount.source, this.#project.directory)
     const isNew = !this.#hadVolume(mount)
-    return { kind: this.#wasLive(mount) || (this.isHere && isOwn && isNew) ? 'live' : 'host' }
+    return {
+      kind:
+        this.#wasLive(mount) || (this.#mayBecomeLive(mount) && isOwn && isNew) ? 'live' : 'host',
+    }
   }
 
   #ofVolume(mount: Mount): Store {
@@ -134,7 +167,12 @@ export class Stores {
     if (found === undefined && [path, target].some((each) => FILE_NAME.test(each)))
       throw at.error(`names ${shownPath(path)}, which does not exist: create that file or folder`)
     const wasCopied = users.map((each) => this.wasCopied(each))
-    if (this.isHere && !this.wantsCopies && !wasCopied.includes(true) && !path.includes(':'))
+    if (
+      this.#mayBecomeLive(mount) &&
+      !this.wantsCopies &&
+      !wasCopied.includes(true) &&
+      !path.includes(':')
+    )
       return { kind: 'live' }
     if (isFile || users.every(({ isReadOnly }) => isReadOnly))
       return { kind: found === undefined ? 'none' : 'copy' }
@@ -224,10 +262,7 @@ export class Stores {
   /** A mount through which instances can change what this one shows. */
   writerOf(mount: Mount): Mount | undefined {
     return [mount, ...this.#mounts].find(
-      ({ type, source, isReadOnly }) =>
-        (type === 'folder' || type === 'path') &&
-        !isReadOnly &&
-        (source === mount.source || isBelow(source, mount.source) || isBelow(mount.source, source)),
+      (each) => ['folder', 'path'].includes(each.type) && !each.isReadOnly && overlap(each, mount),
     )
   }
 
@@ -249,6 +284,14 @@ export class Stores {
     const isOwn = (path: string) => !others.some((each) => `${path}/`.startsWith(`${each.target}/`))
     return paths.some((path) => path === target || (isBelow(path, target) && isOwn(path)))
   }
+}
+
+function overlap({ source: a }: Mount, { source: b }: Mount): boolean {
+  return a === b || isBelow(a, b) || isBelow(b, a)
+}
+
+function isFilledFolder(path: string): boolean {
+  return existsSync(path) && statSync(path).isDirectory() && !isEmptyFolder(path)
 }
 
 export const FILE_NAME = /[^/]\.[a-z]{2,6}$/i
