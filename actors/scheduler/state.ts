@@ -323,7 +323,9 @@ export function onStatusUpdate(
   if (isOver) state.logins.end(taskId)
   if (known === undefined) {
     // Its service was removed while the agent was unreachable.
-    if (!isOver) state.driver.kill(taskId)
+    // Without that agent's id, the master would call the task unknown, which counts as its end.
+    if (!isOver && status.state !== 'TASK_UNREACHABLE')
+      state.driver.kill(taskId, { ...(status.agent_id && { agentId: status.agent_id.value }) })
     return undefined
   }
   const { workload, task } = known
