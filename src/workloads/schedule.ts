@@ -38,6 +38,8 @@ function cronSchedule(cron: Cron): Schedule {
 
 const DAY_MS = 86_400_000
 const AVERAGE_MONTH_MS = 30.436875 * DAY_MS
+/** Dates end in the year 275760, so a time this long after the start never comes. */
+const HORIZON_MS = 250_000 * 12 * AVERAGE_MONTH_MS
 
 function intervalSchedule(
   { runs, start, period: { months, days, ms } }: RepeatingInterval,
@@ -46,12 +48,20 @@ function intervalSchedule(
 ): Schedule {
   // Documents may use aliases such as PST, which Intl knows and Temporal refuses.
   const { timeZone } = new Intl.DateTimeFormat('en-US', { timeZone: zone }).resolvedOptions()
-  const first = Temporal.Instant.fromEpochMilliseconds(Math.floor(start?.ms ?? anchorMs))
+  const givenMs = Math.floor(start?.ms ?? anchorMs)
+  const first = Temporal.Instant.fromEpochMilliseconds(givenMs)
     .toZonedDateTimeISO(start?.hasOffset === false ? 'UTC' : timeZone)
     .toPlainDateTime()
-  const point = (k: number) =>
-    instantOf(first.add({ months: k * months, days: k * days }), timeZone) + k * ms
-  return periodicSchedule(point, months * AVERAGE_MONTH_MS + days * DAY_MS + ms, runs)
+  // An instant may be the second occurrence of its local time.
+  const firstMs = start?.hasOffset === false ? instantOf(first, timeZone) : givenMs
+  const lengthMs = months * AVERAGE_MONTH_MS + days * DAY_MS + ms
+  const point = (k: number) => {
+    if (k === 0) return firstMs
+    if (k * lengthMs > HORIZON_MS) return Number.POSITIVE_INFINITY
+    if (months + days === 0) return firstMs + k * ms
+    return instantOf(first.add({ months: k * months, days: k * days }), timeZone) + k * ms
+  }
+  return periodicSchedule(point, lengthMs, runs)
 }
 
 /** A local time that occurs twice means the first, and a skipped one the end of the gap. */
@@ -77,7 +87,8 @@ function periodicSchedule(
   return {
     next(afterMs) {
       const k = firstAfter(afterMs)
-      return k < count ? point(k) : undefined
+      const dueMs = point(k)
+      return k < count && Number.isFinite(dueMs) ? dueMs : undefined
     },
     last(untilMs) {
       const k = Math.min(firstAfter(untilMs), count) - 1
