@@ -38,7 +38,7 @@ export async function findGpus(
     ...(await Promise.all(usable.map(({ kind }) => cardsOfKind(kind, specs, ports)))),
   ]
   const { cards, chosen } = choose(makers, given)
-  const offered = options.withhold_gpus ? [] : chosen
+  const offered = options.withhold_gpus ? [] : chosen.filter(({ isBroken }) => !isBroken)
   const isHidable = canHide && !cards.some(({ device }) => cannotBeHidden.test(device))
   const isolation = options.gpu_isolation ? (isHidable ? 'devices' : 'variables') : 'none'
   const devices = offered.map(({ device }) => device)

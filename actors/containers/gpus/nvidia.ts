@@ -7,6 +7,8 @@ import type { Card } from './support.ts'
 export interface Model {
   readonly model?: string | undefined
   readonly memoryMb?: number | undefined
+  /** It is not offered, but still hidden from tasks. */
+  readonly isBroken?: boolean
 }
 
 const driver = '/proc/driver/nvidia/gpus'
@@ -36,25 +38,36 @@ export async function nvidiaCards(workDir: string, ports: Ports): Promise<Array<
   const described = await Promise.all(buses.map((bus) => describe(bus, ports)))
   const devices = await present()
   const ordered = new Set([...described.map(({ device }) => device), ...devices])
-  return [...ordered]
-    .filter((device) => devices.includes(device))
-    .flatMap((device, index) => {
-      const known = described.find((each) => each.device === device)
-      if (known?.isExcluded) return []
-      const [, name, memory] = rows.find(([id]) => id === known?.uuid) ?? rows[index] ?? []
-      const files = [device, ...(known?.graphics ?? [])]
-      // A card that uses the host's memory has "[N/A]".
-      return { device, files, model: name ?? known?.model, memoryMb: Number(memory) || undefined }
-    })
+  const found = [...ordered]
+    .map((device) => ({ device, known: described.find((each) => each.device === device) }))
+    .filter(({ device, known }) => devices.includes(device) && !known?.isExcluded)
+  // Only then is it clear which cards nvidia-smi has left out.
+  const areRowsKnown =
+    rows.length > 0 && rows.every(([id]) => described.some(({ uuid }) => uuid === id))
+  const byPosition = !areRowsKnown && rows.length >= found.length ? rows : []
+  const cards = found.map(({ device, known }, index) => {
+    const [, name, memory] = rows.find(([id]) => id === known?.uuid) ?? byPosition[index] ?? []
+    const isBroken = areRowsKnown && name === undefined
+    if (isBroken)
+      ports.log.write('warn', `nvidia-smi does not list ${device}, so it is not offered`)
+    const files = [device, ...(known?.graphics ?? [])]
+    // A card that uses the host's memory has "[N/A]".
+    const memoryMb = Number(memory) || undefined
+    return { device, files, model: name ?? known?.model, memoryMb, isBroken }
+  })
+  // CUDA numbers only the cards that work.
+  return cards.sort((a, b) => Number(a.isBroken) - Number(b.isBroken))
 }
 
 async function describe(bus: string, ports: Ports) {
   const text = await readText(`${driver}/${bus}/information`, ports).catch(() => '')
   const field = (name: string) => new RegExp(`^${name}:\\s*(.*?)\\s*$`, 'm').exec(text)?.[1]
   const graphics = await ports.disk.list(`/sys/bus/pci/devices/${bus}/drm`).catch(() => [])
+  // Some have no device file, such as the link controlD64.
+  const present = await ports.disk.list('/dev/dri').catch((): string[] => [])
   return {
     device: `/dev/nvidia${field('Device Minor')}`,
-    graphics: graphics.map((name) => `/dev/dri/${name}`),
+    graphics: graphics.filter((name) => present.includes(name)).map((name) => `/dev/dri/${name}`),
     uuid: field('GPU UUID'),
     model: field('Model'),
     isExcluded: field('GPU Excluded') === 'Yes',
