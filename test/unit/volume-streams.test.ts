@@ -71,6 +71,18 @@ open('a', 'w').write('row'); os.link('a', 'b'); os.symlink('a', 'c')`
   assert.equal(found, ['a f 2 3', 'b f 2 3', 'c l 1 1'])
 })
 
+test('a tree of thousands of levels is read', () => {
+  const source = join(directory, 'levels')
+  try {
+    execFileSync('mkdir', ['-p', source + '/d'.repeat(6000)])
+    const items = [...new VolumeReader({ data: source }, trusted).pass(true)]
+    assert.is(items.filter((item) => item?.type === 'entry').length, 6001)
+  } finally {
+    // Node takes far longer.
+    execFileSync('rm', ['-rf', source])
+  }
+})
+
 test('nobody gains access to a file by the loss of its ACL', () => {
   const program = `
 def acl(name, user, group, mask, others):

@@ -36,6 +36,11 @@ interface Found {
   readonly stat: fs.BigIntStats
 }
 
+interface Subdirectory {
+  readonly path: string
+  readonly descriptor: number
+}
+
 /** What the receiver has of a file. */
 interface Sent {
   readonly number: number
@@ -111,11 +116,24 @@ export class VolumeReader {
   }
 
   *#walk(): Generator<Found> {
-    for (const [volume, directory] of this.#volumes)
-      yield* this.#below(volume, '', fs.openSync(directory, O_RDONLY | O_DIRECTORY))
+    for (const [volume, directory] of this.#volumes) {
+      // Recursion would overflow the call stack in a deep tree.
+      const stack = [this.#list(volume, '', fs.openSync(directory, O_RDONLY | O_DIRECTORY))]
+      try {
+        for (let top = stack.at(-1); top !== undefined; top = stack.at(-1)) {
+          const { done, value } = top.next()
+          if (done) stack.pop()
+          else if ('descriptor' in value)
+            stack.push(this.#list(volume, value.path, value.descriptor))
+          else yield value
+        }
+      } finally {
+        for (const each of stack) each.return(undefined)
+      }
+    }
   }
 
-  *#below(volume: string, path: string, descriptor: number): Generator<Found> {
+  *#list(volume: string, path: string, descriptor: number): Generator<Found | Subdirectory, void> {
     try {
       const own = `/proc/self/fd/${descriptor}/`
       const stat = fs.fstatSync(descriptor, { bigint: true })
@@ -135,7 +153,7 @@ export class VolumeReader {
         const next = this.#unlessGone(() =>
           fs.openSync(handle, O_RDONLY | O_DIRECTORY | O_NOFOLLOW),
         )
-        if (next !== undefined) yield* this.#below(volume, inner, next)
+        if (next !== undefined) yield { path: inner, descriptor: next }
       }
     } finally {
       fs.closeSync(descriptor)
