@@ -1,4 +1,5 @@
 /** The `Storage` and `Store` ports on LevelDB (`classic-level`), with group commit. */
+import { realpath } from 'node:fs/promises'
 import type { ClassicLevel } from 'classic-level'
 import { DiskError, type Storage, type Store, type StoreOperation } from '../../runtime/ports.ts'
 import { type CommitGroup, CommitQueue, reasonOf } from './commit-queue.ts'
@@ -10,6 +11,12 @@ import { noteClosed, noteDurable, replaceFiles, requireRoom, requireWhole } from
 const noteMs = 1_000
 
 type Level = ClassicLevel<string, Uint8Array>
+
+/**
+ * The real paths of this process's stores. LevelDB refuses a second open too, but closes a descriptor of
+ * `LOCK` as it does, which ends the lock of the first.
+ */
+const openPaths = new Set<string>()
 
 /** LevelDB databases, each in its own directory. */
 export const levelStorage: Storage = {
@@ -37,12 +44,17 @@ export const levelStorage: Storage = {
 async function openLevel(path: string): Promise<Store> {
   // Loaded on demand, because most commands open no store.
   const { ClassicLevel } = await import('classic-level')
+  const real = await realpath(path).catch(() => path)
+  if (openPaths.has(real)) throw alreadyOpen(path)
+  openPaths.add(real)
   const level: Level = new ClassicLevel(path, { keyEncoding: 'utf8', valueEncoding: 'view' })
   try {
     await level.open()
   } catch (error) {
+    openPaths.delete(real)
     throw openError(error, path)
   }
+  level.once('closed', () => openPaths.delete(real))
   return new LevelStore(level, path)
 }
 
@@ -140,13 +152,12 @@ function levelError(error: unknown, path: string, what: 'open' | 'read' | 'write
   return new DiskError(noSpace.test(reason) ? 'NO_SPACE' : 'IO', path, message, { cause: error })
 }
 
+function alreadyOpen(path: string): DiskError {
+  return new DiskError('EXISTS', path, `store ${path} is already open, by this or another process`)
+}
+
 function openError(error: unknown, path: string): DiskError {
   const { cause } = error as Error
-  if ((cause as { code?: string } | undefined)?.code === 'LEVEL_LOCKED')
-    return new DiskError(
-      'EXISTS',
-      path,
-      `store ${path} is already open, by this or another process`,
-    )
+  if ((cause as { code?: string } | undefined)?.code === 'LEVEL_LOCKED') return alreadyOpen(path)
   return levelError(error, path, 'open')
 }

@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -19,11 +19,13 @@ storeContract(test, () => ({
   damage: (path) => rmSync(join(path, 'CURRENT')),
 }))
 
-test('a store that is open elsewhere is refused by name', async () => {
+test('a store that is open elsewhere is refused by name, and stays locked', async () => {
   const path = join(temporaryDirectory('store'), 'db')
   const store = await levelStorage.open(path)
   const error = await levelStorage.open(path).catch((reason: Error) => reason)
   assert.match((error as Error).message, `store ${path} is already open`)
+  const take = "import fcntl; fcntl.lockf(open('LOCK', 'r+'), fcntl.LOCK_EX | fcntl.LOCK_NB)"
+  assert.match(String(spawnSync('python3', ['-c', take], { cwd: path }).stderr), 'BlockingIOError')
   await store.close()
 })
 
