@@ -80,8 +80,10 @@ export async function destroyVolume(
     await changeVolumes(disk, { remove: [volume], make: [] })
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
-    const isBusy = (error.cause as NodeJS.ErrnoException | undefined)?.code === 'EBUSY'
-    if ((error.code === 'IO' && !isBusy) || error.code === 'NO_SPACE') throw error
+    const cause = (error.cause as NodeJS.ErrnoException | undefined)?.code
+    // In a deep tree, the length of the path hides the real reason.
+    const isStuck = cause === 'EBUSY' || cause === 'ENAMETOOLONG'
+    if ((error.code === 'IO' && !isStuck) || error.code === 'NO_SPACE') throw error
     const mark = undeletedMark(workDir, volume.path)
     await disk.makeDirectory(mark)
     for (const up of ['..', '../..', '../../..']) await disk.syncDirectory(posix.join(mark, up))

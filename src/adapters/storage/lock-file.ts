@@ -17,6 +17,8 @@ export function lock(path: string): () => void {
       writeFileSync(path, `${process.pid}\n`, { flag: 'wx', mode: 0o600 })
       return () => rmSync(path, { force: true })
     } catch (error) {
+      // A full disk leaves an empty lock, which would never count as dead.
+      if ((error as NodeJS.ErrnoException).syscall === 'write') rmSync(path, { force: true })
       if (codeOf(error) !== 'EEXIST') throw error
     }
     if (hasDeadOwner(path)) {

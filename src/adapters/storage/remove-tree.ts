@@ -3,7 +3,8 @@
  * that is deeper than PATH_MAX, or has read-only directories, as Go's module cache does.
  */
 import { execFile, spawnSync } from 'node:child_process'
-import { promises as fs, rmSync } from 'node:fs'
+import { existsSync, promises as fs, readFileSync, realpathSync, rmSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 
 const script = '[ "$(id -u)" = 0 ] || [ -L "$1" ] || chmod -Rf u+rwX -- "$1"; rm -rf -- "$1"'
@@ -20,15 +21,34 @@ export async function removeTree(path: string): Promise<void> {
 
 async function forceOut(path: string, cause: NodeJS.ErrnoException): Promise<void> {
   if (cause.code !== 'ENAMETOOLONG' && cause.code !== 'EACCES') throw cause
+  requireNoMounts(path)
   await promisify(execFile)('/bin/sh', ['-c', script, 'sh', path]).catch(() => {
     throw cause
   })
 }
 
 export function removeTreeSync(path: string): void {
+  requireNoMounts(path)
   try {
     rmSync(path, { recursive: true, force: true, maxRetries: 5 })
   } catch (error) {
     if (spawnSync('/bin/sh', ['-c', script, 'sh', path]).status !== 0) throw error
   }
+}
+
+/** `rm` empties what is mounted in a tree. Its `--one-file-system` misses bind mounts of the same disk. */
+function requireNoMounts(path: string): void {
+  if (!existsSync(path)) return
+  const real = join(realpathSync(dirname(path)), basename(path))
+  const point = mountPoints().find((each) => `${each}/`.startsWith(`${real}/`))
+  if (point !== undefined)
+    throw Object.assign(new Error(`cannot remove ${path}: ${point} is a mount point`), {
+      code: 'EBUSY',
+    })
+}
+
+export function mountPoints(): string[] {
+  const lines = readFileSync('/proc/self/mountinfo', 'utf8').trim().split('\n')
+  const character = (_: string, octal: string) => String.fromCharCode(Number.parseInt(octal, 8))
+  return lines.map((line) => (line.split(' ')[4] ?? '').replace(/\\(\d{3})/g, character))
 }

@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync, realpathSync, rmSync } from 'nod
 import { basename, join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { systemPorts } from '../../adapters/index.ts'
-import { removeTreeSync } from '../../adapters/storage/remove-tree.ts'
+import { mountPoints, removeTreeSync } from '../../adapters/storage/remove-tree.ts'
 import { rewrite, syncToDisk } from '../../adapters/storage/whole-file.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { importFile } from '../../bundled.ts'
@@ -106,12 +106,6 @@ function remove(path: string): void {
   const all =
     existsSync(path) && mountPoints().includes(realpathSync(path)) ? pathsIn(path) : [path]
   for (const each of all) removeTreeSync(each)
-}
-
-function mountPoints(): string[] {
-  const lines = readFileSync('/proc/self/mountinfo', 'utf8').trim().split('\n')
-  const character = (_: string, octal: string) => String.fromCharCode(Number.parseInt(octal, 8))
-  return lines.map((line) => (line.split(' ')[4] ?? '').replace(/\\(\d{3})/g, character))
 }
 
 function pathsIn(directory: string): string[] {
