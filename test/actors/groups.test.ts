@@ -105,6 +105,28 @@ test('a singleton runs on the oldest node, and stays there when an earlier one r
   await w.until(() => running([again, b, c]) === 'b')
 })
 
+test('a node that reconnects starts no second singleton, and an orderly end hands it over at once', async () => {
+  const starts = []
+  const init = (_, cx) => starts.push(cx.node)
+  const behaviour = table({ label: 'clerk', messages: [], init, handlers: {} })
+  const children = [singleton(child({ id: 'clerk', behaviour, args: undefined }))]
+  const [a, b] = [await w.start('a', { children }), await w.start('b', { children })]
+  const probe = await w.probe(b)
+  await probe.turn((cx) => watchGroup(cx, 'singleton//clerk'))
+  await w.advance(10_000)
+  for (const name of ['a', 'b']) {
+    w.broker.disconnect(name)
+    await w.until(() => seenBy({ probe }) === 'b')
+    await w.advance(200)
+    w.broker.reconnect(name)
+    await w.advance(10_000)
+  }
+  assert.equal(starts, ['a'])
+  await w.run(a.stop())
+  await w.advance(100)
+  assert.equal(starts, ['a', 'b'])
+})
+
 test('each service has a singleton of its own', async () => {
   const start = (name: string) =>
     w.start(name, { children, host: { env: { MESETA_SERVICE: name } } })

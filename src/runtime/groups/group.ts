@@ -20,6 +20,8 @@ const Change = Type.Object({
   members: Pids,
   joined: Pids,
   left: Pids,
+  /** Those that left may still run: only the connection to their node is lost. */
+  unreachable: Type.Optional(Type.Boolean()),
 })
 
 export const GroupChanged: Message<'GROUP_CHANGED', typeof Change, undefined> = message(
@@ -97,11 +99,12 @@ const behaviour = table<State, typeof messages, Args>({
     GROUP_HELLO: (state, _body, cx) => meet(state, cx.from, cx),
     GROUP_IDENTIFY: ({ own }, _body, cx) => cx.reply(own),
   },
-  down(state, { pid }, cx) {
+  down(state, { pid, reason }, cx) {
     const member = state.members.get(pid)
     if (member === undefined) return
     state.members.delete(pid)
-    tell(state, { joined: [], left: [member.pid as Pid] }, cx)
+    const unreachable = reason.kind === 'noconnection'
+    tell(state, { joined: [], left: [member.pid as Pid], ...(unreachable && { unreachable }) }, cx)
   },
 })
 
@@ -139,7 +142,11 @@ function add(state: State, speaker: Pid, member: Member, cx: Context): void {
   tell(state, { joined: [member.pid as Pid], left: [] }, cx)
 }
 
-function tell(state: State, change: { joined: Pid[]; left: Pid[] }, cx: Context): void {
+function tell(
+  state: State,
+  change: Omit<Static<typeof Change>, 'group' | 'members'>,
+  cx: Context,
+): void {
   const members = [...state.members.values()]
     .sort((a, b) => a.since_ms - b.since_ms || (a.pid < b.pid ? -1 : 1))
     .map(({ pid }) => pid as Pid)

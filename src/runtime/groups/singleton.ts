@@ -6,7 +6,7 @@ import { supervisor } from '../actor/supervisor.ts'
 import type { Pid } from '../pid.ts'
 import { GroupChanged, joinGroup } from './group.ts'
 
-/** A node that has just started is alone in the group until the others have answered. */
+/** A node that has just started, or has changed its broker, is alone in the group until the others have answered. */
 const LISTEN_MS = 2000
 
 /**
@@ -54,14 +54,12 @@ const behaviour = table<State, typeof messages, ChildSpec>({
     }
     const { MESETA_SERVICE, MESETA_JOB } = cx.host.env()
     joinGroup(cx, `singleton/${MESETA_SERVICE ?? MESETA_JOB ?? ''}/${spec.id}`)
-    cx.after('listen', LISTEN_MS, () => {
-      state.hasListened = true
-      follow(state, cx)
-    })
+    listen(state, cx)
     return state
   },
   handlers: {
-    GROUP_CHANGED(state, { members }, cx) {
+    GROUP_CHANGED(state, { members, unreachable }, cx) {
+      if (unreachable && !state.isOldest) listen(state, cx)
       state.isOldest = members[0] === cx.self
       follow(state, cx)
     },
@@ -76,6 +74,14 @@ const behaviour = table<State, typeof messages, ChildSpec>({
     follow(state, cx)
   },
 })
+
+function listen(state: State, cx: Context): void {
+  state.hasListened = false
+  cx.after('listen', LISTEN_MS, () => {
+    state.hasListened = true
+    follow(state, cx)
+  })
+}
 
 function follow(state: State, cx: Context): void {
   const { spec, running, isOldest } = state
