@@ -162,6 +162,10 @@ test('a state on three nodes keeps its data when one is lost', slow, async () =>
     assert.is(await done('store', 'get', 'greeting', '--node', 's3'), 'hello')
     await done('store', 'set', 'greeting', 'hi', '--if-version', version, '--node', 's3')
     assert.is(await done('store', 'ls', 'gr', '-o', 'name', '--node', 's3'), 'greeting\n')
+    const ifNew = ['--if-version', '', '--node', 's3']
+    assert.match((await run('store', 'set', 'greeting', 'ho', ...ifNew)).stderr, 'exists already')
+    assert.match((await run('store', 'rm', 'greeting', ...ifNew)).stderr, 'is empty')
+    await done('store', 'set', 'owner', 'ann', ...ifNew)
     await done('store', 'rm', 'greeting', '--node', 's3')
     assert.is((await run('store', 'get', 'greeting', '--node', 's3')).code, 3)
     await until(

@@ -9,7 +9,7 @@ import {
   ListVariables,
   StoreVariable,
 } from '../../../protocol/state.ts'
-import { CommandError, commandError } from '../../base/command-error.ts'
+import { CommandError, commandError, usage } from '../../base/command-error.ts'
 import { type ConnectionOptions, withCluster } from '../../cluster/connection.ts'
 import { asNode, nodesWith } from '../../cluster/nodes.ts'
 import { requireOneLog } from '../../cluster/replicas.ts'
@@ -30,11 +30,13 @@ const stateSettings = {
 }
 
 const versionSetting = {
-  if_version: Type.String({
-    description: 'change the variable only if it has this version (default: any)',
-    default: '',
-    placeholder: 'VERSION',
-  }),
+  if_version: Type.Optional(
+    Type.String({
+      description:
+        "change the variable only if it has this version; '' for one that does not exist (default: any)",
+      placeholder: 'VERSION',
+    }),
+  ),
 }
 
 /** An election and reading the log may come first. */
@@ -164,6 +166,8 @@ const rm = command({
   run: ({ options, operands, terminal }) =>
     withState(options, async (ask, state) => {
       const name = operands[0]!
+      if (options.if_version === '')
+        throw usage('--if-version: is empty, but every variable has a version')
       await change(ask, state, name, options.if_version, (version) => {
         if (version === '') throw commandError('NOT_FOUND', { kind: 'variable', id: name })
         return ask(state, ExpungeVariable, { name, version }, timeoutMs)
@@ -177,20 +181,21 @@ async function change(
   ask: Ask,
   state: Pid,
   name: string,
-  given: string,
+  given: string | undefined,
   make: (version: string) => Promise<{ readonly changed: boolean; readonly version: string }>,
 ): Promise<string> {
-  let expected = given
-  if (given === '') ({ version: expected } = await ask(state, FetchVariable, { name }, timeoutMs))
+  let expected = given ?? (await ask(state, FetchVariable, { name }, timeoutMs)).version
   for (let attempt = 1; ; attempt++) {
     const { changed, version } = await make(expected)
     if (changed) return version
-    if (given !== '' || attempt === attemptsMax) {
+    if (given !== undefined || attempt === attemptsMax) {
       throw new CommandError(
         'CONFLICT',
         version === ''
           ? `${name} does not exist`
-          : `${name} has version ${version}, not ${expected}`,
+          : expected === ''
+            ? `${name} exists already, with version ${version}`
+            : `${name} has version ${version}, not ${expected}`,
         'Check the current value, and use its version.',
       )
     }
