@@ -42,6 +42,8 @@ export interface RestoreRecord {
   readonly absent?: readonly string[]
   readonly newer?: readonly NewerTask[]
   readonly newer_count?: number
+  /** Says which instances and named storage may have newer data elsewhere, and what to do. */
+  readonly doubts?: readonly string[]
 }
 
 /** Operator -> `schedulerLeaderId` on every node of the scheduler. */

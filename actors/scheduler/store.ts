@@ -70,6 +70,11 @@ export class RecordStore {
     }
   }
 
+  /** As it was loaded, or last put. */
+  get(name: string): object | undefined {
+    return this.#variables.get(name)?.document
+  }
+
   /** Writes the document as it is when the write begins. Then calls `then`. */
   put(name: string, document: object, then?: () => void): void {
     this.#change(name, document, then)

@@ -10,6 +10,7 @@ export function reportOf(record: RestoreRecord): string {
   const lines = [`adopted ${counted(adopted, 'running task')}`]
   if (absent.length > 0)
     lines.push(`the tasks of these agents are adopted when they return: ${absent.join(', ')}`)
+  for (const doubt of record.doubts ?? []) lines.push(`Warning: ${doubt}.`)
   if (newer_count === 0) return `${lines.join('\n')}\n`
   const rows = newer.map((task) => [task.task_id, task.hostname, differenceOf(task)])
   return [

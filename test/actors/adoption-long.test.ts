@@ -292,4 +292,128 @@ test('named storage is found again, also if it got its volume after the backup',
   await w.stop()
 })
 
+const kinds = [
+  ['an instance', '10MB', false],
+  ['named storage', { data: { name: 'db', size: 10 } }, true],
+] as const
+
+for (const [what, storage, named_storage] of kinds) {
+  const db = (host?: string) =>
+    service('db', { count: 1, storage, ...(host && { place: { on: { host } } }) })
+
+  async function startWithData() {
+    const cluster = await start()
+    const { w, tasks } = cluster
+    const inUse = async () =>
+      (await tasks())
+        .flatMap(({ resources }) => resources.flatMap(({ disk }) => disk?.persistence?.id ?? []))
+        .sort()
+    return {
+      ...{ ...cluster, inUse },
+      reason: async () => (await w.service('db')).reason ?? '',
+      /** Returns the id of the volume. */
+      async runOn(host?: string) {
+        await w.apply(db(host))
+        await w.reaches('db', 'running')
+        return (await inUse())[0]
+      },
+      async remove() {
+        await w.call({ type: 'REMOVE_SERVICE', remove_service: { name: 'db' } })
+        await w.world.advance(10_000)
+      },
+      async adopt(volume: string) {
+        const start_transfer = { name: 'db', index: 0, kind: 'adopt', volume, named_storage }
+        await w.call({ type: 'START_TRANSFER', start_transfer })
+        await w.world.advance(30_000)
+      },
+    }
+  }
+
+  /** The backup names a volume on a1. The service has left it, and runs on another one on a2. */
+  async function startWithTwoVolumes() {
+    const cluster = await startWithData()
+    const { w, save, runOn, remove } = cluster
+    const stale = await runOn('a1')
+    await runOn()
+    const saved = await save()
+    await remove()
+    const answer = await w.call(
+      named_storage
+        ? { type: 'FORGET_NAMED_STORAGE', forget_named_storage: { name: 'db' } }
+        : { type: 'FORGET_STORAGE', forget_storage: { name: 'db' } },
+    )
+    assert.equal(answer.error, undefined)
+    return { ...cluster, saved, stale, current: await runOn('a2') }
+  }
+
+  test(`${what} waits for an absent agent, and goes on with the task there`, slow, async () => {
+    const { w, saved, restore, restart, ids, inUse, reason, current } = await startWithTwoVolumes()
+    const before = await ids()
+    await w.crash('a2')
+    await restore(saved)
+    await w.world.advance(120_000)
+    assert.equal(await ids(), [])
+    assert.match(await reason(), 'waits for a2')
+    await w.boot('a2')
+    await w.world.advance(30_000)
+    assert.equal(await ids(), before)
+    await restart('db')
+    assert.equal(await inUse(), [current])
+    await w.stop()
+  })
+
+  test(`${what} that runs on two volumes keeps both tasks until one is chosen`, slow, async () => {
+    const { w, saved, restore, ids, inUse, reason, adopt, stale, current } =
+      await startWithTwoVolumes()
+    const before = await ids()
+    await w.crash('a2')
+    await restore(saved)
+    await adopt(stale)
+    await w.until(async () => (await ids()).length > 0, 700_000)
+    await w.boot('a2')
+    await w.world.advance(60_000)
+    assert.equal(await inUse(), [stale, current].sort())
+    assert.match(await reason(), `--volume ${current}`)
+    await adopt(current)
+    assert.equal([await ids(), await reason()], [before, ''])
+    await w.stop()
+  })
+
+  for (const choice of ['stale', 'current'] as const)
+    test(`${what} with two idle volumes waits, and may get the ${choice} one`, slow, async () => {
+      const cluster = await startWithTwoVolumes()
+      const { w, saved, remove, restore, restart, report, inUse, reason, adopt } = cluster
+      await remove()
+      await restore(saved)
+      await w.world.advance(60_000)
+      assert.equal(await inUse(), [])
+      assert.match(await reason(), `--volume ${cluster[choice]}`)
+      assert.equal((await report()).doubts, [await reason()])
+      await adopt(cluster[choice])
+      await w.crash('s2')
+      await cluster.bootScheduler()
+      await w.world.advance(30_000)
+      await restart('db')
+      assert.equal([await inUse(), (await report()).doubts], [[cluster[choice]], []])
+      await w.stop()
+    })
+
+  test(`${what} from after the backup does not start empty beside its volume`, slow, async () => {
+    const { w, save, runOn, remove, restore, inUse, reason, adopt } = await startWithData()
+    await w.apply(service('web'))
+    await w.reaches('web', 'running')
+    const saved = await save()
+    const volume = await runOn('a2')
+    await remove()
+    await restore(saved)
+    await w.apply(db('a2'))
+    await w.world.advance(700_000)
+    assert.equal(await inUse(), [])
+    assert.match(await reason(), `--volume ${volume}`)
+    await adopt(volume)
+    assert.equal(await inUse(), [volume])
+    await w.stop()
+  })
+}
+
 test.run()

@@ -12,9 +12,12 @@ import { isDeepStrictEqual } from 'node:util'
 import { type NewerTask, type RestoreRecord, restoreRecord } from '../../../protocol/restore.ts'
 import { isTerminal, type TaskStatus } from '../../../protocol/v1/status.ts'
 import { JobWorkload, jobPrefix } from '../jobs/workload.ts'
+import { type Data, isSameHolder } from '../placement/colocation.ts'
 import { isGlobal } from '../services/global.ts'
 import { includeIndex, indexesOf } from '../services/scaling/indexes.ts'
-import { saveNamed, usersOfStorage } from '../services/storage/named.ts'
+import { saveNamed } from '../services/storage/named.ts'
+import { bindingOf as recordedBindingOf } from '../services/storage/transfers/holders.ts'
+import { heldParts } from '../services/storage/transfers/transfer.ts'
 import { ServiceWorkload, servicePrefix } from '../services/workload.ts'
 import {
   type Adopter,
@@ -25,25 +28,31 @@ import {
   whenSaved,
 } from '../state.ts'
 import type { Plan, Workload } from '../workload.ts'
-import { bindingOf, namedBindingsOf, recordOf, versionRunBy } from './instances.ts'
+import { bindingOf, dataOf, namedBindingsOf, recordOf, versionRunBy } from './instances.ts'
 import { digestOf } from './labels.ts'
 import { type RunningTask, type Survey, survey } from './survey.ts'
+import { RestoredVolumes } from './volumes.ts'
 
 /** Nobody awaits the agents that joined after the backup, so they get this time in any case. */
 const WAIT_MS_MIN = 10_000
 /** For the agents that the registry has. */
 const WAIT_MS_MAX = 60_000
 const LOOK_SOON_MS = 1000
-/** While agents are awaited. They return without a word to the scheduler. */
+/** While agents are awaited, or data is in doubt. Nobody reports agents or volumes to the scheduler. */
 const LOOK_MS = 10_000
+/** For the volumes of agents that nobody awaits, during the first week. */
+const LOOK_SELDOM_MS = 60_000
+const WEEK_MS = 7 * 24 * 3_600_000
 /** Limit for each list in the record. */
 const LISTED_MAX = 1000
+const DOUBTS_MAX = 50
 
 const idle: Plan = { groups: [], kills: [], nextEvaluationMs: Number.POSITIVE_INFINITY }
 
 export class Adoption implements Adopter {
   readonly restoredMs: number
   readonly #state: SchedulerState
+  readonly #volumes: RestoredVolumes
   #record: RestoreRecord
   /** Tasks from before the restore that have no record, by id. */
   readonly #orphans = new Map<string, RunningTask>()
@@ -51,7 +60,7 @@ export class Adoption implements Adopter {
   readonly #otherVersions = new Map<string, RunningTask>()
   /** Tasks that have ended during the current survey, which may still list them. */
   readonly #ended = new Set<string>()
-  #last: Survey = { tasks: new Map(), awaited: new Map() }
+  #last: Survey = { agents: [], tasks: new Map(), awaited: new Map() }
   /** Monotonic time of the first survey. */
   #sinceMs: number | undefined
   /** There may be tasks that the last survey lacks, and nothing may start in their place. */
@@ -62,6 +71,8 @@ export class Adoption implements Adopter {
     this.#state = state
     this.restoredMs = record.restored_ms ?? Math.floor(state.cx.now())
     this.#record = record
+    this.#volumes = new RestoredVolumes(state, this.restoredMs, () => this.#lookSoon())
+    state.transfers.choices = this.#volumes
     if (record.phase === 'written') this.#begin()
     else this.#look()
   }
@@ -92,7 +103,10 @@ export class Adoption implements Adopter {
     const isBack = this.#last.awaited.has(agent_id?.value ?? '') && state !== 'TASK_UNREACHABLE'
     if (isBack) this.#hold()
     if (isOver && (this.#next === 'now' || this.#next === 'again')) this.#ended.add(id)
-    const isRecorded = this.#state.tasks.has(id)
+    const known = this.#state.tasks.get(id)
+    const isRecorded = known !== undefined
+    if (isRecorded && known.task.launched_ms >= this.restoredMs)
+      this.#volumes.noteUse(known.workload, known.task)
     const isListed = this.#orphans.has(id) || this.#otherVersions.has(id)
     if (isOver ? isListed : !isRecorded && !isListed) this.#lookSoon()
     return !isRecorded
@@ -101,7 +115,8 @@ export class Adoption implements Adopter {
   plan(workload: Workload, decide: () => Plan): Plan {
     if (this.#isHeld) return idle
     if (workload instanceof ServiceWorkload && this.#adopt(workload)) this.#report()
-    const plan = decide()
+    const plan = this.#volumes.withoutDoubtful(workload, decide())
+    this.#reportDoubts()
     if (!(workload instanceof JobWorkload) || workload.document.document.overlap === 'allow')
       return plan
     return this.#orphansOf(workload).length > 0 ? { ...plan, groups: [] } : plan
@@ -137,8 +152,15 @@ export class Adoption implements Adopter {
       if (found === undefined || this.#waits(found)) return this.#lookSoon()
       this.#take(found)
       if (isOutdated) this.#lookSoon()
-      else if (found.awaited.size > 0) cx.after('adoption', LOOK_MS, () => this.#look())
+      else this.#lookLater()
     })
+  }
+
+  #lookLater(): void {
+    const { cx } = this.#state
+    const isOpen = this.#last.awaited.size > 0 || this.#volumes.doubts().length > 0
+    if (this.#next === 'none' && (isOpen || cx.now() < this.restoredMs + WEEK_MS))
+      cx.after('adoption', isOpen ? LOOK_MS : LOOK_SELDOM_MS, () => this.#look())
   }
 
   #waits({ awaited }: Survey): boolean {
@@ -167,14 +189,20 @@ export class Adoption implements Adopter {
       )
         this.#otherVersions.set(id, running)
     }
-    for (const running of this.#orphans.values()) this.#adoptStorage(running)
     const isFirst = this.#record.phase !== 'done'
+    this.#volumes.take(found, isFirst)
+    for (const running of this.#orphans.values()) this.#adoptStorage(running)
     const workloads = [...state.workloads.values()]
     for (const workload of workloads) {
       if (!(workload instanceof ServiceWorkload)) continue
       if (isFirst) this.#resume(workload)
       this.#adopt(workload)
     }
+    for (const id of found.tasks.keys()) {
+      const known = state.tasks.get(id)
+      if (known !== undefined) this.#volumes.noteUse(known.workload, known.task)
+    }
+    this.#reportDoubts()
     this.#isHeld = false
     this.#evaluateAll()
     const { absent = [], adopted: before = 0 } = this.#record
@@ -187,15 +215,35 @@ export class Adoption implements Adopter {
     else this.#report({ adopted: before + adopted })
   }
 
+  #dataOf(running: RunningTask): Data[] {
+    const record = this.#recordOf(running)
+    return dataOf(
+      running,
+      record?.startsWith(servicePrefix) ? record.slice(servicePrefix.length) : undefined,
+    )
+  }
+
+  /** Otherwise two volumes may have changes that the other lacks, and the task stays an orphan. */
+  #hasCurrentData(running: RunningTask): boolean {
+    return this.#dataOf(running).every(({ holder, binding }) => {
+      if (heldParts(this.#state.transfers).some(([held]) => isSameHolder(held, holder)))
+        return false
+      if (recordedBindingOf(this.#state, holder)?.id === binding.id) return true
+      const isContested = [...this.#orphans.values()]
+        .flatMap((other) => this.#dataOf(other))
+        .some((other) => isSameHolder(other.holder, holder) && other.binding.id !== binding.id)
+      return !isContested && this.#volumes.mayReplace({ holder, binding })
+    })
+  }
+
   /** Named storage may have been created or moved after the backup. */
   #adoptStorage(running: RunningTask): void {
     const state = this.#state
+    if (!this.#hasCurrentData(running)) return
     for (const [name, binding] of namedBindingsOf(running)) {
       const present = state.namedStorage.get(name)
+      this.#volumes.settle([present?.binding, binding])
       if (present?.binding?.id === binding.id) continue
-      // Tasks of this scheduler have written to the other volume since.
-      const users = usersOfStorage(state, 'running').get(name)
-      if (users !== undefined && this.#record.phase === 'done') continue
       const { owner, volumes } = binding
       const size = Math.max(...Object.values(volumes))
       const created = { name, created_ms: state.cx.now(), size, ...(owner && { owner }) }
@@ -227,9 +275,11 @@ export class Adoption implements Adopter {
     const state = this.#state
     const { document: service } = workload
     const indexes = new Set(indexesOf(service))
-    const orphans = this.#orphansOf(workload).filter(({ origin: { index } }) =>
-      isGlobal(service) ? !Number.isNaN(index) : indexes.has(index),
-    )
+    const orphans = this.#orphansOf(workload)
+      .filter(({ origin: { index } }) =>
+        isGlobal(service) ? !Number.isNaN(index) : indexes.has(index),
+      )
+      .filter((running) => this.#hasCurrentData(running))
     for (const running of orphans) this.#addInstance(workload, running)
     let hasChanged = orphans.length > 0
     // An operator may have applied the document that they were launched with.
@@ -250,16 +300,27 @@ export class Adoption implements Adopter {
     const { document: service } = workload
     const { task_id, agent_id, statuses = [] } = running.task
     const task = recordOf(service, running, state.cx.now())
+    const [former, binding] = [service.homes?.[task.index], bindingOf(running)]
+    this.#adoptStorage(running)
     // Otherwise the task that it has replaced would count as the better one until its agent answers.
     for (const other of service.members) {
       const isAway = this.#last.awaited.has(other.agent_id)
       if (other.index === task.index && isAway) other.state = 'unreachable'
+      // Of two that run, the service would keep the older one, which has the stale data.
+      if (
+        other.index === task.index &&
+        other.agent_id !== task.agent_id &&
+        this.#dataOf(running).length > 0
+      )
+        service.ending = [...(service.ending ?? []), other.task_id]
     }
     service.members.push(task)
     state.tasks.set(task.task_id, { workload, task })
     state.logins.add(task)
-    const binding = bindingOf(running)
-    if (binding !== undefined) workload.onBound(task, binding)
+    if (binding !== undefined) {
+      workload.onBound(task, binding)
+      this.#volumes.settle([former, binding])
+    }
     this.#orphans.delete(task.task_id)
     if (versionRunBy(service, running) === undefined) this.#otherVersions.set(task.task_id, running)
     state.cx.log('info', 'adopted a task that started after the backup', { task: task.task_id })
@@ -290,6 +351,15 @@ export class Adoption implements Adopter {
       newer_count: newer.length,
       ...fields,
     })
+  }
+
+  #reportDoubts(): void {
+    const doubts = this.#volumes.doubts().slice(0, DOUBTS_MAX)
+    const { doubts: before = [] } = this.#record
+    if (isDeepStrictEqual(doubts, before)) return
+    for (const doubt of doubts) if (!before.includes(doubt)) this.#state.cx.log('warn', doubt)
+    this.#write({ doubts })
+    this.#lookLater()
   }
 
   #write(fields: Partial<RestoreRecord>): void {

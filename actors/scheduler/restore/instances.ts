@@ -2,6 +2,7 @@
 
 import { formatValue, isShared } from '../../../src/resources/index.ts'
 import { storageOfVolume } from '../../../src/resources/service-storage.ts'
+import type { Data } from '../placement/colocation.ts'
 import type { Service } from '../services/service.ts'
 import { NAMED_FOLDER } from '../services/storage/named-volumes.ts'
 import { bindingIdOf, isVolume, type VolumeBinding, volumeId } from '../services/storage/storage.ts'
@@ -82,6 +83,17 @@ export function bindingOf({ task, agent }: RunningTask): VolumeBinding | undefin
     volumes: Object.fromEntries(sizes),
     used: true,
   }
+}
+
+/** All data of a task. Its own counts only if it is an instance of a service. */
+export function dataOf(running: RunningTask, service: string | undefined): Data[] {
+  const named = namedBindingsOf(running).map(([storage, binding]) => ({
+    holder: { storage },
+    binding,
+  }))
+  const binding = bindingOf(running)
+  if (binding === undefined || service === undefined) return named
+  return [{ holder: { service, index: running.origin.index }, binding }, ...named]
 }
 
 /** The named storage that a task has, by full name. */

@@ -5,6 +5,7 @@ import type { GetAgents, GetTasks } from '../../../protocol/operator/index.ts'
 import { joinPages } from '../../../protocol/paging.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
+import type { AgentState } from '../../../protocol/v1/state.ts'
 import { isTerminal } from '../../../protocol/v1/status.ts'
 import type { Task } from '../../../protocol/v1/task.ts'
 import { isPartTaskId } from '../../../protocol/work/names.ts'
@@ -21,6 +22,7 @@ export interface RunningTask {
 }
 
 export interface Survey {
+  readonly agents: readonly AgentState[]
   /** The framework's tasks, by id. */
   readonly tasks: ReadonlyMap<string, RunningTask>
   /** Host names of the agents that the master still expects, by id. */
@@ -54,7 +56,7 @@ export function survey(
       const awaited = new Map(
         recovered_agents.map(({ id, hostname }) => [id?.value ?? '', hostname]),
       )
-      then({ tasks, awaited })
+      then({ agents, tasks, awaited })
     })
   })
 }

@@ -94,6 +94,8 @@ export function explainStorage(
     if ('service' in held && held.service === name)
       return `instance ${held.index} is stopped for a ${purpose} of its data`
   }
+  const doubt = state.transfers.choices?.explain(name)
+  if (doubt !== undefined) return doubt
   for (const [key, { reason }] of Object.entries(failures)) {
     const index = Number(key)
     if (members.some((task) => task.index === index && task.state === 'running')) continue
@@ -139,6 +141,8 @@ function obstacleText(
 
 /** Undefined unless the next task of a group waits for the one host that it can have. */
 export function explainTie(state: SchedulerState, name: string): string | undefined {
+  const doubt = state.transfers.choices?.explain(name)
+  if (doubt !== undefined) return doubt
   const group = state.waits.get(name)?.group
   const tie = group && tieOf(state, group, group.pending[0] as PendingTask)
   if (group === undefined || tie?.host === undefined) return tie?.problem

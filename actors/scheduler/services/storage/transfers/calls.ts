@@ -21,12 +21,14 @@ import {
   saveRecord,
   setHeld,
   TransferFailure,
+  waitFor,
 } from './steps.ts'
 import { bindTargets, sideOf, switchInPlace } from './switch.ts'
 import {
   isInPlace,
   newTransfer,
   notify,
+  partsOf,
   subjectOf,
   type Transfer,
   type TransferRecord,
@@ -187,10 +189,20 @@ function exchange(
   return { exchanged: piece < transfer.piece }
 }
 
+/** A move takes along the data that it finds, so it does not choose between volumes. */
+function* noteChoice({ transfers: { choices } }: SchedulerState, record: TransferRecord): Steps {
+  if (choices === undefined || record.kind === 'save') return
+  for (const part of partsOf(record)) {
+    if (part.target !== undefined) choices.settle([part.source, part.target])
+    if (record.kind !== 'move') yield* waitFor((resume) => choices.choose(part, resume))
+  }
+}
+
 function* carryOut(state: SchedulerState, transfer: Transfer, work: Steps): Steps {
   const { record } = transfer
   try {
     yield* work
+    yield* noteChoice(state, record)
     record.isDone = true
   } catch (error) {
     if (!(error instanceof TransferFailure)) throw error

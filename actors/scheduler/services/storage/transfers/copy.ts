@@ -15,6 +15,7 @@ import { type Holder, type Host, holderText, isSameHolder } from '../../../place
 import type { SchedulerState } from '../../../state.ts'
 import type { ServiceWorkload } from '../../workload.ts'
 import { bindingOf, holdersFor, serviceOf, setBinding, tasksOfHolders } from './holders.ts'
+import { volumeIds } from './places.ts'
 import { type Order, partsWithStorage, prepare } from './prepare.ts'
 import { findUnrecorded } from './sources.ts'
 import {
@@ -96,9 +97,13 @@ export class Copy {
   *#adopt(): Steps {
     const [state, transfer] = [this.#state, this.#transfer]
     const subject = subjectOf(transfer.record)
+    const own = bindingOf(state, subject)
+    // This confirms the volumes that it has, so nothing needs to stop.
+    if (own && Object.values(volumeIds(own)).includes(this.#order.volume ?? '')) return
     const found = yield* findUnrecorded(state, subject, this.#order.volume)
     yield* this.#stop()
     const former = bindingOf(state, subject)
+    state.transfers.choices?.settle([former])
     if (former?.used)
       transfer.record.notes.push(
         `nothing was deleted: if ${former.host} has its former volumes, "meseta volume ls" shows them`,

@@ -71,6 +71,18 @@ export interface Transfers {
   /** By the same ids: other volumes of that instance. */
   unrecorded: ReadonlyMap<string, readonly VolumeBinding[]>
   isWatching: boolean
+  /** Only after a backup was restored. */
+  choices?: VolumeChoices
+}
+
+/** Knows which volumes may be newer than the restored records (restore/volumes.ts). */
+export interface VolumeChoices {
+  /** An operator wants its present volumes, and no others. Calls `then` when that is written. */
+  choose(holder: Holder, then: () => void): void
+  /** These hold no data that the scheduler is unaware of. */
+  settle(bindings: ReadonlyArray<VolumeBinding | undefined>): void
+  /** Undefined unless the data of this service or run is in doubt. */
+  explain(group: string): string | undefined
 }
 
 export type Obstacle = 'silent' | 'replaced' | 'deleted' | 'inactive'

@@ -1,0 +1,210 @@
+/**
+ * Keeps tasks from starting on stale or empty volumes. An instance, or named storage, may have got
+ * other volumes after the backup, and a volume does not tell its age. So a volume that this scheduler
+ * cannot account for is a rival of the recorded one, and nothing starts until an operator chooses.
+ */
+
+import type { AgentState } from '../../../protocol/v1/state.ts'
+import type { Template } from '../../../src/workloads/spec.ts'
+import { ownStorage } from '../../../src/workloads/storage.ts'
+import { commandFor, type Data, type Holder, titleOf } from '../placement/colocation.ts'
+import { storageOf } from '../services/storage/named.ts'
+import type { VolumeBinding } from '../services/storage/storage.ts'
+import { bindingOf, tasksOfHolders } from '../services/storage/transfers/holders.ts'
+import { volumeIds, volumesOn } from '../services/storage/transfers/places.ts'
+import type { VolumeChoices } from '../services/storage/transfers/transfer.ts'
+import { unrecordedOf } from '../services/storage/transfers/unrecorded.ts'
+import { ServiceWorkload } from '../services/workload.ts'
+import type { SchedulerState } from '../state.ts'
+import type { TaskRecord } from '../task-records.ts'
+import type { Plan, Workload } from '../workload.ts'
+import type { Survey } from './survey.ts'
+
+const RECORD = 'restored-volumes'
+const LISTED_MAX = 3
+
+interface VolumesRecord {
+  /** A later backup has this record too, and its restore begins anew. */
+  readonly restored_ms: number
+  /** Ids of the bindings that were used, chosen or given up since the restore. */
+  readonly settled: readonly string[]
+  /** Ids of the agents that the masters have awaited ever since. */
+  readonly absent: readonly string[]
+}
+
+export class RestoredVolumes implements VolumeChoices {
+  readonly #state: SchedulerState
+  readonly #restoredMs: number
+  readonly #look: () => void
+  readonly #settled: Set<string>
+  /** Undefined until the first survey after the restore. */
+  #absent: readonly string[] | undefined
+  #hosts: Survey['awaited'] = new Map()
+  /** Only with their volumes. */
+  #agents: readonly AgentState[] = []
+  /** By title of a holder: whether a survey has ended since it first wanted to start. */
+  readonly #isSurveyed = new Map<string, boolean>()
+  /** By record, and by name of a group. */
+  readonly #reasons = new Map<string, ReadonlyMap<string, string>>()
+
+  /** @param look asks for a survey */
+  constructor(state: SchedulerState, restoredMs: number, look: () => void) {
+    const stored = state.records.get(RECORD) as VolumesRecord | undefined
+    const record = stored?.restored_ms === restoredMs ? stored : undefined
+    this.#state = state
+    this.#restoredMs = restoredMs
+    this.#look = look
+    this.#settled = new Set(record?.settled)
+    this.#absent = record?.absent
+  }
+
+  take({ agents, awaited }: Survey, isFirst: boolean): void {
+    this.#hosts = awaited
+    this.#agents = agents.flatMap((agent) => {
+      const total_resources = agent.total_resources?.filter(({ disk }) => disk?.persistence) ?? []
+      return total_resources.length > 0 ? { ...agent, total_resources } : []
+    })
+    for (const title of this.#isSurveyed.keys()) this.#isSurveyed.set(title, true)
+    const before = this.#absent
+    this.#absent = isFirst ? [...awaited.keys()] : (before ?? []).filter((id) => awaited.has(id))
+    if (this.#absent.length !== before?.length) this.#save()
+    if (before !== undefined || isFirst) return
+    // An earlier release has made the restore, and its services must go on as they are.
+    for (const storage of this.#state.namedStorage.keys()) this.choose({ storage })
+    for (const workload of this.#state.workloads.values()) {
+      if (!(workload instanceof ServiceWorkload)) continue
+      const { name: service, homes = {} } = workload.document
+      for (const index of Object.keys(homes)) this.choose({ service, index: Number(index) })
+    }
+  }
+
+  /** Call this for a task that has run since the restore. */
+  noteUse(workload: Workload, task: TaskRecord): void {
+    const holders = holdersOf(workload, workload.templateOf(task), task.index)
+    this.settle(holders.map((holder) => bindingOf(this.#state, holder)))
+  }
+
+  /** Whether the volumes of a newer task may take the place of the recorded ones. */
+  mayReplace({ holder, binding }: Data): boolean {
+    const own = bindingOf(this.#state, holder)
+    if (this.#isSettled(own) || this.#isSettled(binding)) return false
+    const tasks = tasksOfHolders(this.#state, [holder])
+    return tasks.every(({ launched_ms }) => launched_ms < this.#restoredMs)
+  }
+
+  settle(bindings: ReadonlyArray<VolumeBinding | undefined>): void {
+    const { size } = this.#settled
+    for (const binding of bindings) if (binding !== undefined) this.#settled.add(binding.id)
+    if (this.#settled.size > size) this.#save()
+  }
+
+  choose(holder: Holder, then?: () => void): void {
+    this.settle([bindingOf(this.#state, holder), ...this.#rivalsOf(holder)])
+    if (then !== undefined) this.#state.records.whenWritten(RECORD, then)
+  }
+
+  /** The plan without the launches whose data is in doubt. Tasks that run stay as they are. */
+  withoutDoubtful(workload: Workload, plan: Plan): Plan {
+    const reasons = new Map<string, string>()
+    const groups = plan.groups.map((group) => {
+      const isClear = (
+        { index, version }: Pick<TaskRecord, 'index' | 'version'>,
+        isNew: boolean,
+      ) => {
+        const holders = holdersOf(workload, group.template(version), index)
+        const [doubt] = holders.flatMap(
+          (holder) =>
+            this.#rivalText(holder) ?? (isNew ? this.#absenceText(holder) : undefined) ?? [],
+        )
+        if (doubt !== undefined && !reasons.has(group.name)) reasons.set(group.name, doubt)
+        const awaitsSurvey = isNew && holders.filter((each) => this.#awaitsSurvey(each)).length > 0
+        return doubt === undefined && !awaitsSurvey
+      }
+      const pending = group.pending.filter((task) => isClear(task, true))
+      if (workload instanceof ServiceWorkload)
+        for (const task of group.members) isClear(task, false)
+      return pending.length === group.pending.length ? group : { ...group, pending }
+    })
+    if (reasons.size > 0) this.#reasons.set(workload.record, reasons)
+    else this.#reasons.delete(workload.record)
+    return { ...plan, groups }
+  }
+
+  explain(group: string): string | undefined {
+    return this.#current().find(([name]) => name === group)?.[1]
+  }
+
+  doubts(): string[] {
+    return [...new Set(this.#current().map(([, text]) => text))]
+  }
+
+  #current(): Array<readonly [group: string, text: string]> {
+    const { workloads } = this.#state
+    return [...this.#reasons].flatMap(([record, all]) => (workloads.has(record) ? [...all] : []))
+  }
+
+  #isSettled(binding: VolumeBinding | undefined): boolean {
+    return binding !== undefined && this.#settled.has(binding.id)
+  }
+
+  #rivalsOf(holder: Holder): VolumeBinding[] {
+    return unrecordedOf(this.#state, holder, this.#agents).filter(
+      (each) => !this.#isSettled(each) && Object.keys(each.volumes).length > 0,
+    )
+  }
+
+  /** An agent without tasks may have returned unnoticed. */
+  #awaitsSurvey(holder: Holder): boolean {
+    const title = titleOf(holder)
+    if (this.#isSettled(bindingOf(this.#state, holder)) || this.#isSurveyed.get(title)) return false
+    this.#isSurveyed.set(title, false)
+    this.#look()
+    return true
+  }
+
+  #rivalText(holder: Holder): string | undefined {
+    const rivals = this.#rivalsOf(holder).slice(0, LISTED_MAX)
+    if (rivals.length === 0) return undefined
+    const options = rivals.map(
+      (each) => `take that on ${each.host} with ${adoptLine(holder, each)}`,
+    )
+    const otherwise =
+      this.#keepText(holder) ?? 'delete what you do not want with "meseta volume rm"'
+    return `${titleOf(holder)} has data that the backup does not describe, so no task starts until you choose: ${options.join(', ')}, or ${otherwise}`
+  }
+
+  #absenceText(holder: Holder): string | undefined {
+    const [id, ...more] = this.#absent ?? []
+    if (id === undefined || this.#isSettled(bindingOf(this.#state, holder))) return undefined
+    const hosts = `${this.#hosts.get(id)}${more.length > 0 ? ` and ${more.length} more` : ''}`
+    const keep = this.#keepText(holder)
+    return `${titleOf(holder)} waits for ${hosts}, which may have newer data than the backup describes. If that host is lost, run "meseta agent gone ${id} --yes"${keep === undefined ? '' : `, or ${keep}`}`
+  }
+
+  /** Undefined if no agent has its recorded volumes. */
+  #keepText(holder: Holder): string | undefined {
+    const own = bindingOf(this.#state, holder)
+    if (!own || !this.#agents.some((agent) => volumesOn(agent, own).size > 0)) return undefined
+    return `keep the recorded data on ${own.host} with ${adoptLine(holder, own)}`
+  }
+
+  #save(): void {
+    // Without a survey, the record would claim that no agent is absent.
+    if (this.#absent === undefined) return
+    const record: VolumesRecord = {
+      restored_ms: this.#restoredMs,
+      settled: [...this.#settled],
+      absent: this.#absent,
+    }
+    this.#state.records.put(RECORD, record)
+  }
+}
+
+function holdersOf({ document: { name } }: Workload, template: Template, index: number): Holder[] {
+  const named = storageOf(name, template).map(([storage]) => ({ storage }))
+  return ownStorage(template) === undefined ? named : [{ service: name, index }, ...named]
+}
+
+function adoptLine(holder: Holder, binding: VolumeBinding): string {
+  return `"${commandFor('adopt', holder)} --volume ${Object.values(volumeIds(binding))[0]}"`
+}
