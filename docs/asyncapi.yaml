@@ -13343,6 +13343,8 @@ components:
           type: "integer"
           minimum: 0
           maximum: 4294967295
+        stopping:
+          type: "boolean"
         waits_for:
           type: "array"
           items:
@@ -13673,6 +13675,8 @@ components:
             - "missed"
             - "skipped"
             - "stopped"
+        stopping:
+          type: "boolean"
         begun:
           type: "number"
         ended:

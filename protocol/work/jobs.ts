@@ -61,6 +61,8 @@ const runState = Type.Object({
   due: Double,
   cause: Type.String(),
   state: Type.Enum(['waiting', 'running', 'finished', 'failed', 'missed', 'skipped', 'stopped']),
+  /** It has its result, but tasks on reachable agents have yet to end. */
+  stopping: Type.Optional(Type.Boolean()),
   begun: Type.Optional(Double),
   ended: Type.Optional(Double),
   /** What it waits for, or why it ended this way. */
@@ -103,6 +105,8 @@ const jobState = Type.Object({
   /** Numbers of its runs that run and that wait, unless they are 0. */
   running: Type.Optional(Uint32),
   waiting: Type.Optional(Uint32),
+  /** One of its runs is stopping. */
+  stopping: Type.Optional(Type.Boolean()),
   /** The parents that are at work, or have no result yet for the latest round. */
   waits_for: Type.Optional(Type.Array(Type.String())),
   /** Number of ended runs by state, since the job exists. */

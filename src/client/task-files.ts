@@ -71,6 +71,15 @@ export async function searchSandbox(
   return undefined
 }
 
+/** The sandbox around that of a task with init tasks or sidecars. */
+export function groupSandboxOf(
+  { agentId, path }: Sandbox,
+  task: RecordedTask,
+): Sandbox | undefined {
+  const nested = `/tasks/${idOf(task)}`
+  return path.endsWith(nested) ? { agentId, path: path.slice(0, -nested.length) } : undefined
+}
+
 interface Listed {
   readonly list_files?: { readonly file_infos?: ReadonlyArray<{ readonly path: string }> }
 }

@@ -21,7 +21,14 @@ const knownFrameworks = new WeakMap<ClusterClient, Promise<readonly string[]>>()
 /** @throws CommandError NOT_FOUND with the reason */
 export async function findSandbox(client: ClusterClient, task: RecordedTask): Promise<Sandbox> {
   const [task_id, hostname] = [idOf(task), task.hostname]
-  const sandbox = await lookForSandbox(client, task).catch((error) => {
+  const sandbox = await lookForSandbox(client, task).catch(async (error) => {
+    const isSilent = ['NO_RESPONDERS', 'TIMEOUT'].includes(codeOf(error))
+    if (isSilent && (await hasOtherAgent(client, task).catch(() => false)))
+      throw new CommandError(
+        'NOT_FOUND',
+        `the files of ${task_id} are on ${hostname}, whose agent now has another id and does not serve them. An admin may find them in its work directory, under slaves/${task.agent_id}`,
+        'A host gets a new agent id when it returns after "meseta agent gone".',
+      )
     if (codeOf(error) !== 'NO_RESPONDERS') throw error
     throw new CommandError(
       'NOT_FOUND',
@@ -35,6 +42,18 @@ export async function findSandbox(client: ClusterClient, task: RecordedTask): Pr
     `${task_id} has no sandbox on ${hostname}: it has not started, or its sandbox was removed`,
     'Agents remove sandboxes after --gc-delay-ms, or earlier if their disk fills up.',
   )
+}
+
+async function hasOtherAgent(client: ClusterClient, { agent_id, hostname }: RecordedTask) {
+  const onHost = (await agentsOf(client)).filter((agent) => agent.hostname === hostname)
+  return (
+    agent_id !== undefined && onHost.length > 0 && onHost.every(({ id }) => id?.value !== agent_id)
+  )
+}
+
+async function agentsOf(client: ClusterClient) {
+  const { agents, recovered_agents } = (await client.master(GetAgents)).get_agents
+  return [...agents.map(({ agent_info }) => agent_info), ...recovered_agents]
 }
 
 /**
@@ -52,10 +71,7 @@ export function lookForSandbox(
       ids.catch(() => knownFrameworks.delete(client))
       return ids
     },
-    async agents() {
-      const { agents, recovered_agents } = (await client.master(GetAgents)).get_agents
-      return [...agents.map(({ agent_info }) => agent_info), ...recovered_agents]
-    },
+    agents: () => agentsOf(client),
     list: ({ agentId, path }) => client.agent(agentId, ListFiles, { list_files: { path } }),
   })
 }

@@ -21,7 +21,7 @@ export interface ContainerAdditions
 }
 
 /** The directory that all tasks of a group see, in each of their sandboxes. */
-const SHARED = 'shared'
+export const SHARED = 'shared'
 
 export function commandOf(command: TaskDocument['command'], args?: readonly string[]): CommandInfo {
   if (command === undefined) return { shell: false, ...(args && { arguments: [...args] }) }

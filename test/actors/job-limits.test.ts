@@ -47,6 +47,24 @@ test('a task that exceeds its time limit fails alone, and a retry can give it mo
   await stop()
 })
 
+test('a lost host holds back the child of a failed run only until it is unreachable', async () => {
+  const { w, call, run, reaches, stop } = await world({
+    j: { command: 'sleep 100000', time_limit: '10s' },
+    alarm: { command: 'true', after: [{ job: 'j', on: 'failure' }] },
+  })
+  const alarm = async () => (await w.call({ type: 'GET_JOB', get_job: { name: 'alarm' } })).get_job
+  await call('START_JOB')
+  await reaches('running')
+  await w.world.advance(3000)
+  await w.crash('a1')
+  await reaches('failed')
+  assert.equal([(await run()).stopping, (await alarm()).job.waits_for], [true, ['j']])
+  await w.until(async () => (await alarm()).runs.length === 1, 400_000)
+  assert.is((await run()).stopping, undefined)
+  await w.boot('a1')
+  await stop()
+})
+
 test('a run, its task and the next run name the unreachable host that they wait for', async () => {
   const { w, call, run, reaches, stop } = await world({ j: { command: 'sleep 100000' } })
   await call('START_JOB')

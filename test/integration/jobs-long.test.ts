@@ -98,6 +98,50 @@ test('private results stay private, also if they replace an earlier copy', slow,
     assert.is(statSync(at('private', '0', name)).mode & 0o777, 0o600, name)
 })
 
+test('results and children wait for a task that saves while its gang stops', slow, async () => {
+  const line = `await() { until test -e $1; do sleep 0.1; done; }
+test $MESETA_INDEX = 0 || { await ${at('armed')}; exit 3; }
+trap 'await ${at('save')}; echo all >saved; touch ${at('saved')}; exit' TERM
+touch ${at('armed')}; while :; do sleep 0.1; done`
+  const gang = ['--together', '-n', '2', '--cpus', '0.1', '--kill-grace', '5m', '--retries', '0']
+  const run = (...args: string[]) =>
+    new Running(['job', 'run', ...args], { MESETA_NATS_URL: cluster().natsUrl })
+  const parent = run(...gang, '--results', at('gang'), 'gang', '--', 'sh', file('gang.sh', line))
+  await parent.says(/waiting for its tasks to end/)
+  const child = run('--after', 'gang:end', '--wait', 'heir', `test -e ${at('saved')}`)
+  await child.says(/heir waits for gang/)
+  file('save', '')
+  assert.is((await parent.ended).code, 3, parent.stderr)
+  assert.is(readFileSync(at('gang', '0', 'saved'), 'utf8'), 'all\n')
+  assert.is((await child.ended).code, 0, child.stderr)
+})
+
+test(
+  'results have the shared folder and the output once, and name what they lack',
+  slow,
+  async () => {
+    const job = `[job.odd]
+command = '''echo m >shared/model; ln -s x a; ln -s x b; mkfifo pipe; mkdir void; touch "$(printf 'caf\\351')"; seq 500000'''
+output_max = "1MB"
+init.data.command = "true"`
+    const { code, stderr } = await meseta(
+      'job',
+      'run',
+      '--results',
+      at('odd'),
+      file('odd.toml', job),
+    )
+    const own = (name: string) => at('odd', '0', name)
+    assert.is(code, 1, stderr)
+    assert.equal(readdirSync(own('.')), ['shared', 'stderr', 'stdout'], stderr)
+    assert.is(readFileSync(own('shared/model'), 'utf8'), 'm\n')
+    assert.match(stderr, `links are left out: ${own('a')}, ${own('b')}\n`)
+    const dropped = 3_388_895 - statSync(own('stdout')).size
+    for (const name of ['pipe', 'void', 'caf\uFFFD', `stdout (${dropped} bytes)`])
+      assert.match(stderr, `: ${own(name)}\n`, stderr)
+  },
+)
+
 test('logs --follow waits until the run has a task', slow, async () => {
   await meseta('job', 'run', '--mem', '1TB', 'late', '--', 'echo', 'at last')
   const logs = new Running(['job', 'logs', 'late', '-F'], { MESETA_NATS_URL: cluster().natsUrl })

@@ -111,7 +111,8 @@ async function describe(
   path: string,
 ): Promise<FileInfo | undefined> {
   const stat = await disk.stat(realPath)
-  if (stat === undefined) return undefined
+  // A name that is not UTF-8 is listed with replacement characters, and no file has that name.
+  if (stat === undefined) return posix.basename(path).includes('\uFFFD') ? { path } : undefined
   const { links: nlink, size, mtimeMs, ctimeMs, mode } = stat
   const timeOf = (ms: number) => ({ nanoseconds: Math.round(ms) * 1_000_000 })
   const times = { mtime: timeOf(mtimeMs), ...(ctimeMs !== undefined && { ctime: timeOf(ctimeMs) }) }

@@ -1,6 +1,13 @@
 /** Which runs of its parents a job waits for (graph.ts). */
-import { followParents, type JobLookup, missingParents, parentsOf, resultId } from './graph.ts'
-import { isActive, type Job, type Run } from './job.ts'
+import {
+  followParents,
+  type JobLookup,
+  missingParents,
+  parentsOf,
+  resultId,
+  unseenResults,
+} from './graph.ts'
+import { isActive, isStopping, type Job, type Run } from './job.ts'
 
 /**
  * Lets a job follow the last run of each parent, although that began before the job was applied.
@@ -42,11 +49,16 @@ export function currentRun(name: string, lookUp: JobLookup): Run | undefined {
   return lastOf(lookUp(name))
 }
 
-/** The parents that the latest round lacks, and those at work whose success it will follow. */
+/** The parents that the latest round lacks, and those at work whose result it will follow. */
 export function awaitedParents(job: Job, lookUp: JobLookup): string[] {
   const atWork = job.document.after.filter(({ job: name, on }) => {
     const isAwaited = (run: Run) => isActive(run) && !job.links[name]?.seen.includes(resultId(run))
-    return on !== 'failure' && !job.paused && lookUp(name)?.runs.some(isAwaited)
+    const parent = lookUp(name)
+    if (parent === undefined || job.paused) return false
+    return (
+      (on !== 'failure' && parent.runs.some(isAwaited)) ||
+      unseenResults(job, parent).some(isStopping)
+    )
   })
   return [...new Set([...missingParents(job, lookUp), ...atWork.map(({ job }) => job)])]
 }

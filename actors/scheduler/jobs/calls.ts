@@ -11,7 +11,7 @@ import { awaitedParents, currentRun, followLastRuns } from './awaiting.ts'
 import { documentOfRun, sharedDocument } from './changes.ts'
 import { fileCalls, linesOf, problemOfFiles } from './files.ts'
 import { parentsOf, roundToRepair } from './graph.ts'
-import { isActive, type Job, type Run } from './job.ts'
+import { isActive, isStopping, type Job, type Run } from './job.ts'
 import { giveTurns } from './reconciler.ts'
 import { countRuns, endRun, lastSuccessMs, problemOfQueue, requestRun, retryRun } from './runs.ts'
 import { changeDocument, withSettings } from './settings.ts'
@@ -230,6 +230,7 @@ function jobState(state: SchedulerState, workload: JobWorkload, describer: RunDe
     ...(last && { last: describer.describe(job, last) }),
     ...(running !== undefined && { running }),
     ...(waiting !== undefined && { waiting }),
+    ...(job.runs.some(isStopping) && { stopping: true }),
     ...(parents.length > 0 && { waits_for: parents }),
     ended,
     ...(succeededMs !== undefined && { succeeded: succeededMs / 1000 }),

@@ -6,7 +6,7 @@
  * The child records what it has seen, so that a result and the run that it causes are one write.
  */
 import type { JobDocument } from '../../../src/workloads/spec.ts'
-import type { Job, ParentResult, Round, Run } from './job.ts'
+import { isStopping, type Job, type ParentResult, type Round, type Run } from './job.ts'
 import { requestRun } from './runs.ts'
 
 export type JobLookup = (name: string) => Job | undefined
@@ -25,7 +25,7 @@ export function followParents(job: Job, lookUp: JobLookup, nowMs: number): boole
       link(job, parent)
       isChanged = true
     }
-    const fresh = unseenResults(job, parent)
+    const fresh = unseenResults(job, parent).filter((run) => !isStopping(run))
     if (fresh.length === 0) continue
     const own = job.links[name]!
     const listed = new Set(parent.runs.map(resultId))

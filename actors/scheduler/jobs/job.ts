@@ -106,3 +106,11 @@ export interface Job extends HasIdempotencyRecords {
 export function isActive({ state }: Run): boolean {
   return state === 'waiting' || state === 'running'
 }
+
+/**
+ * Whether it has its result, but tasks that may still save their state. Unreachable ones do not
+ * count, or a lost host would hold back the job that reports the failure.
+ */
+export function isStopping(run: Run): boolean {
+  return !isActive(run) && run.members.some(({ state }) => state !== 'unreachable')
+}

@@ -11,7 +11,7 @@ import { usageFrom, usageOfRun } from '../task-usage.ts'
 import type { HeldWork } from '../workload.ts'
 import { awaitedParents } from './awaiting.ts'
 import type { JobLookup } from './graph.ts'
-import { isActive, type Job, type Run } from './job.ts'
+import { isActive, isStopping, type Job, type Run } from './job.ts'
 import { isQueued, runsWithTurn } from './reconciler.ts'
 import { ownSettings } from './settings.ts'
 
@@ -66,6 +66,7 @@ export class RunDescriber {
       due: due_ms / 1000,
       cause,
       state: run.state,
+      ...(isStopping(run) && { stopping: true }),
       ...(begun_ms !== undefined && { begun: begun_ms / 1000 }),
       ...(ended_ms !== undefined && { ended: ended_ms / 1000 }),
       ...(reason !== '' && { reason }),
@@ -162,7 +163,7 @@ export function heldWork(job: Job, lookUp: JobLookup, nowMs: number): HeldWork[]
     return [{ run: run.number, tasks, submittedMs: run.due_ms, reason }]
   })
   const [parent] = awaitedParents(job, lookUp).flatMap((name) => {
-    const run = lookUp(name)?.runs.find(isActive)
+    const run = lookUp(name)?.runs.find((each) => isActive(each) || isStopping(each))
     return run === undefined ? [] : { reason: `waits for the job ${name}`, submittedMs: run.due_ms }
   })
   return parent === undefined ? held : [...held, { ...parent, tasks: job.document.count }]

@@ -14,7 +14,7 @@ import { storedUsage } from '../task-usage.ts'
 import type { EvaluationContext, HeldWork, Plan, Workload } from '../workload.ts'
 import { linesOf } from './files.ts'
 import { type JobLookup, unseenResults } from './graph.ts'
-import { isActive, type Job, type Run } from './job.ts'
+import { isActive, isStopping, type Job, type Run } from './job.ts'
 import { decide, type JobEvaluationContext, limitMs, settle } from './reconciler.ts'
 import { markRestored, type RestoreTimes } from './restore.ts'
 import { preemptRun, type TaskEnd, taskEnded, timesPreempted } from './runs.ts'
@@ -53,7 +53,9 @@ export class JobWorkload implements Workload {
   settle(nowMs: number): boolean {
     const active = this.document.runs.filter(isActive)
     const isChanged = settle(this.document, this.#context(nowMs))
-    if (!active.every(isActive)) this.wakeChildren()
+    const hasOnlyUnreachable = (run: Run) =>
+      !isActive(run) && !isStopping(run) && run.members.length > 0
+    if (!active.every(isActive) || this.document.runs.some(hasOnlyUnreachable)) this.wakeChildren()
     return isChanged
   }
 
@@ -131,9 +133,8 @@ export class JobWorkload implements Workload {
   ended(task: TaskRecord, status: TaskStatus, nowMs: number): void {
     const run = this.#runOf(task)
     if (run === undefined || !run.members.includes(task)) return
-    const wasActive = isActive(run)
     taskEnded(run, task, endOf(run, task, status), nowMs)
-    if (wasActive && !isActive(run)) this.wakeChildren()
+    if (!isActive(run) && !isStopping(run)) this.wakeChildren()
   }
 
   /**

@@ -91,7 +91,7 @@ export async function waitForRuns(
       for (const id of left) {
         const { run } = (await callScheduler(client, GetRun, { get_run: id })).get_run
         states.set(id, run)
-        if (isActive(run)) continue
+        if (isActive(run) || run.stopping) continue
         const tasks = await tasksOfEnded(client, id, run, results !== '')
         left.delete(id)
         ended.push([id, tasks])
@@ -151,11 +151,12 @@ export async function waitForParents(
     try {
       const { jobs } = (await callScheduler(client, GetJobs, {})).get_jobs
       const working = jobs
-        .filter(({ running, waiting }) => running || waiting)
+        .filter(({ running, waiting, stopping }) => running || waiting || stopping)
         .map((job) => job.name)
-      const last = jobs.find((job) => job.name === name)?.last?.number ?? 0
+      const own = jobs.find((job) => job.name === name)
+      const last = own?.last?.number ?? 0
       before ??= last
-      if (last > before || working.includes(name)) return end()
+      if (last > before || own?.running || own?.waiting) return end()
       const awaited = working.filter((each) => ancestors.has(each))
       hasWaited ||= awaited.length > 0
       idle = awaited.length > 0 ? 0 : idle + 1
@@ -201,7 +202,7 @@ function statusLine(name: string, run: RunState, others: number): string {
   const isArray = run.state === 'running' && (run.progress?.count ?? 1) > 1
   const own = isArray
     ? `run ${run.number} of ${name}: ${progressText(run)}`
-    : runSentence(name, run)
+    : runSentence(name, run) + (run.stopping ? '; waiting for its tasks to end' : '')
   return others === 0 ? own : `${own} (and ${others} more ${others === 1 ? 'run' : 'runs'})`
 }
 

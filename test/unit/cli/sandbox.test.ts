@@ -1,5 +1,6 @@
-import { commandError } from '../../../src/base/command-error.ts'
+import { CommandError, commandError } from '../../../src/base/command-error.ts'
 import { followFile } from '../../../src/cluster/sandbox.ts'
+import { findSandbox } from '../../../src/submit/sandboxes.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('following output')
@@ -39,6 +40,19 @@ test('a rotation gives one warning, whenever it happens', async () => {
     assert.is(warnings.length, 1, when)
     assert.match(warnings[0], /output may have been skipped.*stdout\.1/)
   }
+})
+
+test('a host that has returned with a new agent id is told from a slow agent', async () => {
+  const agents = [{ agent_info: { id: { value: 'new' }, hostname: 'h' } }]
+  const client = {
+    scheduler: { send: async () => ({ get_scheduler: { framework_ids: ['f'] } }) },
+    master: async () => ({ get_agents: { agents, recovered_agents: [] } }),
+    agent: () => Promise.reject(new CommandError('TIMEOUT', 'no answer', '')),
+  }
+  const problem = (agent_id) =>
+    findSandbox(client, { task_id: 't', hostname: 'h', agent_id }).catch(({ message }) => message)
+  assert.match(await problem('old'), /has another id.*slaves\/old/)
+  assert.is(await problem('new'), 'no answer')
 })
 
 test.run()

@@ -87,6 +87,19 @@ test('a link survives when its parent is changed, or removed and applied anew', 
   assert.equal(lab.causes('child'), ['after parent 1', 'after parent 2', 'after parent 1'])
 })
 
+test('a child waits until the tasks of a failed parent have ended or are unreachable', () => {
+  const overdue = () =>
+    new JobLab()
+      .apply({ parent: { time_limit: '1m' }, child: { after: [{ job: 'parent', on: 'failure' }] } })
+      .start('parent')
+      .evaluate(60_000)
+  const lab = overdue()
+  assert.equal([lab.states('parent'), lab.causes('child')], [['failed'], []])
+  lab.run('parent', 1).members[0]!.state = 'unreachable'
+  assert.equal(lab.evaluate().causes('child'), ['after parent 1'])
+  assert.equal(overdue().end('parent', 1).causes('child'), ['after parent 1'])
+})
+
 test('a new child does not follow earlier runs', () => {
   const lab = new JobLab().apply({ parent: {} }).start('parent').end('parent', 1)
   assert.equal(lab.apply({ child: { after: ['parent'] } }).causes('child'), [])

@@ -78,6 +78,7 @@ export async function followRuns(
     const which = run && `run ${run.number} of ${job}`
     if (run === undefined) terminal.note(`${name} waits for the next run of ${job}`)
     else if (isActive(run)) terminal.note(`${name} waits for ${which}`)
+    else if (run.stopping) terminal.note(`${which} is ${run.state}, and its tasks have yet to end`)
     else terminal.note(`warning: ${which} is ${run.state}, so ${name} waits for its next result`)
   }
   if (!waits) return undefined
