@@ -43,13 +43,16 @@ export function resolveTask<C extends TaskCandidate>(typed: string, tasks: reado
   return resolveId('task', ...narrow(typed, tasks))
 }
 
+/** What decides the role of a name that has none. `chosen` is `--role`. */
+type Scope = Partial<VisibleTeams> & { readonly chosen?: string }
+
 /** What to look for, and the tasks to look among. */
 function narrow<C extends TaskCandidate>(
   typed: string,
   all: readonly C[],
-  teams?: VisibleTeams,
+  scope?: Scope,
 ): [string, C[]] {
-  const given = withRole(all, typed, teams)
+  const given = withRole(all, typed, scope)
   // An init task or sidecar counts only if it is named, because its id begins with its main task's.
   const tasks = all.filter(({ id }) => {
     const { task_id, part } = splitTaskId(id)
@@ -80,18 +83,18 @@ function isKnown(tasks: readonly TaskCandidate[], text: string): boolean {
 }
 
 /**
- * As ids spell it. A name without a role is in the only role that has tasks, or else in the default team.
+ * As ids spell it. A name without a role is in the chosen one, else in the only role that has tasks, or else in the default team.
  * @throws CommandError NOT_FOUND if only other roles have the name
  */
-function withRole(tasks: readonly TaskCandidate[], typed: string, teams?: VisibleTeams): string {
-  const { names = [], defaultTeam } = teams ?? {}
+function withRole(tasks: readonly TaskCandidate[], typed: string, scope: Scope = {}): string {
+  const { names = [], defaultTeam, chosen } = scope
   const inIds = tasks.map(roleInId)
   // The tasks of a team's own frameworks have any ids.
   const isOneTeam = new Set(tasks.map(({ role }, at) => role ?? inIds[at])).size === 1
   const roles = new Set(inIds.filter((role) => role !== undefined))
   // She no longer sees the tasks of a team that she has left, but may still mean them.
   const hasLeft = defaultTeam !== undefined && !names.includes(defaultTeam)
-  const role = isOneTeam && roles.size === 1 && !hasLeft ? [...roles][0] : defaultTeam
+  const role = chosen ?? (isOneTeam && roles.size === 1 && !hasLeft ? [...roles][0] : defaultTeam)
   const found = [typed, idPrefixOf(qualifyName(typed, role))].find((text) => isKnown(tasks, text))
   if (found !== undefined) return found
   const elsewhere = [...roles]
@@ -108,6 +111,7 @@ async function narrowFor<C extends TaskCandidate>(
   typed: string,
   all: readonly C[],
 ) {
+  if (client.role) return narrow(typed, all, { chosen: client.role })
   const lacksRole = !typed.includes('/') && !isKnown(all, typed) && all.some(roleInId)
   return narrow(typed, all, lacksRole ? await visibleTeams(client) : undefined)
 }

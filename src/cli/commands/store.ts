@@ -32,8 +32,7 @@ const stateSettings = {
 const versionSetting = {
   if_version: Type.Optional(
     Type.String({
-      description:
-        "change the variable only if it has this version; '' for one that does not exist (default: any)",
+      description: 'change the variable only if it has this version (default: any)',
       placeholder: 'VERSION',
     }),
   ),
@@ -131,7 +130,7 @@ const set = command({
   summary: 'Set a variable and print its new version. "@FILE" uses the contents of a file.',
   about:
     '--if-version prevents lost updates: if the variable has changed in the meantime, the command is ' +
-    'refused and exits with 1.',
+    'refused and exits with 1. An empty version means that the variable must not exist.',
   examples: [
     ['meseta store set greeting hello', 'create or overwrite it'],
     [

@@ -241,7 +241,8 @@ test('names of instances may be a list, and need no confirmation', async () => {
   assert.is(await findRunningTask(client, 'shop/web'), tasks[0])
 })
 
-test("a member's short names are in her default team, even if she has left it", async () => {
+test("a member's short names are in --role, else in her default team, even if she has left it", async () => {
+  let role = ''
   const find = (typed: string, team: string, ...instances: string[]) => {
     const tasks = instances.map((name) => ({
       task_id: { value: `${name}-1a790bac` },
@@ -250,7 +251,10 @@ test("a member's short names are in her default team, even if she has left it", 
     }))
     const get_tasks = { tasks, unreachable_tasks: [], completed_tasks: [] }
     const get_teams = { teams: [{ name: team }], default_team: 'shop' }
-    const client = { master: async () => ({ get_tasks, get_teams }) } as unknown as ClusterClient
+    const client = {
+      role,
+      master: async () => ({ get_tasks, get_teams }),
+    } as unknown as ClusterClient
     return findRunningTask(client, typed).then(
       ({ task_id }) => task_id.value,
       ({ advice }) => advice,
@@ -260,6 +264,10 @@ test("a member's short names are in her default team, even if she has left it", 
   assert.is(await find('db-0', 'shop', ...all), 'shop~db-0-1a790bac')
   assert.is(await find('web', 'shop', ...all), 'Did you mean shop/dev/web?')
   assert.is(await find('db-0', 'lab', 'lab~db-0'), 'Did you mean lab/db-0?')
+  role = 'shop/dev'
+  assert.is(await find('db-0', 'shop', ...all), 'shop~dev~db-0-1a790bac')
+  assert.is(await find('db-0', 'shop', 'shop~db-0'), 'Did you mean shop/db-0?')
+  assert.is(await find('shop/db-0', 'shop', ...all), 'shop~db-0-1a790bac')
 })
 
 test.run()

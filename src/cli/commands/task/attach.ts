@@ -8,6 +8,7 @@ import { exitStatusOf, sandboxPath } from '../../../client/task.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { inputOf, typeInto, windowInfo } from '../../../cluster/exec.ts'
 import { containerOf, currentTask, findRunningTask } from '../../../cluster/tasks.ts'
+import { roleSetting } from '../../../submit/client.ts'
 import { printStreams } from '../../../submit/task-output.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 
@@ -18,6 +19,7 @@ export const attachCommand = clusterCommand({
   about:
     'The task must have been started with open input. Exits with the exit code of the task. To detach, press Ctrl-P Ctrl-Q, or Ctrl-C if the task has no terminal.',
   examples: [['meseta task attach shell-3', 'join a running shell']],
+  shared: roleSetting,
   own: {
     tail: Type.Integer({
       description: 'number of earlier lines to show first',

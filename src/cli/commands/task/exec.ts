@@ -1,6 +1,7 @@
 /** `meseta task exec`: runs a command beside a task. */
 import { execInTask } from '../../../cluster/exec.ts'
 import { findRunningTask } from '../../../cluster/tasks.ts'
+import { roleSetting } from '../../../submit/client.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 import { aboutExec, execOf, execSettings } from '../../options/exec.ts'
 
@@ -16,6 +17,7 @@ export const execCommand = clusterCommand({
     ['meseta task exec -i web-3 -- tar x < files.tar', 'copy files into the sandbox'],
   ],
   passThrough: 'name',
+  shared: roleSetting,
   own: execSettings,
   async run({ client, options, operands: [id = '', ...words], terminal }) {
     const exec = execOf(words, options)

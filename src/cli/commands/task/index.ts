@@ -17,6 +17,7 @@ import {
   watchSettings,
   yesSetting,
 } from '../../../settings/shared-settings.ts'
+import { roleSetting } from '../../../submit/client.ts'
 import { checkFailureLines, checkFailureOf } from '../../../submit/failed-checks.ts'
 import { amountsText } from '../../../terminal/amounts.ts'
 import {
@@ -124,7 +125,7 @@ const info = clusterCommand({
     ['meseta task info web-3', 'instance 3 of the service web'],
     ['meseta task info shop/web', 'the only instance of a service in the role shop'],
   ],
-  shared: outputSettings,
+  shared: { ...outputSettings, ...roleSetting },
   async run({ client, options, operands, terminal }) {
     const task = await findTask(client, operands[0]!)
     if (options.output === 'name') return terminal.out(`${task.task_id.value}\n`)
@@ -167,7 +168,7 @@ const kill = clusterCommand({
     ['meseta task kill web-3 web-4', 'two tasks'],
     ['meseta task kill web', 'the only instance of web, or the task whose id begins with web'],
   ],
-  shared: yesSetting,
+  shared: { ...yesSetting, ...roleSetting },
   own: {
     grace_ms: Type.Integer({
       description: "time between SIGTERM and SIGKILL, in milliseconds; -1: the task's own setting",

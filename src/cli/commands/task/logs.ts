@@ -6,6 +6,7 @@ import { withCluster } from '../../../cluster/connection.ts'
 import { findTasks } from '../../../cluster/tasks.ts'
 import { isTimeOfDay } from '../../../input/duration.ts'
 import { connectionSettings } from '../../../settings/shared-settings.ts'
+import { roleSetting } from '../../../submit/client.ts'
 import { printMasterTask } from '../../../submit/task-output.ts'
 import { parseDuration } from '../../../terminal/times.ts'
 import { command } from '../../options/command.ts'
@@ -24,7 +25,7 @@ export const logsCommand = command({
     ['meseta task logs --tail 100 -f web-3', 'the last 100 lines, then new ones'],
     ['meseta task logs --since 10m web-3', 'output of the last ten minutes'],
   ],
-  shared: connectionSettings,
+  shared: { ...connectionSettings, ...roleSetting },
   own: {
     follow: Type.Boolean({
       description: 'follow the output until the task ends',
