@@ -5,6 +5,7 @@
  *
  * A head without parts also has the fields that release 0.2.0 reads, and its records open as such heads.
  */
+import { pack } from '../../../protocol/codec.ts'
 import type { JobDocument } from '../../../src/workloads/spec.ts'
 import type { StoredRecord } from '../store.ts'
 import { Parts, type SplitDocument, type Splittable, split } from '../store-parts.ts'
@@ -61,8 +62,8 @@ export function jobFrom({ document: head, parts = new Parts() }: StoredRecord): 
 class Layout {
   /** The set of each stored document. */
   #documents = new Map<JobDocument, string>()
-  /** For each run that has been written: copies of its live tasks, by page. */
-  readonly #written = new WeakMap<Run, ReadonlyMap<number, readonly TaskRecord[]>>()
+  /** For each run that has been written: its live tasks by page, encoded. */
+  readonly #written = new WeakMap<Run, ReadonlyMap<number, Uint8Array>>()
 
   attach(job: Job): Job & Splittable {
     const layout = this
@@ -91,7 +92,7 @@ class Layout {
         pages.flatMap((page) => elementsOf(page, stored, document)),
       ),
     }
-    this.#written.set(run, membersByPage(run))
+    this.#written.set(run, encodedMembers(run.paged ? run.members : []))
     return run
   }
 
@@ -146,20 +147,23 @@ class Layout {
   }
 
   #changedPages(run: Run): Map<number, object> {
-    const before = this.#written.get(run) ?? new Map<number, TaskRecord[]>()
+    const before = this.#written.get(run) ?? new Map<number, Uint8Array>()
     const indices = run.elements.takeChanged()
     // Launches and statuses change the live tasks without telling the job.
-    const now = membersByPage(run)
+    const now = encodedMembers(run.paged ? run.members : [])
     this.#written.set(run, now)
     if (!run.paged) return new Map()
     const keys = new Set([...indices].map(pageNumber))
-    for (const key of [...before.keys(), ...now.keys()])
-      if (!keys.has(key) && !areSame(before.get(key) ?? [], now.get(key) ?? [])) keys.add(key)
+    for (const key of [...before.keys(), ...now.keys()]) {
+      const [a, b] = [before.get(key), now.get(key)]
+      if (a === undefined || b === undefined || Buffer.compare(a, b) !== 0) keys.add(key)
+    }
+    const members = keys.size > 0 ? membersByPage(run.members) : new Map()
     const pageAt = (key: number) => {
       const all = Array.from({ length: PAGE_SIZE }, (_, at) => key * PAGE_SIZE + at)
       return pageOf(
         all.flatMap((index) => run.elements.get(index) ?? []),
-        now.get(key) ?? [],
+        members.get(key) ?? [],
       )
     }
     return new Map([...keys].map((key) => [key, pageAt(key)]))
@@ -175,27 +179,18 @@ function pageNumber(index: number): number {
   return Math.floor(index / PAGE_SIZE)
 }
 
-/** Shallow copies are enough: the fields of a task are replaced, and never changed in place. */
-function membersByPage({ paged, members }: Run): Map<number, TaskRecord[]> {
+function membersByPage(members: readonly TaskRecord[]): Map<number, TaskRecord[]> {
   const pages = new Map<number, TaskRecord[]>()
-  for (const task of paged ? members : []) {
+  for (const task of members) {
     const page = pages.get(pageNumber(task.index))
-    if (page === undefined) pages.set(pageNumber(task.index), [{ ...task }])
-    else page.push({ ...task })
+    if (page === undefined) pages.set(pageNumber(task.index), [task])
+    else page.push(task)
   }
   return pages
 }
 
-function areSame(before: readonly TaskRecord[], now: readonly TaskRecord[]): boolean {
-  return before.length === now.length && before.every((task, at) => isSame(task, now[at]))
-}
-
-function isSame(before: TaskRecord, now: Partial<TaskRecord> = {}): boolean {
-  const fields = Object.keys(before) as Array<keyof TaskRecord>
-  return (
-    fields.length === Object.keys(now).length &&
-    fields.every((field) => field in now && before[field] === now[field])
-  )
+function encodedMembers(members: readonly TaskRecord[]): Map<number, Uint8Array> {
+  return new Map([...membersByPage(members)].map(([key, tasks]) => [key, pack(tasks)]))
 }
 
 function pageOf(elements: readonly Element[], members: readonly TaskRecord[]): Page {
