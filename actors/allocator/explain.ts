@@ -3,14 +3,14 @@
  * order as a run does. The only thing that runs record for this is who received which resources
  * last.
  */
-import {
-  EXPLANATIONS_MAX,
-  type Explain,
-  type Explanation,
-  type OfferReason,
-} from '../../protocol/allocator.ts'
+import type { Explain } from '../../protocol/allocator.ts'
 import { type Failure, fail } from '../../protocol/errors.ts'
 import type { Payload, Reply } from '../../protocol/message.ts'
+import {
+  EXPLANATIONS_MAX,
+  type Explanation,
+  type OfferReason,
+} from '../../protocol/offer-reasons.ts'
 import { ok, type Result } from '../../protocol/result.ts'
 import {
   formatQuantities,

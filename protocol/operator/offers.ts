@@ -3,8 +3,8 @@
  * operator.ts.
  */
 import Type, { type Static } from 'typebox'
-import { OfferReason } from '../allocator.ts'
 import { member } from '../family.ts'
+import { OfferReason } from '../offer-reasons.ts'
 import { list } from '../paging.ts'
 import { named } from '../schema.ts'
 import { FrameworkInfo } from '../v1/framework.ts'

@@ -1,5 +1,5 @@
 /** What preemption adds to the explanations of offers. */
-import type { Explanation } from '../../../protocol/allocator.ts'
+import type { Explanation } from '../../../protocol/offer-reasons.ts'
 import type { Agent, Client } from '../model.ts'
 import { waitingTasks } from './demand.ts'
 import type { Preemption, Room } from './state.ts'

@@ -2,8 +2,9 @@
  * EXPLAIN_OFFERS: the allocator's explanations, with additions that only the master knows: pending
  * offers, and why an agent is out of service.
  */
-import { Explain, type Explanation, type FrameworkOptions } from '../../../protocol/allocator.ts'
+import { Explain, type FrameworkOptions } from '../../../protocol/allocator.ts'
 import { fail } from '../../../protocol/errors.ts'
+import type { Explanation } from '../../../protocol/offer-reasons.ts'
 import type { OfferExplanation } from '../../../protocol/operator/index.ts'
 import { ok } from '../../../protocol/result.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/index.ts'

@@ -8,7 +8,7 @@ import {
   suppressOffers,
 } from '../../../actors/allocator/frameworks.ts'
 import { random } from '../../../actors/allocator/policies.ts'
-import { EXPLANATIONS_MAX, type Explanation } from '../../../protocol/allocator.ts'
+import { EXPLANATIONS_MAX, type Explanation } from '../../../protocol/offer-reasons.ts'
 import { type Books, books, documents } from '../../support/allocation.ts'
 import { assert, suite } from '../../support/suite.ts'
 
