@@ -105,13 +105,28 @@ function withRole(tasks: readonly TaskCandidate[], typed: string, scope: Scope =
   throw new CommandError(code, message, `Did you mean ${elsewhere.slice(0, 10).join(' or ')}?`)
 }
 
+/** Ids in the default role have no prefix, so a short name would match them although another role is chosen. */
+function withoutDefaultRole<C extends TaskCandidate>(
+  all: readonly C[],
+  typed: string,
+  chosen: string,
+) {
+  if (chosen === '*' || typed.includes('/')) return all
+  return all.filter((task) => {
+    const [instance] = namesOf(splitTaskId(task.id).task_id)
+    const isInDefault = instance !== undefined && roleInId(task) === undefined
+    return !isInDefault || task.role === chosen.split('/')[0] || typed.startsWith(`${instance}-`)
+  })
+}
+
 /** Asks for the login's teams only if the meaning depends on them. */
 async function narrowFor<C extends TaskCandidate>(
   client: ClusterClient,
   typed: string,
   all: readonly C[],
 ) {
-  if (client.role) return narrow(typed, all, { chosen: client.role })
+  const { role: chosen } = client
+  if (chosen) return narrow(typed, withoutDefaultRole(all, typed, chosen), { chosen })
   const lacksRole = !typed.includes('/') && !isKnown(all, typed) && all.some(roleInId)
   return narrow(typed, all, lacksRole ? await visibleTeams(client) : undefined)
 }

@@ -264,6 +264,10 @@ test("a member's short names are in --role, else in her default team, even if sh
   assert.is(await find('db-0', 'shop', ...all), 'shop~db-0-1a790bac')
   assert.is(await find('web', 'shop', ...all), 'Did you mean shop/dev/web?')
   assert.is(await find('db-0', 'lab', 'lab~db-0'), 'Did you mean lab/db-0?')
+  role = 'shop'
+  assert.is(await find('db', 'shop', 'db-0', 'dbadmin-0', ...all), 'shop~db-0-1a790bac')
+  assert.is(await find('db-0-1a79', 'shop', 'db-0', ...all), 'db-0-1a790bac')
+  assert.is.not(await find('db', 'shop', 'db-0'), 'db-0-1a790bac')
   role = 'shop/dev'
   assert.is(await find('db-0', 'shop', ...all), 'shop~dev~db-0-1a790bac')
   assert.is(await find('db-0', 'shop', 'shop~db-0'), 'Did you mean shop/db-0?')
