@@ -13,7 +13,7 @@ import type { Cluster, PartKind, Step } from './parts.ts'
 import { registry } from './registry.ts'
 import { reportOf } from './report.ts'
 import { lastRestore, scheduler } from './scheduler.ts'
-import { secretKeys } from './secret-keys.ts'
+import { secretKeys, whileKeysStay } from './secret-keys.ts'
 import { authority, type SavedState, stateReplicas, states, variablesOf } from './states.ts'
 
 export type { Backup }
@@ -125,7 +125,9 @@ export function saveBackup(
     const isSelected = selector(choices)
     const wants = (name: string) => found.push(name) > 0 && isSelected(name)
     const parts: Part[] = []
-    for (const kind of kinds) parts.push(...(await kind.save(cluster, { ...choices, wants })))
+    await whileKeysStay(cluster, async () => {
+      for (const kind of kinds) parts.push(...(await kind.save(cluster, { ...choices, wants })))
+    })
     checkNames({ only: choices.only ?? [] }, found)
     // Not an error, because its nodes may be down.
     for (const name of (choices.skip ?? []).filter((each) => !found.includes(each)))

@@ -23,6 +23,20 @@ function exchange({ nodes, ask }: Cluster, keys: SavedKeys['keys']) {
   )
 }
 
+/**
+ * Records that are read while a key is dropped may need that key.
+ * @throws CommandError CONFLICT if that has happened
+ */
+export async function whileKeysStay(cluster: Cluster, read: () => Promise<void>): Promise<void> {
+  const ids = async () => (await exchange(cluster, [])).flatMap(({ known }) => known)
+  const before = await ids()
+  await read()
+  const after = await ids()
+  if (before.every((id) => after.includes(id))) return
+  const problem = 'the key of the secrets was replaced during the backup'
+  throw new CommandError('CONFLICT', problem, 'Repeat "meseta backup save".')
+}
+
 export const secretKeys: PartKind<SavedKeys> = {
   kind,
   check: (content) =>
