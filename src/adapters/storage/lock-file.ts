@@ -1,10 +1,12 @@
 /** Lets commands take turns at changing a file. */
-import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { MesetaError } from '../../../protocol/errors.ts'
 
 /** How long to wait for other commands, ms. */
 const lockTimeoutMs = 10_000
 const lockPollMs = 20
+/** A lock that is still empty after this time was left by a crash or a power loss. */
+const emptyLockMs = 60_000
 
 /**
  * Returns a function that releases the lock. If the owner has died, the lock is removed. Commands
@@ -17,7 +19,7 @@ export function lock(path: string): () => void {
       writeFileSync(path, `${process.pid}\n`, { flag: 'wx', mode: 0o600 })
       return () => rmSync(path, { force: true })
     } catch (error) {
-      // A full disk leaves an empty lock, which would never count as dead.
+      // A full disk leaves an empty lock, which would hold up the next command.
       if ((error as NodeJS.ErrnoException).syscall === 'write') rmSync(path, { force: true })
       if (codeOf(error) !== 'EEXIST') throw error
     }
@@ -38,7 +40,9 @@ export function lock(path: string): () => void {
 
 function hasDeadOwner(path: string): boolean {
   const owner = ownerOf(path)
-  return owner !== undefined && !isAlive(owner)
+  if (owner !== undefined) return !isAlive(owner)
+  const stat = statSync(path, { throwIfNoEntry: false })
+  return stat?.size === 0 && Date.now() - stat.mtimeMs > emptyLockMs
 }
 
 /** Undefined while it is being written, or if it is gone. */
