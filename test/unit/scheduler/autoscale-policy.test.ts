@@ -6,6 +6,7 @@ import {
 import { measure } from '../../../actors/scheduler/services/scaling/autoscaler.ts'
 import type { Service } from '../../../actors/scheduler/services/service.ts'
 import { applyDocument } from '../../../actors/scheduler/services/updates/updates.ts'
+import { ServiceWorkload } from '../../../actors/scheduler/services/workload.ts'
 import { service as field } from '../../../src/workloads/spec.ts'
 import { assert, suite } from '../../support/suite.ts'
 
@@ -68,6 +69,24 @@ test('usage is relative to what a task requested, whether a service or a job run
   const usages = new Map()
   measure({ tasks }, container, new Map([['report-1', { used: 5, at: 10 }]]), new Map(), usages)
   assert.equal([...usages], [['report-1', { cpu: 50, mem: 50 }]])
+})
+
+test('an instance is measured only for the time after it has become available', () => {
+  const task = { task_id: 'web-0', was_available: false }
+  const workload = Object.create(ServiceWorkload.prototype)
+  workload.templateOf = () => ({ cpus: 1, mem: 100 })
+  const tasks = new Map([['web-0', { workload, task }]])
+  const readings = new Map()
+  const cpuAt = (timestamp: number, cpus_user_time_secs: number) => {
+    const usages = new Map()
+    const resource_statistics = { timestamp, cpus_user_time_secs }
+    const container = { executor_id: { value: 'web-0' }, resource_statistics }
+    measure({ tasks }, container, new Map(readings), readings, usages)
+    return usages.get('web-0')?.cpu
+  }
+  assert.equal([cpuAt(10, 20), cpuAt(20, 40)], [undefined, undefined])
+  task.was_available = true
+  assert.equal([cpuAt(30, 50), cpuAt(40, 51)], [undefined, 10])
 })
 
 test.run()

@@ -114,6 +114,8 @@ export function measure(
   const id = executor_id?.value ?? ''
   const known = state.tasks.get(id)
   if (known === undefined || statistics === undefined) return
+  // Starting often takes much CPU. If that counted as load, each new instance would call for more.
+  if (known.workload instanceof ServiceWorkload && !known.task.was_available) return
   const { cpus, mem } = lastingAmounts(known.workload.templateOf(known.task))
   const { timestamp: at, cpus_user_time_secs: user, cpus_system_time_secs: system = 0 } = statistics
   const last = before.get(id)
