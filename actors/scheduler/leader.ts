@@ -309,6 +309,7 @@ function subscribe(
 function callbacks(state: () => SchedulerState): SchedulerCallbacks {
   return {
     subscribed({ masterInfo, preempts }) {
+      state().subscribedMs = state().cx.now()
       state().isMasterPreempting = preempts
       state().logins.isMasterReady = !/^0\.[0-3]\./.test(masterInfo?.version ?? '0.0.0')
       state().region = masterInfo?.domain?.fault_domain?.region.name
@@ -321,6 +322,9 @@ function callbacks(state: () => SchedulerState): SchedulerCallbacks {
       state().isRevived.clear()
       state().roles.subscribeToNext()
       scheduleEvaluation(state())
+    },
+    disconnected() {
+      state().subscribedMs = undefined
     },
     offers(offers) {
       for (const offer of offers) {

@@ -87,6 +87,8 @@ export interface SchedulerState {
   readonly tasks: Map<string, { readonly workload: Workload; readonly task: TaskRecord }>
   /** Not stored, because a new leader gets the status of each task again. */
   readonly containers: WeakMap<TaskRecord, ContainerId>
+  /** Since when it has had a master. */
+  subscribedMs?: number | undefined
   /** The region of the master, if it has one. */
   region?: string | undefined
   /** Whether the master ends tasks for roles that wait. */

@@ -19,7 +19,7 @@ import type { SchedulerState } from '../state.ts'
 import { FirstHosts, storageNeeds, tieOf } from './colocated-host.ts'
 import { Constraints, SpreadCounts } from './constraints.ts'
 import { type Placement, type PlacementRequest, type RemainingOffer, shapeOf } from './fit.ts'
-import type { PendingTask, TaskGroup } from './groups.ts'
+import { type PendingTask, siblingsOf, type TaskGroup } from './groups.ts'
 import { Headrooms, headroomOf } from './headroom.ts'
 import { barrierFor, considerHold, isHoldUnfair, notePassing, outranks } from './hold.ts'
 import { levelsOf, Shares, topRoleOf } from './order.ts'
@@ -199,7 +199,11 @@ export class Assignment {
         return { launches, mayGoOn: false }
       }
       const search = this.#searchFor(turn, usable, request)
-      const best = search.offers.best(isOpen)
+      const avoided = request.binding?.used ? [] : (group.agentsToAvoid?.(pendingTask) ?? [])
+      const isOther = (each: RemainingOffer) =>
+        isOpen(each) && !avoided.includes(each.offer.agent_id.value)
+      const other = avoided.length > 0 ? new OfferSearch(usable, request).best(isOther) : undefined
+      const best = other ?? search.offers.best(isOpen)
       if (best === undefined) {
         const left = this.#isContended
           ? usable.offers.filter((each) => each.placementFailure(request) === undefined)
@@ -355,10 +359,10 @@ export class Assignment {
   }
 
   #turnOf(waiter: Waiter): Turn {
-    const { place, members } = waiter.group
+    const { group } = waiter
     const turn = this.#turns.get(waiter) ?? {
-      constraints: new Constraints(place, this.#state.region),
-      counts: SpreadCounts.ofTasks(members),
+      constraints: new Constraints(group.place, this.#state.region),
+      counts: SpreadCounts.ofTasks(siblingsOf(group)),
       placed: 0,
     }
     this.#turns.set(waiter, turn)

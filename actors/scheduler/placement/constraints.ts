@@ -57,12 +57,13 @@ export class Constraints {
   readonly #region: string | undefined
 
   /** @param region of the master; tasks leave it only if the rules name regions */
-  constructor({ spread, on, not_on, max_per }: Place, region?: string) {
+  constructor(place: Place, region?: string) {
+    const { spread, on, not_on, max_per } = place
     this.spread = spread
     this.#on = patterns(on)
     this.#notOn = patterns(not_on)
     this.#maxPer = Object.entries(max_per)
-    this.attributes = [...new Set([spread, ...Object.keys(max_per)])]
+    this.attributes = countedAttributes(place)
     const named = [spread, ...[on, not_on, max_per].flatMap((rule) => Object.keys(rule))]
     const isAnywhere = named.includes('region') || Object.hasOwn(on, 'zone')
     this.#region = isAnywhere ? undefined : region
@@ -86,6 +87,10 @@ export class Constraints {
         return `already has ${most} of them, limited by ${name}`
     return undefined
   }
+}
+
+export function countedAttributes({ spread, max_per }: Place): string[] {
+  return [...new Set([spread, ...Object.keys(max_per)])]
 }
 
 function patterns(sources: Readonly<Record<string, string>>) {

@@ -12,7 +12,7 @@ import { storageOf } from '../services/storage/named.ts'
 import type { SchedulerState } from '../state.ts'
 import { tieOf } from './colocated-host.ts'
 import { SpreadCounts } from './constraints.ts'
-import type { TaskGroup } from './groups.ts'
+import { siblingsOf, type TaskGroup } from './groups.ts'
 import { NEEDS_MAX, needOf } from './needs.ts'
 import { topRoleOf } from './order.ts'
 import type { Waiter } from './waiting.ts'
@@ -98,7 +98,9 @@ function canDescribePlace({ place: { on, not_on, max_per }, together }: TaskGrou
 }
 
 /** Patterns by attribute: those of `not_on`, and the values that have reached `max_per`. */
-function excludedFor({ place: { not_on, max_per }, members }: TaskGroup): Record<string, string[]> {
+function excludedFor(group: TaskGroup): Record<string, string[]> {
+  const { not_on, max_per } = group.place
+  const members = siblingsOf(group)
   const excluded = new Map(Object.entries(not_on).map(([name, pattern]) => [name, [pattern]]))
   for (const [name, most] of Object.entries(max_per)) {
     const counts = SpreadCounts.ofTasks(members)

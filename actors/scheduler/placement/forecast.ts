@@ -16,7 +16,7 @@ import type { TaskRecord } from '../task-records.ts'
 import { AMOUNT_NAMES, addAmounts, amountsIn, noAmounts } from './amounts.ts'
 import { Constraints, SpreadCounts } from './constraints.ts'
 import { type PlacementRequest, RemainingOffer } from './fit.ts'
-import type { TaskGroup } from './groups.ts'
+import { siblingsOf, type TaskGroup } from './groups.ts'
 import { placeAll } from './search.ts'
 import type { Survey } from './survey.ts'
 import type { Forecast } from './waiting.ts'
@@ -42,7 +42,7 @@ export function forecast(group: TaskGroup, outlook: Outlook): Forecast | undefin
   const { survey, occupants, role, region } = outlook
   const constraints = new Constraints(group.place, region)
   const requests = (): PlacementRequest[] => {
-    const counts = new SpreadCounts(group.members)
+    const counts = new SpreadCounts(siblingsOf(group))
     return group.pending.slice(0, group.together ? undefined : 1).map(({ version, agentId }) => {
       const template = group.template(version)
       const features = featuresOf(template)

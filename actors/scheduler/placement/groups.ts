@@ -25,6 +25,8 @@ export interface TaskGroup {
   readonly drainsLast?: boolean
   /** A gang: all wanted tasks are launched at once, or none. */
   readonly together: boolean
+  /** A task on an unreachable agent is replaced on another. */
+  readonly replacesUnreachable?: boolean
   /** Its place among the waiting work of its role, as a time. Default: when it began to wait. */
   readonly submittedMs?: number
   /** Its tasks end at most this long after their launch, s. They may then pass a waiting gang. */
@@ -36,10 +38,17 @@ export interface TaskGroup {
   /** Says that it has lost tasks to another role, if it has. */
   readonly preempted?: string | undefined
   template(version: number): Template
+  /** Ids of the agents that get this task only if no other fits. */
+  agentsToAvoid?(pendingTask: PendingTask): readonly string[]
   /** Whether its image must not come from the agent's store. */
   isFresh?(version: number): boolean
   /** Environment variables that tell a task who it is. */
   variables(pendingTask: PendingTask): Readonly<Record<string, string>>
+}
+
+/** The tasks that count for `place`. One that is to be replaced must not keep its successor out. */
+export function siblingsOf({ members, replacesUnreachable }: TaskGroup): readonly TaskRecord[] {
+  return replacesUnreachable ? members.filter(({ state }) => state !== 'unreachable') : members
 }
 
 export interface PendingTask {

@@ -20,7 +20,7 @@ import { RemainingOffer } from './fit.ts'
 import type { TaskGroup } from './groups.ts'
 import { FORECAST_MS, reviewHold, wantsHold } from './hold.ts'
 import type { Launch } from './placed.ts'
-import { patienceOf } from './spread.ts'
+import { lacksPlaces, patienceOf, refreshPlaces } from './spread.ts'
 import { FRESH_MS, OUTDATED_MS } from './survey.ts'
 import { joinLaunches, launchOf } from './task-group.ts'
 import type { Waiter } from './waiting.ts'
@@ -49,10 +49,13 @@ export function launchAll(
         offers.size < Math.max(AMPLE_OFFERS, each.group.pending.length) &&
         (patienceOf(each, cx.monotonic()) > 0 || lacksHost(state, each)),
     )
-  if (needsSurvey || spreads) {
+  const uncounted = offers.size > 0 ? waiters.filter(lacksPlaces) : []
+  if (needsSurvey || spreads || uncounted.length > 0) {
     surveyor.keepFresh()
     // Meanwhile small tasks would pass a gang. The answer causes an evaluation.
     if (!surveyor.isFresh(spreads ? FRESH_MS : OUTDATED_MS)) return Number.POSITIVE_INFINITY
+    if (surveyor.last !== undefined)
+      for (const each of uncounted) refreshPlaces(each, surveyor.last)
   }
   for (const [agent, { untilMs }] of preemptedAgents)
     if (untilMs <= cx.monotonic()) preemptedAgents.delete(agent)

@@ -3,11 +3,14 @@
  * a launch is being written. Instances do not move, so a service does not put one beside its
  * siblings while a better agent has room. It waits a few seconds for the offer of that agent.
  */
+import { attributeOf } from '../../../src/workloads/fit/attributes.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
 import type { SchedulerState } from '../state.ts'
+import { countedAttributes } from './constraints.ts'
 import type { PlacementRequest, RemainingOffer } from './fit.ts'
 import { unusedAgents } from './forecast.ts'
 import { OfferPool, SpreadWalk, siblingsOn } from './search.ts'
+import type { Survey } from './survey.ts'
 import type { Waiter } from './waiting.ts'
 
 /** A few intervals of the allocator, and less than an update waits for room (`ROOM_MS`). */
@@ -28,6 +31,23 @@ export function patienceOf({ group, isService, wait }: Waiter, nowMs: number): n
   )
   const patienceMs = getsStorage ? STORAGE_PATIENCE_MS : PATIENCE_MS
   return Math.max(0, (wait.offeredMs ?? nowMs) + patienceMs - nowMs)
+}
+
+/** Whether `place` names attributes that it did not name when some of the instances were launched. */
+export function lacksPlaces({ group, isService }: Waiter): boolean {
+  if (!isService) return false
+  const names = countedAttributes(group.place)
+  return group.members.some(({ places }) => names.some((name) => !Object.hasOwn(places, name)))
+}
+
+export function refreshPlaces({ group }: Waiter, { agents }: Survey): void {
+  const names = countedAttributes(group.place)
+  const infos = new Map(agents.map(({ agent_info }) => [agent_info.id?.value, agent_info]))
+  for (const task of group.members) {
+    const info = infos.get(task.agent_id)
+    if (info !== undefined)
+      task.places = Object.fromEntries(names.map((name) => [name, attributeOf(info, name) ?? '']))
+  }
 }
 
 /** Looks beyond the offers of one assignment. */

@@ -22,6 +22,7 @@ export function serviceContext(state: SchedulerState): ServiceContext {
   return {
     awaitedBy: (service) => awaitedBy(service, find, state.cx.now()),
     fitsNowhere: (name) => state.feasibility.reasons.has(name),
+    subscribedMs: () => state.subscribedMs,
     followHosts: ({ document, record }) => followHosts(state, document, record),
     followDemand: (workload) => followDemand(state, workload),
     retirePreempted: (workload) => retirePreempted(state, workload),

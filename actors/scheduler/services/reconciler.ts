@@ -186,9 +186,15 @@ function decideReplicated(service: Service, conditions: Conditions): Decision {
   }
   const completedCanaries = completedIn(service, target)
   for (const index of canaries.filter((each) => !completedCanaries.has(each))) {
-    const there = service.members.some((task) => isCanary(task) && task.index === index)
+    const all = service.members.filter((task) => isCanary(task) && task.index === index)
+    const staying = all.filter(
+      (task) => task.state !== 'unreachable' && !leaving.has(task.agent_id),
+    )
+    const keeper = staying.find((task) => !isEnding(task) && available(task))
+    if (keeper !== undefined)
+      kills.push(...all.filter((task) => task !== keeper && !isEnding(task)))
     // Without spare capacity, canaries of an earlier update have to end first.
-    if (!there && capacity >= 0) launch(index, target)
+    if (staying.length === 0 && capacity >= 0) launch(index, target)
   }
   return { pending, replacing, kills, nextEvaluationMs }
 

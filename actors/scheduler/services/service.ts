@@ -42,7 +42,7 @@ export interface Update {
   readonly started_ms: number
   /** False while only canaries have the new version. */
   promoted: boolean
-  /** When `available` last grew. */
+  /** When `available` last grew, or the update last waited for something else. */
   progress_ms: number
   available: number
   /** It reverts to `from`, and has no deadline. */

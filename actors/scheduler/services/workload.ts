@@ -47,6 +47,8 @@ export interface ServiceContext {
   awaitedBy(service: Service): Awaited[]
   /** Whether no agent could run a new instance, even if it were idle. */
   fitsNowhere(name: string): boolean
+  /** Since when the scheduler has had a master. Undefined: it has none. */
+  subscribedMs(): number | undefined
   /** Brings the hosts of a global service up to date. Returns whether they changed. */
   followHosts(workload: ServiceWorkload): boolean
   /** Begins to scale it by demand, if its document says so. */
@@ -93,6 +95,8 @@ export class ServiceWorkload implements Workload {
   settle(nowMs: number): boolean {
     const service = this.document
     const before = service.document
+    // Without a master, no instance can start.
+    restartDeadline(service, this.#context.subscribedMs() ?? nowMs)
     const hasChanged =
       this.#context.followHosts(this) ||
       settlePreempted(service, nowMs) ||
@@ -168,6 +172,7 @@ export class ServiceWorkload implements Workload {
   ended(task: TaskRecord, status: TaskStatus, nowMs: number): void {
     const { members, failures, homes = {} } = this.document
     members.splice(members.indexOf(task), 1)
+    if (task.ending && task.version !== this.document.target) restartDeadline(this.document, nowMs)
     const binding = homes[task.index]
     // Unless the task never arrived, it may have written data.
     if (binding !== undefined && !['TASK_DROPPED', 'TASK_ERROR'].includes(status.state))
@@ -249,6 +254,8 @@ export class ServiceWorkload implements Workload {
       killGrace: document.kill_grace,
       ...drainingOf(this.document),
       together: false,
+      replacesUnreachable: !isGlobal(this.document) && !hasStorage(this.document),
+      agentsToAvoid: ({ index }) => agentsToAvoid(this.document, index),
       preempted: explainPreempted(this.document),
       template: (number) => version(number).template,
       isFresh: (number) => version(number).fresh === true,
@@ -260,6 +267,18 @@ export class ServiceWorkload implements Workload {
       }),
     }
   }
+}
+
+function restartDeadline({ update }: Service, fromMs: number): void {
+  if (update !== undefined) update.progress_ms = Math.max(update.progress_ms, fromMs)
+}
+
+/** A broken host has the fewest instances, so spreading alone would choose it for every attempt. */
+function agentsToAvoid({ failures, failed_tasks = [] }: Service, index: number): string[] {
+  const count = failures[index]?.count ?? 0
+  if (count < 2) return []
+  const own = failed_tasks.filter((task) => task.index === index)
+  return own.slice(-count).map(({ agent_id }) => agent_id)
 }
 
 /** What a draining agent waits for before it ends an instance. */

@@ -15,6 +15,7 @@ const stored = readFileSync(
 const context = {
   awaitedBy: () => [],
   fitsNowhere: () => false,
+  subscribedMs: () => 0,
   followHosts: () => false,
   heldIndexes: () => [],
   watchData() {},

@@ -204,8 +204,14 @@ export function advanceUpdate(service: Service, nowMs: number): boolean {
     return true
   }
   if (update.paused !== undefined) return false
+  // A lost host may never return. If it does, its instance ends like any that has been replaced.
+  const old = service.members.filter(
+    (task) => task.version !== target && task.state !== 'unreachable',
+  )
+  // The time that they take to stop says nothing about the new version.
+  if (old.some(({ ending }) => ending)) update.progress_ms = nowMs
   // A global service replaces in place, and keeps old instances only on hosts that it cannot use.
-  const isAlone = isGlobal(service) || service.members.every(({ version }) => version === target)
+  const isAlone = isGlobal(service) || old.length === 0
   if (update.promoted && isComplete && isAlone) {
     markWorked(service, nowMs)
     delete service.update
