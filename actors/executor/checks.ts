@@ -15,6 +15,8 @@ import { argvOf, commandVariables } from './environment.ts'
 import { applyCheckResult, type Health, isInGrace } from './health.ts'
 
 const defaults = { delay_seconds: 15, interval_seconds: 10, timeout_seconds: 20 }
+/** A task that ends makes its check fail, and that result can arrive before its exit status. */
+const EXIT_MS = 1000
 
 /** The last results, which every status of the task contains. */
 export interface CheckResults {
@@ -54,13 +56,19 @@ export function startChecks(checked: CheckedTask, cx: Context): void {
     const health: Health = { sinceMs: cx.monotonic(), healthy: undefined, failures: 0 }
     results.health = health
     const file = new CheckFailureFile(checked.run.sandbox, task.task_id.value, cx)
-    repeat('health', checked, health_check, cx, (attempt) => {
+    let isUnhealthy = false
+    const isOver = () => isUnhealthy || checked.isOver()
+    repeat('health', { ...checked, isOver }, health_check, cx, (attempt) => {
       const succeeded = isHealthy(attempt.found, health_check)
       const verdict = applyCheckResult(health, succeeded, cx.monotonic(), health_check)
       if (succeeded) file.passed()
       else file.failed(failureOf(attempt, health_check), verdict.kill)
       if (verdict.tell) checked.tell('health')
-      if (verdict.kill) checked.unhealthy()
+      isUnhealthy = verdict.kill
+      if (isUnhealthy)
+        cx.after('unhealthy', EXIT_MS, () => {
+          if (!checked.isOver()) checked.unhealthy()
+        })
       const isStarting = isInGrace(health, cx.monotonic(), health_check)
       return isStarting ? health_check.start_interval_seconds : undefined
     })

@@ -59,6 +59,20 @@ test('a member that finishes leaves the others running; the executor ends with t
   await lab.world.stop()
 })
 
+test('a health check that fails just as its task ends does not count as the cause', async () => {
+  const health_check = {
+    ...{ type: 'COMMAND', command: { value: 'false' }, delay_seconds: 1.9 },
+    ...{ interval_seconds: 0.01, grace_period_seconds: 0, consecutive_failures: 1 },
+  }
+  const lab = await start(
+    commandTask('a', 'sleep 2', { health_check }),
+    forever('b', { health_check }),
+  )
+  await lab.world.advance(10_000)
+  assert.equal(states(lab, 'a', 'b'), ['TASK_FINISHED', 'TASK_KILLED'])
+  await lab.world.stop()
+})
+
 test('groups survive a restart of the agent', async () => {
   const lab = await start(forever('a'), forever('b'))
   await lab.restart()
