@@ -1,5 +1,12 @@
 /** Only layers that match their digests enter an agent's store. The real program unpacks them. */
-import { existsSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
+import {
+  existsSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { systemDisk } from '../../src/adapters/storage/disk.ts'
@@ -47,6 +54,24 @@ for (const [format, write] of Object.entries(formats)) {
     assert.equal((await unpack(write(files), store)).map(wordIn), ['true'])
   })
 
+  test(`${format}: the digest of a stored layer gives no access to it`, slow, async () => {
+    const store = temporaryDirectory('store')
+    const { files } = image([good])
+    await unpack(write(files), store)
+    const { [blobName(good)]: _, ...without } = files
+    assert.match(String(await unpack(write(without), store)), 'lacks the file')
+    const hollow = write(image([forged], [good]).files)
+    assert.match(String(await unpack(hollow, store)), 'layer 1 should have the digest')
+  })
+
+  test(`${format}: an unchanged image is not checked again`, slow, async () => {
+    const store = temporaryDirectory('store')
+    const path = write(image([good]).files)
+    const layers = await unpack(path, store)
+    folderWith({ 'staging/new/layer.tar/blocks-the-copy': '' }, store)
+    assert.equal(await unpack(path, store), layers)
+  })
+
   test(`${format}: a missing layer is named`, slow, async () => {
     const { [blobName(good)]: _, ...files } = image([good]).files
     const reason = await unpack(write(files), temporaryDirectory('store'))
@@ -59,6 +84,16 @@ for (const [format, write] of Object.entries(formats)) {
     assert.match(await unpack(path, temporaryDirectory('store')), 'the configuration should have')
   })
 }
+
+test('a file with the path, size and time of a stored image does not get it', slow, async () => {
+  const store = temporaryDirectory('store')
+  const path = archiveOf(folderWith(image([good]).files))
+  utimesSync(path, 1, 1)
+  await unpack(path, store)
+  writeFileSync(path, readFileSync(path).fill(0))
+  utimesSync(path, 1, 1)
+  assert.match(String(await unpack(path, store)), 'is not an archive')
+})
 
 test('a changed manifest is refused', slow, async () => {
   const { files, manifest } = image([good])

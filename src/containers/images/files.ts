@@ -17,6 +17,14 @@ export interface ImageFiles {
   readonly read: (name: string) => Promise<Buffer | undefined>
   /** Copies to a new file. Returns false if there is no such file. */
   readonly copy: (name: string, to: string) => Promise<boolean>
+  /** The `stampOfFile` of the file, or of its archive. Empty if there is no such file. */
+  readonly stamp: (name: string) => Promise<string>
+}
+
+/** Changes with the content. Unlike a path or a time of modification, no user can give it to another file. */
+export async function stampOfFile(file: FileHandle): Promise<string> {
+  const { dev, ino, size, ctimeNs } = await file.stat({ bigint: true })
+  return `${dev} ${ino} ${size} ${ctimeNs}`
 }
 
 /** @param scratch the path for the content of a compressed archive, which the caller removes */
@@ -29,9 +37,10 @@ export async function imageFiles(
   if (found === undefined) throw new ImageError(`image ${path} does not exist on this host`)
   if (found.isDirectory()) return folderFiles(path, opener)
   const file = await opener(path)
-  if (!(await decompress(file, scratch, path))) return archiveFiles(path, file)
+  const stamp = await stampOfFile(file)
+  if (!(await decompress(file, scratch, path))) return archiveFiles(path, file, stamp)
   await file.close()
-  return archiveFiles(path, await open(scratch))
+  return archiveFiles(path, await open(scratch), stamp)
 }
 
 export function folderFiles(path: string, opener: Opener): ImageFiles {
@@ -51,6 +60,10 @@ export function folderFiles(path: string, opener: Opener): ImageFiles {
       if (file) await writeFile(to, file.createReadStream(), { mode: 0o600 })
       return Boolean(file)
     },
+    async stamp(name) {
+      const file = await find(name)
+      return file ? stampOfFile(file).finally(() => file.close()) : ''
+    },
   }
 }
 
@@ -63,7 +76,7 @@ const standardInput = '/proc/self/fd/0'
 /** They stay open until the program ends. Garbage collection would close them, with a warning. */
 const archives: FileHandle[] = []
 
-async function archiveFiles(path: string, file: FileHandle): Promise<ImageFiles> {
+async function archiveFiles(path: string, file: FileHandle, stamp: string): Promise<ImageFiles> {
   archives.push(file)
   const input = { stdin: file.fd }
   const list = ['-tvf', standardInput, '--numeric-owner', '--quoting-style=c']
@@ -97,5 +110,6 @@ async function archiveFiles(path: string, file: FileHandle): Promise<ImageFiles>
       if (args) await runInto(to, 'tar', args, input)
       return Boolean(args)
     },
+    stamp: async (name) => (extracting(name) ? stamp : ''),
   }
 }

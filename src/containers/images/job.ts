@@ -30,6 +30,8 @@ export interface UnpackJob {
 export interface UnpackedImage {
   /** Directories, lowest layer first. */
   readonly layers: readonly string[]
+  /** For each layer, the stamp of the file that was found to contain it. */
+  readonly sources?: readonly string[]
   readonly entrypoint: readonly string[]
   readonly command: readonly string[]
   /** `NAME=VALUE` */

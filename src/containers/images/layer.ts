@@ -15,23 +15,32 @@ const attributes = ['--xattrs', '--xattrs-include=security.capability', '--xattr
  * @returns the paths of the archive's entries
  */
 export async function unpackLayer(layer: Layer, folder: string): Promise<Set<string>> {
-  const { name, digest, diffId } = layer
   const archive = `${folder}.tar`
   try {
-    await layer.copyTo(archive)
-    if (digest !== undefined && digest !== diffId)
-      await check(createReadStream(archive), digest, name)
-    const found = await digestOf(createReadStream(archive), diffId)
-    if (found !== diffId) {
-      if (!(await replaceByContent(archive, name))) throw mismatch(name, diffId, found)
-      await check(createReadStream(archive), diffId, `the content of ${name}`)
-    }
+    await copyChecked(layer, archive)
     if ((await stat(archive)).size === 0) return new Set()
     const options = ['--numeric-owner', '--quoting-style=literal', ...attributes]
     const names = (await run('tar', ['-xvf', archive, '-C', folder, ...options])).split('\n')
     return new Set(names.map((each) => posix.resolve(folder, `./${each}`)))
   } finally {
     await rm(archive, { force: true })
+  }
+}
+
+/** Fails unless the image really contains the layer. */
+export function checkLayer(layer: Layer, scratch: string): Promise<void> {
+  return copyChecked(layer, scratch).finally(() => rm(scratch, { force: true }))
+}
+
+async function copyChecked(layer: Layer, archive: string): Promise<void> {
+  const { name, digest, diffId } = layer
+  await layer.copyTo(archive)
+  if (digest !== undefined && digest !== diffId)
+    await check(createReadStream(archive), digest, name)
+  const found = await digestOf(createReadStream(archive), diffId)
+  if (found !== diffId) {
+    if (!(await replaceByContent(archive, name))) throw mismatch(name, diffId, found)
+    await check(createReadStream(archive), diffId, `the content of ${name}`)
   }
 }
 

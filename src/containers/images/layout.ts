@@ -34,6 +34,8 @@ export interface Layer {
   readonly diffId: string
   /** Copies its archive to a new file. */
   readonly copyTo: (path: string) => Promise<void>
+  /** Identifies the file that it comes from. */
+  readonly stamp: () => Promise<string>
 }
 
 export async function readLayout(files: ImageFiles): Promise<Layout> {
@@ -156,6 +158,11 @@ function layoutOf(files: ImageFiles, config: ImageConfig, stored: readonly Part[
       name: `layer ${index + 1}`,
       digest,
       diffId: diffIds[index]!,
+      async stamp() {
+        const stamp = await files.stamp(name)
+        if (stamp === '') throw missing(files, name)
+        return stamp
+      },
       async copyTo(to) {
         if (!(await files.copy(name, to))) throw missing(files, name)
       },

@@ -9,7 +9,7 @@ import { systemDisk } from '../../adapters/storage/disk.ts'
 import { findCachedImage } from './cache.ts'
 import { digestOf, ImageError } from './digests.ts'
 import { staging } from './eviction.ts'
-import { imageFiles, type Opener } from './files.ts'
+import { imageFiles, type Opener, stampOfFile } from './files.ts'
 import type { UnpackedImage, UnpackJob } from './job.ts'
 import { type Layout, readLayout } from './layout.ts'
 import { readImageText } from './merged.ts'
@@ -50,9 +50,10 @@ const answerMs = 15_000
 async function fromHost(): Promise<UnpackedImage> {
   // Whoever may read an archive may read all of it, so the layers from the store will do.
   if (!job.fresh && (await stat(path).catch(() => undefined))?.isFile()) {
-    await (await opener(path)).close()
+    const file = await opener(path)
+    const stamp = await stampOfFile(file).finally(() => file.close())
     const found = await findCachedImage(job, systemDisk)
-    if (found !== undefined) return found
+    if (found?.sources?.length && found.sources.every((each) => each === stamp)) return found
   }
   return imageOf(await readLayout(await imageFiles(path, opener, scratch)))
 }
@@ -78,9 +79,10 @@ async function fromRegistry(): Promise<UnpackedImage> {
 
 async function imageOf(layout: Layout): Promise<UnpackedImage> {
   const { Entrypoint, Cmd, Env, WorkingDir, User, StopSignal } = layout.config.config ?? {}
-  const layers = await unpackLayers(job, layout)
+  const unpacked = await unpackLayers(job, layout)
+  const { layers } = unpacked
   return {
-    layers,
+    ...unpacked,
     entrypoint: Entrypoint ?? [],
     command: Cmd ?? [],
     env: Env ?? [],

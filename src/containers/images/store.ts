@@ -7,24 +7,37 @@ import { existsSync } from 'node:fs'
 import { chmod, mkdtemp, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { systemDisk } from '../../adapters/storage/disk.ts'
+import { readCachedImage } from './cache.ts'
 import { removeDevices } from './devices.ts'
 import { evictLayers, lastUse, measure, recordUse, staging, verifiedPrefix } from './eviction.ts'
-import type { UnpackJob } from './job.ts'
-import { unpackLayer } from './layer.ts'
+import type { UnpackedImage, UnpackJob } from './job.ts'
+import { checkLayer, unpackLayer } from './layer.ts'
 import type { Layer, Layout } from './layout.ts'
 import { translate } from './whiteouts.ts'
 
-/** Directories of the layers, lowest first. */
+/**
+ * A digest is no secret, so an image gets a stored layer only if it contains that layer too. Files that
+ * have passed this check are not read again.
+ */
 export async function unpackLayers(
-  { store, container, bytesMax }: Pick<UnpackJob, 'store' | 'container' | 'bytesMax'>,
+  {
+    store,
+    container,
+    bytesMax,
+    known,
+  }: Pick<UnpackJob, 'known' | 'store' | 'container' | 'bytesMax'>,
   { layers }: Layout,
-): Promise<string[]> {
+): Promise<Pick<UnpackedImage, 'layers' | 'sources'>> {
   const ids = idsOf(layers)
   await recordUse(store, container, ids)
+  const checked = await readCachedImage(known, systemDisk)
+  const sources: string[] = []
   let isNew = false
   const folders: string[] = []
   for (const [index, layer] of layers.entries()) {
     const folder = join(store, ids[index]!)
+    const source = await layer.stamp()
+    let isChecked = checked?.layers[index] === folder && checked.sources?.[index] === source
     if (!existsSync(folder)) {
       const temporary = await mkdtemp(join(staging(store, container), 'layer-'))
       try {
@@ -34,18 +47,21 @@ export async function unpackLayers(
         await rename(temporary, folder)
         await measure(folder)
         isNew = true
+        isChecked = true
       } catch (error) {
         await rm(temporary, { recursive: true, force: true })
         // Another program was faster.
         if (!existsSync(folder)) throw error
       }
     }
+    if (!isChecked) await checkLayer(layer, join(staging(store, container), 'layer.tar'))
     // The least recently used layers are removed first.
     await writeFile(`${folder}${lastUse}`, '')
     folders.push(folder)
+    sources.push(source)
   }
   if (isNew) await evictLayers(store, bytesMax, systemDisk)
-  return folders
+  return { layers: folders, sources }
 }
 
 /**
