@@ -21,6 +21,9 @@ import { type ContainerPaths, setupPath, volumeLocation } from './paths.ts'
 /** Only for the agent's user. */
 export const closedMode = 0o700
 
+/** For a directory that all tasks pass, and whose entries name the work of others. */
+export const unlistedMode = 0o711
+
 /** Who must pass a directory: a group, or everybody, because root may become any user. */
 export type Passer = number | 'everybody'
 

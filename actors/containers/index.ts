@@ -10,6 +10,7 @@ export {
   reopenVolume,
   setPassers,
   sharesGroup,
+  unlistedMode,
   volumesBelowRoles,
 } from './access.ts'
 export type { ContainerConfig, TeamSettings } from './config.ts'

@@ -210,6 +210,10 @@ async function setTeam(name: string, settings: Partial<Team> = {}): Promise<void
   await cluster().client.master(AddTeam, { add_team: { name, settings } })
 }
 
+/** The directories with ids of frameworks or tasks that other users can list. */
+const listable = () =>
+  filesIn('-regex', '.*/slaves/[^/]*/frameworks\\(/[^/]*/executors\\)?', '-perm', '/044')
+
 const stranger = 4242
 const asNobody = 'setpriv --reuid=65534 --regid=65534 --clear-groups'
 const inImage = (name: string) =>
@@ -234,17 +238,25 @@ asRoot('an upgrade closes all that exists, and running tasks keep their access',
   await said('echo private-ended')
   await until(() => running.every((id) => outputOf(id).endsWith('ready')), { what: 'the tasks' })
   assert.ok(readableBy(stranger).includes('private-userdata'))
+  assert.ok(listable().length > 0)
 
   for (const name of ['master', 'agent-1', 'agent-2'])
     await cluster().replace(name, mesetaCommand())
   await cluster().agentsActive(2)
   await connect()
   await until(() => readableBy(stranger).length === 0, { what: 'closed files' })
+  await until(() => listable().length === 0, { what: 'hidden ids' })
   writeFileSync(go, '')
   for (const id of running)
     assert.is((await ended(id)).state, 'TASK_FINISHED', outputOf(id, 'stderr'))
   const role = join(cluster().directory, 'agent-1/volumes/roles/ops')
   await until(() => (statSync(role).mode & 0o777) === 0o700, { what: 'the closed volumes' })
+})
+
+asRoot('a task cannot list the tasks and frameworks of its host', slow, async () => {
+  const command = 'ls ../../.. ../../../../.. 2>&1 | grep -c denied'
+  assert.is(await said(command, { user: 'daemon', on: 'agent-2' }), '2')
+  assert.equal(listable(), [])
 })
 
 asRoot('a task of root can become another user, and nobody else gets its files', slow, async () => {

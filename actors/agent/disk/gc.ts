@@ -6,7 +6,7 @@
  */
 import { basename, dirname } from 'node:path'
 import { type Context, type Disk, recordSuffixes } from '../../../src/runtime/index.ts'
-import { closedMode } from '../../containers/index.ts'
+import { closedMode, unlistedMode } from '../../containers/index.ts'
 import { type AgentState, agentId, type Executor } from '../state.ts'
 import { removeDownloads } from './downloads.ts'
 import { agentPath, executorPath, frameworkPath, idsOf, runPaths } from './paths.ts'
@@ -58,21 +58,25 @@ async function leftovers(
   own: string | undefined,
 ): Promise<Leftover[]> {
   const found: Leftover[] = []
-  const add = async (path: string) => {
+  const add = async (path: string, openBits = 0o004) => {
     const stat = await disk.stat(path)
     if (stat === undefined) return
     // An executor's directory is as old as its start. Its end leaves a record among its runs.
     const runs = stat.kind === 'directory' ? await disk.stat(`${path}/runs`) : undefined
     found.push({ path, mtimeMs: Math.max(stat.mtimeMs, runs?.mtimeMs ?? 0) })
     // Earlier releases left it open. Those of running tasks are no longer listable (close.ts).
-    if (stat.kind === 'directory' && stat.mode & 0o004) await disk.setMode?.(path, closedMode)
+    if (stat.kind === 'directory' && stat.mode & openBits) await disk.setMode?.(path, closedMode)
   }
-  const list = async (path: string) =>
-    (await disk.stat(path))?.kind === 'directory' ? disk.list(path) : []
+  const list = async (path: string) => {
+    const stat = await disk.stat(path)
+    if (stat?.kind !== 'directory') return []
+    if (stat.mode & 0o044) await disk.setMode?.(path, stat.mode & unlistedMode)
+    return disk.list(path)
+  }
   for (const agent of await list(dirname(agentPath(workDir, 'any')))) {
     const root = agentPath(workDir, agent)
     if (agent !== own) {
-      await add(root)
+      await add(root, 0o005)
       continue
     }
     for (const framework of await list(`${root}/frameworks`)) {

@@ -14,7 +14,7 @@ import {
   type StoreOperation,
 } from '../../../src/runtime/index.ts'
 import { seal } from '../../../src/security/secrets/index.ts'
-import { closedMode, runsAs } from '../../containers/index.ts'
+import { closedMode, runsAs, unlistedMode } from '../../containers/index.ts'
 import { addExecutor, addTask, frameworkOf, moveExecutor, moveTask } from '../books.ts'
 import { putExecutor, putFramework, putTask } from '../disk/checkpoints.ts'
 import { guardVolumes } from '../disk/close.ts'
@@ -137,6 +137,7 @@ function checkpoint(
   const switchUser = state.options.switch_user
   const makePlace = async () => {
     if (isFirst) {
+      if (disk.setMode) await disk.makeDirectory(executorPath(work_dir, ids), unlistedMode)
       await makeSandbox(disk, sandbox, latestPath(work_dir, ids))
       await disk.setMode?.(executorPath(work_dir, ids), closedMode)
     }
