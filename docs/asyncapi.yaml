@@ -7504,6 +7504,10 @@ components:
                 additionalProperties: true
               plan:
                 type: "boolean"
+              unsent:
+                type: "array"
+                items:
+                  type: "string"
               author:
                 type: "string"
                 minLength: 1

@@ -26,7 +26,13 @@ export const ApplyWork = answered(
   'APPLY_WORK',
   'Creates or updates these services and jobs. Others are not changed.',
   {
-    apply_work: Type.Object({ work: Table, plan: Type.Optional(Type.Boolean()), author }),
+    apply_work: Type.Object({
+      work: Table,
+      plan: Type.Optional(Type.Boolean()),
+      /** For a plan: the SHA-256 of each file that will be sent before the change. Default: all that are missing. */
+      unsent: Type.Optional(Type.Array(Type.String())),
+      author,
+    }),
     ...identified,
   },
   { apply_work: Type.Object({ changes: Type.Array(WorkChange) }) },

@@ -25,7 +25,7 @@ export async function applyWork(
   // Afterwards, the first new instance may already have taken the room that it needed.
   const planned = await planRollingUpdates(client, documents)
   await sendFiles(client, packed)
-  const changes = await send(client, documents, false)
+  const changes = await send(client, documents, { plan: false })
   return changes.map((change) => {
     const { warnings } =
       planned.find(({ kind, name }) => kind === change.kind && name === change.name) ?? change
@@ -38,7 +38,7 @@ async function planRollingUpdates(
   documents: Partial<WorkloadDocuments>,
 ): Promise<readonly WorkChange[]> {
   if (Object.keys(documents.service ?? {}).length === 0) return []
-  const changes = await send(client, documents, true)
+  const changes = await send(client, documents, { plan: true })
   const rolling = changes.filter(({ kind, change }) => kind === 'service' && change === 'replace')
   return rolling.length === 0 ? [] : explainChanges(client, documents, rolling)
 }
@@ -49,11 +49,21 @@ export async function planWork(
   given: WorkloadDocuments,
 ): Promise<readonly PlannedChange[]> {
   const { documents, files } = packFiles(given)
-  return explainChanges(client, documents, await send(client, documents, true), files)
+  const unsent = [...new Set(files.map(([, { sha256 }]) => sha256))]
+  return explainChanges(
+    client,
+    documents,
+    await send(client, documents, { plan: true, unsent }),
+    files,
+  )
 }
 
-async function send(client: ClusterClient, documents: Partial<WorkloadDocuments>, plan: boolean) {
-  const apply_work = { work: documents as Record<string, unknown>, plan, author: localAuthor() }
+async function send(
+  client: ClusterClient,
+  documents: Partial<WorkloadDocuments>,
+  how: { plan: boolean; unsent?: string[] },
+) {
+  const apply_work = { work: documents as Record<string, unknown>, ...how, author: localAuthor() }
   return (await callScheduler(client, ApplyWork, { apply_work })).apply_work.changes
 }
 

@@ -46,4 +46,20 @@ test('a revert finds its files after any time and a new leader, and they go with
   await w.stop()
 })
 
+test('a plan refuses a file that the scheduler lacks, unless it will be sent', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  const sha256 = 'a'.repeat(64)
+  const web = { command: 'true', files: { conf: `meseta:${sha256}/files` } }
+  for (const work of [{ service: { web } }, { job: { web } }]) {
+    const problem = async (more: object) => {
+      const call = { type: 'APPLY_WORK', apply_work: { work, plan: true, ...more } }
+      return (await w.request('meseta.work.call', call)).error?.message ?? ''
+    }
+    assert.match(await problem({ unsent: [] }), 'does not have in its role')
+    assert.match(await problem({ unsent: [sha256], plan: false }), 'does not have in its role')
+    assert.equal([await problem({ unsent: [sha256] }), await problem({})], ['', ''])
+  }
+  await w.stop()
+})
+
 test.run()

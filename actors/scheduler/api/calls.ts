@@ -39,7 +39,7 @@ import { hasTeamDocuments, refusalOfSettings, withTeamUsers } from './team-docum
 const handlers: Handlers = {
   APPLY_WORK(state, call, answer, caller) {
     const {
-      apply_work: { plan = false, author },
+      apply_work: { plan = false, unsent, author },
       request_id: id = '',
     } = call
     const documents = documentsOf(call)
@@ -48,8 +48,9 @@ const handlers: Handlers = {
       answer.refused(invalid(`each of these services waits for the next one: ${cycle}`).error)
       return
     }
+    const coming = unsent && new Set(unsent)
     const problem =
-      problemOfSources(state, documents, plan) ??
+      problemOfSources(state, documents, (sha256) => plan && (coming?.has(sha256) ?? true)) ??
       problemOfServices(state, documents.service) ??
       problemOfJobs(state, documents.job) ??
       problemOfLogins(state, documents)

@@ -220,16 +220,16 @@ export function linesOf(
 
 /**
  * Why the `files` of these documents cannot be used; undefined if they can.
- * @param isPlan a plan changes nothing, so its files are not sent
+ * @param isComing whether a file may be missing: a plan changes nothing, so its files are not sent
  */
 export function problemOfSources(
   state: SchedulerState,
   documents: WorkloadDocuments,
-  isPlan: boolean,
+  isComing: (sha256: string) => boolean,
 ): string | undefined {
   for (const kind of ['service', 'job'] as const) {
     for (const [name, document] of Object.entries<Template | JobDocument>(documents[kind])) {
-      const problem = problemOfSource(state, name, document, isPlan)
+      const problem = problemOfSource(state, name, document, isComing)
       if (problem !== undefined) return `${kind}.${name} ${problem}`
     }
   }
@@ -240,7 +240,7 @@ function problemOfSource(
   state: SchedulerState,
   name: string,
   document: Template | JobDocument,
-  isPlan = false,
+  isComing = (_sha256: string) => false,
 ): string | undefined {
   if (localModuleOf(document) !== undefined)
     return `has the module ${document.module}, which is not in its files: use "meseta apply", or add it there`
@@ -248,8 +248,11 @@ function problemOfSource(
   const local = sources.find(isLocal)
   if (local !== undefined)
     return `has the source ${local} in files, which the scheduler cannot read: use "meseta apply", or give a content`
-  const missing = sources.find((each) => !completeFile(state, keyOf(name, sentFileOf(each))))
-  return missing === undefined || isPlan
+  const missing = sources.find((each) => {
+    const sha256 = sentFileOf(each) ?? ''
+    return !completeFile(state, keyOf(name, sha256)) && !isComing(sha256)
+  })
+  return missing === undefined
     ? undefined
     : `has the source ${missing} in files, which the scheduler does not have in its role: give the path of the file instead`
 }
