@@ -47,6 +47,8 @@ export const Registry = Type.Object({
   quotas: Type.Array(QuotaConfig),
   /** Absent if the cluster has no teams and no rules. */
   policy: Type.Optional(Policy),
+  /** Framework ids that the scheduler of services has had. No login may use them. */
+  schedulers: Type.Optional(Type.Array(Type.String())),
   /** Only in files of `meseta backup save`. */
   usage: Type.Optional(Type.Array(SavedUsageDay)),
 })
@@ -107,6 +109,7 @@ export const RegistryOperation = Type.Union([
   Type.Object({ type: Type.Literal('FORGET_MEMBER'), ...policyChanges.FORGET_MEMBER }),
   /** Without a document the cluster has none afterwards. */
   Type.Object({ type: Type.Literal('SET_ACLS'), acls: Type.Optional(StoredAcls) }),
+  Type.Object({ type: Type.Literal('RECORD_SCHEDULER'), id: Type.String() }),
 ])
 export type RegistryOperation = Static<typeof RegistryOperation>
 

@@ -21,6 +21,11 @@ export const frameworkVariables = {
   owner: 'MESETA_FRAMEWORK_OWNER',
 } as const
 
+/** Whether a framework id has the form that the masters keep for the logins of tasks: `DIGEST-NAME`. */
+export function isIdOfTaskLogin(id: string): boolean {
+  return /^[0-9a-f]{20}-.{1,40}$/.test(id)
+}
+
 const AccountKey = Type.String({ pattern: '^A[A-Z2-7]{55}$' })
 
 /** Nothing in it is secret. */

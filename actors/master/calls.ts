@@ -14,6 +14,7 @@ import { encodeAnswer } from '../../src/paging/index.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { refusalOfLogin } from '../../src/security/acl/index.ts'
 import { validatePrincipal, withPrincipal } from './access/principals.ts'
+import { refusalOfNewId, reserveSchedulerId } from './access/reserved-ids.ts'
 import { count, counterNames } from './books/counters.ts'
 import type { Framework, MasterState } from './books/state.ts'
 import { disconnectFramework, removeFramework } from './frameworks/end.ts'
@@ -87,13 +88,17 @@ function serveFramework(
     count(state, `master/messages_${again}register_framework`)
     const subscription = withPrincipal(state, call.value, caller ?? speaker, cx)
     if (!subscription.ok) return answer(subscription)
-    const known = state.frameworks.get(call.value.subscribe.framework_info.id?.value ?? '')
+    const { framework_info: info } = subscription.value.subscribe
+    const id = info.id?.value ?? ''
+    const known = state.frameworks.get(id)
     // A framework that has a principal is safe already, because that never changes.
-    const principalError =
-      known && known.info.principal === undefined ? refusalFor(known) : undefined
-    return answer(
-      principalError ? err(principalError) : subscribe(state, subscription.value, format, cx),
-    )
+    if (known?.info.principal === undefined) {
+      const refusal = known ? refusalFor(known) : refusalOfNewId(state, id, { caller, speaker }, cx)
+      if (refusal !== undefined) return answer(err(refusal))
+    }
+    const subscribed = subscribe(state, subscription.value, format, cx)
+    if (subscribed.ok && (caller ?? speaker) === undefined) reserveSchedulerId(state, info, cx)
+    return answer(subscribed)
   }
   const framework = frameworkOf(state, call.value)
   if (!framework.ok) return answer(framework)

@@ -148,16 +148,25 @@ function load(leader: Leader, cx: Context): void {
     )
     whenAlone({ hasWork, isNew: loaded.length === 0 }, cx, () => {
       if (!isCurrent()) return
-      withFrameworkId(leader.state, loaded, cx, (all, framework) => {
+      withFrameworkId(leader, loaded, cx, (all, framework) => {
         if (isCurrent()) subscribe(leader, all, framework, cx)
       })
     })
   })
 }
 
+/**
+ * Callers learn the id before the first subscription tells it to the masters. So where there are logins,
+ * it has the form that the masters reserve (`isIdOfTaskLogin`).
+ */
+function newFrameworkId(cx: Context, logins: LoginMode = 'none'): string {
+  const id = cx.newId()
+  return logins === 'none' ? id : `${id.replaceAll('-', '').slice(-20)}-scheduler`
+}
+
 /** Writes the framework's id before it is used. */
 function withFrameworkId(
-  state: Pid,
+  { state, logins }: LeaderArgs,
   loaded: readonly StoredRecord[],
   cx: Context,
   then: (all: readonly StoredRecord[], framework: FrameworkRecord) => void,
@@ -167,7 +176,7 @@ function withFrameworkId(
     then(loaded, known.document as FrameworkRecord)
     return
   }
-  const record: FrameworkRecord = { id: cx.newId(), isUnused: true }
+  const record: FrameworkRecord = { id: newFrameworkId(cx, logins), isUnused: true }
   new RecordStore(cx, state, loaded).put(frameworkRecord, record, () =>
     loadRecords(cx, state, (all) => then(all, record)),
   )
@@ -350,8 +359,9 @@ function callbacks(state: () => SchedulerState): SchedulerCallbacks {
     error(error) {
       if (error.code !== 'FRAMEWORK_REMOVED') throw error
       // Its tasks are gone, too. Start again as a new framework.
-      const { cx, records, frameworkIds } = state()
-      const next = { id: cx.newId(), isUnused: true, former: frameworkIds.slice(0, FORMER_MAX) }
+      const { cx, records, frameworkIds, logins } = state()
+      const id = newFrameworkId(cx, logins.mode)
+      const next = { id, isUnused: true, former: frameworkIds.slice(0, FORMER_MAX) }
       records.put(frameworkRecord, next, () => {
         throw error
       })

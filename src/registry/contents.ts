@@ -41,6 +41,8 @@ export interface Contents {
   readonly leftDefaults: Map<string, string>
   /** At most one, with the id `aclsId`. */
   readonly acls: Map<string, StoredAcls>
+  /** Framework ids that the scheduler of services has had. */
+  readonly schedulers: Map<string, true>
   /** Capabilities that a master needs to lead with these contents. */
   readonly capabilities: Map<string, true>
   /** These three are described in usage.ts. The master's copy lacks them. */
@@ -80,6 +82,7 @@ export function emptyContents(): Contents {
     members: new Map(),
     leftDefaults: new Map(),
     acls: new Map(),
+    schedulers: new Map(),
     capabilities: new Map(),
     usageDays: new Map(),
     usageCursors: new Map(),
@@ -145,6 +148,7 @@ export function toRegistry(contents: Contents): Registry {
     machines: [...contents.machines.values()],
     quotas: [...contents.quotas.values()],
     ...(hasPolicy(contents) && { policy: policyOf(contents) }),
+    ...(contents.schedulers.size > 0 && { schedulers: [...contents.schedulers.keys()] }),
   }
 }
 
@@ -190,5 +194,6 @@ export function fromRegistry(registry: Registry): Contents {
     if (left_default !== undefined) contents.leftDefaults.set(name, left_default)
   }
   if (acls !== undefined) contents.acls.set(aclsId, acls)
+  for (const id of registry.schedulers ?? []) contents.schedulers.set(id, true)
   return contents
 }

@@ -10,6 +10,7 @@ import { type Contents, commit } from './contents.ts'
 import { changesOf, type Decision } from './decision.ts'
 import { machines } from './machines.ts'
 import { roles } from './roles.ts'
+import { schedulers } from './schedulers.ts'
 import { teams } from './teams.ts'
 
 export {
@@ -30,7 +31,7 @@ export { changesOf, type Decision } from './decision.ts'
 export { occupiedBy, restore } from './restore.ts'
 export { newTeam, teamsInAcls } from './teams.ts'
 
-const decisions = { ...agents, ...machines, ...roles, ...teams }
+const decisions = { ...agents, ...machines, ...roles, ...schedulers, ...teams }
 
 /** The effect that an operation would have on the contents. */
 export function decide(contents: Contents, operation: RegistryOperation): Decision {

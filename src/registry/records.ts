@@ -37,6 +37,7 @@ const Entry = Type.Object({
   changes: Records,
   /** Releases before 0.4.0 overlook these, so they can still lead. */
   usage: Type.Optional(Records),
+  schedulers: Type.Optional(Records),
 })
 type Entry = Static<typeof Entry>
 
@@ -56,6 +57,7 @@ const checks: Readonly<Record<Kind, Check>> = {
   members: checker('teams', Type.Array(Type.String())),
   leftDefaults: checker('team', Type.String()),
   acls: checker('acls', StoredAcls),
+  schedulers: checker('scheduler', Type.Literal(true)),
   capabilities: checker('capability', Type.Literal(true)),
   usageDays: checker('rows', Bytes),
   usageCursors: checker('cursor', UsageCursor),
@@ -67,12 +69,17 @@ export type Problems = Map<string, string>
 
 export function encodeEntry(epoch: number, changes: readonly Change[]): Uint8Array {
   const entry: Entry = { epoch, changes: [] }
-  const usage: Entry['changes'] = []
   for (const { kind, id, value } of changes) {
-    const records = kind.startsWith('usage') ? usage : entry.changes
-    records.push(value === undefined ? [kind, id] : [kind, id, value])
+    const part = partOf(kind)
+    entry[part] ??= []
+    entry[part].push(value === undefined ? [kind, id] : [kind, id, value])
   }
-  return pack(usage.length === 0 ? entry : { ...entry, usage })
+  return pack(entry)
+}
+
+function partOf(kind: Kind): Exclude<keyof Entry, 'epoch'> {
+  if (kind.startsWith('usage')) return 'usage'
+  return kind === 'schedulers' ? kind : 'changes'
 }
 
 /** The room that a record takes in the log, in ordinary records. A day of usage is much larger. */
@@ -101,7 +108,8 @@ export function readEntry(
   // Written by a replaced registrar that got no confirmation, but chosen by a later election.
   if (entry.epoch < contents.epoch) return ok(0)
   let weight = 0
-  for (const [kind, id, value] of [...entry.changes, ...(entry.usage ?? [])]) {
+  const { changes, usage = [], schedulers = [] } = entry
+  for (const [kind, id, value] of [...changes, ...usage, ...schedulers]) {
     weight += weightOf(value)
     const wrong = readRecord(contents, kind, id, value)
     if (wrong === undefined) problems.delete(`${kind}/${id}`)

@@ -42,6 +42,7 @@ export function restore(contents: Contents, saved: Contents): Change[] {
     ...replace(contents, 'weights', saved.weights),
     ...replace(contents, 'quotas', saved.quotas),
     ...replace(contents, 'machines', saved.machines),
+    ...replace(contents, 'schedulers', new Map([...contents.schedulers, ...saved.schedulers])),
     ...restorePolicy(contents, saved),
   ]
 }

@@ -1,5 +1,5 @@
 /** The scheduler's list of logins, in memory. The test plays the servers that follow it. */
-import { principalOfTask, taskOfPrincipal } from '../../protocol/task-logins.ts'
+import { isIdOfTaskLogin, principalOfTask, taskOfPrincipal } from '../../protocol/task-logins.ts'
 import { publicKeyFrom } from '../../src/security/broker/keys.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'
@@ -139,6 +139,20 @@ test('the instances of a service are one framework, and each task of a job is it
   const idsWith = (variable: string) =>
     new Set(variables().flatMap((each) => (each[variable] ? each.MESETA_FRAMEWORK_ID : []))).size
   assert.equal([idsWith('MESETA_SERVICE'), idsWith('MESETA_JOB')], [1, 2])
+})
+
+test('a task gets a reserved framework id, unless it brings its own login', async () => {
+  const { w, variables, serverOf } = await cluster()
+  const issued = { ...web, count: 1, login: 'framework' }
+  await w.apply({
+    service: { issued, own: { ...issued, env: { MESETA_NATS_CREDENTIALS: '/own' } } },
+  })
+  await serverOf('one').until(() => variables().length === 2)
+  const reserved = variables().filter((each) => isIdOfTaskLogin(each.MESETA_FRAMEWORK_ID))
+  assert.equal(
+    reserved.map((each) => each.MESETA_SERVICE),
+    ['issued'],
+  )
 })
 
 test('an update never runs two instances of a framework at once', async () => {

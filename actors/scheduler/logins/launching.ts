@@ -100,7 +100,10 @@ export function withLogin(
   const role = rolesOfName(roles, group.name).main
   // An image can give any id to any name, so its author had to be allowed root.
   const user = template.image_user === true ? 'root' : template.user || logins.defaultUser
-  const framework = kinds.includes('framework') ? frameworkIdOf(group, task, user) : undefined
+  const bringsLogin = logins.mode !== 'none' && !needsCredentials(template)
+  const framework = kinds.includes('framework')
+    ? frameworkIdOf(group, task, user, bringsLogin)
+    : undefined
   const described = withVariables(info, {
     [loginVariable]: kinds.join(','),
     MESETA_CLUSTER: cx.cluster,
@@ -125,12 +128,18 @@ export function withLogin(
  * All instances of a service are one framework, so a new one takes over the tasks of the last. Each
  * task of a job is a framework of its own. The principal of a framework cannot change, so another
  * user makes another framework.
+ * @param bringsLogin such a task could not use an id that passes `isIdOfTaskLogin`
  */
-function frameworkIdOf({ record, name, run }: TaskGroup, task: TaskRecord, user: string): string {
+function frameworkIdOf(
+  { record, name, run }: TaskGroup,
+  task: TaskRecord,
+  user: string,
+  bringsLogin: boolean,
+): string {
   const owner = JSON.stringify([record, run === undefined ? '' : task.task_id, user])
   // The digest comes first, because commands accept the start of an id.
   const digest = createHash('sha256').update(owner).digest('hex').slice(0, 20)
-  return `${digest}-${shortName(name).slice(0, 40)}`
+  return `${digest}${bringsLogin ? '_' : '-'}${shortName(name).slice(0, 40)}`
 }
 
 /** The document's own variables win. */

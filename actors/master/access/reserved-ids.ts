@@ -1,0 +1,36 @@
+/**
+ * The ids of the cluster's own frameworks: the scheduler of services, and tasks with a login. They are
+ * no secret, and whoever subscribed with one first would lock its owner out, and get its tasks.
+ */
+import type { Failure } from '../../../protocol/errors.ts'
+import { isIdOfTaskLogin, taskOfPrincipal } from '../../../protocol/task-logins.ts'
+import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
+import { expectsScheduler } from '../../../src/client/work-scheduler.ts'
+import type { Context } from '../../../src/runtime/index.ts'
+import { store } from '../books/registry.ts'
+import type { MasterState } from '../books/state.ts'
+import { denied } from './index.ts'
+import type { Sender } from './principals.ts'
+
+/** Why a login may not start a framework with this id. */
+export function refusalOfNewId(
+  { access, registry }: MasterState,
+  id: string,
+  { caller, speaker }: Sender,
+  cx: Context,
+): Failure | undefined {
+  const login = caller ?? speaker
+  if (!access.authenticate || login === undefined) return undefined
+  // The broker confines the login of a task, or of a framework, to the id that it was issued for.
+  const isIssued = taskOfPrincipal(caller) !== undefined || caller === id
+  const isForeign = registry.schedulers.has(id) || (isIdOfTaskLogin(id) && !isIssued)
+  return isForeign ? denied(login, 'use the reserved framework id', id, cx) : undefined
+}
+
+/** The scheduler's id may look like any other, and a new leader knows no frameworks. So the registry keeps it. */
+export function reserveSchedulerId(state: MasterState, info: FrameworkInfo, cx: Context): void {
+  const id = info.id?.value
+  if (!state.access.authenticate || !id || state.registry.schedulers.has(id)) return
+  if (expectsScheduler([{ framework_info: info }]))
+    store(state, [{ type: 'RECORD_SCHEDULER', id }], cx, () => {})
+}
