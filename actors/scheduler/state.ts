@@ -12,6 +12,7 @@ import type { Driver, Preemption } from '../../src/framework/index.ts'
 import { noLists, type OpenLists } from '../../src/paging/index.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import type { MasterAcls } from '../../src/security/acl/index.ts'
+import type { Change } from './api/change.ts'
 import type { Exclusive } from './exclusive.ts'
 import type { Logins } from './logins/list.ts'
 import type { Names } from './names/table.ts'
@@ -59,6 +60,8 @@ export interface Adopter {
   onStatus(status: TaskStatus): boolean
   /** The plan for a workload, given the function that makes its usual one. */
   plan(workload: Workload, decide: () => Plan): Plan
+  /** Applies a document of an operator, which takes the place of the backup's. */
+  apply(change: Change): void
 }
 
 export interface SchedulerState {

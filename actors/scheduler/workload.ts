@@ -17,6 +17,17 @@ export interface HasIdempotencyRecords {
   answers?: IdempotencyRecord[]
 }
 
+/** A document that may come from a backup (restore/documents.ts). */
+export interface Restorable {
+  /** Present for as long as it names the storage that it had in the backup. */
+  from_backup?: {
+    /** An operator has applied it since, so only a running task can put it in doubt. */
+    readonly applied?: boolean
+    /** What suggests that its storage changed after the backup. */
+    readonly hint?: string
+  }
+}
+
 export interface EvaluationContext {
   readonly nowMs: number
   /** Ids of agents to vacate. */
@@ -27,11 +38,12 @@ export interface EvaluationContext {
 export interface Workload {
   /** Name of its variable in the state. */
   readonly record: string
-  readonly document: HasIdempotencyRecords & {
-    readonly name: string
-    readonly owner?: string | undefined
-    readonly created_ms: number
-  }
+  readonly document: HasIdempotencyRecords &
+    Restorable & {
+      readonly name: string
+      readonly owner?: string | undefined
+      readonly created_ms: number
+    }
   /** Updates the document for the current time. Returns whether it changed. */
   settle(nowMs: number): boolean
   decide(context: EvaluationContext): Plan

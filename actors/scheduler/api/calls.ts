@@ -62,11 +62,13 @@ const handlers: Handlers = {
     const conflict = problemOfStorage(state, documents, all)
     if (conflict !== undefined) return answer.refused(invalid(conflict).error)
     const storage = plan ? [] : declareStorage(state, documents, caller?.principal)
-    const changes = all.map(({ summary, workload, document, apply }) => {
+    const changes = all.map((change) => {
+      const { summary, workload, document } = change
       const before = answerIn(workload.document, id)
       if (before !== undefined || plan) return before ?? summary
       if (id !== '') recordAnswer(document, { id, at_ms: state.cx.now(), answer: summary })
-      apply()
+      if (state.adoption === undefined) change.apply()
+      else state.adoption.apply(change)
       return summary
     })
     whenSaved(

@@ -2,7 +2,7 @@
 import type { JobDocument } from '../../../src/workloads/spec.ts'
 import type { Preemptions } from '../preemptions.ts'
 import type { TaskRecord } from '../task-records.ts'
-import type { HasIdempotencyRecords } from '../workload.ts'
+import type { HasIdempotencyRecords, Restorable } from '../workload.ts'
 import type { Elements } from './elements.ts'
 
 /** The runs that began a round of a graph, by their job. */
@@ -74,7 +74,7 @@ export interface Link {
   seen: string[]
 }
 
-export interface Job extends HasIdempotencyRecords {
+export interface Job extends HasIdempotencyRecords, Restorable {
   readonly name: string
   readonly created_ms: number
   /** The login that created it. Absent: an admin, a cluster without logins, or release 0.2.0. */

@@ -11,12 +11,16 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type NewerTask, type RestoreRecord, restoreRecord } from '../../../protocol/restore.ts'
 import { isTerminal, type TaskStatus } from '../../../protocol/v1/status.ts'
+import type { Change } from '../api/change.ts'
 import { JobWorkload, jobPrefix } from '../jobs/workload.ts'
 import { type Data, isSameHolder } from '../placement/colocation.ts'
 import { isGlobal } from '../services/global.ts'
 import { includeIndex, indexesOf } from '../services/scaling/indexes.ts'
 import { saveNamed } from '../services/storage/named.ts'
-import { bindingOf as recordedBindingOf } from '../services/storage/transfers/holders.ts'
+import {
+  bindingOf as recordedBindingOf,
+  withoutHeldStorage,
+} from '../services/storage/transfers/holders.ts'
 import { heldParts } from '../services/storage/transfers/transfer.ts'
 import { ServiceWorkload, servicePrefix } from '../services/workload.ts'
 import {
@@ -28,6 +32,7 @@ import {
   whenSaved,
 } from '../state.ts'
 import type { Plan, Workload } from '../workload.ts'
+import { applyAndConfirm, checkTask, checkVolumes, doubtAbout } from './documents.ts'
 import { bindingOf, dataOf, namedBindingsOf, recordOf, versionRunBy } from './instances.ts'
 import { digestOf } from './labels.ts'
 import { type RunningTask, type Survey, survey } from './survey.ts'
@@ -58,8 +63,10 @@ export class Adoption implements Adopter {
   readonly #orphans = new Map<string, RunningTask>()
   /** Adopted instances whose version the service does not have, by id. */
   readonly #otherVersions = new Map<string, RunningTask>()
-  /** Tasks that have ended during the current survey, which may still list them. */
+  /** Tasks that have ended since the last survey began, which may still list them. */
   readonly #ended = new Set<string>()
+  /** Ids of the agents whose volumes were checked. Their later ones are this scheduler's work. */
+  readonly #checked = new Set<string | undefined>()
   #last: Survey = { agents: [], tasks: new Map(), awaited: new Map() }
   /** Monotonic time of the first survey. */
   #sinceMs: number | undefined
@@ -85,6 +92,7 @@ export class Adoption implements Adopter {
     const workloads = [...state.workloads.values()]
     for (const workload of workloads) {
       if (workload instanceof JobWorkload) workload.restored({ savedMs, restoredMs })
+      workload.document.from_backup = { ...workload.document.from_backup, applied: false }
       saveWorkload(state, workload)
     }
     whenSaved(state, workloads, () => {
@@ -102,12 +110,12 @@ export class Adoption implements Adopter {
     const isOver = isTerminal(state) || state === 'TASK_UNKNOWN'
     const isBack = this.#last.awaited.has(agent_id?.value ?? '') && state !== 'TASK_UNREACHABLE'
     if (isBack) this.#hold()
-    if (isOver && (this.#next === 'now' || this.#next === 'again')) this.#ended.add(id)
     const known = this.#state.tasks.get(id)
     const isRecorded = known !== undefined
     if (isRecorded && known.task.launched_ms >= this.restoredMs)
       this.#volumes.noteUse(known.workload, known.task)
     const isListed = this.#orphans.has(id) || this.#otherVersions.has(id)
+    if (isOver && (isListed || this.#next === 'now' || this.#next === 'again')) this.#ended.add(id)
     if (isOver ? isListed : !isRecorded && !isListed) this.#lookSoon()
     return !isRecorded
   }
@@ -115,11 +123,28 @@ export class Adoption implements Adopter {
   plan(workload: Workload, decide: () => Plan): Plan {
     if (this.#isHeld) return idle
     if (workload instanceof ServiceWorkload && this.#adopt(workload)) this.#report()
-    const plan = this.#volumes.withoutDoubtful(workload, decide())
+    const wanted =
+      workload instanceof ServiceWorkload && doubtAbout(workload) !== undefined
+        ? withoutHeldStorage(this.#state, workload, workload.standStill(this.#state.cx.now()))
+        : decide()
+    const plan = this.#volumes.withoutDoubtful(workload, wanted)
     this.#reportDoubts()
     if (!(workload instanceof JobWorkload) || workload.document.document.overlap === 'allow')
       return plan
     return this.#orphansOf(workload).length > 0 ? { ...plan, groups: [] } : plan
+  }
+
+  apply(change: Change): void {
+    applyAndConfirm(this.#state, change, this.#isHeld || this.#last.awaited.size > 0)
+    this.#checkTasks()
+  }
+
+  #checkTasks(): void {
+    for (const running of [...this.#orphans.values(), ...this.#otherVersions.values()]) {
+      const workload = this.#state.workloads.get(this.#recordOf(running) ?? '')
+      if (workload !== undefined && !this.#ended.has(running.task.task_id.value))
+        checkTask(this.#state, workload, running)
+    }
   }
 
   #hold(): void {
@@ -191,6 +216,12 @@ export class Adoption implements Adopter {
     }
     const isFirst = this.#record.phase !== 'done'
     this.#volumes.take(found, isFirst)
+    this.#checkTasks()
+    const unchecked = found.agents.filter(
+      ({ agent_info }) => !this.#checked.has(agent_info.id?.value),
+    )
+    checkVolumes(state, unchecked, (volume) => this.#volumes.hasSettled(volume))
+    for (const { agent_info } of unchecked) this.#checked.add(agent_info.id?.value)
     for (const running of this.#orphans.values()) this.#adoptStorage(running)
     const workloads = [...state.workloads.values()]
     for (const workload of workloads) {

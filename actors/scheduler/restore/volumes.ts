@@ -18,6 +18,7 @@ import { ServiceWorkload } from '../services/workload.ts'
 import type { SchedulerState } from '../state.ts'
 import type { TaskRecord } from '../task-records.ts'
 import type { Plan, Workload } from '../workload.ts'
+import { doubtAbout } from './documents.ts'
 import type { Survey } from './survey.ts'
 
 const RECORD = 'restored-volumes'
@@ -98,6 +99,10 @@ export class RestoredVolumes implements VolumeChoices {
     if (this.#settled.size > size) this.#save()
   }
 
+  hasSettled(volume: string): boolean {
+    return [...this.#settled].some((id) => volume.startsWith(`${id}-`))
+  }
+
   choose(holder: Holder, then?: () => void): void {
     this.settle([bindingOf(this.#state, holder), ...this.#rivalsOf(holder)])
     if (then !== undefined) this.#state.records.whenWritten(RECORD, then)
@@ -106,7 +111,13 @@ export class RestoredVolumes implements VolumeChoices {
   /** The plan without the launches whose data is in doubt. Tasks that run stay as they are. */
   withoutDoubtful(workload: Workload, plan: Plan): Plan {
     const reasons = new Map<string, string>()
+    const ofDocument = doubtAbout(workload)
+    if (ofDocument !== undefined) reasons.set(workload.record, ofDocument)
     const groups = plan.groups.map((group) => {
+      if (ofDocument !== undefined) {
+        reasons.set(group.name, ofDocument)
+        return { ...group, pending: [] }
+      }
       const isClear = (
         { index, version }: Pick<TaskRecord, 'index' | 'version'>,
         isNew: boolean,

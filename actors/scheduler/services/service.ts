@@ -5,7 +5,7 @@ import type { ServiceDocument, Template } from '../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
 import type { Preemptions } from '../preemptions.ts'
 import type { TaskRecord } from '../task-records.ts'
-import type { HasIdempotencyRecords } from '../workload.ts'
+import type { HasIdempotencyRecords, Restorable } from '../workload.ts'
 import type { VolumeBinding } from './storage/storage.ts'
 
 /** The fields of a document that change without a restart. */
@@ -78,7 +78,7 @@ export interface GlobalHost {
   }
 }
 
-export interface Service extends HasIdempotencyRecords {
+export interface Service extends HasIdempotencyRecords, Restorable {
   readonly name: string
   readonly created_ms: number
   /** The login that created it. Absent: an admin, a cluster without logins, or release 0.2.0. */

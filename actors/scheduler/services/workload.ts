@@ -115,10 +115,7 @@ export class ServiceWorkload implements Workload {
     const { replacing } = decision
     const held = this.#context.heldIndexes(this.document.name)
     const pending = decision.pending.filter(({ index }) => !held.includes(index))
-    const stopped = this.document.members.filter(
-      (task) => held.includes(task.index) && task.ending !== true,
-    )
-    const kills = [...new Set([...decision.kills, ...stopped])]
+    const kills = [...new Set([...decision.kills, ...this.#stopped()])]
     if (pending.some(({ binding }) => binding?.used)) this.#context.watchData()
     if (kills.length > 0) {
       const ending = [...this.document.members.filter((task) => task.ending), ...kills]
@@ -139,6 +136,18 @@ export class ServiceWorkload implements Workload {
       kills,
       nextEvaluationMs: Math.min(decision.nextEvaluationMs, ...times.filter((ms) => ms > nowMs)),
     }
+  }
+
+  /** In place of `settle` and `decide`: nothing starts, and only a transfer ends an instance. */
+  standStill(nowMs: number): Plan {
+    restartDeadline(this.document, nowMs)
+    return { groups: [this.#group([])], kills: this.#stopped(), nextEvaluationMs: nowMs + POLL_MS }
+  }
+
+  /** The instances that must end for a transfer of their data. */
+  #stopped(): TaskRecord[] {
+    const held = this.#context.heldIndexes(this.document.name)
+    return this.document.members.filter((task) => held.includes(task.index) && task.ending !== true)
   }
 
   /** An update lasts as long as the services that must complete first, and fails with them. */
