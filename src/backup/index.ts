@@ -166,9 +166,9 @@ export async function restoreBackup(
   const parts = partsToRestore(options, backup, choices)
   await withNodes(options, terminal, async (access) => {
     const steps = await prepareAll(access, backup, parts, choices)
-    for (const step of steps.values()) await step?.begin?.()
+    for (const step of steps.values()) await step?.begin?.().catch(failUnfinished)
     for (const [part, step] of steps) {
-      await step?.write()
+      await step?.write().catch(failUnfinished)
       const what = `${part.name}: ${kindOf(part)?.describe(part.content)}`
       terminal.out(`${step === undefined ? 'already restored' : 'restored'} ${what}\n`)
     }
@@ -176,6 +176,12 @@ export async function restoreBackup(
     terminal.note('waiting for the agents to return with their tasks')
     terminal.out(reportOf(await adoption(access)))
   })
+}
+
+function failUnfinished(error: Error): never {
+  if (codeOf(error) !== 'TIMEOUT') throw error
+  const next = 'The restore is unfinished, and the scheduler may wait for it. Repeat this command.'
+  throw new CommandError('TIMEOUT', error.message, next, { cause: error })
 }
 
 function partsToRestore({ cluster }: ConnectionOptions, backup: Backup, choices: RestoreChoices) {

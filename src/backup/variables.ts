@@ -18,12 +18,14 @@ export type Variables = ReadonlyMap<string, Uint8Array>
 
 /** An election and reading the log may come first. */
 const timeoutMs = 60_000
+/** A request may get lost, so a read is repeated within `timeoutMs`. */
+const fetchMs = 15_000
 /** The log may be truncated while it is read. */
 const readsMax = 10
 /** Number of variables that are written at the same time. */
 const writersMax = 16
-/** Another node was the writer for a moment, or too many requests wait. */
-const passing = new Set(['LOG_NOT_ELECTED', 'LOG_NOT_WRITER', 'LOG_BUSY'])
+/** Another node was the writer for a moment, too many requests wait, or one got lost. */
+const passing = new Set(['LOG_NOT_ELECTED', 'LOG_NOT_WRITER', 'LOG_BUSY', 'TIMEOUT'])
 
 /**
  * The variables as of one position, read from the log. Requests to the state would see different
@@ -112,7 +114,7 @@ export async function setVariable(
   const untilMs = performance.now() + timeoutMs
   for (;;) {
     try {
-      const { version, value: present } = await ask(state, FetchVariable, { name }, timeoutMs)
+      const { version, value: present } = await ask(state, FetchVariable, { name }, fetchMs)
       if (isSame(present, value)) return
       const { changed } = await (value === undefined
         ? ask(state, ExpungeVariable, { name, version }, timeoutMs)

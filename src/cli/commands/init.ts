@@ -207,7 +207,7 @@ async function meetOldServers(
   const [latest] = met
   if (latest === undefined || yes || generationOf(latest.list) < generationOf(saved)) return met
   note(
-    `warning: at least one server of this cluster answers. The restore retires all of them for good, also those that are off: ${latest.list.servers.map(addressText).join(', ')}. ` +
+    `warning: at least one server of this cluster answers, or a retired one that knows them. The restore retires all of them for good, also those that are off: ${latest.list.servers.map(addressText).join(', ')}. ` +
       `If this is only a test, press Ctrl-C within ${warningMs / 1000} s, and use a host that cannot reach them.`,
   )
   await pause(warningMs)

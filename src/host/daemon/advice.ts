@@ -10,6 +10,7 @@ import { retiredError, retirementOf } from './retirement.ts'
 
 const ofLeaders =
   'An election takes seconds, and needs a majority of the servers. On a server, see: meseta server ls'
+const ofRestore = 'If a restore was interrupted, the scheduler waits until you repeat it.'
 const ofBrokers = 'Check that the servers run: "systemctl status meseta" on each of them.'
 
 /** The error with advice about servers, if the command used the settings of a host that has joined. */
@@ -36,6 +37,8 @@ export function withAdviceOnServers(
   const retirement = isOfRetirement && retirementOf(host)
   if (retirement) return retiredError(retirement)
   if (!isUsual || code === 'DENIED') return error
+  if (code === 'NO_SCHEDULER')
+    return new CommandError(code, message, `${ofRestore} ${ofLeaders}`, { cause })
   const next = code === 'CONNECTION_FAILED' ? ofBrokers : ofLeaders
   return new CommandError(code, message, next, { cause })
 }

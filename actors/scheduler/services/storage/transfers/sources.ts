@@ -66,7 +66,7 @@ export function* findUnrecorded(
 function mayStillRun({ agent_id, host }: Host, holder: Holder): TransferFailure {
   const who = 'storage' in holder ? `a task with ${titleOf(holder)}` : `instance ${holder.index}`
   return new TransferFailure(
-    `${host} does not answer, so ${who} may still be running there. If the host is lost, first run "meseta agent gone ${agent_id} --yes"`,
+    `${host} does not answer, so ${who} may still be running there. If the host is lost, first run "meseta agent gone ${agent_id} --yes". If you just have, try again in a minute`,
   )
 }
 
