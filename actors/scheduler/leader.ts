@@ -44,7 +44,7 @@ import { loadSecrets, onKeysAdded } from './secrets/updates.ts'
 import { serviceContext } from './services/context.ts'
 import { startAutoscaler } from './services/scaling/autoscaler.ts'
 import { hasStorage, type Service } from './services/service.ts'
-import { recoverRemovedTasks } from './services/storage/handover.ts'
+import { recoverRemovedTasks, recoverRemovedWriters } from './services/storage/handover.ts'
 import { followVolumes } from './services/storage/moved-volumes.ts'
 import { type NamedStorage, namedPrefix } from './services/storage/named.ts'
 import type { VolumeBindings } from './services/storage/storage.ts'
@@ -234,7 +234,9 @@ function subscribe(
       { type: 'REGION_AWARE' as const },
     ],
   }
-  const tasks = [...members, ...recoverRemovedTasks(named, members)].map(
+  const removedWriters = recoverRemovedWriters(loaded, members)
+  const writers = Object.values(removedWriters).map(({ task }) => task)
+  const tasks = [...members, ...writers, ...recoverRemovedTasks(named, members)].map(
     ({ task_id, agent_id }: TaskRecord) => ({
       taskId: task_id,
       agentId: agent_id,
@@ -284,6 +286,7 @@ function subscribe(
     })
     state = created
     created.frameworkIds = [id, ...former]
+    created.removedWriters = removedWriters
     created.removals = removalsIn(loaded)
     for (const { name, document } of retainedVolumes) {
       created.retainedVolumes.set(

@@ -26,14 +26,10 @@ import { addressOf } from './services/hosts.ts'
 import {
   type FormerUser,
   followRemovedTask,
+  type RemovedWriters,
   recordRemovedTasks,
 } from './services/storage/handover.ts'
-import {
-  dropUnplacedStorage,
-  type NamedStorage,
-  namedPrefix,
-  noteStorageUse,
-} from './services/storage/named.ts'
+import { dropUnplacedStorage, type NamedStorage, noteStorageUse } from './services/storage/named.ts'
 import type { VolumeBindings } from './services/storage/storage.ts'
 import { noTransfers, type Transfers } from './services/storage/transfers/transfer.ts'
 import type { RecordStore } from './store.ts'
@@ -128,6 +124,7 @@ export interface SchedulerState {
   /** As of the last evaluation. */
   colocations: Colocations
   formerUsers: readonly FormerUser[]
+  removedWriters: RemovedWriters
   readonly transfers: Transfers
   /** Files that were sent for jobs, by `ROLE/SHA-256`; the default role has no prefix. */
   readonly files: Map<string, SentFile>
@@ -205,6 +202,7 @@ export function createState(
     namedStorage: new Map(),
     colocations: new Colocations({ namedStorage: new Map(), workloads: new Map() }, []),
     formerUsers: [],
+    removedWriters: {},
     transfers: noTransfers(),
     files: new Map(),
     removals: [],
@@ -259,9 +257,7 @@ export function removeWorkload(
     if (state.workloads.has(record)) state.records.whenWritten(record, end)
     else state.records.remove(record, end)
   }
-  const storage = recordRemovedTasks(state, workload).map(({ name }) => ({
-    record: namedPrefix + name,
-  }))
+  const storage = recordRemovedTasks(state, workload).map((record) => ({ record }))
   whenRecorded(() => whenSaved(state, storage, remove))
 }
 

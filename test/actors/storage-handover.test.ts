@@ -1,8 +1,8 @@
-/** Named storage that passes from one service to another, on a whole cluster in memory. */
+/** Data that passes from one service to another, on a whole cluster in memory. */
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'
 
-const test = suite('the handover of named storage')
+const test = suite('the handover of storage and paths')
 
 const idle = { command: 'sleep infinity', kill_grace: '10m', update: { healthy_after: '1s' } }
 const writing = (name: string) => ({
@@ -16,6 +16,8 @@ async function start(service: object, options = {}) {
   const w = await WorkWorld.start({ agents: 1, ...options })
   const overlaps: string[] = []
   for (const name of ['v', 'w']) {
+    for (const { disk } of [w.world.ports('a1'), w.world.ports('a2')])
+      await w.world.run(disk.makeDirectory(`/srv/${name}`))
     let writers = 0
     w.world.ports('a1').processes.script(({ args }) => args.at(-1) === `write ${name}`, {
       onTerminate: { afterMs: 60_000, exitCode: 0 },
@@ -102,5 +104,42 @@ for (const [what, [before, after]] of Object.entries(updates))
     await w.apply({ service: after })
     await finish('b', 'a')
   })
+
+const onPath = (name: string) => ({
+  ...idle,
+  command: `write ${name}`,
+  volumes: [`/srv/${name}:data`],
+})
+
+test('a writer of a path waits for the task of a removed one, also under a new leader', async () => {
+  const { w, remove, says, finish } = await start({ old: onPath('v') }, { schedulers: 3 })
+  await remove('old')
+  await w.apply({ service: { next: onPath('v'), other: onPath('w') } })
+  await w.reaches('other', 'running')
+  await says('next', /the task old\S+ still writes to .srv.v/)
+  await w.crash(w.leaders()[0] ?? '')
+  await w.until(async () => (await w.call({ type: 'GET_SERVICES' })) !== undefined)
+  await finish('next')
+})
+
+for (const [what, others] of Object.entries({
+  'gets another path': {},
+  'swaps paths with it': { b: onPath('w') },
+}))
+  test(`it waits for the old version of a service that ${what}`, async () => {
+    const { w, finish } = await start({ a: onPath('v'), ...others })
+    await w.apply({ service: { a: onPath('w'), b: onPath('v') } })
+    await finish('b', 'a')
+  })
+
+test('it does not wait for the same path on another host', async () => {
+  const on = (host: string) => ({ ...onPath('v'), place: { on: { host } } })
+  const { w, remove, finish } = await start({ old: on('a1') }, { agents: 2 })
+  await remove('old')
+  await w.apply({ service: { next: { ...on('a2'), command: idle.command } } })
+  await w.reaches('next', 'running', 30_000)
+  await w.world.advance(60_000)
+  await finish()
+})
 
 test.run()

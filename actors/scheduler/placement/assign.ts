@@ -13,6 +13,7 @@ import { featuresOf } from '../../../src/workloads/fit/features.ts'
 import { tasksOf } from '../../../src/workloads/parts.ts'
 import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
 import { rolesOfName } from '../roles.ts'
+import { barredAgents } from '../services/storage/handover.ts'
 import type { VolumeBinding } from '../services/storage/storage.ts'
 import { isRoutedPort } from '../services/traffic/routing.ts'
 import type { SchedulerState } from '../state.ts'
@@ -386,6 +387,7 @@ export class Assignment {
       features: featuresOf(template),
       constraints,
       counts,
+      barred: barredAgents(this.#state, group.record, template),
       binding: bindingFor(group, pendingTask),
       agentId:
         tie === undefined ? pendingTask.agentId : this.#firstHosts.known(group, tie)?.agent_id,
@@ -445,7 +447,7 @@ export class Assignment {
 /** Tasks of one kind fit the same offers. */
 function kindOf({ record, name, place }: TaskGroup, request: PlacementRequest): string {
   const isOwn = usesStorage(request.template) || Object.keys(place.max_per).length > 0
-  return isOwn ? `${record} ${name}` : JSON.stringify([shapeOf(request), place])
+  return isOwn || request.barred ? `${record} ${name}` : JSON.stringify([shapeOf(request), place])
 }
 
 /** The queue. The group that holds resources stays at its head, whatever the shares do meanwhile. */

@@ -104,7 +104,8 @@ export class RemainingOffer {
   placementFailure(request: PlacementRequest): string | undefined {
     const { template, features, constraints, counts, binding, isSpare, agentId } = request
     if (agentId !== undefined && agentId !== this.offer.agent_id.value) return 'is another host'
-    const broken = constraints.broken(this, counts)
+    const broken =
+      constraints.broken(this, counts) ?? request.barred?.get(this.offer.agent_id.value)
     if (broken !== undefined) return broken
     const missing = features?.length ? missingInOffer(this.offer, features) : undefined
     if (missing !== undefined) return missing
@@ -261,6 +262,8 @@ export interface PlacementRequest {
   /** What the template needs from the agent. */
   readonly features?: readonly Feature[]
   readonly constraints: Constraints
+  /** By agent id: why it must not start there yet. */
+  readonly barred?: ReadonlyMap<string, string> | undefined
   /** Of its siblings. Placing a task adds to them. */
   readonly counts: SpreadCounts
   /**

@@ -5,6 +5,7 @@ import { roleOfName } from '../../../protocol/work/names.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
 import { featuresOf } from '../../../src/workloads/fit/features.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
+import { barredAgents } from '../services/storage/handover.ts'
 import type { SchedulerState } from '../state.ts'
 import { tieOf } from './colocated-host.ts'
 import { Constraints, SpreadCounts } from './constraints.ts'
@@ -53,6 +54,7 @@ export function preempt(state: SchedulerState, group: TaskGroup, rank: number): 
     features: featuresOf(template),
     constraints: new Constraints(group.place, state.region),
     counts: new SpreadCounts(group.members.filter(({ ending }) => ending !== true)),
+    barred: barredAgents(state, group.record, template),
     random: 0,
     binding: pendingTask.binding,
     agentId: tie?.host?.agent_id,

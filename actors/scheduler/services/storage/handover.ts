@@ -1,27 +1,46 @@
 /**
- * Named storage passes from one service to the next only when the tasks of the first have ended. A
- * database often saves as it stops, and a successor that has started sooner would overwrite that.
+ * Named storage and writable paths of a host pass from one service to the next only when the tasks of
+ * the first have ended. A database often saves as it stops, and an early successor would overwrite that.
  */
 import type { TaskStatus } from '../../../../protocol/v1/index.ts'
 import { dependencyName } from '../../../../src/workloads/lifecycle.ts'
+import { tasksOf } from '../../../../src/workloads/parts.ts'
+import type { Template } from '../../../../src/workloads/spec.ts'
+import { writtenPaths } from '../../../../src/workloads/written-paths.ts'
 import type { SchedulerState } from '../../state.ts'
+import type { StoredRecord } from '../../store.ts'
 import { applyStatus, type TaskRecord } from '../../task-records.ts'
 import type { Plan, Workload } from '../../workload.ts'
 import { hasWantedVersion, type Service, versionOf } from '../service.ts'
 import { ServiceWorkload, servicePrefix } from '../workload.ts'
-import { type NamedStorage, saveNamed, storageOf, tasksWith } from './named.ts'
+import { type NamedStorage, namedPrefix, saveNamed, storageOf, tasksWith } from './named.ts'
 
 /** A task that may still run on storage that it has lost. */
 export interface FormerUser {
+  /** Its full name, or an absolute path on the task's host. */
   readonly storage: string
   readonly task: TaskRecord
   /** Of its service, unless that is removed. */
   readonly record?: string
 }
 
-export function formerUsers({ namedStorage, workloads }: SchedulerState): FormerUser[] {
-  if (namedStorage.size === 0) return []
+const writersRecord = 'removed-writers'
+
+/** By id: the tasks of removed services and jobs that may still write to paths of their hosts. */
+export type RemovedWriters = Record<
+  string,
+  { readonly task: TaskRecord; readonly paths: readonly string[] }
+>
+
+export function formerUsers({
+  namedStorage,
+  removedWriters,
+  workloads,
+}: SchedulerState): FormerUser[] {
   return [
+    ...Object.values(removedWriters).flatMap(({ task, paths }) =>
+      paths.map((storage) => ({ storage, task })),
+    ),
     ...[...namedStorage.values()].flatMap((storage) =>
       removedTasksOn(storage).map((task) => ({ storage: storage.name, task })),
     ),
@@ -35,14 +54,25 @@ function formerUsersIn(workload: Workload): FormerUser[] {
   return service.members
     .filter(({ version }) => version !== service.target)
     .flatMap((task) =>
-      storageOf(service.name, workload.templateOf(task))
-        .filter(([storage]) => !wantedStorage(service).includes(storage))
-        .map(([storage]) => ({ storage, task, record })),
+      dataOf(service, workload.templateOf(task))
+        .filter((storage) => !wantedStorage(service).includes(storage))
+        .map((storage) => ({ storage, task, record })),
     )
 }
 
 function wantedStorage(service: Service): string[] {
-  return storageOf(service.name, versionOf(service)?.template ?? {}).map(([name]) => name)
+  const template = versionOf(service)?.template
+  return template === undefined ? [] : dataOf(service, template)
+}
+
+function dataOf(service: Service, template: Template): string[] {
+  return [...storageOf(service.name, template).map(([name]) => name), ...pathsOf(template)]
+}
+
+function pathsOf(template: Template): string[] {
+  return tasksOf(template)
+    .flatMap(writtenPaths)
+    .map(({ path }) => path)
 }
 
 /** Those on another agent have a volume that the storage has given up. */
@@ -65,15 +95,51 @@ export function problemOfHandover(
   return `${text}. If the host is lost, run "meseta agent gone ${agent_id} --yes"`
 }
 
-/** Notes the tasks of a service or job that is being removed. Returns the storage that has changed. */
-export function recordRemovedTasks(state: SchedulerState, workload: Workload): NamedStorage[] {
-  return [...state.namedStorage.values()].flatMap((storage) => {
+/** By agent id: why a task must not write to its paths there yet. Undefined if it may everywhere. */
+export function barredAgents(
+  { formerUsers, workloads }: SchedulerState,
+  record: string,
+  template: Template,
+): ReadonlyMap<string, string> | undefined {
+  const paths = formerUsers.length === 0 ? [] : pathsOf(template)
+  if (paths.length === 0) return undefined
+  const own = workloads.get(record)
+  // It has shared the path all along, and the other's update may stay paused.
+  const isSettled =
+    own instanceof ServiceWorkload &&
+    own.document.update === undefined &&
+    own.document.stable !== undefined
+  const barred = new Map<string, string>()
+  for (const { storage, task, record: other } of formerUsers) {
+    const isSharing = other === record || (isSettled && other !== undefined && !task.ending)
+    if (!isSharing && paths.includes(storage))
+      barred.set(task.agent_id, `the task ${task.task_id} still writes to ${storage}`)
+  }
+  return barred.size === 0 ? undefined : barred
+}
+
+/** Notes the tasks of a service or job that is being removed. Returns the records that have changed. */
+export function recordRemovedTasks(state: SchedulerState, workload: Workload): string[] {
+  const named = [...state.namedStorage.values()].flatMap((storage) => {
     const tasks = tasksWith(workload, [storage.name]).map(({ login: _, ...task }) => task)
     if (tasks.length === 0) return []
     storage.removed_tasks = [...removedTasksOn(storage), ...tasks]
     saveNamed(state, storage)
-    return storage
+    return namedPrefix + storage.name
   })
+  const writers = [...workload.members()].flatMap((member) => {
+    const { login: _, ...task } = member
+    const paths = pathsOf(workload.templateOf(member))
+    return paths.length === 0 ? [] : { task, paths }
+  })
+  if (writers.length === 0) return named
+  for (const writer of writers) state.removedWriters[writer.task.task_id] = writer
+  saveWriters(state)
+  return [...named, writersRecord]
+}
+
+function saveWriters({ records, removedWriters }: SchedulerState): void {
+  records.put(writersRecord, { tasks: removedWriters })
 }
 
 /** Returns whether the status is about such a task. */
@@ -82,7 +148,11 @@ export function followRemovedTask(
   status: TaskStatus,
   isOver: boolean,
 ): boolean {
-  let isFound = false
+  let isFound = Object.hasOwn(state.removedWriters, status.task_id.value)
+  if (isFound && isOver) {
+    delete state.removedWriters[status.task_id.value]
+    saveWriters(state)
+  }
   for (const storage of state.namedStorage.values()) {
     const tasks = storage.removed_tasks
     const task = tasks?.find(({ task_id }) => task_id === status.task_id.value)
@@ -106,6 +176,17 @@ export function recoverRemovedTasks(
   for (const storage of all)
     storage.removed_tasks &&= removedTasksOn(storage).filter(({ task_id }) => !kept.has(task_id))
   return all.flatMap(removedTasksOn)
+}
+
+/** Like `recoverRemovedTasks`, for paths. */
+export function recoverRemovedWriters(
+  loaded: readonly StoredRecord[],
+  members: readonly TaskRecord[],
+): RemovedWriters {
+  const stored = loaded.find(({ name }) => name === writersRecord)?.document
+  const writers = { ...(stored as { tasks: RemovedWriters } | undefined)?.tasks }
+  for (const { task_id } of members) delete writers[task_id]
+  return writers
 }
 
 /** Old instances end first if their successors wait for that, as when two services swap their storage. */
