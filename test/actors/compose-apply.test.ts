@@ -94,6 +94,15 @@ test('it gives up on a dependency that exits with 0, unless that has been health
   await w.stop()
 })
 
+test('it says how to start a service that stays ended', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  const db = { command: 'sleep 3', restart: 'on-failure' }
+  await apply(w, { db })
+  await w.until(async () => (await w.service('db')).completed === 1)
+  assert.match((await apply(w, { db })).notes[0], /db has exited with 0.* service restart db$/)
+  await w.stop()
+})
+
 test('it waits for a dependency that fails a few times and then comes up', async () => {
   const w = await WorkWorld.start({ agents: 1 })
   const { error, notes } = await apply(w, { db: failing }, async () => {

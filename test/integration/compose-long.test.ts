@@ -129,6 +129,29 @@ onHost('a folder is the live one, and an orphan goes without its data', slow, as
   assert.is(await run('cat in/done'), 'page\n')
 })
 
+const cache = (name: string) => `
+services:
+  ${name}: { image: "redis:7", stop_grace_period: 1s, volumes: ["./rows:/rows"] }
+`
+
+onHost('a renamed service or project does not start beside its former self', slow, async () => {
+  const [host] = hosts.all
+  const apply = (folder: string, name: string, flags = '') =>
+    host.try(`cd /srv/${folder}; meseta apply -f - ${flags}`, cache(name))
+  await host.run('mkdir -p /srv/docs/rows; touch /srv/docs/rows/1')
+  await apply('docs', 'db')
+  await soon(
+    'the instance',
+    async () => (await guestbook.json('service ls --role docs'))[0].running > 0,
+  )
+  assert.match((await apply('docs', 'kv')).stderr, /but docs.db still writes there/)
+  await host.run('mv /srv/docs /srv/notes')
+  assert.match((await apply('notes', 'db')).stderr, /but docs.db seems to write there/)
+  await host.run('cd /srv/notes; meseta plan -f - --share-data', cache('db'))
+  assert.is((await apply('notes', 'db', '-p docs')).code, 0)
+  await host.run('cd /srv/notes; meseta remove -f - -p docs --volumes --yes', cache('db'))
+})
+
 onHost('a removal keeps the data, unless it is told otherwise', slow, async () => {
   const [host] = hosts.all
   assert.match(

@@ -21,7 +21,15 @@ export const fileSetting = {
     placeholder: 'FILE',
   }),
 }
-const own = { ...fileSetting, ...composeSettings, ...orphanSetting }
+const own = {
+  ...fileSetting,
+  ...composeSettings,
+  ...orphanSetting,
+  share_data: Type.Boolean({
+    description: 'Compose: let services write to data that a service outside the files writes to',
+    default: false,
+  }),
+}
 const shared = { ...connectionSettings, ...roleSetting, ...outputSettings }
 
 export function filesOf(file: readonly string[], operands: readonly string[]): readonly string[] {

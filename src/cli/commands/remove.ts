@@ -9,7 +9,12 @@ import { roleSetting } from '../../submit/client.ts'
 import { exactName } from '../../submit/planning.ts'
 import { deleteData, deleteNamedStorage, readNamedStorage } from '../../submit/storage.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
-import { deletablePaths, namesIn, type Project } from '../../workloads/import/compose/index.ts'
+import {
+  deletablePaths,
+  leftStorage,
+  namesIn,
+  type Project,
+} from '../../workloads/import/compose/index.ts'
 import type { WorkloadDocuments } from '../../workloads/spec.ts'
 import { namedStorage } from '../../workloads/storage.ts'
 import { command } from '../options/command.ts'
@@ -119,19 +124,21 @@ export async function namesOfProject(
     ...orphans.flatMap(({ kind, name }) => (kind === wanted ? name : [])),
   ]
   const removed = [...ofKind('service'), ...ofKind('job')]
+  const named = storage.map(({ name }) => shortName(name))
+  const left = leftStorage(project, named, { service, job })
   for (const { name, external, services, jobs } of storage) {
     const isUsed = [...services, ...jobs].some((user) => !removed.includes(user))
-    if (!external && !isUsed && !mountsStorage(shortName(name)))
+    const hasLeft = left.includes(shortName(name)) || !mountsStorage(shortName(name))
+    if (!external && !isUsed && hasLeft)
       terminal.note(
         `The storage ${name} is not in the file, and stays. To delete it: meseta storage rm ${name}`,
       )
   }
-  const named = storage.map(({ name }) => shortName(name))
   return {
     services: ofKind('service'),
     jobs: ofKind('job'),
     secrets: secrets.map(full),
-    storage: named.filter(hasStorage).map(full),
+    storage: named.filter((name) => hasStorage(name) && !left.includes(name)).map(full),
     mayWipe(fullName, { labels, volumes }) {
       const name = shortName(fullName)
       const stored = service.get(name) ?? { labels }

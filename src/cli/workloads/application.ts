@@ -28,6 +28,7 @@ import { type Orphan, orphansOf, planBesideOrphans } from './compose-orphans.ts'
 import { withFileLines } from './compose-refusals.ts'
 import { withinMemory } from './compose-teams.ts'
 import { withUsers } from './compose-users.ts'
+import { refuseSecondWriters } from './compose-writers.ts'
 import { openFiles, workIn } from './reading.ts'
 
 export interface Application {
@@ -46,7 +47,7 @@ export interface Application {
   readonly locate?: (message: string) => string
 }
 
-type Options = ComposeOptions & { readonly remove_orphans?: boolean }
+type Options = ComposeOptions & { readonly remove_orphans?: boolean; readonly share_data?: boolean }
 
 /**
  * Finds the errors of the files first. The result needs the cluster, which knows the login's role.
@@ -61,6 +62,7 @@ export async function readApplication(
   const project = projectIn(files, options, terminal)
   if (project === undefined) {
     if (options.remove_orphans) throw usage('--remove-orphans is for Compose files')
+    if (options.share_data) throw usage('--share-data is for Compose files')
     const documents = workIn(files)
     const none = new Map()
     const rest = { secrets: none, needs: none, needsStarted: none, livePaths: [], orphans: [] }
@@ -133,6 +135,8 @@ async function applicationOf(
     planBesideOrphans(client, { documents: documentsOf(all), orphans, locate })
   const converted = await withRunningKept(conversion.work, role, plan, terminal)
   const documents = documentsOf(converted, terminal)
+  if (!options.share_data)
+    await refuseSecondWriters(client, { project, role, documents, orphans, cluster })
   const all = [...Object.values(documents.service), ...Object.values(documents.job)]
   if (survey.isTemporary && all.some(usesStorage))
     terminal.note(

@@ -12,8 +12,10 @@ import {
   namesIn,
   type Project,
 } from '../../workloads/import/compose/index.ts'
+import { isAnonymousName } from '../../workloads/import/compose/mount-list.ts'
+import { tasksOf } from '../../workloads/parts.ts'
 import type { ServiceDocument, WorkloadDocuments } from '../../workloads/spec.ts'
-import { ownStorage } from '../../workloads/storage.ts'
+import { namedMounts, ownStorage } from '../../workloads/storage.ts'
 
 export interface Orphan {
   readonly kind: 'service' | 'job'
@@ -35,7 +37,7 @@ export function orphansOf(
       if (isWanted(kind, short)) return []
       const name = qualifyName(short, role)
       const isOwn = isMadeBy(project, document)
-      const paths = Object.keys(ownStorage(document as Partial<ServiceDocument>) ?? {})
+      const paths = privatePaths(document as unknown as ServiceDocument)
       if (paths.length > 0)
         terminal.note(
           `warning: ${name} has its data at ${paths.join(', ')} for itself: a service with another name does not get it`,
@@ -49,6 +51,13 @@ export function orphansOf(
       return []
     }),
   )
+}
+
+function privatePaths(document: ServiceDocument): string[] {
+  const anonymous = tasksOf(document)
+    .flatMap(namedMounts)
+    .filter(([, { name }]) => isAnonymousName(name))
+  return [...Object.keys(ownStorage(document) ?? {}), ...anonymous.map(([path]) => path)]
 }
 
 /** A service that was renamed takes over its routes, which the plan must not count as taken. */

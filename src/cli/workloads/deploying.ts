@@ -1,6 +1,6 @@
 /** Applies a whole application: its secrets, its documents, and the jobs that others wait for. */
 import { mkdirSync } from 'node:fs'
-import { GetJob, StartJob, type WorkChange } from '../../../protocol/work/index.ts'
+import { GetJob, GetServices, StartJob, type WorkChange } from '../../../protocol/work/index.ts'
 import { shortName } from '../../../protocol/work/names.ts'
 import { missingSecretWarning } from '../../../protocol/work/secrets.ts'
 import { CommandError, usage } from '../../base/command-error.ts'
@@ -25,6 +25,7 @@ export async function planApplication(
 ): Promise<readonly ShownChange[]> {
   const changes = await planBesideOrphans(client, application)
   const updated = await setSecrets(client, application, { plan: true }, terminal)
+  await warnOfEnded(client, application, withUpdates(changes, updated), terminal)
   for (const job of await dueJobs(client, application, changes))
     terminal.note(`job ${job} would run`)
   for (const path of missingPaths(application)) terminal.note(`folder ${path} would be created`)
@@ -45,6 +46,25 @@ function withoutSuppliedSecrets(
     const left = warnings.filter((each) => !supplied.includes(each))
     return left.length === 0 ? change : { ...change, warnings: left }
   })
+}
+
+/** Docker Compose would start them again. */
+async function warnOfEnded(
+  client: ClusterClient,
+  { needs }: Application,
+  changes: readonly WorkChange[],
+  terminal: Terminal,
+): Promise<void> {
+  const kept = changes.filter(
+    ({ kind, change }) => kind === 'service' && (change === 'none' || change === 'change'),
+  )
+  if (needs.size === 0 || kept.length === 0) return
+  const answer = await callScheduler({ ...client, role: '' } as ClusterClient, GetServices, {})
+  for (const { name, completed } of answer.get_services.services)
+    if (completed && kept.some((each) => each.name === name))
+      terminal.note(
+        `warning: service ${name} has exited with 0, and stays ended. To start it: meseta service restart ${name}`,
+      )
 }
 
 function removals({ orphans }: Application): ShownChange[] {
@@ -89,6 +109,7 @@ export async function applyApplication(
   const silent = { ...terminal, out() {} }
   await remove(client, { services: ofKind('service'), jobs: ofKind('job'), secrets: [] }, silent)
   const updated = await setSecrets(client, application, { plan: false }, terminal)
+  await warnOfEnded(client, application, withUpdates(planned, updated), terminal)
   const changes: WorkChange[] = []
   const left = new Set(needs.keys())
   const apply = async (names: readonly string[]) => {

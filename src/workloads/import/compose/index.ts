@@ -25,7 +25,7 @@ import { Findings, type Value } from './value.ts'
 
 export { isMissing } from './disk.ts'
 export type { SecretSource } from './grants.ts'
-export { deletablePaths } from './own-data.ts'
+export { deletablePaths, leftStorage } from './own-data.ts'
 export { type ComposeFile, isCompose, loadProject, type Project } from './project.ts'
 export type { ClusterFacts, ImageConfig, Site } from './site.ts'
 export { ComposeError, findingText, type Location, warningLines } from './value.ts'

@@ -84,6 +84,25 @@ export function isMadeUpName(name: string): boolean {
   return /^(?:anonymous|folder|copy)-(?:.+-)?[0-9a-f]{6}$/.test(name)
 }
 
+export function isAnonymousName(name: string): boolean {
+  return name.startsWith('anonymous-') && isMadeUpName(name)
+}
+
+const SEGMENTS_MAX = 10
+
+/**
+ * Needs no image. The name has a dash for each slash of the path, and the digest tells `db` with
+ * `/old/data` from `db-old` with `/data`. False if the name has lost too much of the path.
+ */
+export function isAnonymousOf(key: string, name: string): boolean {
+  const words = name.slice(`anonymous-${key}-`.length).split('-').slice(0, -1)
+  if (!name.startsWith(`anonymous-${key}-`) || words.length > SEGMENTS_MAX) return false
+  let targets = [`/${words[0]}`]
+  for (const word of words.slice(1))
+    targets = targets.flatMap((each) => [`${each}/${word}`, `${each}-${word}`])
+  return targets.some((target) => anonymous(key, target).source === name)
+}
+
 function anonymous(key: string, target: string): Source {
   const source = storageName('anonymous', `${key}${target}`)
   return { type: 'anonymous', source, megabytes: STORAGE_DEFAULT }

@@ -75,11 +75,13 @@ export class Mounts {
       }
   }
 
-  /** Whether it gets storage of its own that exists already. */
+  /** Whether it gets storage of its own that 0.3.0 may have made, which knew no VOLUME of images. */
   get isInherited(): boolean {
     return this.#all.some(
       (mount) =>
-        this.own.some(({ target }) => target === mount.target) && this.#stores.hasOwnData(mount),
+        (mount.type !== 'anonymous' || mount.at.at.path[2] === 'volumes') &&
+        this.own.some(({ target }) => target === mount.target) &&
+        this.#stores.hasOwnData(mount),
     )
   }
 

@@ -2,8 +2,11 @@
  * The cluster finds an instance's own storage by its service and its path, but Compose finds a volume
  * by its name. So labels record which volume the data is.
  */
+
+import { relative } from 'node:path'
+import { namedStorage } from '../../storage.ts'
 import { type Group, storageOf } from './documents.ts'
-import { type Mount, mountsOf } from './mount-list.ts'
+import { isAnonymousOf, isMadeUpName, type Mount, mountsOf, storageName } from './mount-list.ts'
 import type { Project } from './project.ts'
 import { type ClusterFacts, labels, nameOf, recordedVolumes, volumesOf } from './site.ts'
 import type { Stores } from './stores.ts'
@@ -52,6 +55,30 @@ export function checkOwnData(
     else if (recorded === undefined && cluster.hasOwnData(name, target))
       warn(`keeps the data that ${key} has for itself at ${target}, whatever the volume's name`)
   }
+}
+
+/** The storage of anonymous volumes and folders that no service of the file has, in any profile. */
+export function leftStorage(
+  project: Project,
+  names: readonly string[],
+  cluster: Pick<ClusterFacts, 'service' | 'job'>,
+): string[] {
+  const services = new Map([...project.services, ...project.inactive])
+  const whole = { ...project, services, findings: new Findings() }
+  let left = names.filter(isMadeUpName)
+  for (const key of services.keys()) {
+    const mounts = whole.findings.attempt(() => mountsOf(key, whole, new Map())) ?? []
+    const stored = cluster.service.get(nameOf(key)) ?? cluster.job.get(nameOf(key))
+    const written = mounts.flatMap(({ type, source }) => {
+      const path = relative(project.directory, source)
+      return type === 'folder' ? [storageName('folder', path), storageName('copy', path)] : source
+    })
+    const mounted = [...written, ...namedStorage(stored ?? {}).keys()]
+    const covered = mounts.map(({ target }) => storageName('anonymous', key + target))
+    const isOfImage = (name: string) => isAnonymousOf(key, name) && !covered.includes(name)
+    left = left.filter((name) => !mounted.includes(name) && !isOfImage(name))
+  }
+  return left
 }
 
 /**
