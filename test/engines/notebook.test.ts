@@ -6,7 +6,7 @@ import { Cluster, soon, thriftyJava } from './support/cluster.ts'
 import { sparkPrograms } from './support/spark.ts'
 
 const test = suite('notebooks and scripts')
-const cluster = new Cluster(test, { agents: 2, cpus: 2, secure: true })
+const cluster = new Cluster(test, { agents: 2, cpus: 2, secure: true, firstPort: 31_000 })
 const client = program('notebook')
 const folder = '/srv/shared/lab'
 const token = 'f3a1c07be2d94856'

@@ -30,6 +30,8 @@ export interface Options {
   /** What each agent offers, whatever the machine has. Default: 8 cpus and 16 GB. */
   readonly cpus?: number
   readonly memMb?: number
+  /** The lowest port that agents offer; default 1024. A team can route only the ports below it. */
+  readonly firstPort?: number
   /** With TLS and logins, by `meseta init` and `meseta join`. Then only the server has a login for commands. */
   readonly secure?: boolean
   /** Settings of the nodes as in `config.toml`, such as `{ preemption: 'shares' }`. */
@@ -225,7 +227,8 @@ export class Cluster {
   async #start(): Promise<void> {
     this.#printLogsOnTimeLimit()
     const { agents = 3, cpus = 8, memMb = 16_384, secure = false, ...nodes } = this.#options
-    const resources = `cpus:${cpus};mem:${memMb};disk:1000000;ports:[1024-32000]`
+    const { firstPort = 1024 } = this.#options
+    const resources = `cpus:${cpus};mem:${memMb};disk:1000000;ports:[${firstPort}-32000]`
     const settings = [
       'request_timeout_ms = 60000',
       ...section('master', { ...patient, ...nodes.master }),
