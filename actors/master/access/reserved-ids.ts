@@ -1,6 +1,6 @@
 /**
  * The ids of the cluster's own frameworks: the scheduler of services, and tasks with a login. They are
- * no secret, and whoever subscribed with one first would lock its owner out, and get its tasks.
+ * not secret, and a login that subscribed with one first would lock its owner out, and get its tasks.
  */
 import type { Failure } from '../../../protocol/errors.ts'
 import { isIdOfTaskLogin, taskOfPrincipal } from '../../../protocol/task-logins.ts'

@@ -16,7 +16,7 @@ import type { Layer, Layout } from './layout.ts'
 import { translate } from './whiteouts.ts'
 
 /**
- * A digest is no secret, so an image gets a stored layer only if it contains that layer too. Files that
+ * A digest is not secret, so an image gets a stored layer only if it contains that layer too. Files that
  * have passed this check are not read again.
  */
 export async function unpackLayers(
