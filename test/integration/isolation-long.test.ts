@@ -442,7 +442,11 @@ for (const [on, how] of [
         MESETA_NATS_URL: cluster().natsUrl,
       }).ended
     const { stdout, stderr } = await exec(`id -un; ${statusOf('CapBnd|NoNewPrivs')}`)
-    assert.is(stdout, `team-shop\n${noCapabilities} 1\n`, stderr)
+    assert.is(
+      stdout,
+      `team-shop\n${noCapabilities} 1\n`,
+      `${stderr}${statuses.get(session)?.message}`,
+    )
     await exec(hog(600))
     assert.match((await ended(session)).message ?? '', /Memory limit exceeded/)
 

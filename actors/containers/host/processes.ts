@@ -70,14 +70,19 @@ export async function processesOf(
 ): Promise<ProcessLoad[]> {
   const origins = await originsOf(ports)
   const own = await namespaceOf('self', ports)
-  const roots = firsts.filter(({ pid, startTime }) => origins.get(pid)?.startTime === startTime)
-  const pids = new Set(roots.map(({ pid }) => pid))
-  // Read now, because a first process may have been seen before it had its own.
-  const namespaces = new Set(await Promise.all([...pids].map((pid) => namespaceOf(pid, ports))))
-  for (const shared of [own, '']) namespaces.delete(shared)
+  const roots: Origin[] = []
+  for (const { pid, startTime } of firsts) {
+    const root = origins.get(pid)
+    if (root?.startTime !== startTime) continue
+    // Read now, because a first process may have been seen before it had its own.
+    const namespace = await namespaceOf(pid, ports)
+    // The parent is a launcher, whose namespace may be that of an earlier agent.
+    const isShared = namespace === own || namespace === root.parent?.namespace
+    roots.push({ ...root, namespace: isShared ? '' : namespace })
+  }
   const belongs = (origin: Origin | undefined) => {
     for (let at = origin; at !== undefined; at = at.parent)
-      if (pids.has(at.pid) || pids.has(at.session) || namespaces.has(at.namespace)) return true
+      for (const root of roots) if (isStartedUnder(root, at)) return true
     return false
   }
   const loads: ProcessLoad[] = []
@@ -88,6 +93,13 @@ export async function processesOf(
     loads.push({ pid, gid, threads: threadsIn(status), memoryMb })
   }
   return loads
+}
+
+function isStartedUnder(root: Origin, { pid, session, namespace, startTime }: Origin): boolean {
+  const matches =
+    pid === root.pid || session === root.pid || (namespace !== '' && namespace === root.namespace)
+  // Linux reuses all three numbers, that of a namespace at once, while zombies and ancestors stay in the table.
+  return matches && Number(startTime) >= Number(root.startTime)
 }
 
 /** Counts a shared page once, which is much slower. */
