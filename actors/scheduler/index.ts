@@ -53,6 +53,12 @@ export default nodeModule({
         default: false,
       }),
     ),
+    single_host: Type.Optional(
+      Type.Boolean({
+        description: 'all agents run on one host and share its paths, as with "meseta up"',
+        default: false,
+      }),
+    ),
     reserved_ports: Type.Optional(
       Type.Array(Type.String({ pattern: '^[1-9][0-9]{0,4}$' }), {
         description:
@@ -68,7 +74,8 @@ export default nodeModule({
     const without = hasLogin(ports.host.env()) ? 'unavailable' : 'none'
     const logins = options.task_logins ? 'issued' : without
     const records = pid(schedulerStateId, node)
-    const args = { state: records, name, role, user, reservedPorts, logins } as const
+    const isSingleHost = options.single_host ?? false
+    const args = { state: records, name, role, user, reservedPorts, logins, isSingleHost } as const
     const candidate = election({
       node,
       log: ELECTION_LOG,

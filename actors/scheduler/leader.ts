@@ -77,6 +77,7 @@ export interface LeaderArgs {
   readonly reservedPorts?: readonly number[]
   /** Default: `none`. */
   readonly logins?: LoginMode
+  readonly isSingleHost?: boolean
 }
 
 interface Leader extends LeaderArgs {
@@ -286,6 +287,7 @@ function subscribe(
     })
     state = created
     created.frameworkIds = [id, ...former]
+    created.isSingleHost = args.isSingleHost ?? false
     created.removedWriters = removedWriters
     created.removals = removalsIn(loaded)
     for (const { name, document } of retainedVolumes) {

@@ -90,6 +90,8 @@ export interface SchedulerState {
   subscribedMs?: number | undefined
   /** The region of the master, if it has one. */
   region?: string | undefined
+  /** All agents share one file system, whatever their host names. */
+  isSingleHost?: boolean
   /** Whether the master ends tasks for roles that wait. */
   isMasterPreempting?: boolean | undefined
   /** The waiting tasks as that master was last told them (placement/demand.ts). */

@@ -132,6 +132,24 @@ for (const [what, others] of Object.entries({
     await finish('b', 'a')
   })
 
+for (const [what, writer] of Object.entries({ storage: db('v'), 'a path': onPath('v') }))
+  test(`a writer of ${what} waits for a service that is scaled to zero`, async () => {
+    const { w, finish } = await start({ old: writer })
+    await w.apply({ service: { next: writer, old: { ...writer, count: 0 } } })
+    await finish('next')
+  })
+
+for (const shared of [{ scheduler: { single_host: true } }, { agent: { hostname: 'shared' } }])
+  test(`it waits on all agents of a host: ${JSON.stringify(shared)}`, async () => {
+    const on = (slot: string) => ({ ...onPath('v'), place: { on: { slot } } })
+    const options = { agents: 2, ...shared, attributes: (index) => `slot:s${index}` }
+    const { w, remove, says, finish } = await start({ old: on('s1') }, options)
+    await remove('old')
+    await w.apply({ service: { next: { ...on('s2'), command: idle.command } } })
+    await says('next', /the task old\S+ still writes to .srv.v/)
+    await finish('next')
+  })
+
 test('it does not wait for the same path on another host', async () => {
   const on = (host: string) => ({ ...onPath('v'), place: { on: { host } } })
   const { w, remove, finish } = await start({ old: on('a1') }, { agents: 2 })

@@ -104,8 +104,7 @@ export class RemainingOffer {
   placementFailure(request: PlacementRequest): string | undefined {
     const { template, features, constraints, counts, binding, isSpare, agentId } = request
     if (agentId !== undefined && agentId !== this.offer.agent_id.value) return 'is another host'
-    const broken =
-      constraints.broken(this, counts) ?? request.barred?.get(this.offer.agent_id.value)
+    const broken = constraints.broken(this, counts) ?? request.barred?.(this.offer)
     if (broken !== undefined) return broken
     const missing = features?.length ? missingInOffer(this.offer, features) : undefined
     if (missing !== undefined) return missing
@@ -262,8 +261,8 @@ export interface PlacementRequest {
   /** What the template needs from the agent. */
   readonly features?: readonly Feature[]
   readonly constraints: Constraints
-  /** By agent id: why it must not start there yet. */
-  readonly barred?: ReadonlyMap<string, string> | undefined
+  /** Why it must not start on an agent yet. */
+  readonly barred?: ((offer: Offer) => string | undefined) | undefined
   /** Of its siblings. Placing a task adds to them. */
   readonly counts: SpreadCounts
   /**

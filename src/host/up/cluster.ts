@@ -68,7 +68,11 @@ interface NodeToStart {
   readonly flags?: ReadonlyArray<readonly [string, string]>
 }
 
-const schedulerNode: NodeToStart = { name: 'scheduler', module: 'scheduler' }
+const schedulerNode: NodeToStart = {
+  name: 'scheduler',
+  module: 'scheduler',
+  flags: [['--single-host', 'true']],
+}
 const fileIntervalMs = 250
 const gatewayAttempts = 3
 /** Not the default of proxies, so that users can start their own, or give a route that port. */

@@ -2,7 +2,7 @@
  * Named storage and writable paths of a host pass from one service to the next only when the tasks of
  * the first have ended. A database often saves as it stops, and an early successor would overwrite that.
  */
-import type { TaskStatus } from '../../../../protocol/v1/index.ts'
+import type { Offer, TaskStatus } from '../../../../protocol/v1/index.ts'
 import { dependencyName } from '../../../../src/workloads/lifecycle.ts'
 import { tasksOf } from '../../../../src/workloads/parts.ts'
 import type { Template } from '../../../../src/workloads/spec.ts'
@@ -51,11 +51,12 @@ export function formerUsers({
 function formerUsersIn(workload: Workload): FormerUser[] {
   if (!(workload instanceof ServiceWorkload)) return []
   const { record, document: service } = workload
+  const isStopped = ({ ending }: TaskRecord) => service.count === 0 && ending === true
   return service.members
-    .filter(({ version }) => version !== service.target)
+    .filter((task) => isStopped(task) || task.version !== service.target)
     .flatMap((task) =>
       dataOf(service, workload.templateOf(task))
-        .filter((storage) => !wantedStorage(service).includes(storage))
+        .filter((storage) => isStopped(task) || !wantedStorage(service).includes(storage))
         .map((storage) => ({ storage, task, record })),
     )
 }
@@ -95,12 +96,12 @@ export function problemOfHandover(
   return `${text}. If the host is lost, run "meseta agent gone ${agent_id} --yes"`
 }
 
-/** By agent id: why a task must not write to its paths there yet. Undefined if it may everywhere. */
+/** Why a task must not write to its paths on an agent yet. Undefined if it may everywhere. */
 export function barredAgents(
-  { formerUsers, workloads }: SchedulerState,
+  { formerUsers, workloads, isSingleHost = false }: SchedulerState,
   record: string,
   template: Template,
-): ReadonlyMap<string, string> | undefined {
+): ((offer: Offer) => string | undefined) | undefined {
   const paths = formerUsers.length === 0 ? [] : pathsOf(template)
   if (paths.length === 0) return undefined
   const own = workloads.get(record)
@@ -109,13 +110,25 @@ export function barredAgents(
     own instanceof ServiceWorkload &&
     own.document.update === undefined &&
     own.document.stable !== undefined
-  const barred = new Map<string, string>()
-  for (const { storage, task, record: other } of formerUsers) {
+  const writers = formerUsers.filter(({ storage, task, record: other }) => {
     const isSharing = other === record || (isSettled && other !== undefined && !task.ending)
-    if (!isSharing && paths.includes(storage))
-      barred.set(task.agent_id, `the task ${task.task_id} still writes to ${storage}`)
+    return !isSharing && paths.includes(storage)
+  })
+  if (writers.length === 0) return undefined
+  return (offer) => {
+    const writer = writers.find(({ task }) => isOnHostOf(offer, task, isSingleHost))
+    return writer && `the task ${writer.task.task_id} still writes to ${writer.storage}`
   }
-  return barred.size === 0 ? undefined : barred
+}
+
+function isOnHostOf(
+  { agent_id, hostname }: Offer,
+  task: TaskRecord,
+  isSingleHost: boolean,
+): boolean {
+  if (task.agent_id === agent_id.value) return true
+  // A host that has come back as a new agent must not wait for the old one, which never returns.
+  return task.state !== 'unreachable' && (task.host === hostname || isSingleHost)
 }
 
 /** Notes the tasks of a service or job that is being removed. Returns the records that have changed. */
