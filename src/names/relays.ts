@@ -6,6 +6,7 @@ import { createSocket, type Socket as UdpSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, isIPv4, isIPv6 } from 'node:net'
 import type { NameEntry } from '../../protocol/names.ts'
+import { reset } from '../base/reset.ts'
 import type { Translation, Translations } from './rules.ts'
 
 /** As long as the kernel remembers a flow. */
@@ -113,9 +114,8 @@ async function relayTcp({ from, to, source }: Path): Promise<Relay> {
   const server = createServer(options, (client) => {
     const place = { host: to.address, port: to.port, ...(source && { localAddress: source }) }
     const instance = connect({ ...options, ...place })
-    // A reset, so that neither side takes a failure for the end of the data.
-    client.on('error', () => instance.resetAndDestroy())
-    instance.on('error', () => client.resetAndDestroy())
+    client.on('error', () => reset(instance))
+    instance.on('error', () => reset(client))
     client.pipe(instance).pipe(client)
   })
   await once(server.listen(from.port, from.address), 'listening')

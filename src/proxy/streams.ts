@@ -5,6 +5,7 @@ import { connect, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { TLSSocket } from 'node:tls'
 import type { RouteTarget } from '../../protocol/routes.ts'
+import { reset } from '../base/reset.ts'
 import { CONNECT_MS, type ProxiedService, RETRY_MS, RETRY_TIMEOUT_MS } from './service.ts'
 
 /** Connects a TCP client with an instance. Tries others until one accepts the connection. */
@@ -71,8 +72,7 @@ export function join(one: Duplex, other: Duplex): void {
     const closed = () => {
       if (from.readableEnded) to.end(() => to.destroy())
       // Node cannot reset a connection with TLS.
-      else if (to instanceof Socket && !(to instanceof TLSSocket) && !to.destroyed)
-        to.resetAndDestroy()
+      else if (to instanceof Socket && !(to instanceof TLSSocket)) reset(to)
       else to.destroy()
     }
     from.allowHalfOpen = true

@@ -3,6 +3,7 @@ import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { text } from 'node:stream/consumers'
+import { reset } from '../../src/base/reset.ts'
 import { inwardPaths, outwardPaths, Relays } from '../../src/names/relays.ts'
 import { translationsOf } from '../../src/names/rules.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -49,6 +50,17 @@ test('a connection reaches IPv6, outlasts its relay, and can be closed in one di
 test('a client is reset if the instance does not listen', async () => {
   const client = connect(await relayed('tcp', 1), '127.0.0.1')
   assert.is(await text(client).catch(({ code }) => code), 'ECONNRESET')
+})
+
+test('a connection that is reset during its shutdown still closes', async () => {
+  const server = createServer((socket) => socket.on('error', () => {}).resume())
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const client = connect((server.address() as AddressInfo).port, '127.0.0.1')
+  await once(client, 'connect')
+  client.end()
+  process.nextTick(reset, client)
+  const [hadError] = await once(client, 'close').finally(() => server.close())
+  assert.is(hadError, false)
 })
 
 test('each client gets the answers to its own datagrams', async () => {
