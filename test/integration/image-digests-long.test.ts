@@ -147,4 +147,10 @@ test(
   },
 )
 
+test('a layer may end with the last byte of its last file', slow, async () => {
+  const cut = good.subarray(0, good.lastIndexOf('true') + 'true'.length)
+  const layers = await unpack(folderWith(image([cut]).files), temporaryDirectory('store'))
+  assert.equal(layers.map(wordIn), ['true'])
+})
+
 test.run()

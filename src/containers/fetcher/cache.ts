@@ -74,6 +74,8 @@ async function claimAndLoad(
     const meanwhile = await openMatching(entry, content)
     if (meanwhile === undefined) {
       await content.load(file)
+      // Without a checksum, nothing would notice that a power failure has emptied it.
+      await file.datasync()
       if (await hasClaim()) await rename(part, entry).catch(ignoring('ENOENT'))
     } else {
       if (await hasClaim()) await rm(part, { force: true })

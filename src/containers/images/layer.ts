@@ -1,11 +1,13 @@
 /** Checks the archive of a layer, and unpacks it. */
 import { createReadStream } from 'node:fs'
-import { open, rename, rm, stat } from 'node:fs/promises'
+import { open, rename, rm, stat, truncate } from 'node:fs/promises'
 import { posix } from 'node:path'
 import { decompress } from './compression.ts'
 import { check, digestOf, mismatch } from './digests.ts'
 import type { Layer } from './layout.ts'
 import { run } from './run.ts'
+
+const blockBytes = 512
 
 /** File capabilities. Not all attributes, because those of overlayfs would redirect its lookups. */
 const attributes = ['--xattrs', '--xattrs-include=security.capability', '--xattrs-include=user.*']
@@ -18,7 +20,10 @@ export async function unpackLayer(layer: Layer, folder: string): Promise<Set<str
   const archive = `${folder}.tar`
   try {
     await copyChecked(layer, archive)
-    if ((await stat(archive)).size === 0) return new Set()
+    const { size } = await stat(archive)
+    if (size === 0) return new Set()
+    // GNU tar needs a whole last block, which umoci omitted: https://github.com/opencontainers/umoci/issues/436
+    await truncate(archive, Math.ceil(size / blockBytes) * blockBytes)
     const options = ['--numeric-owner', '--quoting-style=literal', ...attributes]
     const names = (await run('tar', ['-xvf', archive, '-C', folder, ...options])).split('\n')
     return new Set(names.map((each) => posix.resolve(folder, `./${each}`)))

@@ -13,6 +13,7 @@ import { evictLayers, lastUse, measure, recordUse, staging, verifiedPrefix } fro
 import type { UnpackedImage, UnpackJob } from './job.ts'
 import { checkLayer, unpackLayer } from './layer.ts'
 import type { Layer, Layout } from './layout.ts'
+import { run } from './run.ts'
 import { translate } from './whiteouts.ts'
 
 /**
@@ -44,6 +45,8 @@ export async function unpackLayers(
         await translate(temporary, folders.toReversed(), await unpackLayer(layer, temporary))
         await removeDevices(Buffer.from(temporary))
         await chmod(temporary, 0o755)
+        // After a power failure, the name must not stand for empty files.
+        await run('sync', ['-f', temporary])
         await rename(temporary, folder)
         await measure(folder)
         isNew = true

@@ -15,6 +15,7 @@ import {
 import { userInfo } from 'node:os'
 import { delimiter, dirname, join, resolve } from 'node:path'
 import { promisify } from 'node:util'
+import { syncToDisk } from '../../adapters/storage/whole-file.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { installedData } from '../../installed.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
@@ -196,6 +197,8 @@ export async function clusterManagerFor(
       join(services, 'org.apache.spark.scheduler.ExternalClusterManager'),
       'org.apache.spark.scheduler.cluster.meseta.MesetaClusterManager\n',
     )
+    for (const file of readdirSync(draft, { recursive: true, encoding: 'utf8' }))
+      syncToDisk(join(draft, file))
     const folder = join(dirname(draft), name)
     try {
       renameSync(draft, folder)
