@@ -1,5 +1,5 @@
 /** `meseta service move`, interrupted while the instance stops, or unknown to a backup. Each test builds on the one before. */
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { clusterFor } from '../support/cluster.ts'
 import { meseta, Running } from '../support/meseta.ts'
@@ -87,6 +87,14 @@ test.after(async () => {
   letStop()
   scheduler.child.kill('SIGTERM')
   await scheduler.ended
+})
+
+test('an instance is not stopped if its agent could not record that', slow, async () => {
+  symlinkSync('/dev/full', join(cluster().directory, source, 'space-check'))
+  const { code, stderr } = await meseta(['service', 'move', 'db'], env())
+  assert.match(stderr, `${source}: its disk is too full to record the end of a task`)
+  assert.equal([code, existsSync(stopping)], [1, false])
+  await runsOn(source, 1)
 })
 
 test('Ctrl-C leaves the data where it was', slow, async () => {

@@ -17,7 +17,13 @@ import {
   type VolumesRequest,
   volumesProgram,
 } from '../../../src/containers/volumes/index.ts'
-import type { Context, Disk, Helper, Host } from '../../../src/runtime/index.ts'
+import {
+  type Context,
+  type Disk,
+  DiskError,
+  type Helper,
+  type Host,
+} from '../../../src/runtime/index.ts'
 import { closedMode } from '../../containers/index.ts'
 import { isLive } from '../phases.ts'
 import { type AgentState, executorsOf } from '../state.ts'
@@ -29,6 +35,7 @@ import { changeVolumes, requireVolumes, volumeLocation } from './volumes.ts'
 const COPIES_MAX = 8
 /** Then the caller hears that the agent is busy, and can tell that from an agent that is gone. */
 const ANSWER_MS = 2000
+const ROOM_BYTES = 2 ** 20
 
 type Outcome = Result<object, Failure>
 type Respond = (outcome: Outcome) => void
@@ -167,8 +174,12 @@ async function carryOut(
       copy.helper = startHelper(volumesProgram)
       return ask({ type: 'write', staging, volumes, owners })
     }
-    case 'COPY_VOLUMES':
-      return ask({ type: 'step', pass: call.pass, data: call.data })
+    case 'COPY_VOLUMES': {
+      const piece = await ask({ type: 'step', pass: call.pass, data: call.data })
+      if (call.pass === 'live' && (call.piece === 0 || piece.last))
+        await requireRoom(disk, work_dir)
+      return piece
+    }
     case 'SWITCH_VOLUMES':
       await exchange(disk, staging, paths)
       return {}
@@ -176,6 +187,24 @@ async function carryOut(
       await copy.helper?.stop()
       await changeVolumes(disk, { remove: [{ path: staging, mounted: false }], make: [] })
       return {}
+  }
+}
+
+/**
+ * After a live pass the tasks stop, and they stay down until the agent has recorded that. Only a write
+ * tells whether it can, because file systems keep space for root.
+ */
+async function requireRoom(disk: Disk, workDir: string): Promise<void> {
+  const path = `${workDir}/space-check`
+  try {
+    await disk.writeFile(path, new Uint8Array(ROOM_BYTES))
+  } catch (error) {
+    if (!(error instanceof DiskError && error.code === 'NO_SPACE')) throw error
+    throw new Error(
+      `its disk is too full to record the end of a task, so none was stopped: free a few MB in ${workDir}, and try again`,
+    )
+  } finally {
+    await disk.removeTree(path)
   }
 }
 
