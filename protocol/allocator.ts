@@ -322,6 +322,12 @@ export const Recover = message(
   }),
 )
 
+export const ExpectAgents = message(
+  'EXPECT_AGENTS',
+  'Lowers the number of agents of RECOVER, because an operator has marked one as gone.',
+  Type.Object({ agents: Type.Integer({ minimum: 0 }) }),
+)
+
 export const Explain = message(
   'EXPLAIN',
   'Explains why agents are or are not offered to a framework. Agents come in the order in which they were added.',
@@ -467,6 +473,7 @@ export const masterToAllocator = [
   Recover,
   Explain,
   Measure,
+  ExpectAgents,
 ] as const
 
 /** Messages that a master accepts from its allocator. */

@@ -22,7 +22,7 @@ import { lifecycle, messages } from './machine.ts'
 import { endInverseOffers, planMaintenance } from './maintenance.ts'
 import { measure } from './metrics.ts'
 import { setQuotas } from './quota-accounts.ts'
-import { countAgents, recover } from './recovery.ts'
+import { countAgents, expectAgents, recover } from './recovery.ts'
 import { shortageOf } from './reservations.ts'
 import type { AllocatorArgs, AllocatorState } from './state.ts'
 import { beginRun, trigger } from './triggers.ts'
@@ -140,6 +140,9 @@ const handlers: Handlers<AllocatorState, typeof messages> = {
   },
   RECOVER(state, read, cx) {
     recover(state, read, cx)
+  },
+  EXPECT_AGENTS(state, { agents }, cx) {
+    expectAgents(state, agents, cx)
   },
   EXPLAIN(state, question, cx) {
     const answer = explain(state, question, cx.monotonic())

@@ -23,6 +23,14 @@ export function recover(
     cx.raise({ type: 'AWAIT_AGENTS', agents: awaited })
 }
 
+/** Never starts a pause, nor makes one longer. */
+export function expectAgents(state: AllocatorState, agents: number, cx: Context): void {
+  if (state.awaited === undefined) return
+  const wanted = Math.floor(agents * state.recovery.factor)
+  state.awaited = { ...state.awaited, agents: Math.min(state.awaited.agents, wanted) }
+  countAgents(state, cx)
+}
+
 /** Ends the pause if enough agents have registered. */
 export function countAgents({ awaited, cluster }: AllocatorState, cx: Context): void {
   if (awaited !== undefined && cluster.agents.size >= awaited.agents)

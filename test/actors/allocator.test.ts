@@ -6,6 +6,7 @@ import {
   AddFramework,
   type Allocation,
   DeactivateFramework,
+  ExpectAgents,
   type InverseAllocation,
   Recover,
   RecoverResources,
@@ -271,6 +272,18 @@ test('after a failover with quotas, offers wait until most agents are back', asy
   await master.send(to, AddAgents, agentsOf('d'))
   const shares = told().flat()
   assert.is(shares.length, 4, 'the headroom for q is taken from one of them')
+  await w.stop()
+})
+
+test('it does not wait for agents that are gone', async () => {
+  const { w, master, told } = await scene()
+  await master.send(to, Recover, { agents: 5, quota_configs: [quotaConfig('q', 'cpus:1')] })
+  await master.send(to, AddFramework, frameworkOf('f'))
+  await master.send(to, AddAgents, agentsOf('a', 'b'))
+  await master.send(to, ExpectAgents, { agents: 4 })
+  assert.equal(told(), [])
+  await master.send(to, ExpectAgents, { agents: 3 })
+  assert.is(told().flat().length, 2)
   await w.stop()
 })
 

@@ -3,6 +3,7 @@
  * on.
  */
 import { ShutdownAgent } from '../../../protocol/agent.ts'
+import { ExpectAgents } from '../../../protocol/allocator.ts'
 import { fail } from '../../../protocol/errors.ts'
 import { ok } from '../../../protocol/result.ts'
 import { isMember } from '../../../src/registry/index.ts'
@@ -31,6 +32,8 @@ export function markGone(state: MasterState, id: string, answer: Answer, cx: Con
       return answer(fail('CONFLICT', { problem: decision.because }))
     }
     expel(state, id, wasUnreachable, cx)
+    if (state.registry.quotas.size > 0)
+      cx.send(state.allocator, ExpectAgents, { agents: state.registry.admitted.size })
     announce(state, 'agent', id, { type: 'AGENT_GONE', agent_gone: { agent_id } }, cx)
     cx.log('info', 'agent gone', { agent: id })
     answer(ok({}))

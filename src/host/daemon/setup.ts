@@ -148,7 +148,7 @@ export function ofAnotherCluster(host: Host): CommandError {
   return new CommandError(
     'CONFLICT',
     `this host is a server of another cluster, ${host.file?.cluster}`,
-    `Remove it with "meseta server rm". If that cluster is gone or has removed it, stop the daemon and delete ${host.path('server')}. If only the keys were replaced, join with the token of a server and --yes.`,
+    `Remove it with "meseta server rm". If that cluster is gone, was restored from a backup or has removed it, stop the daemon and delete ${host.path('server')}. If only the keys were replaced, join with the token of a server and --yes.`,
   )
 }
 
