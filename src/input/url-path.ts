@@ -22,3 +22,9 @@ export function normalizedPath(target: string): string {
 export function escapeBytes(target: string): string {
   return target.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`)
 }
+
+/** `/shop` matches `/shop` and `/shop/cart`, but not `/shopping`. */
+export function isBelow(path: string, prefix: string): boolean {
+  if (!path.startsWith(prefix)) return false
+  return prefix.endsWith('/') || ['', '/'].includes(path.charAt(prefix.length))
+}

@@ -1,6 +1,6 @@
 /** Finds the route for a request. Pure. */
 import { type Route, splitRoute } from '../../protocol/routes.ts'
-import { escapeBytes, normalizedPath } from '../input/url-path.ts'
+import { escapeBytes, isBelow, normalizedPath } from '../input/url-path.ts'
 
 /** The latest routes of all services. */
 export class RouteTable {
@@ -110,10 +110,4 @@ export function rankFor(hosts: readonly string[], name: string, prefix: string):
       best = Math.max(best, rankOf(wanted, prefix))
   }
   return best
-}
-
-/** `/shop` matches `/shop` and `/shop/cart`, but not `/shopping`. */
-function isBelow(path: string, prefix: string): boolean {
-  if (!path.startsWith(prefix)) return false
-  return prefix.endsWith('/') || ['', '/'].includes(path.charAt(prefix.length))
 }

@@ -4,58 +4,13 @@ import { parseResources } from '../../src/resources/index.ts'
 import { gatewayWorld } from '../support/gateway-world.ts'
 import { masterWorld } from '../support/master-world.ts'
 import { assert, suite } from '../support/suite.ts'
-import { WorkWorld } from '../support/work-world.ts'
+import { cluster, reserved, routed, sleeper } from '../support/two-teams.ts'
+import type { WorkWorld } from '../support/work-world.ts'
 
 const test = suite('limits of teams')
 const MIB = 1024 * 1024
 
-/** Ann is in shop, and Bob in lab. Each call resolves with the message of its refusal. */
-async function cluster(resources = 'cpus:6;mem:3000;disk:900;ports:[31000-31089]', agents = 1) {
-  const guarded = { authenticate: true }
-  const w = await WorkWorld.start({ master: guarded, agent: guarded, agents, resources })
-  const send =
-    (subject: string) =>
-    (login: string | undefined, type: string, fields: object = {}) =>
-      w.request(`meseta.${subject}.call`, { type, [type.toLowerCase()]: fields }, login)
-  const [work, master] = [send('work'), send('master')]
-  const admin = async (type: string, fields: object) => {
-    assert.is((await master(undefined, type, fields)).error, undefined)
-    await w.world.advance(2000)
-  }
-  const setTeam = (name: string, settings = {}) => admin('ADD_TEAM', { name, settings })
-  await w.until(async () => (await master(undefined, 'GET_AGENTS'))?.get_agents?.agents.length > 0)
-  for (const [team, name] of Object.entries({ shop: 'ann', lab: 'bob' })) {
-    // Hosts in memory cannot enforce limits.
-    await setTeam(team, { users: ['nobody'], memory_limit: false, processes: 0 })
-    await admin('ADD_MEMBER', { team, name })
-  }
-  const agent_id = (await master(undefined, 'GET_AGENTS')).get_agents.agents[0].agent_info.id
-  const reservation = (text: string, role: string) => ({
-    agent_id,
-    resources: reserved(text, role),
-  })
-  return {
-    ...{ w, work, master, setTeam, reservation },
-    setQuota: (role: string, quota: object) =>
-      admin('UPDATE_QUOTA', { quota_configs: [{ role, ...quota }] }),
-    reserve: async (login: string | undefined, text: string, role = 'lab') =>
-      (await master(login, 'RESERVE_RESOURCES', reservation(text, role))).error?.message,
-    apply: async (login: string | undefined, documents: object) =>
-      (await work(login, 'APPLY_WORK', { work: documents })).error?.message,
-  }
-}
-
-function reserved(text: string, role: string, more = {}) {
-  const parsed = parseResources(text)
-  if (!parsed.ok) throw new Error(`cannot read ${text}`)
-  return parsed.value.map((each) => ({
-    ...each,
-    reservations: [{ type: 'DYNAMIC', role, ...more }],
-  }))
-}
-
 const mem = (value: number) => ({ mem: { value } })
-const sleeper = { command: 'sleep infinity', user: 'nobody' }
 
 test('a member reserves up to the limit, which also counts tasks, storage and the roles below', async () => {
   const { w, setQuota, reserve, apply } = await cluster()
@@ -284,8 +239,6 @@ test('and its part of the secrets and of the documents', async () => {
   assert.is(await apply('ann', { service: { c: large } }), undefined)
   await w.stop()
 })
-
-const routed = (route: unknown) => ({ ...sleeper, count: 0, ports: ['http'], route })
 
 test('wildcards and routes for all hosts need a grant, and granted names belong to their team', async () => {
   const { w, work, setTeam, apply } = await cluster()

@@ -26,6 +26,7 @@ import { trafficCalls } from '../services/traffic/traffic-calls.ts'
 import { problemOfServices } from '../services/updates/changes.ts'
 import { type SchedulerState, saveWorkload, whenSaved } from '../state.ts'
 import { namesIn, refusalOfCall } from './access.ts'
+import { mayMeetTeams, refusalOfCapture } from './captures.ts'
 import { changesOf, findDependencyCycle } from './diff.ts'
 import { addsPorts } from './foreign-hosts.ts'
 import type { Answer, Caller, Handlers } from './handlers.ts'
@@ -134,7 +135,11 @@ export function serveCalls(
           caller &&
           (refusalOfLogin(caller.acls, principal, callerTags) ??
             refusalOfCall(state, caller, whole))
-        const refusal = denial ?? (acls && refusalOfSettings(whole, acls, defaultRole))
+        const refusal =
+          denial ??
+          (acls &&
+            (refusalOfSettings(whole, acls, defaultRole) ??
+              refusalOfCapture(state, acls, whole, caller)))
         if (refusal !== undefined) send(err(refusal))
         else withFacts(state, whole, () => dispatch(state, whole, caller, format, send))
       }
@@ -142,7 +147,8 @@ export function serveCalls(
       else decide()
     }
     // Admins and nodes could launch anything without the scheduler, so they need not wait for rules.
-    if (principal === undefined && !hasTeamDocuments(state, call)) return serve(rules.known)
+    if (principal === undefined && !hasTeamDocuments(state, call) && !mayMeetTeams(state, call))
+      return serve(rules.known)
     rules.read((acls) => {
       if (acls.ok) serve(acls.value)
       else if (principal === undefined) serve(undefined)

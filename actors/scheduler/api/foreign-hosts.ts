@@ -4,6 +4,7 @@
  * catches those for names that it does not own. Only what a call adds is checked.
  */
 import type { WorkCall } from '../../../protocol/work/index.ts'
+import { normalizedPath } from '../../../src/input/url-path.ts'
 import { defaultPorts, portRanges } from '../../../src/resources/index.ts'
 import type { Acls } from '../../../src/security/acl/index.ts'
 import {
@@ -23,7 +24,7 @@ import { teamOfName } from './team-storage.ts'
 
 const ALL = '*'
 /** The usual ports that proxies share among hosts. A route that listens there is for all of them. */
-const SHARED_PORTS = [80, 443, 5080, 5443, 8000, 8443]
+export const SHARED_PORTS = [80, 443, 5080, 5443, 8000, 8443]
 /**
  * Those of SSH, and the usual ones of brokers, servers and gateways. A proxy on the same host would
  * take such a port while its owner restarts, and give its traffic to the team.
@@ -31,6 +32,8 @@ const SHARED_PORTS = [80, 443, 5080, 5443, 8000, 8443]
 const HOST_PORTS = [22, 4222, 4322, 4323, 4324, 5050, 5051, 6222]
 /** So that one team cannot claim all ports of the proxies. */
 const PORTS_MAX = 100
+
+export type Reached = Routed & { readonly aliases?: readonly string[] | undefined }
 
 /** What a team has been given, and what others have. All in lower case. */
 interface Claims {
@@ -65,18 +68,14 @@ export function foreignHostIn(
   const shared = [...SHARED_PORTS, ...sharedPorts(state)]
   const hostsIn = (all: readonly Service[]) =>
     all.flatMap(routedBy).flatMap((document) => hostsOf(document, shared).map(({ host }) => host))
-  const grantsTo = (isMeant: (role: string) => boolean) =>
-    [...acls.teamRoles].flatMap(([role, team]) =>
-      isMeant(role) ? (team?.hosts ?? []).map((host) => host.toLowerCase().replace(/\.$/, '')) : [],
-    )
   for (const team of new Set(Object.keys(wanted).map(teamOf))) {
     const isAbove = (role: string) => `${team}/`.startsWith(`${role}/`)
     const claims: Claims = {
       team: team ?? '',
       hasSettings: acls.teamRoles.get(team ?? '') !== undefined,
       shared,
-      granted: grantsTo(isAbove),
-      grantedToOthers: grantsTo((role) => !isAbove(role)).filter((host) => host !== ALL),
+      granted: grantsTo(acls, isAbove),
+      grantedToOthers: grantsTo(acls, (role) => !isAbove(role)).filter((host) => host !== ALL),
       routedByOthers: hostsIn(others),
       routedOutside: hostsIn(others.filter(({ name }) => teamOf(name) === undefined)),
     }
@@ -103,8 +102,14 @@ export function foreignHostIn(
   return undefined
 }
 
+export function grantsTo(acls: Acls, isMeant: (role: string) => boolean): string[] {
+  return [...acls.teamRoles].flatMap(([role, team]) =>
+    isMeant(role) ? (team?.hosts ?? []).map((host) => host.toLowerCase().replace(/\.$/, '')) : [],
+  )
+}
+
 /** An update that fails brings the former routes back, and no call is checked then. */
-function routedBy(service: Service): Array<Routed | undefined> {
+export function routedBy(service: Service): Array<Reached | undefined> {
   const from = service.update?.from
   return [service.document, from === undefined ? undefined : versionOf(service, from)?.settings]
 }
@@ -190,7 +195,7 @@ function reasonAgainst(claims: Claims, host: string, isNew: boolean): string | u
 }
 
 /** How exact the best pattern is that covers a name or a pattern; 0 if none does. */
-function closestMatch(patterns: readonly string[], host: string): number {
+export function closestMatch(patterns: readonly string[], host: string): number {
   let best = 0
   for (const pattern of patterns) {
     if (pattern === host) return Number.POSITIVE_INFINITY
@@ -200,10 +205,10 @@ function closestMatch(patterns: readonly string[], host: string): number {
   return best
 }
 
-function wantedBy(
+export function wantedBy(
   state: SchedulerState,
   call: WorkCall,
-): Readonly<Record<string, Routed | undefined>> {
+): Readonly<Record<string, Reached | undefined>> {
   if (call.type === 'APPLY_WORK') return documentsOf(call).service
   if (call.type !== 'REVERT_SERVICE') return {}
   const { name, version } = call.revert_service
@@ -211,18 +216,19 @@ function wantedBy(
   return { [name]: service && revertTarget(service, version)?.settings }
 }
 
-function hostsOf(document: Routed | undefined, shared: readonly number[]) {
+export function hostsOf(document: Routed | undefined, shared: readonly number[]) {
   return routesOf(document).flatMap((route) => {
     const { kind, listen = 0, hosts, path } = route
     const names = hosts.length === 0 && path !== '/' ? [ALL] : hosts
     const named = names.map((name) => ({
       host: name.toLowerCase(),
+      path: normalizedPath(path),
       claim: hostClaim(name, path),
       words: name === ALL ? `${path} for all hosts` : name.toLowerCase(),
     }))
     if (kind === 'udp' || !shared.includes(listen)) return named
     const words = `the port ${listen}, which proxies share among all hosts`
-    return [...named, { host: ALL, claim: portClaim(route), words }]
+    return [...named, { host: ALL, path: '/', claim: portClaim(route), words }]
   })
 }
 
