@@ -12,7 +12,7 @@ import { roleOfName } from '../../../../protocol/work/names.ts'
 import { CommandError, codeOf, usage } from '../../../base/command-error.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { isBeforeTeams } from '../../../host/doctor/rules.ts'
-import { teamOfRole, teamProblem } from '../../../security/acl/index.ts'
+import { isWithin, teamOfRole, teamProblem } from '../../../security/acl/index.ts'
 import { confirmed, outputSettings, yesSetting } from '../../../settings/shared-settings.ts'
 import { callScheduler } from '../../../submit/client.ts'
 import { scalarsText } from '../../../terminal/amounts.ts'
@@ -47,6 +47,13 @@ const add = clusterCommand({
     await client.master(AddTeam, { add_team: { name, settings } })
     const existed = teams.some((each) => each.name === name && each.settings !== undefined)
     terminal.out(`${existed ? 'updated' : 'added'} the team ${name}\n`)
+    for (const other of teams.filter((each) => each.name !== name)) {
+      const [outer, inner] = isWithin([name], other.name) ? [name, other.name] : [other.name, name]
+      if (isWithin([outer], inner))
+        terminal.note(
+          `warning: ${inner} lies below the team ${outer}, whose members can use its work, its secrets and its user.`,
+        )
+    }
     if (!existed && teams.some((each) => each.name === name))
       terminal.note(
         `Its new documents run as a user of its own. Remove the rules for run_tasks that deny that user, and see "meseta team set --help" to keep the former one.`,
@@ -105,10 +112,11 @@ const info = clusterCommand({
   examples: [['meseta team info shop', 'one team']],
   shared: outputSettings,
   async run({ client, options, operands: [name = ''], terminal }) {
-    const team = findTeam(await teamRowsOf(client), name)
+    const teams = await teamRowsOf(client)
+    const team = findTeam(teams, name)
     if (options.output === 'json') return terminal.out(renderJson(team))
     if (options.output === 'name') return terminal.out(`${team.name}\n`)
-    terminal.out(renderFacts([...shareFacts(team), ...taskFacts(team)], terminal))
+    terminal.out(renderFacts([...shareFacts(team, teams), ...taskFacts(team)], terminal))
   },
 })
 
@@ -184,11 +192,17 @@ type Fact = readonly [name: string, value: string]
 
 const namesText = (names: readonly string[]) => names.join(', ') || '-'
 
-function shareFacts({ name, members, members_in_acls, weight, quota }: TeamRow): Fact[] {
+function shareFacts(
+  { name, members, members_in_acls, weight, quota }: TeamRow,
+  teams: readonly TeamRow[],
+): Fact[] {
+  const above = teams
+    .map((each) => each.name)
+    .filter((each) => each !== name && isWithin([each], name))
   const shown = members.map((each) => (members_in_acls.includes(each) ? `${each} (ACLs)` : each))
   return [
     ['team', name],
-    ['members', namesText(shown)],
+    ['members', namesText([...shown, ...above.map((each) => `all of the team ${each}`)])],
     ['weight', String(weight)],
     ['guaranteed', scalarsText(quota?.guarantees)],
     ['limited to', scalarsText(quota?.limits)],
