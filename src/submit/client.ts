@@ -2,7 +2,13 @@
 import Type from 'typebox'
 import type { Message, Payload, Reply } from '../../protocol/message.ts'
 import { isList } from '../../protocol/paging.ts'
-import { inRole, type Namespaces, namespaceOf, roleOfName } from '../../protocol/work/names.ts'
+import {
+  inRole,
+  type Namespaces,
+  namespaceOf,
+  qualifyName,
+  roleOfName,
+} from '../../protocol/work/names.ts'
 import { CommandError, usage } from '../base/command-error.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { readList } from '../paging/reading.ts'
@@ -24,6 +30,11 @@ export function roleOf({
   if (role === '') return undefined
   if (!ROLE.test(role)) throw usage(`--role: '${role}' must be ${ROLE_TAKES}`)
   return role
+}
+
+/** A name that the user gave, for a command that she may type without `--role`. */
+export function advisedName(client: ClusterClient, given: string): string {
+  return qualifyName(given, roleOf(client))
 }
 
 /**

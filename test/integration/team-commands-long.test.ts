@@ -127,6 +127,18 @@ test('a bad value or name is refused, and changes nothing', slow, async () => {
   assert.equal(await state(), before)
 })
 
+test('a team below another is shown to be open to its members', slow, async () => {
+  for (const name of ['lab/x', 'lab'])
+    assert.match((await server.try(`team add ${name}`)).stderr, 'lab/x lies below the team lab')
+  assert.match(await server.run('team info lab/x'), /^members +all of the team lab$/m)
+  await server.run('team rm lab/x --yes')
+})
+
+test('advice names a job with the role of --role', slow, async () => {
+  await fails('job run --role ops --retries 0 --wait k -- false', 1, 'meseta job logs ops/k 1 0')
+  await server.run('job rm ops/k --yes')
+})
+
 test('the line for a member logs her in, for the command and for HTTP', slow, async () => {
   ann = await addMember('shop', 'ann')
   assert.match(ann.printed, ann.token)

@@ -5,7 +5,7 @@ import { qualifyName, roleOfName, shortName } from '../../../protocol/work/names
 import { usage } from '../../base/command-error.ts'
 import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
 import { connectionSettings, yesSetting } from '../../settings/shared-settings.ts'
-import { roleSetting } from '../../submit/client.ts'
+import { advisedName, roleSetting } from '../../submit/client.ts'
 import { exactName } from '../../submit/planning.ts'
 import { deleteData, deleteNamedStorage, readNamedStorage } from '../../submit/storage.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
@@ -159,7 +159,7 @@ export async function servicesToWipe(
     const own = homes[index]!
     if (own.every((home) => mayWipe(name, home))) return own.length > 0
     terminal.note(
-      `The data of ${name} stays, because it has a volume that is external or not in the file. To delete it: meseta service wipe ${name}`,
+      `The data of ${name} stays, because it has a volume that is external or not in the file. To delete it: meseta service wipe ${advisedName(client, name)}`,
     )
     return false
   })

@@ -10,7 +10,7 @@ import {
 import { CommandError } from '../../base/command-error.ts'
 import { groupBy } from '../../base/group-by.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
-import { callScheduler } from '../../submit/client.ts'
+import { advisedName, callScheduler } from '../../submit/client.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import type { Application } from './application.ts'
 
@@ -55,10 +55,11 @@ export async function awaitService(
 ): Promise<void> {
   const watches = new Map<string, Watch>()
   const giveUp = (name: string, problem: string): never => {
+    const full = advisedName(client, name)
     throw new CommandError(
       'START_FAILED',
       `service ${name} ${problem}\nSo these were not applied: ${held.join(', ')}`,
-      `To see why: "meseta service info ${name}" and "meseta service logs ${name} --stderr". Then apply again.`,
+      `To see why: "meseta service info ${full}" and "meseta service logs ${full} --stderr". Then apply again.`,
     )
   }
   /** Resolves with the service, unless it is ready for the one that needs it. */

@@ -6,7 +6,7 @@ import { missingSecretWarning } from '../../../protocol/work/secrets.ts'
 import { CommandError, usage } from '../../base/command-error.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { applyWork, noteWarnings, type ShownChange } from '../../submit/applying.ts'
-import { callScheduler } from '../../submit/client.ts'
+import { advisedName, callScheduler } from '../../submit/client.ts'
 import { isActive } from '../../submit/job-listings.ts'
 import { setSecret } from '../../submit/secrets.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
@@ -220,6 +220,6 @@ async function runJob(
   throw new CommandError(
     'START_FAILED',
     `job ${name} did not succeed, so these were not applied: ${waiting.join(', ')}`,
-    `For its output: meseta job logs ${name}`,
+    `For its output: meseta job logs ${advisedName(client, name)}`,
   )
 }

@@ -15,7 +15,7 @@ import {
 import { shortName } from '../../../protocol/work/names.ts'
 import { codeOf, exitCodes, usage } from '../../base/command-error.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
-import { callScheduler } from '../../submit/client.ts'
+import { advisedName, callScheduler } from '../../submit/client.ts'
 import { isActive, progressText, runSentence } from '../../submit/job-listings.ts'
 import { exactName } from '../../submit/planning.ts'
 import { oneLine, ownCodes } from '../../terminal/plain-text.ts'
@@ -96,7 +96,7 @@ export async function waitForRuns(
         left.delete(id)
         ended.push([id, tasks])
         progress.clear()
-        code = Math.max(code, report(id, run, tasks, terminal))
+        code = Math.max(code, report(advisedName(client, id.name), run, tasks, terminal))
       }
       const active = [...left].map((id) => ({ ...id, state: states.get(id) as RunState }))
       const shown = active.find(({ state }) => state.state === 'running') ?? active[0]
@@ -207,7 +207,7 @@ function statusLine(name: string, run: RunState, others: number): string {
 }
 
 /** Says how a run ended. Returns its exit code: the highest of its failed tasks. */
-function report({ name }: RunId, run: RunState, tasks: readonly RunTask[], terminal: Terminal) {
+function report(name: string, run: RunState, tasks: readonly RunTask[], terminal: Terminal) {
   const isArray = (run.progress?.count ?? 1) > 1
   const failed = tasks.filter(({ state }) => state === 'failed')
   const isExplained = run.state === 'finished' || (isArray && /^\d+ of \d+ /.test(run.reason ?? ''))

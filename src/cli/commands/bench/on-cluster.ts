@@ -12,7 +12,7 @@ import { newToken } from '../../../bench/testbed.ts'
 import { agentsOf } from '../../../cluster/agents.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { applyWork } from '../../../submit/applying.ts'
-import { callScheduler } from '../../../submit/client.ts'
+import { advisedName, callScheduler } from '../../../submit/client.ts'
 import { removeSecret, setSecret } from '../../../submit/secrets.ts'
 import { followTask } from '../../../submit/task-output.ts'
 import { amountsOf } from '../../../terminal/amounts.ts'
@@ -65,7 +65,8 @@ export async function runOnCluster(
       await removeSecret(client, name)
     } catch (error) {
       progress.note(`warning: could not remove ${name}: ${(error as Error).message}`)
-      progress.note(`  Type: meseta job rm ${name}; meseta secret rm ${name}`)
+      const full = advisedName(client, name)
+      progress.note(`  Type: meseta job rm ${full}; meseta secret rm ${full}`)
     }
   }
 }
