@@ -314,6 +314,17 @@ test('a host name stays taken while a failed update could bring it back', async 
   await w.stop()
 })
 
+test('a lack names the quota that may have cut the offers', async () => {
+  const { w, apply, setQuota } = await cluster()
+  await setQuota('shop', { limits: mem(2500) })
+  await apply('bob', { service: { db: { ...sleeper, mem: 2000 } } })
+  await w.reaches('lab/db', 'running')
+  await apply('ann', { service: { db: { ...sleeper, mem: 2000 } } })
+  await w.world.advance(15_000)
+  assert.match((await w.service('shop/db')).reason, 'lacks mem (in what the quota of shop')
+  await w.stop()
+})
+
 test('a team is refused if DNS cannot tell it from another', async () => {
   const { w, master, setTeam } = await cluster()
   for (const name of ['a.b/c', 'shop/dev', 'a_b/d']) await setTeam(name)

@@ -343,6 +343,8 @@ export class Assignment {
     const state = this.#state
     if (reasons.size > 0) state.placementFailures.set(waiter.group.name, reasons)
     if (!gotNothing) return
+    // The reasons mislead without the quota of the role (failures.ts).
+    if (reasons.size > 0 && waiter.role !== '*') state.surveyor.keepFresh()
     considerHold(state, waiter, this.#unplaced, this.#wanting)
     this.#unplaced.push(waiter)
     const { hold } = state

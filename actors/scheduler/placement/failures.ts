@@ -46,7 +46,7 @@ export function explainPlacementFailure(
 }
 
 function lackOfRoom(
-  { placementFailures, hold, waits }: SchedulerState,
+  { placementFailures, hold, waits, surveyor, roles }: SchedulerState,
   group: string,
 ): string | undefined {
   if (hold?.waiter.group.name === group) return holdText(hold)
@@ -57,7 +57,14 @@ function lackOfRoom(
   if (all.length === 0) return undefined
   const others = `${all.length >= REASONS_MAX ? 'at least ' : ''}${all.length - LISTED_MAX} more`
   const listed = all.length > LISTED_MAX ? [...all.slice(0, LISTED_MAX), others] : all
-  return `no agent fits now; ${listed.join('; ')}`
+  // Masters cut offers down to the rest of a quota, so the host itself may have plenty.
+  const top = topRoleOf(rolesOfName(roles, group).main)
+  const limits = surveyor.last?.limits.get(top) ?? {}
+  const lacking = all.flatMap((each) => /: lacks (.*)/.exec(each)?.[1]?.split(', ') ?? [])
+  const note = lacking.some((name) => name in limits)
+    ? ` (in what the quota of ${top} lets agents offer)`
+    : ''
+  return `no agent fits now; ${listed.join('; ')}${note}`
 }
 
 /** What keeps a group out of the queue: the key to a secret, or a login. */
