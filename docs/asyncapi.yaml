@@ -12685,6 +12685,8 @@ components:
                 - "SIDECAR"
             may_finish:
               type: "boolean"
+            after_main:
+              type: "boolean"
     TaskState:
       enum:
         - "TASK_STAGING"

@@ -1,6 +1,6 @@
 /**
  * The order in a group with init tasks or sidecars (`TaskInfo.lifecycle`). Its tasks start one after
- * the other, the main task last, and end in reverse. Pure: group.ts carries out the steps.
+ * the other, and end in reverse. Pure: group.ts carries out the steps.
  *
  * The main task stands for the whole group, so a framework needs to watch no other. Its last status
  * comes when all have ended, and tells which of them has failed.
@@ -23,6 +23,11 @@ interface Entry {
 
 export function isOrdered(tasks: readonly TaskInfo[]): boolean {
   return tasks.some(({ lifecycle }) => lifecycle !== undefined)
+}
+
+export function inStartOrder(tasks: readonly TaskInfo[]): TaskInfo[] {
+  const late = tasks.filter(({ lifecycle }) => lifecycle?.after_main)
+  return [...tasks.filter((task) => !late.includes(task)), ...late]
 }
 
 /** Why a group with an order cannot go on with these tasks, which have survived a restart. */
@@ -104,7 +109,7 @@ export class GroupOrder {
     if (entry?.phase !== 'waiting') return []
     entry.phase = 'starting'
     const start: Step = { type: 'start', id: idOf(entry) }
-    if (this.#main === undefined || entry === this.#main) return [start]
+    if (this.#main?.phase !== 'waiting') return [start]
     const status = { state: 'TASK_STARTING', message: `waits for ${titleOf(entry.task)}` } as const
     return [{ type: 'report', id: idOf(this.#main), status }, start]
   }

@@ -38,7 +38,14 @@ import {
 import { commandExecutor } from './command.ts'
 import type { CommandArgs } from './command-state.ts'
 import { durationMs, type ExecutorContext } from './environment.ts'
-import { GroupOrder, interruptionOf, isOrdered, type Report, type Step } from './group-order.ts'
+import {
+  GroupOrder,
+  inStartOrder,
+  interruptionOf,
+  isOrdered,
+  type Report,
+  type Step,
+} from './group-order.ts'
 import {
   findTaskRecord,
   makeTaskSandbox,
@@ -112,7 +119,7 @@ const behaviour = table<State, typeof messages, GroupArgs>({
     SEND_EVENT(state, { event }, cx) {
       const given = event as api.Event
       if (given.type === 'LAUNCH_GROUP')
-        launch(state, given.launch_group.task_group.tasks ?? [], cx)
+        launch(state, inStartOrder(given.launch_group.task_group.tasks ?? []), cx)
       if (given.type !== 'KILL') return
       const member = state.members.get(given.kill.task_id.value)
       if (member !== undefined) onKill(state, member, given.kill.kill_policy ?? {}, cx)

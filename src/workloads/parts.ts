@@ -14,7 +14,7 @@ export interface Part {
   readonly task: TaskDocument
 }
 
-/** In the order in which they start. */
+/** In the order in which they start, except that the executor holds back those with `after_main`. */
 export function partsOf({ init = {}, sidecar = {} }: WithParts): Part[] {
   const sidecars = (isEarly: boolean) =>
     Object.entries(sidecar)

@@ -194,6 +194,7 @@ export type TaskDocument = Values<typeof taskFields> & {
   readonly health?: HealthDocument | undefined
   readonly shared?: string | undefined
   readonly storage?: Storage | undefined
+  readonly after_main?: boolean | undefined
 }
 
 /** Begins with a letter, because JavaScript sorts keys that are numbers. */
@@ -221,6 +222,8 @@ const sidecar = withRule(
     health: optional(health),
     /** Starts before the init tasks, which need it. */
     before_init: optional(flag()),
+    /** Starts when the main task is healthy, and ends before it. */
+    after_main: optional(flag()),
     /** `on-failure`: it may exit with 0, and its instance goes on. */
     restart: optional(oneOf('always', 'on-failure')),
   }),
@@ -309,7 +312,9 @@ function validateParts({ init = {}, sidecar = {}, ports, shared }: Values<typeof
     return `has an init task or sidecar named ${MAIN_PART}, which is the name of its main task`
   const twice = Object.keys(init).find((name) => Object.hasOwn(sidecar, name))
   if (twice !== undefined) return `has both an init task and a sidecar named ${twice}`
-  for (const [name, { health }] of Object.entries(sidecar)) {
+  for (const [name, { health, before_init, after_main }] of Object.entries(sidecar)) {
+    if (before_init && after_main)
+      return `has both before_init and after_main in the sidecar ${name}`
     const problem = validateHealth({ health, ports })
     if (problem !== undefined) return `${problem} (in the sidecar ${name})`
   }

@@ -52,6 +52,23 @@ test('they start in their order before the main task, and end in reverse after i
   await w.stop()
 })
 
+test('a sidecar with after_main starts last and ends first, also across restarts of the agent', async () => {
+  const { w, events } = await start()
+  const sidecar = { late: { command: 'late stays', after_main: true }, ...web.sidecar }
+  await w.apply({ service: { web: { ...web, sidecar } } })
+  for (const event of ['+two', '+late']) {
+    await w.until(async () => events.includes(event))
+    await w.crash('a1')
+    await w.boot('a1')
+  }
+  await w.reaches('web', 'running')
+  assert.is(events.splice(0).join(' '), `${started} +late`)
+  await w.call({ type: 'SCALE_SERVICE', scale_service: { name: 'web', count: 0 } })
+  await w.reaches('web', 'stopped')
+  assert.is(events.join(' '), '-late -web -logs -proxy')
+  await w.stop()
+})
+
 test('a new order of the init tasks is a new version', async () => {
   const { w } = await start()
   await w.apply({ service: { web: { ...web, count: 0 } } })

@@ -8,7 +8,7 @@ import { imageOptionIn } from '../../containers/linux-options.ts'
 import type { TaskSpec } from '../../framework/index.ts'
 import { hasContainerNames } from '../host-names.ts'
 import { hasPrivatePort, networkOf } from '../network.ts'
-import { tasksOf } from '../parts.ts'
+import { partsOf, tasksOf } from '../parts.ts'
 import type { JobDocument, Template } from '../spec.ts'
 import { namedMounts, namedStorage } from '../storage.ts'
 import { containerOf, limitsOf } from '../task-info.ts'
@@ -76,6 +76,8 @@ export function featuresOf(template: Template | JobDocument): readonly Feature[]
     if (hasContainerNames(template)) features = [...features, 'container_names']
     if (tasksOf(template).some(({ health }) => health?.start_interval !== undefined))
       features = [...features, 'start_interval']
+    if (partsOf(template).some(({ task }) => task.after_main))
+      features = [...features, 'after_main']
     if ('warn_signal' in template && template.warn_signal !== undefined)
       features = [...features, 'time_warning']
     if (namedStorage(template).size > 0) features = [...features, 'storage']

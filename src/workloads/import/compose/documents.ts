@@ -30,7 +30,7 @@ export function groupsOf(kinds: ReadonlyMap<Member, Kind>): Group[] {
   const ofKind = (wanted: Kind) => all.filter((each) => kinds.get(each) === wanted)
   return [...kinds].flatMap(([main, kind]) => {
     if (kind !== 'service' && kind !== 'job') return []
-    const sidecars = ofKind('sidecar').filter(({ joins }) => joins === main.key)
+    const sidecars = inOrder(ofKind('sidecar').filter(({ joins }) => joins === main.key))
     const [init, seen] = [[] as Member[], new Set<Member>()]
     const visit = ({ dependencies }: Member) => {
       for (const { key } of dependencies.filter(isAwaited)) {
@@ -44,6 +44,37 @@ export function groupsOf(kinds: ReadonlyMap<Member, Kind>): Group[] {
     for (const member of [main, ...sidecars]) visit(member)
     return [{ kind, main, init, sidecars }]
   })
+}
+
+/** Each one comes after those that it depends on. */
+function inOrder(members: readonly Member[]): Member[] {
+  const seen = new Set<Member>()
+  const visit = (member: Member): Member[] => {
+    if (seen.has(member)) return []
+    seen.add(member)
+    return [...members.filter((other) => dependsOn(member, other)).flatMap(visit), member]
+  }
+  return members.flatMap(visit)
+}
+
+function dependsOn({ dependencies }: Member, other: Member): boolean {
+  return dependencies.some(({ key }) => key === other.key)
+}
+
+/**
+ * Those that start after the main task, as all do in Docker. The others start first, because the
+ * main task or its health check may need them, and the failure of one task ends all.
+ */
+export function lateSidecars({ main, sidecars }: Group): Member[] {
+  const late: Member[] = []
+  for (const each of sidecars.filter((sidecar) => !dependsOn(main, sidecar))) {
+    const needsMain =
+      main.health === undefined
+        ? dependsOn(each, main) || each.health !== undefined
+        : each.dependencies.some((on) => on.key === main.key && on.condition === 'service_healthy')
+    if (needsMain || late.some((other) => dependsOn(each, other))) late.push(each)
+  }
+  return late
 }
 
 /** The other groups that it waits for, with the last line that says so. */
@@ -133,6 +164,7 @@ export function documentOf(group: Group, links: Links, project: Project): Fields
     sidecar: parts(sidecars, (each) => ({
       ...taskOf(each),
       health: healthOf(each),
+      ...(!links.isEarlier && lateSidecars(group).includes(each) && { after_main: true }),
       ...(each.restart?.policy !== 'always' && !links.isEarlier && { restart: 'on-failure' }),
     })),
   }

@@ -1,6 +1,6 @@
 /** Checks the services and jobs of a project against each other. */
 import { countOf } from './deploy.ts'
-import { type Group, membersOf, needsOf, routesOf, storageOf } from './documents.ts'
+import { type Group, lateSidecars, membersOf, needsOf, routesOf, storageOf } from './documents.ts'
 import type { Member } from './members.ts'
 import { nameOf } from './site.ts'
 import type { Findings } from './value.ts'
@@ -48,11 +48,12 @@ export function checkGroups(
           `shares ${source} with ${other}, but one instance has that data for itself: save the service that has it, remove and wipe only that one ("meseta service rm", "meseta service wipe"), apply, and restore it`,
         )
     }
-    for (const { value } of group.sidecars)
-      findings.warn(
-        value.at,
-        `becomes a sidecar of ${key}: it starts before ${key}, and restarts with it`,
-      )
+    for (const sidecar of group.sidecars) {
+      const order = lateSidecars(group).includes(sidecar)
+        ? `after ${key}, and restarts with it`
+        : `before ${key}, and restarts with it. If it or its health check needs ${key}, add "depends_on: { ${key}: { condition: service_healthy } }"`
+      findings.warn(sidecar.value.at, `becomes a sidecar of ${key}: it starts ${order}`)
+    }
     for (const { value } of group.init)
       findings.warn(value.at, `becomes an init task of ${key}: it runs whenever an instance starts`)
   }

@@ -34,6 +34,8 @@ export function merge(base: Value | undefined, over: Value): Value {
   const isReplaced = at.tag === '!override' || (over.isList && commands.includes(at.path.at(-1)!))
   if (base === undefined || isReplaced) return copy(over)
   if (content === null && (base.isTable || base.isList)) return copy(base)
+  if (at.path.at(-1) === 'extra_hosts' && base.isList !== over.isList)
+    return new Value(at, [base, over].flatMap(hostLines).map(copy))
   if (base.isList && over.isList)
     return new Value(at, [...base.children, ...over.children].map(copy))
   if (!(base.content instanceof Map && content instanceof Map)) return copy(over)
@@ -43,6 +45,13 @@ export function merge(base: Value | undefined, over: Value): Value {
     else merged.set(key, merge(merged.get(key), value))
   }
   return new Value(at, merged)
+}
+
+function hostLines(value: Value): readonly Value[] {
+  if (!value.isTable) return value.items()
+  return value
+    .entries()
+    .flatMap(([name, all]) => all.items().map((one) => new Value(one.at, `${name}=${one.text()}`)))
 }
 
 function copy(value: Value): Value {
