@@ -1,7 +1,10 @@
 /** `apply` of a project with a setup step, on a whole cluster in memory. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { CommandError } from '../../src/base/command-error.ts'
 import { namesOfProject, servicesToWipe } from '../../src/cli/commands/remove.ts'
-import { applyApplication } from '../../src/cli/workloads/deploying.ts'
+import { applyApplication, planApplication } from '../../src/cli/workloads/deploying.ts'
 import { work } from '../../src/workloads/spec.ts'
 import { convert, load } from '../support/compose.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -123,6 +126,70 @@ test("it shows the plan's warnings before it waits", async () => {
   assert.match(earlier.join('\n'), /^warning: service db .* fs.nr_open .* at most 1048576/m)
   assert.match(earlier.join('\n'), /^warning: service db .* needs 5 cpus \(free: 4\)/m)
   assert.match(last, /^job migrate waits for db/)
+  await w.stop()
+})
+
+/** `web` waits for `migrate`, and one of them uses the secret. Resolves with what a command says. */
+async function withSecret(w: WorkWorld, user: 'web' | 'migrate' | 'other') {
+  for (const name of w.nodes.keys())
+    await w.world.run(w.world.ports(name).disk.makeDirectory('/dev/shm'))
+  const master = ({ name }) => w.request('meseta.master.call', { type: name })
+  const send = async (call) => {
+    const answer = await w.call(call)
+    if (call.type === 'START_JOB') await w.world.advance(30_000)
+    return answer
+  }
+  const client = { subjects: {}, master, scheduler: { send } }
+  const of = (name: string) => (name === user ? { secrets: { PW: 'pw' } } : {})
+  return async (run, value: string, { command = 'true', livePaths = [] } = {}) => {
+    const service = { web: program(of('web')), other: program(of('other')) }
+    const application = {
+      documents: work.read({ service, job: { migrate: { command, retries: 0, ...of('migrate') } } })
+        .value,
+      needs: new Map(Object.entries({ other: [], migrate: [], web: ['migrate'] })),
+      secrets: new Map([['pw', Buffer.from(value)]]),
+      ...{ needsStarted: new Map(), livePaths, orphans: [] },
+    }
+    const said: string[] = []
+    const note = (line: string) => void said.push(line)
+    await run(client, application, { note, out() {}, err() {} }).catch((e) => note(e.message))
+    await w.world.advance(30_000)
+    return said.join('\n')
+  }
+}
+
+for (const user of ['web', 'migrate', 'other'] as const) {
+  const runs = user !== 'other'
+  test(`a new secret of ${user} ${runs ? 'runs' : 'does not run'} the step again`, async () => {
+    const w = await WorkWorld.start({ agents: 1 })
+    const says = await withSecret(w, user)
+    assert.not.match(await says(applyApplication, 'one'), 'warning')
+    assert.is(/job migrate would run/.test(await says(planApplication, 'two')), runs)
+    assert.is(/job migrate runs/.test(await says(applyApplication, 'two')), runs)
+    assert.is(await says(applyApplication, 'two'), '')
+    await w.stop()
+  })
+}
+
+test('it says that a new secret reaches a service although its step fails', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  const says = await withSecret(w, 'web')
+  await says(applyApplication, 'one')
+  const warning = /service web restarts with its new secret at once, even if job migrate fails/
+  assert.match(await says(planApplication, 'two'), warning)
+  const said = await says(applyApplication, 'two', { command: 'false' })
+  assert.match(said, warning)
+  assert.match(said, /not applied: web\nThe new secrets still reach: web$/)
+  await w.stop()
+})
+
+test('it names a folder that it creates', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  const says = await withSecret(w, 'web')
+  const parent = mkdtempSync(join(tmpdir(), 'meseta-'))
+  const said = await says(applyApplication, 'one', { livePaths: [join(parent, 'data')] })
+  rmSync(parent, { recursive: true })
+  assert.match(said, /^folder .*data was missing on this machine, and starts empty/)
   await w.stop()
 })
 

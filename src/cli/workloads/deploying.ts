@@ -8,9 +8,10 @@ import type { ClusterClient } from '../../cluster/connection.ts'
 import { applyWork, noteWarnings, type ShownChange } from '../../submit/applying.ts'
 import { advisedName, callScheduler } from '../../submit/client.ts'
 import { isActive } from '../../submit/job-listings.ts'
-import { setSecret } from '../../submit/secrets.ts'
+import { type SecretChange, setSecret } from '../../submit/secrets.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { isMissing } from '../../workloads/import/compose/index.ts'
+import { tasksOf } from '../../workloads/parts.ts'
 import type { WorkloadDocuments } from '../../workloads/spec.ts'
 import type { Application } from './application.ts'
 import { awaitService, type Clock, systemClock } from './awaiting.ts'
@@ -24,10 +25,12 @@ export async function planApplication(
   terminal: Terminal,
 ): Promise<readonly ShownChange[]> {
   const changes = await planBesideOrphans(client, application)
-  const updated = await setSecrets(client, application, { plan: true }, terminal)
+  const secrets = await setSecrets(client, application, { plan: true }, terminal)
+  const updated = updatedBy(secrets)
   await warnOfEnded(client, application, withUpdates(changes, updated), terminal)
-  for (const job of await dueJobs(client, application, changes))
-    terminal.note(`job ${job} would run`)
+  const due = await dueJobs(client, application, changes, secrets)
+  warnOfEarlyUpdates(application, due, updated, terminal)
+  for (const job of due) terminal.note(`job ${job} would run`)
   for (const path of missingPaths(application)) terminal.note(`folder ${path} would be created`)
   const planned = withoutSuppliedSecrets(withUpdates(changes, updated), application)
   return [...planned, ...removals(application)]
@@ -76,13 +79,14 @@ function missingPaths({ livePaths }: Application): string[] {
 }
 
 /** As Docker does. @throws CommandError USAGE */
-function createFolders(application: Application): void {
+function createFolders(application: Application, terminal: Terminal): void {
   for (const path of missingPaths(application)) {
     try {
       mkdirSync(path, { recursive: true })
     } catch (error) {
       throw usage(`could not create ${path}: ${(error as Error).message}`, 'Create it yourself.')
     }
+    terminal.note(`folder ${path} was missing on this machine, and starts empty`)
   }
 }
 
@@ -100,15 +104,17 @@ export async function applyApplication(
   if (needs.size === 0) return applyWork(client, documents)
   // The scheduler may still refuse the documents, and then nothing should have changed.
   const planned = await planBesideOrphans(client, application)
-  const due = await dueJobs(client, application, planned)
+  const secrets = await setSecrets(client, application, { plan: true }, { note() {} })
+  const due = await dueJobs(client, application, planned, secrets)
   // They may explain why the command waits, or never gets to its list of changes.
   if (due.length > 0) noteWarnings(withoutSuppliedSecrets(planned, application), terminal)
-  createFolders(application)
+  createFolders(application, terminal)
   const ofKind = (kind: string) => orphans.flatMap((each) => (each.kind === kind ? each.name : []))
   // Standard output is for the list of changes.
   const silent = { ...terminal, out() {} }
   await remove(client, { services: ofKind('service'), jobs: ofKind('job'), secrets: [] }, silent)
-  const updated = await setSecrets(client, application, { plan: false }, terminal)
+  const updated = updatedBy(await setSecrets(client, application, { plan: false }, terminal))
+  warnOfEarlyUpdates(application, due, updated, terminal)
   await warnOfEnded(client, application, withUpdates(planned, updated), terminal)
   const changes: WorkChange[] = []
   const left = new Set(needs.keys())
@@ -120,7 +126,7 @@ export async function applyApplication(
     const held = withDependents(due.slice(index), needs)
     await apply([...left].filter((name) => !held.has(name)))
     for (const name of (needs.get(job) ?? []).filter((each) => each in documents.service)) {
-      const isUpdated = changes.some(
+      const isUpdated = withUpdates(changes, updated).some(
         (each) => shortName(each.name) === shortName(name) && each.change === 'replace',
       )
       const awaited = { job, name, held: [...left], isUpdated }
@@ -128,7 +134,7 @@ export async function applyApplication(
     }
     await apply([job])
     const waiting = [...withDependents([job], needs)].filter((name) => name !== job)
-    await runJob(client, job, waiting, terminal)
+    await runJob(client, job, waiting, updated, terminal)
   }
   await apply([...left])
   return [...withUpdates(changes, updated), ...removals(application)]
@@ -146,14 +152,37 @@ function withUpdates<T extends WorkChange>(
   )
 }
 
-/** Resolves with the services that get new instances for it. */
+function updatedBy(secrets: readonly SecretChange[]): string[] {
+  return secrets.flatMap(({ updates }) => updates)
+}
+
+/** Answers leave out the scheduler's default role. */
+function among(names: Iterable<string>, answered: readonly string[]): string[] {
+  return [...names].filter((name) => answered.map(shortName).includes(shortName(name)))
+}
+
+/** The scheduler updates the users of a secret as soon as it is set, and the job may need it. */
+function warnOfEarlyUpdates(
+  { needs }: Application,
+  due: readonly string[],
+  updated: readonly string[],
+  terminal: Terminal,
+): void {
+  for (const job of due)
+    for (const name of among(withDependents([job], needs), updated))
+      if (name !== job)
+        terminal.note(
+          `warning: service ${name} restarts with its new secret at once, even if job ${job} fails. Only its other changes wait for the job`,
+        )
+}
+
 async function setSecrets(
   client: ClusterClient,
   { secrets }: Application,
   { plan }: { readonly plan: boolean },
-  terminal: Terminal,
-): Promise<string[]> {
-  const updated: string[] = []
+  terminal: Pick<Terminal, 'note'>,
+): Promise<SecretChange[]> {
+  const changes: SecretChange[] = []
   for (const [full, value] of secrets) {
     const { name, change, updates, warnings = [] } = await setSecret(client, full, value, { plan })
     for (const warning of warnings) terminal.note(`warning: secret ${name} ${warning}`)
@@ -161,9 +190,9 @@ async function setSecrets(
       updates.length > 0 ? `, which replaces the instances of ${updates.join(', ')}` : ''
     if (change !== 'none')
       terminal.note(`secret ${name} ${change === 'create' ? 'is new' : 'changes'}${effect}`)
-    updated.push(...updates)
+    changes.push({ name, change, updates })
   }
-  return updated
+  return changes
 }
 
 function only(documents: WorkloadDocuments, names: readonly string[]): WorkloadDocuments {
@@ -178,21 +207,26 @@ function withDependents(names: readonly string[], needs: Application['needs']): 
   return all
 }
 
-/** Those that have not succeeded yet, or that change, or whose dependents get new instances. */
+/** Those that have not succeeded yet, or that change or get a new secret, or whose dependents get new instances. */
 async function dueJobs(
   client: ClusterClient,
   { documents, needs }: Application,
   changes: readonly WorkChange[],
+  secrets: readonly SecretChange[],
 ): Promise<string[]> {
   // Answers leave out the scheduler's default role.
   const changeOf = (full: string) =>
     changes.find(({ name }) => shortName(name) === shortName(full))?.change
+  const newValues = secrets.flatMap(({ name, change }) => (change === 'none' ? [] : name))
   const due: string[] = []
   for (const name of [...needs.keys()].filter((each) => each in documents.job)) {
     const affected = [...withDependents([name], needs)]
+    const used = tasksOf(documents.job[name]!).flatMap((task) => Object.values(task.secrets ?? {}))
     const isDue =
       changeOf(name) !== 'none' ||
       affected.some((each) => ['create', 'replace'].includes(changeOf(each) ?? '')) ||
+      among(used, newValues).length > 0 ||
+      among(affected, updatedBy(secrets)).length > 0 ||
       !(await hasRun(client, name))
     if (isDue) due.push(name)
   }
@@ -208,6 +242,7 @@ async function runJob(
   client: ClusterClient,
   name: string,
   waiting: readonly string[],
+  updated: readonly string[],
   terminal: Terminal,
 ): Promise<void> {
   const { run } = (await callScheduler(client, StartJob, { start_job: { name } })).start_job
@@ -217,9 +252,10 @@ async function runJob(
   const quiet = { ...terminal, out: terminal.err }
   const { code } = await waitForRuns(client, [{ name, run: run.number }], { results: '' }, quiet)
   if (code === 0) return
+  const early = among(waiting, updated).join(', ')
   throw new CommandError(
     'START_FAILED',
-    `job ${name} did not succeed, so these were not applied: ${waiting.join(', ')}`,
+    `job ${name} did not succeed, so these were not applied: ${waiting.join(', ')}${early && `\nThe new secrets still reach: ${early}`}`,
     `For its output: meseta job logs ${advisedName(client, name)}`,
   )
 }
