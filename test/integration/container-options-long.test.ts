@@ -28,6 +28,7 @@ test.before(async () => {
   for (const name of ['etc', 'run']) mkdirSync(join(layer, name))
   execFileSync('ln', ['-s', '/run', join(layer, 'old-run')])
   writeFileSync(join(layer, 'etc/group'), 'video:x:44:\n')
+  writeFileSync(join(layer, 'etc/hostname'), 'builder\n')
   image = dockerArchive({ Env: ['PATH=/bin'] }, layer)
   lab = await ContainerLab.start({}, true)
   lab.switchUser = true
@@ -137,6 +138,28 @@ withImages('a volume at /mnt stays untouched if the task works elsewhere', slow,
 
 withImages("a task has message queues, and cannot watch the host's interrupts", slow, async () => {
   assert.is(await outcome('cat /proc/interrupts; stat -f -c %T /dev/mqueue', {}), 'mqueue')
+})
+
+withImages('root may change its own resolv.conf, unless it is read_only', slow, async () => {
+  const command = '[ ! -w /etc/resolv.conf ] || echo writable'
+  const names = { dns_search: ['example.test'] }
+  assert.is(await outcome(command, {}, { names }), 'writable')
+  assert.is(await outcome(command, { read_only: true }, { names }), '')
+  assert.is(await outcome(command, {}), '')
+})
+
+withImages("/etc/hostname has the task's host name, not that in the image", slow, async () => {
+  const [file, kernel] = (await outcome('cat /etc/hostname /proc/sys/kernel/hostname', {})).split(
+    '\n',
+  )
+  assert.is(file, kernel)
+})
+
+withImages('any user may ping in its own network, unless sysctls forbid it', slow, async () => {
+  const command = 'cat /proc/sys/net/ipv4/ping_group_range'
+  assert.is(await outcome(command, { user: '1234' }, ownNetwork), '0\t2147483647')
+  const sysctls = { 'net.ipv4.ping_group_range': '1 0' }
+  assert.is(await outcome(command, { sysctls }, ownNetwork), '1\t0')
 })
 
 withImages('sysctls change the namespaces of the container, and never the host', slow, async () => {

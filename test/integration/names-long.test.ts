@@ -182,6 +182,7 @@ onHosts("a container has its own names, and Docker's resolver", slow, async () =
   const lookUp = (...names: string[]) => names.map((name) => `getent hosts ${name}`).join('; ')
   const command = `{
     echo $HOSTNAME $(hostname) $(hostname -f) $(hostname -i)
+    echo options attempts:3 >>/etc/resolv.conf || echo read-only
     echo 192.0.2.9 added >>/etc/hosts
     ${lookUp('own', 'added', 'extra', 'host.docker.internal')}
   } >$MESOS_SANDBOX/draft; mv $MESOS_SANDBOX/draft $MESOS_SANDBOX/seen; exec sleep 100003`

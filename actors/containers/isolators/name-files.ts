@@ -5,7 +5,7 @@
 import { err, ok } from '../../../protocol/result.ts'
 import { HOST_GATEWAY } from '../../../protocol/v1/container-names.ts'
 import { containerHosts, hasResolver, withDnsSettings } from '../../../src/names/index.ts'
-import type { Mount } from '../../../src/runtime/index.ts'
+import type { Disk, Mount } from '../../../src/runtime/index.ts'
 import { hasOwnNetwork } from '../host/networks.ts'
 import type { Isolator } from '../isolator.ts'
 import { setupPath } from '../paths.ts'
@@ -26,9 +26,9 @@ export const nameFiles: Isolator<NameFilesConfig> = {
       return err('container.names needs an image, or a network of its own')
     return ok(command !== undefined && isApart ? { hasImage } : undefined)
   },
-  async prepare({ hasImage }, context, { mounts: before = [], networks = [], namespaces }) {
+  async prepare({ hasImage }, context, { mounts: before = [], networks = [], namespaces, image }) {
     const { run, ports, containerConfig } = context
-    const { hostname, names } = containerConfig.container ?? {}
+    const { hostname, names, linux_info } = containerConfig.container ?? {}
     const { all_ports, domainname, extra_hosts: extra, dns = [], dns_search } = names ?? {}
     const sourceOf = (path: string) => before.findLast(({ target }) => target === path)?.source
     const mounts: Mount[] = []
@@ -58,15 +58,34 @@ export const nameFiles: Isolator<NameFilesConfig> = {
     const own = { hostname, domainname, address, gateway, extra, asksResolver }
     const hosts = containerHosts({ host, ...own })
     if (!hasVolume('hosts') && (hasImage || hosts !== host.text)) await write('hosts', hosts)
-    if (names !== undefined && hostname !== undefined && !hasVolume('hostname'))
-      await write('hostname', `${hostname}\n`)
+    const isReadOnly = !hasImage || linux_info?.read_only === true
+    const needsHostname =
+      (names !== undefined && hostname !== undefined) ||
+      (sourceOf('/etc/hostname') === undefined &&
+        (await hasHostnameFile(image?.layers ?? [], ports.disk)))
+    if (needsHostname && !hasVolume('hostname'))
+      await write('hostname', `${hostname ?? host.name}\n`, isReadOnly)
 
-    if ((dns.length === 0 && dns_search === undefined) || hasVolume('resolv.conf'))
-      return { mounts }
+    // VPN clients write this file. Only the shared one follows when names begin or end, but a task
+    // with all ports has names as long as it runs.
+    const needsCopy = dns.length > 0 || dns_search !== undefined || (asksResolver && !isReadOnly)
+    if (!needsCopy || hasVolume('resolv.conf')) return { mounts }
     const usual = await readText(sourceOf('/etc/resolv.conf') ?? '/etc/resolv.conf', ports)
     // The resolver knows a container by its address, and asks that container's servers.
     const isForwarded = address !== undefined && hasResolver(usual)
-    await write('resolv.conf', withDnsSettings(usual, isForwarded ? [] : dns, dns_search), true)
+    await write(
+      'resolv.conf',
+      withDnsSettings(usual, isForwarded ? [] : dns, dns_search),
+      isReadOnly,
+    )
     return { mounts }
   },
+}
+
+/** It names the machine that built the image. */
+async function hasHostnameFile(layers: readonly string[], disk: Disk): Promise<boolean> {
+  const found = await Promise.all(
+    layers.map((layer) => disk.stat(`${layer}/etc/hostname`).catch(() => undefined)),
+  )
+  return found.findLast((each) => each !== undefined)?.kind === 'file'
 }

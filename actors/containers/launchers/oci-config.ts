@@ -20,6 +20,8 @@ export interface BundleOptions {
   readonly network?: string
   /** In a network of its own, any user may listen on ports below 1024, as in docker. */
   readonly hasOpenPorts?: boolean
+  /** In a network of its own, any user may ping, as in docker. */
+  readonly hasOpenPing?: boolean
   /** The sources of read-only mounts that can have the option `rro`. */
   readonly recursiveSources?: readonly string[]
   readonly submounts?: readonly Submount[]
@@ -91,6 +93,8 @@ export function bundleConfig(options: BundleOptions): object {
   const sysctl = {
     ...(options.hasOpenPorts &&
       network !== undefined && { 'net.ipv4.ip_unprivileged_port_start': '0' }),
+    ...(options.hasOpenPing &&
+      network !== undefined && { 'net.ipv4.ping_group_range': '0 2147483647' }),
     ...Object.fromEntries((linux.sysctls ?? []).map(({ key, value }) => [key, value])),
   }
   const apart = ['mount', 'cgroup', ...(linux.share_pid_namespace ? [] : ['pid'])]

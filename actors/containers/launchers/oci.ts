@@ -112,6 +112,7 @@ export async function ociLaunch(
     recursiveSources: await recursiveSources(allMounts.value, disk),
     submounts: await writableSubmounts(allMounts.value, disk),
     hasOpenPorts: image_user === true || program.containerConfig.teamUser !== undefined,
+    hasOpenPing: namespaces?.net !== undefined && (await canOpenPing(disk)),
     ...{ rights, linux: linux_info ?? {} },
     ...(hostname !== undefined && { hostname }),
     ...(image.seccomp !== undefined && { seccomp: image.seccomp }),
@@ -201,6 +202,12 @@ function inMountNamespace(script: string, given: readonly string[], streams: Str
     ...holdStreams({ command: 'unshare', args }, streams && { ...streams, isRuntime: true }),
     env: { PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin' },
   }
+}
+
+/** The kernel refuses a range with groups that the agent's user namespace lacks, as in LXC. */
+async function canOpenPing(disk: Disk): Promise<boolean> {
+  if ((await disk.stat('/proc/sys/net/ipv4/ping_group_range')) === undefined) return false
+  return /^(\s*0\s+0\s+4294967295\s*)?$/.test(await readText('/proc/self/gid_map', { disk }))
 }
 
 function configOf(bundle: string): string {
