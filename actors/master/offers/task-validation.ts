@@ -277,6 +277,9 @@ function orderProblem(
   if (main.length === tasks.length) return undefined
   if (main.length !== 1 || main[0] !== tasks.at(-1))
     return 'task_group.tasks: all but the last must have a lifecycle, or none'
+  const unknown = unknownFeature(context.features, ['after_main'])
+  if (unknown !== undefined && tasks.some(({ lifecycle }) => lifecycle?.after_main))
+    return `task_group.tasks: the agent does not support ${unknown}`
   return type !== 'DEFAULT' || context.runningExecutor(executor_id.value) !== undefined
     ? 'executor: must be a new one of the type DEFAULT for tasks with a lifecycle'
     : undefined

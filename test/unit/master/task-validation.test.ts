@@ -140,4 +140,14 @@ test('rule 14: a group needs members with unique ids, an executor with a type, a
   assert.match(groupVerdict(pod, good, greedy), 'only')
 })
 
+test('a sidecar with after_main needs an agent that knows the field', () => {
+  const sidecar = (after_main) => ({
+    ...good,
+    task_id: { value: 'u' },
+    lifecycle: { type: 'SIDECAR', after_main },
+  })
+  assert.is(groupVerdict(pod, sidecar(false), good), 'valid')
+  assert.match(groupVerdict(pod, sidecar(true), good), 'older release')
+})
+
 test.run()
