@@ -14,7 +14,7 @@ import { readConfiguration, withSettings } from '../../security/broker/configura
 import { claimsOf } from '../../security/broker/tokens.ts'
 import { isWaiting } from '../../security/broker/waiting.ts'
 import { issueProxy } from '../../security/servers/proxies.ts'
-import { proxyName } from '../../security/servers/server.ts'
+import { nodeUser, proxyName } from '../../security/servers/server.ts'
 import { readRecord } from '../machine/record.ts'
 import { portTaken } from '../up/occupied.ts'
 import { changeShared } from './changes.ts'
@@ -25,8 +25,6 @@ import { configured, serviceUser, shareDirectory } from './programs.ts'
 import { pauseUnless, type Service } from './service.ts'
 
 const defaultListen = '0.0.0.0:80'
-/** Not the user of the servers, who can read their logins: anyone can reach a proxy. */
-const proxyUser = 'meseta'
 const lookEveryMs = 2000
 
 export const proxySettings = {
@@ -94,7 +92,7 @@ export function saveProxyLogin(host: Host, credentials: string): void {
   const directory = dirname(host.proxyCredentials)
   mkdirSync(directory, { recursive: true, mode: 0o700 })
   writeWhole(host.proxyCredentials, credentials, 0o600)
-  shareDirectory(directory, serviceUser(proxyUser))
+  shareDirectory(directory, serviceUser(nodeUser))
 }
 
 /** Revokes and deletes the login of a proxy that the host no longer runs. */
@@ -123,7 +121,7 @@ export interface RunningProxy extends Service {
 
 export function runProxy(host: Host, file: HostFile, log: Log): RunningProxy {
   const name = proxyName(file.name)
-  const user = serviceUser(proxyUser)
+  const user = serviceUser(nodeUser)
   const stopping = new AbortController()
   const basis = () => JSON.stringify([host.file, readFileSync(host.config, 'utf8')])
   const startedWith = basis()

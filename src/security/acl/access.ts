@@ -2,7 +2,7 @@
  * Access control. The ACL document comes first. Where it has no rule, everything is allowed unless
  * logins are required (`--authenticate`). With logins, operators may do everything, because the
  * broker admits only operators to their subjects. Frameworks may use their own roles and principal,
- * and run tasks as any user except root and the user of servers, who can read their logins. The
+ * and run tasks as any user except root and the users of nodes, who can read their logins. The
  * logins of teams have about the same rights, within their roles (teams.ts). A member without a team
  * has none.
  */
@@ -13,7 +13,7 @@ import { loginTags } from '../../../protocol/teams.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
 import { readJsonSetting } from '../../input/json-setting.ts'
 import type { Context, Disk } from '../../runtime/index.ts'
-import { serverUser } from '../servers/server.ts'
+import { nodeUser, serverUser } from '../servers/server.ts'
 import { type Action, actions } from './actions.ts'
 import { type Acls, decide, followedActions, isNumber, noAcls, parseAcls } from './rules.ts'
 import { isWithin, rolesOfFramework, teamOfRole } from './teams.ts'
@@ -141,7 +141,7 @@ function isOwn(principal: string, action: Action, object = ''): boolean {
     case 'roles':
       return object === '*' || object === principal || object.startsWith(`${principal}/`)
     case 'users':
-      return object !== 'root' && object !== serverUser && !isNumber(object)
+      return !['root', serverUser, nodeUser].includes(object) && !isNumber(object)
     case 'reserver_principals':
     case 'creator_principals':
     case 'framework_principals':

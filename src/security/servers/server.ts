@@ -21,6 +21,9 @@ export const defaultPort = 4322
 /** The system user of a server's processes. It can read their logins, so tasks must not run as it. */
 export const serverUser = 'meseta-server'
 
+/** The same for proxies and the package's other units. Another user, because anyone can reach a proxy. */
+export const nodeUser = 'meseta'
+
 export const clientPort = ({ port }: Address): number => port + 1
 export const routePort = ({ port }: Address): number => port + 2
 

@@ -17,4 +17,11 @@ test('root with a group is root', () => {
   assert.equal(['root:root', '0:0', '0:100', '1000:1000'].filter(may), ['1000:1000'])
 })
 
+test('the users of nodes are closed like root', () => {
+  const acls = parseAcls({ teams: { shop: ['ann'] } }).value
+  const may = (user) =>
+    mayDo({ acls, authenticate: true }, { principal: 'ann', kind: 'operator' }, ['run_tasks', user])
+  assert.equal(['meseta', 'meseta-server', 'nobody'].filter(may), ['nobody'])
+})
+
 test.run()
