@@ -8,6 +8,9 @@ import type { RouteTarget } from '../../protocol/routes.ts'
 import { reset } from '../base/reset.ts'
 import { CONNECT_MS, type ProxiedService, RETRY_MS, RETRY_TIMEOUT_MS } from './service.ts'
 
+/** Without probes, a client that vanishes would keep its session, and with it a database's locks. */
+const PROBE_AFTER_MS = 60_000
+
 /** Connects a TCP client with an instance. Tries others until one accepts the connection. */
 export function forwardConnection(service: ProxiedService, client: Socket): void {
   const { clock, balancer } = service
@@ -76,6 +79,7 @@ export function join(one: Duplex, other: Duplex): void {
       else to.destroy()
     }
     from.allowHalfOpen = true
+    if (from instanceof Socket) from.setKeepAlive(true, PROBE_AFTER_MS)
     from.on('error', () => {})
     from.pipe(to)
     if (from.destroyed) closed()

@@ -1,4 +1,5 @@
 /** The proxy between real clients and real servers. */
+import { execFileSync } from 'node:child_process'
 import { createServer, request as open, type RequestListener, type Server } from 'node:http'
 import { type AddressInfo, connect, createServer as createTcpServer } from 'node:net'
 import { proxyFamilies } from '../../actors/proxy/metrics.ts'
@@ -232,6 +233,11 @@ test('other protocols pass: those that begin as HTTP, and those over TCP', async
     setTimeout(() => reject(new Error('no answer')), 60_000).unref()
   })
   assert.is(text, 'bytes')
+
+  const idle = connect(listen, '127.0.0.1')
+  const timers = () => String(execFileSync('ss', ['-tno', `sport = :${listen}`]))
+  await until(() => timers().includes('keepalive'), { what: 'probes for an idle client' })
+  idle.destroy()
 })
 
 /** Series of a service by their names with labels, without that of the service. */
