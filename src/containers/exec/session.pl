@@ -75,6 +75,8 @@ if ($size ne '') {
 }
 unblock($stdin);
 $closing = 1 if $directory eq '';
+warn "meseta: input and output are lost, because the task's user cannot enter the directories above the agent's work directory\n"
+  if $directory ne '' && !-d $directory && $! == Errno::EACCES();
 
 my $child = fork // die "cannot fork: $!\n";
 if ($child == 0) {
