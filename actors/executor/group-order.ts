@@ -19,6 +19,8 @@ export type Step =
 interface Entry {
   readonly task: TaskInfo
   phase: 'waiting' | 'starting' | 'ready' | 'killed' | 'ended'
+  /** It ran before the agent restarted. */
+  wasRunning?: boolean
 }
 
 export function isOrdered(tasks: readonly TaskInfo[]): boolean {
@@ -64,6 +66,7 @@ export class GroupOrder {
   /** The task was started before the agent restarted. */
   recovered(id: string, isRunning: boolean): void {
     const entry = this.#entryOf(id)
+    entry.wasRunning = isRunning
     entry.phase = isRunning && isReady(entry.task, undefined) ? 'ready' : 'starting'
   }
 
@@ -79,7 +82,38 @@ export class GroupOrder {
     return this.#entryOf(id).phase === 'killed'
   }
 
+  /** The main task counts as unhealthy until the tasks after it are ready. */
   onStatus(status: TaskStatus): Step[] {
+    const isWaiting = this.#awaited().length > 0
+    const steps = this.#follow(status)
+    const isComplete = isWaiting && this.#awaited().length === 0 && !this.#isEnding
+    return isComplete ? [...steps, ...this.#completion(status)] : steps
+  }
+
+  #awaited(): Entry[] {
+    return this.#entries.filter(
+      ({ task, phase }) =>
+        task.lifecycle?.after_main && (phase === 'waiting' || phase === 'starting'),
+    )
+  }
+
+  /** @param last of another task. It has the same network, which serves after a restart of the agent */
+  #completion(last: TaskStatus): Step[] {
+    const main = this.#main
+    const healthy = main?.task.health_check === undefined || this.#running?.healthy
+    if (main === undefined || !healthy) return []
+    const { executor_pid: _, ...shared } = last.container_status ?? {}
+    const container_status = this.#running?.container_status ?? shared
+    return [
+      {
+        type: 'report',
+        id: idOf(main),
+        status: { state: 'TASK_RUNNING', healthy, container_status },
+      },
+    ]
+  }
+
+  #follow(status: TaskStatus): Step[] {
     const id = status.task_id.value
     const entry = this.#entryOf(id)
     const forward: Step = { type: 'report', id, status }
@@ -88,7 +122,12 @@ export class GroupOrder {
       if (isRunning && entry === this.#main) this.#running = status
       if (isRunning && entry.phase === 'starting' && isReady(entry.task, status.healthy))
         entry.phase = 'ready'
-      return [forward, ...this.next()]
+      const isEarly =
+        isRunning && entry === this.#main && this.#awaited().some((each) => !each.wasRunning)
+      return [
+        isEarly ? { ...forward, status: { ...status, healthy: false } } : forward,
+        ...this.next(),
+      ]
     }
     entry.phase = 'ended'
     if (entry === this.#main) {

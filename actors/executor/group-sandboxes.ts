@@ -52,7 +52,6 @@ interface Parent {
 /**
  * Prepares the sandbox of an executor for a group with an order. Its first tasks run before the others
  * have their sandboxes and volumes, so they must not be able to put links in their place.
- * @param records by task, the main task last
  */
 export async function prepareOrderedGroup(
   { run, context }: Omit<Parent, 'volumes'>,
@@ -62,7 +61,7 @@ export async function prepareOrderedGroup(
   const agent = await host.user()
   if (agent?.uid === 0) await disk.giveTo(run.sandbox, agent)
   for (const folder of ['tasks', 'containers']) await disk.makeDirectory(`${run.sandbox}/${folder}`)
-  const main = [...records.keys()].at(-1) as TaskInfo
+  const main = [...records.keys()].find(({ lifecycle }) => lifecycle === undefined) as TaskInfo
   const ids = await idsOf(main, context, host)
   for (const volume of (main.resources ?? []).filter(isPersistentVolume)) {
     if (ids !== undefined && volume.shared === undefined && !isStorageInImage(volume))

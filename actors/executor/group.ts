@@ -369,7 +369,10 @@ function report(state: State, member: Member, status: TaskStatus, cx: Context): 
   const nested = container_status?.container_id && {
     container_status: {
       ...container_status,
-      container_id: { value: container_status.container_id.value, parent },
+      container_id: {
+        value: member.at?.taskSandbox.id ?? container_status.container_id.value,
+        parent,
+      },
     },
   }
   cx.send(state.args.owner, ReportStatus, { ...idsOf(state), status: { ...status, ...nested } })

@@ -45,7 +45,7 @@ export const agentFeatures = {
   options: 'container options such as tmpfs, read_only and sysctls',
   init: 'an init process',
   storage: 'named storage',
-  after_main: 'sidecars that start after the main task',
+  after_main: 'tasks that start after the main task',
   start_interval: 'start intervals of health checks',
   time_warning: 'a signal before the time limit',
   container_names: 'all_ports, hostname, extra_hosts and dns',

@@ -213,7 +213,14 @@ const ofInstance: Field<undefined> = optional({
   read: () =>
     err([{ path: [], problem: 'belongs to the whole instance: move it to the main task' }]),
 })
-const partFields = { ...taskFields, shared, ports: ofInstance, storage: optional(partStorage) }
+const partFields = {
+  ...taskFields,
+  shared,
+  ports: ofInstance,
+  storage: optional(partStorage),
+  /** Starts when the main task is healthy, and ends before it. */
+  after_main: optional(flag()),
+}
 
 const init = withRule(table(partFields), validateTask)
 const sidecar = withRule(
@@ -222,8 +229,6 @@ const sidecar = withRule(
     health: optional(health),
     /** Starts before the init tasks, which need it. */
     before_init: optional(flag()),
-    /** Starts when the main task is healthy, and ends before it. */
-    after_main: optional(flag()),
     /** `on-failure`: it may exit with 0, and its instance goes on. */
     restart: optional(oneOf('always', 'on-failure')),
   }),

@@ -69,6 +69,19 @@ test('a sidecar with after_main starts last and ends first, also across restarts
   await w.stop()
 })
 
+for (const restarts of [false, true])
+  test(`an instance is available only after its late parts; the agent restarts: ${restarts}`, async () => {
+    const { w, events } = await start()
+    const init = { migrate: { command: 'migrate 40 0', after_main: true } }
+    await w.apply({ service: { web: { ...web, init, sidecar: {} } } })
+    await w.until(async () => events.includes('+migrate'))
+    await w.world.advance(2000)
+    if (restarts) await w.crash('a1').then(() => w.boot('a1'))
+    await w.reaches('web', 'running')
+    assert.is(events.join(' '), '+web +migrate -migrate')
+    await w.stop()
+  })
+
 test('a new order of the init tasks is a new version', async () => {
   const { w } = await start()
   await w.apply({ service: { web: { ...web, count: 0 } } })

@@ -76,6 +76,23 @@ withImages(
         output,
       )
       await meseta('service', 'rm', 'db')
+
+      const late = {
+        ...{ command: 'touch data/main; exec sleep 600', user: 'nobody', storage: 10 },
+        health: { command: 'test -e data/main', interval: 1 },
+        init: {
+          first: { command: 'touch data/first', user: 'nobody' },
+          last: { command: 'cp data/main data/last', after_main: true },
+        },
+        update: { healthy_after: 0 },
+      }
+      writeFileSync(join(directory, 'late.json'), JSON.stringify({ service: { late } }))
+      await meseta('service', 'update', join(directory, 'late.json'))
+      const { stderr } = await begin('service', 'exec', 'late', '--', 'true').ended
+      assert.match(stderr, 'cannot enter the directories above')
+      chmodSync(cluster().directory, 0o711)
+      assert.is(await meseta('service', 'exec', 'late', '--', 'ls', 'data/'), 'first\nlast\nmain\n')
+      await meseta('service', 'rm', 'late')
     } finally {
       scheduler.child.kill('SIGTERM')
       await scheduler.ended

@@ -40,12 +40,10 @@ export function launchOf(
     // The sidecar of a service must keep running, like its main task.
     const may_finish =
       group.run !== undefined || ('restart' in task && task.restart === 'on-failure')
-    const sidecar = {
-      type: 'SIDECAR',
-      may_finish,
+    const lifecycle: TaskInfo['lifecycle'] = {
+      ...(kind === 'init' ? { type: 'INIT' } : { type: 'SIDECAR', may_finish }),
       ...(task.after_main && { after_main: true }),
-    } as const
-    const lifecycle = kind === 'init' ? ({ type: 'INIT' } as const) : sidecar
+    }
     return { ...info, resources: takeFrom(rest, task), lifecycle }
   })
   tasks.push({ ...withMounts(main, peers), resources: rest })
