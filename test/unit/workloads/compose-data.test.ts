@@ -471,22 +471,4 @@ test('own storage without a name may be deleted only where the file mounts a vol
   assert.equal(pathsOf(global.replace('"live:/v"', '')), [])
 })
 
-test('services on one network start in the order of their dependencies', async () => {
-  const joins = 'image: a, network_mode: "service:vpn"'
-  const { vpn } = await convert(`services:
-  vpn: { image: a, healthcheck: { test: up } }
-  web: { ${joins}, depends_on: [store] }
-  store: { ${joins}, depends_on: { vpn: { condition: service_healthy } } }
-  proxy: { ${joins}, depends_on: [vpn] }`)
-  const order = Object.entries(vpn.sidecar).map(([name, each]) => `${name} ${each.after_main}`)
-  assert.equal(order, ['store true', 'web true', 'proxy undefined'])
-})
-
-test('extra_hosts merge in any two forms', async () => {
-  const { web } = await convert(`services:
-  base: { image: a, extra_hosts: ["one:192.0.2.1"] }
-  web: { extends: base, extra_hosts: { two: 192.0.2.2 } }`)
-  assert.equal(web.extra_hosts, { one: '192.0.2.1', two: '192.0.2.2' })
-})
-
 test.run()

@@ -65,14 +65,16 @@ function dependsOn({ dependencies }: Member, other: Member): boolean {
  * Those that start after the main task, as all do in Docker. The others start first, because the
  * main task or its health check may need them, and the failure of one task ends all.
  */
-export function lateSidecars({ main, sidecars }: Group): Member[] {
+export function lateMembers({ main, init, sidecars }: Group): Member[] {
   const late: Member[] = []
-  for (const each of sidecars.filter((sidecar) => !dependsOn(main, sidecar))) {
+  for (const each of [...init, ...sidecars].filter((member) => !dependsOn(main, member))) {
     const needsMain =
-      main.health === undefined
-        ? dependsOn(each, main) || each.health !== undefined
+      main.health === undefined || init.includes(each)
+        ? dependsOn(each, main) || (sidecars.includes(each) && each.health !== undefined)
         : each.dependencies.some((on) => on.key === main.key && on.condition === 'service_healthy')
-    if (needsMain || late.some((other) => dependsOn(each, other))) late.push(each)
+    // Init tasks come first, so one that needs a sidecar has its turn among the late ones.
+    const needsSidecar = init.includes(each) && sidecars.some((other) => dependsOn(each, other))
+    if (needsMain || needsSidecar || late.some((other) => dependsOn(each, other))) late.push(each)
   }
   return late
 }
@@ -148,7 +150,11 @@ export function documentOf(group: Group, links: Links, project: Project): Fields
     }
     return Object.keys(all).length === 0 ? undefined : all
   }
-  const taskOf = ({ task, options }: Member) => ({ ...task, ...(!links.isEarlier && options) })
+  const late = lateMembers(group)
+  const taskOf = (member: Member) => ({
+    ...member.task,
+    ...(!links.isEarlier && { ...member.options, after_main: late.includes(member) || undefined }),
+  })
   const healthOf = ({ health }: Member) =>
     health && links.isEarlier ? { ...health, start_interval: undefined } : health
   const document = {
@@ -164,7 +170,6 @@ export function documentOf(group: Group, links: Links, project: Project): Fields
     sidecar: parts(sidecars, (each) => ({
       ...taskOf(each),
       health: healthOf(each),
-      ...(!links.isEarlier && lateSidecars(group).includes(each) && { after_main: true }),
       ...(each.restart?.policy !== 'always' && !links.isEarlier && { restart: 'on-failure' }),
     })),
   }
@@ -240,7 +245,7 @@ function preStartOf({ value, task, env }: Member, findings: Findings): Fields {
       ...task,
       ...(image !== undefined && { image: `docker://${image}`, user: undefined }),
       command: undefined,
-      args: command && wordsOf(command),
+      args: command && wordsOf(command, findings),
       env: { ...env, ...Object.fromEntries(pairs.filter(([, text]) => typeof text === 'string')) },
       ...(step.has('user') && { user: step.get('user')?.text() }),
       ...(step.has('working_dir') && { workdir: step.get('working_dir')?.text() }),

@@ -1,6 +1,6 @@
 /** Checks the services and jobs of a project against each other. */
 import { countOf } from './deploy.ts'
-import { type Group, lateSidecars, membersOf, needsOf, routesOf, storageOf } from './documents.ts'
+import { type Group, lateMembers, membersOf, needsOf, routesOf, storageOf } from './documents.ts'
 import type { Member } from './members.ts'
 import { nameOf } from './site.ts'
 import type { Findings } from './value.ts'
@@ -49,13 +49,12 @@ export function checkGroups(
         )
     }
     for (const sidecar of group.sidecars) {
-      const order = lateSidecars(group).includes(sidecar)
+      const order = lateMembers(group).includes(sidecar)
         ? `after ${key}, and restarts with it`
         : `before ${key}, and restarts with it. If it or its health check needs ${key}, add "depends_on: { ${key}: { condition: service_healthy } }"`
       findings.warn(sidecar.value.at, `becomes a sidecar of ${key}: it starts ${order}`)
     }
-    for (const { value } of group.init)
-      findings.warn(value.at, `becomes an init task of ${key}: it runs whenever an instance starts`)
+    for (const step of group.init) checkInit(step, group, findings)
   }
   for (const member of members) {
     if (!groups.some((group) => membersOf(group).includes(member)))
@@ -71,4 +70,20 @@ export function checkGroups(
         findings.warn(at.at, 'is waited for even if it fails, although it is not required')
     }
   }
+}
+
+function checkInit(step: Member, group: Group, findings: Findings): void {
+  const { value, joins, dependencies } = step
+  const { key } = group.main
+  findings.warn(value.at, `becomes an init task of ${key}: it runs whenever an instance starts`)
+  if (joins !== undefined && joins !== key)
+    findings.refuse(
+      value.at,
+      `would run in the network of ${key}, which waits for it, and not in that of ${joins}: let ${key} join ${joins} too, or remove this network_mode`,
+    )
+  const late = lateMembers(group)
+  const after = group.sidecars.filter((each) => late.includes(each) || !late.includes(step))
+  for (const { at, key } of dependencies)
+    if (after.some((each) => each.key === key))
+      findings.warn(at.at, `is not waited for: it is a sidecar that starts after ${step.key}`)
 }

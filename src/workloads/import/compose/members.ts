@@ -41,7 +41,7 @@ export function memberOf(
     [...entries].length > 0 ? Object.fromEntries(entries) : undefined
   const task = {
     image,
-    ...findings.attempt(() => processOf(value)),
+    ...findings.attempt(() => processOf(value, findings)),
     ...findings.attempt(() => resourcesOf(value, reserved)),
     env: unlessEmpty(Object.entries(env)),
     secrets: unlessEmpty(mounts.secrets),

@@ -32,7 +32,7 @@ export function longForm(value: Value): Value {
 export function merge(base: Value | undefined, over: Value): Value {
   const { at, content } = over
   const isReplaced = at.tag === '!override' || (over.isList && commands.includes(at.path.at(-1)!))
-  if (base === undefined || isReplaced) return copy(over)
+  if (base === undefined || isReset(base) || isReplaced) return copy(over)
   if (content === null && (base.isTable || base.isList)) return copy(base)
   if (at.path.at(-1) === 'extra_hosts' && base.isList !== over.isList)
     return new Value(at, [base, over].flatMap(hostLines).map(copy))
@@ -40,11 +40,20 @@ export function merge(base: Value | undefined, over: Value): Value {
     return new Value(at, [...base.children, ...over.children].map(copy))
   if (!(base.content instanceof Map && content instanceof Map)) return copy(over)
   const merged = new Map(copy(base).content as ReadonlyMap<string, Value>)
-  for (const [key, value] of content as ReadonlyMap<string, Value>) {
-    if (value.at.tag === '!reset') merged.delete(key)
-    else merged.set(key, merge(merged.get(key), value))
-  }
+  for (const [key, value] of content as ReadonlyMap<string, Value>)
+    merged.set(key, isReset(value) ? value : merge(merged.get(key), value))
   return new Value(at, merged)
+}
+
+/** Call this after the last merge. A key with `!reset` stays until then, because it counts for each. */
+export function withoutResets(value: Value): Value {
+  if (!(value.content instanceof Map)) return value
+  const kept = [...value.content].filter(([, each]) => !isReset(each))
+  return new Value(value.at, new Map(kept.map(([key, each]) => [key, withoutResets(each)])))
+}
+
+function isReset({ at }: Value): boolean {
+  return at.tag === '!reset'
 }
 
 function hostLines(value: Value): readonly Value[] {

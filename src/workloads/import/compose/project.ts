@@ -4,7 +4,7 @@ import { basename, dirname, join, resolve } from 'node:path'
 import { type DocumentFile, readFile } from '../../files.ts'
 import { isTable, Literal } from '../../literal.ts'
 import { bytesOf, pathOf, readEnvFile, shownPath, unreadable, unsetProblem } from './disk.ts'
-import { longForm, merge } from './merge.ts'
+import { longForm, merge, withoutResets } from './merge.ts'
 import { type Content, Findings, type Location, Value } from './value.ts'
 import { interpolate } from './variables.ts'
 
@@ -124,7 +124,9 @@ function load(files: readonly ComposeFile[], scope: Scope): Value {
     .flatMap((top) => top.get('include')?.items() ?? [])
     .map((each) => loadIncluded(each, scope))
   const parts = [...included, ...tops]
-  const top = parts.reduce((base: Value | undefined, over) => merge(base, over), undefined) as Value
+  const top = withoutResets(
+    parts.reduce((base: Value | undefined, over) => merge(base, over), undefined) as Value,
+  )
   top.get('include')?.plain()
   return top
 }
@@ -213,6 +215,7 @@ function contentsOf({ path, file }: ComposeFile, scope: Scope, keys?: readonly s
       line: file.lineOf(keys),
       path: keys,
       directory,
+      environment,
       tag: file.tagOf?.(keys),
     }
     return longForm(new Value(at, at.tag === '!reset' ? null : contentOf(given, at)))

@@ -6,7 +6,7 @@ import { shellWord } from '../../../input/shell.ts'
 import { template } from '../../task-spec.ts'
 import { pathOf, readEnvFile, shownPath } from './disk.ts'
 import type { Project } from './project.ts'
-import type { Value } from './value.ts'
+import type { Findings, Value } from './value.ts'
 
 /** Fields of one of our documents. */
 export type Fields = Readonly<Record<string, unknown>>
@@ -85,10 +85,10 @@ export function buildContext(build: Value): string | undefined {
   return /^\w+:\/\/|^git@/.test(context.text()) ? undefined : pathOf(context)
 }
 
-export function processOf(service: Value): Fields {
+export function processOf(service: Value, findings: Findings): Fields {
   const [entrypoint, command] = ['entrypoint', 'command'].map((key) => {
     const given = service.get(key)
-    return given && wordsOf(given)
+    return given && wordsOf(given, findings)
   })
   // An entrypoint drops the image's CMD too.
   const whole = entrypoint && [...entrypoint, ...(command ?? [])]
@@ -108,22 +108,32 @@ export function processOf(service: Value): Fields {
 const WORD = /(?:[^\s'"\\]|\\.|'[^']*'|"(?:\\.|[^"\\])*")+/gs
 const QUOTING = /\\(.)|'([^']*)'|"((?:\\.|[^"\\])*)"/gs
 
-/** Compose splits a text at spaces and removes its quotes, but runs no shell. */
-export function wordsOf(given: Value): string[] {
+/** Compose splits a text at spaces and removes its quotes, but runs no shell: it stops at a shell's operator. */
+export function wordsOf(given: Value, findings?: Findings): string[] {
   if (given.isList) return given.items().map((each) => (each.content === null ? '' : each.text()))
   const text = given.text()
   if (text.replaceAll(WORD, '').trim() !== '') throw given.error('has a quote that is not closed')
   const unescaped = (quoted: string) => quoted.replaceAll(/\\(.)/gs, '$1')
-  return (text.match(WORD) ?? []).map((word) =>
-    word.replaceAll(
-      QUOTING,
-      (_, escaped, single, double) => escaped ?? single ?? unescaped(double),
-    ),
-  )
+  const words = (text.match(WORD) ?? []).flatMap((word) => word.split(/(?<!\\)(?=;$)/))
+  const end = words.findIndex((word) => /^(?:[;&|<]|\d*>)/.test(word))
+  if (end !== -1)
+    findings?.warn(
+      given.at,
+      `ends at ${words[end]}, as in Compose: to run a shell, use sh -c "..."`,
+    )
+  return words
+    .slice(0, end === -1 ? undefined : end)
+    .map((word) =>
+      word.replaceAll(
+        QUOTING,
+        (_, escaped, single, double) => escaped ?? single ?? unescaped(double),
+      ),
+    )
 }
 
 export function environmentOf(service: Value, project: Project): Record<string, string> {
   const values = new Map<string, string>()
+  const variablesOf = ({ at }: Value) => at.environment ?? project.environment
   for (const entry of service.get('env_file')?.items() ?? []) {
     const part = (key: string) => (entry.isTable ? entry.get(key) : undefined)
     const path = pathOf(part('path') ?? entry)
@@ -132,12 +142,12 @@ export function environmentOf(service: Value, project: Project): Record<string, 
     const read = readEnvFile(path, entry.at, project.findings, {
       isRaw,
       lookup: (name, earlier) =>
-        project.environment.get(name) ?? earlier.get(name) ?? values.get(name),
+        variablesOf(entry).get(name) ?? earlier.get(name) ?? values.get(name),
     })
     for (const [name, value] of read) values.set(name, value)
   }
   for (const [name, given] of service.get('environment')?.entries() ?? []) {
-    const value = given.content === null ? project.environment.get(name) : given.text()
+    const value = given.content === null ? variablesOf(given).get(name) : given.text()
     if (value === undefined) values.delete(name)
     else values.set(name, value)
   }

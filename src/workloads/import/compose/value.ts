@@ -93,6 +93,8 @@ export type Content = string | null | readonly Value[] | ReadonlyMap<string, Val
 export interface Origin extends Location {
   /** Where its relative paths begin. */
   readonly directory: string
+  /** The variables of its file. An included project adds its own. */
+  readonly environment?: ReadonlyMap<string, string>
   /** Of YAML, as in `!override`. */
   readonly tag?: string | undefined
 }
