@@ -19,7 +19,7 @@ export type Step =
 interface Entry {
   readonly task: TaskInfo
   phase: 'waiting' | 'starting' | 'ready' | 'killed' | 'ended'
-  /** It ran before the agent restarted. */
+  /** It is a sidecar that ran before the agent restarted. */
   wasRunning?: boolean
 }
 
@@ -66,7 +66,7 @@ export class GroupOrder {
   /** The task was started before the agent restarted. */
   recovered(id: string, isRunning: boolean): void {
     const entry = this.#entryOf(id)
-    entry.wasRunning = isRunning
+    entry.wasRunning = isRunning && entry.task.lifecycle?.type !== 'INIT'
     entry.phase = isRunning && isReady(entry.task, undefined) ? 'ready' : 'starting'
   }
 
@@ -122,12 +122,17 @@ export class GroupOrder {
       if (isRunning && entry === this.#main) this.#running = status
       if (isRunning && entry.phase === 'starting' && isReady(entry.task, status.healthy))
         entry.phase = 'ready'
-      const isEarly =
-        isRunning && entry === this.#main && this.#awaited().some((each) => !each.wasRunning)
-      return [
-        isEarly ? { ...forward, status: { ...status, healthy: false } } : forward,
-        ...this.next(),
-      ]
+      const late =
+        isRunning &&
+        entry === this.#main &&
+        isReady(entry.task, status.healthy) &&
+        this.#awaited().find((each) => !each.wasRunning)
+      const early = late && {
+        ...status,
+        healthy: false,
+        message: `waits for ${titleOf(late.task)}`,
+      }
+      return [{ type: 'report', id, status: early || status }, ...this.next()]
     }
     entry.phase = 'ended'
     if (entry === this.#main) {
@@ -148,8 +153,13 @@ export class GroupOrder {
     if (entry?.phase !== 'waiting') return []
     entry.phase = 'starting'
     const start: Step = { type: 'start', id: idOf(entry) }
-    if (this.#main?.phase !== 'waiting') return [start]
-    const status = { state: 'TASK_STARTING', message: `waits for ${titleOf(entry.task)}` } as const
+    const { container_status } = this.#running ?? {}
+    if (this.#main === undefined || (this.#main.phase !== 'waiting' && !container_status))
+      return [start]
+    const message = `waits for ${titleOf(entry.task)}`
+    const status: Report = container_status
+      ? { state: 'TASK_RUNNING', healthy: false, message, container_status }
+      : { state: 'TASK_STARTING', message }
     return [{ type: 'report', id: idOf(this.#main), status }, start]
   }
 

@@ -69,13 +69,14 @@ test('a sidecar with after_main starts last and ends first, also across restarts
   await w.stop()
 })
 
-for (const restarts of [false, true])
-  test(`an instance is available only after its late parts; the agent restarts: ${restarts}`, async () => {
+for (const [restarts, health] of [[false], [true], [true, { command: 'true', interval: 1 }]])
+  test(`an instance is available only after its late parts; the agent restarts: ${restarts}, with a check: ${!!health}`, async () => {
     const { w, events } = await start()
     const init = { migrate: { command: 'migrate 40 0', after_main: true } }
-    await w.apply({ service: { web: { ...web, init, sidecar: {} } } })
+    await w.apply({ service: { web: { ...web, init, sidecar: {}, ...(health && { health }) } } })
     await w.until(async () => events.includes('+migrate'))
     await w.world.advance(2000)
+    assert.match((await w.service('web')).reason, 'waits for the init task web.migrate')
     if (restarts) await w.crash('a1').then(() => w.boot('a1'))
     await w.reaches('web', 'running')
     assert.is(events.join(' '), '+web +migrate -migrate')
