@@ -8,8 +8,11 @@ import type { RouteTarget } from '../../protocol/routes.ts'
 import { reset } from '../base/reset.ts'
 import { CONNECT_MS, type ProxiedService, RETRY_MS, RETRY_TIMEOUT_MS } from './service.ts'
 
-/** Without probes, a client that vanishes would keep its session, and with it a database's locks. */
-const PROBE_AFTER_MS = 60_000
+/**
+ * Without probes, a client that vanishes would keep its session, and with it a database's locks. They
+ * are rare, because Node gives up after 10 s, which a short outage may outlast.
+ */
+const PROBE_AFTER_MS = 30 * 60_000
 
 /** Connects a TCP client with an instance. Tries others until one accepts the connection. */
 export function forwardConnection(service: ProxiedService, client: Socket): void {
