@@ -48,6 +48,14 @@ test('!reset holds for an earlier file, also in a service that extends another',
   assert.equal([web.route, web.env], [undefined, { B: 'b' }])
 })
 
+for (const tag of ['!reset', '!override'])
+  test(`a service does not inherit ${tag} from the one that it extends`, async () => {
+    const first = 'services: { db: { image: a, volumes: ["data:/data"] } }\nvolumes: { data: }'
+    const second = `services: { base: { image: a, volumes: ${tag} [] }, db: { extends: base } }`
+    const { db } = await convert(first, { 'compose.over.yaml': second })
+    assert.equal(Object.keys(db.storage), ['/data'])
+  })
+
 test('an included project passes on the variables of its own .env', async () => {
   const { db } = await convert('include: [db/db.yaml]', {
     'db/db.yaml': 'services: { db: { image: a, environment: [PASS], env_file: more } }',

@@ -50,7 +50,7 @@ export function checkGroups(
     }
     for (const sidecar of group.sidecars) {
       const order = lateMembers(group).includes(sidecar)
-        ? `after ${key}, and restarts with it`
+        ? `after ${key}, and restarts with it. The ports of both are served once both are healthy`
         : `before ${key}, and restarts with it. If it or its health check needs ${key}, add "depends_on: { ${key}: { condition: service_healthy } }"`
       findings.warn(sidecar.value.at, `becomes a sidecar of ${key}: it starts ${order}`)
     }

@@ -45,11 +45,12 @@ export function merge(base: Value | undefined, over: Value): Value {
   return new Value(at, merged)
 }
 
-/** Call this after the last merge. A key with `!reset` stays until then, because it counts for each. */
-export function withoutResets(value: Value): Value {
-  if (!(value.content instanceof Map)) return value
+/** Call this when its tags have done their work. A key with `!reset` stays until then, because it counts for each merge. */
+export function withoutTags(value: Value): Value {
+  const at = { ...value.at, tag: undefined }
+  if (!(value.content instanceof Map)) return new Value(at, value.content)
   const kept = [...value.content].filter(([, each]) => !isReset(each))
-  return new Value(value.at, new Map(kept.map(([key, each]) => [key, withoutResets(each)])))
+  return new Value(at, new Map(kept.map(([key, each]) => [key, withoutTags(each)])))
 }
 
 function isReset({ at }: Value): boolean {

@@ -4,7 +4,7 @@ import { basename, dirname, join, resolve } from 'node:path'
 import { type DocumentFile, readFile } from '../../files.ts'
 import { isTable, Literal } from '../../literal.ts'
 import { bytesOf, pathOf, readEnvFile, shownPath, unreadable, unsetProblem } from './disk.ts'
-import { longForm, merge, withoutResets } from './merge.ts'
+import { longForm, merge, withoutTags } from './merge.ts'
 import { type Content, Findings, type Location, Value } from './value.ts'
 import { interpolate } from './variables.ts'
 
@@ -124,7 +124,7 @@ function load(files: readonly ComposeFile[], scope: Scope): Value {
     .flatMap((top) => top.get('include')?.items() ?? [])
     .map((each) => loadIncluded(each, scope))
   const parts = [...included, ...tops]
-  const top = withoutResets(
+  const top = withoutTags(
     parts.reduce((base: Value | undefined, over) => merge(base, over), undefined) as Value,
   )
   top.get('include')?.plain()
@@ -181,7 +181,7 @@ function extended(service: Value, top: Value, path: string, scope: Scope): Value
   const base = baseTop.get('services', name)
   if (base === undefined) throw link.error(`names ${name}, which is not a service of that file`)
   const own = new Map(service.entries().filter(([key]) => key !== 'extends'))
-  return merge(extended(base, baseTop, basePath, inner), new Value(service.at, own))
+  return merge(withoutTags(extended(base, baseTop, basePath, inner)), new Value(service.at, own))
 }
 
 /**
