@@ -80,13 +80,14 @@ const person = 'admin'
 
 /**
  * The transport to the configured broker. `connectTimeoutMs` limits the attempts of `connect`.
- * `name` is the name of the node.
+ * `name` is the name of the node. With `leaderSubject`, it prefers a broker where that is answered.
  * @throws CommandError USAGE if the address or a file cannot be used
  */
 export function transportOf(
   options: Omit<ConnectionOptions, 'cluster' | 'request_timeout_ms'>,
   connectTimeoutMs = 0,
   name = person,
+  leaderSubject?: string,
 ): Transport {
   const file = credentialsFileOf(options.nats_credentials, name)
   if (file !== '') checkReadable(file)
@@ -94,10 +95,19 @@ export function transportOf(
     servers: serversOf(options.nats_url),
     connectTimeoutMs,
     ignoreClusterUpdates: options.nats_discovery === false,
+    ...(leaderSubject !== undefined && { leader: { subject: leaderSubject } }),
     ...tlsOf(options),
     ...(file !== '' && { credentialsFile: file }),
   })
   return file === '' ? transport : withReasons(transport, file)
+}
+
+/** The transport of a command that needs the leading master. @throws CommandError USAGE */
+export function commandTransport(
+  options: Omit<ConnectionOptions, 'request_timeout_ms'>,
+): Transport {
+  checkCluster(options.cluster)
+  return transportOf(options, 0, person, subjects(options.cluster).leader)
 }
 
 function tlsOf({ nats_ca, nats_cert, nats_key }: Partial<ConnectionOptions>) {
@@ -151,7 +161,7 @@ export function checkCluster(cluster: string): void {
  */
 export async function connectCluster(
   options: ConnectionOptions,
-  transport: Transport = transportOf(options),
+  transport: Transport = commandTransport(options),
 ): Promise<ClusterClient> {
   checkCluster(options.cluster)
   const connection = await connect(transport, options.nats_credentials !== '')

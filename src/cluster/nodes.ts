@@ -6,7 +6,7 @@ import { afterInput } from '../adapters/system/timers.ts'
 import { CommandError } from '../base/command-error.ts'
 import { type Ask, connectAsker } from '../framework/asking.ts'
 import { CallError } from '../framework/driver.ts'
-import { type ClusterClient, type ConnectionOptions, transportOf } from './connection.ts'
+import { type ClusterClient, type ConnectionOptions, commandTransport } from './connection.ts'
 
 /**
  * How long to wait for the first node, for each further one after the previous, and for all, ms.
@@ -113,7 +113,7 @@ export async function asNode<T>(
   options: ConnectionOptions,
   use: (ask: Ask) => Promise<T>,
 ): Promise<T> {
-  const ports = systemPorts({ transport: transportOf(options), log: { level: 'fatal' } })
+  const ports = systemPorts({ transport: commandTransport(options), log: { level: 'fatal' } })
   const asker = await connectAsker(ports, options.cluster)
   const ask: Ask = async (to, message, body, timeoutMs = options.request_timeout_ms) => {
     try {

@@ -120,6 +120,8 @@ export class NatsClient extends ProtocolHandler {
   /** The last attempt to connect. */
   #attempt: BrokerSocket | undefined
   #timeouts: Timeouts
+  /** Ends the wait of `moveTo`. */
+  #arrived: (() => void) | undefined
 
   constructor(options: NatsClientOptions) {
     const inboxes = new Inboxes()
@@ -205,6 +207,43 @@ export class NatsClient extends ProtocolHandler {
       this.servers.addServer(address)
       servers.unshift(servers.pop()!)
     }
+  }
+
+  /** The addresses that it knows, except the one in use. */
+  otherBrokers(): string[] {
+    const all = new Set(this.servers.getServers().map(({ listen }) => listen))
+    return [...all].filter((address) => address !== this.server.listen)
+  }
+
+  /** Whether its broker may lack a route: it announces only those to which it has one. */
+  missesBrokers(): boolean {
+    return this.otherBrokers().some((address) => !this.info?.connect_urls?.includes(address))
+  }
+
+  /** A second client with the same login, only for one of `otherBrokers`. It does not reconnect. */
+  async visit(address: string): Promise<NatsClient> {
+    const known = this.servers.getServers().find(({ listen }) => listen === address)
+    const visitor = new NatsClient({ ...this.#options, ignoreClusterUpdates: true })
+    visitor.options.reconnect = false
+    // The first selection ignores changes of the list.
+    visitor.servers.selectServer()
+    visitor.servers.clear()
+    visitor.servers.addServer(address, known?.gossiped)
+    await visitor.dialLoop()
+    return visitor
+  }
+
+  /** Reconnects, first to one of `otherBrokers`. Waits no longer than one attempt may take. */
+  async moveTo(address: string): Promise<void> {
+    const servers = this.servers.getServers()
+    const index = servers.findIndex(({ listen }) => listen === address)
+    if (index < 0) return
+    servers.unshift(...servers.splice(index, 1))
+    await new Promise<void>((resolve) => {
+      this.#arrived = resolve
+      setTimeout(resolve, this.#timeouts.attemptMs).unref()
+      this.#socket?.destroy()
+    })
   }
 
   /** Number of bytes waiting to be sent. */
@@ -336,7 +375,10 @@ export class NatsClient extends ProtocolHandler {
 
   override dispatchStatus({ type }: Status): void {
     if (type === Events.Disconnect) this.listener?.disconnected()
-    else if (type === Events.Reconnect) this.listener?.reconnected()
+    else if (type === Events.Reconnect) {
+      this.listener?.reconnected()
+      this.#arrived?.()
+    }
   }
 }
 

@@ -40,6 +40,7 @@ import {
   worstOf,
 } from './failures.ts'
 import { KnownBrokers } from './known-brokers.ts'
+import { LeaderSearch, type LeaderSearchOptions } from './leader-search.ts'
 import type {
   Authenticator,
   Denial,
@@ -62,6 +63,8 @@ export interface NatsTransportOptions {
   readonly servers: readonly string[]
   /** Whether to use only `servers`, and not the others that they announce. Default false. */
   readonly ignoreClusterUpdates?: boolean
+  /** Leaves a broker through which no leader answers for one through which it does. */
+  readonly leader?: LeaderSearchOptions
   readonly user?: string
   readonly pass?: string
   readonly token?: string
@@ -146,6 +149,7 @@ export function natsTransport(options: NatsTransportOptions): Transport {
           const connection = new NatsTransportConnection(client, options, known)
           // A short command would end before it has noted a new generation.
           await connection.announced()
+          await connection.leaderSearch?.run()
           return connection
         } catch (error) {
           const cause = worstOf(error)
@@ -245,6 +249,7 @@ function tlsOf({ tls, credentialsFile, servers }: NatsTransportOptions): NatsCli
 }
 
 class NatsTransportConnection implements Connection, NatsClientListener {
+  readonly leaderSearch: LeaderSearch | undefined
   readonly #client: NatsClient
   readonly #options: NatsTransportOptions
   readonly #pendingBytesMax: number
@@ -268,6 +273,8 @@ class NatsTransportConnection implements Connection, NatsClientListener {
     this.#options = options
     this.#pendingBytesMax = options.pendingBytesMax ?? 64 * 1_048_576
     this.#refused = new RefusedSubscriptions(client, options.resubscribeMs ?? 5_000)
+    const moving = (reason: string) => this.#emitLater({ type: 'lost', reason })
+    this.leaderSearch = options.leader && new LeaderSearch(client, options.leader, moving)
     client.listener = this
     void client.closed.then((error) => this.#end(error ?? undefined))
   }
@@ -444,6 +451,7 @@ class NatsTransportConnection implements Connection, NatsClientListener {
   }
 
   denied(denial: Denial): void {
+    if (this.leaderSearch?.takes(denial)) return
     if (denial.operation === 'subscribe' && !this.#refused.add(denial.subject)) return
     this.#emitLater({ type: 'denied', ...denial })
   }
@@ -461,6 +469,7 @@ class NatsTransportConnection implements Connection, NatsClientListener {
     this.#ended = true
     this.#connected = false
     this.#refused.end()
+    this.leaderSearch?.end()
     clearTimeout(this.#searching)
     for (const fail of [...this.#flushes]) fail()
     this.#emitLater(error ? { type: 'closed', error } : { type: 'closed' })

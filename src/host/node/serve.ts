@@ -1,8 +1,10 @@
 /** Runs the nodes of `meseta start` until a signal comes, or one of them fails. */
+
 import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { resolve } from 'node:path'
 import type { Static, TObject } from 'typebox'
+import { subjects } from '../../../protocol/subjects.ts'
 import { systemPorts } from '../../adapters/index.ts'
 import { pinoLog } from '../../adapters/system/pino-log.ts'
 import { CommandError, codeOf, exitCodes, usage } from '../../base/command-error.ts'
@@ -131,6 +133,13 @@ function passOnConnection({ settings, name }: NamedNode): void {
   if (credentials !== '') process.env.MESETA_NATS_CREDENTIALS = resolve(credentials)
 }
 
+/** Where a node asks for the leader that it depends on. Replicas elect theirs, and keep their broker. */
+function leaderSubjectOf(module: string, cluster: string): string | undefined {
+  const { leader, workRoutes } = subjects(cluster)
+  if (module === 'proxy') return workRoutes
+  return module === 'agent' || module === 'gateway' ? leader : undefined
+}
+
 async function runNode(
   { module, options, settings, name, log }: NamedNode,
   { ending, systemd, onUp }: Shared,
@@ -139,7 +148,9 @@ async function runNode(
   if (!isToken(name))
     throw usage(`--name: may contain only letters, digits, "-" and "_", not ${name}`)
   checkCluster(cluster)
-  const [once, forEver] = [0, retryTimeoutMs].map((ms) => transportOf(settings, ms, name))
+  const [once, forEver] = [0, retryTimeoutMs].map((ms) =>
+    transportOf(settings, ms, name, leaderSubjectOf(module.name, cluster)),
+  )
   const transport = retryingTransport(once!, forEver!, (problem) => {
     log.write('warn', problem)
     systemd.status(problem)

@@ -11,7 +11,7 @@ import { systemClock } from '../../../adapters/system/system-clock.ts'
 import { exitCodes } from '../../../base/command-error.ts'
 import { onStopSignals } from '../../../base/signals.ts'
 import { exitStatusOf, sandboxPath } from '../../../client/task.ts'
-import { type ClusterClient, transportOf } from '../../../cluster/connection.ts'
+import { type ClusterClient, commandTransport } from '../../../cluster/connection.ts'
 import { inputOf, type Typing, typeInto } from '../../../cluster/exec.ts'
 import {
   CallError,
@@ -111,7 +111,7 @@ export async function follow(run: FollowRun): Promise<number> {
   }
   const { cluster } = options
   const connected = await connectScheduler({
-    ports: systemPorts({ transport: transportOf(options), log: pinoLog({ level: 'fatal' }) }),
+    ports: systemPorts({ transport: commandTransport(options), log: pinoLog({ level: 'fatal' }) }),
     cluster,
     framework: frameworkOf(options, run.name),
     needs: tasks.needs,

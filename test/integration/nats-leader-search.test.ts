@@ -1,0 +1,100 @@
+/** Clients of a broker that is cut off from the leader. Two real brokers without a route stand for that. */
+import { natsTransport } from '../../src/adapters/nats/nats.ts'
+import { type NatsServer, startNatsServer } from '../../src/adapters/nats/nats-server.ts'
+import { connectCluster } from '../../src/cluster/connection.ts'
+import type { Connection } from '../../src/runtime/ports.ts'
+import { assert, suite } from '../support/suite.ts'
+import { until } from '../support/wait.ts'
+
+const test = suite('NATS leader search')
+const subject = 'meseta.leader'
+const brokers: NatsServer[] = []
+const open: Connection[] = []
+const urls = () => brokers.map(({ url }) => url)
+
+test.before.each(async () => {
+  brokers.push(await startNatsServer(), await startNatsServer())
+})
+test.after.each(async () => {
+  for (const connection of open.splice(0)) await connection.close()
+  for (const broker of brokers.splice(0)) await broker.stop()
+})
+
+/** A master that answers while it leads. */
+async function masterAt({ url }: NatsServer) {
+  const connection = await natsTransport({ servers: [url] }).connect({ name: 'master' })
+  open.push(connection)
+  const master = { connection, leads: true, asked: 0 }
+  connection.subscribe(subject, ({ reply }) => {
+    master.asked++
+    if (master.leads) connection.publish(reply!, Buffer.from('{}'))
+  })
+  await connection.flush()
+  return master
+}
+
+/** An agent that knows both brokers, and what it hears. */
+async function agent(): Promise<string[]> {
+  const transport = natsTransport({ servers: urls(), leader: { subject, pauseMs: 20 } })
+  const connection = await transport.connect({ name: 'agent' })
+  open.push(connection)
+  const heard: string[] = []
+  connection.onStatus(({ type }) => heard.push(type))
+  connection.subscribe('ping', () => heard.push('ping'))
+  return heard
+}
+
+async function askAsCommand(nats_url: string): Promise<unknown> {
+  const options = { nats_url, nats_credentials: '', cluster: 'meseta', request_timeout_ms: 10_000 }
+  const client = await connectCluster(options)
+  open.push(client.connection)
+  return client.request(subject, {})
+}
+
+test('a node moves once, with its subscriptions, to the broker where a leader answers', async () => {
+  const former = await masterAt(brokers[0]!)
+  const heard = await agent()
+  await former.connection.close()
+  const master = await masterAt(brokers[1]!)
+  await until(() => master.asked > 5, { what: 'several checks' })
+  master.connection.publish('ping', new Uint8Array())
+  await until(() => heard.includes('ping'), { what: 'the ping' })
+  assert.equal(heard, ['lost', 'disconnected', 'reconnected', 'ping'])
+})
+
+test('a node keeps its connection while no master leads', async () => {
+  const former = await masterAt(brokers[0]!)
+  const heard = await agent()
+  const candidate = await masterAt(brokers[1]!)
+  candidate.leads = false
+  await former.connection.close()
+  await until(() => candidate.asked > 1, { what: 'a second search' })
+  assert.equal(heard, [])
+})
+
+test('the first request of a command reaches the leader, whichever broker it tries first', async () => {
+  await masterAt(brokers[1]!)
+  for (let run = 0; run < 10; run++) assert.equal(await askAsCommand(urls().join()), {})
+})
+
+test('a command that knows one broker finds the leader through another that it announces', async () => {
+  await masterAt(brokers[1]!)
+  const config = `client_advertise: "127.0.0.1:${brokers[1]!.port}"`
+  const own = await startNatsServer({ config, routes: { to: [] } })
+  brokers.push(own)
+  assert.equal(await askAsCommand(own.url), {})
+})
+
+test('a login that may not ask for the leader connects, and hears of no refusal', async () => {
+  const user = `{ user: u, password: p, permissions: { publish: { deny: "${subject}" } } }`
+  const config = `authorization { users: [${user}] }\nno_auth_user: u`
+  for (const broker of brokers.splice(0)) {
+    await broker.stop()
+    brokers.push(await startNatsServer({ config }))
+  }
+  const heard = await agent()
+  await open[0]!.flush()
+  assert.equal(heard, [])
+})
+
+test.run()
