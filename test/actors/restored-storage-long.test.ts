@@ -107,6 +107,24 @@ for (const [what, change] of Object.entries<Change>(changes))
       await w.stop()
     })
 
+for (const fate of ['rebooted', 'absent'])
+  test(`newer host ${fate}: storage is saved or moved only after the choice`, slow, async () => {
+    const { w, saved, stale, restore, reboot } = await startChanged(changes.moved)
+    const refusalOf = async (kind: string, more = {}) => {
+      const start_transfer = { name: 'db', index: 0, kind, ...more }
+      return (await w.call({ type: 'START_TRANSFER', start_transfer })).error
+    }
+    if (fate === 'absent') await w.crash('a2')
+    await restore(saved, fate === 'rebooted' ? reboot : undefined)
+    await w.world.advance(10_000)
+    for (const kind of ['save', 'move'])
+      assert.match((await refusalOf(kind))?.message, 'keep the recorded data on a1')
+    assert.is(await refusalOf('adopt', { volume: stale[0] }), undefined)
+    await w.world.advance(10_000)
+    assert.is(await refusalOf('save'), undefined)
+    await w.stop()
+  })
+
 test(
   "the backup's document counts as a choice only when the newer task has ended",
   slow,

@@ -124,8 +124,7 @@ export class RestoredVolumes implements VolumeChoices {
       ) => {
         const holders = holdersOf(workload, group.template(version), index)
         const [doubt] = holders.flatMap(
-          (holder) =>
-            this.#rivalText(holder) ?? (isNew ? this.#absenceText(holder) : undefined) ?? [],
+          (holder) => (isNew ? this.doubtOf(holder) : this.#rivalText(holder)) ?? [],
         )
         if (doubt !== undefined && !reasons.has(group.name)) reasons.set(group.name, doubt)
         const awaitsSurvey = isNew && holders.filter((each) => this.#awaitsSurvey(each)).length > 0
@@ -139,6 +138,10 @@ export class RestoredVolumes implements VolumeChoices {
     if (reasons.size > 0) this.#reasons.set(workload.record, reasons)
     else this.#reasons.delete(workload.record)
     return { ...plan, groups }
+  }
+
+  doubtOf(holder: Holder): string | undefined {
+    return this.#rivalText(holder) ?? this.#absenceText(holder)
   }
 
   explain(group: string): string | undefined {

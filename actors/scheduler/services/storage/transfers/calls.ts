@@ -73,6 +73,11 @@ export const transferCalls: Handlers<'START_TRANSFER' | 'CONTINUE_TRANSFER'> = {
       }
       other.cancelled = `another transfer (${kind}) has begun`
     }
+    if (kind === 'save' || kind === 'move') {
+      // A copy of outdated data would pass for the current one.
+      const [problem] = holders.flatMap((each) => state.transfers.choices?.doubtOf(each) ?? [])
+      if (problem !== undefined) return answer.refused(failure('CONFLICT', { problem }))
+    }
     const others = named_storage ? holders : holders.slice(1)
     const record: TransferRecord = {
       ...{ id: cx.newId(), request_id, kind, service: name, index, by: caller?.principal },

@@ -81,6 +81,8 @@ export interface VolumeChoices {
   choose(holder: Holder, then: () => void): void
   /** These hold no data that the scheduler is unaware of. */
   settle(bindings: ReadonlyArray<VolumeBinding | undefined>): void
+  /** Why its recorded volumes may be outdated, and how to choose. Undefined if they are not in doubt. */
+  doubtOf(holder: Holder): string | undefined
   /** Undefined unless the data of this service or run is in doubt. */
   explain(group: string): string | undefined
 }
