@@ -56,22 +56,28 @@ export async function agentNamed(
   caution: Pick<Caution<unknown>, 'yes' | 'terminal'> = { yes: true, terminal: {} },
 ) {
   const { get_agents } = await client.master(GetAgents)
-  const listed = [
-    ...get_agents.agents.map(({ agent_info }) => agent_info),
-    ...get_agents.recovered_agents,
+  // A reinstalled host has two agents of one name, and only their states tell them apart.
+  const candidate = (id: string, hostname: string, state?: string) => ({
+    id,
+    names: [hostname],
+    label: state === undefined ? id : `${id} (${state})`,
+  })
+  const candidates = [
+    ...get_agents.agents.map((each) =>
+      candidate(idOf(each), each.agent_info.hostname, each.active ? undefined : 'inactive'),
+    ),
+    ...get_agents.recovered_agents.map(({ id, hostname }) =>
+      candidate(id?.value ?? '', hostname, 'awaited'),
+    ),
   ]
-  const candidates = listed.map((info) => ({
-    id: info.id?.value ?? '',
-    names: [info.hostname],
-  }))
   // Before prefixes count: the host `db` or the id `S1` may begin the id of a healthy agent.
   if (!candidates.some(({ id, names }) => id === given || names.includes(given))) {
     const absent = await absentAgents(client).catch((error) => {
       if (codeOf(error) !== 'DENIED') throw error
       return []
     })
-    for (const { id, hostname } of absent)
-      if (id === given || hostname === given) candidates.push({ id, names: [given] })
+    for (const { id, hostname, state } of absent)
+      if (id === given || hostname === given) candidates.push(candidate(id, given, state))
   }
   const known = candidates.some(({ id, names }) => id.startsWith(given) || names.includes(given))
   if (!known) return { id: { value: given }, name: given }

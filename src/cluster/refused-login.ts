@@ -34,6 +34,11 @@ const notForMembers = [
     'run or watch a framework, as this command does',
     'To run a task: meseta job run --wait NAME -- COMMAND',
   ],
+  [
+    /\.pid\./,
+    'talk to the nodes of the cluster, as this command does',
+    'Ask an administrator to run it.',
+  ],
   [/\.offers\./, 'watch the offers of the cluster', 'To see why work waits: meseta queue'],
   [
     /\.(?:events\.|work\.event)/,

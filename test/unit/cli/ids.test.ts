@@ -175,13 +175,13 @@ test('the host name or id of an unreachable agent finds it, and wins over a pref
   const find = (given: string) =>
     agentNamed({ master } as unknown as ClusterClient, given).then(
       ({ id }) => id.value,
-      ({ code }) => code,
+      ({ code, message }) => `${code}: ${message}`,
     )
   assert.is(await find('h2'), 'db7-S0')
   assert.is(await find('db'), 'db7-S1')
   assert.is(await find('db7-S1'), 'db7-S1')
   assert.is(await find('web'), 'db7-S10')
-  assert.is(await find('twice'), 'AMBIGUOUS_ID')
+  assert.match(await find('twice'), /^AMBIGUOUS_ID: .*db7-S3 \(unreachable\)/)
 })
 
 test('a guess differs in at most a third of its letters', () => {

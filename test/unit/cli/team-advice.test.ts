@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { loginTags } from '../../../protocol/teams.ts'
 import { setShare } from '../../../src/cli/commands/team/settings.ts'
-import { explainRefusal } from '../../../src/cluster/refused-login.ts'
+import { explainRefusal, explainToMember } from '../../../src/cluster/refused-login.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
 
@@ -18,6 +18,14 @@ test('an expired login names the command that renews it', () => {
   }
   assert.match(adviceFor(loginTags.member, loginTags.team), 'meseta team member login tim')
   assert.match(adviceFor(), 'meseta security issue ROLE tim')
+})
+
+test('a member hears that a command which talks to nodes needs an administrator', () => {
+  const file = join(temporaryDirectory('member'), 'ann.creds')
+  const claims = JSON.stringify({ name: 'ann', nats: { tags: [loginTags.member] } })
+  writeFileSync(file, `a.${Buffer.from(claims).toString('base64url')}.b`)
+  const refusal = 'the broker does not let this user subscribe to meseta.pid.asker-1.*'
+  assert.match(explainToMember(file, refusal)?.advice ?? '', 'administrator')
 })
 
 test('a new limit names those that it lifts', async () => {
