@@ -276,14 +276,11 @@ export async function withCluster<T>(
   try {
     return await Promise.race([run(cluster), failureOf(cluster.connection)])
   } catch (error) {
-    if (
-      !(error instanceof CommandError) ||
-      error.code !== 'DENIED' ||
-      options.nats_credentials === ''
-    )
-      throw error
+    // Not only CommandErrors: a node that the broker refuses throws its own.
+    const { code, message } = error as CommandError
+    if (code !== 'DENIED' || options.nats_credentials === '') throw error
     const { explainToMember } = await import('./refused-login.ts')
-    throw explainToMember(credentialsFileOf(options.nats_credentials), error.message) ?? error
+    throw explainToMember(credentialsFileOf(options.nats_credentials), message) ?? error
   } finally {
     await cluster.close()
   }
