@@ -80,9 +80,11 @@ test('the first request of a command reaches the leader, whichever broker it tri
 test('a command that knows one broker finds the leader through another that it announces', async () => {
   await masterAt(brokers[1]!)
   const config = `client_advertise: "127.0.0.1:${brokers[1]!.port}"`
-  const own = await startNatsServer({ config, routes: { to: [] } })
+  const own = await startNatsServer({ routes: { to: [] } })
   brokers.push(own)
-  assert.equal(await askAsCommand(own.url), {})
+  const to = [`nats-route://127.0.0.1:${own.routePort}`]
+  brokers.push(await startNatsServer({ config, routes: { to } }))
+  await until(() => askAsCommand(own.url), { what: 'an answer, once the route is up' })
 })
 
 test('a login that may not ask for the leader connects, and hears of no refusal', async () => {
