@@ -238,6 +238,8 @@ export class NatsClient extends ProtocolHandler {
     const servers = this.servers.getServers()
     const index = servers.findIndex(({ listen }) => listen === address)
     if (index < 0) return
+    // The library skips a server that it has dialled a moment ago.
+    servers[index]!.lastConnect = 0
     servers.unshift(...servers.splice(index, 1))
     await new Promise<void>((resolve) => {
       this.#arrived = resolve
