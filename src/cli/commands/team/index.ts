@@ -23,6 +23,7 @@ import { directorySetting } from '../security/place.ts'
 import { endMembership, memberCommand } from './members.ts'
 import { setShare, settingsOf, teamOptions } from './settings.ts'
 import { findTeam, type TeamRow, teamRowsOf, teamsOf } from './teams.ts'
+import { userWarnings } from './user-warnings.ts'
 
 const add = clusterCommand({
   name: 'add',
@@ -79,7 +80,8 @@ const set = clusterCommand({
     const hasSettings = Object.keys(settings).length > 0
     if (!hasSettings && (options.limit ?? options.guarantee ?? options.weight) === undefined)
       throw usage('give an option to change, such as --limit')
-    const team = findTeam((await teamsOf(client)).teams, name)
+    const { teams } = await teamsOf(client)
+    const team = findTeam(teams, name)
     if (hasSettings && team.settings === undefined)
       throw new CommandError(
         'CONFLICT',
@@ -91,8 +93,9 @@ const set = clusterCommand({
     await setShare(client, name, options, terminal)
     if (hasSettings) await client.master(AddTeam, { add_team: { name, settings } })
     terminal.out(`updated the team ${name}\n`)
-    if (settings.users?.includes('root'))
-      terminal.note(`warning: as root, the tasks of ${name} can read and change everything.`)
+    const all = teams.flatMap((each) => each.settings ?? [])
+    for (const line of settings.users ? userWarnings(name, settings.users, all) : [])
+      terminal.note(`warning: ${line}`)
   },
 })
 
