@@ -72,6 +72,16 @@ test('a node keeps its connection while no master leads', async () => {
   assert.equal(heard, [])
 })
 
+test('a node remembers a broker that was down when it started', async () => {
+  const { port } = brokers[1]!
+  await brokers[1]!.stop()
+  // Several, because each tries the brokers in a random order.
+  const all = await Promise.all(Array.from({ length: 8 }, agent))
+  brokers[1] = await startNatsServer({ port })
+  await masterAt(brokers[1])
+  await until(() => all.every((heard) => heard.includes('reconnected')), { what: 'all to move' })
+})
+
 test('the first request of a command reaches the leader, whichever broker it tries first', async () => {
   await masterAt(brokers[1]!)
   for (let run = 0; run < 10; run++) assert.equal(await askAsCommand(urls().join()), {})

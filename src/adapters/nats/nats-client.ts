@@ -151,8 +151,14 @@ export class NatsClient extends ProtocolHandler {
     setTransportFactory({ factory: () => new NodeTransport(), dnsResolveFn: nodeResolveHost })
     const client = new NatsClient(options)
     if (greetingMs !== undefined) client.#timeouts = { ...options.timeouts, greetingMs }
+    const given = [...client.servers.getServers()]
     try {
       await client.dialLoop()
+      // The library forgets each server that fails before the first success.
+      const kept = client.servers.getServers()
+      const lost = given.filter(({ listen }) => !kept.some((each) => each.listen === listen))
+      // The one in use is the last, and those that have not failed get their turn first.
+      kept.splice(-1, 0, ...lost)
       client.#timeouts = options.timeouts
     } catch (error) {
       const failures = client.failures.length > 0 ? client.failures : [error]
