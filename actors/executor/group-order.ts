@@ -97,6 +97,16 @@ export class GroupOrder {
     )
   }
 
+  #heldBack(status: TaskStatus): TaskStatus {
+    const [late] = this.#awaited()
+    if (late === undefined) return status
+    const { healthy: _, ...rest } = status
+    // It may have been ready before the restart, so the last verdict stands.
+    return late.wasRunning
+      ? rest
+      : { ...rest, healthy: false, message: `waits for ${titleOf(late.task)}` }
+  }
+
   /** @param last of another task. It has the same network, which serves after a restart of the agent */
   #completion(last: TaskStatus): Step[] {
     const main = this.#main
@@ -122,17 +132,11 @@ export class GroupOrder {
       if (isRunning && entry === this.#main) this.#running = status
       if (isRunning && entry.phase === 'starting' && isReady(entry.task, status.healthy))
         entry.phase = 'ready'
-      const late =
-        isRunning &&
-        entry === this.#main &&
-        isReady(entry.task, status.healthy) &&
-        this.#awaited().find((each) => !each.wasRunning)
-      const early = late && {
-        ...status,
-        healthy: false,
-        message: `waits for ${titleOf(late.task)}`,
-      }
-      return [{ type: 'report', id, status: early || status }, ...this.next()]
+      const isUp = isRunning && entry === this.#main && isReady(entry.task, status.healthy)
+      return [
+        { type: 'report', id, status: isUp ? this.#heldBack(status) : status },
+        ...this.next(),
+      ]
     }
     entry.phase = 'ended'
     if (entry === this.#main) {

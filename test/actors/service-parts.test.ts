@@ -83,6 +83,24 @@ for (const [restarts, health] of [[false], [true], [true, { command: 'true', int
     await w.stop()
   })
 
+for (const [command, state] of [
+  ['true', 'running'],
+  ['false', 'starting'],
+])
+  test(`a restart of the agent keeps an instance ${state} whose late sidecar checks ${command}`, async () => {
+    const { w, events } = await start()
+    const check = (command) => ({ command, interval: 1, failures: 0 })
+    const sidecar = { late: { command: 'late stays', after_main: true, health: check(command) } }
+    await w.apply({ service: { web: { ...web, init: {}, sidecar, health: check('true') } } })
+    await w.until(async () => events.includes('+late'))
+    await w.world.advance(10_000)
+    await w.crash('a1')
+    await w.boot('a1')
+    await w.world.advance(20_000)
+    assert.is((await w.service('web')).state, state)
+    await w.stop()
+  })
+
 test('a new order of the init tasks is a new version', async () => {
   const { w } = await start()
   await w.apply({ service: { web: { ...web, count: 0 } } })
