@@ -50,6 +50,8 @@ export interface SentFile {
 export interface Adopter {
   /** When a scheduler first read the restored records. */
   readonly restoredMs: number
+  /** It has yet to learn what the agents have. */
+  readonly isHeld: boolean
   /** Call this after each subscription: a new master does not report the tasks that it learns. */
   subscribed(): void
   /** Call this with every status. Returns whether it is about a task without a record. */

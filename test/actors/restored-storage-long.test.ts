@@ -125,6 +125,21 @@ for (const fate of ['rebooted', 'absent'])
     await w.stop()
   })
 
+test('nor is it saved before the agents have been surveyed', slow, async () => {
+  const { w, saved, bootScheduler, restoreMaster, prepare } = await startChanged(changes.moved)
+  for (const name of ['a2', 's1']) await w.crash(name)
+  await bootScheduler()
+  await restoreMaster(saved.registry)
+  const steps = await prepare(saved)
+  await w.world.run(steps.begin())
+  await w.world.run(steps.write())
+  await w.world.advance(20_000)
+  const start_transfer = { name: 'db', index: 0, kind: 'save' }
+  const { error } = await w.call({ type: 'START_TRANSFER', start_transfer })
+  assert.match(error?.message, 'still looking for newer data')
+  await w.stop()
+})
+
 test(
   "the backup's document counts as a choice only when the newer task has ended",
   slow,

@@ -120,6 +120,10 @@ export class Adoption implements Adopter {
     return !isRecorded
   }
 
+  get isHeld(): boolean {
+    return this.#isHeld
+  }
+
   plan(workload: Workload, decide: () => Plan): Plan {
     if (this.#isHeld) return idle
     if (workload instanceof ServiceWorkload && this.#adopt(workload)) this.#report()

@@ -75,7 +75,11 @@ export const transferCalls: Handlers<'START_TRANSFER' | 'CONTINUE_TRANSFER'> = {
     }
     if (kind === 'save' || kind === 'move') {
       // A copy of outdated data would pass for the current one.
-      const [problem] = holders.flatMap((each) => state.transfers.choices?.doubtOf(each) ?? [])
+      const [problem] = state.adoption?.isHeld
+        ? [
+            'after the restore, the scheduler is still looking for newer data: try again in a minute',
+          ]
+        : holders.flatMap((each) => state.transfers.choices?.doubtOf(each) ?? [])
       if (problem !== undefined) return answer.refused(failure('CONFLICT', { problem }))
     }
     const others = named_storage ? holders : holders.slice(1)
