@@ -107,7 +107,7 @@ export class GroupOrder {
       : { ...rest, healthy: false, message: `waits for ${titleOf(late.task)}` }
   }
 
-  /** @param last of another task. It has the same network, which serves after a restart of the agent */
+  /** @param last another task's status. It supplies the shared network if the agent has restarted */
   #completion(last: TaskStatus): Step[] {
     const main = this.#main
     const healthy = main?.task.health_check === undefined || this.#running?.healthy

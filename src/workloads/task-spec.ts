@@ -251,9 +251,9 @@ export const template = {
     mapOf(anyText, { takes: 'a name that does not begin with "meseta."', key: /^(?!meseta\.)./s }),
   ),
   shared,
-  /** Tasks that run to their end, one after the other, before the main task starts. */
+  /** Tasks that run to their end, one after the other, by default before the main task starts. */
   init: optional(mapOf(init, PART_NAME)),
-  /** Tasks that start before the main task, and end after it. */
+  /** Tasks beside the main task. By default they start before it, and end after it. */
   sidecar: optional(mapOf(sidecar, PART_NAME)),
 }
 
