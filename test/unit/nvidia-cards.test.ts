@@ -6,7 +6,7 @@ import { assert, suite } from '../support/suite.ts'
 const test = suite("NVIDIA's cards")
 
 /** Of a host with two cards, where nvidia-smi prints `listed`. */
-function gpus(listed: string) {
+function gpus(listed: string, logged: unknown[] = []) {
   const folders: Record<string, string[]> = {
     '/proc/driver/nvidia/gpus': ['0', '1'],
     '/sys/bus/pci/devices/0/drm': ['card0', 'controlD64'],
@@ -22,7 +22,7 @@ function gpus(listed: string) {
       readFile: async (path: string) => Buffer.from(textOf(/\d/.exec(path)?.[0])),
       ...{ removeTree: nothing, makeDirectory: nothing, syncDirectory: nothing },
     },
-    log: { write: nothing },
+    log: { write: (...record: unknown[]) => logged.push(record) },
     clock: { setTimeout: nothing, clearTimeout: nothing },
     host: { env: () => ({}) },
     processes: { spawn: async () => ({ exited: nothing() }) },
@@ -40,6 +40,17 @@ test('a card that nvidia-smi leaves out is not offered, and is numbered last', a
   assert.equal(devices, ['/dev/nvidia1'])
   assert.is(cards[1]?.device, '/dev/nvidia0')
   assert.is((await gpus('')).devices.length, 2)
+})
+
+test('an error of nvidia-smi is logged, and the cards stay', async () => {
+  const output = 'Failed to initialize NVML: Driver/library version mismatch'
+  const logged: unknown[] = []
+  assert.is((await gpus(`${output}\n`, logged)).devices.length, 2)
+  assert.equal(logged[0], [
+    'warn',
+    'nvidia-smi lists no cards, so tasks that use them may fail',
+    { output },
+  ])
 })
 
 test.run()

@@ -31,10 +31,16 @@ export async function nvidiaCards(workDir: string, ports: Ports): Promise<Array<
   if ((await disk.stat('/dev/nvidia-uvm')) === undefined)
     await outputOf('nvidia-modprobe', ['-u', '-c', '0'], workDir, ports)
   const query = ['--query-gpu=uuid,name,memory.total', '--format=csv,noheader,nounits']
-  const rows = (await outputOf('nvidia-smi', query, workDir, ports))
+  const output = (await outputOf('nvidia-smi', query, workDir, ports)).trim()
+  const rows = output
     .split('\n')
     .map((line) => line.split(', '))
     .filter((row) => row.length === 3)
+  // The cards stay: after an update of the driver's libraries, running tasks still use them.
+  if (rows.length === 0 && output !== '')
+    ports.log.write('warn', 'nvidia-smi lists no cards, so tasks that use them may fail', {
+      output,
+    })
   const described = await Promise.all(buses.map((bus) => describe(bus, ports)))
   const devices = await present()
   const ordered = new Set([...described.map(({ device }) => device), ...devices])
