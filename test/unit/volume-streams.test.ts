@@ -3,6 +3,8 @@ import { execFileSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { join } from 'node:path'
 import { removeTreeSync } from '../../src/adapters/storage/remove-tree.ts'
+import { pack } from '../../src/backup/storage/packing.ts'
+import { ArchiveReader } from '../../src/backup/storage/reading.ts'
 import type { Entry, Item } from '../../src/containers/volumes/items.ts'
 import { type Owners, ownership } from '../../src/containers/volumes/owners.ts'
 import { VolumeReader } from '../../src/containers/volumes/reader.ts'
@@ -69,6 +71,26 @@ for _ in range(45): os.mkdir('d' * 200); os.chdir('d' * 200)
 open('a', 'w').write('row'); os.link('a', 'b'); os.symlink('a', 'c')`
   const found = copied('deep', program, '-mindepth', '46', '-printf', '%f %y %n %s\n')
   assert.equal(found, ['a f 2 3', 'b f 2 3', 'c l 1 1'])
+})
+
+test('hard links into a volume that is left out are restored with their data', async () => {
+  const [downloads, data, archive] = ['downloads', 'media', 'both.tar'].map((name) =>
+    join(directory, name),
+  )
+  for (const each of [downloads, data]) fs.mkdirSync(each)
+  const film = Buffer.alloc(600_001, 'frame')
+  fs.writeFileSync(join(downloads, 'film'), film)
+  for (const name of ['a', 'b']) fs.linkSync(join(downloads, 'film'), join(data, name))
+  fs.writeFileSync(join(data, 'c'), 'after')
+  await pack({ downloads, data }, archive, async () => {})
+  const reader = new ArchiveReader(archive)
+  const writer = writerIn('linked', trusted)
+  for (const item of reader.items(new Map([['data', 'data']]))) if (item) writer.take(item)
+  reader.close()
+  const restored = (name: string) => join(directory, 'linked/0', name)
+  assert.ok(fs.readFileSync(restored('a')).equals(film))
+  assert.is(fs.statSync(restored('b')).ino, fs.statSync(restored('a')).ino)
+  assert.is(fs.readFileSync(restored('c'), 'utf8'), 'after')
 })
 
 test('a tree of thousands of levels is read', () => {

@@ -18,13 +18,19 @@ import { type Header, paddingOf, RECORD_BYTES, readHeader } from './tar.ts'
 /** Rejects if the command is interrupted. */
 export type Progress = (doing: string, bytes: number, total: number) => Promise<void>
 
+/** A file in the archive, and where its data begins. */
+interface Stored {
+  readonly header: Header
+  readonly position: number
+}
+
 export class ArchiveReader {
   readonly description: Description
   readonly size: number
   position = 0
   readonly #path: string
   readonly #descriptor: number
-  readonly #digest = createHash('sha256')
+  #digest = createHash('sha256')
 
   /** Call `close` in any case. */
   constructor(path: string) {
@@ -52,6 +58,7 @@ export class ArchiveReader {
     )
     yield { type: 'begin', volumes: Object.fromEntries(sizes), ...(user && { user }) }
     const contents = new Map<string, Content>()
+    const leftOut = new Map<string, Stored>()
     for (let file = 0; ; file++) {
       const expected = this.#digest.copy().digest('hex')
       const header = readHeader(this.#read)
@@ -66,12 +73,16 @@ export class ArchiveReader {
       const { name, kind, mode, uid, gid, mtime, target = '', device } = header
       const volume = folders.get(within.folder)
       const isLinked = kind === 'link'
+      if (kind === 'file' && volume === undefined && folders.size > 0)
+        leftOut.set(name, { header, position: this.position })
       const content = kind === 'file' ? yield* this.#blocks(header, file, volume) : undefined
       if (volume === undefined) {
         yield
         continue
       }
       if (content !== undefined) contents.set(name, content)
+      const missed = isLinked && !contents.has(target) ? leftOut.get(target) : undefined
+      if (missed !== undefined) contents.set(target, yield* this.#readAgain(missed, file, volume))
       const linked = isLinked ? contents.get(target) : content
       if (isLinked && linked === undefined) throw this.#damaged()
       yield {
@@ -83,6 +94,20 @@ export class ArchiveReader {
       }
     }
     yield { type: 'pass', final: true }
+  }
+
+  /** For a hard link into a volume that is left out. The checksum covers the first reading. */
+  *#readAgain(
+    { header, position }: Stored,
+    file: number,
+    volume: string,
+  ): Generator<Item | undefined, Content> {
+    const [resumeAt, digest] = [this.position, this.#digest.copy()]
+    this.position = position
+    const content = yield* this.#blocks(header, file, volume)
+    this.position = resumeAt
+    this.#digest = digest
+    return content
   }
 
   *#blocks(
