@@ -62,6 +62,15 @@ test('the fuller the disk, the sooner sandboxes are removed', async () => {
   await lab.world.stop()
 })
 
+test('sandboxes stay on a file system that reports no size', async () => {
+  const lab = await start()
+  await runShort(lab, 't1')
+  lab.world.ports('a').disk.space = async () => ({ total: 0, free: 0 })
+  await pass(lab, 2 * roundMs)
+  assert.ok(await lab.exists(`${SANDBOXES}/t1`))
+  await lab.world.stop()
+})
+
 /** Puts a file into the sandbox of an ended task. Resolves with its entry for the record of downloads. */
 async function put(lab: AgentLab, task: string, name: string, data: Uint8Array): Promise<string> {
   const { disk } = lab.world.ports('a')

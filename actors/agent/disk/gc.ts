@@ -99,7 +99,8 @@ function prune(state: AgentState, cx: Context, most = 0): void {
   cx.job(
     () => disk.space(options.work_dir),
     (space) => {
-      const usage = space.ok ? 1 - space.value.free / Math.max(1, space.value.total) : 0
+      // A file system that reports no size is not full.
+      const usage = space.ok && space.value.total > 0 ? 1 - space.value.free / space.value.total : 0
       state.sandboxAgeMaxMs = maxAgeMs(options.gc_delay_ms, options.gc_disk_headroom, usage)
       const due = dueOf(state, cx.monotonic() - state.sandboxAgeMaxMs)
       if (due.length === 0) return rest()

@@ -4,6 +4,7 @@ import {
   existsSync,
   fchmodSync,
   fchownSync,
+  fstatSync,
   fsyncSync,
   openSync,
   readFileSync,
@@ -65,6 +66,10 @@ export function syncToDisk(path: string): void {
   const file = openSync(path, 'r')
   try {
     fsyncSync(file)
+  } catch (error) {
+    // Some shared folders cannot sync a directory. PostgreSQL's fsync_fname accepts that too.
+    const isUnsupported = (error as NodeJS.ErrnoException).code === 'EINVAL'
+    if (!isUnsupported || !fstatSync(file).isDirectory()) throw error
   } finally {
     closeSync(file)
   }

@@ -5,9 +5,10 @@
 import { createHash } from 'node:crypto'
 import * as fs from 'node:fs'
 import { dirname } from 'node:path'
+import { freeBytes } from '../../adapters/storage/free-space.ts'
+import { syncToDisk } from '../../adapters/storage/whole-file.ts'
 import { CommandError } from '../../base/command-error.ts'
 import {
-  freeBytes,
   type ReceivedFile,
   ReceivedFiles,
   readFully,
@@ -73,9 +74,7 @@ export class ArchiveWriter {
     }
     await checkArchive(draft, progress)
     fs.renameSync(draft, this.#path)
-    const parent = fs.openSync(dirname(this.#path), 'r')
-    fs.fsyncSync(parent)
-    fs.closeSync(parent)
+    syncToDisk(dirname(this.#path))
     return this.#size
   }
 

@@ -1,7 +1,8 @@
 /** Downloads a file from an HTTP server, with retries and a time-out. */
-import { type FileHandle, statfs } from 'node:fs/promises'
+import type { FileHandle } from 'node:fs/promises'
 import { STATUS_CODES } from 'node:http'
 import { setTimeout as pause } from 'node:timers/promises'
+import { freeBytes } from '../../adapters/storage/free-space.ts'
 import { FetchError } from './error.ts'
 import { writeAll } from './files.ts'
 import type { Answer } from './http.ts'
@@ -56,7 +57,7 @@ async function attemptDownload(url: string, to: Destination, stallMs: number): P
     // Reading the body reports its errors, also those that came before.
     answer.body.on('error', () => {})
     timer.refresh()
-    const size = await sizeOf(answer, to.directory)
+    const size = sizeOf(answer, to.directory)
     const what = withoutQuery(url)
     stopTelling = reportProgress(() => ({ what, bytes, ...(size > 0 && { bytesTotal: size }) }))
     await writeAll(to.file, counted(answer.body))
@@ -74,15 +75,15 @@ async function attemptDownload(url: string, to: Destination, stallMs: number): P
  * The size according to the server; 0 if unknown. Rejects if the file does not exist or does not
  * fit.
  */
-async function sizeOf({ statusCode: status, headers }: Answer, directory: string): Promise<number> {
+function sizeOf({ statusCode: status, headers }: Answer, directory: string): number {
   if (status >= 300) {
     const isTemporary = status >= 500 || status === 429 || status === 408
     const answer = `the server answered ${status} ${STATUS_CODES[status] ?? ''}`.trim()
     throw isTemporary ? new Error(answer) : new FetchError(answer)
   }
   const size = Number(headers['content-length']) || 0
-  const { bavail, bsize } = await statfs(directory)
-  if (size <= bavail * bsize) return size
-  const [needed, free] = [size, bavail * bsize].map((bytes) => Math.ceil(bytes / 2 ** 20))
+  const room = freeBytes(directory)
+  if (size <= room) return size
+  const [needed, free] = [size, room].map((bytes) => Math.ceil(bytes / 2 ** 20))
   throw new FetchError(`it has ${needed} MB, but only ${free} MB of disk space are free`)
 }

@@ -113,11 +113,6 @@ export function roomOf({ size, blocks }: fs.Stats | fs.BigIntStats): number {
   return Math.min(Number(size), Number(blocks) * 512)
 }
 
-export function freeBytes(path: string): number {
-  const { bavail, bsize } = fs.statfsSync(path)
-  return bavail * bsize
-}
-
 export function writeFully(descriptor: number, data: Uint8Array, position: number): void {
   for (let at = 0; at < data.length; )
     at += fs.writeSync(descriptor, data, at, data.length - at, position + at)

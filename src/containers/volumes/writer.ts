@@ -3,7 +3,8 @@
  * have made the stream: a name is only ever created, and only in a directory of the same stream.
  */
 import * as fs from 'node:fs'
-import { freeBytes, type ReceivedFile, ReceivedFiles, readFully, withShortPath } from './files.ts'
+import { freeBytes } from '../../adapters/storage/free-space.ts'
+import { type ReceivedFile, ReceivedFiles, readFully, withShortPath } from './files.ts'
 import {
   type Begin,
   BLOCK_BYTES,

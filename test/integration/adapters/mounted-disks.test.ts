@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { destroyVolume } from '../../../actors/agent/resources/volumes.ts'
 import { diskError, systemDisk } from '../../../src/adapters/storage/disk.ts'
 import { removeTreeSync } from '../../../src/adapters/storage/remove-tree.ts'
+import { syncToDisk } from '../../../src/adapters/storage/whole-file.ts'
 import { programArgs } from '../../support/program.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
@@ -35,6 +36,18 @@ test('a full disk leaves no lock behind', () => {
   const script = `mount -t tmpfs -o size=64k full $D; head -c 65536 /dev/zero > $D/filler
     "$@" lock $D/lock; ls $D`
   assert.is(outputOf(script), 'ENOSPC\nfiller\n')
+})
+
+test('storage is saved to a file system that reports no size', () => {
+  const script = `mount -t ramfs unsized $D; mkdir $D/data; echo row > $D/data/table
+    "$@" packBeside $D/data; tar -xOf $D/data.tar volumes/data/table`
+  assert.is(outputOf(script), 'row\n')
+})
+
+all('a file system must sync files, but need not sync directories', () => {
+  // procfs can do neither.
+  assert.not.throws(() => syncToDisk('/proc'))
+  assert.throws(() => syncToDisk('/proc/version'), /EINVAL/)
 })
 
 all('a deep volume that cannot be deleted is marked', async () => {
