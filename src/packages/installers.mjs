@@ -35,12 +35,14 @@ export function fromPyPI(args, prefix) {
 export function fromConda(specs, prefix) {
   const directory = mkdtempSync(join(tmpdir(), 'meseta-conda-'))
   const program = `
-import asyncio, sys, rattler
+import asyncio, os, sys, rattler
 async def main(prefix, *specs):
     system = rattler.VirtualPackage.detect()
     records = await rattler.solve(['conda-forge'], specs, virtual_packages=system)
     await rattler.install(records, prefix, show_progress=False)
-asyncio.run(main(*sys.argv[1:]))`
+asyncio.run(main(*sys.argv[1:]))
+# A thread of rattler that still runs can abort an interpreter that shuts down.
+os._exit(0)`
   const env = { ...process.env, RATTLER_CACHE_DIR: join(directory, 'cache') }
   try {
     return (
