@@ -293,8 +293,9 @@ async function renew(version: number): Promise<string> {
   })
 }
 
+const mappings = () => h2.run('iptables -t nat -S CNI-HOSTPORT-DNAT | sort')
+
 onHosts('saved rules do not outlast their reload', slow, async () => {
-  const mappings = () => h2.run('iptables -t nat -S CNI-HOSTPORT-DNAT | sort')
   await renew(1)
   const before = await mappings()
   await h2.run(`iptables-save >saved.iptables
@@ -324,6 +325,25 @@ onHosts('saved rules do not outlast their reload', slow, async () => {
   )
 })
 
+onHosts('old mappings go even if they are restored while the agent writes', slow, async () => {
+  const old = `--dports ${await renew(2)} `
+  assert.match(await mappings(), old)
+  // It restores the saved rules once, just before the agent deletes the old container's marker.
+  const wrapper = '/usr/local/sbin/iptables-restore'
+  await h2.write(
+    wrapper,
+    `#!/bin/bash
+    changes=$(cat)
+    [[ $changes = *'-D POSTROUTING'* ]] && /usr/sbin/iptables-restore /root/saved.iptables && rm "$0"
+    exec /usr/sbin/iptables-restore "$@" <<<"$changes"`,
+  )
+  await h2.run(`iptables-save >saved.iptables && chmod +x ${wrapper}`)
+  await renew(3)
+  await soon('the reload', () => h2.run(`[ ! -e ${wrapper} ]`).then(() => true))
+  await soon('the end of the old mappings', async () => !(await mappings()).includes(old))
+  await answers('bridge', 'late', 'late 3')
+})
+
 onHosts('tasks start beside a filter that only nft can read', slow, async () => {
   const open = 'iif lo accept; ct state established,related accept; iif eth0 accept'
   await h2.write(
@@ -335,7 +355,7 @@ onHosts('tasks start beside a filter that only nft can read', slow, async () => 
     }\n`,
   )
   await h2.run('nft -f native.nft')
-  await renew(3)
+  await renew(4)
   await answers('bridge', 'far_bridge near_bridge', 'far_bridge 1,near_bridge 1')
   assert.is(await h2.run('nft list chain ip filter FORWARD | grep -c meseta0'), '3\n')
   assert.match(await h2.run('nft list ruleset inet'), /"meseta0" ip daddr 127.0.0.0.8 .* drop/)

@@ -9,7 +9,7 @@ import { natAdvice, restoreRules } from '../isolators/network.ts'
 import type { ContainerPaths } from '../paths.ts'
 import { readText } from '../record.ts'
 import { openFirewalld } from './firewalld.ts'
-import { Mappings, mappedIn, removalOfOthers } from './mappings.ts'
+import { Mappings, mappedIn } from './mappings.ts'
 import { type Bridge, inTurn, type Needs, needsFile, needsPrefix, shortDigest } from './needs.ts'
 import {
   type Chain,
@@ -203,7 +203,7 @@ export class Firewall implements HostFirewall {
       present,
       ports.clock.monotonic(),
     )
-    const stale = removalOfOthers(this.#owner, mapped, saved)
+    const stale = this.#mappings.removalOfOthers(this.#owner, saved)
     const changes = stale + iptablesChanges({ ...openings, mapped }, attached.length > 0, saved)
     if (changes !== '') await this.#run(['iptables-restore', '--wait', '--noflush'], changes)
   }

@@ -13,6 +13,11 @@ const LEAVING_MS = 10_000
 export class Mappings {
   /** By id: when it last ran (monotonic). */
   readonly #seenMs = new Map<string, number>()
+  /**
+   * Ended containers whose markers are being deleted. Saved rules may be restored just before that,
+   * which leaves their mappings without markers. So each stays until a later update finds none.
+   */
+  readonly #ended = new Set<string>()
 
   has(id: string): boolean {
     return this.#seenMs.has(id)
@@ -21,24 +26,29 @@ export class Mappings {
   /** Returns their ids. */
   update(running: readonly string[], present: ReadonlySet<string>, nowMs: number): string[] {
     for (const id of running) if (present.has(id) || this.has(id)) this.#seenMs.set(id, nowMs)
-    for (const [id, seenMs] of this.#seenMs)
-      if (nowMs - seenMs > (present.has(id) ? LEAVING_MS : 0)) this.#seenMs.delete(id)
+    for (const id of this.#ended) if (!present.has(id)) this.#ended.delete(id)
+    for (const [id, seenMs] of this.#seenMs) {
+      if (nowMs - seenMs <= (present.has(id) ? LEAVING_MS : 0)) continue
+      this.#seenMs.delete(id)
+      this.#ended.add(id)
+    }
     return [...this.#seenMs.keys()]
+  }
+
+  /**
+   * The input for `iptables-restore --noflush` that removes the agent's other mappings; empty if it has none.
+   * Other programs use the same chain, so a marker tells whose they are.
+   */
+  removalOfOthers(owner: string, saved: string): string {
+    const isOwn = (id: string) => this.#ended.has(id) || hasMarkerOf(id, owner, saved)
+    const lines = [...saved.matchAll(ENTRY)]
+      .filter(([, id = '']) => !this.has(id) && isOwn(id))
+      .map(([line]) => line.replace('-A', '-D'))
+    return lines.length === 0 ? '' : `*nat\n${lines.join('\n')}\nCOMMIT\n`
   }
 }
 
 /** The ids of their containers, in the output of iptables-save. */
 export function mappedIn(saved: string): Set<string> {
   return new Set(Array.from(saved.matchAll(ENTRY), ([, id = '']) => id))
-}
-
-/**
- * The input for `iptables-restore --noflush` that removes the agent's other mappings; empty if it has none.
- * Other programs use the same chain, so only a marker tells whose they are.
- */
-export function removalOfOthers(owner: string, kept: readonly string[], saved: string): string {
-  const lines = [...saved.matchAll(ENTRY)]
-    .filter(([, id = '']) => !kept.includes(id) && hasMarkerOf(id, owner, saved))
-    .map(([line]) => line.replace('-A', '-D'))
-  return lines.length === 0 ? '' : `*nat\n${lines.join('\n')}\nCOMMIT\n`
 }
