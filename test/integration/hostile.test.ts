@@ -204,13 +204,14 @@ test('garbage and forgery on the mailboxes of components have no effect', async 
     'xstate.done',
   ]
   for (const mailbox of [
-    'master.master',
     'master.allocator',
     'master.registrar',
     'agent-1.agent',
     'agent-1.updates',
     'agent-1.root',
     'master._node',
+    // Last, because a node keeps only 100 dead letters, and only this actor reports invalid ones.
+    'master.master',
   ]) {
     const subject = `meseta.pid.${mailbox}`
     for (let round = 0; round < 50; round++)
