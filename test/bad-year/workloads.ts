@@ -35,6 +35,8 @@ count = 2
 mem = "128MB"
 ports = ["http"]
 route = 8080
+# The cuts need an instance on another host, and spreading is only a preference.
+place = { max_per = { host = 1 } }
 update = { healthy_after = "1s" }
 `
 
