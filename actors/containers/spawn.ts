@@ -7,7 +7,7 @@ import { holderVariables, type Streams, withStreamHolder } from '../../src/conta
 import type { RecordedOutput, SpawnOptions } from '../../src/runtime/index.ts'
 import type { ContainerConfig } from './config.ts'
 import type { HostSupport } from './host/support.ts'
-import { sandboxPath } from './launchers/oci-config.ts'
+import { sandboxPath } from './launchers/oci-mounts.ts'
 import type { ContainerPaths } from './paths.ts'
 import type { RunsAs, UserRequest } from './user.ts'
 

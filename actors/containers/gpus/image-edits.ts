@@ -1,7 +1,7 @@
 /** What a container with an image needs to use its cards, in the terms of an OCI runtime. */
 import type { Disk } from '../../../src/runtime/index.ts'
 import { deviceNumbers } from '../host/devices.ts'
-import type { RuntimeEdits } from '../launchers/oci-config.ts'
+import type { RuntimeEdits } from '../launchers/oci-mounts.ts'
 import {
   type ContainerEdits,
   type DeviceNode,

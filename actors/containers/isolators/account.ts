@@ -7,7 +7,7 @@ import { lateMountCommand } from '../../../src/adapters/processes/perl-isolation
 import { type Mount, type Ports, recordSuffixes } from '../../../src/runtime/index.ts'
 import type { TeamUser } from '../config.ts'
 import type { Isolator } from '../isolator.ts'
-import { sandboxPath } from '../launchers/oci-config.ts'
+import { sandboxPath } from '../launchers/oci-mounts.ts'
 import { type ContainerPaths, setupPath } from '../paths.ts'
 import { destroyProgram, forgetProgram, runProgram } from '../programs.ts'
 import { readIdentity, readText } from '../record.ts'

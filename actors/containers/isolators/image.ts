@@ -18,7 +18,7 @@ import type { Disk, Ports } from '../../../src/runtime/index.ts'
 import { featureRefusal } from '../host/features.ts'
 import type { HostSupport } from '../host/support.ts'
 import type { Isolator, IsolatorContext } from '../isolator.ts'
-import { sandboxPath } from '../launchers/oci-config.ts'
+import { sandboxPath } from '../launchers/oci-mounts.ts'
 import type { ContainerPaths } from '../paths.ts'
 import { destroyProgram, runProgram } from '../programs.ts'
 

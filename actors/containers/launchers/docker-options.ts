@@ -14,7 +14,7 @@ import {
 import type { ContainerConfig } from '../config.ts'
 import { withSecretFile } from '../isolators/secrets.ts'
 import type { ContainerPaths } from '../paths.ts'
-import { sandboxPath } from './oci-config.ts'
+import { sandboxPath } from './oci-mounts.ts'
 
 /** Options with which the agent finds the container, notices its end and reads its output. */
 const own = [

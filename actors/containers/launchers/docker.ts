@@ -23,7 +23,7 @@ import { outputOf } from '../programs.ts'
 import { pause, readText } from '../record.ts'
 import type { Program } from '../spawn.ts'
 import { commandOptions, dockerNameOf, persistentPaths } from './docker-options.ts'
-import { sandboxPath } from './oci-config.ts'
+import { sandboxPath } from './oci-mounts.ts'
 
 const path = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
 const neverAborted = new AbortController().signal

@@ -6,7 +6,7 @@ import { posix } from 'node:path'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { Disk } from '../../../src/runtime/index.ts'
 import { isWithin, realPath, type Way, wayTo } from '../links.ts'
-import { type PlannedMount, sandboxPath } from './oci-config.ts'
+import { type PlannedMount, sandboxPath } from './oci-mounts.ts'
 
 export interface Setting {
   /** Lowest first. */

@@ -19,7 +19,8 @@ import { endingOn, firstPidPath, isSingleCommand, recordStop, stopSignalOf } fro
 import { pinSubpaths } from '../subpaths.ts'
 import { restrictionsOf, writableSubmounts } from './host-mounts.ts'
 import { orderMounts } from './mount-order.ts'
-import { bundleConfig, plannedMounts, sandboxPath, terminalOf } from './oci-config.ts'
+import { bundleConfig, terminalOf } from './oci-config.ts'
+import { plannedMounts, sandboxPath } from './oci-mounts.ts'
 import { displacedStorage, withRelativeMounts, workingDirectory } from './working-directory.ts'
 
 const crun = `

@@ -8,7 +8,7 @@ import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { UnpackedImage } from '../../../src/containers/images/index.ts'
 import type { Disk, DiskError, Mount } from '../../../src/runtime/index.ts'
 import { realPath } from '../links.ts'
-import { sandboxPath } from './oci-config.ts'
+import { sandboxPath } from './oci-mounts.ts'
 
 /** Its target is relative to the working directory. */
 export interface RelativeMount extends Mount {
