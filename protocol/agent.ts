@@ -244,6 +244,9 @@ export const RunTasks = message(
   }),
 )
 
+/** Time after which the agent kills the whole executor with SIGKILL, whatever its grace periods. */
+const MaxGrace = Type.Optional(Type.Number({ minimum: 0 }))
+
 export const KillTask = message(
   'KILL_TASK',
   'Kills a task: SIGTERM, then SIGKILL after the grace period.',
@@ -253,6 +256,7 @@ export const KillTask = message(
     kill_policy: Type.Optional(KillPolicy),
     /** The role for which the task is preempted. Its last status says so. */
     preempted_for: Type.Optional(Type.String()),
+    max_grace_ms: MaxGrace,
   }),
 )
 
@@ -298,13 +302,18 @@ export const UpdateFrameworkInfo = message(
 export const ShutdownExecutor = message(
   'SHUTDOWN_EXECUTOR',
   'Shuts down an executor and its tasks.',
-  Type.Object({ epoch: Epoch, framework_id: FrameworkId, executor_id: ExecutorId }),
+  Type.Object({
+    epoch: Epoch,
+    framework_id: FrameworkId,
+    executor_id: ExecutorId,
+    max_grace_ms: MaxGrace,
+  }),
 )
 
 export const ShutdownFramework = message(
   'SHUTDOWN_FRAMEWORK',
   'The framework was removed. Shut down its executors and discard their unacknowledged statuses.',
-  Type.Object({ epoch: Epoch, framework_id: FrameworkId }),
+  Type.Object({ epoch: Epoch, framework_id: FrameworkId, max_grace_ms: MaxGrace }),
 )
 
 /** Repeated at each registration of a draining agent, because the agent does not store it. */
