@@ -314,14 +314,23 @@ test('a host name stays taken while a failed update could bring it back', async 
   await w.stop()
 })
 
-test('a lack names the quota that may have cut the offers', async () => {
-  const { w, apply, setQuota } = await cluster()
+test('a full host is not blamed on a quota that has room, and a guarantee that keeps it free is named', async () => {
+  const { w, work, apply, setQuota } = await cluster()
+  const reason = async () => {
+    await w.world.advance(25_000)
+    return (await work('ann', 'GET_QUEUE')).get_queue.queue[0].reason
+  }
   await setQuota('shop', { limits: mem(2500) })
   await apply('bob', { service: { db: { ...sleeper, mem: 2000 } } })
   await w.reaches('lab/db', 'running')
   await apply('ann', { service: { db: { ...sleeper, mem: 2000 } } })
-  await w.world.advance(15_000)
-  assert.match((await w.service('shop/db')).reason, 'lacks mem (in what the quota of shop')
+  assert.is(await reason(), 'no agent fits now; a1: lacks mem')
+
+  await setQuota('lab', { guarantees: mem(2000) })
+  await work('bob', 'REMOVE_SERVICE', { name: 'db' })
+  assert.match(await reason(), 'lacks mem (the rest is kept for the guarantees of other roles)')
+  await setQuota('shop', { limits: mem(1500) })
+  assert.is(await reason(), 'the quota of shop limits it to 1500 MB of mem')
   await w.stop()
 })
 

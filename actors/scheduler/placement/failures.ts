@@ -1,6 +1,8 @@
 /** Explains to operators why a group of tasks cannot be placed. */
 
+import type { Resource } from '../../../protocol/v1/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
+import { launchAmounts } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
 import { missingLoginOf } from '../logins/launching.ts'
@@ -9,7 +11,7 @@ import { lockedSecretOf } from '../secrets/launching.ts'
 import { storageOf } from '../services/storage/named.ts'
 import { explainTie } from '../services/storage/waiting.ts'
 import type { SchedulerState } from '../state.ts'
-import { addAmounts, excessOf, noAmounts } from './amounts.ts'
+import { AMOUNT_NAMES, addAmounts, amountsIn, excessOf, noAmounts } from './amounts.ts'
 import type { TaskGroup } from './groups.ts'
 import type { SeesFramework } from './holders.ts'
 import { Shares, topRoleOf } from './order.ts'
@@ -45,10 +47,8 @@ export function explainPlacementFailure(
   return reasons.filter((each) => each !== undefined).join('; ') || undefined
 }
 
-function lackOfRoom(
-  { placementFailures, hold, waits, surveyor, roles }: SchedulerState,
-  group: string,
-): string | undefined {
+function lackOfRoom(state: SchedulerState, group: string): string | undefined {
+  const { placementFailures, hold, waits } = state
   if (hold?.waiter.group.name === group) return holdText(hold)
   if (hold !== undefined && waits.get(group)?.isBehind) return behindText(hold, group)
   const all = [...(placementFailures.get(group) ?? [])]
@@ -57,14 +57,46 @@ function lackOfRoom(
   if (all.length === 0) return undefined
   const others = `${all.length >= REASONS_MAX ? 'at least ' : ''}${all.length - LISTED_MAX} more`
   const listed = all.length > LISTED_MAX ? [...all.slice(0, LISTED_MAX), others] : all
-  // Masters cut offers down to the rest of a quota, so the host itself may have plenty.
-  const top = topRoleOf(rolesOfName(roles, group).main)
-  const limits = surveyor.last?.limits.get(top) ?? {}
-  const lacking = all.flatMap((each) => /: lacks (.*)/.exec(each)?.[1]?.split(', ') ?? [])
-  const note = lacking.some((name) => name in limits)
-    ? ` (in what the quota of ${top} lets agents offer)`
-    : ''
-  return `no agent fits now; ${listed.join('; ')}${note}`
+  const cause = causeOfSmallOffers(state, group)
+  return `no agent fits now; ${listed.join('; ')}${cause === undefined ? '' : ` (${cause})`}`
+}
+
+/** Masters cut offers down for quotas. Undefined unless a host has what its offer lacks. */
+function causeOfSmallOffers(
+  { placementFailures, waits, surveyor, roles }: SchedulerState,
+  name: string,
+): string | undefined {
+  const { group } = waits.get(name) ?? {}
+  const survey = surveyor.isFresh(OUTDATED_MS) ? surveyor.last : undefined
+  if (group === undefined || survey === undefined) return undefined
+  const wanted = addAmounts(
+    noAmounts(),
+    launchAmounts(group.template(group.pending[0]?.version ?? 0)),
+  )
+  const unreserved = (all: readonly Resource[] = []) =>
+    amountsIn(all.filter(({ reservations = [] }) => reservations.length === 0))
+  const withheld = new Set(
+    survey.agents.flatMap(({ agent_info, total_resources, allocated_resources }) => {
+      const why = placementFailures.get(name)?.get(agent_info.hostname)
+      if (!why?.startsWith('lacks ')) return []
+      const free = addAmounts(unreserved(total_resources), unreserved(allocated_resources), -1)
+      const hasRoom = excessOf(wanted, free) === undefined
+      return hasRoom ? AMOUNT_NAMES.filter((each) => why.includes(each)) : []
+    }),
+  )
+  const top = topRoleOf(rolesOfName(roles, name).main)
+  const count = group.together ? group.pending.length : 1
+  for (const each of withheld) {
+    const usedBy = (role: string) => survey.consumed.get(role)?.[each] ?? 0
+    const after = { [each]: usedBy(top) + count * wanted[each] }
+    if (excessOf(after, survey.limits.get(top) ?? {}) !== undefined)
+      return `in what the quota of ${top} lets agents offer`
+    const isOwed = [...survey.guarantees].some(
+      ([role, amounts]) => role !== top && (amounts[each] ?? 0) > usedBy(role),
+    )
+    if (isOwed) return 'the rest is kept for the guarantees of other roles'
+  }
+  return undefined
 }
 
 /** What keeps a group out of the queue: the key to a secret, or a login. */
