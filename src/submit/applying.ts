@@ -8,14 +8,19 @@ import { timestampWithZone } from '../terminal/times.ts'
 import type { WorkloadDocuments } from '../workloads/spec.ts'
 import { callScheduler } from './client.ts'
 import { packFiles, sendFiles } from './local-files.ts'
-import { explainChanges, type PlannedChange, renderFieldChanges } from './planning.ts'
+import {
+  explainChanges,
+  type PlannedChange,
+  renderFieldChanges,
+  withQuotaWarnings,
+} from './planning.ts'
 
 /** A change, or a removal that a command makes by itself. */
 export type ShownChange = Omit<PlannedChange, 'change'> & {
   readonly change: WorkChange['change'] | 'remove'
 }
 
-/** Returns the changes, with warnings of updates that cannot proceed. */
+/** Returns the changes, with warnings of updates that cannot proceed, and of exceeded quotas. */
 export async function applyWork(
   client: ClusterClient,
   given: Partial<WorkloadDocuments>,
@@ -26,11 +31,12 @@ export async function applyWork(
   const planned = await planRollingUpdates(client, documents)
   await sendFiles(client, packed)
   const changes = await send(client, documents, { plan: false })
-  return changes.map((change) => {
+  const warned = changes.map((change) => {
     const { warnings } =
       planned.find(({ kind, name }) => kind === change.kind && name === change.name) ?? change
     return warnings === undefined ? change : { ...change, warnings }
   })
+  return withQuotaWarnings(client, documents, warned)
 }
 
 async function planRollingUpdates(
@@ -50,12 +56,9 @@ export async function planWork(
 ): Promise<readonly PlannedChange[]> {
   const { documents, files } = packFiles(given)
   const unsent = [...new Set(files.map(([, { sha256 }]) => sha256))]
-  return explainChanges(
-    client,
-    documents,
-    await send(client, documents, { plan: true, unsent }),
-    files,
-  )
+  const changes = await send(client, documents, { plan: true, unsent })
+  const warned = await withQuotaWarnings(client, documents, changes)
+  return explainChanges(client, documents, warned, files)
 }
 
 async function send(

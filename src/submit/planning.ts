@@ -51,8 +51,6 @@ export async function explainChanges(
   local?: PackedWork['files'],
 ): Promise<PlannedChange[]> {
   const agents = await visibleAgents(client)
-  const quotas = await visibleQuotas(client, changes)
-  const services: RoleDemand[] = []
   const explained: PlannedChange[] = []
   for (const change of changes) {
     const { kind, name, fields } = change
@@ -61,16 +59,12 @@ export async function explainChanges(
     const excess = findUnplaceable({ [kind]: { [name]: document } }, agents).get(`${kind}/${name}`)
     const isRolling = kind === 'service' && change.change === 'replace'
     const wanted = { ...document, count: document.count ?? present?.count }
-    const demand = { role: roleOfName(name) ?? '*', document, count: countAtOnce(kind, wanted) }
-    const overQuota = quotaWarning(demand, services, quotas)
-    if (kind === 'service') services.push(demand)
     const warnings = [
       excess ??
         (isRolling ? await noRoomFor(client, name, wanted as ServiceDocument, agents) : undefined),
       excess !== undefined && isRolling
         ? outageWarning(name, wanted as ServiceDocument)
         : undefined,
-      overQuota,
       noBreakWarning(document),
       kind === 'service' && change.change !== 'none'
         ? namesWarning(document as ServiceDocument, agents)
@@ -93,6 +87,30 @@ export async function explainChanges(
     })
   }
   return explained
+}
+
+/** Warns of each service and job that exceeds the limit of its role. */
+export async function withQuotaWarnings(
+  client: ClusterClient,
+  documents: Partial<WorkloadDocuments>,
+  changes: readonly WorkChange[],
+): Promise<readonly WorkChange[]> {
+  const quotas = await visibleQuotas(client, changes)
+  if (quotas.length === 0) return changes
+  const services: RoleDemand[] = []
+  const warned: WorkChange[] = []
+  for (const change of changes) {
+    const { kind, name, warnings = [] } = change
+    const document = documentFor(documents, change)
+    const keepsCount = document.count === undefined && change.change !== 'create'
+    const { count } = keepsCount ? await presentDocument(client, change) : document
+    const role = roleOfName(name) ?? '*'
+    const demand = { role, document, count: countAtOnce(kind, { ...document, count }) }
+    const warning = quotaWarning(demand, services, quotas)
+    if (kind === 'service') services.push(demand)
+    warned.push(warning === undefined ? change : { ...change, warnings: [warning, ...warnings] })
+  }
+  return warned
 }
 
 /** None if the master does not tell: a warning is no reason to hold up a change. */
