@@ -97,6 +97,7 @@ interface FrameworkRecord {
   readonly former?: readonly string[]
 }
 const FORMER_MAX = 10
+const TEAMS_AGAIN_MS = 5000
 /** Tasks survive a week without a scheduler. */
 const FAILOVER_SECONDS = 7 * 86_400
 
@@ -252,16 +253,20 @@ function subscribe(
   const begin = (driver: Driver, own: Context) => {
     const records = new RecordStore(own, args.state, loaded)
     const defaults = { main: args.role, storage: storageRole }
-    const roles = new FrameworkRoles(defaults, framework, driver, own, () => {
-      // The update has ended the suppression of all roles.
-      created.isRevived.clear()
-      scheduleEvaluation(created)
+    const roles = new FrameworkRoles(defaults, framework, driver, own, {
+      names: () => [...created.workloads.values()].map(({ document }) => document.name),
+      onAdded() {
+        // The update has ended the suppression of all roles.
+        created.isRevived.clear()
+        scheduleEvaluation(created)
+      },
     })
     const surveyor = new Surveyor(
       own,
       () => usageByAgent(created),
       () => scheduleEvaluation(created),
     )
+    const rules = masterAcls(own)
     let isDeferred = isUnused
     const exclusive = new Exclusive(own, () => created.adoption?.restoredMs)
     if (retainedVolumes.length + named.length > 0) exclusive.working()
@@ -279,11 +284,11 @@ function subscribe(
       evaluate,
       roles,
       surveyor,
-      rules: masterAcls(own),
+      rules,
       secrets: { stored: new Map(), keys: new Keys(own, () => onKeysAdded(created)) },
       begin,
       logins: new Logins(own, args.logins ?? 'none', args.user),
-      names: new Names(own, records, [args.role, storageRole]),
+      names: new Names(own, records, rules, [args.role, storageRole]),
     })
     state = created
     created.frameworkIds = [id, ...former]
@@ -335,6 +340,7 @@ function callbacks(state: () => SchedulerState): SchedulerCallbacks {
       for (const id of state().notices.keys()) endNotice(state(), id)
       state().isRevived.clear()
       state().roles.subscribeToNext()
+      learnTeams(state())
       scheduleEvaluation(state())
     },
     disconnected() {
@@ -372,6 +378,16 @@ function callbacks(state: () => SchedulerState): SchedulerCallbacks {
       })
     },
   }
+}
+
+/** Shares also limit what starts without a call, so a new leader cannot wait for the first one. */
+function learnTeams(state: SchedulerState): void {
+  const { rules, workloads, cx } = state
+  const hasRoles = [...workloads.values()].some(({ document }) => roleOfName(document.name))
+  if (!hasRoles || rules.known !== undefined) return
+  rules.read(({ ok }) => {
+    if (!ok) cx.after('learn teams', TEAMS_AGAIN_MS, () => learnTeams(state))
+  })
 }
 
 function vacateAgents(state: SchedulerState, offers: readonly InverseOffer[]): void {

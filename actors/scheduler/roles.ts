@@ -23,12 +23,19 @@ export function rolesOfName(defaults: WorkloadRoles, name: string): WorkloadRole
   return role === undefined ? defaults : { main: role, storage: role }
 }
 
+interface Work {
+  /** The full names of all services and jobs. */
+  names(): readonly string[]
+  onAdded(): void
+}
+
 const TIMEOUT_MS = 5000
 const AGAIN_MS = 5000
 
 /**
  * The default roles, and those that the framework has subscribed to. It adds one role at a time,
- * because the masters refuse a whole subscription if their rules deny one of its roles.
+ * because the masters refuse a whole subscription if their rules deny one of its roles. The masters
+ * also limit the number of roles, so it then leaves those that have no services and jobs any more.
  */
 export class FrameworkRoles implements WorkloadRoles {
   readonly main: string
@@ -38,7 +45,7 @@ export class FrameworkRoles implements WorkloadRoles {
   readonly #framework: FrameworkInfo & { readonly roles: string[] }
   readonly #driver: Driver
   readonly #cx: Context
-  readonly #onAdded: () => void
+  readonly #work: Work
   /** In the order in which they are tried. */
   readonly #missing = new Set<string>()
   /** To be tried again later. */
@@ -51,14 +58,14 @@ export class FrameworkRoles implements WorkloadRoles {
     framework: FrameworkInfo & { readonly roles: string[] },
     driver: Driver,
     cx: Context,
-    onAdded: () => void,
+    work: Work,
   ) {
     this.main = main
     this.storage = storage
     this.#framework = framework
     this.#driver = driver
     this.#cx = cx
-    this.#onAdded = onAdded
+    this.#work = work
   }
 
   get subscribed(): readonly string[] {
@@ -77,12 +84,18 @@ export class FrameworkRoles implements WorkloadRoles {
 
   /** Also call this after each subscription. */
   subscribeToNext(): void {
-    const [role] = this.#missing
     const stream_id = this.#driver.streamId
-    if (role === undefined || stream_id === undefined || this.#isAsking) return
+    if (this.#missing.size === 0 || stream_id === undefined || this.#isAsking) return
+    const used = new Set([this.main, this.storage, ...this.#work.names().map(roleOfName)])
+    for (const each of this.#missing) if (!used.has(each)) this.#missing.delete(each)
+    const [role] = this.#missing
+    if (role === undefined) return
+    const { roles } = this.#framework
+    // At once, so that work that comes meanwhile adds its role again.
+    roles.splice(0, roles.length, ...roles.filter((each) => used.has(each)))
     const cx = this.#cx
     const { frameworkId } = this.#driver
-    const framework_info = { ...this.#framework, roles: [...this.#framework.roles, role] }
+    const framework_info = { ...this.#framework, roles: [...roles, role] }
     const call = encode({
       type: 'UPDATE_FRAMEWORK',
       framework_id: { value: frameworkId },
@@ -100,7 +113,7 @@ export class FrameworkRoles implements WorkloadRoles {
       if (reply?.ok && error === undefined && stream_id === this.#driver.streamId) {
         this.refusals.delete(role)
         this.#framework.roles.push(role)
-        this.#onAdded()
+        this.#work.onAdded()
       } else {
         this.#paused.add(role)
         cx.after(`role ${role}`, AGAIN_MS, () => {

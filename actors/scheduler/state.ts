@@ -106,9 +106,12 @@ export interface SchedulerState {
   readonly agents: Map<string, { readonly offer: Offer; readonly atMs: number }>
   /**
    * Agents whose tasks were preempted for a higher class. Until this monotonic time, lower
-   * ones stay away.
+   * ones stay away. Other teams do not.
    */
-  readonly preemptedAgents: Map<string, { readonly rank: number; readonly untilMs: number }>
+  readonly preemptedAgents: Map<
+    string,
+    { readonly rank: number; readonly team: string | undefined; readonly untilMs: number }
+  >
   /** When each group began to wait for its tasks (monotonic). */
   readonly waiting: Map<string, number>
   /** When maintenance or a drain begins, by agent id. */

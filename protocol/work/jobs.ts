@@ -105,6 +105,8 @@ const jobState = Type.Object({
   /** Numbers of its runs that run and that wait, unless they are 0. */
   running: Type.Optional(Uint32),
   waiting: Type.Optional(Uint32),
+  /** Number of its tasks that hold a login for the brokers, unless it is 0. */
+  logins: Type.Optional(Uint32),
   /** One of its runs is stopping. */
   stopping: Type.Optional(Type.Boolean()),
   /** The parents that are at work, or have no result yet for the latest round. */

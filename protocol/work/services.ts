@@ -43,6 +43,8 @@ const serviceState = Type.Object({
   failing: Type.Optional(Uint32),
   /** An instance has failed several times in a row, and is not available. */
   keeps_failing: Type.Optional(Type.Boolean()),
+  /** Number of instances that hold a login for the brokers, unless it is 0. */
+  logins: Type.Optional(Uint32),
   /** Number of instances that have yet to move after REBALANCE_SERVICE. */
   moving: Type.Optional(Uint32),
   /** How many instances it has given back to other roles, and when and for which the last one. */

@@ -32,6 +32,8 @@ export interface Field<T> {
   readonly standard?: { readonly value: T }
   /** It reads a value without quotes as it was typed. */
   readonly isText?: boolean
+  /** Of a table, or of the tables in a list or map. */
+  readonly fields?: Fields | undefined
 }
 
 export type Fields = Readonly<Record<string, Field<unknown>>>
@@ -174,6 +176,7 @@ export function oneOf<const T extends string>(...words: readonly T[]): Field<T> 
 export function list<T>(item: Field<T>): Field<readonly T[]> {
   return {
     isText: item.isText === true,
+    fields: item.fields,
     read(value) {
       const items = Array.isArray(value) ? value : [value]
       const read = items.map((each) => readAs(item, each))
@@ -200,6 +203,7 @@ export function mapOf<T>(
   }: { readonly takes?: string; readonly key?: RegExp; readonly whole?: string } = {},
 ): Field<Readonly<Record<string, T>>> {
   return {
+    fields: item.fields,
     read(value) {
       if (!isTable(value)) return mustBe(whole, value)
       const errors: FieldError[] = []
@@ -221,6 +225,7 @@ export function mapOf<T>(
 export function table<F extends Fields>(fields: F): Field<Values<F>> {
   const names = Object.keys(fields)
   return {
+    fields,
     read(value) {
       if (!isTable(value)) return mustBe('a table', value)
       const errors: FieldError[] = []

@@ -125,12 +125,18 @@ export function tcpPortNames(ports: Ports): string[] {
 /** The numbers of the ports that an instance takes; 0 for each free one. TCP and UDP share them. */
 export function wantedPorts(ports: Ports): number[] {
   const numbers = Object.values(hostPorts(ports))
-  return numbers.filter((number, index) => number === 0 || numbers.indexOf(number) === index)
+  const unseen = new Set(numbers)
+  return numbers.filter((number) => number === 0 || unseen.delete(number))
 }
 
 /** The port that clients use with the name of the service; undefined for just any free port. */
 export function servicePortOf(port: Port): number | undefined {
   return (typeof port === 'object' ? (port.service ?? port.to ?? port.host) : port) || undefined
+}
+
+/** Whether clients can reach its instances by their names. */
+export function hasNamedPorts({ ports = {}, all_ports }: Partial<Networked>): boolean {
+  return all_ports === true || Object.values(ports).some(servicePortOf)
 }
 
 /** Name of the task's own network; undefined if it uses the one of its host. */

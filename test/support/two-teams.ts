@@ -1,15 +1,22 @@
 /** A cluster in memory with two teams. */
 import { parseResources } from '../../src/resources/index.ts'
 import { assert } from './suite.ts'
-import { WorkWorld } from './work-world.ts'
+import { WorkWorld, type WorkWorldOptions } from './work-world.ts'
 
 /** Ann is in shop, and Bob in lab. Each call resolves with the message of its refusal. */
 export async function cluster(
   resources = 'cpus:6;mem:3000;disk:900;ports:[31000-31089]',
   agents = 1,
+  options: Pick<WorkWorldOptions, 'master' | 'scheduler'> = {},
 ) {
   const guarded = { authenticate: true }
-  const w = await WorkWorld.start({ master: guarded, agent: guarded, agents, resources })
+  const w = await WorkWorld.start({
+    ...options,
+    master: { ...guarded, ...options.master },
+    agent: guarded,
+    agents,
+    resources,
+  })
   const send =
     (subject: string) =>
     (login: string | undefined, type: string, fields: object = {}) =>

@@ -36,9 +36,9 @@ import {
   roleOf,
   toRead,
 } from './needs.ts'
+import { refusalOfShares } from './shares.ts'
 import { lacksOfSettings } from './team-documents.ts'
 import { type Lack, messageOf } from './team-refusals.ts'
-import { refusalOfStorage } from './team-storage.ts'
 
 export { existingJob, existingService } from './needs.ts'
 export { namesIn }
@@ -78,6 +78,9 @@ export function refusalOfCall(
     )
     return { ...foreign, message }
   }
+  // Before the other checks, whose work grows with the size of the documents.
+  const full = isInTeam(caller) && refusalOfShares(state, caller.acls, call)
+  if (full) return full
   const taken = isInTeam(caller)
     ? foreignHostIn(state, caller.acls, call, (name) => mayUse(caller, name), caller.reservedPorts)
     : undefined
@@ -92,8 +95,6 @@ function refusalOfNeeds(
   caller: Caller,
   call: WorkCall,
 ): Failure | undefined {
-  const full = isInTeam(caller) && refusalOfStorage(state, caller.acls, call, namesIn(call))
-  if (full) return full
   // A member may have to ask an administrator, so she learns of all that her documents lack.
   const wantsAll = isInTeam(caller) && call.type === 'APPLY_WORK'
   const refused: Refused[] = []

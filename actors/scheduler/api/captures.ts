@@ -7,11 +7,13 @@ import { domainNameOf, serviceDomain } from '../../../protocol/domains.ts'
 import { type Failure, failure } from '../../../protocol/errors.ts'
 import type { WorkCall } from '../../../protocol/work/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
+import { groupBy } from '../../../src/base/group-by.ts'
 import { isBelow } from '../../../src/input/url-path.ts'
 import { type Acls, isWithin } from '../../../src/security/acl/index.ts'
 import { servicesOf } from '../services/traffic/routing.ts'
 import { sharedPorts } from '../services/traffic/unserved.ts'
 import type { SchedulerState } from '../state.ts'
+import { teamOfName } from '../team-shares.ts'
 import { mayUse } from './access.ts'
 import {
   closestMatch,
@@ -24,7 +26,6 @@ import {
 } from './foreign-hosts.ts'
 import type { Caller } from './handlers.ts'
 import { isInTeam } from './needs.ts'
-import { teamOfName } from './team-storage.ts'
 
 type Rule = ReturnType<typeof hostsOf>[number]
 
@@ -70,12 +71,15 @@ export function refusalOfCapture(
   const others = present.filter(({ name }) =>
     isMember ? !mayUse(caller, name) : !Object.hasOwn(wanted, name),
   )
+  const byName = new Map(present.map((each) => [each.name, each]))
+  const routed = present.flatMap(({ team, rules }) => rules.map((rule) => ({ ...rule, team })))
+  const byHost = groupBy(routed, ({ host }) => host)
   for (const [name, document] of Object.entries(wanted)) {
-    const before = present.find((each) => each.name === name)
-    const own = addedTo(before, partyOf(name, [document]))
-    const held = present.flatMap(({ team, rules }) => (team === own.team ? rules : []))
+    const own = addedTo(byName.get(name), partyOf(name, [document]))
+    const isHeld = ({ host, path }: Rule) =>
+      byHost.get(host)?.some((each) => each.team === own.team && isBelow(path, each.path))
     // A further path takes nothing if the team gets its requests already.
-    const taking = { ...own, rules: own.rules.filter((rule) => !isHeld(rule, held)) }
+    const taking = { ...own, rules: own.rules.filter((rule) => !isHeld(rule)) }
     for (const other of others.filter(({ team }) => team !== own.team)) {
       const problem =
         equalName(own, other, isMember) ??
@@ -90,15 +94,13 @@ export function refusalOfCapture(
 }
 
 function addedTo(before: Party | undefined, after: Party): Party {
+  const claims = new Set(before?.rules.map(({ claim }) => claim))
+  const names = new Set(before?.names)
   return {
     ...after,
-    rules: after.rules.filter(({ claim }) => !before?.rules.some((each) => each.claim === claim)),
-    names: after.names.filter((name) => !before?.names.includes(name)),
+    rules: after.rules.filter(({ claim }) => !claims.has(claim)),
+    names: after.names.filter((name) => !names.has(name)),
   }
-}
-
-function isHeld({ host, path }: Rule, held: readonly Rule[]): boolean {
-  return held.some((each) => each.host === host && isBelow(path, each.path))
 }
 
 /** The alias `pay.shop` of the default role has the full name of `shop/pay`. */

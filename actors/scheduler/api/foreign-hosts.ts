@@ -19,8 +19,8 @@ import { servicesOf } from '../services/traffic/routing.ts'
 import { sharedPorts } from '../services/traffic/unserved.ts'
 import { revertTarget } from '../services/updates/versions.ts'
 import type { SchedulerState } from '../state.ts'
+import { teamOfName } from '../team-shares.ts'
 import { documentsOf } from './namespaces.ts'
-import { teamOfName } from './team-storage.ts'
 
 const ALL = '*'
 /** The usual ports that proxies share among hosts. A route that listens there is for all of them. */
@@ -91,8 +91,8 @@ export function foreignHostIn(
         refusalOfPorts(state, newPorts(before.get(name), document), reservedPorts)
       if (refusal !== undefined) return refusal
     }
-    const known = partlyRouted(claims, before.values())
-    const partial = partlyRouted(claims, after.values()).find((host) => !known.includes(host))
+    const known = new Set(partlyRouted(claims, before.values()))
+    const partial = partlyRouted(claims, after.values()).find((host) => !known.has(host))
     if (partial !== undefined)
       return `route only some paths of ${partial}, because a wildcard of another team would get the others. Also route its path /`
     const ports = portsIn(after.values())
@@ -121,11 +121,12 @@ function partlyRouted(
 ): string[] {
   const routed = [...documents].flatMap((document) => hostsOf(document, shared))
   const whole = routed.filter(({ host, claim }) => claim === hostClaim(host, '/'))
-  const wholeHosts = whole.map(({ host }) => host)
+  const exact = new Set(whole.map(({ host }) => host))
+  const wildcards = [...exact].filter((host) => host.startsWith('*'))
   return routed
     .map(({ host }) => host)
-    .filter((host) => !grantedToOthers.includes(host))
-    .filter((host) => closestMatch(grantedToOthers, host) > closestMatch(wholeHosts, host))
+    .filter((host) => !grantedToOthers.includes(host) && !exact.has(host))
+    .filter((host) => closestMatch(grantedToOthers, host) > closestMatch(wildcards, host))
 }
 
 /** Whether `foreignHostIn` needs a survey of the agents. */
@@ -166,12 +167,13 @@ function refusalOfHosts(
   after: Routed | undefined,
 ): string | undefined {
   const present = hostsOf(before, claims.shared)
+  const presentClaims = new Set(present.map(({ claim }) => claim))
+  const presentHosts = new Set(present.map(({ host }) => host))
   for (const { host, claim, words } of hostsOf(after, claims.shared)) {
-    if (present.some((each) => each.claim === claim)) continue
+    if (presentClaims.has(claim)) continue
     // A shared port gets only the requests that no other route matches, so it blocks nobody.
     if (claim.startsWith('port ') && !claims.hasSettings) continue
-    const isNew = !present.some((each) => each.host === host)
-    const reason = reasonAgainst(claims, host, isNew)
+    const reason = reasonAgainst(claims, host, !presentHosts.has(host))
     if (reason !== undefined) return `route ${words}${reason}`
   }
   return undefined

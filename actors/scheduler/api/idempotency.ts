@@ -10,12 +10,13 @@ import { namedPrefix } from '../services/storage/named.ts'
 import { storagePrefix } from '../services/storage/storage-calls.ts'
 import type { Removal, SchedulerState } from '../state.ts'
 import type { StoredRecord } from '../store.ts'
+import { teamOfName } from '../team-shares.ts'
 import type { HasIdempotencyRecords, IdempotencyRecord } from '../workload.ts'
 
 /** The variable with all removals. */
 export const removalsRecord = 'removals'
 
-/** Limits for each document, and for all removals. */
+/** Limits for each document, and for the removals of each team. */
 const ANSWERS_MAX = 100
 const KEPT_MS = 300_000
 
@@ -36,8 +37,16 @@ export function answerIn({ answers = [] }: HasIdempotencyRecords, id: string): o
 
 /** Writes the answer to a removal. Call it before the record changes in memory. */
 export function recordRemoval(state: SchedulerState, record: string, answer: IdempotencyRecord) {
-  const others = state.removals.filter(({ id }) => id !== answer.id)
-  state.removals = added(others, { ...answer, record, of: identityOf(state, record) ?? '' })
+  const teamOf = (each: string) =>
+    teamOfName(state, state.rules.known, each.slice(each.indexOf('/') + 1))
+  const kept = state.removals.filter(
+    ({ id, at_ms }) => id !== answer.id && answer.at_ms - at_ms < KEPT_MS,
+  )
+  const isOwn = (each: Removal) => teamOf(each.record) === teamOf(record)
+  state.removals = [
+    ...kept.filter((each) => !isOwn(each)),
+    ...added(kept.filter(isOwn), { ...answer, record, of: identityOf(state, record) ?? '' }),
+  ]
   return (then: () => void) => state.records.put(removalsRecord, { removals: state.removals }, then)
 }
 

@@ -5,6 +5,7 @@ import type { JobState, workJobCalls } from '../../../protocol/work/index.ts'
 import { entries } from '../../../src/paging/index.ts'
 import { existingJob, frameworksSeenBy, maySee } from '../api/access.ts'
 import type { Answer, Handlers } from '../api/handlers.ts'
+import { loginsState } from '../logins/list.ts'
 import type { SeesFramework } from '../placement/holders.ts'
 import { forgetPlan, removeWorkload, type SchedulerState } from '../state.ts'
 import { awaitedParents, currentRun, followLastRuns } from './awaiting.ts'
@@ -230,6 +231,7 @@ function jobState(state: SchedulerState, workload: JobWorkload, describer: RunDe
     ...(last && { last: describer.describe(job, last) }),
     ...(running !== undefined && { running }),
     ...(waiting !== undefined && { waiting }),
+    ...loginsState(runs.flatMap(({ members }) => members)),
     ...(job.runs.some(isStopping) && { stopping: true }),
     ...(parents.length > 0 && { waits_for: parents }),
     ended,

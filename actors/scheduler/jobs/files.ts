@@ -17,6 +17,7 @@ import {
 } from '../../../protocol/work/files.ts'
 import { qualifyName, roleOfName } from '../../../protocol/work/names.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
+import { COUNT_MAX } from '../../../src/workloads/job-spec.ts'
 import { localModuleOf } from '../../../src/workloads/module.ts'
 import type { JobDocument, Template, WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import { isLocal, sourcesIn } from '../../../src/workloads/task-files.ts'
@@ -127,35 +128,18 @@ function refusalOfFile(state: SchedulerState, key: string, size: number): Failur
     return failure('INVALID_MESSAGE', { problem })
   }
   const total = () => [...state.files.values()].reduce((sum, file) => sum + file.size, size)
-  if (total() > STORED_BYTES_MAX) sweep(state)
+  if (total() > STORED_BYTES_MAX) removeUnusedFiles(state)
   if (total() <= STORED_BYTES_MAX) return undefined
   const problem = `The scheduler has no room for these files: it keeps ${STORED_BYTES_MAX / mebibyte} MiB for all services and jobs. Remove those that are no longer needed, as with "meseta job rm".`
   return failure('CONFLICT', { problem })
 }
 
-/**
- * How much the files of some roles take, and how much sending a file adds to that.
- * @param isOwn whether a full name is in these roles
- * @param part files that nothing needs are removed first, if the new one would not fit into this
- * @param overhead is counted for each file
- */
-export function storedBytes(
-  state: SchedulerState,
+/** False for the further chunks of a file, and for one that its role has already. */
+export function addsFile(
+  { files }: SchedulerState,
   { name, sha256, size }: { readonly name: string; readonly sha256: string; readonly size: number },
-  isOwn: (name: string) => boolean,
-  part: number,
-  overhead: number,
-): { used: number; wanted: number } {
-  const key = keyOf(name, sha256)
-  if (state.files.get(key)?.size === size) return { used: 0, wanted: 0 }
-  const wanted = size + overhead
-  const used = () =>
-    [...state.files].reduce(
-      (sum, [each, file]) => (each !== key && isOwn(each) ? sum + file.size + overhead : sum),
-      0,
-    )
-  if (used() + wanted > part) sweep(state)
-  return { used: used(), wanted }
+): boolean {
+  return files.get(keyOf(name, sha256))?.size !== size
 }
 
 function hashOf({ chunks }: SentFile): string {
@@ -172,12 +156,12 @@ function recordOf({ size, chunks }: SentFile): Splittable {
 function sweepLater(state: SchedulerState): void {
   if (state.files.size === 0) return
   state.cx.after('sweep files', UNUSED_MS, () => {
-    sweep(state)
+    removeUnusedFiles(state)
     sweepLater(state)
   })
 }
 
-function sweep({ workloads, files, records, cx }: SchedulerState): void {
+export function removeUnusedFiles({ workloads, files, records, cx }: SchedulerState): void {
   const needed = new Set<string>()
   for (const workload of workloads.values()) {
     for (const address of addressesOf(workload))
@@ -214,7 +198,11 @@ export function linesOf(
 ): readonly string[] | undefined {
   const file = completeFile(state, keyOf(job, sentFileOf(each)))
   if (file === undefined) return undefined
-  file.lines ??= Buffer.concat(file.chunks).toString().replace(/\n$/, '').split('\n')
+  // A file of empty lines would otherwise take many times its size.
+  file.lines ??= Buffer.concat(file.chunks)
+    .toString()
+    .replace(/\n$/, '')
+    .split('\n', COUNT_MAX + 1)
   return file.lines
 }
 
@@ -278,6 +266,7 @@ export function problemOfInputs(
   if (missing !== undefined)
     return `needs the file ${missing}, which the scheduler does not have in its role: send it again with --send or --each`
   const { length } = linesOf(state, job, document) ?? { length: document.count }
+  if (length > COUNT_MAX) return `has a list of more than ${COUNT_MAX} lines`
   return length === document.count
     ? undefined
     : `has a list of ${length} lines, but a count of ${document.count}`

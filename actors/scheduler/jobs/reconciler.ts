@@ -17,7 +17,7 @@ import { addRun, concurrencyOf, endRun, pruneRuns, requestRun } from './runs.ts'
 /** After a long outage, missed due times are counted only up to here. */
 const COUNTED_MAX = 1000
 /** Maximum number of a job's tasks that are offered for placement at once, except for gangs. */
-const PENDING_MAX = 1000
+export const PENDING_MAX = 1000
 /** How often to check whether a run that others wait for fits anywhere. */
 const FIT_CHECK_MS = 3000
 /** Runs that fit nowhere take turns at this interval. */

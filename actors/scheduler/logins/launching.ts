@@ -17,9 +17,12 @@ import { loginLabel } from '../restore/labels.ts'
 import { rolesOfName } from '../roles.ts'
 import type { SchedulerState } from '../state.ts'
 import type { TaskRecord } from '../task-records.ts'
+import { allowanceOf, type Capacity, teamOf } from '../team-shares.ts'
 
 /** Every change makes the brokers load all of them, and the JWT of an account has at most 1 MiB. */
 const ROLE_LOGINS_MAX = 1000
+/** A team can make any number of roles, so it also has a share. */
+const teamLogins: Capacity = { total: 5000, reserved: 3000 }
 
 const limit = `the tasks of a role can have ${ROLE_LOGINS_MAX} at once`
 const unavailable =
@@ -53,29 +56,45 @@ export function problemOfLogins(
 
 /** Why the pending tasks cannot get their logins now; undefined if they can, or need none. */
 export function missingLoginOf(
-  { logins, roles }: SchedulerState,
+  state: SchedulerState,
   { name, pending, template, together }: TaskGroup,
 ): string | undefined {
+  const { logins, roles } = state
   const [next] = pending
   if (logins.mode === 'none' || next === undefined) return undefined
   if (!needsCredentials(template(next.version))) return undefined
   if (logins.mode === 'unavailable') return `needs a login, but ${unavailable}`
   if (logins.issuer === undefined) return 'waits for a server to issue its login'
   if (!logins.isMasterReady) return 'waits for a master of release 0.4 or later to check its login'
-  const count = logins.countIn(rolesOfName(roles, name).main) + (together ? pending.length : 1)
-  return count <= ROLE_LOGINS_MAX ? undefined : `waits for a login: ${limit}`
+  const { main } = rolesOfName(roles, name)
+  const reached = limitReached(state, logins.countByRole, main, together ? pending.length : 1)
+  return reached && `waits for a login: ${reached}`
+}
+
+/** The limit that keeps a role from getting so many more logins; undefined if none does. */
+function limitReached(
+  { rules: { known: teams } }: SchedulerState,
+  counts: ReadonlyMap<string, number>,
+  role: string,
+  wanted: number,
+): string | undefined {
+  if ((counts.get(role) ?? 0) + wanted > ROLE_LOGINS_MAX) return limit
+  const team = teamOf(teams, role)
+  if (team === undefined) return undefined
+  const { limit: most, used } = allowanceOf(teams, team, teamLogins, counts)
+  return used + wanted > most ? `the tasks of the team ${team} can have ${most} at once` : undefined
 }
 
 /** Leaves out the launches that cannot get a login now. A gang cannot be split. */
 export function withinLoginLimit(state: SchedulerState, launches: readonly Launch[]): Launch[] {
   const { logins, roles } = state
-  const counts = new Map<string, number>()
+  const counts = new Map(logins.countByRole)
   const gangs = new Map<TaskGroup, boolean>()
   const reserve = ({ name }: TaskGroup, wanted: number): boolean => {
     const role = rolesOfName(roles, name).main
-    const count = (counts.get(role) ?? logins.countIn(role)) + wanted
-    if (count <= ROLE_LOGINS_MAX) counts.set(role, count)
-    return count <= ROLE_LOGINS_MAX
+    if (limitReached(state, counts, role, wanted) !== undefined) return false
+    counts.set(role, (counts.get(role) ?? 0) + wanted)
+    return true
   }
   return launches.filter(({ group, pendingTask }) => {
     if (logins.mode === 'none' || !needsCredentials(group.template(pendingTask.version)))

@@ -44,6 +44,12 @@ const ALL_BROKERS_MS = 3000
 const ANY_BROKER_MS = 20_000
 const CHECK_MS = 500
 
+/** For the state of a service or job. */
+export function loginsState(tasks: readonly TaskRecord[]): { readonly logins?: number } {
+  const logins = tasks.filter(({ login }) => login !== undefined).length
+  return logins > 0 ? { logins } : {}
+}
+
 export class Logins {
   readonly mode: LoginMode
   /** The user of tasks that do not name one. */
@@ -68,8 +74,8 @@ export class Logins {
     this.defaultUser = defaultUser
   }
 
-  countIn(role: string): number {
-    return this.#countByRole.get(role) ?? 0
+  get countByRole(): ReadonlyMap<string, number> {
+    return this.#countByRole
   }
 
   /** Does nothing for a task without a login. */
@@ -130,7 +136,7 @@ export class Logins {
   }
 
   #changed(role: string, by: number): void {
-    const count = this.countIn(role) + by
+    const count = (this.#countByRole.get(role) ?? 0) + by
     if (count === 0) this.#countByRole.delete(role)
     else this.#countByRole.set(role, count)
     this.#revision++

@@ -1,6 +1,11 @@
 /** The entries of a service in the table of names (protocol/names.ts). Pure. */
 import type { NameEntry, NameTarget } from '../../../protocol/names.ts'
-import { ownPorts, protocolOf, servicePortOf } from '../../../src/workloads/network.ts'
+import {
+  hasNamedPorts,
+  ownPorts,
+  protocolOf,
+  servicePortOf,
+} from '../../../src/workloads/network.ts'
 import { isReady, type Service, versionOf } from '../services/service.ts'
 import { weightsOf } from '../services/traffic/traffic.ts'
 import type { TaskRecord } from '../task-records.ts'
@@ -8,10 +13,7 @@ import type { TaskRecord } from '../task-records.ts'
 /** Whether a version that runs, or should run, has a port that clients can reach by name. */
 export function hasNamedPort(service: Service): boolean {
   const versions = new Set([service.target, ...service.members.map(({ version }) => version)])
-  return [...versions].some((number) => {
-    const { ports = {}, all_ports } = versionOf(service, number)?.template ?? {}
-    return all_ports === true || Object.values(ports).some(servicePortOf)
-  })
+  return [...versions].some((number) => hasNamedPorts(versionOf(service, number)?.template ?? {}))
 }
 
 /** How many instances have a name: all that exist or will. */

@@ -2,21 +2,24 @@
 import { encode } from '../../../protocol/codec.ts'
 import { keyOfEntry, type NameEntry } from '../../../protocol/names.ts'
 import { subjects } from '../../../protocol/subjects.ts'
+import { roleOfName } from '../../../protocol/work/names.ts'
 import type { Context } from '../../../src/runtime/index.ts'
+import type { MasterAcls } from '../../../src/security/acl/index.ts'
 import { isActive } from '../jobs/job.ts'
 import { JobWorkload } from '../jobs/workload.ts'
 import { isReady } from '../services/service.ts'
 import { ServiceWorkload } from '../services/workload.ts'
 import type { RecordStore } from '../store.ts'
 import type { TaskRecord } from '../task-records.ts'
+import { allowanceOf, teamOf } from '../team-shares.ts'
 import type { Workload } from '../workload.ts'
-import { assignAddresses } from './addresses.ts'
+import { addresses, assignAddresses } from './addresses.ts'
 import { entriesOf, hasNamedPort, namedInstances } from './entries.ts'
 import { ClusterHosts } from './hosts.ts'
 import { PublishedNames } from './published.ts'
 
 const HEARTBEAT_MS = 3000
-/** Keeps an event far below the size limit of a broker. */
+/** Keeps an event far below the size limit of a broker. Ten aliases or ports count as an entry. */
 const EVENT_ENTRIES_MAX = 200
 /** Time for all hosts to learn that an instance gets no more connections. */
 const DRAIN_MS = 2000
@@ -33,6 +36,8 @@ export class Names {
   readonly hosts: ClusterHosts
   readonly #cx: Context
   readonly #records: RecordStore
+  readonly #rules: MasterAcls
+  readonly #defaultRole: string
   /** By record, like the sets below. */
   readonly #services = new Map<string, ServiceWorkload>()
   /** Services with a port that clients reach by name. Without any, hosts are left alone. */
@@ -40,6 +45,10 @@ export class Names {
   /** Jobs with `all_ports`. */
   readonly #jobs = new Set<string>()
   readonly #taken = new Set<number>()
+  /** The number of addresses, by role. */
+  readonly #held = new Map<string, number>()
+  /** Services that lack addresses, and get those that come free. */
+  readonly #lacking = new Set<string>()
   /** Services whose new addresses are being written. */
   readonly #writing = new Set<string>()
   readonly #dirty = new Set<string>()
@@ -49,9 +58,16 @@ export class Names {
   /** When changes may next be published (monotonic). */
   #nextMs = 0
 
-  constructor(cx: Context, records: RecordStore, defaultRoles: readonly string[]) {
+  constructor(
+    cx: Context,
+    records: RecordStore,
+    rules: MasterAcls,
+    defaultRoles: readonly [string, ...string[]],
+  ) {
     this.#cx = cx
     this.#records = records
+    this.#rules = rules
+    this.#defaultRole = defaultRoles[0]
     this.hosts = new ClusterHosts(cx, () => this.#publishSoon(HOSTS))
     this.#published = new PublishedNames(defaultRoles)
   }
@@ -59,8 +75,10 @@ export class Names {
   /** Begins with the stored services, and answers agents until the scheduler's actor ends. */
   serve(workloads: Iterable<Workload>): void {
     for (const workload of workloads) this.update(workload)
-    for (const { document } of this.#services.values())
+    for (const { document } of this.#services.values()) {
       for (const position of document.addresses ?? []) this.#taken.add(position)
+      this.#count(document.name, document.addresses?.length ?? 0)
+    }
     // Agents have most likely got all of this from the last leader.
     this.#flush(false)
     this.#published.serve(this.#cx)
@@ -83,6 +101,8 @@ export class Names {
     if (service === undefined) return
     this.#services.delete(record)
     for (const position of service.addresses ?? []) this.#taken.delete(position)
+    this.#lacking.delete(record)
+    this.#count(service.name, -(service.addresses?.length ?? 0))
     this.#changed(record, false)
   }
 
@@ -125,8 +145,10 @@ export class Names {
     let from = published.revision
     const changed: NameEntry[] = []
     const removed: string[] = []
+    let parts = 0
     const publishFrom = (count: number) => {
-      if (!isPublished || changed.length + removed.length < count) return
+      if (!isPublished || changed.length + removed.length + parts / 10 < count) return
+      parts = 0
       this.#publish(from, changed.splice(0), removed.splice(0))
       from = published.revision
       const pauseMs = Math.floor(published.size * PAUSE_MS_PER_ENTRY)
@@ -139,7 +161,10 @@ export class Names {
       for (const entry of service ? entriesOf(service.document) : this.#otherEntries(record)) {
         const key = keyOfEntry(entry)
         keys.add(key)
-        if (published.set(key, entry)) changed.push(entry)
+        if (published.set(key, entry)) {
+          changed.push(entry)
+          parts += (entry.aliases ?? entry.targets ?? []).length
+        }
         publishFrom(EVENT_ENTRIES_MAX)
       }
       for (const key of this.#keys.get(record) ?? []) {
@@ -162,15 +187,37 @@ export class Names {
   #hasStoredAddresses({ record, document: service }: ServiceWorkload): boolean {
     const { name, addresses: present = [] } = service
     if (this.#writing.has(record)) return false
-    const addresses = assignAddresses(name, present, namedInstances(service), this.#taken)
-    if (addresses === present) return true
-    service.addresses = addresses
+    const instances = namedInstances(service)
+    const room = present.length <= instances ? this.#roomOf(name) : 0
+    const assigned = assignAddresses(name, present, instances, this.#taken, room)
+    if (assigned.length <= instances) this.#lacking.add(record)
+    else this.#lacking.delete(record)
+    if (assigned === present) return true
+    service.addresses = assigned
+    this.#count(name, assigned.length - present.length)
     this.#writing.add(record)
     this.#records.put(record, service, () => {
       this.#writing.delete(record)
       this.#changed(record, this.#named.has(record))
     })
     return false
+  }
+
+  /** How many more addresses the team of a service may take. Undefined without teams. */
+  #roomOf(name: string): number | undefined {
+    const teams = this.#rules.known
+    if (!teams?.teamRoles.size) return undefined
+    const team = teamOf(teams, roleOfName(name) ?? this.#defaultRole)
+    const { limit, used } = allowanceOf(teams, team, addresses, this.#held)
+    return limit - used
+  }
+
+  #count(name: string, added: number): void {
+    const role = roleOfName(name) ?? this.#defaultRole
+    const count = (this.#held.get(role) ?? 0) + added
+    if (count > 0) this.#held.set(role, count)
+    else this.#held.delete(role)
+    if (added < 0) for (const record of this.#lacking) this.#publishSoon(record)
   }
 
   #publish(from: string, changed: NameEntry[], removed: string[]): void {

@@ -17,6 +17,7 @@ import { barredAgents } from '../services/storage/handover.ts'
 import type { VolumeBinding } from '../services/storage/storage.ts'
 import { isRoutedPort } from '../services/traffic/routing.ts'
 import type { SchedulerState } from '../state.ts'
+import { teamOf } from '../team-shares.ts'
 import { FirstHosts, storageNeeds, tieOf } from './colocated-host.ts'
 import { Constraints, SpreadCounts } from './constraints.ts'
 import { type Placement, type PlacementRequest, type RemainingOffer, shapeOf } from './fit.ts'
@@ -417,10 +418,12 @@ export class Assignment {
     const key = [rank, isGlobal, isBarred && topRoleOf(waiter.role), ...roles].join(' ')
     const known = this.#pools.get(key)
     if (known !== undefined) return known
+    const team = teamOf(state.rules.known, waiter.role)
     const pool = new OfferPool(this.#offersFor(pendingTask), ({ offer }) => {
       const agentId = offer.agent_id.value
       // A higher class has preempted tasks there, and may not have launched yet.
-      const isTaken = (state.preemptedAgents.get(agentId)?.rank ?? rank) > rank
+      const taker = state.preemptedAgents.get(agentId)
+      const isTaken = taker !== undefined && taker.rank > rank && taker.team === team
       return roles.includes(this.#roleOf(offer)) && !isTaken && isBarred?.(agentId) !== true
     })
     this.#pools.set(key, pool)

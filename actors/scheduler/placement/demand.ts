@@ -10,6 +10,7 @@ import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
 import { rolesOfName } from '../roles.ts'
 import { storageOf } from '../services/storage/named.ts'
 import type { SchedulerState } from '../state.ts'
+import { teamOf } from '../team-shares.ts'
 import { tieOf } from './colocated-host.ts'
 import { SpreadCounts } from './constraints.ts'
 import { siblingsOf, type TaskGroup } from './groups.ts'
@@ -23,7 +24,7 @@ export function stateDemand(state: SchedulerState, waiters: readonly Waiter[]): 
   const isExact = exact.length > 0
   if (!isExact && !isMasterPreempting && state.demand === undefined) return
   const waiting = isMasterPreempting ? waiters.flatMap((each) => needsOf(state, each)) : []
-  const needs = isExact ? exact : inTurns(joined(waiting)).slice(0, NEEDS_MAX)
+  const needs = isExact ? exact : inTurns(state, joined(waiting)).slice(0, NEEDS_MAX)
   const demand = JSON.stringify([isExact, needs])
   if (demand === state.demand) return
   state.demand = demand
@@ -122,12 +123,13 @@ function joined(needs: readonly Need[]): Need[] {
   return [...kinds.values()]
 }
 
-/** The first need of each role, then the second, so that no role fills the whole request. */
-function inTurns(needs: readonly Need[]): Need[] {
+/** The first need of each team or other role, then the second, so that none fills the whole request. */
+function inTurns({ rules }: SchedulerState, needs: readonly Need[]): Need[] {
   const counts = new Map<string | undefined, number>()
   const numbered = needs.map((need) => {
-    const turn = counts.get(need.role) ?? 0
-    counts.set(need.role, turn + 1)
+    const party = teamOf(rules.known, need.role ?? '') ?? need.role
+    const turn = counts.get(party) ?? 0
+    counts.set(party, turn + 1)
     return { need, turn }
   })
   return numbered.sort((a, b) => a.turn - b.turn).map(({ need }) => need)

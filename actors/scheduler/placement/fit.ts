@@ -25,6 +25,7 @@ import {
 } from '../services/storage/storage.ts'
 import { type Amounts, amountsIn, type SomeAmounts } from './amounts.ts'
 import type { Constraints, SpreadCounts } from './constraints.ts'
+import type { PortsToLeave } from './host-ports.ts'
 
 export interface Placement {
   readonly offer: Offer
@@ -50,9 +51,12 @@ export class RemainingOffer {
   /** Made when first needed, because a large cluster offers far more than a task looks at. */
   #left: { readonly room: Room; readonly ports: readonly Ports[] } | undefined
   #named: NamedVolumes | undefined
+  readonly #portsToLeave: PortsToLeave | undefined
+  #keptPorts: number | undefined
 
-  constructor(offer: Offer) {
+  constructor(offer: Offer, portsToLeave?: PortsToLeave) {
     this.offer = offer
+    this.#portsToLeave = portsToLeave
     this.region = offer.domain?.fault_domain?.region.name
     this.hasGpus = (offer.resources ?? []).some(
       ({ name, scalar }) => name === 'gpus' && (scalar?.value ?? 0) > 0,
@@ -74,7 +78,7 @@ export class RemainingOffer {
 
   /** For a trial placement. */
   copy(): RemainingOffer {
-    const copy = new RemainingOffer(this.offer)
+    const copy = new RemainingOffer(this.offer, this.#portsToLeave)
     copy.tasks = this.tasks
     copy.#named = this.#named?.copy()
     copy.#left = this.#left && {
@@ -122,8 +126,13 @@ export class RemainingOffer {
     const fixed = wanted.filter((port) => port > 0)
     const taken = fixed.find((port) => !this.#ports.some(({ free }) => inRanges(free, port)))
     if (taken !== undefined) return `port ${taken} is not free`
-    const free = this.#ports.reduce((sum, { free }) => sum + sizeOf(free), 0)
-    return free < wanted.length ? 'too few free ports' : undefined
+    if (wanted.length === 0) return undefined
+    const free = countOf(this.#ports)
+    if (free < wanted.length) return 'too few free ports'
+    this.#keptPorts ??= this.#portsToLeave?.(this.offer, countOf(portsOf(this.offer))) ?? 0
+    return free - this.#keptPorts < wanted.length
+      ? `the last ${this.#keptPorts} free ports are kept for other teams`
+      : undefined
   }
 
   /** If that fails, it returns the reason, and this must not be used again. */
@@ -150,16 +159,18 @@ export class RemainingOffer {
     resources.push(...(storage?.resources ?? []))
     const wanted = Object.entries(hostPorts(template.ports))
     const ports: Record<string, number> = {}
+    const numbers = new Set<number>()
     // Fixed ports first, before a random one takes their number.
     for (const [name, number] of wanted.sort(([, a], [, b]) => b - a)) {
       // One number serves both TCP and UDP.
-      if (Object.values(ports).includes(number)) {
+      if (numbers.has(number)) {
         ports[name] = number
         continue
       }
       const taken = this.#takePort(number || this.#unroutedPort(request), random)
       if (taken === undefined) throw new Error(`the offer ${this.offer.id.value} has no port left`)
       ports[name] = taken.port
+      numbers.add(taken.port)
       resources.push(taken.resource)
     }
     const places = Object.fromEntries(
@@ -250,6 +261,10 @@ function nthPort(ranges: readonly Range[], index: number): number | undefined {
     left -= end - begin + 1
   }
   return undefined
+}
+
+function countOf(ports: readonly Ports[]): number {
+  return ports.reduce((sum, { free }) => sum + sizeOf(free), 0)
 }
 
 function sizeOf(ranges: readonly Range[]): number {

@@ -159,9 +159,21 @@ export function barrierFor(
   const { hold, cx, surveyor } = state
   if (hold === undefined || mayPass(waiter, hold, cx.now())) return undefined
   const top = topRoleOf(hold.waiter.role)
+  if (top !== topRoleOf(waiter.role) && isWithinGuarantee(state, waiter)) return undefined
   // Wherever it ran, it would use up the quota that the holder needs.
   if (surveyor.last?.limits.has(top) && top === topRoleOf(waiter.role)) return () => true
   return (agentId) => hold.forecast.agents.has(agentId)
+}
+
+/** A gang may wait for ever for the jobs of its own role, and must not void a guarantee meanwhile. */
+function isWithinGuarantee({ surveyor }: SchedulerState, { group, role }: Waiter): boolean {
+  const top = topRoleOf(role)
+  const guarantee = surveyor.last?.guarantees.get(top)
+  if (guarantee === undefined) return false
+  const used = addAmounts(noAmounts(), surveyor.last?.consumed.get(top) ?? {})
+  const template = group.template(group.pending[0]?.version ?? 0)
+  const wanted = addAmounts(used, template, group.together ? group.pending.length : 1)
+  return excessOf(wanted, guarantee) === undefined
 }
 
 function mayPass(waiter: Waiter, { waiter: holder, forecast }: Hold, nowMs: number): boolean {

@@ -26,6 +26,7 @@ import { Assignment } from './assign.ts'
 import { RemainingOffer } from './fit.ts'
 import type { TaskGroup } from './groups.ts'
 import { FORECAST_MS, reviewHold, wantsHold } from './hold.ts'
+import { portsToLeave } from './host-ports.ts'
 import type { Launch } from './placed.ts'
 import { lacksPlaces, patienceOf, refreshPlaces } from './spread.ts'
 import { FRESH_MS, OUTDATED_MS } from './survey.ts'
@@ -71,7 +72,8 @@ export function launchAll(
   if (offers.size === 0) return state.hold === undefined ? Number.POSITIVE_INFINITY : FORECAST_MS
 
   const parts = joinOffers(offers.values())
-  const all = [...parts.keys()].map((offer) => new RemainingOffer(offer))
+  const toLeave = portsToLeave(state)
+  const all = [...parts.keys()].map((offer) => new RemainingOffer(offer, toLeave))
   const candidates = all.filter(({ offer }) => maintenanceMs(offer) - nowMs > VACATE_MS)
   const vacated = all.filter(({ offer }) => maintenanceMs(offer) - nowMs <= VACATE_MS)
   const assignment = new Assignment(state, candidates, vacated)

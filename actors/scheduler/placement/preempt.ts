@@ -7,6 +7,7 @@ import { featuresOf } from '../../../src/workloads/fit/features.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
 import { barredAgents } from '../services/storage/handover.ts'
 import type { SchedulerState } from '../state.ts'
+import { teamOfName } from '../team-shares.ts'
 import { tieOf } from './colocated-host.ts'
 import { Constraints, SpreadCounts } from './constraints.ts'
 import type { TaskGroup } from './groups.ts'
@@ -72,12 +73,13 @@ export function preempt(state: SchedulerState, group: TaskGroup, rank: number): 
           return (pinned.has(id) && victimsFor(request, [offer], byAgent.get(id) ?? [])) || []
         })
   const chosen = new Set(victims)
+  const team = teamOfName(state, state.rules.known, group.name)
   for (const { task } of victims) {
     cx.log('info', `${task.task_id} ends for ${group.name}, which is of a higher class`)
     task.ending = true
     task.outranked = true
     state.driver.kill(task.task_id, { agentId: task.agent_id })
-    state.preemptedAgents.set(task.agent_id, { rank, untilMs: nowMs + AGAIN_MS })
+    state.preemptedAgents.set(task.agent_id, { rank, team, untilMs: nowMs + AGAIN_MS })
   }
   for (const { workload } of lower.filter((each) => chosen.has(each)))
     state.dirty.add(workload.record)

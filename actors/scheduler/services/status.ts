@@ -10,6 +10,7 @@ import type {
   WorkVersion,
 } from '../../../protocol/work/index.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
+import { loginsState } from '../logins/list.ts'
 import { explainPlacementFailure, explainQuota } from '../placement/failures.ts'
 import type { SeesFramework } from '../placement/holders.ts'
 import type { Preemptions } from '../preemptions.ts'
@@ -76,6 +77,7 @@ export function serviceState(
     ...(failing !== undefined && { failing: Number(failing) }),
     ...(repeated !== undefined && { keeps_failing: true }),
     ...(moving > 0 && { moving }),
+    ...loginsState(members),
     ...(service.preemptions !== undefined && {
       preemptions: preemptionsState(service.preemptions),
     }),

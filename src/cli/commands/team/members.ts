@@ -13,6 +13,7 @@ import { webAddress } from '../../../host/daemon/web-address.ts'
 import { authorityOf } from '../../../host/doctor/authority.ts'
 import type { Authority } from '../../../security/broker/authority.ts'
 import { newToken, readTokens, setToken, tokenFileOf } from '../../../security/http/token-file.ts'
+import { copiedLoginsWarning } from '../../../submit/copied-logins.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { parseDuration } from '../../../terminal/times.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
@@ -131,7 +132,8 @@ const rm = clusterCommand({
   summary: 'Remove a member from a team.',
   about:
     'She loses her access to it within seconds, open shells included. Its services and jobs go on. If it was her last ' +
-    'team, she can do nothing, and her login and her token are revoked.',
+    'team, she can do nothing, and her login and her token are revoked. She may have copied the login of a task, ' +
+    'so the command names the services and jobs to restart.',
   examples: [['meseta team member rm shop ann', 'ann has left']],
   own: directorySetting,
   async run({ client, options, operands: [team = '', name = ''], terminal }) {
@@ -147,6 +149,8 @@ const rm = clusterCommand({
     await client.master(RemoveMember, { remove_member: { team, name } })
     terminal.out(`removed ${name} from the team ${team}\n`)
     await endMembership(client, [name], options, terminal)
+    const warning = await copiedLoginsWarning(client, team, name)
+    if (warning !== undefined) terminal.note(warning)
   },
 })
 
