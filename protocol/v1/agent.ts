@@ -49,6 +49,7 @@ export const agentFeatures = {
   start_interval: 'start intervals of health checks',
   time_warning: 'a signal before the time limit',
   container_names: 'all_ports, hostname, extra_hosts and dns',
+  seccomp: 'the default seccomp filter, and profiles that come with a task',
 } as const
 
 /**
@@ -63,6 +64,7 @@ export const declaredFeatures: readonly string[] = [
   'start_interval',
   'time_warning',
   'storage',
+  'seccomp',
 ] satisfies Array<keyof typeof agentFeatures>
 
 const agentFeature = Type.Object({
