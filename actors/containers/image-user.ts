@@ -10,6 +10,7 @@ import type { Disk } from '../../src/runtime/index.ts'
 import { isTeamId } from './confinement.ts'
 import type { IsolatorContext, LaunchInfo } from './isolator.ts'
 import { isImageVolume } from './isolators/image-volumes.ts'
+import { isNameFile } from './isolators/name-files.ts'
 import { setupPath } from './paths.ts'
 import type { UserInImage } from './user.ts'
 
@@ -36,7 +37,8 @@ export async function withImageUser(
   // What was made for this container alone, such as its secrets. Images keep their own owners.
   const made = mounts
     .map(({ source }) => source)
-    .filter((path) => path.startsWith(`${setupPath(run)}/`) && !isImageVolume(path, run))
+    .filter((path) => path.startsWith(`${setupPath(run)}/`))
+    .filter((path) => !isImageVolume(path, run) && !isNameFile(path, run))
   for (const path of [run.sandbox, ...made]) await giveTree(path, user.ids?.uid ?? 0, ids, disk)
   // An image that starts as root gives its data to a user of its choice.
   for (const volume of ids.uid === 0 ? [] : volumes) await disk.giveTo(volume, ids)

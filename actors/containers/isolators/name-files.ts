@@ -8,7 +8,7 @@ import { containerHosts, hasResolver, withDnsSettings } from '../../../src/names
 import type { Disk, Mount } from '../../../src/runtime/index.ts'
 import { hasOwnNetwork } from '../host/networks.ts'
 import type { Isolator } from '../isolator.ts'
-import { setupPath } from '../paths.ts'
+import { type ContainerPaths, setupPath } from '../paths.ts'
 import { readText } from '../record.ts'
 import { gatewayOf } from './network.ts'
 
@@ -76,6 +76,11 @@ export const nameFiles: Isolator<NameFilesConfig> = {
     await write('resolv.conf', withDnsSettings(usual, isForwarded ? [] : dns, dns_search))
     return { mounts }
   },
+}
+
+/** They stay root's, whoever the user of the container is. */
+export function isNameFile(path: string, run: ContainerPaths): boolean {
+  return ['hosts', 'hostname', 'resolv.conf'].some((name) => path === `${setupPath(run)}/${name}`)
 }
 
 /** It names the machine that built the image. */

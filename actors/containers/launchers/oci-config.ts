@@ -3,6 +3,7 @@ import type { LinuxInfo } from '../../../protocol/v1/container.ts'
 import type { WindowSize } from '../../../src/containers/exec/input.ts'
 import { imageCapabilities } from '../../../src/containers/images/index.ts'
 import type { Rights } from '../../../src/runtime/index.ts'
+import { maskedPaths, readonlyPaths } from './masked-paths.ts'
 import { type BundleMounts, type RuntimeEdits, runtimeMounts } from './oci-mounts.ts'
 
 export interface BundleOptions extends BundleMounts {
@@ -22,40 +23,27 @@ export interface BundleOptions extends BundleMounts {
   /** isolators/linux.ts has checked it. */
   readonly linux?: LinuxInfo
   readonly hostname?: string
+  readonly domainname?: string | undefined
+  /** Besides the usual ones. */
+  readonly masked?: readonly string[]
   readonly seccomp?: object
   readonly edits?: RuntimeEdits
 }
 
-const masked = [
-  ...[
-    'acpi',
-    'interrupts',
-    'kcore',
-    'keys',
-    'latency_stats',
-    'timer_list',
-    'sched_debug',
-    'scsi',
-  ].map((name) => `/proc/${name}`),
-  '/sys/firmware',
-  '/sys/devices/virtual/powercap',
-]
-const readonly = ['bus', 'fs', 'irq', 'sys', 'sysrq-trigger'].map((name) => `/proc/${name}`)
-
 export function bundleConfig(options: BundleOptions): object {
-  const { argv, env, directory, user, network, hostname } = options
-  const { window, rights = {}, linux = {}, edits } = options
+  const { argv, env, directory, user, network, hostname, domainname } = options
+  const { window, rights = {}, linux = {}, edits, masked = [] } = options
   const { uid, gid } = user
   const sysctl = {
     ...(options.hasOpenPorts &&
       network !== undefined && { 'net.ipv4.ip_unprivileged_port_start': '0' }),
     ...(options.hasOpenPing &&
       network !== undefined && { 'net.ipv4.ping_group_range': '0 2147483647' }),
+    ...(domainname !== undefined && { 'kernel.domainname': domainname }),
     ...Object.fromEntries((linux.sysctls ?? []).map(({ key, value }) => [key, value])),
   }
-  const apart = ['mount', 'cgroup', ...(linux.share_pid_namespace ? [] : ['pid'])]
+  const apart = ['mount', 'cgroup', 'uts', ...(linux.share_pid_namespace ? [] : ['pid'])]
   if (linux.ipc_mode !== 'SHARE_PARENT') apart.push('ipc')
-  if (hostname !== undefined || 'kernel.domainname' in sysctl) apart.push('uts')
   return {
     ociVersion: '1.0.0',
     process: {
@@ -83,7 +71,7 @@ export function bundleConfig(options: BundleOptions): object {
       ],
       ...(Object.keys(sysctl).length > 0 && { sysctl }),
       ...(edits && { devices: edits.devices.map((device) => ({ uid, gid, ...device })) }),
-      ...(!linux.privileged && { maskedPaths: masked, readonlyPaths: readonly }),
+      ...(!linux.privileged && { maskedPaths: [...maskedPaths, ...masked], readonlyPaths }),
       ...(options.seccomp !== undefined && { seccomp: options.seccomp }),
     },
   }
