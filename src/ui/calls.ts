@@ -1,5 +1,5 @@
 /** Sends calls: the same as operators do, with the gateway's answer to a refusal. */
-import { signIn } from './session.ts'
+import { fetchSignedIn } from './session.ts'
 
 export class Refused extends Error {
   readonly code: string
@@ -13,12 +13,11 @@ export class Refused extends Error {
   }
 }
 
-async function checked(answer: Promise<Response>): Promise<Response> {
-  const response = await answer.catch(() => {
+async function checked(path: string, init?: RequestInit): Promise<Response> {
+  const response = await fetchSignedIn(path, init).catch(() => {
     throw new Refused('The gateway does not answer.', 'Try again when the page is live.', '')
   })
   if (response.ok) return response
-  if (response.status === 401) signIn()
   const [message = '', advice = ''] = (await response.text()).split('\n')
   throw new Refused(message, advice, response.headers.get('meseta-error') ?? '')
 }
@@ -53,7 +52,7 @@ async function post(path: string, type: string, payload: object): Promise<void> 
 
 function send(path: string, document: object): Promise<Response> {
   const headers = { 'content-type': 'application/json' }
-  return checked(fetch(path, { method: 'POST', headers, body: JSON.stringify(document) }))
+  return checked(path, { method: 'POST', headers, body: JSON.stringify(document) })
 }
 
 function address(page: string, query: Readonly<Record<string, string>>): string {
@@ -66,7 +65,7 @@ export async function read<T>(
   query: Readonly<Record<string, string>>,
   signal?: AbortSignal,
 ): Promise<T> {
-  const response = await checked(fetch(address(page, query), signal ? { signal } : {}))
+  const response = await checked(address(page, query), signal ? { signal } : {})
   return (await response.json()) as T
 }
 
@@ -75,6 +74,8 @@ export interface Piece {
   readonly offset: number
   /** Size of the whole file. */
   readonly size: number
+  /** Link to the whole file. */
+  readonly download: string
 }
 
 /**
@@ -87,12 +88,9 @@ export async function readPiece(
   length: number,
 ): Promise<Piece> {
   const query = { agent, path, offset: String(offset), length: String(length) }
-  const response = await checked(fetch(address('file', query)))
+  const response = await checked(address('file', query))
   const number = (name: string) => Number(response.headers.get(name) ?? 0)
   const data = new Uint8Array(await response.arrayBuffer())
-  return { data, offset: number('meseta-offset'), size: number('meseta-size') }
-}
-
-export function downloadAddress(agent: string, path: string): string {
-  return address('download', { agent, path })
+  const download = response.headers.get('meseta-download') ?? ''
+  return { data, offset: number('meseta-offset'), size: number('meseta-size'), download }
 }

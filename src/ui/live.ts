@@ -4,8 +4,8 @@
  */
 
 import { useEffect, useRef, useState } from 'hono/jsx/dom'
+import { followEvents } from './event-stream.ts'
 import { setDenied } from './permissions.ts'
-import { session } from './session.ts'
 import type { Frame, View, ViewUpdate } from './view-models.ts'
 
 /** The gateway sends something at least every 5 s. */
@@ -33,21 +33,19 @@ export function useLive(address: string): Live & { again: () => void } {
   const [live, setLive] = useState<Live>({})
   const again = useRef(() => {})
   useEffect(() => {
-    let source: EventSource | undefined
+    let source: AbortController | undefined
     let [silence, hidden, retry] = [0, 0, 0]
     const close = () => {
-      source?.close()
+      source?.abort()
       source = undefined
       for (const timer of [silence, retry]) clearTimeout(timer)
     }
     const lose = () => {
       close()
-      // The session may have ended, which a stream does not report.
-      session()
       setLive((known) => ({ ...known, lostAt: known.lostAt ?? now() }))
       retry = setTimeout(open, retryMs)
     }
-    const hear = ({ data }: MessageEvent<string>) => {
+    const hear = (data: string) => {
       const update = JSON.parse(data) as ViewUpdate
       if (update.denied) setDenied(update.denied)
       ahead = update.now - Date.now()
@@ -61,9 +59,11 @@ export function useLive(address: string): Live & { again: () => void } {
     }
     const open = () => {
       close()
-      source = new EventSource(`ui/live?at=${encodeURIComponent(address)}`)
-      source.onmessage = hear
-      source.onerror = lose
+      source = new AbortController()
+      const { signal } = source
+      followEvents(`ui/live?at=${encodeURIComponent(address)}`, signal, hear).finally(() => {
+        if (!signal.aborted) lose()
+      })
       silence = setTimeout(lose, silenceMs)
     }
     const look = () => {

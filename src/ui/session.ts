@@ -1,4 +1,5 @@
 /** The signed-in user, and the link to the sign-in page, if the gateway requires a login. */
+import { sessionKeyHeader, sessionKeyItem } from '../security/http/session-key.ts'
 
 export interface Session {
   /** Undefined: no login is required. */
@@ -6,20 +7,39 @@ export interface Session {
 }
 
 /** Link to the sign-in page, which leads back here. */
-export function signIn(): void {
+function signIn(): void {
   window.location.assign(
     `ui/sign-in?at=${encodeURIComponent(window.location.hash.slice(1) || '/')}`,
   )
 }
 
+/** Read for each request, because a sign-in in another tab replaces it. */
+function storedKey(): string | null {
+  try {
+    return localStorage.getItem(sessionKeyItem)
+  } catch {
+    // A gateway without logins also serves browsers that refuse to store anything.
+    return null
+  }
+}
+
+/** Every request of the pages goes through this. It leads to the sign-in page if need be. */
+export async function fetchSignedIn(address: string, init: RequestInit = {}): Promise<Response> {
+  const [headers, key] = [new Headers(init.headers), storedKey()]
+  if (key !== null) headers.set(sessionKeyHeader, key)
+  const response = await fetch(address, { ...init, headers })
+  if (response.status === 401) signIn()
+  return response
+}
+
 /** Resolves with undefined while the gateway does not answer. */
 export async function session(): Promise<Session> {
-  const response = await fetch('ui/session').catch(() => undefined)
-  if (response?.status === 401) signIn()
+  const response = await fetchSignedIn('ui/session').catch(() => undefined)
   return response?.ok ? response.json() : {}
 }
 
 export async function signOut(): Promise<void> {
-  await fetch('ui/sign-out', { method: 'POST', redirect: 'manual' })
+  await fetchSignedIn('ui/sign-out', { method: 'POST', redirect: 'manual' })
+  localStorage.removeItem(sessionKeyItem)
   signIn()
 }

@@ -1,6 +1,11 @@
 /** The member of a team at work, with the command and in a browser. */
+import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
+import { createServer, type IncomingHttpHeaders } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import type { Page } from 'playwright-core'
 import { browserFor, browserMissing, findChromium } from '../support/browser.ts'
 import { meseta, Running, RunningUp } from '../support/meseta.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -128,6 +133,91 @@ if (chromium === undefined) {
       assert.not.match(member, words)
     }
     assert.not.match(member, /The first values appear|may not/)
+  })
+
+  async function signIn(page: Page, name: string): Promise<void> {
+    await page.getByLabel('Name').fill(name)
+    await page.getByLabel('Token or password').fill(name)
+    await page.getByRole('button', { name: 'Sign in' }).click()
+    await page.getByRole('button', { name: `Sign out ${name}` }).waitFor()
+  }
+
+  test('one sign-in serves new tabs, reloads, downloads and the terminal', slow, async () => {
+    const command = 'echo hello; ln -s "$PWD/../../../elsewhere" key; exec sleep 1000'
+    const file = join(up.directory, 'web.json')
+    writeFileSync(file, JSON.stringify({ service: { web: { command, mem: 32, cpus: 0.1 } } }))
+    await as('admin', `apply -f ${file}`)
+    const { page: first } = await open(`${address}/#/services/web`)
+    await signIn(first, 'ops')
+    const page = await first.context().newPage()
+    page.setDefaultTimeout(90_000)
+    await page.goto(first.url())
+    await page.locator('a[href$="/output"]').first().click()
+    await page.reload()
+    await page.getByRole('log').getByText('hello').waitFor()
+    const downloadBy = async (link: ReturnType<Page['locator']>) => {
+      const [download] = await Promise.all([page.waitForEvent('download'), link.click()])
+      return text(await download.createReadStream())
+    }
+    assert.match(await downloadBy(page.getByRole('link', { name: 'Download' })), 'hello')
+
+    const tab = (name: string) => page.getByRole('link', { name, exact: true }).click()
+    await tab('Files')
+    const row = page.getByRole('row').filter({ hasText: 'stdout' })
+    assert.match(await downloadBy(row.getByRole('link', { name: 'Download' })), 'hello')
+    await tab('key')
+    await page.getByText('key is withheld').waitFor()
+    assert.not.match((await page.getByRole('main').textContent()) ?? '', /0 B|Nothing yet/)
+
+    await page.locator('nav.tabs a').filter({ hasText: 'Exec' }).click()
+    await page.locator('.xterm-rows').getByText(/[$#]/).first().waitFor()
+    await page.keyboard.type('echo $((6 * 7))x; exit\n')
+    await page.getByText('42x').waitFor()
+    await page.getByText('Ended with exit code 0.').waitFor()
+
+    await first.getByRole('button', { name: 'Sign out ops' }).click()
+    await page.getByRole('heading', { name: 'Sign in to meseta' }).waitFor()
+  })
+
+  test('a site on another port of the host gets no use of a login', slow, async () => {
+    const received: IncomingHttpHeaders[] = []
+    const site = createServer(({ headers }, response) => {
+      received.push(headers)
+      response.setHeader('content-type', 'text/html').end()
+    })
+    await once(site.listen(0, '127.0.0.1'), 'listening')
+    try {
+      // The browser also remembers a login of Basic authentication, once it is asked for one.
+      const httpCredentials = { username: 'ops', password: 'ops', origin: address }
+      const { page } = await open(address, { httpCredentials })
+      await signIn(page, 'ops')
+      assert.is((await page.goto(`${address}/state`))?.status(), 200)
+      await page.goto(`http://127.0.0.1:${(site.address() as AddressInfo).port}/`)
+
+      const [{ cookie = '', authorization } = {}] = received
+      assert.match(cookie, 'meseta-session-')
+      assert.equal([authorization, await page.evaluate('localStorage.length')], [undefined, 0])
+      for (const path of ['/ui/session', '/ui/live?at=/', '/state', '/v2/events']) {
+        const headers = { cookie, origin: address, 'sec-fetch-site': 'same-origin' }
+        assert.is((await fetch(address + path, { headers })).status, 401, path)
+      }
+      const loads = (path: string) =>
+        page.evaluate(`new Promise((resolve) => {
+          const script = document.createElement('script')
+          window.show = script.onload = () => resolve(true)
+          script.onerror = () => resolve(false)
+          script.src = '${address}${path}'
+          document.body.append(script)
+        })`)
+      for (const path of ['/state?jsonp=show', '/state?JSONP=show', '/ui/app.js'])
+        assert.is(await loads(path), false, path)
+      const headers = { authorization: 'Bearer ops' }
+      const asScript = await fetch(`${address}/state?JSONP=show`, { headers })
+      assert.equal([asScript.status, asScript.headers.get('x-frame-options')], [403, 'DENY'])
+    } finally {
+      site.close()
+      site.closeAllConnections()
+    }
   })
 }
 

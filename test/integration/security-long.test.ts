@@ -353,10 +353,12 @@ test('clients log in to a gateway, and masters know them by that login', async (
   assert.match(masterLogs(), /"call":"UPDATE_QUOTA","by":"ops","of":"http"/)
 
   const form = { 'Content-Type': 'application/x-www-form-urlencoded' }
-  const signedIn = await ask('POST /ui/sign-in', `secret=${screen}`, form)
+  const key = 'k'.repeat(32)
+  const signedIn = await ask('POST /ui/sign-in', `secret=${screen}&key=${key}`, form)
   assert.is(signedIn.status, 303)
   const [cookie] = (signedIn.headers['set-cookie'] ?? '').split(';')
-  const session = await ask('GET /ui/session', '', { Cookie: cookie })
+  assert.is((await ask('GET /ui/session', '', { Cookie: cookie })).status, 401)
+  const session = await ask('GET /ui/session', '', { Cookie: cookie, 'Meseta-Session-Key': key })
   assert.equal(JSON.parse(session.body), { principal: 'screen' })
   gateway.child.kill('SIGTERM')
   assert.is((await gateway.ended).code, 0)

@@ -6,7 +6,7 @@
 import { posix } from 'node:path'
 import { type Failure, fail } from '../../../protocol/errors.ts'
 import { readFileBytesMax } from '../../../protocol/operator/index.ts'
-import { ok, type Result } from '../../../protocol/result.ts'
+import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { FileInfo } from '../../../protocol/v1/state.ts'
 import { type Disk, DiskError, type FileStat, type Ports } from '../../../src/runtime/index.ts'
 import { agentPath } from '../disk/paths.ts'
@@ -65,7 +65,10 @@ async function resolve(disk: Disk, locate: Locate, path: string): Promise<Result
     if (++links > linksMax) return notFound
     const target = await disk.readlink(next)
     const to = posix.resolve(resolved, target)
-    if (!isWithin(to, runs)) return notFound
+    if (!isWithin(to, runs)) {
+      const message = `${name} is withheld: it is a link to a secret, or to something else outside the sandbox.`
+      return err({ ...notFound.error, message })
+    }
     waiting = [...to.slice(runs.length).split('/').filter(Boolean), ...rest]
     resolved = runs
   }

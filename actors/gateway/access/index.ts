@@ -25,7 +25,8 @@ import {
 } from '../../../src/security/http/index.ts'
 import type { GatewayAccess, GatewayContext } from '../context.ts'
 import { endpointOf, routeOf } from '../http/paths.ts'
-import { CallRefused } from '../http/responses.ts'
+import { Query } from '../http/query.ts'
+import { CallRefused, text } from '../http/responses.ts'
 import { type TopMessage, wires } from '../v1/protobuf/index.ts'
 import { OpenRequests } from './open-requests.ts'
 
@@ -62,8 +63,12 @@ export function accessOf(
     watchAlso: (principal, exchangeOf) => open.watchAlso(principal, exchangeOf),
     async admit(request, level, client) {
       const ended = await access.admit(request, level, client)
-      if (ended === undefined && loginOf(request) !== undefined) await readRules()
-      return ended
+      if (ended !== undefined || loginOf(request) === undefined) return ended
+      // Another page could load it as a script, with a login that the browser remembers.
+      if (new Query(request).list('jsonp').length > 0)
+        return text(403, 'JSONP is not available when logins are required.')
+      await readRules()
+      return undefined
     },
   }
 }
@@ -105,6 +110,8 @@ export const publicPaths: ReadonlySet<string> = new Set([
   '/ui/app.css',
   '/ui/app.js',
   '/ui/icon.svg',
+  '/ui/xterm.css',
+  '/ui/xterm.js',
   '/version',
 ])
 

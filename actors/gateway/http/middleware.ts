@@ -20,7 +20,7 @@ export type Handler = (
 export function withMiddleware(answer: Handler, name: string, context: GatewayContext): Handler {
   const { allowed_hosts, allowed_origins: origins } = context.options
   const { access } = context
-  const allowed = { hosts: [name, ...allowed_hosts], origins }
+  const allowed = { hosts: [name, ...allowed_hosts], origins, hasLogins: access !== undefined }
   const guarded = async (
     request: Request,
     client: string,
@@ -48,8 +48,10 @@ export function withMiddleware(answer: Handler, name: string, context: GatewayCo
     const response = await compressed(await guarded(request, client, exchange), request.headers)
     response.headers.set('x-content-type-options', 'nosniff')
     // Makes the browser withhold what the guard cannot tell from a followed link, such as an image.
-    if (!isFromTrustedPage(request.headers, allowed))
+    if (!isFromTrustedPage(request.headers, allowed)) {
       response.headers.set('cross-origin-resource-policy', 'same-origin')
+      if (allowed.hasLogins) response.headers.set('x-frame-options', 'DENY')
+    }
     const origin = request.headers.get('origin')
     if (origin !== null && origins.includes(origin)) addCorsHeaders(origin, response.headers)
     return response

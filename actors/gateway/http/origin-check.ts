@@ -12,6 +12,8 @@ export interface OriginCheckOptions {
   readonly hosts: readonly string[]
   /** As browsers write them: `https://dashboard.example`. */
   readonly origins: readonly string[]
+  /** With logins, a page on another port of this host may be a team's, and is like any other site. */
+  readonly hasLogins?: boolean
 }
 
 /** Why a request is refused; undefined if it is allowed. */
@@ -52,15 +54,15 @@ export function embeddingProblem(
   const isEmbedded =
     headers.get('sec-fetch-mode') === 'no-cors' ||
     new Query({ url, method: 'GET' }).list('jsonp').length > 0
-  return isEmbedded
-    ? 'Only pages of this host or of --allowed-origins may load this, and they must send a Referer.'
-    : undefined
+  if (!isEmbedded) return undefined
+  const pages = options.hasLogins ? '--allowed-origins' : 'this host or of --allowed-origins'
+  return `Only pages of ${pages} may load this, and they must send a Referer.`
 }
 
-/** Any port of this host counts, because Mesos' web UI has a server of its own. */
+/** Without logins any port of this host counts, because Mesos' web UI has a server of its own. */
 export function isFromTrustedPage(
   headers: Headers,
-  { hosts, origins }: OriginCheckOptions,
+  { hosts, origins, hasLogins }: OriginCheckOptions,
 ): boolean {
   const referer = headers.get('referer')
   if (referer === null || !URL.canParse(referer)) return false
@@ -68,7 +70,7 @@ export function isFromTrustedPage(
   const names = [hostName(headers.get('host') ?? ''), ...hosts]
   return (
     origins.some((each) => same(each, origin)) ||
-    (host !== '' && names.some((each) => same(each, hostName(host))))
+    (!hasLogins && host !== '' && names.some((each) => same(each, hostName(host))))
   )
 }
 

@@ -3,6 +3,7 @@ import { readFileBytesMax } from '../../../protocol/operator/index.ts'
 import { onBehalfOf } from '../../../protocol/speaker.ts'
 import type { FileInfo } from '../../../protocol/v1/state.ts'
 import { readList } from '../../../src/paging/reading.ts'
+import { linkQuery } from '../../../src/security/http/index.ts'
 import type { GatewayContext } from '../context.ts'
 import type { Query } from '../http/query.ts'
 import { json } from '../http/responses.ts'
@@ -23,16 +24,23 @@ interface FileRow {
   readonly name: string
   readonly path: string
   readonly isFolder: boolean
+  readonly isLink: boolean
   readonly size: number
+  readonly download: string
   readonly changed?: number
   readonly owner?: string
 }
 
 const folderBits = 0o040000
+const linkBits = 0o120000
 const typeBits = 0o170000
 
 /** `?agent=ID&path=/frameworks/...`: the files of a folder. */
-export async function listFiles(query: Query, context: GatewayContext): Promise<Response> {
+export async function listFiles(
+  query: Query,
+  request: Request,
+  context: GatewayContext,
+): Promise<Response> {
   const { agent, path } = fileOf(query)
   const subject = context.subjects.agentCall(agent)
   const answer = await readList((paging) =>
@@ -47,7 +55,9 @@ export async function listFiles(query: Query, context: GatewayContext): Promise<
       name: path.slice(path.lastIndexOf('/') + 1),
       path,
       isFolder: (mode & typeBits) === folderBits,
+      isLink: (mode & typeBits) === linkBits,
       size,
+      download: downloadLink({ agent, path }, request),
       ...withoutUndefined({ changed: msOf(mtime), owner: uid }),
     }),
   )
@@ -58,7 +68,11 @@ export async function listFiles(query: Query, context: GatewayContext): Promise<
  * `&offset=&length=`: bytes of a file. A negative offset counts from the end. A header contains the
  * size.
  */
-export async function readPiece(query: Query, context: GatewayContext): Promise<Response> {
+export async function readPiece(
+  query: Query,
+  request: Request,
+  context: GatewayContext,
+): Promise<Response> {
   const file = fileOf(query)
   const wanted = Math.min(pieceMax, Math.max(0, query.integer('length') || pieceMax))
   let offset = query.integer('offset') ?? 0
@@ -79,8 +93,14 @@ export async function readPiece(query: Query, context: GatewayContext): Promise<
       'content-length': String(length),
       'meseta-offset': String(offset),
       'meseta-size': String(size),
+      'meseta-download': downloadLink(file, request),
     },
   })
+}
+
+/** Relative to the pages. */
+function downloadLink({ agent, path }: File, request: Request): string {
+  return `ui/download?${linkQuery(request, 'download', new URLSearchParams({ agent, path }))}`
 }
 
 /** The whole file in its current state, as a download. */

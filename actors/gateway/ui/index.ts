@@ -84,8 +84,8 @@ export function webUi(
     why: async (query) => json(await explainOffers(query.text('framework') ?? '', sources)),
     session: (_query, request) => json({ principal: loginOf(request)?.principal }),
     usage: (query, request) => usageOf(query, contextOf(request)),
-    files: (query, request) => listFiles(query, contextOf(request)),
-    file: (query, request) => readPiece(query, contextOf(request)),
+    files: (query, request) => listFiles(query, request, contextOf(request)),
+    file: (query, request) => readPiece(query, request, contextOf(request)),
     download: (query, request) => download(query, contextOf(request)),
   } satisfies Record<(typeof dataEndpoints)[number], Answer>
 

@@ -1,6 +1,6 @@
 /**
  * Logins of an HTTP server. Programs send a token, or a name and a secret, with each request.
- * Browsers sign in once and send a cookie. The server defines what each request needs, and gets its
+ * Browsers sign in once and get a session. The server defines what each request needs, and gets its
  * login from `loginOf`.
  */
 import { isDeepStrictEqual } from 'node:util'
@@ -8,7 +8,7 @@ import type { Clock, Random } from '../../runtime/ports.ts'
 import { LoginAttempts } from './attempts.ts'
 import type { Login, Logins } from './credentials.ts'
 import { KnownLogins, type LoginSource } from './known-logins.ts'
-import { Sessions } from './sessions.ts'
+import { type Session, Sessions, signatureFor } from './sessions.ts'
 import { signInPage } from './sign-in-page.ts'
 
 export { type Login, Logins, parseCredentials } from './credentials.ts'
@@ -24,10 +24,22 @@ const unguessableLength = 32
 const formBytesMax = 4096
 
 const logins = new WeakMap<Request, Login>()
+const sessions = new WeakMap<Request, Session>()
 
 /** The login of an accepted request; undefined if no login is required. */
 export function loginOf(request: Request): Login | undefined {
   return logins.get(request)
+}
+
+/**
+ * The query for a link that the browser of an accepted request can follow. It opens nothing else,
+ * and nothing for anybody else.
+ * @param page relative to the request
+ */
+export function linkQuery(request: Request, page: string, query: URLSearchParams): string {
+  const session = sessions.get(request)
+  const target = new URL(`${page}?${query}`, request.url)
+  return `${query}${session === undefined ? '' : signatureFor(target, session)}`
 }
 
 /** The refusal for a read-only login. */
@@ -66,27 +78,23 @@ export class HttpAccess {
     const present = await this.#logins.read()
     if (present === undefined) return plain(503, unreadable, { 'retry-after': '1' })
     const authorization = headers.get('authorization')
-    const session = authorization === null ? this.#sessions.find(headers) : undefined
+    const session = authorization === null ? this.#sessions.find(request) : undefined
     const login =
       authorization === null
-        ? session && present.present(session, this.#deps.clock.now())
+        ? session && present.present(session.login, this.#deps.clock.now())
         : this.#check(present, ...credentialsIn(authorization), client)
     if (login === 'wait') return tooMany()
     if (login === undefined) return unknown(request)
     logins.set(request, login)
-    // Another site could load it as a script, with the login stored in the browser.
-    if (new URL(request.url).searchParams.has('jsonp'))
-      return plain(403, 'JSONP is not available when logins are required.')
+    if (session !== undefined) sessions.set(request, session)
     return level === 'write' ? writeRefusal(request) : undefined
   }
 
   /** Whether the login of an accepted request is unchanged, and its session has not ended. */
   async stillAdmits(request: Request): Promise<boolean> {
-    const { headers } = request
-    const login = loginOf(request)
+    const [login, session] = [loginOf(request), sessions.get(request)]
     const present = await this.#logins.read()
-    const isSignedIn = headers.has('authorization') || this.#sessions.find(headers) !== undefined
-    if (!isSignedIn || login === undefined) return false
+    if (login === undefined || (session && !this.#sessions.isOpen(session))) return false
     return isDeepStrictEqual(present?.present(login, this.#deps.clock.now()), login)
   }
 
@@ -103,12 +111,14 @@ export class HttpAccess {
     if (login === undefined) return signInPage(403, 'The name or the secret is wrong.')
     // Preserves the part of the original address after `#`.
     const at = new URL(request.url).searchParams.get('at') ?? '/'
-    return seeOther(`../#${encodeURI(at)}`, this.#sessions.begin(login, request.headers))
+    const cookie = this.#sessions.begin(login, form.get('key') ?? '', request.headers)
+    return seeOther(`../#${encodeURI(at)}`, cookie)
   }
 
   #signOut(request: Request): Response {
     if (request.method !== 'POST') return plain(405, 'Use POST to sign out.', { allow: 'POST' })
-    return seeOther('sign-in', this.#sessions.end(request.headers))
+    const session = this.#sessions.find(request)
+    return seeOther('sign-in', this.#sessions.end(session, request.headers))
   }
 
   #check(
@@ -145,7 +155,7 @@ function unknown({ url, headers }: Request): Response {
   const isPage = new URL(url).pathname.includes('/ui/') || headers.has('origin')
   const answer = plain(
     401,
-    'A login is required.\nSend a token as "Authorization: Bearer TOKEN", or a name and secret with Basic authentication. Operators create tokens with: meseta security token',
+    'A login is required.\nSend a token as "Authorization: Bearer TOKEN", or a name and secret with Basic authentication; the cookie of the web UI is not enough. Operators create tokens with: meseta security token',
   )
   for (const scheme of isPage ? schemes.slice(0, 1) : schemes)
     answer.headers.append('www-authenticate', scheme)

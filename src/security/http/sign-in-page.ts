@@ -1,5 +1,6 @@
-/** The sign-in page, which works without scripts. */
+/** The sign-in page. */
 import { createHash } from 'node:crypto'
+import { sessionKeyItem } from './session-key.ts'
 
 const style = `
 :root { color-scheme: light dark; font: 16px/1.5 system-ui, sans-serif }
@@ -12,9 +13,22 @@ button { background: #2f66dd; color: #fff; border-color: #2f66dd; cursor: pointe
 p { margin: 0 }
 `
 
+/** Makes the key of the session. It never arrives in an address, where another page could choose it. */
+const script = `
+document.forms[0].addEventListener('submit', ({ target }) => {
+  const bytes = crypto.getRandomValues(new Uint8Array(32))
+  target.elements.key.value = btoa(String.fromCharCode(...bytes))
+  localStorage.setItem('${sessionKeyItem}', target.elements.key.value)
+})
+`
+
+const sourceOf = (text: string): string =>
+  `'sha256-${createHash('sha256').update(text).digest('base64')}'`
+
 const policy = [
   "default-src 'none'",
-  `style-src 'sha256-${createHash('sha256').update(style).digest('base64')}'`,
+  `style-src ${sourceOf(style)}`,
+  `script-src ${sourceOf(script)}`,
   "form-action 'self'",
   "frame-ancestors 'none'",
   "base-uri 'none'",
@@ -38,8 +52,11 @@ ${alert}<label>Name, if you have no token
 <input name="principal" autocomplete="username" autocapitalize="none"></label>
 <label>Token or password
 <input name="secret" type="password" autocomplete="current-password" required autofocus></label>
+<input name="key" type="hidden">
 <button>Sign in</button>
+<noscript>These pages need JavaScript.</noscript>
 </form>
+<script>${script}</script>
 </body>
 </html>
 `

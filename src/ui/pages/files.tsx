@@ -1,6 +1,6 @@
 /** The sandbox of a task. */
 import { useEffect, useState } from 'hono/jsx/dom'
-import { downloadAddress, Refused, read } from '../calls.ts'
+import { Refused, read } from '../calls.ts'
 import { EmptyState } from '../components.tsx'
 import { bytes, plural } from '../format.ts'
 import { href, hrefWith, type PageLocation } from '../location.ts'
@@ -13,7 +13,9 @@ interface FileRow {
   readonly name: string
   readonly path: string
   readonly isFolder: boolean
+  readonly isLink: boolean
   readonly size: number
+  readonly download: string
   readonly changed?: number
   readonly owner?: string
 }
@@ -58,14 +60,17 @@ export function Files({ task, location }: { task: TaskFiles; location: PageLocat
     {
       title: 'Size',
       look: 'number cell right end',
-      cell: ({ size, isFolder }) => (isFolder ? <span class="muted">–</span> : bytes(size)),
+      cell: ({ size, isFolder, isLink }) =>
+        isFolder || isLink ? <span class="muted">{isLink ? 'link' : '–'}</span> : bytes(size),
     },
     {
       title: <span class="unseen">Download</span>,
       look: 'number cell below-right',
       cell: (file) =>
-        !file.isFolder && (
-          <a class="link plain" href={downloadAddress(task.agent, file.path)} download>
+        // A link may lead to a file that is withheld. Its own page tells.
+        !file.isFolder &&
+        !file.isLink && (
+          <a class="link plain" href={file.download} download>
             Download
           </a>
         ),

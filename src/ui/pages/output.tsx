@@ -1,7 +1,7 @@
 /** The output of a task: starts at its end, and follows it. */
 
 import { useEffect, useRef, useState } from 'hono/jsx/dom'
-import { downloadAddress, Refused, readPiece } from '../calls.ts'
+import { Refused, readPiece } from '../calls.ts'
 import { isChecked, valueIn } from '../fields.ts'
 import { bytes, count } from '../format.ts'
 import { hrefWith, type PageLocation } from '../location.ts'
@@ -19,7 +19,8 @@ interface Text {
   readonly lines: readonly string[]
   /** Offset of the first line in the file. */
   readonly from: number
-  readonly size: number
+  /** Undefined until the file has been read. */
+  readonly file?: { readonly size: number; readonly download: string }
   readonly problem?: string
 }
 
@@ -53,7 +54,8 @@ function useTail(agent: string, path: string, over: boolean, lastBytes: number):
         setText((known) => {
           const before = isFirst || !known ? [] : known.lines.slice(0, -1)
           const lines = [...before, ...added, reader.rest].slice(-linesMax)
-          return { lines, from: isFirst ? piece.offset : (known?.from ?? 0), size: piece.size }
+          const file = { size: piece.size, download: piece.download }
+          return { lines, from: isFirst ? piece.offset : (known?.from ?? 0), file }
         })
         const isBehind = next < piece.size
         if (!isBehind && last) return
@@ -62,14 +64,17 @@ function useTail(agent: string, path: string, over: boolean, lastBytes: number):
       } catch (error) {
         if (ended) return
         const isMissing = error instanceof Refused && error.code === 'NOT_FOUND'
+        // The output of a task appears only when it starts.
+        const isExpected = isMissing && !last && /\/std(out|err)$/.test(path)
         const problem =
-          error instanceof Refused ? `${error.message} ${error.advice}` : String(error)
+          error instanceof Refused
+            ? `${error.message} ${isMissing ? '' : error.advice}`
+            : String(error)
         setText((known) => ({
           lines: [],
           from: 0,
-          size: 0,
           ...known,
-          ...(!isMissing || last ? { problem } : {}),
+          ...(!isExpected && { problem }),
         }))
         if (!last) timer = setTimeout(look, pauseMsMax)
       }
@@ -195,9 +200,11 @@ export function Output({ task, location }: { task: TaskFiles; location: PageLoca
           />
           Follow
         </label>
-        <a class="button" href={downloadAddress(task.agent, path)} download>
-          Download {text && <span class="not-phone">{bytes(text.size)}</span>}
-        </a>
+        {text?.file && (
+          <a class="button" href={text.file.download} download>
+            Download <span class="not-phone">{bytes(text.file.size)}</span>
+          </a>
+        )}
       </div>
       {text?.problem && <p class="refused">{text.problem}</p>}
       <div class="output-frame">
@@ -221,7 +228,7 @@ export function Output({ task, location }: { task: TaskFiles; location: PageLoca
             </p>
           )}
           <Lines lines={lines} wanted={wanted} current={current ?? -1} />
-          {text && lines.length === 0 && (
+          {text && !text.problem && lines.length === 0 && (
             <p class="muted">{task.over ? 'There is no output.' : 'Nothing yet.'}</p>
           )}
         </div>

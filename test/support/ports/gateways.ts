@@ -23,7 +23,7 @@ const routesOf = (prefix: string, given: readonly rows.RouteRow[]): Port['routes
 /** Routes get the token as a bearer, unless they name another form. */
 const ofEveryListener: Port['routes'] = {
   'GET /state as Basic': 'guarded',
-  'GET /state as cookie': 'guarded',
+  'GET /state as session': 'guarded',
   'POST /ui/sign-in as form': 'guarded',
   'GET /ui/sign-in': 'free',
   'POST /ui/sign-out': 'free',
@@ -48,6 +48,8 @@ export const gatewayRoutes: Port['routes'] = {
   'GET /': 'free',
   'GET /ui/app.css': 'free',
   'GET /ui/icon.svg': 'free',
+  'GET /ui/xterm.css': 'free',
+  'GET /ui/xterm.js': 'free',
   'POST /ui/work': 'guarded',
   'POST /ui/shell': 'guarded',
   'POST /api/v1/scheduler': 'guarded',
@@ -89,10 +91,15 @@ async function connectTo(cluster: Cluster, port: number, session?: Buffer): Prom
     : socket
 }
 
+const key = 'k'.repeat(32)
+
+/** The headers with which the pages use a session. */
+export const inSession = (cookie = '') => ({ cookie, 'meseta-session-key': key })
+
 /** The cookie of a new session; undefined if the gateway refuses the token. */
 async function signIn(cluster: Cluster, port: number, token: string): Promise<string | undefined> {
   const socket = await connectTo(cluster, port)
-  const { headers } = await send(socket, 'POST /ui/sign-in', { body: `secret=${token}` })
+  const { headers } = await send(socket, 'POST /ui/sign-in', { body: `secret=${token}&key=${key}` })
   socket.destroy()
   return headers['set-cookie']?.[0]?.split(';')[0]
 }
@@ -121,7 +128,7 @@ function presented(login: Login | undefined, form: string, port: number) {
   if (login === undefined) return {}
   const { name, token, cookies } = login
   if (form === 'form') return { body: `principal=${name}&secret=${token}` }
-  if (form === 'cookie') return { headers: { cookie: cookies.get(port) ?? '' } }
+  if (form === 'session') return { headers: inSession(cookies.get(port)) }
   const value = form === 'Basic' ? btoa(`${name}:${token}`) : token
   return { headers: { authorization: `${form} ${value}` } }
 }

@@ -12,7 +12,7 @@ import { assert, type Suite, suite } from '../suite.ts'
 import { until } from '../wait.ts'
 import { type Answer, Cluster, patiently, pemOf } from './cluster.ts'
 import { closeConnections, dial, send } from './connections.ts'
-import { gatewayPorts, gatewayRoutes, newLogin } from './gateways.ts'
+import { gatewayPorts, gatewayRoutes, inSession, newLogin } from './gateways.ts'
 import { otherPorts } from './others.ts'
 import { clientPort, joinPort, routePort } from './servers.ts'
 import { bearer, post, Streams } from './streams.ts'
@@ -107,7 +107,7 @@ function testEndsOfLogins(test: Suite, cluster: Cluster): void {
 
   test('signing out ends the streams of that session only', slow, async () => {
     const { token, cookies } = await newLogin(cluster, 'cat')
-    const headers = { cookie: cookies.get(5050) ?? '' }
+    const headers = inSession(cookies.get(5050))
     const [ofSession, ofToken] = [new Streams(headers), new Streams(bearer(token))]
     await Promise.all([ofSession.openEvents(), ofToken.openEvents()])
     await send(await dial('127.0.0.1', 5050), 'POST /ui/sign-out', { headers })

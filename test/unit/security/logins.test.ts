@@ -3,6 +3,7 @@ import { digestOf, Logins, parseCredentials } from '../../../src/security/http/c
 import {
   type AccessLevel,
   HttpAccess,
+  linkQuery,
   loginOf,
   writeRefusal,
 } from '../../../src/security/http/index.ts'
@@ -17,6 +18,8 @@ const credentials = [
   { principal: 'b', secret: 'same' },
 ]
 
+const key = 'k'.repeat(32)
+
 function world(given: object[] = credentials) {
   let nowMs = 0
   let random = 0
@@ -29,7 +32,7 @@ function world(given: object[] = credentials) {
     },
     access: new HttpAccess({
       clock: { monotonic: () => nowMs, now: () => nowMs },
-      random: { bytes: (length) => new Uint8Array(length).fill(++random) },
+      random: { bytes: (length) => Buffer.from(String(++random).padStart(length)) },
       async load() {
         const parsed = parseCredentials({ credentials: self.given })
         if (!parsed.ok) throw new Error(parsed.error)
@@ -44,8 +47,13 @@ function world(given: object[] = credentials) {
       const answer = await self.access.admit(request, wish, '10.0.0.1')
       return { status: answer?.status, answer, login: loginOf(request), request }
     },
+    post(path: string, given: Record<string, string>, level: AccessLevel) {
+      const headers = { host: 'localhost:5050', ...given }
+      const request = new Request(`http://localhost:5050${path}`, { method: 'POST', headers })
+      return self.access.admit(request, level, '10.0.0.1')
+    },
     signIn(form: Record<string, string>, path = '/ui/sign-in', origin = 'http://localhost:5050') {
-      const body = new URLSearchParams(form).toString()
+      const body = new URLSearchParams({ key, ...form }).toString()
       const headers = { host: 'localhost:5050', origin, 'content-length': String(body.length) }
       const request = new Request(`http://localhost:5050${path}`, { method: 'POST', headers, body })
       return self.access.admit(request, 'sign-in', '10.0.0.1') as Promise<Response>
@@ -56,6 +64,10 @@ function world(given: object[] = credentials) {
 
 const basic = (text: string) => ({ authorization: `Basic ${Buffer.from(text).toString('base64')}` })
 const bearer = (token: string) => ({ authorization: `Bearer ${token}` })
+const sessionOf = (answer: Response) => ({
+  cookie: (answer.headers.get('set-cookie') ?? '').split(';')[0] ?? '',
+  'meseta-session-key': key,
+})
 
 test('a name with its secret, or a token alone, is a login', async () => {
   const rows: Array<[Record<string, string>, string | undefined]> = [
@@ -118,14 +130,52 @@ test('signing in gives a cookie that scripts and other sites cannot use; signing
   assert.equal([answer.status, answer.headers.get('location')], [303, '../#/tasks'])
   const [cookie = '', ...marks] = (answer.headers.get('set-cookie') ?? '').split('; ')
   assert.equal(marks, ['Path=/', 'Max-Age=43200', 'HttpOnly', 'SameSite=Strict'])
-  assert.is((await w.ask({ cookie: `x=1; ${cookie}` })).login?.principal, 'ops')
-  assert.is((await w.ask({ cookie }, 'read', '/state?jsonp=f')).status, 403)
-  const request = new Request('http://localhost:5050/ui/sign-out', {
-    method: 'POST',
-    headers: { host: 'localhost:5050', cookie },
-  })
-  assert.is((await w.access.admit(request, 'sign-out', ''))?.status, 303)
-  assert.is((await w.ask({ cookie })).status, 401)
+  const session = sessionOf(answer)
+  assert.is((await w.ask({ ...session, cookie: `x=1; ${cookie}` })).login?.principal, 'ops')
+  assert.is((await w.post('/ui/sign-out', session, 'sign-out'))?.status, 303)
+  assert.is((await w.ask(session)).status, 401)
+})
+
+test('neither half of a session is a login, nor are the halves of two', async () => {
+  const w = world()
+  const { cookie, ...keyOnly } = sessionOf(await w.signIn({ secret: 'right' }))
+  const other = sessionOf(await w.signIn({ secret: 'token', key: 'o'.repeat(32) })).cookie
+  for (const half of [{ cookie }, keyOnly, { ...keyOnly, cookie: other }])
+    assert.is((await w.ask(half)).status, 401)
+  await w.post('/ui/sign-out', { cookie }, 'sign-out')
+  assert.is((await w.ask({ ...keyOnly, cookie: `${other}; ${cookie}` })).login?.principal, 'ops')
+})
+
+test('a session whose key could be guessed is of no use', async () => {
+  const w = world()
+  for (const key of ['', 'short']) {
+    const { cookie } = sessionOf(await w.signIn({ secret: 'right', key }))
+    assert.is((await w.ask({ cookie, 'meseta-session-key': key })).status, 401)
+  }
+})
+
+test('a link reads one address, with the cookie of its session only', async () => {
+  const w = world()
+  const session = sessionOf(await w.signIn({ secret: 'right' }))
+  const { cookie } = session
+  const other = sessionOf(await w.signIn({ secret: 'right', key: 'o'.repeat(32) })).cookie
+  const { request } = await w.ask(session, 'read', '/ui/files')
+  const query = linkQuery(request, 'download', new URLSearchParams({ path: "/a b/ü's&" }))
+  const link = `/ui/download?${query}`
+  assert.is((await w.ask({ cookie }, 'read', link)).login?.principal, 'ops')
+  for (const path of [`/state?${query}`, link.replace('a+b', 'c'), `${link}&path=/c`])
+    assert.is((await w.ask({ cookie }, 'read', path)).status, 401, path)
+  for (const headers of [{}, { cookie: other }])
+    assert.is((await w.ask(headers, 'read', link)).status, 401)
+  assert.is((await w.post(link, { cookie }, 'write'))?.status, 401)
+})
+
+test('whoever signs in too often ends only their own sessions', async () => {
+  const w = world()
+  const ops = sessionOf(await w.signIn({ secret: 'right' }))
+  const first = sessionOf(await w.signIn({ secret: 'token' }))
+  for (let count = 2; count <= 10_000; count++) await w.signIn({ secret: 'token' })
+  assert.equal([(await w.ask(ops)).status, (await w.ask(first)).status], [undefined, 401])
 })
 
 test('behind a TLS proxy the cookie is sent over TLS only', async () => {
@@ -133,31 +183,29 @@ test('behind a TLS proxy the cookie is sent over TLS only', async () => {
   assert.match(answer.headers.get('set-cookie') ?? '', /; Secure$/)
 })
 
-const cookieOf = (answer: Response) => (answer.headers.get('set-cookie') ?? '').split(';')[0] ?? ''
-
 test('a new secret ends the sessions of a login within a second', async () => {
   const w = world()
-  const cookie = cookieOf(await w.signIn({ secret: 'right' }))
+  const session = sessionOf(await w.signIn({ secret: 'right' }))
   w.given = [{ principal: 'ops', secret: 'new' }]
   w.pass(1000)
-  assert.is((await w.ask({ cookie })).status, 401)
+  assert.is((await w.ask(session)).status, 401)
 })
 
 test('logins outlast a broken file by seconds, and work again when it is mended', async () => {
   const w = world()
-  const cookie = cookieOf(await w.signIn({ secret: 'right' }))
-  const { request } = await w.ask({ cookie })
+  const session = sessionOf(await w.signIn({ secret: 'right' }))
+  const { request } = await w.ask(session)
   w.given = [{ principal: 'ops' }]
   w.pass(2000)
-  assert.is((await w.ask({ cookie })).login?.principal, 'ops')
+  assert.is((await w.ask(session)).login?.principal, 'ops')
   w.pass(1000)
-  assert.is((await w.ask({ cookie })).status, 503)
+  assert.is((await w.ask(session)).status, 503)
   assert.is((await w.signIn({ secret: 'right' })).status, 503)
   assert.not.ok(await w.access.stillAdmits(request))
   assert.equal(w.warnings, ['could not read the logins; all are refused until that works again'])
   w.given = credentials
   w.pass(1000)
-  assert.is((await w.ask({ cookie })).login?.principal, 'ops')
+  assert.is((await w.ask(session)).login?.principal, 'ops')
 })
 
 test('an open request loses its login when that is removed, replaced or made read-only', async () => {
@@ -178,20 +226,20 @@ test('an open request loses its login when that is removed, replaced or made rea
 
 test('a login that expires takes its sessions and open requests with it', async () => {
   const w = world([{ principal: 'ops', secret: 'right', expires: new Date(60_000).toISOString() }])
-  const cookie = cookieOf(await w.signIn({ secret: 'right' }))
+  const session = sessionOf(await w.signIn({ secret: 'right' }))
   const { request } = await w.ask(bearer('right'))
   w.pass(60_000)
-  for (const headers of [{ cookie }, bearer('right')]) assert.is((await w.ask(headers)).status, 401)
+  for (const headers of [session, bearer('right')]) assert.is((await w.ask(headers)).status, 401)
   assert.not.ok(await w.access.stillAdmits(request))
 })
 
 test('a session ends after twelve hours', async () => {
   const w = world()
-  const cookie = cookieOf(await w.signIn({ secret: 'right' }))
-  const { request } = await w.ask({ cookie })
+  const session = sessionOf(await w.signIn({ secret: 'right' }))
+  const { request } = await w.ask(session)
   w.pass(12 * 3600 * 1000)
   assert.not.ok(await w.access.stillAdmits(request))
-  assert.is((await w.ask({ cookie })).status, 401)
+  assert.is((await w.ask(session)).status, 401)
 })
 
 test('errors in the document are named without its secrets', () => {
