@@ -2,6 +2,7 @@
 import { statSync } from 'node:fs'
 import { isAbsolute, resolve } from 'node:path'
 import { usage } from '../base/command-error.ts'
+import { isClusterLogin, looksSecret } from '../input/looks-secret.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import { reservedKey } from '../workloads/fields.ts'
 
@@ -17,9 +18,6 @@ interface Options {
 
 /** They hold the submitter's login, or would hide what a task is told about itself. */
 const ours = /^(?:MESETA|MESOS)_/
-/** A login of the cluster under any name: a join line, a key or token of NATS, or a URL with a password. */
-const login =
-  /\bmeseta1\.[\w-]{16}|\bS[AOU][A-Z2-7]{56}\b|NATS USER JWT|\b(?:nats|tls):\/\/[^\s/]*@/
 
 /** A pattern that ends with `*` is a prefix. */
 const ofThisSession = [
@@ -31,16 +29,6 @@ const ofThisSession = [
 const local = new RegExp(
   `^(?:${ofThisSession.join('|').replaceAll('*', '.*')}|PORT\\d+|\\w+_VISIBLE_DEVICES)$`,
 )
-
-const secretName = /(?:TOKEN|SECRET|PASS(?:WORD|WD|PHRASE)|_PASS|_KEY|APIKEY)(?:_|$)/i
-const pathName = /_(?:FILE|PATH|DIR)$/i
-const urlWithPassword = /:\/\/[^\s/:@]*:[^\s/@]+@/
-
-/** Such a variable is copied into a job only if the submitter names it. */
-export function looksSecret(name: string, value: string): boolean {
-  const isNamedSo = secretName.test(name) && !pathName.test(name)
-  return isNamedSo || urlWithPassword.test(value) || login.test(value)
-}
 
 /**
  * The same options, with a value for each variable and an absolute `workdir`.
@@ -78,7 +66,7 @@ export function withOwnValues(given: readonly string[], variables: Variables): s
         `the variable ${name} has no value, and is not set here`,
         `Export it first, or give ${name}=VALUE.`,
       )
-    if (ours.test(name) || login.test(value))
+    if (ours.test(name) || isClusterLogin(value))
       throw usage(
         `the variable ${name} is not copied, because it may hold your login for the cluster`,
         `Give a harmless value as ${name}=VALUE. Services and jobs get a login of their own with --login.`,
@@ -96,7 +84,7 @@ function inheritedPairs(
   const garbled: string[] = []
   for (const [name, value] of Object.entries(terminal.env).sort()) {
     if (value === undefined || taken.has(name) || ours.test(name) || local.test(name)) continue
-    if (name === reservedKey || !/^[^=\s]+$/.test(name) || login.test(value)) continue
+    if (name === reservedKey || !/^[^=\s]+$/.test(name) || isClusterLogin(value)) continue
     if (looksSecret(name, value)) withheld.push(name)
     // Node has replaced the bytes that are not UTF-8.
     else if (value.includes('\uFFFD')) garbled.push(name)

@@ -8,6 +8,7 @@ import { CommandError } from '../../base/command-error.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { nodesOf } from '../../cluster/nodes.ts'
 import type { Finding } from '../../host/doctor/finding.ts'
+import { isNamedSecret, maskSecrets } from '../../input/looks-secret.ts'
 import { renderJson } from '../../terminal/listing.ts'
 import { versionLine } from '../../version.ts'
 import { clusterCommand } from '../options/cluster-command.ts'
@@ -61,11 +62,26 @@ export const debugCommand = clusterCommand({
   },
 })
 
-/** Variables of commands often contain passwords, and so do addresses of files. */
+/** Variables of commands often contain passwords. So may their arguments, labels and addresses. */
 export function withoutSecrets(value: unknown): unknown {
-  if (typeof value === 'string') return value.replaceAll(/(?<=:\/\/)[^\s/@]+(?=@)/g, '***')
-  if (Array.isArray(value)) return value.map(withoutSecrets)
+  if (typeof value === 'string') return maskSecrets(value)
+  if (Array.isArray(value))
+    return value.map((each, index) => {
+      const [, flag] =
+        /^--?([\w.-]+)$/.exec(typeof value[index - 1] === 'string' ? value[index - 1] : '') ?? []
+      return under(flag, each)
+    })
   if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return value
+  const { key } = value as { readonly key?: unknown }
   const fields = Object.entries(value).filter(([name]) => name !== 'environment')
-  return Object.fromEntries(fields.map(([name, each]) => [name, withoutSecrets(each)]))
+  return Object.fromEntries(
+    fields.map(([name, each]) => [name, under(name === 'value' ? key : undefined, each)]),
+  )
+}
+
+/** @param name of the flag or the label that has this value */
+function under(name: unknown, value: unknown): unknown {
+  const isSecret =
+    typeof name === 'string' && typeof value === 'string' && isNamedSecret(name, value)
+  return isSecret ? '***' : withoutSecrets(value)
 }

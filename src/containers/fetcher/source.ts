@@ -3,6 +3,7 @@ import { posix } from 'node:path'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { CommandUri } from '../../../protocol/v1/command.ts'
 import { sentFileOf } from '../../../protocol/work/files.ts'
+import { withoutUrlLogin } from '../../input/looks-secret.ts'
 
 /** A file to fetch. */
 export interface Source {
@@ -61,7 +62,9 @@ export function sourceOf(uri: CommandUri): Result<Source> {
 
 /** Without possible secrets. */
 export function withoutQuery(uri: string): string {
-  return uri.replace(/[?#].*$/s, '').replace(/^([a-z]+:\/\/)[^/]*@/i, '$1')
+  return withoutUrlLogin(uri)
+    .replace(/[?#].*$/s, '')
+    .replace(/(?<=:\/\/)[^/]*@/, '')
 }
 
 function splitFragment(value: string): [string, string?] {

@@ -4,7 +4,7 @@
  */
 import { existsSync, readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs'
 import { delimiter, join, resolve } from 'node:path'
-import { looksSecret } from '../../submit/submitter.ts'
+import { looksSecret, mentionsSecret } from '../../input/looks-secret.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { type Archive, archiveAround } from './archives.ts'
 import {
@@ -51,8 +51,6 @@ const ofHost = new RegExp(
     ...ofConnectClient,
   ].join('|')})$`,
 )
-const sensitive =
-  /secret|passw|token|(?:access|account|api|private)[._-]?key|:\/\/[^\s/:@]*:[^\s/@]+@/i
 
 /** @throws CommandError START_FAILED */
 export async function submitterOf(
@@ -70,7 +68,7 @@ export async function submitterOf(
       ? [[name, value] as const]
       : [],
   )
-  const secrets = variables.filter((pair) => looksSecret(...pair) || sensitive.test(pair.join('=')))
+  const secrets = variables.filter((pair) => looksSecret(...pair) || mentionsSecret(pair.join('=')))
   // Without a locale, Java cannot read arguments and file names beyond ASCII.
   const isUnicode = wantsUnicode(env)
   const files = new Map([
@@ -136,7 +134,7 @@ export function hadoopFilesOf({ SPARK_CONF_DIR, HADOOP_CONF_DIR }: Environment):
 /** One that cannot be read is not for others either. */
 function hasPassword(path: string): boolean {
   try {
-    return sensitive.test(readFileSync(path, 'utf8').replaceAll(/<!--[\s\S]*?-->|^\s*#.*$/gm, ''))
+    return mentionsSecret(readFileSync(path, 'utf8').replaceAll(/<!--[\s\S]*?-->|^\s*#.*$/gm, ''))
   } catch {
     return true
   }

@@ -101,4 +101,16 @@ test('an archive for others holds neither variables nor logins in addresses', ()
   })
 })
 
+test('nor does it hold the passwords in arguments and labels', () => {
+  const given = (secret: string) => ({
+    arguments: ['run', '--db-password', secret, `--apiKey=${secret}`, '--port', '80'],
+    labels: [
+      { key: 'clientSecret', value: secret },
+      { key: 'tier', value: 'web' },
+    ],
+    uris: [{ value: `https://example.com/a.tgz?${secret}` }],
+  })
+  assert.equal(withoutSecrets(given('hunter2')), given('***'))
+})
+
 test.run()

@@ -1,0 +1,80 @@
+/** What the command takes for a secret. */
+import {
+  looksSecret,
+  maskSecrets,
+  mentionsSecret,
+  withoutUrlLogin,
+} from '../../src/input/looks-secret.ts'
+import { assert, suite } from '../support/suite.ts'
+
+const test = suite('secrets that nobody has declared')
+
+const wordsIn = (text: string) => text.trim().split(/\s+/)
+
+test('a name is secret in every usual spelling', () => {
+  const names = wordsIn(`
+    HF_TOKEN hf_token hfToken hf-token hf.token HFTOKEN TOKEN2 GITHUB_TOKENS CLIENT_SECRET SECRETS
+    PGPASSWORD dbPassword DB_PASSWORDS DB_PASSWD DB_PASS DBPASS PASS SSHPASS MYSQL_PWD DB_PW
+    API_KEY apiKey APIKey x-api-key APIKEY KEY API_KEYS AWS_ACCESS_KEY_ID SECRETKEY PRIVATEKEY
+    GITHUB_PAT REDISCLI_AUTH npm_config__authToken DOCKER_AUTH_CONFIG AZURE_CREDENTIALS CI_JOB_JWT
+    GPG_PASSPHRASE AUTHORIZATION SLACK_WEBHOOK_URL`)
+  for (const name of names) assert.ok(looksSecret(name, 'hunter2'), name)
+  assert.ok(looksSecret('DB_PASS', '1234'))
+})
+
+test('switches, numbers and the places of secrets are not secret', () => {
+  const pairs = wordsIn(`
+    TOKEN_FILE=t tokenFile=t KEY_PATH=k SECRETS_DIR=s PGPASSFILE=p MAX_TOKENS=4096 USE_AUTH=true
+    TOKENIZERS_PARALLELISM=false GOOGLE_APPLICATION_CREDENTIALS=/home/ann/c.json GIT_ASKPASS=ask
+    GIT_AUTHOR_NAME=Ann KEYBOARD=de MONKEY=x CACHE_BYPASS=all PATH=/bin:/usr/bin`)
+  for (const pair of pairs) assert.not(looksSecret(...(pair.split('=') as [string, string])), pair)
+  assert.not(looksSecret('BASH_FUNC_module%%', '() { local key=name; eval "$key"; }'))
+})
+
+test('a value is secret under any name, and is masked', () => {
+  const values = [
+    'postgres://ann:hunter2@db/shop',
+    'redis://:hunter2@cache',
+    'HTTPS://ann:a/b#c@hunter2@host/',
+    'https://hunter2hunter2hunter2@host/repo.git',
+    'ann:hunter2@proxy:3128',
+    'jdbc:postgresql://db/shop?user=ann&password=hunter2',
+    'https://host/a.tgz?X-Amz-Signature=hunter2',
+    'Server=db;Uid=ann;Pwd=hunter2;',
+    'host=db password=hunter2',
+    '-Xmx1g -Djavax.net.ssl.keyStorePassword=hunter2',
+    '--verbose --api-key hunter2',
+    "--opts=DB_PASSWORD='a hunter2'",
+    '{"clientSecret": "hunter2"}',
+    'Authorization: Bearer hunter2',
+    '-----BEGIN OPENSSH PRIVATE KEY-----\nhunter2',
+    `ghp_${'hunter2'.repeat(5)}`,
+    'NATS://hunter2@broker',
+  ]
+  for (const value of values) {
+    assert.ok(looksSecret('SETTING', value), value)
+    assert.not.match(maskSecrets(value), 'hunter2')
+  }
+})
+
+test('addresses and options without a secret pass', () => {
+  const values = wordsIn(`
+    ssh://git@host/repo git@host:repo http://host:8080/@scope/name http://[::1]:80/@a app:1@sha256:ab
+    docker://host:5000/app:1@sha256:ab --password=$PASSWORD --token-file=/t -Dcredentials.provider=a.B`)
+  for (const value of values) assert.not(looksSecret('SETTING', value), value)
+})
+
+test('a message has a URL without its login, whatever the password contains', () => {
+  for (const login of ['ann:a', 'token', 'ann:a@b', 'ann:a/b', 'ann:a#b?c'])
+    assert.is(withoutUrlLogin(`git+https://${login}@host/a`), 'git+https://host/a')
+})
+
+test('a file of settings counts as secret by any mention of one', () => {
+  const property = (name: string) => `<name>${name}</name>\n  <value>a.B</value>`
+  for (const name of ['fs.s3a.secret.key', 'db.pwd', 'fs.azure.account.key.shop', 'gpg.passphrase'])
+    assert.ok(mentionsSecret(property(name)), name)
+  for (const name of ['fs.s3a.aws.credentials.provider', 'hadoop.security.authentication'])
+    assert.not(mentionsSecret(property(name)), name)
+})
+
+test.run()
