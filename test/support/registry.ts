@@ -16,8 +16,11 @@ export interface Registry {
   close(): void
 }
 
-/** @param archive the output of `docker save` */
-export async function registryWith(archive: string): Promise<Registry> {
+/**
+ * @param archive the output of `docker save`
+ * @param login `NAME:PASSWORD`, if it needs one
+ */
+export async function registryWith(archive: string, login?: string): Promise<Registry> {
   const folder = join(temporaryDirectory('registry'), 'layout')
   execFileSync('skopeo', ['copy', '--quiet', `docker-archive:${archive}`, `oci:${folder}:image`])
   const blob = (digest: string) => join(folder, 'blobs', digest.replace(':', '/'))
@@ -26,12 +29,15 @@ export async function registryWith(archive: string): Promise<Registry> {
   ).manifests
   const requests: string[] = []
   let isDown = false
-  const server = createServer(({ url = '' }, response) => {
+  const server = createServer(({ url = '', headers }, response) => {
     requests.push(url)
     const [, kind, wanted = ''] = /^\/v2\/app\/(manifests|blobs)\/(.+)$/.exec(url) ?? []
     const path = blob(kind === 'manifests' && wanted === '1' ? digest : wanted)
     if (isDown) response.writeHead(503).end()
-    else if (url === '/v2/') response.end('{}')
+    else if (login !== undefined && headers.authorization !== `Basic ${btoa(login)}`) {
+      response.writeHead(401, { 'www-authenticate': 'Basic realm="private"' })
+      response.end('{"errors":[{"code":"UNAUTHORIZED","message":"authentication required"}]}')
+    } else if (url === '/v2/') response.end('{}')
     else if (kind === undefined || !existsSync(path)) {
       response.writeHead(404, { 'content-type': 'application/json' })
       response.end('{"errors":[{"code":"MANIFEST_UNKNOWN","message":"manifest unknown"}]}')

@@ -1,12 +1,15 @@
 /** Copies an image from a registry to this host, with skopeo. */
 import { open } from 'node:fs/promises'
+import { join } from 'node:path'
 import { reportProgress } from '../fetcher/index.ts'
 import { ImageError } from './digests.ts'
+import { staging } from './eviction.ts'
 import { folderFiles } from './files.ts'
 import type { UnpackJob } from './job.ts'
 import { type Layout, readLayout } from './layout.ts'
 import { fitsHost, type Platform } from './platform.ts'
 import { run } from './run.ts'
+import { makeSkopeoHome } from './skopeo-home.ts'
 import { isOnThisHost, repositoryOf, withoutNeedlessTag } from './source.ts'
 
 /** The registry gave no answer that says anything about the image. */
@@ -15,6 +18,8 @@ export class RegistryDown extends ImageError {}
 /** Go's and skopeo's words for an answer that refuses the image. */
 const refusal =
   /manifest unknown|name unknown|unauthorized|denied|authentication required|invalid username|\b40[134] |StatusCode: 40[134]|no image found/i
+
+const needsLogin = /unauthorized|authentication required|invalid username/i
 
 const stallMsDefault = 60_000
 
@@ -43,7 +48,7 @@ export async function pull(job: UnpackJob, folder: string): Promise<Layout> {
   }, stallMs)
   try {
     const args = ['copy', ...options, withoutNeedlessTag(path), `oci:${folder}:image`]
-    await skopeo(path, args, over.signal)
+    await skopeo(job, args, over.signal)
   } finally {
     clearInterval(watch)
     stopTelling()
@@ -53,26 +58,36 @@ export async function pull(job: UnpackJob, folder: string): Promise<Layout> {
 }
 
 /** The text of the manifest that the name stands for now. */
-export function fetchManifest(
-  { path, logins }: Pick<UnpackJob, 'path' | 'logins'>,
-  signal: AbortSignal,
-): Promise<string> {
+export function fetchManifest(job: UnpackJob, signal: AbortSignal): Promise<string> {
+  const { path, logins } = job
   const options = [
     ...(logins ? ['--authfile', logins] : []),
     ...(isOnThisHost(path) ? ['--tls-verify=false'] : []),
   ]
-  return skopeo(path, ['inspect', '--raw', ...options, withoutNeedlessTag(path)], signal)
+  return skopeo(job, ['inspect', '--raw', ...options, withoutNeedlessTag(path)], signal)
 }
 
-async function skopeo(path: string, args: readonly string[], signal: AbortSignal): Promise<string> {
+/** The program has one job, for which skopeo may run twice at a time. */
+let variables: Promise<Record<string, string>> | undefined
+
+async function skopeo(
+  job: UnpackJob,
+  args: readonly string[],
+  signal: AbortSignal,
+): Promise<string> {
+  const { path, store, container, logins } = job
+  variables ??= makeSkopeoHome(join(staging(store, container), 'home'), logins)
+  const env = await variables
   try {
-    return await run('skopeo', args, { signal })
+    return await run('skopeo', args, { signal, env })
   } catch (error) {
     // The last part of the message is the reason, inside a log line.
     const [, logged] = /msg="((?:[^"\\]|\\.)*)"[^"]*$/.exec((error as Error).message) ?? []
     const reason = logged?.replaceAll('\\"', '"') ?? (error as Error).message
     const message = `cannot fetch the image ${path}: ${reason}`
-    throw refusal.test(reason) ? new ImageError(message) : new RegistryDown(message)
+    if (!refusal.test(reason)) throw new RegistryDown(message)
+    const advice = '. The agent has only the logins of its option --docker-config'
+    throw new ImageError(needsLogin.test(reason) ? message + advice : message)
   }
 }
 

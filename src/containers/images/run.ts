@@ -2,7 +2,10 @@
 import { spawn } from 'node:child_process'
 import { open } from 'node:fs/promises'
 
+export const systemPath = '/usr/sbin:/usr/bin:/sbin:/bin'
+
 interface Options {
+  readonly env?: Readonly<Record<string, string>>
   /** An open file that the program reads as its standard input, and can open again by name. */
   readonly stdin?: number
   /** Kills the program, which then fails with the signal's reason. */
@@ -31,12 +34,12 @@ export async function runInto(
 export function bytesOf(
   program: string,
   args: readonly string[],
-  { stdin, signal }: Options,
+  { stdin, signal, env }: Options,
   stdout?: number,
 ): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const child = spawn(program, args, {
-      env: { ...process.env, LC_ALL: 'C', PATH: '/usr/sbin:/usr/bin:/sbin:/bin' },
+      env: { ...process.env, LC_ALL: 'C', PATH: systemPath, ...env },
       stdio: [stdin ?? 'ignore', stdout ?? 'pipe', 'pipe'],
       killSignal: 'SIGKILL',
       signal,
