@@ -47,6 +47,13 @@ export interface ContainerConfig {
   readonly linked?: readonly Resource[]
 }
 
+/** The team whose share of the agent's caches and slots it uses; empty outside teams. */
+export function teamOf(config: ContainerConfig | undefined): string {
+  if (config?.confinement === undefined) return ''
+  // The members of a team from a file can make up roles below their own.
+  return config.confinement.team?.name ?? roleOf(config)?.split('/')[0] ?? ''
+}
+
 /** The role that its resources are allocated to. */
 export function roleOf({ resources }: ContainerConfig): string | undefined {
   return resources.find((each) => each.allocation_info?.role)?.allocation_info?.role

@@ -3,6 +3,7 @@
  * dies.
  */
 import { type Ports, recordSuffixes } from '../../src/runtime/index.ts'
+import { teamOf } from './config.ts'
 import type { IsolatorContext } from './isolator.ts'
 import type { ContainerPaths } from './paths.ts'
 import { setupPath } from './paths.ts'
@@ -19,6 +20,9 @@ interface OwnProgram {
   readonly isDownload?: boolean
 }
 
+type ProgramContext = Pick<IsolatorContext, 'run' | 'ports' | 'signal'> &
+  Partial<Pick<IsolatorContext, 'containerConfig'>>
+
 /** For all containers of this node. Downloads have their own, so that they delay no other step. */
 const programSlots = new Slots(8)
 const downloadSlots = new Slots(8)
@@ -29,7 +33,7 @@ const downloadStartMs = 1000
 export async function runProgram(
   name: string,
   command: OwnProgram,
-  context: Pick<IsolatorContext, 'run' | 'ports' | 'signal'>,
+  context: ProgramContext,
 ): Promise<string> {
   const { status, output } = await outputOf(name, command, context)
   const last = output.trim().split('\n').at(-1) ?? ''
@@ -41,11 +45,14 @@ export async function runProgram(
 export async function outputOf(
   name: string,
   { isDownload = false, ...command }: OwnProgram,
-  { run, ports, signal }: Pick<IsolatorContext, 'run' | 'ports' | 'signal'>,
+  { run, ports, signal, containerConfig }: ProgramContext,
 ): Promise<{ readonly status: ExitStatus; readonly output: string }> {
   const record = recordOf(run, name)
   const log = `${record}.log`
-  const free = await (isDownload ? downloadSlots : programSlots).take(signal)
+  const free = await (isDownload ? downloadSlots : programSlots).take(
+    signal,
+    teamOf(containerConfig),
+  )
   const timer = isDownload ? ports.clock.setTimeout(free, downloadStartMs) : undefined
   try {
     signal.throwIfAborted()

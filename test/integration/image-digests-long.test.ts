@@ -26,6 +26,7 @@ import {
   image,
   tar,
   unpack,
+  unpacked,
 } from '../support/image-layout.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
@@ -93,6 +94,17 @@ test('a file with the path, size and time of a stored image does not get it', sl
   writeFileSync(path, readFileSync(path).fill(0))
   utimesSync(path, 1, 1)
   assert.match(String(await unpack(path, store)), 'is not an archive')
+})
+
+test('the images of one team do not push out those of another', slow, async () => {
+  const store = temporaryDirectory('store')
+  const layerOf = async (team: string, word: string) => {
+    const path = folderWith(image([tar(folderWith({ word: word.repeat(100_000) }))]).files)
+    // The same container, so only the last image is in use.
+    return (await unpacked(path, store, { team, bytesMax: 280_000 })).layers[0]
+  }
+  const layers = [await layerOf('shop', 'a'), await layerOf('lab', 'b'), await layerOf('lab', 'c')]
+  assert.equal(layers.map(existsSync), [true, false, true])
 })
 
 test('a changed manifest is refused', slow, async () => {

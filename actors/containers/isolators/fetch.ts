@@ -3,7 +3,7 @@ import { ok } from '../../../protocol/result.ts'
 import { fetcherCommand, sourceOf } from '../../../src/containers/fetcher/index.ts'
 import { isPersistentVolume } from '../../../src/resources/index.ts'
 import { withAccess } from '../access.ts'
-import { roleOf } from '../config.ts'
+import { roleOf, teamOf } from '../config.ts'
 import type { Isolator } from '../isolator.ts'
 import { destroyProgram, runProgram } from '../programs.ts'
 import { withSentFiles } from './sent-files.ts'
@@ -25,7 +25,7 @@ export const fetch: Isolator<FetchConfig> = {
     const job = {
       directory: run.sandbox,
       uris: containerConfig.command?.uris ?? [],
-      cache: { directory, bytesMax },
+      cache: { directory, bytesMax, team: teamOf(containerConfig) },
       stallMs,
       role: roleOf(containerConfig),
       ...(user.ids !== undefined && { user: user.ids }),

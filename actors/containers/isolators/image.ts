@@ -15,6 +15,7 @@ import {
   unpackCommand,
 } from '../../../src/containers/images/index.ts'
 import type { Disk, Ports } from '../../../src/runtime/index.ts'
+import { teamOf } from '../config.ts'
 import { featureRefusal } from '../host/features.ts'
 import type { HostSupport } from '../host/support.ts'
 import type { Isolator, IsolatorContext } from '../isolator.ts'
@@ -34,7 +35,7 @@ export interface ImageConfig {
 
 /**
  * The pull of each image that is under way, and its failure if that applies to every task. Others
- * that need the image wait for it.
+ * of the same team wait for it. Those of another team do not, as it may be far back in its queue.
  */
 const pendingPulls = new Map<string, Promise<Error | 'done' | 'dropped'>>()
 
@@ -114,14 +115,18 @@ export async function provisionImage(
   const { user, support, ports, signal } = context
   const { store } = support.images
   const known = await cacheFile(store, path, ports.disk)
+  const team = teamOf(context.containerConfig)
+  const key = `${known} ${team}`
   const isRemote = !isAbsolute(path)
   // The program checks whether the user may read an image on the host.
   const mayUseStore = isRemote || user.ids === undefined
   for (let mustAsk = fresh; ; ) {
     const found =
-      mayUseStore && !mustAsk && (await findCachedImage({ known, store, container }, ports.disk))
+      mayUseStore &&
+      !mustAsk &&
+      (await findCachedImage({ known, store, container, team }, ports.disk))
     if (found) return found
-    const pending = pendingPulls.get(known)
+    const pending = pendingPulls.get(key)
     if (pending === undefined) break
     signal.throwIfAborted()
     const end = await Promise.race([pending, once(signal, 'abort')])
@@ -133,13 +138,13 @@ export async function provisionImage(
   const own = user.ids && { user: user.ids }
   const { sandbox } = context.run
   const { stallMs } = support.fetcher
-  const job = { path, known, fresh, ...support.images, stallMs, container, sandbox, ...own }
+  const job = { path, known, fresh, ...support.images, stallMs, container, team, sandbox, ...own }
   const pull = runProgram(name, unpackCommand(job, ports.host.env()), context).finally(() =>
-    pendingPulls.delete(known),
+    pendingPulls.delete(key),
   )
   const shared = (error: Error) => (isRemote && !signal.aborted ? error : 'dropped')
   pendingPulls.set(
-    known,
+    key,
     pull.then(() => 'done' as const, shared),
   )
   return JSON.parse(await pull) as UnpackedImage

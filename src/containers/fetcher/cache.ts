@@ -1,6 +1,6 @@
 /**
- * A cache of downloaded files, named by the hash of their address, with a maximum size. The least
- * recently used files are removed first. Agents of one host, and fetchers of one agent, may use it
+ * A cache of downloaded files, named by the hash of their address, with a maximum size. The shares
+ * of the teams decide which files are removed. Agents of one host, and fetchers of one agent, may use it
  * at the same time.
  *
  * A fetcher claims an entry by creating its `.part` file, and touches that file while it lives. It
@@ -10,11 +10,15 @@ import { randomUUID } from 'node:crypto'
 import { type FileHandle, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { systemDisk } from '../../adapters/storage/disk.ts'
+import { type Entry, Shares } from '../shares.ts'
 import { cacheEntry } from './job.ts'
 
 export interface CacheOptions {
   readonly directory: string
   readonly bytesMax: number
+  /** Whose share the file counts for. Absent for a cache that has only one user. */
+  readonly team?: string
 }
 
 export interface Content {
@@ -39,7 +43,7 @@ export async function cached(
   const entry = cacheEntry(options.directory, address)
   await mkdir(options.directory, { recursive: true, mode: 0o700 })
   const get = async () =>
-    (await openMatching(entry, content)) ?? (await claimAndLoad(entry, options, content))
+    (await openMatching(entry, options, content)) ?? (await claimAndLoad(entry, options, content))
   const first = await get()
   if (first !== undefined) return first
   await awaitClaim(`${entry}${partial}`)
@@ -47,11 +51,24 @@ export async function cached(
   return (await get()) ?? loadUncached(entry, content)
 }
 
-async function openMatching(entry: string, content: Content): Promise<FileHandle | undefined> {
+export async function recordUse(entry: string, { directory, team }: CacheOptions): Promise<void> {
+  if (team !== undefined) await sharesOf(directory).recordUse(entry, team)
+}
+
+function sharesOf(directory: string): Shares {
+  return new Shares(`${directory}-teams`, systemDisk)
+}
+
+async function openMatching(
+  entry: string,
+  options: CacheOptions,
+  content: Content,
+): Promise<FileHandle | undefined> {
   const file = await open(entry, 'r').catch(ignoring('ENOENT'))
   if (file === undefined) return undefined
   if (await content.matches(file)) {
     await touch(file)
+    await recordUse(entry, options)
     return file
   }
   await file.close()
@@ -71,11 +88,12 @@ async function claimAndLoad(
   const hasClaim = async () => (await file.stat()).nlink > 0
   try {
     // The fetcher that had the claim may have finished since the first look.
-    const meanwhile = await openMatching(entry, content)
+    const meanwhile = await openMatching(entry, options, content)
     if (meanwhile === undefined) {
       await content.load(file)
       // Without a checksum, nothing would notice that a power failure has emptied it.
       await file.datasync()
+      if ((await file.stat()).size <= options.bytesMax) await recordUse(entry, options)
       if (await hasClaim()) await rename(part, entry).catch(ignoring('ENOENT'))
     } else {
       if (await hasClaim()) await rm(part, { force: true })
@@ -126,7 +144,7 @@ async function awaitClaim(part: string): Promise<void> {
 }
 
 async function evict({ directory, bytesMax }: CacheOptions): Promise<void> {
-  const entries: Array<{ path: string; size: number; mtimeMs: number }> = []
+  const entries: Entry[] = []
   for (const name of await readdir(directory)) {
     const path = join(directory, name)
     const found = await stat(path).catch(ignoring('ENOENT'))
@@ -136,14 +154,10 @@ async function evict({ directory, bytesMax }: CacheOptions): Promise<void> {
     // A file that can never fit must not push out the others first.
     if (isPartial ? Date.now() - mtimeMs > abandonedMs : size > bytesMax)
       await rm(path, { force: true })
-    else if (!isPartial) entries.push({ path, size, mtimeMs })
+    else if (!isPartial) entries.push({ name, bytes: size, usedMs: mtimeMs })
   }
-  let total = entries.reduce((sum, { size }) => sum + size, 0)
-  for (const { path, size } of entries.sort((a, b) => a.mtimeMs - b.mtimeMs)) {
-    if (total <= bytesMax) return
-    await rm(path, { force: true })
-    total -= size
-  }
+  for (const { name } of await sharesOf(directory).giveUp(entries, bytesMax))
+    await rm(join(directory, name), { force: true })
 }
 
 function touch(file: FileHandle): Promise<void> {

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto'
 import type { CommandUri } from '../../../protocol/v1/command.ts'
 import { sentFileOf } from '../../../protocol/work/files.ts'
 import { installedFile } from '../../installed.ts'
+import type { CacheOptions } from './cache.ts'
 import { proxyVariables } from './proxy.ts'
 
 export interface FetchJob {
@@ -13,7 +14,7 @@ export interface FetchJob {
   /** Other processes of that user must not reach the sandbox through /proc, while root still works in it. */
   readonly isApart?: boolean
   readonly uris: readonly CommandUri[]
-  readonly cache: { readonly directory: string; readonly bytesMax: number }
+  readonly cache: CacheOptions
   /** Where the agent has put files from the scheduler that are not in the cache, by their SHA-256. */
   readonly received?: string
   /** Of the task. */

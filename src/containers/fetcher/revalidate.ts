@@ -3,7 +3,7 @@
  * keeps that description with the file's checksum, since other fetchers may replace the file.
  */
 import { readFile, writeFile } from 'node:fs/promises'
-import type { Content } from './cache.ts'
+import { type CacheOptions, type Content, recordUse } from './cache.ts'
 import { download } from './download.ts'
 import { sha256Of } from './files.ts'
 import type { Answer } from './http.ts'
@@ -11,19 +11,23 @@ import { cacheEntry } from './job.ts'
 
 export async function revalidated(
   url: string,
-  { directory, stallMs }: { readonly directory: string; readonly stallMs: number },
+  options: CacheOptions & { readonly stallMs: number },
 ): Promise<Content> {
+  const { directory, stallMs } = options
   const current = await currentVersion(url, stallMs)
   const note = cacheEntry(directory, `version of ${url}`)
   return {
     async matches(file) {
       const [version, sum] = (await readFile(note, 'utf8').catch(() => '')).split('\n')
+      if (sum !== undefined) await recordUse(note, options)
       return version === current && sum === (await sha256Of(file))
     },
     async load(file) {
       // It may be another one than the server has just described.
       const version = versionOf(await download(url, { file, directory }, stallMs))
-      if (version !== undefined) await writeFile(note, `${version}\n${await sha256Of(file)}`)
+      if (version === undefined) return
+      await recordUse(note, options)
+      await writeFile(note, `${version}\n${await sha256Of(file)}`)
     },
   }
 }

@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto'
 import { basename, isAbsolute, join } from 'node:path'
 import { readUtf8OrEmpty } from '../../input/disk-text.ts'
 import type { Disk } from '../../runtime/index.ts'
-import { lastUse, userFile, verifiedPrefix } from './eviction.ts'
+import { sharesOf, userFile, verifiedPrefix } from './eviction.ts'
 import type { UnpackedImage, UnpackJob } from './job.ts'
 import { canonicalName } from './source.ts'
 
@@ -30,7 +30,7 @@ async function stampOf(path: string, disk: Disk): Promise<string> {
 
 /** The image, which stays in the store for the container; undefined if it must be unpacked. */
 export async function findCachedImage(
-  { known, store, container }: Pick<UnpackJob, 'known' | 'store' | 'container'>,
+  { known, store, container, team = '' }: Pick<UnpackJob, 'known' | 'store' | 'container' | 'team'>,
   disk: Disk,
 ): Promise<UnpackedImage | undefined> {
   const image = await readCachedImage(known, disk)
@@ -40,8 +40,7 @@ export async function findCachedImage(
   await write(userFile(store, container), ids.join('\n'), disk)
   for (const layer of image.layers) {
     if ((await disk.stat(layer)) === undefined) return undefined
-    // When the store is full, the least recently used layers are removed first.
-    await write(`${layer}${lastUse}`, '', disk)
+    await sharesOf(store, disk).recordUse(layer, team)
   }
   return image
 }

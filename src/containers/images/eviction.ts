@@ -1,12 +1,13 @@
 /**
  * Limits the size of the store. A container records which layers it uses before it looks for them.
- * Of the others, the least recently used are removed first.
+ * Of the others, the shares of the teams decide which are removed.
  */
 
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { readUtf8OrEmpty } from '../../input/disk-text.ts'
 import type { Disk } from '../../runtime/index.ts'
+import { type Entry, Shares, sumOf } from '../shares.ts'
 import { run } from './run.ts'
 
 /**
@@ -17,7 +18,8 @@ export const verifiedPrefix = 'checked-'
 
 const layer = new RegExp(`^(${verifiedPrefix})?[0-9a-f]{64}$`)
 const size = '.size'
-export const lastUse = '.used'
+/** Beside a layer that no team has used, if an earlier release has stored it. */
+const lastUse = '.used'
 const evictedSuffix = '.going'
 
 export async function recordUse(
@@ -59,18 +61,11 @@ export async function evictLayers(
   disk: Disk,
   kept: ReadonlySet<string> = new Set(),
 ): Promise<number> {
-  const layers: Array<{ path: string; id: string; bytes: number; mtimeMs: number }> = []
-  for (const id of (await namesIn(store, disk)).filter((name) => layer.test(name))) {
+  const layers = await layersIn(store, disk, kept)
+  let freed = 0
+  for (const { name: id, bytes } of await sharesOf(store, disk).giveUp(layers, bytesMax)) {
+    if ((await used(store, disk)).has(id)) continue
     const path = join(store, id)
-    const bytes = Number(await readUtf8OrEmpty(`${path}${size}`, disk))
-    const found = await disk.stat(`${path}${lastUse}`)
-    layers.push({ path, id, bytes, mtimeMs: found?.mtimeMs ?? 0 })
-  }
-  const before = layers.reduce((sum, { bytes }) => sum + bytes, 0)
-  let total = before
-  for (const { path, id, bytes } of layers.sort((a, b) => a.mtimeMs - b.mtimeMs)) {
-    if (total <= bytesMax) break
-    if (kept.has(id) || (await used(store, disk)).has(id)) continue
     const gone = `${path}${evictedSuffix}`
     // Another program may have removed it.
     if (!(await moved(path, gone, disk))) continue
@@ -79,9 +74,43 @@ export async function evictLayers(
     await disk.removeTree(gone)
     if ((await disk.stat(path)) !== undefined) continue
     for (const suffix of [size, lastUse]) await disk.removeTree(`${path}${suffix}`)
-    total -= bytes
+    freed += bytes
   }
-  return before - total
+  return freed
+}
+
+export function sharesOf(store: string, disk: Disk): Shares {
+  return new Shares(join(store, 'teams'), disk)
+}
+
+/**
+ * Why a team may not keep what it has added. Layers in use can exceed the size of the store, but
+ * must leave room on the disk for the shares of the other teams.
+ */
+export async function shareRefusal(
+  store: string,
+  bytesMax: number,
+  team: string,
+  disk: Disk,
+): Promise<string | undefined> {
+  const layers = await layersIn(store, disk)
+  if (team === '' || sumOf(layers) <= bytesMax) return undefined
+  const { share, held, owed } = await sharesOf(store, disk).standingOf(team, layers, bytesMax)
+  if (held <= share || owed <= (await disk.space(store)).free) return undefined
+  const mb = (bytes: number) => `${Math.round(bytes / 2 ** 20)} MB`
+  return `the team ${team} would use ${mb(held)} of images on this agent, where its share is ${mb(share)}, and the rest of the disk is kept for other teams. Stop tasks that have other images, or use a smaller image`
+}
+
+async function layersIn(store: string, disk: Disk, kept: ReadonlySet<string> = new Set()) {
+  const inUse = await used(store, disk)
+  const layers: Entry[] = []
+  for (const name of (await namesIn(store, disk)).filter((each) => layer.test(each))) {
+    const path = join(store, name)
+    const bytes = Number(await readUtf8OrEmpty(`${path}${size}`, disk))
+    const usedMs = (await disk.stat(`${path}${lastUse}`))?.mtimeMs ?? 0
+    layers.push({ name, bytes, usedMs, isKept: kept.has(name) || inUse.has(name) })
+  }
+  return layers
 }
 
 async function moved(from: string, to: string, disk: Disk): Promise<boolean> {

@@ -19,6 +19,8 @@ export interface UnpackJob {
   readonly store: string
   /** Maximum size of the store. Layers in use count, but are never removed. */
   readonly bytesMax: number
+  /** Whose share of the store the layers count for. Default: that of the tasks outside teams. */
+  readonly team?: string
   /** Id of the container. Its layers stay in the store while its `filesOf` exist. */
   readonly container: string
   /** Of the container. Its user can read an image in it, even if the directories above it are closed. */

@@ -4,12 +4,20 @@
  */
 import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { chmod, mkdtemp, rename, rm, writeFile } from 'node:fs/promises'
+import { chmod, mkdtemp, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { systemDisk } from '../../adapters/storage/disk.ts'
 import { readCachedImage } from './cache.ts'
 import { removeDevices } from './devices.ts'
-import { evictLayers, lastUse, measure, recordUse, staging, verifiedPrefix } from './eviction.ts'
+import {
+  evictLayers,
+  measure,
+  recordUse,
+  shareRefusal,
+  sharesOf,
+  staging,
+  verifiedPrefix,
+} from './eviction.ts'
 import type { UnpackedImage, UnpackJob } from './job.ts'
 import { checkLayer, unpackLayer } from './layer.ts'
 import type { Layer, Layout } from './layout.ts'
@@ -26,7 +34,8 @@ export async function unpackLayers(
     container,
     bytesMax,
     known,
-  }: Pick<UnpackJob, 'known' | 'store' | 'container' | 'bytesMax'>,
+    team = '',
+  }: Pick<UnpackJob, 'team' | 'known' | 'store' | 'container' | 'bytesMax'>,
   { layers }: Layout,
 ): Promise<Pick<UnpackedImage, 'layers' | 'sources'>> {
   const ids = idsOf(layers)
@@ -58,12 +67,19 @@ export async function unpackLayers(
       }
     }
     if (!isChecked) await checkLayer(layer, join(staging(store, container), 'layer.tar'))
-    // The least recently used layers are removed first.
-    await writeFile(`${folder}${lastUse}`, '')
+    await sharesOf(store, systemDisk).recordUse(folder, team)
     folders.push(folder)
     sources.push(source)
   }
-  if (isNew) await evictLayers(store, bytesMax, systemDisk)
+  if (isNew) {
+    await evictLayers(store, bytesMax, systemDisk)
+    const refusal = await shareRefusal(store, bytesMax, team, systemDisk)
+    if (refusal !== undefined) {
+      await recordUse(store, container, [])
+      await evictLayers(store, bytesMax, systemDisk)
+      throw new Error(refusal)
+    }
+  }
   return { layers: folders, sources }
 }
 

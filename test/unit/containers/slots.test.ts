@@ -26,4 +26,18 @@ test('a slot goes to the next one that still waits, and only once', async () => 
   assert.equal(holders, ['second', 'third'])
 })
 
+test('a team gets a slot at once, and free ones go to the team that has the fewest', async () => {
+  const slots = new Slots(4)
+  const { signal } = new AbortController()
+  const held = await Promise.all([1, 2, 3, 4].map(() => slots.take(signal, 'lab')))
+  const started: string[] = []
+  for (const team of ['lab', 'lab', 'shop', 'shop'])
+    slots.take(signal, team).then(() => started.push(team))
+  await new Promise(setImmediate)
+  assert.equal(started, ['shop'])
+  for (const free of held.slice(0, 2)) free()
+  await new Promise(setImmediate)
+  assert.equal(started, ['shop', 'shop'])
+})
+
 test.run()

@@ -2,6 +2,7 @@
 
 import { virtualClock } from '../../../../src/adapters/index.ts'
 import { memoryDisk } from '../../../../src/adapters/memory/memory-disk.ts'
+import { shareRefusal, sharesOf } from '../../../../src/containers/images/eviction.ts'
 import { cacheFile, filesOf, pruneImages } from '../../../../src/containers/images/index.ts'
 import { canonicalName } from '../../../../src/containers/images/source.ts'
 import { assert, suite } from '../../../support/suite.ts'
@@ -50,6 +51,19 @@ test('excluded images stay, whatever their name is', async () => {
   const refused = await pruneImages(store, ['--all'], disk)
   assert.not(refused.ok)
   assert.is(await left(), 'ab')
+})
+
+test('a team beyond its share is refused only if the disk lacks room for the others', async () => {
+  const { disk } = await storeWith({ 'docker://shop': 'a', 'docker://lab': 'bcde' })
+  for (const letter of 'abcde')
+    await sharesOf(store, disk).recordUse(layerOf(letter), letter === 'a' ? 'shop' : 'lab')
+  const refusal = (team: string, free: number) =>
+    shareRefusal(store, 40, team, {
+      ...disk,
+      space: async (path) => ({ ...(await disk.space(path)), free: free }),
+    })
+  assert.match((await refusal('lab', 9)) ?? '', 'the rest of the disk is kept for other teams')
+  assert.equal([await refusal('lab', 10), await refusal('shop', 0)], [undefined, undefined])
 })
 
 test('one image has many names', () => {
