@@ -24,7 +24,7 @@ const certain =
   /(?:token|secrets?|pass(?:words?|wd|phrase|code)|(?:api|access|secret|private|priv|master)keys?)$|^pass$/
 /** These also name switches, numbers and files, as in `MAX_TOKENS` and `USE_AUTH`. */
 const likely =
-  /^(?:keys?|tokens|pw|pat|jwt|sig|signature|bearer|webhook|authorization)$|(?:.pwd|(?<!by|com|ask|multi)pass|credentials?|creds|auth)$/
+  /^(?:keys?|tokens|pw|pat|jwt|sig|signature|bearer|webhook|authorization)$|(?:pwd|(?<!by|com|ask|multi)pass|credentials?|creds|auth)$/
 const plainValue = /^(?:|true|false|yes|no|on|off|none|\d{1,6}|(?:~|\.\.?)?\/[\w./-]*)$/i
 
 function wordsOf(name: string): string[] {
@@ -85,8 +85,6 @@ function maskLabelled(text: string): string {
   let [masked, end] = ['', 0]
   for (const { 0: whole, 1: field, 2: flag = '', index } of text.matchAll(label)) {
     const words = wordsOf(field ?? flag).slice(-1)
-    // ODBC's `PWD` is a password, unless it is the shell's directory.
-    if (words[0] === 'pwd') words[0] = 'pw'
     if (index < end || !hasSecretWord(words, mask)) continue
     labelled.lastIndex = index + whole.length
     const [value = ''] = labelled.exec(text) ?? []

@@ -57,11 +57,10 @@ test('a team beyond its share is refused only if the disk lacks room for the oth
   const { disk } = await storeWith({ 'docker://shop': 'a', 'docker://lab': 'bcde' })
   for (const letter of 'abcde')
     await sharesOf(store, disk).recordUse(layerOf(letter), letter === 'a' ? 'shop' : 'lab')
-  const refusal = (team: string, free: number) =>
-    shareRefusal(store, 40, team, {
-      ...disk,
-      space: async (path) => ({ ...(await disk.space(path)), free: free }),
-    })
+  const refusal = (team: string, free: number) => {
+    const space = async () => ({ total: 100, free })
+    return shareRefusal(store, 40, team, Object.assign(disk, { space }))
+  }
   assert.match((await refusal('lab', 9)) ?? '', 'the rest of the disk is kept for other teams')
   assert.equal([await refusal('lab', 10), await refusal('shop', 0)], [undefined, undefined])
 })
