@@ -21,6 +21,7 @@ import {
   Logins,
   loginOf,
   parseCredentials,
+  type SignInEvent,
   writeRefusal,
 } from '../../../src/security/http/index.ts'
 import type { GatewayAccess, GatewayContext } from '../context.ts'
@@ -38,12 +39,14 @@ export function accessOf(
   setting: string,
   rules: MasterAcls,
   cx: Context,
+  onSignIn?: (event: SignInEvent) => void,
 ): GatewayAccess | undefined {
   if (setting.trim() === '') return undefined
   const { clock, random, disk } = cx.ports
   const access = new HttpAccess({
     clock,
     random,
+    onSignIn,
     load: () => readLogins(setting, disk),
     warn: (message, fields) => cx.log('warn', message, fields),
   })

@@ -51,7 +51,16 @@ export function writeRefusal(request: Request): Response | undefined {
   })
 }
 
+/** For the audit log. A wrong login has no name, because people type secrets into that field. */
+export interface SignInEvent {
+  readonly call: 'SIGN_IN' | 'SIGN_OUT'
+  readonly by?: string
+  readonly client: string
+  readonly refused?: 'DENIED'
+}
+
 export interface AccessDependencies extends LoginSource {
+  readonly onSignIn?: ((event: SignInEvent) => void) | undefined
   readonly clock: Pick<Clock, 'monotonic' | 'now'>
   readonly random: Pick<Random, 'bytes'>
 }
@@ -73,7 +82,7 @@ export class HttpAccess {
   async admit(request: Request, level: AccessLevel, client: string): Promise<Response | undefined> {
     if (level === 'free') return undefined
     if (level === 'sign-in') return this.#signIn(request, client)
-    if (level === 'sign-out') return this.#signOut(request)
+    if (level === 'sign-out') return this.#signOut(request, client)
     const { headers } = request
     const present = await this.#logins.read()
     if (present === undefined) return plain(503, unreadable, { 'retry-after': '1' })
@@ -109,15 +118,17 @@ export class HttpAccess {
     const login = this.#check(present, principal, secret, client)
     if (login === 'wait') return signInPage(429, 'Too many attempts. Try again in a few seconds.')
     if (login === undefined) return signInPage(403, 'The name or the secret is wrong.')
+    this.#deps.onSignIn?.({ call: 'SIGN_IN', by: login.principal, client })
     // Preserves the part of the original address after `#`.
     const at = new URL(request.url).searchParams.get('at') ?? '/'
     const cookie = this.#sessions.begin(login, form.get('key') ?? '', request.headers)
     return seeOther(`../#${encodeURI(at)}`, cookie)
   }
 
-  #signOut(request: Request): Response {
+  #signOut(request: Request, client: string): Response {
     if (request.method !== 'POST') return plain(405, 'Use POST to sign out.', { allow: 'POST' })
     const session = this.#sessions.find(request)
+    if (session) this.#deps.onSignIn?.({ call: 'SIGN_OUT', by: session.login.principal, client })
     return seeOther('sign-in', this.#sessions.end(session, request.headers))
   }
 
@@ -134,6 +145,7 @@ export class HttpAccess {
     if (login === undefined) {
       this.#attempts.wrong(client)
       this.#deps.warn('wrong login', { client })
+      this.#deps.onSignIn?.({ call: 'SIGN_IN', client, refused: 'DENIED' })
     }
     return login
   }
