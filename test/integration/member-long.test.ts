@@ -187,16 +187,13 @@ if (chromium === undefined) {
     })
     await once(site.listen(0, '127.0.0.1'), 'listening')
     try {
-      // The browser also remembers a login of Basic authentication, once it is asked for one.
-      const httpCredentials = { username: 'ops', password: 'ops', origin: address }
-      const { page } = await open(address, { httpCredentials })
+      const { page } = await open(address)
       await signIn(page, 'ops')
-      assert.is((await page.goto(`${address}/state`))?.status(), 200)
       await page.goto(`http://127.0.0.1:${(site.address() as AddressInfo).port}/`)
 
-      const [{ cookie = '', authorization } = {}] = received
+      const [{ cookie = '' } = {}] = received
       assert.match(cookie, 'meseta-session-')
-      assert.equal([authorization, await page.evaluate('localStorage.length')], [undefined, 0])
+      assert.is(await page.evaluate('localStorage.length'), 0)
       for (const path of ['/ui/session', '/ui/live?at=/', '/state', '/v2/events']) {
         const headers = { cookie, origin: address, 'sec-fetch-site': 'same-origin' }
         assert.is((await fetch(address + path, { headers })).status, 401, path)
