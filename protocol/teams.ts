@@ -21,6 +21,8 @@ export const teamSettings = {
   new_privileges: Type.Boolean(),
   /** The Linux capabilities that its tasks may ask for, as in `NET_BIND_SERVICE`. */
   capabilities: Type.Array(Type.String({ minLength: 1 })),
+  /** Whether its tasks with an image must use the agent's seccomp filter. Absent: they must. */
+  seccomp: Type.Optional(Type.Boolean()),
   /** Whether the kernel holds each task to the memory that it has asked for. */
   memory_limit: Type.Boolean(),
   /** Processes and threads of each task; 0: no limit. */

@@ -10,10 +10,11 @@ import type { Resource } from '../../protocol/v1/resources.ts'
 import { imageCapabilities } from '../../src/containers/images/index.ts'
 import { inRanges, portRanges, resources, scalarMillis } from '../../src/resources/index.ts'
 import type { Rights } from '../../src/runtime/index.ts'
-import { optionBeyondTeam, relaxing } from '../../src/security/acl/index.ts'
+import { containerFields, excessesIn, relaxing, withAdvice } from '../../src/security/acl/index.ts'
 import type { Confinement, ContainerConfig, TeamSettings } from './config.ts'
 import { featureRefusal } from './host/features.ts'
 import type { HostSupport } from './host/support.ts'
+import { profileOfTeams } from './seccomp.ts'
 
 /** `meseta team add` takes the ids of users from this range. */
 export function isTeamId(id: number): boolean {
@@ -42,25 +43,20 @@ export function confinementProblem(
 ): string | undefined {
   if (confinement === undefined) return undefined
   const { team, within } = confinement
-  // Its options, and the variables of its command, can run anything as root.
-  if (container?.type === 'DOCKER')
-    return 'a team cannot use containers of type DOCKER: use the type MESOS with the same image'
-  const { share_pid_namespace, ipc_mode, seccomp } = container?.linux_info ?? {}
-  if (container?.mesos?.image !== undefined) {
-    if (share_pid_namespace || ipc_mode === 'SHARE_PARENT')
-      return "an image of a team cannot share the host's processes or memory"
-    const profile = seccomp && (seccomp.profile_name ?? '')
-    if (rights.profile !== '' && profile !== undefined && profile !== rights.profile)
-      return `the tasks of a team must use the agent's seccomp profile ${rights.profile}`
-  } else if (
-    rights.runsHelpers &&
-    container?.volumes?.some((each) => each.container_path.startsWith('/'))
-  )
-    return 'without an image, this agent can give a team only volumes in the sandbox: it needs Perl, on x86-64 or arm64'
+  const hasImage = container?.mesos?.image !== undefined
   // A nested container has the limits of its task, whatever it asks for.
   const requestedMb = within === undefined ? memoryMbOf(list) : undefined
-  const option = optionBeyondTeam(container?.linux_info ?? {}, team, requestedMb)
-  if (option !== undefined) return `the container ${option}`
+  const scope = { team, memoryMb: requestedMb, hasImage }
+  const [excess] = container === undefined ? [] : excessesIn(containerFields, container, scope)
+  if (excess !== undefined) return `the container ${withAdvice(excess, team)}`
+  const [profile, own] = [container?.linux_info?.seccomp?.profile_name, profileOfTeams(rights)]
+  if (hasImage && team?.seccomp !== false && (profile ?? own) !== own) {
+    const problem = `the tasks of a team must use the agent's seccomp profile ${own}`
+    return withAdvice({ problem, option: '--no-seccomp' }, team)
+  }
+  const isOutside = container?.volumes?.some((each) => each.container_path.startsWith('/'))
+  if (!hasImage && rights.runsHelpers && isOutside)
+    return 'without an image, this agent can give a team only volumes in the sandbox: it needs Perl, on x86-64 or arm64'
   if (team === undefined || requestedMb === undefined) return undefined
   if (team.memory_limit && Number(limits.mem?.value ?? 0) > requestedMb)
     return `the team ${team.name} limits a task to the memory that it requests, here ${requestedMb} MB: raise mem instead of its limit, or ${relaxing(team, '--no-memory-limit')}`

@@ -27,7 +27,7 @@ export const containerOptions = {
   seccomp_profile_name: Type.String({
     default: '',
     description:
-      'seccomp profile for tasks with an image that do not name one, as in seccomp.json; default: none',
+      'seccomp profile for tasks with an image that do not name one, as in seccomp.json; by default only teams and Compose services get a filter',
     placeholder: 'NAME',
   }),
   cgroups_enable_cfs: Type.Boolean({

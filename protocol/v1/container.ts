@@ -108,6 +108,10 @@ const linuxInfo = Type.Object({
     Type.Object({
       profile_name: Type.Optional(Type.String()),
       unconfined: Type.Optional(Type.Boolean()),
+      /** Meseta only: the filter that the tasks of a team get, which is as closed as Docker's. */
+      default: Type.Optional(Type.Boolean()),
+      /** Meseta only: the JSON text of a profile in Docker's format. */
+      profile: Type.Optional(Type.String()),
     }),
   ),
   ipc_mode: Type.Optional(Type.Enum(['UNKNOWN', 'PRIVATE', 'SHARE_PARENT'])),

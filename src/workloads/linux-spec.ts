@@ -1,7 +1,7 @@
 /** The fields that set up the container of a task like the options of `docker run` (task-spec.ts). */
 import { err, ok } from '../../protocol/result.ts'
 import type { LinuxCapability, LinuxInfo, RlimitInfo } from '../../protocol/v1/container.ts'
-import { boundingCapabilities } from '../containers/images/index.ts'
+import { boundingCapabilities, seccompFilter } from '../containers/images/index.ts'
 import {
   GROUP,
   imageOptionIn,
@@ -112,6 +112,30 @@ const device = withRule(text('a device, as in /dev/fuse'), (given) =>
     : undefined,
 )
 
+const isProfile = (value: string) => value.startsWith('{')
+
+const seccomp: Field<string> = {
+  isText: true,
+  read(value) {
+    const given = typeof value === 'string' ? value.trim() : ''
+    if (/^(?:default|unconfined)$/i.test(given)) return ok(given.toLowerCase())
+    if (/^\w[\w.-]*$/.test(given)) return ok(given)
+    if (!isProfile(given))
+      return mustBe(
+        "default, unconfined, the name of an agent's profile, or a profile's JSON",
+        value,
+      )
+    const filter = seccompFilter(given, [])
+    return filter.ok ? ok(given) : err([{ path: [], problem: filter.error }])
+  },
+}
+
+function seccompInfoOf(given: string): NonNullable<LinuxInfo['seccomp']> {
+  if (given === 'default') return { default: true }
+  if (given === 'unconfined') return { unconfined: true }
+  return isProfile(given) ? { profile: given } : { profile_name: given }
+}
+
 export const linuxFields = {
   /** Capabilities beyond the usual ones. */
   cap_add: optional(capabilities),
@@ -120,6 +144,8 @@ export const linuxFields = {
   ulimits: optional(ulimits),
   /** Setuid programs have no effect. */
   no_new_privileges: optional(flag()),
+  /** The filter for its system calls. */
+  seccomp: optional(seccomp),
   /** File systems in memory: their mount options by their paths. */
   tmpfs: optional(tmpfs),
   /** Only volumes, the sandbox and tmpfs can be written. */
@@ -144,7 +170,8 @@ type Task = LinuxFields & {
 
 /** The first field that only a task with an image can have. */
 export function imageFieldOf(task: Task): string | undefined {
-  return task.shm_size === undefined ? imageOptionIn(linuxInfoOf(task)) : 'shm_size'
+  if (task.shm_size !== undefined) return 'shm_size'
+  return task.seccomp === undefined ? imageOptionIn(linuxInfoOf(task)) : 'seccomp'
 }
 
 /** An error in the combination of these fields: the end of a sentence. */
@@ -176,6 +203,7 @@ export function linuxInfoOf(task: Task): LinuxInfo {
     ...(cap_add.length + cap_drop.length > 0 &&
       boundingCapabilities(task.image !== undefined, cap_add, dropped)),
     ...(no_new_privileges && { no_new_privileges }),
+    ...(task.seccomp !== undefined && { seccomp: seccompInfoOf(task.seccomp) }),
     ...(tmpfs.length > 0 && { tmpfs }),
     ...(read_only && { read_only }),
     ...(sysctls.length > 0 && { sysctls }),

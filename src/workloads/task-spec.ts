@@ -235,6 +235,9 @@ const sidecar = withRule(
   validateTask,
 )
 
+/** In `labels`: the project of a document that comes from a Compose file. */
+export const COMPOSE_PROJECT_LABEL = 'com.docker.compose.project'
+
 /** The definition of an instance. Changing one of these fields replaces the instances. */
 export const template = {
   ...program,

@@ -3,7 +3,7 @@ import { chmodSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ContainerInfo, LinuxCapability } from '../../protocol/v1/container.ts'
 import { ContainerLab } from '../support/container-lab.ts'
-import { dockerArchive, hasImages } from '../support/image.ts'
+import { copyPrograms, dockerArchive, hasImages } from '../support/image.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 
@@ -97,5 +97,23 @@ withImages('a profile decides which system calls a container may use', slow, asy
   const linux_info = { seccomp: { unconfined: true } }
   assert.equal(await said(script, { options, container: { mesos, linux_info } }), ['moved'])
 })
+
+withImages(
+  'the default filter closes user namespaces, and a task can bring its own',
+  slow,
+  async () => {
+    const layer = temporaryDirectory('layer')
+    copyPrograms(['unshare', 'true'], layer)
+    const name = dockerArchive({}, layer)
+    const mesos = { image: { type: 'DOCKER', docker: { name } } } as const
+    const script = 'unshare -U true 2> /dev/null && echo open || echo closed'
+    const under = (seccomp) => said(script, { container: { mesos, linux_info: { seccomp } } })
+    assert.equal(await under(undefined), ['open'])
+    assert.equal(await under({ default: true }), ['closed'])
+    const rule = { names: ['unshare'], action: 'SCMP_ACT_ERRNO' }
+    const profile = JSON.stringify({ defaultAction: 'SCMP_ACT_ALLOW', syscalls: [rule] })
+    assert.equal(await under({ profile }), ['closed'])
+  },
+)
 
 test.run()

@@ -6,23 +6,16 @@
 
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { ContainerInfo, LinuxInfo, RlimitInfo } from '../../../protocol/v1/container.ts'
-import {
-  allCapabilities,
-  imageCapabilities,
-  seccompFilter,
-} from '../../../src/containers/images/index.ts'
+import { allCapabilities, imageCapabilities } from '../../../src/containers/images/index.ts'
 import type { ResourceLimit, Rights } from '../../../src/runtime/index.ts'
-import type { Confinement } from '../config.ts'
 import { confinedRights, rlimitProblem } from '../confinement.ts'
 import { featureRefusal } from '../host/features.ts'
 import type { AgentPrivileges } from '../host/support.ts'
 import type { Isolator } from '../isolator.ts'
-import { readText } from '../record.ts'
+import { planSeccomp, readSeccomp, type SeccompConfig } from '../seccomp.ts'
 
-export interface PrivilegesConfig {
+export interface PrivilegesConfig extends SeccompConfig {
   readonly rights: Rights
-  /** Path of the seccomp profile. */
-  readonly profile?: string
   /** For the task's standard error. */
   readonly warning?: string
 }
@@ -32,7 +25,7 @@ export const privileges: Isolator<PrivilegesConfig> = {
   isFileless: true,
   plan({ container: given, confinement, teamUser }, support) {
     const { missing, rights: own } = support
-    const container = given?.linux_info?.privileged ? privileged(given, confinement) : given
+    const container = given?.linux_info?.privileged ? privileged(given) : given
     const hasImage = container?.mesos?.image !== undefined
     const confined = confinement ? confinedRights(confinement, container, support) : ok({})
     if (!confined.ok) return confined
@@ -46,7 +39,7 @@ export const privileges: Isolator<PrivilegesConfig> = {
       (confinement && rlimitProblem(confinement, limits.value, support)) ??
       unreachableLimit(limits.value, own)
     if (raised !== undefined) return err(raised)
-    const profile = hasImage ? profileOf(container, own) : ok(undefined)
+    const profile = hasImage ? planSeccomp(container?.linux_info ?? {}, confinement, own) : ok({})
     if (!profile.ok) return profile
     const rights: Rights = {
       ...(capabilities.value !== undefined && { capabilities: capabilities.value }),
@@ -58,33 +51,30 @@ export const privileges: Isolator<PrivilegesConfig> = {
       // Without an image it shares /tmp and /dev/shm with other teams.
       ...(teamUser !== undefined && !hasImage && { umask: 0o027 }),
     }
-    if (Object.keys(rights).length === 0 && profile.value === undefined) return ok(undefined)
+    if (Object.keys({ ...rights, ...profile.value }).length === 0) return ok(undefined)
     const reason = !hasImage && capabilities.value && featureRefusal('capabilities', missing)
     if (reason) return err(reason)
     return ok({
       ...(hasImage ? withinReach(rights, given, own) : { rights }),
-      ...(profile.value !== undefined && { profile: profile.value }),
+      ...profile.value,
     })
   },
-  async prepare({ rights, profile, warning }, { ports }, { image }) {
+  async prepare({ rights, warning, ...profile }, { ports }, { image }) {
     const warnings = [image?.warning, warning].filter(Boolean).join('; ')
     const added = { rights, ...(image && warning && { image: { ...image, warning: warnings } }) }
-    if (profile === undefined) return added
-    const text = await readText(profile, ports)
-    if (text === '') throw new Error(`there is no seccomp profile ${profile}`)
-    const filter = seccompFilter(text, rights.capabilities?.bounding ?? imageCapabilities)
-    if (!filter.ok) throw new Error(`the seccomp profile ${profile} ${filter.error}`)
-    return { ...added, seccomp: filter.value }
+    const capabilities = rights.capabilities?.bounding ?? imageCapabilities
+    const seccomp = await readSeccomp(profile, capabilities, ports)
+    return { ...added, ...(seccomp && { seccomp }) }
   },
 }
 
-/** It asks for all capabilities, whatever it drops. A team stays within the agent's seccomp profile. */
-function privileged(container: ContainerInfo, confinement: Confinement | undefined): ContainerInfo {
+/** It asks for all capabilities, whatever it drops. */
+function privileged(container: ContainerInfo): ContainerInfo {
   const all = { capabilities: [...allCapabilities] }
   const linux_info: LinuxInfo = {
-    ...(confinement === undefined && { seccomp: { unconfined: true } }),
     ...container.linux_info,
-    ...{ bounding_capabilities: all, added_capabilities: all },
+    bounding_capabilities: all,
+    added_capabilities: all,
   }
   return { ...container, linux_info }
 }
@@ -168,19 +158,4 @@ function limitsOf({ rlimits = [] }: RlimitInfo = {}): Result<Rights['limits']> {
     }
   }
   return ok(rlimits.length > 0 ? limits : undefined)
-}
-
-/** Path of the seccomp profile for a container with an image. */
-function profileOf(
-  { linux_info = {} }: ContainerInfo,
-  { profiles, profile: usual }: AgentPrivileges,
-): Result<string | undefined> {
-  const { seccomp } = linux_info
-  const { profile_name: name, unconfined = false } = seccomp ?? {}
-  if (seccomp !== undefined && (name !== undefined) === unconfined)
-    return err('linux_info.seccomp needs either a profile_name or unconfined')
-  const wanted = unconfined ? '' : (name ?? usual)
-  if (wanted.includes('/') || wanted.startsWith('.'))
-    return err(`'${wanted}' is not the name of a seccomp profile`)
-  return ok(wanted === '' ? undefined : `${profiles}/${wanted}`)
 }

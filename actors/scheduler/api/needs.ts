@@ -1,6 +1,11 @@
 import { type WorkCall, workJobCalls } from '../../../protocol/work/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
-import { decide, type Permission, permissionForHostPath } from '../../../src/security/acl/index.ts'
+import {
+  decide,
+  isPublicMount,
+  type Permission,
+  permissionForHostPath,
+} from '../../../src/security/acl/index.ts'
 import { partsOf, tasksOf } from '../../../src/workloads/parts.ts'
 import { serviceToRunIn } from '../../../src/workloads/scale.ts'
 import type { JobDocument, ServiceDocument } from '../../../src/workloads/spec.ts'
@@ -375,7 +380,9 @@ function toStart(caller: Caller, task: GuardedFields, at = ''): Need[] {
     image_user === true
       ? [['run_tasks', 'root'], `${at}image_user`]
       : [['run_tasks', user || caller.defaultUser], `${at}user`],
-    ...volumes.map((volume): Need => [toMount(caller, volume), `${at}volumes`, pathOf(volume)]),
+    ...volumes
+      .filter((volume) => !isPublicMount(pathOf(volume), volume.endsWith(':ro')))
+      .map((volume): Need => [toMount(caller, volume), `${at}volumes`, pathOf(volume)]),
     ...devices.map((device): Need => [toMount(caller, device), `${at}devices`, pathOf(device)]),
     ...asPrivileged.map((permission): Need => [permission, `${at}privileged`]),
   ]

@@ -3,17 +3,11 @@ import { type Failure, failure } from '../../../protocol/errors.ts'
 import type { Team } from '../../../protocol/teams.ts'
 import type { WorkCall } from '../../../protocol/work/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
-import {
-  type Acls,
-  type Excess,
-  lackOf,
-  optionsBeyondTeam,
-  teamOfRole,
-} from '../../../src/security/acl/index.ts'
-import { boundsOf, linuxInfoOf } from '../../../src/workloads/linux-spec.ts'
+import { type Acls, type Excess, excessesIn, teamOfRole } from '../../../src/security/acl/index.ts'
 import { isTable } from '../../../src/workloads/literal.ts'
 import { partsOf } from '../../../src/workloads/parts.ts'
 import type { TaskDocument } from '../../../src/workloads/spec.ts'
+import { taskFieldsOfTeams } from '../../../src/workloads/team-fields.ts'
 import type { SchedulerState } from '../state.ts'
 import { documentsOf } from './namespaces.ts'
 import { type Lack, messageOf } from './team-refusals.ts'
@@ -86,37 +80,9 @@ export function lacksOfSettings(call: WorkCall, acls: Acls, defaultRole: string)
   )
 }
 
-/** The hard limits that systemd gives a service. Only an agent knows its own, and checks the others. */
-const usualLimits: Readonly<Record<string, number>> = { memlock: 8 * 2 ** 20, nice: 0, rtprio: 0 }
-
-function raisedLimits({ ulimits = {} }: TaskDocument): string[] {
-  return Object.entries(ulimits).flatMap(([name, limit]) =>
-    boundsOf(limit)[1] > (usualLimits[name.toLowerCase()] ?? Infinity) ? name : [],
-  )
-}
-
 function excessesOf(task: TaskDocument, team: Team): Excess[] {
-  const { mem, limits } = task
-  const info = linuxInfoOf(task)
-  const excesses = [
-    ...optionsBeyondTeam(info, team, mem),
-    ...raisedLimits(task).flatMap((name) =>
-      lackOf('ulimits', `a higher ulimit ${name}`, 'SYS_RESOURCE', team),
-    ),
-  ]
-  const added = info.added_capabilities?.capabilities ?? []
-  const capabilities = added.filter((each) => !team.capabilities.includes(each))
-  if (capabilities.length > 0) {
-    const what = `${capabilities.length === 1 ? 'capability' : 'capabilities'} ${capabilities.join(', ')}`
-    const problem = `asks for the ${what}, which the team ${team.name} may not have`
-    excesses.push({ field: 'cap_add', problem, capabilities })
-  }
-  const limit = limits?.mem ?? mem
-  if (team.memory_limit && (limit === 'none' || limit > mem)) {
-    const problem = `has a limit above its mem of ${mem} MB, but the team ${team.name} holds each task to that: raise mem instead`
-    excesses.push({ field: 'limits', problem, liftsMemory: true })
-  }
-  return excesses
+  const scope = { team, memoryMb: task.mem, hasImage: task.image !== undefined }
+  return excessesIn(taskFieldsOfTeams, task, scope)
 }
 
 /** The document of a run has not been parsed yet, and may be anything. */

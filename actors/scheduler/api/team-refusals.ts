@@ -31,6 +31,6 @@ function optionsFor(team: Team, grants: readonly Grant[]): string {
     const all = name === 'capabilities' && added.includes('ALL') ? ['ALL'] : [...had, ...added]
     return added.length === 0 ? [] : [`--${name} ${[...new Set(all)].join(',')}`]
   }
-  const memory = grants.some(({ liftsMemory }) => liftsMemory) ? ['--no-memory-limit'] : []
-  return [...list('users'), ...list('capabilities'), ...memory].join(' ')
+  const options = new Set(grants.flatMap(({ option }) => option ?? []))
+  return [...list('users'), ...list('capabilities'), ...options].join(' ')
 }

@@ -5,6 +5,7 @@ import type { CommandInfo, HealthCheck, TaskInfo } from '../../../protocol/v1/in
 import { sentFileOf } from '../../../protocol/work/files.ts'
 import { nodeNameOf, partTaskId } from '../../../protocol/work/names.ts'
 import { volumeOfFiles } from '../../../protocol/work/task-files.ts'
+import { missingInOffer } from '../../../src/workloads/fit/features.ts'
 import { urisOfInputs } from '../../../src/workloads/inputs.ts'
 import { healthOf, READY_FILE } from '../../../src/workloads/module.ts'
 import {
@@ -24,6 +25,7 @@ import {
   limitsOf,
   secretVariables,
 } from '../../../src/workloads/task-info.ts'
+import { COMPOSE_PROJECT_LABEL } from '../../../src/workloads/task-spec.ts'
 import { enteringWorkdir } from '../../../src/workloads/workdir.ts'
 import { containerNamesOf } from '../names/container.ts'
 import { ownVariables } from '../names/variables.ts'
@@ -46,7 +48,7 @@ export function taskInfoOf(
   const isShared = isInGroup && networkOf(template) !== undefined
   const network = isShared ? undefined : networkInfo(template, ports)
   const names = containerNamesOf(placedTask)
-  const described = containerOf(task, {
+  const described = containerOf(withDefaultSeccomp(task, placedTask), {
     isInGroup,
     isFresh: group.isFresh?.(pendingTask.version) === true,
     volumes: Object.entries(task.files ?? {}).map(([path, file]) => {
@@ -102,6 +104,17 @@ export function taskInfoOf(
       discovery: { visibility: 'CLUSTER' as const, name: group.name, ports: { ports: numbered } },
     }),
   }
+}
+
+/**
+ * A service of Compose gets a filter, as under Docker. Its document does not say so, because a new field
+ * would replace the instances of every project at its next `apply`.
+ */
+function withDefaultSeccomp(task: TaskDocument, { template, placed }: PlacedTask): TaskDocument {
+  const isOfCompose = template.labels?.[COMPOSE_PROJECT_LABEL] !== undefined
+  if (!isOfCompose || task.image === undefined || task.privileged) return task
+  if (missingInOffer(placed.offer, ['seccomp']) !== undefined) return task
+  return { ...task, seccomp: task.seccomp ?? 'default' }
 }
 
 function killPolicy({

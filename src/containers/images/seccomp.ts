@@ -2,6 +2,8 @@
  * Converts a seccomp profile in docker's format to the filter in a container's configuration. The
  * profile decides by capabilities and processor, which the filter cannot.
  */
+
+import { isObject } from '../../../protocol/is-object.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 
 interface Condition {
@@ -31,6 +33,21 @@ interface Profile {
   readonly syscalls?: readonly Rule[]
 }
 
+/** The field `linux.seccomp` of a container's configuration. */
+export interface SeccompFilter {
+  readonly defaultAction: string
+  readonly defaultErrnoRet?: number
+  readonly architectures?: readonly string[]
+  readonly syscalls: readonly FilterRule[]
+}
+
+export interface FilterRule {
+  readonly names: readonly string[]
+  readonly action: string
+  readonly args?: readonly object[]
+  readonly errnoRet?: number
+}
+
 /** By Node's name of the processor: its names in the rules, and in the filter. */
 const processors: Readonly<Record<string, readonly [rule: string, filter: string]>> = {
   x64: ['amd64', 'SCMP_ARCH_X86_64'],
@@ -50,7 +67,7 @@ export function seccompFilter(
   text: string,
   capabilities: readonly string[],
   processor: string = process.arch,
-): Result<object> {
+): Result<SeccompFilter> {
   let profile: Profile
   try {
     profile = JSON.parse(text)
@@ -58,6 +75,7 @@ export function seccompFilter(
     return err(`is not valid JSON: ${(error as Error).message}`)
   }
   if (typeof profile?.defaultAction !== 'string') return err('has no defaultAction')
+  if (!isWellFormed(profile)) return err("is not in Docker's format")
   const [own = processor, architecture] = processors[processor] ?? []
   const known = profile.archMap?.find((each) => each.architecture === architecture)
   const architectures =
@@ -72,7 +90,8 @@ export function seccompFilter(
   const syscalls = (profile.syscalls ?? [])
     .filter(applies)
     .map(({ name, names, action, args, errnoRet }) => ({
-      ...{ names: name ? [name, ...(names ?? [])] : names, action },
+      names: [...(name ? [name] : []), ...(names ?? [])],
+      action,
       ...(args?.length && { args }),
       ...(errnoRet !== undefined && { errnoRet }),
     }))
@@ -83,4 +102,21 @@ export function seccompFilter(
     ...(architectures !== undefined && { architectures }),
     syscalls,
   })
+}
+
+/** A profile may come with a task, so it can be any JSON. */
+function isWellFormed({ archMap, syscalls }: Profile): boolean {
+  const isListOf = <T>(list: readonly T[] | null | undefined, fits: (item: T) => boolean) =>
+    Array.isArray(list ?? []) && (list ?? []).every(fits)
+  const areTexts = (list: readonly string[] | null | undefined) =>
+    isListOf(list, (each) => typeof each === 'string')
+  const isRule = (rule: Rule) =>
+    typeof rule?.action === 'string' &&
+    areTexts(rule.names) &&
+    isListOf(rule.args, isObject) &&
+    [rule.includes, rule.excludes].every((each) => areTexts(each?.caps) && areTexts(each?.arches))
+  return (
+    isListOf(archMap, (each) => isObject(each) && areTexts(each.subArchitectures)) &&
+    isListOf(syscalls, isRule)
+  )
 }

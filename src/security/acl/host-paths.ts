@@ -5,8 +5,11 @@ import type { Permission } from './access.ts'
 
 export function permissionsForContainer(container: ContainerInfo | undefined): Permission[] {
   const mounts = (container?.volumes ?? [])
-    .flatMap(({ host_path, source }) => [host_path, source?.host_path?.path])
-    .filter((path) => path !== undefined)
+    .flatMap(({ host_path, source, mode }) =>
+      [host_path, source?.host_path?.path].flatMap((path) =>
+        path === undefined || isPublicMount(path, mode === 'RO') ? [] : path,
+      ),
+    )
     .map(permissionForHostPath)
   const { devices = [], privileged } = container?.linux_info ?? {}
   const needs: Permission[] = [
@@ -29,6 +32,11 @@ export function permissionsForContainer(container: ContainerInfo | undefined): P
 
 const asPrivileged =
   'a privileged container controls its host, so an administrator must allow root and all of its paths'
+
+/** Many Compose files mount the host's time zone, which every user of the host can read. */
+export function isPublicMount(path: string, isReadOnly: boolean): boolean {
+  return isReadOnly && ['/etc/localtime', '/etc/timezone'].includes(path)
+}
 
 /** Normalised as the agent does it, so that `/srv/../etc` is not below `/srv`. */
 export function permissionForHostPath(path: string): Permission {

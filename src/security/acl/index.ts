@@ -17,7 +17,17 @@ export {
 } from './access.ts'
 export { type Action, actions } from './actions.ts'
 export { seenAgent, seenInfo } from './agents.ts'
-export { permissionForHostPath, permissionsForContainer } from './host-paths.ts'
+export {
+  type Classification,
+  type Denial,
+  type Excess,
+  excessesIn,
+  free,
+  type Grant,
+  needs,
+  type Scope,
+} from './classification.ts'
+export { isPublicMount, permissionForHostPath, permissionsForContainer } from './host-paths.ts'
 export { aclsTimeoutMs, MasterAcls } from './master.ts'
 export {
   type AclDocument,
@@ -29,14 +39,8 @@ export {
   noPolicy,
 } from './policy.ts'
 export { type Acls, decide, noAcls, parseAcls } from './rules.ts'
-export {
-  type Excess,
-  type Grant,
-  lackOf,
-  optionBeyondTeam,
-  optionsBeyondTeam,
-  PRIVILEGED,
-} from './team-options.ts'
+export { containerFields } from './team-fields.ts'
+export { lackOf, optionChecks, PRIVILEGED, withAdvice } from './team-options.ts'
 export {
   allocatedRole,
   isRoleOfTeam,

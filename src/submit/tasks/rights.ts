@@ -1,9 +1,12 @@
-/** The options of `docker run` that set up a container, as the fields of a document. Pure. */
+/** The options of `docker run` that set up a container, as the fields of a document. */
+import { readFileSync } from 'node:fs'
 import Type from 'typebox'
 import { usage } from '../../base/command-error.ts'
+import { decodeText } from '../../input/file-text.ts'
 import type { Values } from '../../settings/settings.ts'
 import { table } from '../../workloads/fields.ts'
 import { imageFieldOf, type LinuxFields, linuxFields } from '../../workloads/linux-spec.ts'
+import { securityFieldsOf } from '../../workloads/security-options.ts'
 
 const repeated = (placeholder: string, description: string) =>
   Type.Array(Type.String(), { description, default: [], placeholder })
@@ -19,7 +22,10 @@ export const linuxSettings = {
     'NAME=SOFT[:HARD]',
     'limit of the kernel for each process, as in nofile=1024:2048; -1 for none',
   ),
-  security_opt: repeated('OPTION', 'no-new-privileges: setuid programs have no effect'),
+  security_opt: repeated(
+    'OPTION',
+    'no-new-privileges: setuid programs have no effect; with --image also seccomp=default, seccomp=unconfined or seccomp=FILE',
+  ),
   tmpfs: repeated('PATH[:OPTIONS]', 'with --image: file system in memory, as in /tmp:size=64m'),
   read_only: flag("with --image: the image's files cannot be changed"),
   sysctl: repeated(
@@ -48,6 +54,7 @@ const flags: Readonly<Record<string, string>> = {
   sysctls: 'sysctl',
   devices: 'device',
   init_process: 'init',
+  seccomp: 'security_opt',
 }
 
 function flagOf(field: string): string {
@@ -57,13 +64,17 @@ function flagOf(field: string): string {
 /** @throws CommandError USAGE */
 export function linuxFieldsOf(options: Options): LinuxFields {
   const { tmpfs, read_only, shm_size, group_add, privileged, security_opt = [] } = options
-  const unknown = security_opt.find((each) => !/^no-new-privileges(?:[:=]true)?$/.test(each))
-  if (unknown !== undefined) throw usage(`--security-opt: '${unknown}' must be no-new-privileges`)
+  const security = security_opt.map((each) => {
+    const fields = securityFieldsOf(each, readProfile)
+    if (fields.ok) return fields.value
+    throw usage(`--security-opt: '${each}' ${fields.error}`)
+  })
   const names = (given: readonly string[] = []) => given.flatMap((text) => text.split(','))
   const given = {
     ...{ cap_add: names(options.cap_add), cap_drop: names(options.cap_drop) },
     ...{ ulimits: options.ulimit, sysctls: options.sysctl, devices: options.device },
-    ...{ init_process: options.init, no_new_privileges: security_opt.length > 0 },
+    init_process: options.init,
+    ...Object.assign({}, ...security),
     ...{ tmpfs, read_only, shm_size, group_add, privileged },
   }
   const isSet = (value: unknown) => (Array.isArray(value) ? value.length > 0 : Boolean(value))
@@ -75,6 +86,19 @@ export function linuxFieldsOf(options: Options): LinuxFields {
     [`${flagOf(field)}:`, ...(/^\d+$/.test(name) ? [] : [name]), problem].join(' '),
   )
   throw usage(lines.join('\n'))
+}
+
+function readProfile(path: string): string {
+  const refusal = (why: string) => usage(`--security-opt: cannot read the profile ${path}: ${why}`)
+  let bytes: Uint8Array
+  try {
+    bytes = readFileSync(path)
+  } catch (error) {
+    throw refusal((error as Error).message)
+  }
+  const text = decodeText(bytes)
+  if (!text.ok) throw refusal(text.error)
+  return text.value
 }
 
 /** @throws CommandError USAGE if one of the fields needs an image */

@@ -47,6 +47,7 @@ function featuresOfTask({ container, limits = {}, volumes = [] }: TaskParts): Fe
       ),
     capabilities: mesos?.image === undefined && linux_info?.bounding_capabilities !== undefined,
     options: imageOptionIn(linux_info) !== undefined || linux_info?.no_new_privileges === true,
+    seccomp: linux_info?.seccomp?.default === true || linux_info?.seccomp?.profile !== undefined,
     init: linux_info?.init_process === true,
     container_names: container?.names !== undefined,
     cpus: isLimited('cpus'),

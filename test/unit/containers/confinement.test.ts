@@ -122,7 +122,17 @@ const refusals: ReadonlyArray<readonly [string, Given, RegExp]> = [
       container: { mesos, linux_info: { seccomp: { unconfined: true } } },
       agent: { profile: 'p.json' },
     },
-    /profile p.json/,
+    /no seccomp filter.* --no-seccomp/,
+  ],
+  [
+    'another profile of the agent',
+    { container: { mesos, linux_info: { seccomp: { profile_name: 'lax.json' } } } },
+    /profile seccomp.json; .* --no-seccomp/,
+  ],
+  [
+    'a profile of its own',
+    { container: { mesos, linux_info: { seccomp: { profile: '{}' } } } },
+    /profile of its own.* --no-seccomp/,
   ],
   [
     'a higher rlimit',

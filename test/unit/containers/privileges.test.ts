@@ -2,6 +2,7 @@
 
 import type { AgentPrivileges } from '../../../actors/containers/host/support.ts'
 import { privileges } from '../../../actors/containers/isolators/privileges.ts'
+import { planSeccomp } from '../../../actors/containers/seccomp.ts'
 import type { ContainerInfo } from '../../../protocol/v1/container.ts'
 import { assert, suite } from '../../support/suite.ts'
 
@@ -78,6 +79,23 @@ test('a profile is named by the task or its agent, and only for images', () => {
   assert.match(plan(seccomp({ profile_name: '../a' })), /not the name/)
   for (const userRequest of [{}, { profile_name: 'a', unconfined: true }])
     assert.match(plan(seccomp(userRequest)), /either a profile_name or unconfined/)
+})
+
+test('a team gets the default filter, unless an administrator has chosen another or none', () => {
+  const planned = (info, team, profile = '') =>
+    planSeccomp(info, team && { team }, { profiles: '/p', profile }).value
+  const usual = { profile: '/p/seccomp.json', isDefault: true }
+  assert.equal(planned({}, undefined), {})
+  assert.equal(planned({ seccomp: { default: true } }, undefined), usual)
+  assert.equal(planned({}, {}), usual)
+  assert.equal(planned({ seccomp: { profile_name: 'seccomp.json' } }, {}), usual)
+  assert.equal(planned({}, {}, 'own.json'), { profile: '/p/own.json' })
+  assert.equal(planned({}, { seccomp: false }), {})
+  assert.equal(planned({ privileged: true }, {}), {})
+  assert.equal(planned({ privileged: true }, {}, 'own.json'), { profile: '/p/own.json' })
+  assert.equal(planned({ privileged: true }, undefined, 'own.json'), {})
+  // Released programs rely on the whole of that profile.
+  assert.equal(planned({}, undefined, 'seccomp.json'), { profile: '/p/seccomp.json' })
 })
 
 test.run()

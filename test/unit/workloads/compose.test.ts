@@ -10,6 +10,7 @@ import { clusterWith, convert, load, web } from '../../support/compose.ts'
 import { dockerArchive, hasImages } from '../../support/image.ts'
 import { meseta } from '../../support/meseta.ts'
 import { assert, suite } from '../../support/suite.ts'
+import { temporaryDirectory } from '../../support/temp.ts'
 
 const test = suite('Compose files')
 
@@ -491,6 +492,19 @@ test('no-new-privileges takes the values that Docker takes', async () => {
   for (const value of ['True', '1', 't']) assert.ok((await withValue(value)).a.no_new_privileges)
   for (const value of ['FALSE', '0']) assert.not.ok((await withValue(value)).a.no_new_privileges)
   assert.match((await withValue('maybe')).warnings.join(), /security_opt.0 is not converted/)
+})
+
+test('security_opt chooses the seccomp filter, and a profile goes with the document', async () => {
+  const path = join(temporaryDirectory('profile'), 'a=b.json')
+  const withOption = (option: string) =>
+    convert(`services: { a: { image: app, security_opt: ["${option}"] } }`)
+  assert.is((await withOption('seccomp:unconfined')).a.seccomp, 'unconfined')
+  assert.is((await withOption('seccomp=builtin')).a.seccomp, 'default')
+  assert.match((await withOption(`seccomp:${path}`)).warnings.join(), /does not exist/)
+  writeFileSync(path, 'unconfined')
+  assert.match((await withOption(`seccomp:${path}`)).warnings.join(), /not valid JSON/)
+  writeFileSync(path, '\ufeff{\r\n  "defaultAction": "SCMP_ACT_LOG"\r\n}', 'utf16le')
+  assert.is((await withOption(`seccomp:${path}`)).a.seccomp, '{"defaultAction":"SCMP_ACT_LOG"}')
 })
 
 test.run()

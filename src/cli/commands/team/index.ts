@@ -222,6 +222,7 @@ function taskFacts({ name, settings }: TeamRow): Fact[] {
     ['other users', namesText(users)],
     ['new privileges', new_privileges ? 'allowed' : 'denied'],
     ['capabilities', namesText(settings.capabilities)],
+    ['seccomp', settings.seccomp === false ? 'as each task chooses' : "the agent's filter"],
     ['memory limit', memory_limit ? 'what each task asks for' : 'none'],
     ['processes', processes === 0 ? 'no limit' : `${processes} for each task`],
     ['stored files', files_mib === undefined ? 'an equal part' : `${files_mib} MiB`],

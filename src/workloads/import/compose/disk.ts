@@ -41,6 +41,12 @@ export function unreadable(path: string, message: string): ComposeError {
   return new ComposeError({ file: shownPath(path), line: Number(line), path: [] }, problem)
 }
 
+export function fileTextOf(path: string, at: Location): string {
+  const text = decodeText(bytesOf(path, at))
+  if (!text.ok) throw unreadable(path, text.error)
+  return text.value
+}
+
 export function unsetProblem(name: string): string {
   return `uses the variable ${name}, which is not set; it counts as empty`
 }
@@ -51,10 +57,9 @@ export function readEnvFile(
   findings: Findings,
   options: Omit<EnvFileOptions, 'onUnset'>,
 ): Map<string, string> {
-  const text = decodeText(bytesOf(path, at))
-  if (!text.ok) throw unreadable(path, text.error)
+  const text = fileTextOf(path, at)
   const lineAt = (line: number) => ({ file: shownPath(path), line, path: [] })
-  const values = parseEnvFile(text.value, {
+  const values = parseEnvFile(text, {
     ...options,
     onUnset: (name, line) => findings.warn(lineAt(line), `this line ${unsetProblem(name)}`),
   })

@@ -1,7 +1,9 @@
 /** The keys of a service that are options of `docker run`. */
 import type { Field } from '../../fields.ts'
+import { securityFieldsOf } from '../../security-options.ts'
 import { template } from '../../task-spec.ts'
 import { megabytesOf } from './deploy.ts'
+import { fileTextOf, pathOf } from './disk.ts'
 import type { Fields } from './task.ts'
 import { ComposeError, type Findings, type Value } from './value.ts'
 
@@ -61,7 +63,7 @@ export function containerOptionsOf(
     group_add: read.list('group_add', template.group_add),
     init_process: read.flag('init'),
     privileged: read.flag('privileged'),
-    no_new_privileges: hasNoNewPrivileges(service, findings) || undefined,
+    ...securityOf(service, findings),
   }
 }
 
@@ -70,18 +72,16 @@ function deviceOf(item: Value): string {
   return ['source', 'target', 'permissions'].flatMap((key) => item.get(key)?.text() ?? []).join(':')
 }
 
-function hasNoNewPrivileges(service: Value, findings: Findings): boolean {
-  let isSet = false
-  for (const option of service.get('security_opt')?.items() ?? []) {
-    const [name, value = 'true'] = String(option.plain()).split(/[:=]/)
-    // Docker reads the value with Go's ParseBool.
-    if (name === 'no-new-privileges' && /^(?:[01tf]|true|false)$/i.test(value))
-      isSet = /^[1t]/i.test(value)
-    // Tasks have no profile of AppArmor or SELinux to turn off.
-    else if (!/^(?:apparmor unconfined|label disable)$/.test(`${name} ${value}`))
-      findings.warn(option.at, "is not converted: the task has the agent's usual restrictions")
-  }
-  return isSet
+function securityOf(service: Value, findings: Findings): Fields {
+  const all = (service.get('security_opt')?.items() ?? []).map((option) =>
+    lenient(findings, () => {
+      const read = (path: string) => fileTextOf(pathOf(option, path), option.at)
+      const fields = securityFieldsOf(String(option.plain()), read)
+      if (fields.ok) return fields.value
+      throw option.error(fields.error)
+    }),
+  )
+  return Object.assign({}, ...all)
 }
 
 /** Fields of the whole instance. */

@@ -1,5 +1,6 @@
 /** What the conversion knows beyond the files: the images, and what the cluster has of the project. */
 import { volumeLabelPrefix as VOLUME } from '../../../../protocol/work/index.ts'
+import { COMPOSE_PROJECT_LABEL } from '../../task-spec.ts'
 import type { Fields } from './task.ts'
 
 /** The parts of an image's configuration that Compose uses. Durations are in nanoseconds. */
@@ -52,7 +53,7 @@ const LIVE = 'compose.live.'
 
 /** The labels by which a later conversion knows what this one did. The first two are Compose's own. */
 export const labels = {
-  project: 'com.docker.compose.project',
+  project: COMPOSE_PROJECT_LABEL,
   service: 'com.docker.compose.service',
   /** The VOLUME and HEALTHCHECK of the image of a service. */
   image: (key: string) => `compose.image.${key}`,

@@ -1,4 +1,5 @@
 /** Profiles as docker and containers-common have them. */
+import { asClosedAsDocker } from '../../../../src/containers/images/default-seccomp.ts'
 import { seccompFilter } from '../../../../src/containers/images/index.ts'
 import { assert, suite } from '../../../support/suite.ts'
 
@@ -52,6 +53,27 @@ test('an empty condition always holds, and a rule may have a single name', () =>
     const { value } = filterOf({ defaultAction: 'SCMP_ACT_ERRNO', syscalls })
     assert.equal(value.syscalls, [{ ...allow, names: ['read'] }])
   }
+})
+
+test('JSON that is not a profile is refused, and never throws', () => {
+  const rules = [null, {}, { ...allow, names: 'read' }, { ...allow, includes: { caps: [1] } }]
+  for (const wrong of [
+    { syscalls: 1 },
+    { archMap: [null] },
+    ...rules.map((rule) => ({ syscalls: [rule] })),
+  ])
+    assert.match(filterOf({ defaultAction: 'SCMP_ACT_ERRNO', ...wrong }).error, "Docker's format")
+})
+
+test('the default filter never opens what the profile of the host closes', () => {
+  const filter = {
+    defaultAction: 'SCMP_ACT_ERRNO',
+    syscalls: [{ names: ['read', 'keyctl'], ...allow }],
+  }
+  const allowed = asClosedAsDocker(filter, ['SYS_ADMIN']).syscalls.filter(
+    ({ action }) => action === allow.action,
+  )
+  assert.equal(allowed, [{ names: ['read'], ...allow }])
 })
 
 test.run()
