@@ -50,8 +50,8 @@ function pairs(
       if (listed?.ok === false) return listed
       const given = listed?.value.map(split) ?? Object.entries(value as object)
       const entries = given.map(([name, each]) => [withoutLastSlash(name), each] as const)
-      const [twice] =
-        entries.find(([name], at) => entries.findIndex(([other]) => other === name) < at) ?? []
+      const unseen = new Set(entries.map(([name]) => name))
+      const [twice] = entries.find(([name]) => !unseen.delete(name)) ?? []
       if (twice !== undefined) return err([{ path: [twice], problem: 'is given twice' }])
       const read = mapOf(item).read(Object.fromEntries(entries))
       if (!read.ok) return read
