@@ -108,6 +108,10 @@ export function confinedRights(
       `the team ${team.name} may not have the capability ${excess}; ${relaxing(team, option)}`,
     )
   }
+  // Only an image is kept from the host's disks. With SYS_ADMIN, a task can reach them anyway.
+  const withheld = hasImage || allowed.includes('SYS_ADMIN') ? undefined : 'MKNOD'
+  if (asked.some((name) => name === withheld))
+    return err("a team's task gets the capability MKNOD only in an image")
   const ofAgent = own.bounding ?? own.effective
   const excluded = ofAgent && asked.find((name) => !ofAgent.includes(name))
   if (excluded !== undefined)
@@ -122,8 +126,10 @@ export function confinedRights(
       ? ok({ ...frozen })
       : err(`the capabilities of a team's task need limits, but ${reason}`)
   }
-  const bounding = allowed.filter((name) =>
-    [most, ofAgent].every((list) => list === undefined || list.includes(name)),
+  const bounding = allowed.filter(
+    (name) =>
+      name !== withheld &&
+      [most, ofAgent].every((list) => list === undefined || list.includes(name)),
   )
   return ok({ capabilities: { bounding, ...(!isRoot && { effective: asked }) }, ...frozen })
 }

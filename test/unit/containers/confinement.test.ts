@@ -94,6 +94,13 @@ test('a task has a capability of its team only if it asks for it', () => {
   }
 })
 
+test('without an image, which keeps it from the disks, a team never has MKNOD', () => {
+  const teams = ofTeam({ capabilities: ['MKNOD', 'KILL'] })
+  const linux_info = boundingCapabilities(false, ['MKNOD'])
+  assert.match(String(rightsOf(teams, { container: { linux_info } })), 'MKNOD only in an image')
+  assert.equal(rightsOf(teams, { user: 'root' }).capabilities, { bounding: ['KILL'] })
+})
+
 const memlock = { rlimit_info: { rlimits: [{ type: 'RLMT_MEMLOCK' as const }] } }
 const refusals: ReadonlyArray<readonly [string, Given, RegExp]> = [
   [
