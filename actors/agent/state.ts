@@ -79,6 +79,8 @@ export interface Executor {
   launches: number
   /** It must return its revocable resources. */
   preempted: boolean
+  /** When the master has it killed with SIGKILL, on the monotonic clock. */
+  forceMs?: number
   /** Tasks that are not completed, in the order of their arrival. */
   readonly tasks: Map<string, AgentTask>
 }

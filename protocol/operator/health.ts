@@ -113,6 +113,18 @@ const Verdict = Type.Array(
 )
 export type Verdict = Static<typeof Verdict>
 
+/** A preempted task, or an executor without tasks, that should have ended. */
+const OverdueVictim = Type.Object({
+  kind: Type.Enum(['task', 'executor']),
+  id: Type.String(),
+  framework_id: Type.String(),
+  hostname: Type.String(),
+  /** The role that waits. */
+  for_role: Type.String(),
+  overdue_ms: Type.Number(),
+})
+export type OverdueVictim = Static<typeof OverdueVictim>
+
 export const GetHealthReports = member(
   'GET_HEALTH_REPORTS',
   'The last report of each node, and what the leader sees of the other masters now. A login that may not read metrics gets only the verdict.',
@@ -123,6 +135,8 @@ export const GetHealthReports = member(
       reports: Type.Array(AgedReport),
       /** In place of the reports: the kinds of problems, which name no server. */
       verdict: Type.Optional(Verdict),
+      /** At most 100, the most overdue first. Absent if there are none. */
+      overdue_victims: Type.Optional(Type.Array(OverdueVictim)),
     }),
   }),
 )

@@ -1,6 +1,11 @@
 /** A framework's own executor, in the hands of its agent. */
 import { basename } from 'node:path'
-import { FrameworkMessage, ShutdownExecutor } from '../../protocol/agent.ts'
+import {
+  DrainAgent,
+  FrameworkMessage,
+  ShutdownExecutor,
+  ShutdownFramework,
+} from '../../protocol/agent.ts'
 import { AgentLab } from '../support/agent-lab.ts'
 import { ExecutorProgram, executorInfo, executorTask } from '../support/executor-program.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -483,6 +488,29 @@ test("a program has its own grace period even if it is longer than the agent's, 
   assert.equal(exits(lab), [137])
   await lab.world.stop()
 })
+
+const framework_id = ids.framework_id
+const limitedOrders: Record<string, (lab: AgentLab) => void> = {
+  preemption: ({ master, node }) =>
+    master.send(node, ShutdownExecutor, { epoch: 1, ...ids, max_grace_ms: 10_000 }),
+  'the removal of its framework': ({ master, node }) =>
+    master.send(node, ShutdownFramework, { epoch: 1, framework_id, max_grace_ms: 10_000 }),
+  'a drain': ({ master, node }) =>
+    master.send(node, DrainAgent, { epoch: 1, config: { max_grace_period: { nanoseconds: 8e9 } } }),
+}
+
+for (const [name, order] of Object.entries(limitedOrders)) {
+  test(`a program that ignores all events cannot hold up ${name}`, async () => {
+    const info = executorInfo('e1', { shutdown_grace_period: { nanoseconds: 86_400e9 } })
+    const { lab } = await subscribed({}, info)
+    order(lab)
+    await lab.world.advance(9000)
+    assert.equal(lab.alive, ['sleep infinity; e1'])
+    await lab.world.advance(2000)
+    assert.equal(lab.alive, [])
+    await lab.world.stop()
+  })
+}
 
 test('an executor that subscribes during its shutdown gets another SHUTDOWN and no tasks', async () => {
   const { lab, program } = await subscribed()

@@ -1,10 +1,11 @@
 /** Preemption as frameworks, agents and operators see it. Tasks are named by role and age: 1 is the oldest. */
 import { fileURLToPath } from 'node:url'
-import { KillTask, ShutdownExecutor } from '../../protocol/agent.ts'
+import { ExitedExecutor, KillTask, ShutdownExecutor } from '../../protocol/agent.ts'
 import { validateEvent } from '../../protocol/scheduler.ts'
 import type { Resource } from '../../protocol/v1/index.ts'
+import { gangLabel } from '../../protocol/v1/task.ts'
 import { BusyCluster, GRACE_MS } from '../support/busy-cluster.ts'
-import { type Document, launch, scalar, task } from '../support/master-world.ts'
+import { type Document, launch, MASTER, scalar, task } from '../support/master-world.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('master: preemption')
@@ -496,6 +497,61 @@ test('a policy module chooses the victims', async () => {
   await prod.want(1, 1)
   await c.pass(ROUND_MS)
   assert.equal(c.kills, ['scratch-1 for prod', 'batch-3 for prod'])
+  await c.master.stop()
+})
+
+/** `batch` runs an executor on the only agent, which ignores all orders. */
+async function withExecutor() {
+  const c = await BusyCluster.start(guarantees, 3)
+  const batch = await c.tenant('batch')
+  const executor = {
+    executor_id: { value: 'e' },
+    command: { value: 'serve' },
+    resources: [scalar('cpus', 2)],
+  }
+  const add = async (id: string, more: object = {}) => {
+    batch.answer = 'hold'
+    await batch.framework.call('REVIVE')
+    const offer = await batch.framework.offer()
+    const { command: _, ...rest } = task(id, offer, [scalar('cpus', 0.1)])
+    await batch.framework.accept(offer, [launch({ ...rest, executor, ...more })])
+  }
+  await add('t1', { labels: { labels: [{ key: gangLabel, value: 'one' }] } })
+  const prod = await c.tenant('prod')
+  await c.quota('prod', 2)
+  await prod.want(2)
+  return { c, batch }
+}
+
+test('an executor gains no time by leaving its gang', async () => {
+  const { c, batch } = await withExecutor()
+  await c.pass(GRACE_MS - 1000)
+  await c.agents[0]!.update(batch.framework, 't1', 'TASK_FINISHED')
+  await c.pass(4000)
+  assert.equal(
+    c.agents[0]!.got(ShutdownExecutor).map(({ max_grace_ms }) => max_grace_ms),
+    [30_000],
+  )
+  await c.master.stop()
+})
+
+test('the health names a victim that is overdue, until it has ended', async () => {
+  const { c } = await withExecutor()
+  const overdue = async () => {
+    const { get_health_reports } = await c.master.operate({ type: 'GET_HEALTH_REPORTS' })
+    return (get_health_reports.overdue_victims ?? []).map(
+      ({ id, for_role }: Document) => `${id} for ${for_role}`,
+    )
+  }
+  await c.pass(GRACE_MS + 35_000)
+  assert.equal(await overdue(), [])
+  await c.pass(10_000)
+  assert.equal(await overdue(), ['t1 for prod'])
+  const ids = { framework_id: { value: 'batch' }, executor_id: { value: 'e' } }
+  await c.agents[0]!.update(c.tenants[0]!.framework, 't1', 'TASK_KILLED')
+  assert.equal(await overdue(), ['e for prod'])
+  await c.agents[0]!.probe.send(MASTER, ExitedExecutor, { ...ids, status: 9 })
+  assert.equal(await overdue(), [])
   await c.master.stop()
 })
 

@@ -264,4 +264,64 @@ test('a new master learns what waits', async () => {
   await w.stop()
 })
 
+const KILL_GRACE_MS = 30_000
+const stubborn = { command: 'sleep infinity; stubborn', cpus: 4, kill_grace: '24h' }
+
+/** One agent, on which the command of `stubborn` ignores SIGTERM. */
+async function startStubborn(): Promise<WorkWorld> {
+  const w = await start()
+  const isStubborn = ({ args }: { args: readonly string[] }) => args.at(-1) === stubborn.command
+  w.world.ports('a1').processes.script(isStubborn, { onTerminate: 'ignore' })
+  return w
+}
+
+async function startService(w: WorkWorld, document: object): Promise<void> {
+  await w.apply({ service: { 'lab/web': { ...stubborn, ...document } } })
+  await w.reaches('lab/web', 'running')
+}
+
+const sidecar = Object.fromEntries(
+  ['a', 'b', 'c'].map((name) => [name, { command: stubborn.command, cpus: 0.5 }]),
+)
+const delays: Record<string, (w: WorkWorld) => Promise<unknown>> = {
+  'a job': (w) => startJob(w, 'lab/fit', stubborn, 1),
+  'a service, which its scheduler stops before the deadline': (w) => startService(w, {}),
+  'a service with sidecars': (w) => startService(w, { cpus: 1, sidecar }),
+  'a gang': (w) => startJob(w, 'lab/fit', { ...stubborn, cpus: 1, count: 4, together: true }, 4),
+  async 'a service that is being stopped'(w) {
+    await startService(w, {})
+    await w.call({ type: 'SCALE_SERVICE', scale_service: { name: 'lab/web', count: 0 } })
+  },
+}
+
+for (const [name, begin] of Object.entries(delays)) {
+  test(`a kill_grace of a day delays a preemption only by the masters' limit: ${name}`, async () => {
+    const w = await startStubborn()
+    await begin(w)
+    await guarantee(w, 'shop', 4)
+    await w.apply({ service: { 'shop/db': { ...sleeping, cpus: 4 } } })
+    const runs = async () => (await w.service('shop/db')).running === 1
+    await w.world.advance(KILL_GRACE_MS - 1000)
+    assert.not(await runs())
+    await w.until(runs, GRACE_MS + 6000)
+    await w.stop()
+  })
+}
+
+for (const node of ['m', 'a1']) {
+  test(`a victim gains no time from a restart of ${node}`, async () => {
+    const w = await startStubborn()
+    await startJob(w, 'lab/fit', stubborn, 1)
+    await guarantee(w, 'shop', 1)
+    await w.apply({ service: { 'shop/db': sleeping } })
+    await w.world.advance(GRACE_MS + KILL_GRACE_MS / 2)
+    await w.crash(node)
+    await w.boot(node)
+    await w.world.advance(KILL_GRACE_MS / 2 + 4000)
+    assert.not(w.running().join().includes('stubborn'))
+    await w.reaches('shop/db', 'running')
+    await w.stop()
+  })
+}
+
 test.run()

@@ -334,11 +334,7 @@ function booksOf(master: MasterState, asked: Reign['requests']): Books {
       for (const [executorId, info] of executors) {
         const own = live.filter(({ executor_id }) => executor_id?.value === executorId)
         const ends = info.type === 'DEFAULT' && own.length > 0 && own.every(endingOf)
-        const ending = master.preemptedExecutors.has(info)
-          ? 'preempted'
-          : ends
-            ? 'otherwise'
-            : undefined
+        const ending = master.victims.has(info) ? 'preempted' : ends ? 'otherwise' : undefined
         for (const share of sharesOf(id, agent.id, info.resources))
           uses.push({ ...share, executorId, ending })
       }

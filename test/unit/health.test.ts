@@ -95,6 +95,22 @@ const rows: Record<Code, readonly [Facts, RegExp, ...also: Code[]]> = {
   'agent-disk-full': [agent({ full_disk: { path: '/d', total: gb, free: 0 } }), /w has a full/],
   'agent-disconnected': [agent({ state: 'awaited' }), /w does not answer Start the host/],
   'agent-unreachable': [agent({ state: 'unreachable' }), /w is unreachable.*agent gone S1/],
+  'preemption-overdue': [
+    {
+      ...facts(),
+      overdue_victims: [
+        {
+          kind: 'task',
+          id: 't1',
+          framework_id: 'F1',
+          hostname: 'w',
+          for_role: 'shop',
+          overdue_ms: 12_000,
+        },
+      ],
+    },
+    /task t1 on w is preempted for the role shop, and should have ended 12 s ago.*task kill t1 /,
+  ],
   'agent-deactivated': [agent({ state: 'deactivated' }), /agent activate S1/],
   'single-master': [facts({ names: ['a'] }), /only one master/],
   'even-masters': [facts({ names: ['a', 'b'] }), /2 masters/],

@@ -11,13 +11,15 @@ import type { KillPolicy } from '../../../protocol/v1/command.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { isLive } from '../phases.ts'
 import type { AgentState, AgentTask } from '../state.ts'
-import { killTask } from '../tasks/kill.ts'
+import { force, killTask } from '../tasks/kill.ts'
 import { storeStatus } from '../tasks/statuses.ts'
 
 /** What a task without a grace period of its own gets to end, after a delay. */
 const END_NS = 5e9
 /** How often to check whether only the tasks that go last are left. */
 const LOOK_MS = 200
+/** What executors get beyond the operator's period, to report the tasks that they have killed. */
+const REPORT_MS = 2000
 
 export const draining = {
   DRAIN_AGENT(state: AgentState, { config }: Payload<typeof DrainAgent>, cx: Context): void {
@@ -33,6 +35,7 @@ export const draining = {
     cx.log('info', 'drains', { tasks: state.taskCount })
     for (const task of tasksOf(state)) if (!isLast(task)) endSoon(state, task, drain, cx)
     endLast(state, drain, cx)
+    forceRest(state, drain, cx)
   },
 }
 
@@ -64,6 +67,18 @@ function endLast(state: AgentState, drain: Drain, cx: Context): void {
   }
   const turn = { config: { ...drain.config, ...rest }, monotonicMs: cx.monotonic() }
   for (const task of live.filter(isLast)) endSoon(state, task, drain, cx, turn)
+}
+
+/** The grace periods in a group add up, and a custom executor may ignore a kill. */
+function forceRest(state: AgentState, drain: Drain, cx: Context): void {
+  const most = drain.config.max_grace_period?.nanoseconds
+  if (most === undefined) return
+  const leftMs = drain.monotonicMs + most / 1e6 + REPORT_MS - cx.monotonic()
+  cx.after('drain rest', Math.max(0, leftMs), () => {
+    if (state.drain !== drain) return
+    const executors = tasksOf(state).flatMap((task) => (isLive(task) ? task.executor : []))
+    for (const executor of new Set(executors)) force(state, executor, cx)
+  })
 }
 
 /** Kills the task, after its delay if it has one. */

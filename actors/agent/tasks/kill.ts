@@ -27,7 +27,7 @@ const killAgainMs = 10_000
 
 export const ending = {
   KILL_TASK(state: AgentState, body: Payload<typeof KillTask>, cx: Context): void {
-    const { framework_id, task_id, kill_policy, preempted_for } = body
+    const { framework_id, task_id, kill_policy, preempted_for, max_grace_ms } = body
     inOrder(state, framework_id.value, () => {
       const framework = state.frameworks.get(framework_id.value)
       if (framework?.terminating) return
@@ -38,13 +38,14 @@ export const ending = {
       }
       if (preempted_for !== undefined) task.preemptedFor = preempted_for
       killTask(state, task, kill_policy, cx)
+      forceAfter(state, task.executor, max_grace_ms, cx)
     })
   },
   SHUTDOWN_EXECUTOR(state: AgentState, body: Payload<typeof ShutdownExecutor>, cx: Context): void {
-    const { framework_id, executor_id } = body
+    const { framework_id, executor_id, max_grace_ms } = body
     inOrder(state, framework_id.value, () => {
       const executor = state.frameworks.get(framework_id.value)?.executors.get(executor_id.value)
-      if (executor !== undefined) shutDownExecutor(state, executor, cx)
+      if (executor !== undefined) shutDownExecutor(state, executor, cx, max_grace_ms)
     })
   },
   SHUTDOWN_FRAMEWORK(
@@ -54,7 +55,7 @@ export const ending = {
   ): void {
     inOrder(state, body.framework_id.value, () => {
       const framework = state.frameworks.get(body.framework_id.value)
-      if (framework !== undefined) shutDownFramework(state, framework, cx)
+      if (framework !== undefined) shutDownFramework(state, framework, cx, body.max_grace_ms)
       else if (state.updates !== undefined) {
         cx.send(state.updates, CleanUpStreams, { framework_id: body.framework_id })
       }
@@ -132,6 +133,23 @@ export function killTask(
   cx.after(again, killAgainMs, () => killTask(state, task, killPolicy, cx))
 }
 
+/**
+ * Kills the executor and all its tasks after this time, unless it has an earlier deadline. A shorter
+ * grace period would not do: those of a group add up, and a custom executor may ignore them.
+ */
+function forceAfter(state: AgentState, executor: Executor, ms: number | undefined, cx: Context) {
+  if (ms === undefined || cx.monotonic() + ms >= (executor.forceMs ?? Infinity)) return
+  executor.forceMs = cx.monotonic() + ms
+  cx.after(`force ${executor.container}`, ms, () => force(state, executor, cx))
+}
+
+/** Kills the executor and all its tasks with SIGKILL. */
+export function force(state: AgentState, executor: Executor, cx: Context): void {
+  if (!isLive(executor) || state.stop === 'CLOSING') return
+  if (!executor.framework.terminating) shutDownExecutor(state, executor, cx, 0)
+  else if (executor.pid !== undefined) end(state, executor, cx, 0)
+}
+
 /** Entry of TERMINATING. */
 export function terminate(state: AgentState, cx: Context): void {
   for (const framework of [...state.frameworks.values()]) shutDownFramework(state, framework, cx)
@@ -151,7 +169,12 @@ export function shutDownExecutor(
   end(state, executor, cx, maxGraceMs)
 }
 
-export function shutDownFramework(state: AgentState, framework: Framework, cx: Context): void {
+export function shutDownFramework(
+  state: AgentState,
+  framework: Framework,
+  cx: Context,
+  maxGraceMs?: number,
+): void {
   if (framework.terminating) return
   terminateFramework(state, framework)
   // Written first. If it were recovered without its stream, a task would start again or end twice.
@@ -165,7 +188,7 @@ export function shutDownFramework(state: AgentState, framework: Framework, cx: C
     // A task that is being checkpointed ends once that is done (launch.ts).
     const pending = [...executor.tasks.values()].some(({ phase }) => phase === 'pending')
     if (pending && executor.pid === undefined) continue
-    end(state, executor, cx)
+    end(state, executor, cx, maxGraceMs)
   }
 }
 

@@ -19,6 +19,7 @@ import {
   addClaim,
   type Claim,
   type Demand,
+  executorKey,
   type Grant,
   type Preemption,
   type Room,
@@ -117,7 +118,7 @@ export class Decision {
     const preemption = this.#preemption
     for (const rooms of this.#planned) {
       const hadVictims = hasVictims({ rooms })
-      const deadlineMs = nowMs + preemption.graceMs
+      const deadlineMs = this.#formerDeadline(rooms) ?? nowMs + preemption.graceMs
       const { demand } = rooms[0]!
       addClaim(preemption, { demand, rooms, deadlineMs, isInDoubt: false, hadVictims })
     }
@@ -148,6 +149,23 @@ export class Decision {
       }
     }
     return { victims: [...victims.values()], rescind: this.#rescinded }
+  }
+
+  /**
+   * The deadline that all victims of the rooms already have, if they do. A claim is made anew when
+   * the tasks of an executor change, and that must not gain the executor any time.
+   */
+  #formerDeadline(rooms: readonly Room[]): number | undefined {
+    let latest: number | undefined
+    for (const { client, units } of rooms.flatMap(({ victims }) => victims)) {
+      for (const { agent, executorId } of units) {
+        const key = executorKey(agent.id, client.framework.id, executorId)
+        const deadlineMs = this.#preemption.deadlines.get(key ?? '')
+        if (deadlineMs === undefined) return undefined
+        latest = Math.max(latest ?? deadlineMs, deadlineMs)
+      }
+    }
+    return latest
   }
 
   /** What victims have given back stays with the room, even if the claim would not be made again. */

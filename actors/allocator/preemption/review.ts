@@ -15,7 +15,7 @@ import { currentDemands, setGrants } from './demand.ts'
 import { Occupants } from './occupants.ts'
 import { donorsOf, type Search, search } from './search.ts'
 import { Standing } from './standing.ts'
-import { type Demand, type Preemption, removeClaim } from './state.ts'
+import { type Demand, executorKey, type Preemption, removeClaim } from './state.ts'
 
 /**
  * The pause after a review, as a multiple of its duration, so that a large cluster with a role that
@@ -44,6 +44,12 @@ export function startReview({ cluster, master }: AllocatorState, cx: Context): v
       if (victims.length + rescind.length > 0 || preemption.hasAnnounced)
         cx.send(master, Preempt, orders)
       preemption.hasAnnounced = victims.length > 0
+      preemption.deadlines = new Map(
+        victims.flatMap(({ agent_id, framework_id, executor_id, deadline_ms }) => {
+          const key = executorKey(agent_id, framework_id, executor_id)
+          return key ? [[key, deadline_ms] as const] : []
+        }),
+      )
       const factor = preemption.claims.size > 0 ? REST_FACTOR_WITH_CLAIMS : REST_FACTOR
       const restMs = Math.min(REST_MS_MAX, factor * (cx.monotonic() - beganMs))
       preemption.nextReviewMs = cx.monotonic() + restMs

@@ -18,6 +18,8 @@ export interface Preemption extends PreemptionSettings {
   nextReviewMs: number
   /** Whether the last message to the master named victims. */
   hasAnnounced: boolean
+  /** The deadlines of the executors among these victims. */
+  deadlines: ReadonlyMap<string, number>
 }
 
 /** Waiting tasks of one kind. */
@@ -117,7 +119,13 @@ export function newPreemption(settings: PreemptionSettings): Preemption {
     clearing: new Set(),
     nextReviewMs: 0,
     hasAnnounced: false,
+    deadlines: new Map(),
   }
+}
+
+/** Identifies an executor, whatever its tasks are. Undefined for a command task. */
+export function executorKey(agent: string, framework: string, executor: string | undefined) {
+  return executor && JSON.stringify([agent, framework, executor])
 }
 
 export function addClaim({ claims, rooms }: Preemption, claim: Claim): void {

@@ -6,7 +6,6 @@ import { isDeepStrictEqual } from 'node:util'
 import {
   type OperationReference,
   type ReregisterAgent,
-  ShutdownFramework,
   type TaskReference,
   UpdateFrameworkInfo,
 } from '../../../protocol/agent.ts'
@@ -39,7 +38,7 @@ import { lastReportedState, masterStatus, referenceTo } from '../books/statuses.
 import { addTask, takeFormerTask } from '../books/tasks.ts'
 import { awaitFailover, failoverMsOf } from '../frameworks/end.ts'
 import { sendDrain } from '../operator/drain.ts'
-import { inheritKill, repeatKills } from '../tasks/kill.ts'
+import { inheritKill, repeatKills, shutDownFramework } from '../tasks/kill.ts'
 import { missingOperations } from '../tasks/operations.ts'
 import { isEndOfFormer, repeatAcknowledgement } from '../tasks/statuses.ts'
 import { refuseOldCopy } from './disk-ages.ts'
@@ -193,9 +192,9 @@ function greet(state: MasterState, agent: Agent, back: Return, cx: Context): voi
   for (const value of ids) {
     const framework = state.frameworks.get(value)
     const { epoch } = state
-    if (state.completedFrameworks.has(value)) {
-      cx.send(pid, ShutdownFramework, { epoch, framework_id: { value } })
-    } else if (framework !== undefined && isActive(framework)) {
+    const removed = state.completedFrameworks.get(value)
+    if (removed !== undefined) shutDownFramework(state, agent, removed.info, cx)
+    else if (framework !== undefined && isActive(framework)) {
       cx.send(pid, UpdateFrameworkInfo, { epoch, framework_info: framework.info })
     }
   }

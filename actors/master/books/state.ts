@@ -258,8 +258,10 @@ export interface MasterState {
   readonly healthReports: LRUCache<string, { report: HealthReport; atMs: number }>
   /** tasks/kill.ts: tasks to kill, until they have ended. */
   readonly kills: WeakMap<Task, { kill_policy?: KillPolicy; preempted_for?: string }>
-  /** tasks/kill.ts: executors to shut down, until they have ended. */
-  readonly preemptedExecutors: WeakSet<ExecutorInfo>
+  /** tasks/kill.ts: for which role each is killed, and when its time is up on the monotonic clock. */
+  readonly victims: WeakMap<Task | ExecutorInfo, { role: string; dueMs: number }>
+  /** tasks/kill.ts: the agents that may have victims. */
+  readonly agentsWithVictims: WeakSet<Agent>
   /** operator/drain.ts: when agents were last told to drain, in ms since the Unix epoch. */
   readonly drainStarts: WeakMap<Agent, number>
   /** Ids of recently accepted offers. */

@@ -2,13 +2,13 @@
  * Ends frameworks: when their scheduler leaves or stops listening, the failover time-out expires,
  * or they are torn down.
  */
-import { ShutdownFramework } from '../../../protocol/agent.ts'
 import { failure } from '../../../protocol/errors.ts'
 import { type Context, inSlices } from '../../../src/runtime/index.ts'
 import { sendEvent } from '../books/events.ts'
 import * as books from '../books/frameworks.ts'
 import type { Framework, MasterState } from '../books/state.ts'
 import { noteFramework } from '../intake/intake.ts'
+import { shutDownFramework } from '../tasks/kill.ts'
 import { failoverTimer, stopTimers } from './timers.ts'
 
 /** Starts the failover time-out of a framework that no longer listens. */
@@ -72,9 +72,8 @@ export function removeFramework(
  * Notifies the connected agents. Others are notified when they return (agents/reregistration.ts).
  */
 function* shutDown(state: MasterState, framework: Framework, cx: Context): Generator<void, void> {
-  const framework_id = { value: framework.id }
-  for (const { connected, pid } of state.agents.values()) {
-    if (connected) cx.send(pid, ShutdownFramework, { epoch: state.epoch, framework_id })
+  for (const agent of state.agents.values()) {
+    if (agent.connected) shutDownFramework(state, agent, framework.info, cx)
     yield
   }
 }

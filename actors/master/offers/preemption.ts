@@ -9,7 +9,7 @@ import type {
   Preempt,
 } from '../../../protocol/allocator.ts'
 import type { Payload } from '../../../protocol/message.ts'
-import type { ExecutorInfo, Resource } from '../../../protocol/v1/index.ts'
+import type { Resource } from '../../../protocol/v1/index.ts'
 import { enteredAt } from '../../../protocol/v1/status.ts'
 import { gangLabel } from '../../../protocol/v1/task.ts'
 import { isPersistentVolume, merge } from '../../../src/resources/index.ts'
@@ -19,16 +19,10 @@ import { rescindOffers } from '../books/offers.ts'
 import { endNotice, putNotice } from '../books/preemptions.ts'
 import { documents, holdsResources, sharesOf } from '../books/shares.ts'
 import type { Agent, Framework, MasterState, Notice, Task } from '../books/state.ts'
-import { preemptExecutor, preemptTask } from '../tasks/kill.ts'
+import { evict, killGraceMs } from '../tasks/kill.ts'
+import { type Unit, unitsOn } from '../tasks/units.ts'
 
 type Victim = Payload<typeof Preempt>['victims'][number]
-
-/** A command task, or an executor with its tasks. */
-interface Unit {
-  readonly frameworkId: string
-  readonly executor: ExecutorInfo | undefined
-  readonly tasks: Task[]
-}
 
 /** An answer takes no further optional agents once it has this many tasks: a few ms of work. */
 const LISTED_TASKS_MAX = 5000
@@ -85,24 +79,6 @@ function gangOf(tasks: readonly Task[]): string | undefined {
   return undefined
 }
 
-function unitsOn(agent: Agent): Unit[] {
-  const byExecutor = new Map<ExecutorInfo, Unit>()
-  for (const [frameworkId, executors] of agent.executors) {
-    for (const executor of executors.values())
-      byExecutor.set(executor, { frameworkId, executor, tasks: [] })
-  }
-  const commands: Unit[] = []
-  for (const task of agent.tasks) {
-    if (!holdsResources(task)) continue
-    const frameworkId = task.framework_id.value
-    const executor = agent.executors.get(frameworkId)?.get(task.executor_id?.value ?? '')
-    if (executor !== undefined) byExecutor.get(executor)!.tasks.push(task)
-    else commands.push({ frameworkId, executor, tasks: [task] })
-  }
-  // Of tasks that started at the same time, the one that was launched last is the youngest.
-  return [...commands.reverse(), ...byExecutor.values()]
-}
-
 function occupantOf(state: MasterState, agent: Agent, unit: Unit, nowMs: number): ListedOccupant {
   const { frameworkId, executor, tasks } = unit
   const shares = [executor, ...tasks].flatMap((each) =>
@@ -111,9 +87,10 @@ function occupantOf(state: MasterState, agent: Agent, unit: Unit, nowMs: number)
   const role = shares[0]?.role ?? '*'
   const resources = shares.flatMap((share) => share.resources)
   const isProtected = hasVolume(resources) || shares.some((share) => share.role !== role)
-  const ages = tasks.map(
-    ({ statuses }) => nowMs / 1000 - (enteredAt(statuses?.[0]) ?? nowMs / 1000),
-  )
+  // A task that is being killed anyway counts as the youngest, so it is the first choice.
+  const ages = tasks
+    .filter((task) => !isTaskEnding(state, task))
+    .map(({ statuses }) => nowMs / 1000 - (enteredAt(statuses?.[0]) ?? nowMs / 1000))
   const gang = gangOf(tasks)
   return {
     framework_id: frameworkId,
@@ -136,11 +113,17 @@ function hasVolume(resources: readonly Resource[] | undefined): boolean {
   return resources?.some(isPersistentVolume) ?? false
 }
 
-/** A custom executor may ignore a kill, or stay without tasks. It ends for certain only if it is shut down. */
+/**
+ * Whether it ends in the time that a victim has. Otherwise it must become a victim, also if it is
+ * being killed. An executor may ignore a kill, stay without tasks, or get new ones.
+ */
 function isEnding(state: MasterState, { executor, tasks }: Unit): boolean {
-  if (executor !== undefined && state.preemptedExecutors.has(executor)) return true
-  if (executor !== undefined && executor.type !== 'DEFAULT') return false
-  return tasks.length > 0 && tasks.every((task) => isTaskEnding(state, task))
+  if (executor !== undefined) return state.victims.has(executor)
+  const task = tasks[0]!
+  const order = state.kills.get(task)
+  if (order === undefined) return false
+  const grace = order.kill_policy?.grace_period ?? task.kill_policy?.grace_period
+  return state.victims.has(task) || (grace?.nanoseconds ?? 0) <= killGraceMs(state) * 1e6
 }
 
 function isTaskEnding({ kills }: MasterState, task: Task): boolean {
@@ -232,10 +215,7 @@ function kill(state: MasterState, victim: Victim, cx: Context): boolean {
     !victim.task_ids.includes(task_id.value) || hasVolume(resources)
   if (tasks.some(isNew) || (executor === undefined && tasks.length === 0)) return false
   const { for_role } = victim
-  for (const task of tasks) preemptTask(state, task, for_role, cx)
-  // The default executor ends with its last task, which has the time of its own kill policy.
-  if (executor !== undefined && (executor.type !== 'DEFAULT' || tasks.length === 0))
-    preemptExecutor(state, agent, framework.id, executor, cx)
+  evict(state, agent, { frameworkId: framework.id, executor, tasks }, for_role, cx)
   count(state, 'master/tasks_preempted', tasks.length)
   const { id: framework_id } = framework
   cx.log('info', 'preempting', { framework_id, tasks: victim.task_ids.join(', '), for_role })

@@ -15,6 +15,7 @@ import { type Context, pid } from '../../../src/runtime/index.ts'
 import { permissionsForMetrics } from '../../../src/security/acl/index.ts'
 import type { May } from '../access/index.ts'
 import { awaitedAgents, isInService, type MasterState } from '../books/state.ts'
+import { overdueVictims } from '../tasks/kill.ts'
 
 /** How long a node is missed if no other one knows of it. */
 const KEPT_MS = 3_600_000
@@ -77,8 +78,10 @@ export function reportsDocument(
   cx: Context,
 ) {
   const needed = permissionsForMetrics(state.access.acls, caller)
-  if (needed.every(([action, object]) => may(action, object))) return { reports }
-  return { reports: [], verdict: verdictOf({ reports, agents: agentHealthDocument(state, cx) }) }
+  const overdue_victims = overdueVictims(state, cx)
+  const facts = { reports, ...(overdue_victims.length > 0 && { overdue_victims }) }
+  if (needed.every(([action, object]) => may(action, object))) return facts
+  return { reports: [], verdict: verdictOf({ ...facts, agents: agentHealthDocument(state, cx) }) }
 }
 
 export function agentHealthDocument(state: MasterState, cx: Context) {

@@ -1,6 +1,6 @@
 /** Forwards task statuses from agents to frameworks, and acknowledgements back. */
 
-import { AcknowledgeUpdate, ShutdownFramework, type StatusUpdate } from '../../../protocol/agent.ts'
+import { AcknowledgeUpdate, type StatusUpdate } from '../../../protocol/agent.ts'
 import { type Failure, failure } from '../../../protocol/errors.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import type { CallOf } from '../../../protocol/scheduler.ts'
@@ -11,6 +11,7 @@ import { count } from '../books/counters.ts'
 import { sendStatus } from '../books/events.ts'
 import type { Agent, Framework, MasterState } from '../books/state.ts'
 import { acknowledgeEnd, reportTask } from '../books/tasks.ts'
+import { shutDownFramework } from './kill.ts'
 
 /** STATUS_UPDATE of a registered agent: forwards it to the framework, then updates the books. */
 export function updateStatus(
@@ -22,9 +23,8 @@ export function updateStatus(
   const framework = state.frameworks.get(framework_id.value)
   if (framework === undefined) {
     count(state, 'master/invalid_status_updates')
-    if (state.completedFrameworks.has(framework_id.value)) {
-      cx.send(agent.pid, ShutdownFramework, { epoch: state.epoch, framework_id })
-    }
+    const removed = state.completedFrameworks.get(framework_id.value)
+    if (removed !== undefined) shutDownFramework(state, agent, removed.info, cx)
     return
   }
   if (isEndOfFormer(framework, agent, reported)) {

@@ -1,6 +1,6 @@
 /** `meseta join-token`: the tokens with which hosts join. */
 import Type from 'typebox'
-import { preemptionFlags } from '../../../protocol/preemption.ts'
+import { preemptionFlags, preemptionNames } from '../../../protocol/preemption.ts'
 import { CommandError, usage } from '../../base/command-error.ts'
 import { changeShared } from '../../host/daemon/changes.ts'
 import { Host, hostDirectorySetting } from '../../host/daemon/host.ts'
@@ -47,10 +47,9 @@ export async function createJoinLines(
     note,
   )
   // A new master must preempt like this one, because it may become the leader.
-  const flags = preemptionFlags({
-    preemption: configured(host, 'master', 'preemption'),
-    preemption_grace_ms: configured(host, 'master', 'preemption_grace_ms'),
-  }).flat()
+  const flags = preemptionFlags(
+    Object.fromEntries(preemptionNames.map((name) => [name, configured(host, 'master', name)])),
+  ).flat()
   const servers = shared.servers.map(addressText).join()
   return tokens.map(({ text, record }) =>
     [

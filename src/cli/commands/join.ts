@@ -135,7 +135,7 @@ async function enrol(
   if (role === 'agent' && (!given.agent || given.replace !== '' || given.address !== ''))
     throw usage('--address, --no-agent and --replace need the token of a server')
   if (role === 'agent' && preemptionFlags(given).length > 0)
-    throw usage('--preemption and --preemption-grace-ms need the token of a server')
+    throw usage('--preemption and its grace periods need the token of a server')
   await retireIfReplaced(host, addresses)
   const options = role === 'server' ? withFormerSettings(host, given, sources) : given
   if (role === 'server' && options.yes && host.server && pinsOf(host.shared)[0] !== pin)

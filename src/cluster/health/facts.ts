@@ -9,6 +9,7 @@ import {
   GetMaster,
   GetMetrics,
   noAnswer,
+  type OverdueVictim,
   type Verdict,
 } from '../../../protocol/operator/index.ts'
 
@@ -25,6 +26,7 @@ export interface Facts {
   readonly reports: readonly AgedReport[]
   /** What a login gets that may not read the reports. */
   readonly verdict?: Verdict
+  readonly overdue_victims?: readonly OverdueVictim[]
   /** Absent if no leader answers. */
   readonly agents?: Agents
   readonly scheduler?: SchedulerFact
@@ -51,7 +53,9 @@ export function readFactsIfLed(ask: AskMaster): Promise<Facts> {
   )
 }
 
-function readReports(ask: AskMaster): Promise<Pick<Facts, 'reports' | 'verdict'>> {
+function readReports(
+  ask: AskMaster,
+): Promise<Pick<Facts, 'reports' | 'verdict' | 'overdue_victims'>> {
   return ask(GetHealthReports)
     .then(({ get_health_reports }) => get_health_reports)
     .catch(async (error) =>

@@ -19,6 +19,7 @@ import {
   withoutQuorum,
 } from './logs.ts'
 import { isDown, type LogHealth, type Picture, pictureOf } from './picture.ts'
+import { preemptionProblems } from './preemption.ts'
 import { type Code, type Problem, severities } from './problems.ts'
 import { serverProblems } from './servers.ts'
 import { stepsOnAny } from './steps.ts'
@@ -69,7 +70,10 @@ function fromVerdict(verdict: Verdict, { scheduler }: Facts): Problem[] {
 }
 
 /** Each cause is reported once, however many parts show it. */
-function fromReports(picture: Picture, { agents, scheduler }: Facts): Problem[] {
+function fromReports(
+  picture: Picture,
+  { agents, scheduler, overdue_victims = [] }: Facts,
+): Problem[] {
   const leads = agents !== undefined
   const lost = withoutQuorum(picture, leads)
   const ofServers = [...serverProblems(picture, lost.length === 0)]
@@ -100,6 +104,7 @@ function fromReports(picture: Picture, { agents, scheduler }: Facts): Problem[] 
     ...clockProblems(picture, agents),
     ...(scheduler === 'silent' && !isSchedulerExplained ? [unexplainedSilence(picture)] : []),
     ...(agents === undefined ? [] : agentProblems(picture, agents)),
+    ...preemptionProblems(overdue_victims),
     ...sizeNotices(picture),
   ]
 }

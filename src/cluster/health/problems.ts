@@ -27,6 +27,7 @@ export const severities = {
   'agent-disk-full': 'warning',
   'agent-disconnected': 'warning',
   'agent-unreachable': 'warning',
+  'preemption-overdue': 'warning',
   'agent-deactivated': 'notice',
   'single-master': 'notice',
   'even-masters': 'notice',

@@ -16,6 +16,7 @@ const causes: Readonly<Partial<Record<Code, string>>> = {
   'replica-not-voting': 'a replica does not vote',
   'disk-nearly-full': 'the disk of a server is nearly full',
   'clock-skew': 'the clock of a host is wrong',
+  'preemption-overdue': 'a preempted task has not ended in time',
 }
 
 /** One for each code. */

@@ -5,7 +5,11 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { dirname, sep } from 'node:path'
 import Type from 'typebox'
-import { preemptionOverrides } from '../../../protocol/preemption.ts'
+import {
+  givenPreemption,
+  type PreemptionOptions,
+  preemptionOverrides,
+} from '../../../protocol/preemption.ts'
 import { type Admission, hostNamePattern, serverPortMax } from '../../../protocol/servers.ts'
 import { findNatsServer } from '../../adapters/nats/nats-server.ts'
 import { writeWhole } from '../../adapters/storage/whole-file.ts'
@@ -68,14 +72,11 @@ export const setupSettings = {
  */
 export function savePreemption(
   host: Host,
-  { preemption, preemption_grace_ms }: { preemption?: string; preemption_grace_ms?: number },
+  options: PreemptionOptions,
   wasServer: boolean,
   { note }: Terminal,
 ): void {
-  const isChanged = host.configureMaster({
-    ...(preemption !== undefined && { preemption }),
-    ...(preemption_grace_ms !== undefined && { preemption_grace_ms }),
-  })
+  const isChanged = host.configureMaster(Object.fromEntries(givenPreemption(options)))
   if (isChanged && wasServer)
     note(`The options of preemption are now in ${host.config}. Restart this server to apply them.`)
 }
