@@ -2,10 +2,14 @@
  * All changes of frameworks, executors and tasks. Each keeps the maps, the count and the operators'
  * lists consistent, and marks what the end of the turn must check (life/settled.ts).
  */
+
 import type { ExecutorInfo } from '../../protocol/v1/command.ts'
 import type { FrameworkInfo } from '../../protocol/v1/framework.ts'
 import { isTerminal, type TaskStatus, withStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
+import { hasRoom } from '../../src/base/fair.ts'
+import { allocatedRole } from '../../src/security/acl/index.ts'
+import { ownerOfFramework, ownerOfRole, shareOf } from '../../src/security/acl/owners.ts'
 import {
   checkExecutorStep,
   checkTaskStep,
@@ -17,10 +21,9 @@ import { hex } from './resources/ledger.ts'
 import {
   type AgentState,
   type AgentTask,
-  completedFrameworksMax,
-  completedTasksMax,
   type Executor,
   type Framework,
+  tasksMax,
 } from './state.ts'
 
 /** The framework with that id, added if it is new. One that returns is no longer completed. */
@@ -30,8 +33,7 @@ export function frameworkOf(state: AgentState, info: FrameworkInfo): Framework {
   if (framework === undefined) {
     framework = { id, info, terminating: false, executors: new Map(), tasks: new Map() }
     state.frameworks.set(id, framework)
-    const completed = state.completedFrameworks.findIndex((each) => each.id?.value === id)
-    if (completed >= 0) state.completedFrameworks.splice(completed, 1)
+    state.completedFrameworks.delete(id)
   }
   return framework
 }
@@ -92,8 +94,8 @@ export function removeExecutor(state: AgentState, executor: Executor): { framewo
     return { frameworkGone: false }
   }
   state.frameworks.delete(framework.id)
-  state.completedFrameworks.push(framework.info)
-  if (state.completedFrameworks.length > completedFrameworksMax) state.completedFrameworks.shift()
+  const owner = ownerOfFramework(state.access.acls, framework.info)
+  state.completedFrameworks.set(framework.id, framework.info, owner)
   return { frameworkGone: true }
 }
 
@@ -145,15 +147,28 @@ export function removeTask(state: AgentState, task: AgentTask): void {
   if (!executor.tasks.delete(id)) return
   executor.framework.tasks.delete(id)
   state.taskCount--
-  state.completedTasks.push({
+  const completed = {
     framework: executor.framework.id,
     info,
     executor: executor.info.executor_id.value,
     state: task.state,
     statuses: task.statuses,
-  })
-  if (state.completedTasks.length > completedTasksMax) state.completedTasks.shift()
+  }
+  state.completedTasks.set(completed, completed, ownerOfTask(state, info))
   markIfEnded(state, executor)
+}
+
+function ownerOfTask({ access }: AgentState, info: TaskInfo): string {
+  return ownerOfRole(access.acls, allocatedRole(info))
+}
+
+/** Whether the task is within the agent's limit, or within the part of its team. */
+export function hasRoomFor(state: AgentState, task: TaskInfo): boolean {
+  const values = () => [...state.frameworks.values()].flatMap(({ tasks }) => [...tasks.values()])
+  const share = shareOf(state.access.acls, ownerOfTask(state, task))
+  return hasRoom(share, tasksMax, { size: state.taskCount, values }, ({ info }) =>
+    ownerOfTask(state, info),
+  )
 }
 
 /** Nothing of a former agent continues. */

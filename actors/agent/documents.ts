@@ -145,7 +145,7 @@ export function agentTasks(state: AgentState): AgentTasks {
     queued_tasks: inPhase('queued'),
     launched_tasks: inPhase('launched'),
     terminated_tasks: inPhase('terminated'),
-    completed_tasks: state.completedTasks.map(completedDocument),
+    completed_tasks: [...state.completedTasks.values()].map(completedDocument),
   }
 }
 
@@ -164,7 +164,9 @@ export function agentStateDocument(state: AgentState) {
     },
     get_frameworks: {
       frameworks: frameworks.map(({ info }) => ({ framework_info: info })),
-      completed_frameworks: state.completedFrameworks.map((info) => ({ framework_info: info })),
+      completed_frameworks: [...state.completedFrameworks.values()].map((info) => ({
+        framework_info: info,
+      })),
     },
   }
 }

@@ -11,6 +11,7 @@ import type { ExecutorInfo } from '../../protocol/v1/command.ts'
 import type { FrameworkInfo } from '../../protocol/v1/framework.ts'
 import type { TaskState, TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
+import { FairMap } from '../../src/base/fair.ts'
 import { resources } from '../../src/resources/index.ts'
 import type { Context, Pid } from '../../src/runtime/index.ts'
 import { type Access, noAcls } from '../../src/security/acl/index.ts'
@@ -32,8 +33,8 @@ import type { QosController } from './usage/qos.ts'
  * Maximum number kept for operators; the oldest are dropped (command tasks have their own
  * executors).
  */
-export const completedTasksMax = 1000
-export const completedFrameworksMax = 50
+const completedTasksMax = 1000
+const completedFrameworksMax = 50
 /** Maximum number of tasks on one agent; further ones are dropped. */
 export const tasksMax = 50_000
 
@@ -151,10 +152,12 @@ export interface AgentState {
    * limited, because nothing is launched in the meantime.
    */
   exits: Payload<typeof ExitedExecutor>[]
-  readonly completedTasks: CompletedTask[]
-  readonly completedFrameworks: FrameworkInfo[]
+  readonly completedTasks: FairMap<CompletedTask, CompletedTask>
+  readonly completedFrameworks: FairMap<string, FrameworkInfo>
   /** Sandboxes to remove. */
   readonly garbage: GarbageQueue
+  /** In a cluster with teams, those that have been measured, by their owner. */
+  readonly garbageByOwner: Map<string, GarbageQueue>
   /** Sandboxes that are being removed. */
   readonly removing: Set<string>
   /** A leader with which it may register again without a random wait. */
@@ -226,9 +229,10 @@ export function newAgentState(args: AgentArgs, startedMs: number): AgentState {
     ledger: newLedger(resources(args.info.resources ?? [])),
     frameworks: new Map(),
     exits: [],
-    completedTasks: [],
-    completedFrameworks: [],
+    completedTasks: new FairMap(completedTasksMax),
+    completedFrameworks: new FairMap(completedFrameworksMax),
     garbage: new GarbageQueue(),
+    garbageByOwner: new Map(),
     removing: new Set(),
     drain: undefined,
     taskCount: 0,

@@ -13,6 +13,7 @@ import type { Format } from '../../protocol/codec.ts'
 import { errorReply, type Failure, fail, failure } from '../../protocol/errors.ts'
 import { err, ok, type Result } from '../../protocol/result.ts'
 import { abridged } from '../../protocol/sizes.ts'
+import { firstOfLargest, type Share, Slots, wholeShare } from '../base/fair.ts'
 import { type Context, inSlices } from '../runtime/index.ts'
 import { EncodedList, encodePiece, encodeSpliced, type Piece, sizeOf } from './encoding.ts'
 
@@ -32,7 +33,7 @@ const WHOLE_MAX = 16
 const FRAME_BYTES = 2048
 /**
  * Maximum number of open lists, and of their entries, which take 8 bytes each. Beyond that the
- * least recently read list is dropped.
+ * owner with the most loses its least recently read list.
  */
 const OPEN_MAX = 1000
 const ENTRIES_MAX = 5_000_000
@@ -61,6 +62,7 @@ interface OpenList {
   readonly answer: object
   readonly pageSize: number
   readonly entries: number
+  readonly owner: string
 }
 
 /** The lists that one actor is currently sending. */
@@ -68,11 +70,11 @@ export interface OpenLists {
   /** Lists sent in pages, by id; the most recently read one is last. */
   readonly paged: Map<string, OpenList>
   /** Lists sent whole. */
-  whole: number
+  readonly whole: Slots
 }
 
 export function noLists(): OpenLists {
-  return { paged: new Map(), whole: 0 }
+  return { paged: new Map(), whole: new Slots(WHOLE_MAX) }
 }
 
 /** A placeholder for the array of these documents. */
@@ -89,6 +91,7 @@ export function isPaged({ page_size, page_token }: ListCall): boolean {
  * Answers a call that begins a list.
  * @param answer the whole answer, with arrays or `entries` in it
  * @param tell receives the result, in this turn or a later one
+ * @param share that of the caller, in the limits
  */
 export function answerList(
   open: OpenLists,
@@ -97,9 +100,10 @@ export function answerList(
   format: Format,
   cx: Context,
   tell: (outcome: Result<object, Failure>) => void,
+  share: Share = wholeShare,
 ): void {
   if (page_size === undefined) {
-    answerWhole(open, answer, format, cx, tell)
+    answerWhole(open.whole.take(share), answer, format, cx, tell)
     return
   }
   const page = pageOf(answer, 0, page_size, format, cx)
@@ -110,14 +114,18 @@ export function answerList(
   const id = cx.newId()
   const entries = sum(listsIn(answer).map(({ items }) => items.length))
   evictLists(open, entries, cx)
-  open.paged.set(id, { type, answer, pageSize: page_size, entries })
+  open.paged.set(id, { type, answer, pageSize: page_size, entries, owner: share.owner })
   tell(ok(goOn(open, id, page.answer, page.next, cx)))
 }
 
 function evictLists(open: OpenLists, entries: number, cx: Context): void {
   let kept = entries + sum([...open.paged.values()].map((list) => list.entries))
-  for (const [oldest, list] of open.paged) {
-    if (open.paged.size < OPEN_MAX && kept <= ENTRIES_MAX) break
+  while (open.paged.size > 0 && (open.paged.size >= OPEN_MAX || kept > ENTRIES_MAX)) {
+    const [oldest, list] = firstOfLargest(
+      open.paged,
+      ([, { owner }]) => owner,
+      ([, each]) => (kept > ENTRIES_MAX ? each.entries : 1),
+    )!
     kept -= list.entries
     forget(open, oldest, cx)
   }
@@ -127,21 +135,21 @@ function sum(numbers: readonly number[]): number {
   return numbers.reduce((total, each) => total + each, 0)
 }
 
+/** @param free frees its slot; undefined if it has got none */
 function answerWhole(
-  open: OpenLists,
+  free: (() => void) | undefined,
   answer: object,
   format: Format,
   cx: Context,
   tell: (outcome: Result<object, Failure>) => void,
 ): void {
-  if (open.whole >= WHOLE_MAX) {
+  if (free === undefined) {
     tell(fail('RATE_LIMITED', { sender: 'operators', limit: WHOLE_MAX }))
     return
   }
-  open.whole++
   const work = partOf(answer, 0, Number.POSITIVE_INFINITY, wholeMax(cx), format, cx)
   inSlices(work, cx, (whole) => {
-    open.whole--
+    free()
     tell(whole.next === undefined ? ok(whole.answer) : err(tooLarge(wholeMax(cx))))
   })
 }

@@ -15,7 +15,7 @@ export function askerOf(principal: string | undefined): Asker {
 /** The user of a framework, even if it has ended. */
 export function userOfFramework(state: AgentState, id: string | undefined): string | undefined {
   const { frameworks, completedFrameworks } = state
-  const past = completedFrameworks.findLast((info) => info.id?.value === id)
+  const past = completedFrameworks.get(id ?? '')
   return (frameworks.get(id ?? '')?.info ?? past)?.user
 }
 

@@ -4,8 +4,8 @@
  */
 import { deflateRawSync, inflateRawSync } from 'node:zlib'
 
-/** A directory, and the monotonic time since which it is unused. */
-export type Garbage = readonly [path: string, sinceMs: number]
+/** A directory, the monotonic time since which it is unused, and its size if that is known. */
+export type Garbage = readonly [path: string, sinceMs: number, bytes?: number]
 
 const blockSize = 256
 
@@ -13,14 +13,20 @@ export class GarbageQueue {
   readonly #blocks: Uint8Array[] = []
   readonly #newest: Garbage[] = []
   #size = 0
+  #bytes = 0
 
   get size(): number {
     return this.#size
   }
 
+  get bytes(): number {
+    return this.#bytes
+  }
+
   /** Adds one that is newer than all others. */
   push(garbage: Garbage): void {
     this.#size++
+    this.#bytes += garbage[2] ?? 0
     if (this.#newest.push(garbage) === blockSize) this.#blocks.push(pack(this.#newest.splice(0)))
   }
 
@@ -41,6 +47,7 @@ export class GarbageQueue {
       if (oldest.length > 0) this.#blocks.unshift(pack(oldest))
     }
     this.#size -= taken.length
+    for (const [, , bytes = 0] of taken) this.#bytes -= bytes
     return taken
   }
 

@@ -9,15 +9,8 @@ import { type Context, type Disk, recordSuffixes } from '../../../src/runtime/in
 import { closedMode, unlistedMode } from '../../containers/index.ts'
 import { type AgentState, agentId, type Executor } from '../state.ts'
 import { removeDownloads } from './downloads.ts'
+import { type Due, dueOf, maxAgeMs, queuesOf, sortByOwner } from './due.ts'
 import { agentPath, executorPath, frameworkPath, idsOf, runPaths } from './paths.ts'
-
-/** Maximum number of sandboxes waiting for removal. Beyond it the oldest are due. */
-const garbageMax = 100_000
-
-/** Maximum age of sandboxes in ms, for a used fraction of the disk (0 to 1). */
-function maxAgeMs(delayMs: number, headroom: number, usage: number): number {
-  return delayMs * Math.max(0, 1 - headroom - usage)
-}
 
 /** An executor has ended, and all of its statuses are acknowledged. */
 export function discard(state: AgentState, executor: Executor, cx: Context): void {
@@ -27,7 +20,7 @@ export function discard(state: AgentState, executor: Executor, cx: Context): voi
 
 /** Starts to watch the disk, and finds directories from before the agent restarted. */
 export function watchDisk(state: AgentState, cx: Context): void {
-  cx.after('disk', state.options.disk_watch_interval_ms, () => prune(state, cx))
+  awaitRound(state, cx)
   const own = state.info.id?.value
   cx.job(
     () => leftovers(cx.ports.disk, state.options.work_dir, own),
@@ -43,6 +36,12 @@ export function watchDisk(state: AgentState, cx: Context): void {
           .map(({ path, mtimeMs }) => [path, cx.monotonic() - Math.max(0, cx.now() - mtimeMs)]),
       )
     },
+  )
+}
+
+function awaitRound(state: AgentState, cx: Context): void {
+  cx.after('disk', state.options.disk_watch_interval_ms, () =>
+    sortByOwner(state, cx, () => prune(state, cx)),
   )
 }
 
@@ -94,18 +93,19 @@ async function leftovers(
 function prune(state: AgentState, cx: Context, most = 0): void {
   const { options } = state
   const { disk } = cx.ports
-  const rest = () => cx.after('disk', options.disk_watch_interval_ms, () => prune(state, cx))
+  const rest = () => awaitRound(state, cx)
   const next = () => prune(state, cx, Math.max(1, 2 * most))
   cx.job(
     () => disk.space(options.work_dir),
     (space) => {
       // A file system that reports no size is not full.
-      const usage = space.ok && space.value.total > 0 ? 1 - space.value.free / space.value.total : 0
-      state.sandboxAgeMaxMs = maxAgeMs(options.gc_delay_ms, options.gc_disk_headroom, usage)
-      const due = dueOf(state, cx.monotonic() - state.sandboxAgeMaxMs)
+      const { total, free } = space.ok ? space.value : { total: 0, free: 0 }
+      const usage = total > 0 ? 1 - free / total : 0
+      state.sandboxAgeMaxMs = maxAgeMs(options, usage)
+      const due = dueOf(state, usage, total, cx.monotonic())
       if (due.length === 0) return rest()
       if (most === 0) return cx.job(() => removeAllDownloads(disk, due), next)
-      const taken = take(state, Math.min(most, due.length))
+      const taken = take(state, due.slice(0, most))
       if (taken.length > 0) cx.log('info', `removing ${taken.length} directories`, { usage })
       cx.job(
         () => removeAll(disk, taken),
@@ -123,31 +123,24 @@ function prune(state: AgentState, cx: Context, most = 0): void {
   )
 }
 
-/** The oldest first. */
-function dueOf({ garbage }: AgentState, limitMs: number): string[] {
-  const due: string[] = []
-  for (const [path, sinceMs] of garbage) {
-    if (sinceMs > limitMs && garbage.size - due.length <= garbageMax) break
-    due.push(path)
-  }
-  return due
-}
-
-async function removeAllDownloads(disk: Disk, paths: readonly string[]): Promise<void> {
+async function removeAllDownloads(disk: Disk, due: readonly Due[]): Promise<void> {
   // What stays goes with its sandbox.
-  for (const path of paths) await removeDownloads(disk, path).catch(() => {})
+  for (const { path } of due) await removeDownloads(disk, path).catch(() => {})
 }
 
 /**
- * The directories to remove now: for each of the oldest sandboxes the largest one around it that
+ * The directories to remove now: for each of these sandboxes the largest one around it that
  * contains nothing else.
  */
-function take(state: AgentState, count: number): string[] {
-  const due = state.garbage.shift(count).map(([path]) => around(path))
+function take(state: AgentState, chosen: readonly Due[]): string[] {
+  for (const queue of queuesOf(state))
+    queue.shift(chosen.filter((each) => each.queue === queue).length)
+  const due = chosen.map(({ path }) => around(path))
   const unneeded = new Set(due.flat())
   for (const path of inUse(state)) unneeded.delete(path)
   // A kept directory also keeps all directories around it.
-  for (const [path] of state.garbage) for (const each of around(path)) unneeded.delete(each)
+  for (const queue of queuesOf(state))
+    for (const [path] of queue) for (const each of around(path)) unneeded.delete(each)
   for (const paths of due) {
     const largest = paths.find((each) => unneeded.has(each))
     if (largest !== undefined) state.removing.add(largest)

@@ -6,6 +6,7 @@ import { readUtf8OrEmpty } from '../../../src/input/disk-text.ts'
 import { filter, isRevocable, type Resources, scalarMillis } from '../../../src/resources/index.ts'
 import type { Context, Disk } from '../../../src/runtime/index.ts'
 import type { HostSupport } from '../../containers/index.ts'
+import { garbageCount } from '../disk/due.ts'
 import { type ExecutorPhase, isLive } from '../phases.ts'
 import { type AgentState, executorsOf } from '../state.ts'
 import { usageOf } from '../usage/held.ts'
@@ -44,8 +45,8 @@ function ownMetrics(state: AgentState, nowMs: number): Record<string, number> {
     'slave/tasks_terminated': tasks.length - live.length,
     'slave/operations_unacknowledged': state.ledger.operations.size,
     'slave/executor_directory_max_allowed_age_secs': state.sandboxAgeMaxMs / 1000,
-    'slave/gc/path_removals_pending': state.garbage.size,
-    'slave/sandboxes_to_remove': state.garbage.size,
+    'slave/gc/path_removals_pending': garbageCount(state),
+    'slave/sandboxes_to_remove': garbageCount(state),
     ...shares('', total, allocated),
     ...shares('revocable_', filter(state.ledger.oversubscribed, isRevocable), revocable),
   }

@@ -2,11 +2,12 @@
  * Calls about sessions: commands that users run in containers, and their input (see
  * actors/containers/exec).
  */
+
 import { containerPath } from '../../../protocol/container-names.ts'
 import { type Failure, fail } from '../../../protocol/errors.ts'
 import type { AnyOf } from '../../../protocol/family.ts'
 import type { Payload, Reply } from '../../../protocol/message.ts'
-import { ok, type Result } from '../../../protocol/result.ts'
+import { err, ok, type Result } from '../../../protocol/result.ts'
 import type {
   OpenSession,
   ReadSession,
@@ -14,9 +15,11 @@ import type {
   WriteSession,
 } from '../../../protocol/sessions.ts'
 import { type ContainerId, idProblem } from '../../../protocol/v1/ids.ts'
+import { Slots } from '../../../src/base/fair.ts'
 import { backoff } from '../../../src/base/time.ts'
 import { windowOf } from '../../../src/containers/exec/input.ts'
 import type { Context, ProcessSignal } from '../../../src/runtime/index.ts'
+import { noRoom, shareOfLogin } from '../../../src/security/acl/owners.ts'
 import {
   exitCodeOf,
   findInput,
@@ -64,6 +67,8 @@ export interface Sessions {
   readonly open: Map<string, TrackedSession>
   /** Those being opened, with the callers that wait for it. */
   readonly opening: Map<string, Respond[]>
+  /** One for each session that was opened since the agent started, and is still known. */
+  readonly slots: Slots
   /** Number of the last piece of input. */
   written: number
   /** Input for the command of a task. */
@@ -71,7 +76,7 @@ export interface Sessions {
 }
 
 export function noSessions(typed: Sessions['typed']): Sessions {
-  return { open: new Map(), opening: new Map(), written: 0, typed }
+  return { open: new Map(), opening: new Map(), slots: new Slots(openMax), written: 0, typed }
 }
 
 type Respond = (outcome: Result<object, Failure>) => void
@@ -90,7 +95,7 @@ export function callSession(
     if (caller !== undefined) sessions.open.get(keyOf(id))?.users.set(caller, id.container_id)
   }
   if (call.type === 'OPEN_SESSION')
-    return open(state, sessions, call.open_session, cx, (outcome) => {
+    return open(state, sessions, call.open_session, caller, cx, (outcome) => {
       noteUser(call.open_session)
       respond(outcome)
     })
@@ -169,6 +174,7 @@ function open(
   state: AgentState,
   sessions: Sessions,
   request: Payload<typeof OpenSession>['open_session'],
+  caller: string | undefined,
   cx: Context,
   respond: Respond,
 ) {
@@ -184,13 +190,14 @@ function open(
     callers.push(respond)
     return
   }
-  if (sessions.open.size + sessions.opening.size >= openMax)
-    return respond(fail('RATE_LIMITED', { sender: 'all operators', limit: openMax }))
   const parent = parentOf(state, container_id)
   if (!parent.ok) return respond(parent)
   const { run } = parent.value
   const program = programIn(parent.value, command)
   if (!program.ok) return respond(fail('INVALID_MESSAGE', { problem: program.error }))
+  const share = shareOfLogin(state.access.acls, caller)
+  const free = sessions.slots.take(share)
+  if (free === undefined) return respond(err(noRoom(openMax, share)))
   const window = tty_info && windowOf(tty_info)
   const waiting = [respond]
   sessions.opening.set(key, waiting)
@@ -198,7 +205,8 @@ function open(
     () => openSession(run, container_id.value, program.value, window, cx.ports),
     (outcome) => {
       sessions.opening.delete(key)
-      if (outcome.ok) trackSession(sessions, key, outcome.value, cx)
+      if (outcome.ok) trackSession(sessions, key, outcome.value, cx, free)
+      else free()
       const answer = outcome.ok ? ok({}) : fail('SESSION_FAILED', { reason: outcome.error.message })
       for (const each of waiting) each(answer)
     },
@@ -210,8 +218,10 @@ function trackSession(
   key: string,
   session: Session,
   cx: Context,
+  free?: () => void,
 ): TrackedSession {
   const forget = () => {
+    free?.()
     cx.cancel(`session ${key}`)
     if (sessions.open.delete(key)) cx.job(() => forgetSession(session, cx.ports))
   }

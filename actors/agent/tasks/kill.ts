@@ -212,7 +212,7 @@ function killBeforeDelivery(state: AgentState, { executor, info, group }: AgentT
 function killUnknown(state: AgentState, body: Payload<typeof KillTask>, cx: Context): void {
   const framework = body.framework_id.value
   const task = body.task_id.value
-  const over = state.completedTasks.some(
+  const over = state.completedTasks.findLast(
     (completed) => completed.framework === framework && completed.info.task_id.value === task,
   )
   if (over) return

@@ -3,15 +3,20 @@
  * arrives, but streams, downloads, uploads and long polls outlast that. Cutting the connection ends
  * every kind alike, because all handlers clean up after a client that leaves.
  */
+
 import { isDeepStrictEqual } from 'node:util'
+import { hasRoom } from '../../../src/base/fair.ts'
 import type { Clock, HttpExchange } from '../../../src/runtime/ports.ts'
 import { type Acls, noAcls } from '../../../src/security/acl/index.ts'
+import { noRoom, ownerOfLogin, shareOfLogin } from '../../../src/security/acl/owners.ts'
 import { loginOf } from '../../../src/security/http/index.ts'
 import type { GatewayAccess, GatewayContext } from '../context.ts'
 import { CallRefused } from '../http/responses.ts'
 import { contextForLogin } from './viewers.ts'
 
 const checkMs = 500
+/** The other connections are kept for the teams that have less than their part. */
+const freelyUsed = 0.9
 
 interface OpenRequest {
   readonly request: Request
@@ -42,9 +47,11 @@ export class OpenRequests implements Pick<GatewayAccess, 'watch' | 'watchAlso'> 
     this.#deps = deps
   }
 
+  /** @throws CallRefused if the login's team has taken too many of the gateway's connections */
   watch(request: Request, exchange: HttpExchange, context: GatewayContext): void {
     const principal = loginOf(request)?.principal
     if (principal === undefined) return
+    this.#checkRoom(principal, context)
     this.#open.add({ request, exchange, context, principal, acls: context.acls, isNew: true })
     if (!this.#isChecking) this.#checkLater()
   }
@@ -54,6 +61,20 @@ export class OpenRequests implements Pick<GatewayAccess, 'watch' | 'watchAlso'> 
     if (last !== undefined) this.#open.add({ ...last, exchange: exchangeOf(last.context) })
   }
 
+  #checkRoom(principal: string, { acls = noAcls, options }: GatewayContext): void {
+    const max = Math.ceil(options.connections_max * freelyUsed)
+    if (this.#open.size < max) return
+    this.#forgetClosed()
+    const share = shareOfLogin(acls, principal)
+    const ownerOf = (each: OpenRequest) => ownerOfLogin(acls, each.principal)
+    if (share.owner !== '' && !hasRoom(share, max, this.#open, ownerOf))
+      throw new CallRefused(noRoom(max, share))
+  }
+
+  #forgetClosed(): void {
+    for (const each of this.#open) if (!each.exchange.isOpen) this.#open.delete(each)
+  }
+
   #checkLater(): void {
     this.#isChecking = this.#open.size > 0
     if (this.#isChecking)
@@ -61,7 +82,7 @@ export class OpenRequests implements Pick<GatewayAccess, 'watch' | 'watchAlso'> 
   }
 
   async #check(): Promise<void> {
-    for (const each of this.#open) if (!each.exchange.isOpen) this.#open.delete(each)
+    this.#forgetClosed()
     // Not awaited, because a silent master must not delay a revocation.
     if (this.#open.size > 0) this.#deps.refreshRules()
     for (const each of [...this.#open]) {

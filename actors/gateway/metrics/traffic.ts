@@ -1,5 +1,6 @@
 /** Counts this gateway's own work. */
 
+import { firstOfLargest } from '../../../src/base/fair.ts'
 import { byLabel, type Family, single } from '../../../src/metrics/prometheus.ts'
 import { type HttpListener, httpRefusals } from '../../../src/runtime/ports.ts'
 import { ResponseStream } from '../http/response-stream.ts'
@@ -13,6 +14,7 @@ export class TrafficMetrics {
   /** By API and status. */
   readonly #answers = new Map<string, { labels: { api: Api; code: string }; value: number }>()
   readonly #streams = new Map<ResponseStream, Api>()
+  readonly #owners = new WeakMap<ResponseStream, string>()
   readonly #cut = new Map<Api, number>()
   readonly #listeners: HttpListener[] = []
 
@@ -33,15 +35,16 @@ export class TrafficMetrics {
     else this.#answers.set(key, { labels: { api, code: String(status) }, value: 1 })
   }
 
-  /** Counts a stream until it ends. One above the limit ends the oldest of its kind. */
-  stream(api: Api, max = Number.POSITIVE_INFINITY): ResponseStream {
+  /** Counts a stream until it ends. One above the limit ends the oldest of its kind, of the owner with the most. */
+  stream(api: Api, max = Number.POSITIVE_INFINITY, owner = ''): ResponseStream {
     const open = [...this.#streams].filter(([, each]) => each === api)
-    if (open.length >= max) open[0]?.[0].end()
+    if (open.length >= max) firstOfLargest(open, ([each]) => this.#owners.get(each)!)?.[0].end()
     const output = new ResponseStream((wasCut) => {
       this.#streams.delete(output)
       if (wasCut) this.#cut.set(api, (this.#cut.get(api) ?? 0) + 1)
     })
     this.#streams.set(output, api)
+    this.#owners.set(output, owner)
     return output
   }
 

@@ -4,6 +4,8 @@
  */
 import { decode } from '../../../protocol/codec.ts'
 import type { ClusterEvent } from '../../../protocol/events.ts'
+import { FairMap } from '../../../src/base/fair.ts'
+import { EventOwners } from './event-owners.ts'
 import { ShareHistory } from './share-history.ts'
 
 const eventsMax = 10_000
@@ -15,7 +17,6 @@ const keptSeconds = (samplesMax * sampleMs) / 1000
 const metricsMax = 3000
 
 interface StoredEvent {
-  readonly id: number
   readonly at: number
   readonly data: Uint8Array
 }
@@ -45,7 +46,8 @@ interface Filter {
 export class History {
   readonly #filter: Filter | undefined
   /** Stored encoded, because most of them are never shown. */
-  #events: StoredEvent[] = []
+  readonly #events = new FairMap<number, StoredEvent>(eventsMax)
+  readonly owners = new EventOwners()
   #nextId = 1
   readonly lostAgents: Map<string, LostAgent>
   /** Hosts of agents by id, to name those that have left. */
@@ -78,24 +80,22 @@ export class History {
   }
 
   get eventCount(): number {
-    return (this.#filter === undefined ? this.#events : this.events(eventsMax)).length
+    return this.#filter === undefined ? this.#events.size : this.events(eventsMax).length
   }
 
   hear(data: Uint8Array, kind: string, nowMs: number): void {
+    const event = kind === 'agent' || this.owners.hasTeams ? eventOf(data) : undefined
     // The buffer may be a view into a larger frame.
-    this.#events.push({ id: this.#nextId++, at: nowMs, data: data.slice() })
-    if (this.#events.length >= eventsMax * 1.25) this.#events = this.#events.slice(-eventsMax)
-    if (kind !== 'agent') return
-    const event = eventOf(data)
+    this.#events.set(this.#nextId++, { at: nowMs, data: data.slice() }, this.owners.of(event))
     if (event !== undefined) this.#noteAgent(event, nowMs)
   }
 
   /** The latest events of these kinds, newest first. */
   events(count: number, wanted: (event: ClusterEvent) => boolean = () => true): ReceivedEvent[] {
     const found: ReceivedEvent[] = []
-    const stored = (this.#filter?.whole ?? this).#events
+    const stored = [...(this.#filter?.whole ?? this).#events]
     for (let index = stored.length - 1; index >= 0 && found.length < count; index--) {
-      const { id, at, data } = stored[index]!
+      const [id, { at, data }] = stored[index]!
       const event = this.#read(data)
       if (event === undefined || !wanted(event)) continue
       found.push({ id, at: event.timestamp === undefined ? at : event.timestamp * 1000, event })
@@ -105,7 +105,7 @@ export class History {
 
   /** An event with all its fields; undefined if it has been dropped. */
   event(id: number): ClusterEvent | undefined {
-    const noted = (this.#filter?.whole ?? this).#events.find((each) => each.id === id)
+    const noted = (this.#filter?.whole ?? this).#events.get(id)
     return noted && this.#read(noted.data)
   }
 

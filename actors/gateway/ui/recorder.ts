@@ -3,10 +3,11 @@
  * gateway, which starts anew after a crash.
  */
 import { decode, encode } from '../../../protocol/codec.ts'
-import { GetAgentHealth, GetRoles } from '../../../protocol/operator/index.ts'
+import { GetAcls, GetAgentHealth, GetRoles } from '../../../protocol/operator/index.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import type { Metric } from '../../../protocol/v1/state.ts'
 import { type ChildSpec, type Context, table } from '../../../src/runtime/index.ts'
+import { aclsOfPolicy } from '../../../src/security/acl/index.ts'
 import type { ReadCache } from '../cluster/read-cache.ts'
 import { type History, sampleMs } from './history.ts'
 
@@ -39,6 +40,7 @@ function sample(args: RecorderArgs, cx: Context): void {
       args.history.sample(new Map(metrics.map(({ name, value = 0 }) => [name, value])), cx.now())
       sampleShares(args, cx)
       findLostAgents(args, cx)
+      learnTeams(args, cx)
     }
     // There may be no leader yet.
     cx.after('sample', metrics === undefined ? 1000 : sampleMs, () => sample(args, cx))
@@ -59,6 +61,18 @@ function sampleShares({ history, reads }: RecorderArgs, cx: Context): void {
     () => reads.read(GetRoles),
     (outcome) => {
       if (outcome.ok) history.shares.sample(outcome.value.get_roles.roles ?? [], totals, cx.now())
+    },
+  )
+}
+
+/** The gateway's own rules are read only when somebody logs in, which may be after the events. */
+function learnTeams({ history, reads }: RecorderArgs, cx: Context): void {
+  cx.job(
+    () => reads.read(GetAcls),
+    (outcome) => {
+      const policy = outcome.ok ? outcome.value.get_acls.policy : undefined
+      const acls = policy && aclsOfPolicy(policy, undefined)
+      if (acls?.ok) history.owners.acls = acls.value
     },
   )
 }

@@ -3,8 +3,11 @@
  * It is an actor that lives as long as the stream. The stream ends when the leader changes, events
  * are lost or the client reads too slowly, and the client then subscribes again.
  */
+
 import type { ClusterEvent } from '../../../protocol/events.ts'
 import { type Context, table } from '../../../src/runtime/index.ts'
+import { noAcls } from '../../../src/security/acl/index.ts'
+import { ownerOfLogin } from '../../../src/security/acl/owners.ts'
 import type { GatewayContext } from '../context.ts'
 import { encodeRecord } from '../http/recordio.ts'
 import type { ResponseStream } from '../http/response-stream.ts'
@@ -15,7 +18,7 @@ import type { Wire } from './protobuf/index.ts'
 import { streamWire } from './requests.ts'
 
 const heartbeatSeconds = 15
-/** As in Mesos. One more ends the oldest. */
+/** As in Mesos. One more ends the oldest of the team that has the most. */
 const streamsMax = 1000
 
 /** Mesos' events; the others are Meseta's own. */
@@ -38,13 +41,13 @@ interface StreamArgs {
 /** Answers SUBSCRIBE. Rejects with CallRefused while no master answers. */
 export async function subscribeOperator(
   headers: Headers,
-  { mirror, cluster }: GatewayContext,
+  { mirror, cluster, acls = noAcls, principal }: GatewayContext,
 ): Promise<Response> {
   const answer = streamWire(headers)
   if (answer instanceof Response) return answer
   const { wire, headers: type } = answer
   await mirror.read()
-  const output = cluster.traffic.stream('operator', streamsMax)
+  const output = cluster.traffic.stream('operator', streamsMax, ownerOfLogin(acls, principal))
   await cluster.turn<void>((cx, settle) => {
     const args = { mirror, output, wire }
     cx.spawn({ id: `operator-stream-${cx.newId()}`, behaviour, args, restart: 'temporary' })

@@ -273,7 +273,7 @@ function loseTask(state: MasterState, task: Task, removal: RemovalReason, cx: Co
     unreachableMs !== undefined ? 'TASK_UNREACHABLE' : gone ? 'TASK_GONE_BY_OPERATOR' : 'TASK_LOST'
   const outcome = { ...removal, state: stateForFramework(framework, aware) }
   if (!isTerminal(task.state)) declareTask(state, framework, task, outcome, cx)
-  if (isUnreachable) keepUnreachable(framework, task)
+  if (isUnreachable) keepUnreachable(state, framework, task)
   else completeTask(state, framework, task)
 }
 

@@ -1,5 +1,5 @@
 /** Transitions of frameworks. */
-import { LRUCache } from 'lru-cache'
+
 import {
   ActivateFramework,
   AddFramework,
@@ -13,7 +13,9 @@ import {
 import type { Format } from '../../../protocol/codec.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
 import { Chain } from '../../../src/base/chain.ts'
+import { FairMap } from '../../../src/base/fair.ts'
 import type { Context } from '../../../src/runtime/index.ts'
+import { ownerOfFramework } from '../../../src/security/acl/owners.ts'
 import type { Subscription } from '../frameworks/validation.ts'
 import { count } from './counters.ts'
 import { frameworkDocument } from './documents.ts'
@@ -47,8 +49,8 @@ function newFramework(state: MasterState, info: FrameworkInfo): Framework {
     registeredMs: undefined,
     reregisteredMs: undefined,
     tasks: new Map(),
-    unreachable: new LRUCache({ max: state.options.max_unreachable_tasks_per_framework }),
-    completed: [],
+    unreachable: new FairMap(state.options.max_unreachable_tasks_per_framework),
+    completed: new FairMap(state.options.max_completed_tasks_per_framework),
     acknowledged: new Map(),
     operations: new Map(operationsOf(state, id)),
     offers: new Chain(),
@@ -201,12 +203,8 @@ export function removeFramework(state: MasterState, framework: Framework, cx: Co
   endTasks(state, framework, cx)
   cx.send(state.allocator, RemoveFramework, { framework_id: id })
   open(state).frameworks.delete(id)
-  open(state).completedFrameworks.set(id, {
-    info,
-    registeredMs,
-    unregisteredMs: cx.now(),
-    tasks: completed,
-  })
+  const ended = { info, registeredMs, unregisteredMs: cx.now(), tasks: [...completed.values()] }
+  open(state).completedFrameworks.set(id, ended, ownerOfFramework(state.access.acls, info))
   count(state, 'master/frameworks_removed')
   const event = { type: 'FRAMEWORK_REMOVED', framework_removed: { framework_info: info } } as const
   announce(state, 'framework', id, event, cx)

@@ -3,6 +3,7 @@
 import { LRUCache } from 'lru-cache'
 import { subjects } from '../../../protocol/subjects.ts'
 import type { RateLimits } from '../../../protocol/v1/rate-limits.ts'
+import { FairMap } from '../../../src/base/fair.ts'
 import { Durations } from '../../../src/metrics/percentiles.ts'
 import { noLists } from '../../../src/paging/index.ts'
 import { emptyContents } from '../../../src/registry/index.ts'
@@ -79,7 +80,7 @@ export function newState(
     silent: new LRUCache({ maxSize: SILENT_AGENTS_MAX, sizeCalculation: () => 1 }),
     transitions: new Map(),
     frameworks: new Map(),
-    completedFrameworks: new LRUCache({ max: options.max_completed_frameworks }),
+    completedFrameworks: new FairMap(options.max_completed_frameworks),
     offers: new OfferTable(id),
     inverseOffers: new Map(),
     notices: new Map(),

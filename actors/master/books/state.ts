@@ -33,6 +33,7 @@ import {
   type Unavailability,
 } from '../../../protocol/v1/index.ts'
 import type { RateLimits } from '../../../protocol/v1/rate-limits.ts'
+import type { FairMap } from '../../../src/base/fair.ts'
 import type { Durations } from '../../../src/metrics/percentiles.ts'
 import type { OpenLists } from '../../../src/paging/index.ts'
 import type { Contents } from '../../../src/registry/index.ts'
@@ -157,8 +158,8 @@ export interface Framework {
   /** Active tasks, and ended ones until they are acknowledged. */
   readonly tasks: ReadonlyMap<string, Task>
   readonly unreachable: Recent<Task>
-  /** Oldest first; bounded. */
-  readonly completed: readonly Task[]
+  /** Oldest first; bounded. An id may occur several times. */
+  readonly completed: Pick<FairMap<Task, Task>, 'values' | 'findLast'>
   /** The last of those with each id whose end was acknowledged. */
   readonly acknowledged: ReadonlyMap<string, Task>
   /** Unacknowledged operations with an id, by that id. */

@@ -15,6 +15,8 @@ import {
 } from '../../../protocol/v1/index.ts'
 import { withStatus } from '../../../protocol/v1/status.ts'
 import type { Context } from '../../../src/runtime/index.ts'
+import { allocatedRole } from '../../../src/security/acl/index.ts'
+import { ownerOfRole } from '../../../src/security/acl/owners.ts'
 import { count, counterNames } from './counters.ts'
 import { announce, sendStatus } from './events.ts'
 import { holdsResources, taskShares } from './shares.ts'
@@ -145,17 +147,20 @@ export function declareTask(
   enterStatus(state, task, status, next, cx)
 }
 
+/** The scheduler of services runs the tasks of all teams in one framework. */
+function ownerOf({ access }: MasterState, task: Task): string {
+  return ownerOfRole(access.acls, allocatedRole(task))
+}
+
 /** Moves an active or unreachable task to the completed ones. */
 export function completeTask(state: MasterState, framework: Framework, task: Task): void {
   const id = task.task_id.value
   const { tasks, unreachable, completed, acknowledged } = open(framework)
   tasks.delete(id)
   unreachable.delete(id)
-  completed.push(task)
-  if (completed.length > state.options.max_completed_tasks_per_framework) {
-    const oldest = completed.shift()!
-    if (acknowledged.get(oldest.task_id.value) === oldest) acknowledged.delete(oldest.task_id.value)
-  }
+  const dropped = completed.set(task, task, ownerOf(state, task))
+  if (dropped !== undefined && acknowledged.get(dropped.task_id.value) === dropped)
+    acknowledged.delete(dropped.task_id.value)
   const agent = state.agents.get(task.agent_id.value)
   if (agent !== undefined) open(agent).tasks.delete(task)
 }
@@ -170,10 +175,10 @@ export function acknowledgeEnd(state: MasterState, framework: Framework, task: T
  * Keeps a task whose agent left without notice, because it may return with the agent, even if it
  * was reported as lost.
  */
-export function keepUnreachable(framework: Framework, task: Task): void {
+export function keepUnreachable(state: MasterState, framework: Framework, task: Task): void {
   const { tasks, unreachable } = open(framework)
   tasks.delete(task.task_id.value)
-  unreachable.set(task.task_id.value, task)
+  unreachable.set(task.task_id.value, task, ownerOf(state, task))
 }
 
 /**
@@ -183,10 +188,10 @@ export function keepUnreachable(framework: Framework, task: Task): void {
 export function takeFormerTask(framework: Framework, id: string): Task | undefined {
   const { unreachable, completed, acknowledged } = open(framework)
   acknowledged.delete(id)
-  const index = completed.findIndex(({ task_id }) => task_id.value === id)
-  const former = unreachable.get(id) ?? completed[index]
+  const ended = completed.findLast(({ task_id }) => task_id.value === id)
+  const former = unreachable.get(id) ?? ended
   unreachable.delete(id)
-  if (index >= 0) completed.splice(index, 1)
+  if (ended !== undefined) completed.delete(ended)
   return former
 }
 

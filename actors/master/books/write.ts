@@ -2,6 +2,7 @@
  * Write access to the fields that state.ts declares read-only. Only files in this folder may import
  * this one (test/unit/tidy.test.ts), so every change of the books is made by a transition.
  */
+
 import type { LRUCache } from 'lru-cache'
 import type {
   ExecutorInfo,
@@ -9,6 +10,7 @@ import type {
   Task as TaskDocument,
 } from '../../../protocol/v1/index.ts'
 import type { Chain } from '../../../src/base/chain.ts'
+import type { FairMap } from '../../../src/base/fair.ts'
 import type { Pid } from '../../../src/runtime/index.ts'
 import type {
   Agent,
@@ -34,8 +36,8 @@ export interface OpenAgent extends Writable<Agent> {
 
 export interface OpenFramework extends Writable<Framework> {
   tasks: Map<string, Task>
-  unreachable: LRUCache<string, Task>
-  completed: Task[]
+  unreachable: FairMap<string, Task>
+  completed: FairMap<Task, Task>
   acknowledged: Map<string, Task>
   operations: Map<string, Operation>
   offers: Chain<Offer>
@@ -62,7 +64,7 @@ export interface OpenState extends Writable<MasterState> {
   accepted: LRUCache<string, true>
   transitions: Map<string, Transition>
   frameworks: Map<string, Framework>
-  completedFrameworks: LRUCache<string, CompletedFramework>
+  completedFrameworks: FairMap<string, CompletedFramework>
   offers: OpenOffers
   inverseOffers: Map<string, InverseOffer>
   notices: Map<string, Notice>

@@ -16,6 +16,7 @@ import { Measure } from '../../../protocol/allocator.ts'
 import { encode } from '../../../protocol/codec.ts'
 import { errorReply, failure } from '../../../protocol/errors.ts'
 import { type Subjects, subjects } from '../../../protocol/subjects.ts'
+import { taskOfPrincipal } from '../../../protocol/task-logins.ts'
 import { loginTags } from '../../../protocol/teams.ts'
 import type { Metric } from '../../../protocol/v1/index.ts'
 import type { RateLimits } from '../../../protocol/v1/rate-limits.ts'
@@ -78,7 +79,7 @@ interface State {
 const FRAMEWORKS_INTAKE = 'intake-frameworks'
 const OPERATORS_INTAKE = 'intake-operators'
 
-/** Maximum number of senders (subjects) with waiting calls. */
+/** Maximum number of senders with waiting calls. */
 const SENDERS_MAX = 20_000
 /** Maximum size of all waiting calls, in bytes. */
 const BYTES_MAX = { frameworks: 224 * 1024 * 1024, operators: 32 * 1024 * 1024 }
@@ -215,8 +216,20 @@ function awaitTurn(state: State, limiter: Limiter<AgentRegistration>, cx: Contex
 
 function enqueue(state: State, arrival: AgentRegistration, cx: Context): void {
   const { call } = arrival
-  if (!push(state.queue, call.subject, arrival)) drop(state, call, undefined, cx)
+  if (!push(state.queue, senderOf(state, call), arrival)) drop(state, call, undefined, cx)
   else if (!state.busy) serve(state, cx)
+}
+
+/**
+ * Who takes turns. All operators call on one subject, and the login of a team may use any number of
+ * frameworks, so these count by their login.
+ */
+function senderOf({ subjects: names }: State, { subject, caller, caller_tags }: RawCall): string {
+  const isByLogin =
+    subject === names.masterCall ||
+    caller_tags !== undefined ||
+    taskOfPrincipal(caller) !== undefined
+  return caller !== undefined && isByLogin ? `login ${caller}` : subject
 }
 
 /** Handles a call for which there is no room at the rate limit or in the queue. */

@@ -77,7 +77,7 @@ function isLaunched({ tasks, unreachable, completed }: Framework, taskId: string
   return (
     tasks.has(taskId) ||
     unreachable.has(taskId) ||
-    completed.some(({ task_id }) => task_id.value === taskId)
+    completed.findLast(({ task_id }) => task_id.value === taskId) !== undefined
   )
 }
 

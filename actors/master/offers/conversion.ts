@@ -69,7 +69,7 @@ function carryOut(acceptance: Acceptance, operation: OfferOperation): string | u
     return `an ACCEPT can have at most ${OPERATIONS_PER_ACCEPT_MAX} operations on resources`
   }
   const problem =
-    capacityProblem(agent, operation) ??
+    capacityProblem(state, agent, framework, operation) ??
     operationIdProblem(agent, framework, operation) ??
     problemOf(operation, contextOf(agent, framework)) ??
     foreignRoleProblem(operation, role) ??

@@ -89,7 +89,7 @@ export function* frameworksDocument(
       }),
     })),
     completed_frameworks: entries(
-      [...state.completedFrameworks.values()].filter(sees),
+      [...state.completedFrameworks.values()].reverse().filter(sees),
       completedDocument,
     ),
   }
@@ -120,10 +120,12 @@ export function tasksDocument(state: MasterState, may: May): MasterTasks {
   const seen = (tasks: readonly Task[]) =>
     tasks.filter((task) => may('view_tasks', task.user) && may('use_role', allocatedRole(task)))
   const frameworks = [...state.frameworks.values()]
-  const ended = [...state.completedFrameworks.values()]
+  const ended = [...state.completedFrameworks.values()].reverse()
   return {
     tasks: seen(frameworks.flatMap(({ tasks }) => [...tasks.values()])),
-    unreachable_tasks: seen(frameworks.flatMap(({ unreachable }) => [...unreachable.values()])),
+    unreachable_tasks: seen(
+      frameworks.flatMap(({ unreachable }) => [...unreachable.values()].reverse()),
+    ),
     completed_tasks: seen([
       ...ended.flatMap(({ tasks }) => tasks),
       ...frameworks.flatMap(completedOf),
@@ -132,7 +134,7 @@ export function tasksDocument(state: MasterState, may: May): MasterTasks {
 }
 
 function completedOf({ completed }: Framework): readonly Task[] {
-  return completed
+  return [...completed.values()]
 }
 
 export function executorsDocument(state: MasterState, may: May): ExecutorState[] {

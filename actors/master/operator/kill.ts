@@ -17,14 +17,14 @@ export function ownersOf(
   const candidates = framework_id === undefined ? [...frameworks.values()] : one ? [one] : []
   const live = candidates.filter((each) => liveTask(each, value) !== undefined)
   if (live.length > 0) return live
-  return candidates.filter(({ completed }) =>
-    completed.some(({ task_id }) => task_id.value === value),
-  )
+  return candidates.filter((each) => taskIn(each, value) !== undefined)
 }
 
 /** The task, even if it has ended. */
 export function taskIn(framework: Framework, id: string): Task | undefined {
-  return liveTask(framework, id) ?? framework.completed.find(({ task_id }) => task_id.value === id)
+  return (
+    liveTask(framework, id) ?? framework.completed.findLast(({ task_id }) => task_id.value === id)
+  )
 }
 
 function liveTask({ tasks, unreachable }: Framework, id: string): Task | undefined {

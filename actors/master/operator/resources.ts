@@ -51,7 +51,8 @@ export function changeResources(
   if (agent === undefined) return answer(fail('UNKNOWN_AGENT', { agent_id }))
   if (!agent.connected) return answer(fail('AGENT_DISCONNECTED', { agent_id }))
   const problem =
-    capacityProblem(agent, operation) ?? problemOf(operation, contextOf(agent, undefined))
+    capacityProblem(state, agent, undefined, operation) ??
+    problemOf(operation, contextOf(agent, undefined))
   if (problem !== undefined) return answer(fail('INVALID_RESOURCES', { problem }))
   if (operation.type !== 'RESERVE' || !isMember(state, caller))
     return attempt(state, { agent, operation, answer, isLimited: false }, 1, cx)

@@ -19,7 +19,9 @@ import type {
   OperationState,
   OperationStatus,
 } from '../../../protocol/v1/index.ts'
+import { hasRoom } from '../../../src/base/fair.ts'
 import type { Context } from '../../../src/runtime/index.ts'
+import { ownerOfFramework, shareOf } from '../../../src/security/acl/owners.ts'
 import { count } from '../books/counters.ts'
 import { sendOperationStatus } from '../books/events.ts'
 import {
@@ -35,8 +37,17 @@ import { type Agent, type Framework, isAwaited, type MasterState } from '../book
 const OPERATIONS_MAX = 1000
 
 /** Why the agent cannot accept another operation; undefined if it can. */
-export function capacityProblem(agent: Agent, operation: OfferOperation): string | undefined {
-  if (agent.operations.size >= OPERATIONS_MAX) {
+export function capacityProblem(
+  { access: { acls }, frameworks }: MasterState,
+  agent: Agent,
+  framework: Framework | undefined,
+  operation: OfferOperation,
+): string | undefined {
+  const share = shareOf(acls, ownerOfFramework(acls, framework?.info))
+  const isAllowed = hasRoom(share, OPERATIONS_MAX, agent.operations, ({ framework_id }) =>
+    ownerOfFramework(acls, frameworks.get(framework_id?.value ?? '')?.info),
+  )
+  if (!isAllowed) {
     return `the agent is at its limit of ${OPERATIONS_MAX} unacknowledged operations`
   }
   let size = sizeOf(operation)

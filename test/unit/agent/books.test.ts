@@ -12,6 +12,8 @@ import {
 import { zeroCounts } from '../../../actors/agent/counts.ts'
 import type { AgentState } from '../../../actors/agent/state.ts'
 import type { TaskState } from '../../../protocol/v1/status.ts'
+import { FairMap } from '../../../src/base/fair.ts'
+import { noAcls } from '../../../src/security/acl/index.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('agent: books of frameworks, executors and tasks')
@@ -19,7 +21,8 @@ const test = suite('agent: books of frameworks, executors and tasks')
 /** The parts of an agent that its books touch, with one executor and one task. */
 function books() {
   const state = {
-    ...{ frameworks: new Map(), completedTasks: [], completedFrameworks: [], taskCount: 0 },
+    ...{ frameworks: new Map(), taskCount: 0, access: { acls: noAcls } },
+    ...{ completedTasks: new FairMap(10), completedFrameworks: new FairMap(10) },
     ...{ moved: false, ended: new Set(), counts: zeroCounts() },
   } as unknown as AgentState
   const framework = frameworkOf(state, { id: { value: 'f' }, name: 'f', user: 'root' })
@@ -85,16 +88,16 @@ test('a framework goes with its last task and executor, and operators still see 
   assert.is(state.taskCount, 0)
   assert.equal(removeExecutor(state, executor), { frameworkGone: true })
   assert.is(state.frameworks.size, 0)
-  assert.is(state.completedTasks.length, 1)
-  assert.is(state.completedFrameworks.length, 1)
+  assert.is(state.completedTasks.size, 1)
+  assert.is(state.completedFrameworks.size, 1)
 })
 
 test('a framework that returns is no longer completed', () => {
   const { state, framework, executor } = books()
   removeExecutor(state, executor)
-  assert.equal(state.completedFrameworks, [framework.info])
+  assert.equal([...state.completedFrameworks.values()], [framework.info])
   frameworkOf(state, framework.info)
-  assert.equal([state.frameworks.size, state.completedFrameworks], [1, []])
+  assert.equal([state.frameworks.size, state.completedFrameworks.size], [1, 0])
 })
 
 test.run()

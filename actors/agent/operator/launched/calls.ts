@@ -14,11 +14,13 @@ import type { ContainerId } from '../../../../protocol/v1/ids.ts'
 import type { Resource } from '../../../../protocol/v1/resources.ts'
 import { isTerminal, type TaskStatus } from '../../../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../../../protocol/v1/task.ts'
+import { hasRoom } from '../../../../src/base/fair.ts'
 import { backoff } from '../../../../src/base/time.ts'
 import { exitStatusOf } from '../../../../src/client/task.ts'
 import { withoutInput } from '../../../../src/containers/exec/input.ts'
 import { isPersistentVolume } from '../../../../src/resources/index.ts'
 import { type Context, type ProcessSignal, processSignals } from '../../../../src/runtime/index.ts'
+import { shareOf } from '../../../../src/security/acl/owners.ts'
 import {
   containerProblem,
   mappedPortProblem,
@@ -45,6 +47,7 @@ import {
   launch,
   launchedMax,
   launchedOf,
+  ownerOfContainer,
 } from './lifecycle.ts'
 import { type ContainerRecord, launchedPaths } from './records.ts'
 import { containerIdProblem, type Launch, launchProblem } from './rules.ts'
@@ -152,7 +155,9 @@ function recordOf(state: AgentState, request: Launch): Result<ContainerRecord, F
   const problem = launchProblem(request)
   if (problem !== undefined) return invalid(problem)
   if (state.stop !== undefined) return fail('NOT_AVAILABLE', { problem: 'the agent is stopping' })
-  if ([...state.launched.containers.values()].filter(isAlive).length >= launchedMax) {
+  const alive = new Set([...state.launched.containers.values()].filter(isAlive))
+  const share = shareOf(state.access.acls, ownerOfContainer(state, id))
+  if (!hasRoom(share, launchedMax, alive, ({ record }) => ownerOfContainer(state, record.id))) {
     const problem = `the agent is at its limit of ${launchedMax} running containers of operators`
     return fail('NOT_AVAILABLE', { problem })
   }

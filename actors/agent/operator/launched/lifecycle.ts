@@ -8,6 +8,7 @@ import { containerName, containerPath } from '../../../../protocol/container-nam
 import type { Payload } from '../../../../protocol/message.ts'
 import type { ContainerId } from '../../../../protocol/v1/ids.ts'
 import { isTerminal, type TaskStatus } from '../../../../protocol/v1/status.ts'
+import { firstOfLargest } from '../../../../src/base/fair.ts'
 import type { Context, Pid } from '../../../../src/runtime/index.ts'
 import {
   commandExecutor,
@@ -18,6 +19,7 @@ import {
 } from '../../../executor/index.ts'
 import { isLive } from '../../phases.ts'
 import { type AgentState, agentId, executorsOf } from '../../state.ts'
+import { executorOf } from '../find-container.ts'
 import {
   type ContainerRecord,
   deleteContainerRecord,
@@ -239,11 +241,19 @@ export function isAnyAlive({ launched }: AgentState): boolean {
   return [...launched.containers.values()].some(isAlive)
 }
 
+/** A nested container counts for the team of the running task that it is in. */
+export function ownerOfContainer(state: AgentState, { parent }: ContainerId): string {
+  if (parent === undefined || state.access.acls.teamRoles.size === 0) return ''
+  if (parent.parent !== undefined) return ownerOfContainer(state, parent)
+  return executorOf(state, parent)?.teams?.team?.name ?? ''
+}
+
 /** Makes room for another container. */
 export function forgetOldest(state: AgentState, cx: Context): void {
   const { containers } = state.launched
   if (containers.size < launchedMax) return
-  const oldest = [...containers.values()].find((each) => hasEnded(each) && each.pid === undefined)
+  const ended = [...containers.values()].filter((each) => hasEnded(each) && each.pid === undefined)
+  const oldest = firstOfLargest(ended, ({ record }) => ownerOfContainer(state, record.id))
   if (oldest !== undefined) forget(state, oldest, false, cx)
 }
 
