@@ -203,6 +203,7 @@ function start(
           relativeMounts,
           storage,
           hostPaths,
+          crunVersion: support?.crunVersion,
           ...(seccomp && { seccomp }),
           ...(networks && { networks }),
           ...(edits && { edits }),

@@ -11,6 +11,7 @@ import type { HostSupport } from './host/support.ts'
 import type { Isolator, IsolatorContext, LaunchInfo, Limitation } from './isolator.ts'
 import { account } from './isolators/account.ts'
 import { checks } from './isolators/checks.ts'
+import { devices } from './isolators/devices.ts'
 import { disk } from './isolators/disk.ts'
 import { docker } from './isolators/docker.ts'
 import { fetch } from './isolators/fetch.ts'
@@ -38,7 +39,7 @@ import { pause, readText } from './record.ts'
 const isolators: readonly Isolator<any>[] = [
   ...[quota, secrets, volumes, fetch, files, image, imageVolumes],
   ...[limits, privileges, measuredLimits, account, disk, gpus, network, names],
-  ...[nameFiles, linux, firewall, docker, checks],
+  ...[nameFiles, linux, devices, firewall, docker, checks],
 ]
 /** Docker handles the rest itself. */
 const dockerIsolators: readonly string[] = [
@@ -112,8 +113,12 @@ export async function prepareIsolators(plan: Plan, context: IsolatorContext): Pr
   return added
 }
 
-/** A mount goes before those inside it, which it would hide otherwise. */
+/** A mount goes before those inside it, which it would hide otherwise. One that decides on devices replaces its earlier self. */
 function withMount(mounts: readonly Mount[], mount: Mount): readonly Mount[] {
+  const isSame = ({ source, target, readOnly }: Mount) =>
+    source === mount.source && target === mount.target && readOnly === mount.readOnly
+  if (mount.opensDevices !== undefined && mounts.some(isSame))
+    return mounts.map((each) => (isSame(each) ? mount : each))
   const inside = mounts.findIndex(({ target }) => target.startsWith(`${mount.target}/`))
   return mounts.toSpliced(inside < 0 ? mounts.length : inside, 0, mount)
 }

@@ -50,6 +50,7 @@ export const agentFeatures = {
   time_warning: 'a signal before the time limit',
   container_names: 'all_ports, hostname, extra_hosts and dns',
   seccomp: 'the default seccomp filter, and profiles that come with a task',
+  device_rules: 'MKNOD and read-only devices in an image',
 } as const
 
 /**

@@ -98,6 +98,8 @@ export interface SpawnOptions {
     /** Devices that it may open there, whatever their mode on the host. */
     readonly granted?: readonly string[]
   }
+  /** Keeps it and all that it starts from other devices. Only with `record`; needs root on Linux. */
+  readonly deviceFilter?: DeviceFilter
   /** Paths of namespaces that it joins. Only with `record`; needs root on Linux. */
   readonly namespaces?: Partial<Readonly<Record<'net' | 'mount', string>>>
   /** Only with `record`; needs util-linux. If they cannot be granted, the process ends with 1. */
@@ -137,6 +139,23 @@ export interface Mount {
   readonly source: string
   readonly target: string
   readonly readOnly: boolean
+  /** False: no device file in it can be opened. `readOnly` alone does not stop writes to a device. */
+  readonly opensDevices?: boolean
+}
+
+/**
+ * A control group of version 1 with the controller `devices`, which the process enters. Or rules for
+ * its own group of version 2, which need the launcher in Perl.
+ */
+export type DeviceFilter = { readonly group: string } | { readonly rules: readonly DeviceRule[] }
+
+/** Allows block or character devices. An absent number stands for all. */
+export interface DeviceRule {
+  readonly type: 'b' | 'c'
+  readonly major?: number
+  readonly minor?: number
+  /** Letters: `r` to read, `w` to write, and `m` to make a device file. */
+  readonly access: string
 }
 
 /** Signals that processes are sent, with their numbers on Linux. */

@@ -77,7 +77,7 @@ busybox insmod /usr/lib/uml/modules/$(uname -r)/kernel/fs/overlayfs/overlay.ko
 mkswap /dev/ubda && swapon /dev/ubda
 if [ $version = 1 ]; then
   mount -t tmpfs tmpfs $tree
-  for controllers in cpu,cpuacct memory pids freezer; do
+  for controllers in cpu,cpuacct memory pids freezer devices; do
     mkdir $tree/$controllers
     mount -t cgroup -o $controllers cgroup $tree/$controllers
   done

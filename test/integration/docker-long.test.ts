@@ -1,4 +1,6 @@
 /** Containers of type DOCKER on a real daemon, beside the others of one agent. */
+import '../support/with-own-mounts.ts'
+import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ContainerInfo } from '../../protocol/v1/container.ts'
@@ -84,6 +86,24 @@ withDocker(
     assert.is(containers(), '')
   },
 )
+
+withDocker('a read-only volume includes the file systems below it', slow, async () => {
+  const lab = await start()
+  const data = join(lab.directory, 'data')
+  const disk = join(data, 'a, b')
+  mkdirSync(disk, { recursive: true })
+  execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', disk])
+  try {
+    writeFileSync(join(disk, 'file'), 'seen\n')
+    const volumes = [{ mode: 'RO' as const, container_path: '/data', host_path: data }]
+    const command = 'cd /data/a*; cat file; touch new || echo read-only'
+    const task = await lab.run('t', command, inDocker({}, { volumes }))
+    await task.ended()
+    assert.is(output(task), 'seen\nread-only\n')
+  } finally {
+    execFileSync('umount', ['--lazy', disk])
+  }
+})
 
 withDocker(
   'it outlives its agent and the daemon, and loses neither output nor exit code',

@@ -5,6 +5,7 @@
 import { type Ports, recordSuffixes, type SpawnOptions } from '../../../src/runtime/index.ts'
 import { withAccess } from '../access.ts'
 import type { DockerConfig } from '../isolator.ts'
+import { type DevicesConfig, nestedDevices } from '../isolators/devices.ts'
 import { type GpusConfig, nestedGpus } from '../isolators/gpus.ts'
 import { type LimitsConfig, nestedCgroups } from '../isolators/limits.ts'
 import { nestedRights } from '../isolators/measured-limits.ts'
@@ -41,8 +42,10 @@ export async function nestedProcess(
   const rights = isMeasured ? await nestedRights(planned ?? {}, run, ports) : planned
   const gpus = isolatorConfig<GpusConfig>(plan, 'gpus')
   const { env: ofGpus, ...hidden } = gpus ? await nestedGpus(gpus, run, ports.disk) : {}
+  const devices = isolatorConfig<DevicesConfig>(plan, 'devices')
   const options: SpawnOptions = {
     ...plain,
+    ...(devices && (await nestedDevices(devices, run, ports))),
     ...(rights && { rights }),
     env: { ...plain.env, ...secrets, ...ofGpus },
     record: recordOf(run, name),

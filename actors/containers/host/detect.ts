@@ -13,8 +13,10 @@ import { findDocker } from '../launchers/docker.ts'
 import type { ContainerOptions } from '../options.ts'
 import { readText } from '../record.ts'
 import { type Controller, hasController, openTree } from './cgroup-tree.ts'
+import { findDeviceControl } from './device-control.ts'
 import type { Feature, MissingFeatures } from './features.ts'
 import { hasProgram, mountingProblem } from './mounting.ts'
+import { findVersions, versionProblem } from './programs.ts'
 import type { AgentPrivileges, HostSupport } from './support.ts'
 
 /** Mesos' isolators that are always enabled. */
@@ -75,7 +77,15 @@ export async function detectHostSupport(
     missingProgram('bridge', 'containernetworking-plugins iptables', ports, networks.plugins),
     missingProgram('setpriv', 'util-linux', ports),
   ])
-  const imageless = unmounted ?? crun ?? (await overlayProblem(options.work_dir, ports))
+  const unable = unmounted ?? crun ?? (await overlayProblem(options.work_dir, ports))
+  const [versions, deviceControl] =
+    unable === undefined
+      ? await Promise.all([
+          findVersions(options.work_dir, ports),
+          findDeviceControl(options.work_dir, tree.ok ? tree.value : undefined, ports),
+        ])
+      : []
+  const imageless = unable ?? versionProblem('crun', versions?.crun)
   const docker = await findDocker(options, ports)
   const initProgram = imageless === undefined ? await findInit(ports) : undefined
   const limitless = (each: Controller) =>
@@ -86,7 +96,9 @@ export async function detectHostSupport(
       : tree.error
   const missing = definedOf({
     ...{ cpus: limitless('cpu'), mem: limitless('memory'), pids: limitless('pids') },
-    ...{ mounts: unmounted, images: imageless, registry: imageless ?? skopeo },
+    ...{ mounts: unmounted, images: imageless },
+    registry: imageless ?? skopeo ?? versionProblem('skopeo', versions?.skopeo),
+    device_rules: imageless ?? (deviceControl?.ok ? undefined : deviceControl?.error),
     ...{ network: unmounted ?? ip, bridge: unmounted ?? ip ?? plugins },
     docker: docker.ok ? undefined : docker.error,
     capabilities: unmounted ?? setpriv,
@@ -114,6 +126,8 @@ export async function detectHostSupport(
     networks,
     secretsDirectory: options.secrets_dir,
     ...(initProgram !== undefined && { initProgram }),
+    ...(versions?.crun !== undefined && { crunVersion: versions.crun }),
+    ...(deviceControl?.ok && { deviceControl: deviceControl.value }),
     ...(docker.ok && { docker: docker.value }),
     rights: {
       ...rights.value,

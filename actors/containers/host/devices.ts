@@ -1,12 +1,12 @@
 /** Finds the host's devices for a container, in the terms of an OCI runtime. */
 import { posix } from 'node:path'
 import { type Device, isDevicePath } from '../../../src/containers/linux-options.ts'
-import type { Disk, FileStat } from '../../../src/runtime/index.ts'
+import type { DeviceRule, Disk, FileStat } from '../../../src/runtime/index.ts'
 
 export interface RuntimeDevice {
   /** In the container. */
   readonly path: string
-  readonly type: string
+  readonly type: DeviceRule['type']
   readonly major: number
   readonly minor: number
   readonly fileMode: number
@@ -22,7 +22,7 @@ const ofContainer = ['/dev/console', '/dev/ptmx', '/dev/pts']
 /** The kind and the numbers of a device file. */
 export function deviceNumbers(mode: number, rdev: number) {
   return {
-    type: (mode & 0o170000) === 0o060000 ? 'b' : 'c',
+    type: (mode & 0o170000) === 0o060000 ? ('b' as const) : ('c' as const),
     major: (rdev >>> 8) & 0xfff,
     minor: (rdev & 0xff) | ((rdev >>> 12) & 0xfff00),
   }
@@ -47,7 +47,7 @@ export async function findDevices(device: Device, disk: Disk): Promise<RuntimeDe
   return found.map((each) => ({ ...each, fileMode: each.fileMode & mask }))
 }
 
-async function devicesAt(
+export async function devicesAt(
   source: string,
   path: string,
   { kind, mode, rdev, uid, gid }: FileStat,

@@ -3,6 +3,7 @@
 import type { Gpus } from '../gpus/support.ts'
 import type { ContainerPaths } from '../paths.ts'
 import type { CgroupTree } from './cgroup-tree.ts'
+import type { DeviceControl } from './device-control.ts'
 import type { MissingFeatures } from './features.ts'
 import type { Networks } from './networks.ts'
 
@@ -17,6 +18,10 @@ export interface HostSupport {
   readonly secretsDirectory: string
   /** The path of a static program that can be process 1 of any image. */
   readonly initProgram?: string
+  /** Absent: crun has not told it. */
+  readonly crunVersion?: string
+  /** Absent: no control group can keep a container from devices. */
+  readonly deviceControl?: DeviceControl
   readonly gpus: Gpus
   readonly disk: DiskEnforcement
   readonly rights: AgentPrivileges

@@ -113,16 +113,19 @@ export const limits: Isolator<LimitsConfig> = {
     },
   },
   usage: (config, _run, ports) => groupUsage(config, ports),
-  async destroy({ groups }, _run, ports) {
-    const { processes, clock } = ports
-    const deadline = clock.monotonic() + clearingMaxMs
-    for (const group of groups) {
-      while (!processes.clearGroup(group)) {
-        if (clock.monotonic() > deadline) throw new Error(`cannot end the processes in ${group}`)
-        await pause(ports)
-      }
+  destroy: ({ groups }, _run, ports) => removeGroups(groups, ports),
+}
+
+/** Ends their processes. */
+export async function removeGroups(groups: readonly string[], ports: Ports): Promise<void> {
+  const { processes, clock } = ports
+  const deadline = clock.monotonic() + clearingMaxMs
+  for (const group of groups) {
+    while (!processes.clearGroup(group)) {
+      if (clock.monotonic() > deadline) throw new Error(`cannot end the processes in ${group}`)
+      await pause(ports)
     }
-  },
+  }
 }
 
 /** The files in which the kernel counts what the container uses. */

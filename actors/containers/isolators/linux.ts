@@ -71,16 +71,11 @@ export const linux: Isolator<LinuxConfig> = {
       ...(source !== undefined && { wrapper: [initPath, ...(shell ? ['-g'] : []), '--'] }),
       ...(memoryMb !== undefined && { memoryMb }),
     }
-    const { image } = before
-    const limited = devicesOf(info).find(({ permissions }) => !/r.*w|w.*r/.test(permissions))
-    if (limited === undefined || image === undefined) return { edits }
-    // Only a control group could enforce them.
-    const own = `the permissions of ${limited.container_path} do not stop root or its owner`
-    return { edits, image: { ...image, warning: [image.warning, own].filter(Boolean).join('; ') } }
+    return { edits }
   },
 }
 
-function devicesOf({ devices = [] }: LinuxInfo): Device[] {
+export function devicesOf({ devices = [] }: LinuxInfo): Device[] {
   return devices.map(({ host_path, container_path = host_path, permissions = 'rwm' }) => ({
     host_path,
     container_path,

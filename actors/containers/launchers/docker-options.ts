@@ -164,7 +164,7 @@ function volumeOption(volume: Volume, { sandbox }: ContainerPaths): Result<strin
 }
 
 /** Docker reads the option as a line of CSV. */
-function csvField(text: string): string {
+export function csvField(text: string): string {
   return /[",\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text
 }
 

@@ -7,8 +7,10 @@
 import { posix } from 'node:path'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { NetworkInfo } from '../../../protocol/v1/container.ts'
+import type { Volume } from '../../../protocol/v1/resources.ts'
 import { dockerProgram } from '../../../src/base/perl-programs.ts'
 import {
+  type Disk,
   type Ports,
   ProcessError,
   type ProcessHandle,
@@ -16,13 +18,15 @@ import {
 } from '../../../src/runtime/index.ts'
 import { hasProgram } from '../host/mounting.ts'
 import type { Docker } from '../host/support.ts'
+import { isWithin } from '../links.ts'
 import type { ContainerOptions } from '../options.ts'
 import type { ContainerPaths } from '../paths.ts'
 import { setupPath } from '../paths.ts'
 import { outputOf } from '../programs.ts'
 import { pause, readText } from '../record.ts'
 import type { Program } from '../spawn.ts'
-import { commandOptions, dockerNameOf, persistentPaths } from './docker-options.ts'
+import { commandOptions, csvField, dockerNameOf, persistentPaths } from './docker-options.ts'
+import { submountsOf } from './host-mounts.ts'
 import { sandboxPath } from './oci-mounts.ts'
 
 const path = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
@@ -78,6 +82,7 @@ export async function dockerLaunch(
     const target = posix.resolve(sandboxPath, path)
     volumes.push(`--volume=${volume}:${target}:${isReadOnly ? 'ro' : 'rw'}`)
   }
+  volumes.push(...(await readOnlySubmounts(container?.volumes ?? [], ports.disk)))
   const { PATH, ...variables } = program.env
   const own = { ...variables, MESOS_SANDBOX: sandboxPath, MESOS_CONTAINER_NAME: dockerNameOf(run) }
   const given = command.environment?.variables?.some(({ name }) => name === 'PATH')
@@ -105,6 +110,25 @@ export async function dockerLaunch(
     args: ['-e', dockerProgram, '--', config.socket, dockerNameOf(run), setupPath(run)],
     env: {},
   }
+}
+
+/** Before version 25, docker leaves the file systems below a read-only volume writable. */
+async function readOnlySubmounts(volumes: readonly Volume[], disk: Disk): Promise<string[]> {
+  const targetOf = (volume: Volume) => posix.resolve(sandboxPath, volume.container_path)
+  const options: string[] = []
+  for (const volume of volumes.filter(({ mode }) => mode === 'RO')) {
+    const source = volume.source?.host_path?.path ?? volume.host_path ?? ''
+    if (!posix.isAbsolute(source)) continue
+    const top = targetOf(volume)
+    const inner = volumes.map(targetOf).filter((each) => each !== top && isWithin(each, top))
+    for (const { path, flags } of await submountsOf(source, disk)) {
+      const target = posix.join(top, path)
+      if (flags.includes('ro') || inner.some((each) => isWithin(target, each))) continue
+      const fields = ['type=bind', `source=${posix.join(source, path)}`, `target=${target}`]
+      options.push(`--mount=${[...fields, 'readonly'].map(csvField).join(',')}`)
+    }
+  }
+  return options
 }
 
 /** Variables that would configure docker's command, Go's runtime, the C library or the shell before them. */

@@ -1,15 +1,13 @@
 /** How the host has mounted the sources of volumes, and what lies below them. */
 import { posix } from 'node:path'
-import type { Disk, Mount } from '../../../src/runtime/index.ts'
+import type { Disk } from '../../../src/runtime/index.ts'
 import { isWithin, realPath } from '../links.ts'
 import { readText } from '../record.ts'
 
-export interface Submount {
-  /** Of its volume. */
-  readonly source: string
-  /** Inside that. */
+interface Submount {
+  /** Relative to the source of its volume. */
   readonly path: string
-  /** Those that a remount would clear. */
+  /** Those that restrict it. */
   readonly flags: readonly string[]
 }
 
@@ -34,24 +32,24 @@ export async function restrictionsOf(
   return found
 }
 
-/** The file systems below read-only volumes, which the option `ro` leaves writable. */
-export async function writableSubmounts(mounts: readonly Mount[], disk: Disk): Promise<Submount[]> {
-  const sources = new Set(mounts.filter(({ readOnly }) => readOnly).map(({ source }) => source))
-  if (sources.size === 0) return []
+/** The file systems that are mounted below a path, each before those inside it. */
+export async function submountsOf(source: string, disk: Disk): Promise<Submount[]> {
   const all = parseMounts(await readText('/proc/self/mountinfo', { disk }))
-  const found: Submount[] = []
-  for (const source of sources) {
-    const top = await realPath(source, disk)
-    const below = all.filter(({ place }) => isBelow(place, top))
-    for (const { id, place, kind, options } of below.filter((each) => !isCovered(each, all))) {
-      const isReplaced = below.some((each) => each.parent === id && each.place === place)
+  const top = await realPath(source, disk)
+  const below = all.filter(({ place }) => isBelow(place, top))
+  const isReplaced = ({ id, place }: HostMount) =>
+    below.some((each) => each.parent === id && each.place === place)
+  return (
+    below
       // These two kinds hold no files.
-      if (isReplaced || options.includes('ro') || kind === 'nsfs' || kind === 'autofs') continue
-      const flags = options.filter((each) => RESTRICTION.test(each))
-      found.push({ source, path: posix.relative(top, place), flags })
-    }
-  }
-  return found
+      .filter(({ kind }) => kind !== 'nsfs' && kind !== 'autofs')
+      .filter((each) => !isCovered(each, all) && !isReplaced(each))
+      .map(({ place, options }) => ({
+        path: posix.relative(top, place),
+        flags: options.filter((each) => RESTRICTION.test(each)),
+      }))
+      .sort((a, b) => a.path.length - b.path.length)
+  )
 }
 
 type HostMount = ReturnType<typeof parseMounts>[number]

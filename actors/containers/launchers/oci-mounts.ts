@@ -1,18 +1,12 @@
 /** The mounts in the configuration of an OCI runtime. Pure. */
 import type { LinuxInfo } from '../../../protocol/v1/container.ts'
 import type { Mount } from '../../../src/runtime/index.ts'
-import type { Submount } from './host-mounts.ts'
 
 /** Path of the sandbox for a task with an image: Mesos' default. */
 export const sandboxPath = '/mnt/mesos/sandbox'
 
 export interface BundleMounts {
   readonly mounts: readonly PlannedMount[]
-  /** The sources of read-only mounts that can have the option `rro`. */
-  readonly recursiveSources?: readonly string[]
-  readonly submounts?: readonly Submount[]
-  /** By source: the flags of the host's mount, which crun would clear. */
-  readonly restrictions?: ReadonlyMap<string, readonly string[]>
 }
 
 interface MountOptions {
@@ -25,12 +19,19 @@ interface MountOptions {
   readonly hasCgroups: boolean
   /** Whether the kernel has POSIX message queues. */
   readonly hasQueues: boolean
+  /** Whether a control group keeps the container from devices. Otherwise its mounts must. */
+  readonly isFiltered: boolean
 }
 
 /** Additions to the configuration, in its own format. */
 export interface RuntimeEdits {
   /** Those without an owner belong to the user of the container. */
-  readonly devices: ReadonlyArray<{ readonly path: string }>
+  readonly devices: ReadonlyArray<{
+    readonly path: string
+    readonly type: string
+    readonly major: number
+    readonly minor: number
+  }>
   readonly mounts: readonly RuntimeMount[]
   /** By the time at which they run, such as `createContainer`. */
   readonly hooks: Readonly<Record<string, readonly object[]>>
@@ -55,9 +56,8 @@ export interface PlannedMount extends RuntimeMount {
 
 const onlyData = ['nosuid', 'noexec', 'nodev']
 
-export function runtimeMounts(bundle: BundleMounts): RuntimeMount[] {
-  const mounts = bundle.mounts.map(({ role, ...mount }) => mount)
-  return withRecursiveReadOnly(mounts, bundle).map((mount) => restricted(mount, bundle))
+export function runtimeMounts({ mounts }: BundleMounts): RuntimeMount[] {
+  return mounts.map(({ role, ...mount }) => mount)
 }
 
 /** mount-order.ts gives them their final order. */
@@ -70,21 +70,31 @@ function mountsOf({
   mounts,
   hasCgroups,
   hasQueues,
+  isFiltered,
   linux = {},
   edits,
 }: MountOptions): PlannedMount[] {
   const ofKernel = [...onlyData, linux.privileged ? 'rw' : 'ro']
+  const ofHost = ({ source, target, readOnly, opensDevices }: Mount) => {
+    const isOpen = opensDevices ?? (linux.privileged || (isFiltered && !readOnly))
+    return bind(source, target, readOnly, isOpen ? [] : ['nodev'])
+  }
+  const terminals = {
+    destination: '/dev/pts',
+    type: 'devpts',
+    source: 'devpts',
+    options: ['nosuid', 'noexec', 'newinstance', 'ptmxmode=0666', 'mode=0620', 'gid=5'],
+  }
+  // The control group cannot tell the host's terminals from the container's own.
+  const showsTerminals = mounts.some(
+    ({ target, readOnly, opensDevices }) => readOnly && opensDevices && /^\/dev\/?$/.test(target),
+  )
   return [
-    { destination: '/proc', type: 'proc', source: 'proc' },
+    { destination: '/proc', type: 'proc', source: 'proc', options: onlyData },
     memory('/dev', ['nosuid', 'strictatime', 'mode=755', 'size=65536k']),
-    {
-      destination: '/dev/pts',
-      type: 'devpts',
-      source: 'devpts',
-      options: ['nosuid', 'noexec', 'newinstance', 'ptmxmode=0666', 'mode=0620', 'gid=5'],
-    },
+    terminals,
     linux.ipc_mode === 'SHARE_PARENT'
-      ? bind('/dev/shm', '/dev/shm', false)
+      ? ofHost({ source: '/dev/shm', target: '/dev/shm', readOnly: false })
       : memory('/dev/shm', [
           ...onlyData,
           'mode=1777',
@@ -109,17 +119,13 @@ function mountsOf({
     bind('/etc/resolv.conf', '/etc/resolv.conf', true),
     bind('/etc/hosts', '/etc/hosts', true),
     ...(edits?.mounts ?? []),
-    { ...bind(sandbox, sandboxPath, false), role: 'sandbox' },
-    ...mounts.map(
-      ({ source, target, readOnly }): PlannedMount => ({
-        role: 'volume',
-        ...bind(
-          source,
-          target.startsWith(`${sandbox}/`) ? sandboxPath + target.slice(sandbox.length) : target,
-          readOnly,
-        ),
-      }),
-    ),
+    { ...ofHost({ source: sandbox, target: sandboxPath, readOnly: false }), role: 'sandbox' },
+    ...mounts.map(({ target, ...mount }): PlannedMount => {
+      const isInSandbox = target.startsWith(`${sandbox}/`)
+      const inImage = isInSandbox ? sandboxPath + target.slice(sandbox.length) : target
+      return { role: 'volume', ...ofHost({ ...mount, target: inImage }) }
+    }),
+    ...(showsTerminals ? [terminals] : []),
   ]
 }
 
@@ -143,44 +149,20 @@ function withTmpfs(mounts: PlannedMount[], { linux = {}, edits }: MountOptions):
   ].sort((a, b) => depthOf(a) - depthOf(b))
 }
 
-/**
- * `ro` leaves the file systems below a volume writable. crun applies `rro` at once, and could then not create
- * the mount point of a volume inside this one. Without `rro`, it remounts each of them.
- */
-function withRecursiveReadOnly(mounts: RuntimeMount[], bundle: BundleMounts): RuntimeMount[] {
-  return mounts.flatMap((mount) => {
-    const { source = '', destination, options = [] } = mount
-    if (!options.includes('ro')) return mount
-    const below = destination.replace(/\/*$/, '/')
-    const hasInner = mounts.some((each) => each !== mount && each.destination.startsWith(below))
-    if (!hasInner && bundle.recursiveSources?.includes(source))
-      return { ...mount, options: [...options, 'rro'] }
-    const remounts = (bundle.submounts ?? [])
-      .filter((each) => each.source === source)
-      .map(({ path, flags }) => ({
-        destination: below + path,
-        type: 'bind',
-        source: `${source}/${path}`,
-        options: ['remount', 'rbind', 'ro', ...flags],
-      }))
-    return [mount, ...remounts]
-  })
-}
-
-function restricted(mount: RuntimeMount, { restrictions }: BundleMounts): RuntimeMount {
-  const flags = restrictions?.get(mount.source ?? '')
-  return flags ? { ...mount, options: lastOfEach([...(mount.options ?? []), ...flags]) } : mount
-}
-
 /** crun does not let `exec` undo an earlier `noexec`. */
-function lastOfEach(options: readonly string[]): string[] {
+export function lastOfEach(options: readonly string[]): string[] {
   const subjectOf = (option: string) =>
     option.replace(/^ro$/, 'rw').replace(/^no|^a(?=sync)|=.*/, '')
   return [...new Map(options.map((option) => [subjectOf(option), option])).values()]
 }
 
-function bind(source: string, destination: string, readOnly: boolean): RuntimeMount {
-  return { destination, type: 'bind', source, options: ['rbind', readOnly ? 'ro' : 'rw'] }
+function bind(
+  source: string,
+  destination: string,
+  readOnly: boolean,
+  more: readonly string[] = [],
+): RuntimeMount {
+  return { destination, type: 'bind', source, options: ['rbind', readOnly ? 'ro' : 'rw', ...more] }
 }
 
 function memory(destination: string, options: readonly string[]): RuntimeMount {

@@ -7,8 +7,9 @@ import { basename } from 'node:path'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { Streams } from '../../../src/containers/exec/input.ts'
 import type { UnpackedImage } from '../../../src/containers/images/index.ts'
-import type { Disk, Mount, Rights, SpawnOptions } from '../../../src/runtime/index.ts'
+import type { Disk, Rights, SpawnOptions } from '../../../src/runtime/index.ts'
 import { writeText } from '../host/cgroup-tree.ts'
+import { isOlder } from '../host/programs.ts'
 import { imageArgv, imageVariables } from '../image-command.ts'
 import type { LaunchInfo } from '../isolator.ts'
 import { isWithin } from '../links.ts'
@@ -17,10 +18,10 @@ import { readText } from '../record.ts'
 import { holdStreams, type Program } from '../spawn.ts'
 import { endingOn, firstPidPath, isSingleCommand, recordStop, stopSignalOf } from '../stop.ts'
 import { pinSubpaths } from '../subpaths.ts'
-import { restrictionsOf, writableSubmounts } from './host-mounts.ts'
 import { orderMounts } from './mount-order.ts'
 import { bundleConfig, terminalOf } from './oci-config.ts'
-import { plannedMounts, sandboxPath } from './oci-mounts.ts'
+import { type PlannedMount, plannedMounts, sandboxPath } from './oci-mounts.ts'
+import { restrictVolumes } from './oci-volumes.ts'
 import { displacedStorage, withRelativeMounts, workingDirectory } from './working-directory.ts'
 
 const crun = `
@@ -53,7 +54,12 @@ const folders = ['layers', 'upper', 'work', 'rootfs', 'state']
 export async function ociLaunch(
   options: SpawnOptions,
   unpacked: UnpackedImage &
-    Pick<LaunchInfo, 'relativeMounts' | 'storage' | 'hostPaths' | 'seccomp' | 'networks' | 'edits'>,
+    Pick<
+      LaunchInfo,
+      'relativeMounts' | 'storage' | 'hostPaths' | 'seccomp' | 'networks' | 'edits'
+    > & {
+      readonly crunVersion?: string | undefined
+    },
   program: Program,
   run: ContainerPaths,
   disk: Disk,
@@ -83,6 +89,7 @@ export async function ociLaunch(
     mounts: allMounts.value,
     hasCgroups: (await disk.list('/sys/fs/cgroup').catch(() => [])).length > 0,
     hasQueues: (await disk.stat('/proc/sys/fs/mqueue')) !== undefined,
+    isFiltered: options.deviceFilter !== undefined,
     linux: linux_info ?? {},
     ...(image.edits !== undefined && { edits: image.edits }),
   })
@@ -94,6 +101,7 @@ export async function ociLaunch(
   }
   const ordered = await orderMounts(planned, setting, disk)
   if (!ordered.ok) return ordered
+  const volumes = await restrictVolumes(ordered.value.mounts, image.hostPaths ?? [], bundle, disk)
   const displaced = await displacedStorage(mounts, relativeMounts, image, disk)
   const hasPath = command.environment?.variables?.some(({ name }) => name === 'PATH')
   // As in Docker, the image's own value wins.
@@ -107,12 +115,9 @@ export async function ociLaunch(
     ),
     directory: workingDirectory(image),
     user: { uid, gid, groups },
-    mounts: ordered.value.mounts,
+    mounts: [...volumes.mounts, ...makingDirectory(workingDirectory(image), image.crunVersion)],
     window: program.streams?.window,
     ...(namespaces?.net !== undefined && { network: namespaces.net }),
-    recursiveSources: await recursiveSources(allMounts.value, disk),
-    submounts: await writableSubmounts(allMounts.value, disk),
-    restrictions: await restrictionsOf(image.hostPaths ?? [], disk),
     hasOpenPorts: image_user === true || program.containerConfig.teamUser !== undefined,
     hasOpenPing: namespaces?.net !== undefined && (await canOpenPing(disk)),
     ...{ rights, linux: linux_info ?? {} },
@@ -142,24 +147,18 @@ export async function ociLaunch(
     run.sandbox,
     [image.warning, ...ordered.value.warnings, ...displaced].filter(Boolean).join('; '),
   ]
-  return ok({ ...rest, ...unlimited(rights), ...inMountNamespace(script, args, program.streams) })
+  return ok({
+    ...rest,
+    ...unlimited(rights),
+    ...(volumes.prepared.length > 0 && { mounts: volumes.prepared }),
+    ...inMountNamespace(script, args, program.streams),
+  })
 }
 
-/** Only directories, because crun 1.8 fails with `rro` on a file. */
-async function recursiveSources(mounts: readonly Mount[], disk: Disk): Promise<string[]> {
-  const sources: string[] = []
-  for (const { source } of mounts.filter(({ readOnly }) => readOnly)) {
-    const found = await disk.stat(`${source}/.`).catch(() => undefined)
-    if (found?.kind === 'directory') sources.push(source)
-  }
-  return sources.length > 0 && (await hasMountSetattr(disk)) ? sources : []
-}
-
-/** mount_setattr(2) came with Linux 5.12. */
-async function hasMountSetattr(disk: Disk): Promise<boolean> {
-  const release = await readText('/proc/sys/kernel/osrelease', { disk }).catch(() => '')
-  const [major = 0, minor = 0] = (release.match(/\d+/g) ?? []).map(Number)
-  return major > 5 || (major === 5 && minor >= 12)
+/** Before 1.5, crun makes no working directory. For a mount without a type, it makes only the mount point. */
+function makingDirectory(destination: string, crunVersion = '0'): PlannedMount[] {
+  const isNeeded = destination !== '/' && destination !== sandboxPath && isOlder(crunVersion, '1.5')
+  return isNeeded ? [{ destination, type: '', source: '', options: ['rw'] }] : []
 }
 
 /**

@@ -7,12 +7,12 @@
 use strict;
 use POSIX ();
 use Fcntl;
-use Errno qw(ENOENT);
-my ($mount, $unshare, $setns, $prctl, $capget, $capset, $prlimit, $mknodat) = split /,/, shift;
+use Errno qw(ENOENT ENOTSUP);
+my ($mount, $unshare, $setns, $prctl, $capget, $capset, $prlimit, $mknodat, $bpf) = split /,/, shift;
 my $O_CLOEXEC = 02000000;
 my ($bind, $recursive, $remount, $slave) = (0x1000, 0x4000, 0x20, 0x80000);
-my %mountFlags = (nosuid => 2, nodev => 4, noexec => 8, nosymfollow => 0x100, noatime => 0x400, nodiratime => 0x800);
-my ($pathOnly, $kept, $workPath, $workInode, $self, $work, @sources) = 010000000 | $O_CLOEXEC;
+my %mountFlags = (ro => 1, nosuid => 2, nodev => 4, noexec => 8, nosymfollow => 0x100, noatime => 0x400, nodiratime => 0x800);
+my ($pathOnly, $kept, $workPath, $workInode, $self, $work, $unifiedGroup, @sources) = 010000000 | $O_CLOEXEC;
 
 # Copies its arguments, because Perl passes no constant text to the kernel.
 sub call { my ($number, @arguments) = @_; return syscall($number, @arguments) >= 0 }
@@ -31,14 +31,20 @@ sub is_covered {
   return $parent != $id && is_covered($parent, $byId, $places);
 }
 
-# All mounts at a place and below it. It runs in /proc/self. The kernel writes blanks in their paths as \040.
-sub make_read_only {
-  my $place = POSIX::open($_[0], $pathOnly) // return;
+sub flags_of { my $flags = 0; $flags |= $mountFlags{$_} // 0 for split /,/, $_[0]; return $flags }
+
+# Adds ro or nodev to all mounts at a place and below it. It runs in /proc/self.
+sub restrict {
+  my ($target, $added) = ($_[0], flags_of($_[1]));
+  # mount_setattr(2), since Linux 5.12. It has one number everywhere, and mount(2)'s values for these two flags.
+  return 1 if call(442, -100, $target, 0x8000, pack('Q4', $added, 0, 0, 0), 32);
+  my $place = POSIX::open($target, $pathOnly) // return;
   my $top = readlink("fd/$place") // return;
   open my $mounts, '<', 'mountinfo' or return;
   my (%byId, %places);
   for (my @lines = <$mounts>) {
     my ($id, $parent, $path, $options) = (split / /)[0, 1, 4, 5];
+    # The kernel writes blanks as \040.
     $path =~ s/\\([0-7]{3})/chr oct $1/ge;
     next if index("$path/", "$top/") != 0;
     ($byId{$id}, $places{"$parent $path"}) = ([$parent, $path, $options], 1);
@@ -47,9 +53,7 @@ sub make_read_only {
     my (undef, $path, $options) = @{ $byId{$id} };
     # Another mount may also lie right on top of it.
     next if $places{"$id $path"} || is_covered($id, \%byId, \%places);
-    my $flags = $remount | $bind | 1;
-    $flags |= $mountFlags{$_} // 0 for split /,/, $options;
-    call($mount, 0, $path, 0, $flags, 0) or return;
+    call($mount, 0, $path, 0, $remount | $bind | $added | flags_of($options), 0) or return;
   }
   return 1;
 }
@@ -103,9 +107,9 @@ my %steps = (
     !@sources or opendir($self, '/proc/self') && opendir($work, '.') or give_up('open /proc');
   },
   bind => sub {
-    my ($target, $mode) = splice @{ $_[0] }, 0, 2;
+    my ($target, $options) = splice @{ $_[0] }, 0, 2;
     chdir $self and call($mount, 'fd/' . (0 + shift @sources), $target, 0, $bind | $recursive, 0)
-      and ($mode eq 'rw' || make_read_only($target)) and chdir $work or give_up("mount at $target");
+      and ($options eq '' || restrict($target, $options)) and chdir $work or give_up("mount at $target");
   },
   # The working directory stays in the directory that the new one covers.
   show => sub {
@@ -124,6 +128,24 @@ my %steps = (
       and copy_devices('/dev', $copy, map { +{ map { $_ => 1 } split /\n/ } } @lists)
       and call($mount, $copy, '/dev', 0, $bind | $recursive, 0)
       and call($mount, 0, '/dev', 0, $remount | $bind | $mountFlags{nosuid} | 1, 0) or give_up('hide devices');
+  },
+  member => sub {
+    my $group = shift @{ $_[0] };
+    my $tasks = POSIX::open("$group/tasks", O_WRONLY | $O_CLOEXEC);
+    $tasks and POSIX::write($tasks, '0', 1) or give_up("enter $group");
+  },
+  # Attaches a program of the type CGROUP_DEVICE, beside those of the groups above. It goes with the group.
+  filter => sub {
+    my ($code, $license, $memlock) = (pack('H*', shift @{ $_[0] }), '', "\0" x 16);
+    $! = ENOTSUP;
+    my $group = $unifiedGroup && POSIX::open($unifiedGroup, O_RDONLY | $O_CLOEXEC) or give_up('limit devices');
+    # Before Linux 5.11, all programs of root count towards this limit.
+    syscall $prlimit, 0, 8, 0, $memlock;
+    call($prlimit, 0, 8, pack('Q2', ~0, ~0), 0);
+    my $load = pack 'LLpp', 15, length($code) / 8, $code, $license;
+    my $program = syscall $bpf, 5, $load, length $load;
+    $program >= 0 and call($bpf, 8, pack('L4', $group, $program, 6, 2), 16)
+      and call($prlimit, 0, 8, $memlock, 0) or give_up('limit devices');
   },
   limit => sub {
     my ($name, $number, @values) = splice @{ $_[0] }, 0, 4;
@@ -147,8 +169,9 @@ my %steps = (
   umask => sub { umask shift @{ $_[0] } },
 );
 
+# The second argument is the control group of version 2 that the command has for itself, if any.
 sub isolate {
-  ($workPath, my @words) = @_;
+  ($workPath, $unifiedGroup, my @words) = @_;
   $workInode = join ' ', (stat '.')[0, 1];
   $steps{ shift @words }->(\@words) while @words;
 }

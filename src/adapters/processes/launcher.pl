@@ -339,7 +339,7 @@ sub become {
   # A pipe is opened again, because the command's writes must block.
   POSIX::dup2(@$out > 1 && POSIX::open($$out[1], O_RDWR | $closeOnExec) || $$out[0], 1);
   POSIX::dup2(@$err > 1 && POSIX::open($$err[1], O_RDWR | $closeOnExec) || $$err[0], 2);
-  isolate($$command{directory}, @{ $$command{steps} }) if @{ $$command{steps} };
+  isolate($$command{directory}, $$command{isUnified} && $$command{group}, @{ $$command{steps} }) if @{ $$command{steps} };
   switch($$command{user}, $$out[0], $$err[0]) if $$command{user} ne '';
   grant();
   my $arguments = $$command{arguments};

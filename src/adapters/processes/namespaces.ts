@@ -10,7 +10,8 @@ import {
   type Rights,
   type SpawnOptions,
 } from '../../runtime/ports.ts'
-import { byParent } from './perl-isolation.ts'
+import { inGroups } from './cgroups.ts'
+import { byParent, restrictionsOf } from './perl-isolation.ts'
 import { openOutput } from './start-process.ts'
 import { asUser, ownVariables, plain } from './user-command.ts'
 
@@ -20,15 +21,15 @@ import { asUser, ownVariables, plain } from './user-command.ts'
  */
 const mounting = `
 # All mounts at a place and below it. The kernel writes blanks in their paths as \\040.
-readOnly() {
+restrict() {
   while read -r _ _ _ _ place _; do
     case "$place" in *\\\\*) place=$(printf %b "$place") ;; esac
-    case "$place" in "$1" | "$1"/*) mount -o remount,bind,ro -- "$place" || return 1 ;; esac
+    case "$place" in "$1" | "$1"/*) mount -o "remount,bind,$2" -- "$place" || return 1 ;; esac
   done < /proc/self/mountinfo
 }
 while [ "$1" != -- ]; do
   mount --rbind -- "$1" "$2" || exit 126
-  [ "$3" = rw ] || readOnly "$(readlink -f -- "$2")" || exit 126
+  [ -z "$3" ] || restrict "$(readlink -f -- "$2")" "$3" || exit 126
   shift 3
 done
 shift
@@ -51,14 +52,16 @@ exec "$@"`
 const entering = 'cd "$1" || exit 126; shift; exec "$@"'
 
 export function needsNamespaces(options: SpawnOptions): boolean {
-  const { mounts, reachable, hiddenDevices, namespaces, rights } = options
-  return (mounts ?? reachable ?? hiddenDevices ?? namespaces ?? rights) !== undefined
+  const { mounts, reachable, hiddenDevices, deviceFilter, namespaces, rights } = options
+  return (
+    (mounts ?? reachable ?? hiddenDevices ?? deviceFilter ?? namespaces ?? rights) !== undefined
+  )
 }
 
 export async function withNamespaces(options: SpawnOptions): Promise<SpawnOptions> {
-  if (options.hiddenDevices !== undefined)
+  const { mounts, reachable, namespaces, deviceFilter, rights = {}, ...others } = options
+  if (options.hiddenDevices !== undefined || (deviceFilter && 'rules' in deviceFilter))
     throw new ProcessError('DENIED', 'cannot hide devices without the launcher in Perl')
-  const { mounts, reachable, namespaces, rights = {}, ...others } = options
   const { uid, gid = uid, groups = [], ...rest } = others
   const privileges = privilegesOf(rights)
   let command = plain(rest)
@@ -76,10 +79,10 @@ export async function withNamespaces(options: SpawnOptions): Promise<SpawnOption
   for (const [parent, names] of byParent(reachable ?? []))
     command = ['/bin/sh', '-c', showing, 'sh', parent, names.join('/'), ...command]
   if (mounts !== undefined || reachable !== undefined) {
-    const places = (mounts ?? []).flatMap(({ source, target, readOnly }) => [
-      source,
-      target,
-      readOnly ? 'ro' : 'rw',
+    const places = (mounts ?? []).flatMap((each) => [
+      each.source,
+      each.target,
+      restrictionsOf(each),
     ])
     const unshare = ['unshare', '--mount', '--propagation', 'slave', '/bin/sh', '-c', mounting]
     command = [...unshare, 'sh', ...places, '--', ...command]
@@ -89,7 +92,8 @@ export async function withNamespaces(options: SpawnOptions): Promise<SpawnOption
     command = ['nsenter', ...joined, '/bin/sh', '-c', entering, 'sh', rest.cwd, ...command]
   }
   const [program = '', ...args] = command
-  return { ...rest, command: program, args, env: ownVariables }
+  const wrapped = { ...rest, command: program, args, env: ownVariables }
+  return deviceFilter ? { ...wrapped, ...inGroups(wrapped, [deviceFilter.group]) } : wrapped
 }
 
 /** Arguments of setpriv. */

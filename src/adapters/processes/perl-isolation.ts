@@ -8,13 +8,14 @@ import {
   launcherProgram,
   usageProgram,
 } from '../../base/perl-programs.ts'
-import type { SpawnOptions } from '../../runtime/ports.ts'
+import type { Mount, SpawnOptions } from '../../runtime/ports.ts'
 import { rlimitNames } from '../../runtime/rlimits.ts'
+import { deviceProgram } from './device-filter.ts'
 
-/** Numbers of mount, unshare, setns, prctl, capget, capset, prlimit64 and mknodat, by Node's name of the architecture. */
+/** Numbers of mount, unshare, setns, prctl, capget, capset, prlimit64, mknodat and bpf, by Node's name of the architecture. */
 const systemCalls: Partial<Record<string, readonly number[]>> = {
-  x64: [165, 272, 308, 157, 125, 126, 302, 259],
-  arm64: [40, 97, 268, 167, 90, 91, 261, 33],
+  x64: [165, 272, 308, 157, 125, 126, 302, 259, 321],
+  arm64: [40, 97, 268, 167, 90, 91, 261, 33, 280],
 }
 
 /** Numbers of wait4 and clock_gettime. */
@@ -55,12 +56,17 @@ export function byParent(reachable: readonly string[]): Map<string, string[]> {
   return parents
 }
 
+/** Options of mount(8), or nothing. */
+export function restrictionsOf({ readOnly, opensDevices = true }: Mount): string {
+  return [...(readOnly ? ['ro'] : []), ...(opensDevices ? [] : ['nodev'])].join(',')
+}
+
 /**
  * Root finds all that the command is to get before it mounts any volume, because links in a volume could
  * lead it to the files of others.
  */
 export function stepsOf(options: SpawnOptions): string[] {
-  const { namespaces, mounts, reachable, hiddenDevices, rights = {} } = options
+  const { namespaces, mounts, reachable, hiddenDevices, deviceFilter, rights = {} } = options
   const steps: Array<readonly (string | number)[]> = []
   if (namespaces?.net !== undefined) steps.push(['join', namespaces.net])
   if (namespaces?.mount !== undefined) steps.push(['join', namespaces.mount])
@@ -73,8 +79,9 @@ export function stepsOf(options: SpawnOptions): string[] {
   for (const [parent, names] of byParent(reachable ?? []))
     steps.push(['show', parent, names.join('/')])
   if (steps.length > 0) steps.push(['enter'])
-  for (const { target, readOnly } of mounts ?? [])
-    steps.push(['bind', target, readOnly ? 'ro' : 'rw'])
+  for (const mount of mounts ?? []) steps.push(['bind', mount.target, restrictionsOf(mount)])
+  if (deviceFilter && 'group' in deviceFilter) steps.push(['member', deviceFilter.group])
+  else if (deviceFilter) steps.push(['filter', deviceProgram(deviceFilter.rules).toString('hex')])
   for (const [name, { soft = '', hard = '' }] of Object.entries(rights.limits ?? {}))
     steps.push(['limit', name, rlimitNames.indexOf(name), soft, hard])
   const { bounding, effective } = rights.capabilities ?? {}

@@ -1,7 +1,7 @@
 import { LinuxCapability, type LinuxInfo } from '../../../protocol/v1/container.ts'
 
 /**
- * The default capabilities of a container with an image: Docker's without MKNOD, because no control group keeps a container from the host's disks.
+ * The default capabilities of a container with an image: Docker's without MKNOD, which only a host with control groups for devices can give safely.
  */
 export const imageCapabilities: readonly LinuxCapability[] = [
   ...(['AUDIT_WRITE', 'CHOWN', 'DAC_OVERRIDE', 'FOWNER', 'FSETID', 'KILL'] as const),

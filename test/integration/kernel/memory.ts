@@ -93,4 +93,18 @@ test('a task in an image sees its own limits, and cannot change them', slow, asy
   await lab.stop()
 })
 
+test('a task with limits cannot write to a disk that is a read-only volume', slow, async () => {
+  const lab = await ContainerLab.start()
+  const image = { type: 'DOCKER', docker: { name: dockerArchive({}) } }
+  const volumes = [{ mode: 'RO', host_path: '/dev/ubda', container_path: '/disk' }]
+  const script = '(: < /disk) && echo read; (: >> /disk) || echo closed'
+  const task = await lab.run('t', script, {
+    container: { type: 'MESOS', mesos: { image }, volumes },
+    limits: { mem: { value: 64 } },
+  })
+  await task.ended()
+  assert.is(readFileSync(join(task.sandbox, 'stdout'), 'utf8'), 'read\nclosed\n')
+  await lab.stop()
+})
+
 test.run()
