@@ -3,6 +3,7 @@
  * enforces that. On a host without one, the container loses MKNOD, and its other mounts get `nodev`.
  * A task without an image has the host's /dev. With or without one, a read-only volume opens no device.
  */
+import { createHash } from 'node:crypto'
 import { basename, posix } from 'node:path'
 import { err, ok } from '../../../protocol/result.ts'
 import { isDevicePath } from '../../../src/containers/linux-options.ts'
@@ -46,7 +47,7 @@ export const devices: Isolator<DevicesConfig> = {
     const { folder } = deviceControl ?? {}
     return ok({
       isFiltered: deviceControl !== undefined,
-      ...(folder !== undefined && { group: `${folder}/${basename(run.sandbox)}` }),
+      ...(folder !== undefined && { group: `${folder}/${groupNameOf(run)}` }),
     })
   },
   async prepare({ isFiltered, group }, context, before) {
@@ -89,6 +90,14 @@ export async function nestedDevices(
   if (!isFiltered) return {}
   if (group !== undefined) return { deviceFilter: { group } }
   return { deviceFilter: { rules: JSON.parse(await readText(rulesPath(run), ports)) } }
+}
+
+/** The name of a sandbox alone may also be that of another agent's, or of a container nested elsewhere. */
+function groupNameOf({ sandbox }: ContainerPaths): string {
+  const hash = createHash('sha256').update(sandbox).digest('hex').slice(0, 16)
+  return `${basename(sandbox)
+    .replace(/[^\w-]/g, '_')
+    .slice(0, 64)}-${hash}`
 }
 
 function rulesPath(run: ContainerPaths): string {

@@ -18,9 +18,10 @@ import { readText } from '../record.ts'
 import { holdStreams, type Program } from '../spawn.ts'
 import { endingOn, firstPidPath, isSingleCommand, recordStop, stopSignalOf } from '../stop.ts'
 import { pinSubpaths } from '../subpaths.ts'
+import { thermalCounters } from './masked-paths.ts'
 import { orderMounts } from './mount-order.ts'
 import { bundleConfig, terminalOf } from './oci-config.ts'
-import { type PlannedMount, plannedMounts, sandboxPath } from './oci-mounts.ts'
+import { type PlannedMount, plannedMounts, type RuntimeEdits, sandboxPath } from './oci-mounts.ts'
 import { restrictVolumes } from './oci-volumes.ts'
 import { displacedStorage, withRelativeMounts, workingDirectory } from './working-directory.ts'
 
@@ -106,6 +107,8 @@ export async function ociLaunch(
   const hasPath = command.environment?.variables?.some(({ name }) => name === 'PATH')
   // As in Docker, the image's own value wins.
   const named = container?.names && hostname !== undefined ? [`HOSTNAME=${hostname}`] : []
+  // It makes no working directory, and no device at the top of the image.
+  const isOldCrun = isOlder(image.crunVersion ?? '0', '1.5')
   const config = bundleConfig({
     argv: argv.value,
     env: imageVariables(
@@ -115,15 +118,19 @@ export async function ociLaunch(
     ),
     directory: workingDirectory(image),
     user: { uid, gid, groups },
-    mounts: [...volumes.mounts, ...makingDirectory(workingDirectory(image), image.crunVersion)],
+    mounts: [...volumes.mounts, ...(isOldCrun ? makingDirectory(workingDirectory(image)) : [])],
     window: program.streams?.window,
     ...(namespaces?.net !== undefined && { network: namespaces.net }),
     hasOpenPorts: image_user === true || program.containerConfig.teamUser !== undefined,
     hasOpenPing: namespaces?.net !== undefined && (await canOpenPing(disk)),
     ...{ rights, linux: linux_info ?? {} },
     ...(hostname !== undefined && { hostname }),
+    domainname: container?.names?.domainname,
+    masked: await thermalCounters(disk),
     ...(image.seccomp !== undefined && { seccomp: image.seccomp }),
-    ...(image.edits !== undefined && { edits: image.edits }),
+    ...(image.edits !== undefined && {
+      edits: isOldCrun ? withDeviceParents(image.edits) : image.edits,
+    }),
   })
   await writeText(disk, configOf(bundle), JSON.stringify(config))
   if (options.uid !== undefined) {
@@ -155,10 +162,19 @@ export async function ociLaunch(
   })
 }
 
-/** Before 1.5, crun makes no working directory. For a mount without a type, it makes only the mount point. */
-function makingDirectory(destination: string, crunVersion = '0'): PlannedMount[] {
-  const isNeeded = destination !== '/' && destination !== sandboxPath && isOlder(crunVersion, '1.5')
-  return isNeeded ? [{ destination, type: '', source: '', options: ['rw'] }] : []
+/** For a mount without a type, crun makes only the mount point. */
+function makingDirectory(destination: string): PlannedMount[] {
+  const exists = destination === '/' || destination === sandboxPath
+  return exists ? [] : [{ destination, type: '', source: '', options: ['rw'] }]
+}
+
+/** Turns `/disk` into `/./disk`. */
+function withDeviceParents(edits: RuntimeEdits): RuntimeEdits {
+  const devices = edits.devices.map((each) => ({
+    ...each,
+    path: each.path.replace(/^\/(?=[^/]+$)/, '/./'),
+  }))
+  return { ...edits, devices }
 }
 
 /**
