@@ -19,6 +19,7 @@ import {
   sharedNetworkProblem,
   teamConfigOf,
 } from '../../containers/index.ts'
+import { hasRoomFor } from '../books.ts'
 import { executorPath, frameworkPath } from '../disk/paths.ts'
 import { isEnding } from '../phases.ts'
 import { unknownResources } from '../resources/ledger.ts'
@@ -83,7 +84,7 @@ export function refusalOf(
   if (framework?.terminating) {
     return drop('REASON_EXECUTOR_TERMINATED', "the framework's former tasks are ending; try again")
   }
-  if (state.taskCount >= tasksMax) {
+  if (!hasRoomFor(state, task)) {
     return drop('REASON_GC_ERROR', `the agent is at its limit of ${tasksMax} tasks`)
   }
   const ids = {
