@@ -69,4 +69,82 @@ test('a timer without an id throws at the call', async () => {
   assert.match(JSON.stringify(await probe.ask(address, Do, {})), 'cx.after(id, delayMs, run)')
 })
 
+async function escapedContext() {
+  let kept: Context
+  const keep = (cx: Context) => {
+    kept = cx
+    cx.reply(true)
+  }
+  const node = await w.start('n', { children: [actor(keep)] })
+  await (await w.probe(node)).ask(address, Do, {})
+  return { node, cx: kept }
+}
+
+test('calls on cx from outside a turn take effect, in their order', async () => {
+  const { node, cx } = await escapedContext()
+  const events = []
+  cx.ask(address, Do, {}, {}, (outcome) => events.push(outcome))
+  cx.after('later', 10, () => events.push('timer'))
+  await w.advance(10)
+  assert.equal(events, [{ ok: true, value: true }, 'timer'])
+  cx.stop()
+  await w.advance(0)
+  assert.not.ok(node.whereis('a'))
+})
+
+test('calls on the cx of an actor that has ended get one warning', async () => {
+  const { cx } = await escapedContext()
+  cx.stop()
+  await w.advance(0)
+  for (let round = 0; round < 3; round++) cx.send(address, Do, {})
+  assert.is(w.troubles('n').length, 1)
+  assert.match(troubles(), 'a has ended, so calls on its cx have no effect')
+})
+
+test('what may be undefined arrives on another node as on the same', async () => {
+  const maybe = Type.Union([Type.String(), Type.Undefined()])
+  const shape = Type.Object({
+    id: Type.String(),
+    inner: Type.Object({ value: maybe }),
+    list: Type.Array(maybe),
+  })
+  const Echo = message('ECHO', 'Is answered with its body.', shape, shape)
+  const handlers = { ECHO: (_state, body, cx) => cx.reply(body) }
+  const behaviour = table({ label: 'a', messages: [Echo], init: () => ({}), handlers })
+  const node = await w.start('n', { children: [child({ id: 'a', behaviour })] })
+  const [local, remote] = [await w.probe(node), await w.probe(await w.start('other'))]
+  const body = { id: 'x', inner: { value: undefined }, list: [undefined] }
+  const expected = { ok: true, value: { id: 'x', inner: {}, list: [null] } }
+  for (const probe of [local, remote]) assert.equal(await probe.ask(address, Echo, body), expected)
+  const wrong = await remote.ask(address, Echo, { ...body, id: undefined })
+  assert.is(wrong.error.code, 'INVALID_MESSAGE')
+})
+
+test('many children of one kind stop together, and the others keep their order', async () => {
+  const ends = []
+  const slow = (label) =>
+    table({
+      label,
+      messages: [],
+      handlers: {},
+      init: () => ({}),
+      stopping: (_state, cx) => cx.after('save', 20, () => cx.stop()),
+      terminate: (_state, _reason, cx) => ends.push(`${label} ${cx.monotonic() - begin}`),
+    })
+  const parent = actor((cx) => {
+    cx.spawn({ id: 'store', behaviour: slow('store') })
+    for (let index = 0; index < 1000; index++)
+      cx.spawn({ id: `item-${index}`, behaviour: slow(index % 2 ? 'cart' : 'order') })
+    cx.spawn({ id: 'front', behaviour: slow('front') })
+    cx.reply(cx.monotonic())
+  })
+  const node = await w.start('n', { children: [parent] })
+  const { value: begin } = await (await w.probe(node)).ask(address, Do, {})
+  const stopped = node.stop()
+  await w.advance(100)
+  await stopped
+  assert.is(ends.length, 1002)
+  assert.equal([...new Set(ends)], ['front 20', 'cart 40', 'order 40', 'store 60'])
+})
+
 test.run()

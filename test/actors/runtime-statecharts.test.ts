@@ -245,4 +245,35 @@ test('another node can send only declared messages, in their declared form', asy
   await w.stop()
 })
 
+test("XState's persisted snapshot has the state and the data, and nothing of the node", async () => {
+  const machine = setup({
+    actors: { wait: fromPromise(() => new Promise(() => {})) },
+  }).createMachine({
+    context: ({ input }) => ({ cx: input.cx, state: { items: ['tea'] } }),
+    initial: 'open',
+    states: {
+      open: {
+        meta: { accepts: ['PEEK'] },
+        invoke: { id: 'wait', src: 'wait', input: ({ context }) => ({ cx: context.cx }) },
+        on: {
+          PEEK: {
+            actions: ({ self, context }) =>
+              context.cx.reply(JSON.stringify(self.getPersistedSnapshot())),
+          },
+        },
+      },
+    },
+  })
+  const behaviour = statechart({ label: 'order', messages: [Peek], machine, handlers: {} })
+  const w = world()
+  const node = await w.start('a', {
+    children: [child({ id: 'order', behaviour, args: undefined })],
+  })
+  const { value } = await (await w.probe(node)).ask(pid('order', 'a'), Peek, {})
+  const saved = JSON.parse(value)
+  assert.equal([saved.value, saved.context.state], ['open', { items: ['tea'] }])
+  assert.equal(saved.children.wait.snapshot.input, {})
+  await w.stop()
+})
+
 test.run()

@@ -8,6 +8,7 @@ import type { Pid } from '../pid.ts'
 import type { Clock, TimerHandle } from '../ports.ts'
 import type { ReplyTo } from './context.ts'
 import type { AskError, Envelope, Outcome } from './envelope.ts'
+import { wasValid } from './remote-check.ts'
 
 /**
  * Limit of unanswered requests. Beyond it the oldest are forgotten, and their senders get TIMEOUT.
@@ -132,6 +133,6 @@ function checked(message: Message, outcome: Outcome<never>): Outcome<never> {
     replyChecks.set(message, check)
   }
   const wrong = check(outcome.value)
-  if (wrong === undefined) return outcome
+  if (wrong === undefined || wasValid(message.reply, outcome.value)) return outcome
   return { ok: false, error: { code: 'INVALID_REPLY', message: wrong } }
 }

@@ -9,6 +9,7 @@ import type { Message, Payload, Reply } from '../../../protocol/message.ts'
 import type { Behaviour, ChildSpec, Context, RequestContext } from './context.ts'
 import { CALL, DOWN, type Envelope, EXIT, isEnvelope, STOPPING } from './envelope.ts'
 import type { DownNotice, ExitNotice, ExitReason } from './exit.ts'
+import { wasValid } from './remote-check.ts'
 import { requireOwnNode } from './versions.ts'
 
 /** What a handler or hook may return. It must not wait, because its turn ends when it returns. */
@@ -214,6 +215,7 @@ export function isValid(
     Object.assign(envelope, { body: undefined })
     return true
   }
+  if (message !== undefined && wasValid(message.body, envelope.body)) return true
   cx.unhandled(envelope, 'INVALID_MESSAGE', wrong)
   return false
 }

@@ -83,7 +83,6 @@ export class Cell extends EffectRecorder<Cell> implements RuntimeContext {
   /** The statechart has reached its final state. */
   #done = false
   #terminated = false
-  #inTurn = false
 
   protected get cell(): Cell {
     return this
@@ -114,6 +113,22 @@ export class Cell extends EffectRecorder<Cell> implements RuntimeContext {
     return version
   }
 
+  /**
+   * A statechart keeps this in its context, and may give it to the actors that it invokes. With `sessionId`,
+   * `ref` and `send`, XState's `getPersistedSnapshot` takes it for an actor, and does not copy the node.
+   */
+  get sessionId(): string {
+    return this.self
+  }
+
+  get ref(): this {
+    return this
+  }
+
+  toJSON(): undefined {
+    return undefined
+  }
+
   watch(result: unknown): void {
     if (!(result instanceof Promise)) return
     result.catch((error: unknown) => {
@@ -142,7 +157,7 @@ export class Cell extends EffectRecorder<Cell> implements RuntimeContext {
 
   /** Creates and starts the XState actor: the init turn. Returns the error if it threw. */
   start(): Failure | undefined {
-    this.#inTurn = true
+    this.inTurn = true
     const actor = createActor(this.spec.behaviour.logic, {
       id: this.id,
       input: { cx: this, args: this.spec.args },
@@ -158,12 +173,12 @@ export class Cell extends EffectRecorder<Cell> implements RuntimeContext {
       complete: () => {
         // A statechart in its final state is done, and so is the actor.
         this.#done = true
-        if (this.#failure === undefined) this.stop()
+        if (this.#failure === undefined && this.phase !== 'dead') this.stop()
       },
     })
     actor.start()
     this.#drainRaised()
-    this.#inTurn = false
+    this.inTurn = false
     return this.#failure
   }
 
@@ -174,7 +189,7 @@ export class Cell extends EffectRecorder<Cell> implements RuntimeContext {
   #bindToTurns({ system }: ActorInternals): void {
     const relay = system._relay.bind(system)
     system._relay = (source, target, event) => {
-      if (this.#inTurn) relay(source, target, event)
+      if (this.inTurn) relay(source, target, event)
       else this.owner.call(this, () => relay(source, target, event))
     }
   }
@@ -193,14 +208,14 @@ export class Cell extends EffectRecorder<Cell> implements RuntimeContext {
         event = call(then, this.self)
       } else this.asks.received(envelope)
     }
-    this.#inTurn = true
+    this.inTurn = true
     this.steps = 0
     this.current = event
     ;(this.#actor as unknown as ActorInternals).send(event)
     this.#drainRaised()
     if (this.spec.behaviour.settled !== undefined) this.#settle(this.spec.behaviour.settled)
     this.current = undefined
-    this.#inTurn = false
+    this.inTurn = false
     return this.#failure
   }
 
@@ -228,7 +243,7 @@ export class Cell extends EffectRecorder<Cell> implements RuntimeContext {
     const hook = this.spec.behaviour.terminate
     if (hook === undefined || this.#terminated || this.owner.turns.isFenced(this)) return
     this.#terminated = true
-    this.#inTurn = true
+    this.inTurn = true
     try {
       this.watch(hook(this.snapshot, reason, this))
       this.flush()
@@ -236,7 +251,7 @@ export class Cell extends EffectRecorder<Cell> implements RuntimeContext {
       this.discardEffects()
       this.owner.report(this, 'terminate', error)
     }
-    this.#inTurn = false
+    this.inTurn = false
   }
 
   /** Releases everything that the actor owns, so that none of its code runs again. Returns the unanswered requests. */

@@ -1,6 +1,7 @@
 /**
  * The runtime as an actor's handlers see it (`Context`). Each call records an effect, which `flush`
- * carries out after the turn. If the turn throws, the effects are dropped.
+ * carries out after the turn. If the turn throws, the effects are dropped. A call from outside a turn, as
+ * from the handler of an HTTP server, gives the actor an empty turn.
  */
 import type { Message, Payload, Reply } from '../../../protocol/message.ts'
 import type { NodeParts } from '../parts.ts'
@@ -41,6 +42,7 @@ interface Recorded {
   readonly id: string
   readonly spec: ChildSpec
   readonly mailboxMax: number
+  readonly phase: string
 }
 
 export abstract class EffectRecorder<Cell extends Recorded> implements Context {
@@ -53,6 +55,7 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
 
   /** The message in service. */
   protected current: Envelope | undefined
+  protected inTurn = false
   protected readonly ownTimers: Timers
   protected readonly raised: Array<{ readonly type: string }> = []
   readonly #effects: Effect[] = []
@@ -63,6 +66,9 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   #whenReconnected: (() => void) | undefined
   /** Pending requests on raw subjects, as functions that cancel them. */
   readonly #requests = new Set<() => void>()
+  #isFlushing = false
+  /** An empty turn waits in the mailbox, or the actor has ended and the log says so. */
+  #isWoken = false
   #aborter: AbortController | undefined
   #nextAsk = 0
   #nextRef = 0
@@ -85,6 +91,7 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   flush(): void {
     const effects = this.#effects
     if (effects.length > 0) {
+      this.#isFlushing = true
       for (let i = 0; i < effects.length; i++) {
         const effect = effects[i] as Effect
         if (typeof effect === 'function') effect()
@@ -94,6 +101,7 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
         }
       }
       effects.length = 0
+      this.#isFlushing = false
     }
     const reason = this.#stopReason
     if (reason === undefined) return
@@ -101,7 +109,26 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
     this.owner.registry.stop(this.cell, reason, true)
   }
 
+  #record(effect: Effect): void {
+    if (this.inTurn || this.#isFlushing || this.#wake()) this.#effects.push(effect)
+  }
+
+  /** Makes sure that a turn follows. False if the actor has ended. */
+  #wake(): boolean {
+    const isAlive = this.cell.phase !== 'dead'
+    if (this.#isWoken) return isAlive
+    this.#isWoken = true
+    if (isAlive)
+      this.owner.call(this.cell, () => {
+        this.#isWoken = false
+      })
+    else this.log('warn', `${this.id} has ended, so calls on its cx have no effect`)
+    return isAlive
+  }
+
   protected discardEffects(): void {
+    this.#isFlushing = false
+    this.#isWoken = false
     this.#effects.length = 0
     this.raised.length = 0
     this.#stopReason = undefined
@@ -175,7 +202,7 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
 
   send<M extends Message>(to: Pid, message: M, body: Payload<M>): void {
     if (message.name === undefined) this.#undeclared('send')
-    this.#effects.push(this.owner.router.toEnvelope(message.name, body, this.self, to, 0))
+    this.#record(this.owner.router.toEnvelope(message.name, body, this.self, to, 0))
   }
 
   #undeclared(call: string): void {
@@ -223,7 +250,7 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   #respond(held: ReplyTo | undefined, outcome: Outcome<unknown>): void {
     if (held === undefined) return
     const { to, ask, urgent } = held
-    this.#effects.push(this.owner.router.toEnvelope(REPLY, outcome, this.self, to, ask, urgent))
+    this.#record(this.owner.router.toEnvelope(REPLY, outcome, this.self, to, ask, urgent))
   }
 
   ask<M extends Message>(
@@ -244,7 +271,7 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
       ask,
       options.urgent,
     )
-    this.#effects.push(() => {
+    this.#record(() => {
       const group = this.owner.router.asksTo(to)
       this.asks.expect(
         ask,
@@ -262,29 +289,30 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
     if (run === undefined && (typeof delayMs === 'function' || typeof id === 'function'))
       throw new TypeError('a timer needs an id: cx.after(id, delayMs, run)')
     if (Number.isNaN(delayMs)) throw new RangeError(`the delay of timer '${id}' is not a number`)
-    this.#effects.push(() => this.ownTimers.set(id, delayMs, run))
+    this.#record(() => this.ownTimers.set(id, delayMs, run))
   }
 
   cancel(id: string): void {
-    this.#effects.push(() => this.ownTimers.cancel(id))
+    this.#record(() => this.ownTimers.cancel(id))
   }
 
   spawn<A>(spec: ChildSpec<A>): Pid {
     const { registry } = this.owner
     const serial = registry.nextSerial()
-    this.#effects.push(() => registry.spawn(spec as unknown as ChildSpec, this.cell, serial))
+    this.#record(() => registry.spawn(spec as unknown as ChildSpec, this.cell, serial))
     return exactPid(spec.id, this.node, this.owner.incarnation, serial)
   }
 
   stop(target: Pid = this.self, reason: ExitReason = NORMAL): void {
     // Linked actors on other nodes get it as a message, when a throw could crash nobody.
     if (reason !== NORMAL) writeValues([{ reason }])
-    if (target === this.self || target === nameOf(this.self)) this.#stopReason ??= reason
-    else this.#effects.push(() => this.owner.registry.stopChild(this.cell, target, reason))
+    if (target !== this.self && target !== nameOf(this.self))
+      this.#record(() => this.owner.registry.stopChild(this.cell, target, reason))
+    else if (this.inTurn || this.#isFlushing || this.#wake()) this.#stopReason ??= reason
   }
 
   fence(name: string, untilMs: number, { pauses = false } = {}): void {
-    this.#effects.push(() => {
+    this.#record(() => {
       this.owner.fences.set(name, untilMs)
       this.owner.turns.resume(name, pauses)
     })
@@ -305,7 +333,7 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   }
 
   demonitor(ref: number): void {
-    this.#effects.push(() => {
+    this.#record(() => {
       const target = this.monitors.get(ref)
       if (target === undefined) return
       this.owner.router.watch(new Envelope(DEMONITOR, ref, this.self, target, 0), this.cell)
@@ -314,7 +342,7 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
 
   #control(type: string, to: Pid, ref: number): void {
     parsePid(to)
-    this.#effects.push(() =>
+    this.#record(() =>
       this.owner.router.watch(new Envelope(type, ref, this.self, to, 0), this.cell),
     )
   }
@@ -328,7 +356,7 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
         if (then === undefined && !outcome.ok) throw outcome.error
         return then?.(outcome)
       })
-    this.#effects.push(() => {
+    this.#record(() => {
       // Created on demand, because a signal is expensive and few jobs use it.
       if (start.length > 0) this.#aborter ??= new AbortController()
       const signal = this.#aborter?.signal as AbortSignal
@@ -352,7 +380,7 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
       const fits = this.owner.call(this.cell, () => handle(kept), true, urgent)
       if (!fits) this.#refuseDelivery(kept, lane)
     }
-    this.#effects.push(() => {
+    this.#record(() => {
       this.#subscriptions.get(subject)?.close()
       this.#subscriptions.set(
         subject,
@@ -375,14 +403,14 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   }
 
   unsubscribe(subject: string): void {
-    this.#effects.push(() => {
+    this.#record(() => {
       this.#subscriptions.get(subject)?.close()
       this.#subscriptions.delete(subject)
     })
   }
 
   whenRefused(subject: string, then: (error: AskError) => void): void {
-    this.#effects.push(() => this.#whenRefused.set(subject, then))
+    this.#record(() => this.#whenRefused.set(subject, then))
   }
 
   /** Tells the actor if it wants to know. */
@@ -392,7 +420,7 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   }
 
   whenReconnected(then: () => void): void {
-    this.#effects.push(() => {
+    this.#record(() => {
       this.#whenReconnected = then
     })
   }
@@ -404,7 +432,7 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
 
   publish(subject: string, data: Uint8Array, options: RawPublish = {}): void {
     const bytes = payloadOf(data)
-    this.#effects.push(() => this.owner.router.publish(this.cell, subject, bytes, options))
+    this.#record(() => this.owner.router.publish(this.cell, subject, bytes, options))
   }
 
   request(
@@ -415,7 +443,7 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   ): void {
     const timeoutMs = options.timeoutMs ?? ASK_TIMEOUT_MS
     const bytes = payloadOf(data)
-    this.#effects.push(() => {
+    this.#record(() => {
       const forget = this.owner.requests.request(subject, bytes, timeoutMs, (outcome) => {
         this.#requests.delete(forget)
         this.owner.call(this.cell, () => then(outcome))
@@ -425,6 +453,6 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   }
 
   raise(event: { readonly type: string } & Record<string, unknown>): void {
-    this.raised.push(event)
+    if (this.inTurn || this.#wake()) this.raised.push(event)
   }
 }

@@ -15,6 +15,8 @@ import * as links from './links.ts'
 import { earlierVersion } from './versions.ts'
 
 const SHUTDOWN_MS = 5000
+/** So many children with one label are peers, and none relies on another. */
+const PEERS_MIN = 16
 
 /** A stop under way. */
 interface Stop {
@@ -149,29 +151,29 @@ export class Registry {
       }
     } else if (!ready || stop.descending) return
     stop.descending = true
-    this.#stopChildren(cell, stop, [...cell.children])
+    this.#stopChildren(cell, stop, stopOrder(cell.children))
   }
 
   /**
    * Children that end immediately are stopped in a loop instead of recursively, because there may
    * be very many.
    */
-  #stopChildren(cell: Cell, stop: Stop, left: Cell[]): void {
+  #stopChildren(cell: Cell, stop: Stop, left: Cell[][]): void {
     while (cell.phase !== 'dead') {
-      const youngest = left.pop()
-      if (youngest !== undefined) {
-        let [ended, waiting] = [false, false]
-        this.stop(youngest, SHUTDOWN, false, () => {
-          ended = true
-          if (waiting) this.#stopChildren(cell, stop, left)
-        })
-        if (!ended) {
+      const together = left.pop()
+      if (together !== undefined) {
+        let [running, waiting] = [together.length, false]
+        for (const child of together.reverse())
+          this.stop(child, SHUTDOWN, false, () => {
+            if (--running === 0 && waiting) this.#stopChildren(cell, stop, left)
+          })
+        if (running > 0) {
           waiting = true
           return
         }
       } else if (cell.children.size > 0) {
         // Started while the others were being stopped.
-        left = [...cell.children]
+        left = stopOrder(cell.children)
       } else {
         cell.terminate(stop.reason)
         this.bury(cell, stop.reason)
@@ -217,4 +219,19 @@ export class Registry {
     // The stop of the whole node waits for its root.
     for (const stop of stops) stop.onEnd?.()
   }
+}
+
+/** The children in the order of starting. Peers that follow each other form one entry, and stop together. */
+function stopOrder(children: ReadonlySet<Cell>): Cell[][] {
+  const labelOf = ({ spec }: Cell) => spec.behaviour.label
+  const counts = new Map<string, number>()
+  for (const child of children) counts.set(labelOf(child), (counts.get(labelOf(child)) ?? 0) + 1)
+  const isPeer = (child: Cell) => (counts.get(labelOf(child)) ?? 0) >= PEERS_MIN
+  const order: Cell[][] = []
+  for (const child of children) {
+    const last = order.at(-1)
+    if (last !== undefined && isPeer(child) && isPeer(last[0] as Cell)) last.push(child)
+    else order.push([child])
+  }
+  return order
 }
