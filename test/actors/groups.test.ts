@@ -171,6 +171,20 @@ test('a singleton with a back-off keeps trying', async () => {
   assert.equal(await failuresWith(failSoon, { backoff: { minMs: 100, maxMs: 5000 } }), [])
 })
 
+test('a singleton with a back-off also keeps trying if it cannot start', async () => {
+  let starts = 0
+  const init = () => (++starts < 4 ? fail() : undefined)
+  assert.equal(await failuresWith(init, { backoff: { minMs: 100, maxMs: 5000 } }), [])
+  assert.is(starts, 4)
+})
+
+test('a singleton without a kind of restart runs again after a crash', async () => {
+  let starts = 0
+  const init = (_: unknown, cx: Context) => (++starts < 2 ? failSoon(_, cx) : undefined)
+  assert.equal(await failuresWith(init, { restart: undefined }), [])
+  assert.is(starts, 2)
+})
+
 test('a significant singleton works once, and then ends its node', async () => {
   const events: string[] = []
   const init = (_: unknown, cx: Context) => {

@@ -88,6 +88,17 @@ export function supervisor(
   return spec as ChildSpec
 }
 
+/** A supervisor of one child. With a `backoff`, it treats a failure of the first start like any other. */
+export function supervisorOf(
+  id: string,
+  spec: ChildSpec,
+  options: Partial<SupervisorOptions>,
+): ChildSpec {
+  const plain = supervisor(id, [spec], options)
+  const retriesStart = spec.backoff !== undefined && (spec.restart ?? 'temporary') !== 'temporary'
+  return { ...plain, args: { ...(plain.args as Args), retriesStart } }
+}
+
 /** The one actor of a node that has no parent. */
 export function rootSpec(
   options: Partial<SupervisorOptions>,
@@ -99,12 +110,13 @@ export function rootSpec(
 interface Args {
   readonly children: readonly ChildSpec[]
   readonly options: SupervisorOptions
+  readonly retriesStart?: boolean
 }
 
 const behaviour: Behaviour<Args> = table<State, typeof messages, Args>({
   label: 'supervisor',
   messages,
-  init({ children, options }, cx) {
+  init({ children, options, retriesStart }, cx) {
     for (const name of Object.keys(options))
       warnIfUnknown('option', name, Object.keys(defaults), 'it is ignored', cx)
     warnIfUnknown('strategy', options.strategy, strategies, `any restart crashes ${cx.id}`, cx)
@@ -113,7 +125,9 @@ const behaviour: Behaviour<Args> = table<State, typeof messages, Args>({
       const child = newChild(spec, cx)
       state.children.push(child)
       const error = startChild(child, cellOf(cx))
-      if (error !== undefined) throw error
+      if (error === undefined) continue
+      if (!retriesStart) throw error
+      restart(state, child, { kind: 'crashed', detail: String(error) }, cx)
     }
     return state
   },

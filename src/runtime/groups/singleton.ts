@@ -2,7 +2,7 @@
 import { child, table } from '../actor/behaviour.ts'
 import type { ChildSpec, Context } from '../actor/context.ts'
 import { isOrderly } from '../actor/exit.ts'
-import { supervisor } from '../actor/supervisor.ts'
+import { supervisorOf } from '../actor/supervisor.ts'
 import type { Pid } from '../pid.ts'
 import { GroupChanged, joinGroup } from './group.ts'
 
@@ -12,14 +12,15 @@ const LISTEN_MS = 2000
 /**
  * Of all nodes that have this child, or of those of one service, one runs the actor and supervises it. When that
  * node is lost, another starts the actor afresh. Nodes that cannot reach each other may each run one.
- * An actor that cannot start, or keeps crashing, ends its node.
+ * An actor that cannot start, or keeps crashing, ends its node, unless it has a `backoff`.
  */
 export function singleton(spec: ChildSpec): ChildSpec {
   const shutdownMs = Number.POSITIVE_INFINITY
   return child({
     id: `${spec.id}-singleton`,
     behaviour,
-    args: spec,
+    // After the crash of a temporary actor, this node would keep its turn and run nothing.
+    args: spec.significant ? spec : { ...spec, restart: spec.restart ?? 'transient' },
     restart: isSignificant(spec) ? 'transient' : 'permanent',
     significant: isSignificant(spec),
     shutdownMs,
@@ -88,7 +89,7 @@ function follow(state: State, cx: Context): void {
   if (running === undefined && isOldest && state.hasListened) {
     cx.log('info', `${spec.id} runs on this node`)
     const limit = { intensity: 10, periodMs: 10_000 }
-    state.running = cx.spawn(supervisor(`${spec.id}-supervisor`, [spec], limit))
+    state.running = cx.spawn(supervisorOf(`${spec.id}-supervisor`, spec, limit))
   } else if (running !== undefined && !isOldest && !state.isStopping) {
     cx.log('info', `${spec.id} moves to an older node`)
     state.isStopping = true
