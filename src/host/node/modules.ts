@@ -45,13 +45,16 @@ export async function loadModule(name: string, workingDirectory?: string): Promi
   const loaded = (await importFile(file).catch((error: unknown) => {
     throw loadFailed(file, error)
   })) as { readonly default?: unknown }
-  if (!isNodeModule(loaded.default)) {
+  // For CommonJS, which tsc writes in a new project, Node's default export is the whole of `exports`.
+  const { default: exported } = loaded
+  const found = isNodeModule(exported) ? exported : (exported as typeof loaded | undefined)?.default
+  if (!isNodeModule(found)) {
     throw usage(
       `${file} is not a module that a node can host`,
       'Its default export must be created by nodeModule({ name, summary, options, children }).',
     )
   }
-  return loaded.default
+  return found
 }
 
 function loadFailed(file: string, error: unknown): CommandError {
