@@ -6,9 +6,11 @@ import type { Context } from '../../src/runtime/index.ts'
 import { failureOf } from './opening.ts'
 import {
   close,
+  forget,
   inTerm,
   newVariable,
   type Operation,
+  recordSnapshot,
   type StateActor,
   type Variable,
 } from './state.ts'
@@ -45,9 +47,9 @@ export function store(
   variable.version = version
   state.values.set(name, value)
   append(state, variable, record, cx, {
-    done(position) {
+    done(position, bytes) {
       if (isDiff) variable.positions.push(position)
-      else recordSnapshot(state, name, variable, position)
+      else recordSnapshot(state, name, variable, position, bytes)
       done(version)
     },
     fail,
@@ -64,28 +66,13 @@ export function expunge(
 ): void {
   append(state, variable, { type: 'EXPUNGE', name }, cx, {
     done() {
-      state.variables.delete(name)
+      forget(state, name)
       state.values.delete(name)
       // Retries the requests that wait for this variable.
       done()
     },
     fail,
   })
-}
-
-/**
- * Records a new snapshot at this position, and makes the variable the last in the order of
- * snapshots.
- */
-export function recordSnapshot(
-  state: StateActor,
-  name: string,
-  variable: Variable,
-  position: number,
-): void {
-  variable.positions = [position]
-  state.variables.delete(name)
-  state.variables.set(name, variable)
 }
 
 function recordOf(
@@ -112,10 +99,14 @@ export function append(
   variable: Variable,
   record: Record,
   cx: Context,
-  operation: { readonly done: (position: number) => void; readonly fail: Operation['fail'] },
+  operation: {
+    readonly done: (position: number, bytes: number) => void
+    readonly fail: Operation['fail']
+  },
 ): void {
   const current = inTerm(state)
   const body = { epoch: state.epoch, data: encodeRecord(state.epoch, record) }
+  const bytes = body.data.length
   variable.inFlight = true
   cx.ask(state.writer, Append, body, { timeoutMs: APPEND_TIMEOUT_MS }, (outcome) => {
     if (!current() || !outcome.ok) {
@@ -134,7 +125,8 @@ export function append(
     state.heardMs = cx.monotonic()
     const { position } = outcome.value
     state.chosen = Math.max(state.chosen, position)
-    operation.done(position)
+    state.written += bytes
+    operation.done(position, bytes)
     const { waiting } = variable
     variable.waiting = []
     for (const { run } of waiting) run()

@@ -6,11 +6,12 @@ import type { AskError, Context } from '../../src/runtime/index.ts'
 import {
   close,
   enqueue,
+  forget,
   inTerm,
   newVariable,
   type Operation,
+  recordSnapshot,
   type StateActor,
-  type Variable,
 } from './state.ts'
 
 /** The log may have to be completed first. */
@@ -55,7 +56,7 @@ function load(state: StateActor, cx: Context): void {
     if (!current()) return
     if (!outcome.ok) return close(state, failureOf(outcome.error), cx)
     state.begin = outcome.value.begin
-    state.readEpoch = 0
+    Object.assign(state, { readEpoch: 0, written: 0, truncated: 0, live: 0 })
     readOn(state, state.begin, new Map(), cx)
   })
 }
@@ -105,6 +106,7 @@ function take(
   data: Uint8Array,
   incomplete: Incomplete,
 ): string | undefined {
+  state.written += data.length
   const decoded = decodeRecord(data)
   if (!decoded.ok) return decoded.error
   const { epoch, record } = decoded.value
@@ -115,15 +117,13 @@ function take(
   incomplete.delete(name)
   switch (record.type) {
     case 'EXPUNGE':
-      variables.delete(name)
+      forget(state, name)
       values.delete(name)
       return undefined
     case 'SNAPSHOT': {
-      variables.delete(name)
-      const variable: Variable = { ...newVariable(), version: record.version, waiting: [] }
-      variable.positions = [position]
+      const variable = { ...newVariable(), version: record.version }
       variable.snapshotBytes = record.value.length
-      variables.set(name, variable)
+      recordSnapshot(state, name, variable, position, data.length)
       // A copy: what was read is a view into a much larger part of the log.
       if (record.value instanceof Uint8Array) values.set(name, record.value.slice())
       // Without a value in memory, the next change is a snapshot.

@@ -12,6 +12,9 @@ export interface Variable {
   snapshotBytes: number
   diffBytes: number
   diffs: number
+  /** The bytes of the log before its last snapshot, as `StateActor.written` counts them, and those of that entry. */
+  offset: number
+  entryBytes: number
   /** An append of this variable is under way. */
   inFlight: boolean
   /** Requests that wait for that append. */
@@ -54,6 +57,10 @@ export interface StateActor extends StateArgs {
   /** First position of the log, and the last one known to be chosen. */
   begin: number
   chosen: number
+  /** Bytes of all entries that this term has read or written, of those it has truncated, and of the last snapshots. */
+  written: number
+  truncated: number
+  live: number
   shortening: boolean
   /** Monotonic time at which a quorum last confirmed that no other node writes. */
   heardMs: number
@@ -78,6 +85,9 @@ export function newState(args: StateArgs): StateActor {
     readEpoch: 0,
     begin: 0,
     chosen: -1,
+    written: 0,
+    truncated: 0,
+    live: 0,
     shortening: false,
     heardMs: 0,
   }
@@ -90,9 +100,32 @@ export function newVariable(): Variable {
     snapshotBytes: 0,
     diffBytes: 0,
     diffs: 0,
+    offset: 0,
+    entryBytes: 0,
     inFlight: false,
     waiting: [],
   }
+}
+
+/** Notes the entry that was counted last as its snapshot. That makes it the youngest variable. */
+export function recordSnapshot(
+  state: StateActor,
+  name: string,
+  variable: Variable,
+  position: number,
+  bytes: number,
+): void {
+  forget(state, name)
+  variable.positions = [position]
+  variable.offset = state.written - bytes
+  variable.entryBytes = bytes
+  state.live += bytes
+  state.variables.set(name, variable)
+}
+
+export function forget(state: StateActor, name: string): void {
+  state.live -= state.variables.get(name)?.entryBytes ?? 0
+  state.variables.delete(name)
 }
 
 /** Adds a request to a queue, or refuses it if the queue is full. */

@@ -109,7 +109,10 @@ const behaviour = table<StateActor, typeof messages, StateArgs>({
           whenConfirmed(state, operation(held, cx, answer), cx)
         } else {
           expunge(state, name, variable, cx, {
-            done: () => cx.answer(held, { changed: true, version: '' }),
+            done() {
+              cx.answer(held, { changed: true, version: '' })
+              compactIfNeeded(state, cx)
+            },
             fail: (error) => cx.deny(held, error),
           })
         }

@@ -232,6 +232,26 @@ test('the log is truncated to its live part, and nothing is lost', async () => {
   await c.w.stop()
 })
 
+test('a large value that changes often does not make the log grow, also beside many small ones', async () => {
+  const c = await states(1)
+  const a = client(await c.probe('a'), 'a')
+  for (let i = 0; i < 600; i++) await a.store(`order/${i}`, `${i}`, '')
+  let version = ''
+  for (let i = 0; i < 60; i++)
+    ({ version } = await a.store('summary', new Uint8Array(2 ** 20).fill(i), version))
+  await c.w.advance(1000)
+  // At most 16 MiB, and one snapshot of each order.
+  const { begin, end } = await c.positions('a')
+  assert.ok(begin > 600 && end - begin < 650, `from ${begin} to ${end}`)
+  await c.crash('a')
+  await c.start('a')
+  const after = client(await c.probe('a'), 'a')
+  assert.is((await after.names('order/')).length, 600)
+  assert.is(text((await after.fetch('order/7')).value as Uint8Array), '7')
+  assert.is((await after.fetch('summary')).value?.[0], 59)
+  await c.w.stop()
+})
+
 test('a log opens that is truncated between a former snapshot and its differences', async () => {
   const c = await states(1)
   const a = client(await c.probe('a'), 'a')
