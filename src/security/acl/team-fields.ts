@@ -44,9 +44,8 @@ const volume: Classification<Volume> = {
     host_path: needs('mount_host_paths'),
     sandbox_path: { type: free, path: free },
     secret,
-    docker_volume: needs('never', () => [
-      { problem: 'has a Docker volume, which a team cannot use' },
-    ]),
+    // Named storage and sent files travel in this form. Agents refuse other drivers.
+    docker_volume: needs('offer'),
     csi_volume: needs('never', () => [{ problem: 'has a CSI volume, which a team cannot use' }]),
   },
 }

@@ -6,6 +6,7 @@ import { permissionsForTask } from '../../../actors/master/access/permissions.ts
 import { needsOfCall } from '../../../actors/scheduler/api/needs.ts'
 import { lacksOfSettings } from '../../../actors/scheduler/api/team-documents.ts'
 import { TaskInfo } from '../../../protocol/v1/task.ts'
+import { volumeOfFiles } from '../../../protocol/work/task-files.ts'
 import { allCapabilities } from '../../../src/containers/images/index.ts'
 import { newTeam } from '../../../src/registry/teams.ts'
 import { free, Guard } from '../../../src/security/acl/classification.ts'
@@ -163,7 +164,6 @@ const containers = Object.fromEntries([
   ['docker', { type: 'DOCKER', docker: { image: 'a' } }],
   ['volumes.host_path', volume({ host_path: '/etc' })],
   ['volumes.source.host_path', volume({ source: { host_path: { path: '/etc' } } })],
-  ['volumes.source.docker_volume', volume({ source: { docker_volume: { name: 'a' } } })],
   ['volumes.source.csi_volume', volume({ source: { csi_volume: { plugin_name: 'a' } } })],
   ['rlimit_info', { rlimit_info: { rlimits: [{ type: 'RLMT_MEMLOCK' }] } }],
   ['image_user', { image_user: true }],
@@ -233,6 +233,12 @@ test('a document of a team gets each guarded field only with its permission, in 
     assert.not.ok(applies(fields, []), `${path} by default`)
     checkGuard(path, permission, (permissions) => applies(fields, permissions))
   }
+})
+
+test('a team gets its sent files, but no volume of another driver', () => {
+  assert.ok(launches({ container: { volumes: [volumeOfFiles('/a', { content: 'text' })] } }, []))
+  const source = { type: 'DOCKER_VOLUME', docker_volume: { driver: 'local', name: 'a' } }
+  assert.not.ok(launches({ container: volume({ source }) }, Object.keys(grants)))
 })
 
 test("a team may read the host's time zone, and nothing else of the host", () => {
