@@ -73,22 +73,27 @@ const stages: readonly Stage[] = [
   },
   {
     name: 'an agent hangs while its task is preempted',
+    besides: ['no-agents', 'agent-disconnected', 'agent-unreachable'],
     rows: {
       'preemption-overdue': {
         async cause() {
           const [{ total }] = JSON.parse(await onH1('meseta status -o json')).resources
-          await onH1(`meseta service run --cpus ${total} lab/all -- sleep 600`)
-          const runs = () => onH1('meseta service exec lab/all -- true').then(() => true)
-          await until(runs, { what: 'the victim to run', ...patiently })
-          await signal(h4, 'STOP', 'agent')
+          const stubborn = `'trap "echo stopping" TERM; echo begun; while :; do sleep 1; done'`
+          const printed = (word: string) =>
+            h4.run(`until grep -rqs --include=stdout ^${word} /var/lib/meseta; do sleep 0.2; done`)
+          await onH1(`meseta service run --cpus ${total} --kill-grace 1h lab/all ${stubborn}`)
+          await printed('begun')
           await onH1('meseta quota set prod --guarantee cpus:1 --force')
-          await onH1('meseta service run --cpus 1 prod/api -- sleep 600')
+          await Promise.all([
+            onH1('meseta service run --cpus 1 prod/api -- sleep 600'),
+            printed('stopping').then(() => signal(h4, 'STOP', 'agent')),
+          ])
         },
         says: /on h4 is preempted for the role prod/,
         async follow(problem) {
           await onH1(commandIn(problem, 'task kill'))
-          await signal(h4, 'CONT', 'agent')
           for (const name of ['lab/all', 'prod/api']) await onH1(`meseta service rm ${name} --yes`)
+          await signal(h4, 'CONT', 'agent')
           await onH1('meseta quota rm prod')
         },
       },
@@ -347,7 +352,7 @@ onHosts('a cluster starts in a directory of its own', slow, async () => {
   ;[h1, h2, h3, h4] = (await hosts.add(4)) as [Host, Host, Host, Host]
   for (const host of hosts.all) await host.makeCommandsPatient()
   await h1.run(`meseta init --no-agent --dir /srv/meseta --preemption guarantees \
-    --preemption-grace-ms 0 --preemption-kill-grace-ms 0`)
+    --preemption-grace-ms 0 --preemption-kill-grace-ms 10000`)
   operator = new Advised(h1, `${asAdmin} exec meseta`)
   token = await tokenOf('olga')
   isBroken = false
